@@ -27,6 +27,9 @@ const (
 
 	EventFrozen   EventType = 13 // From made the conversation read-only
 	EventUnfrozen EventType = 14
+
+	EventPinned   EventType = 15 // From pinned the message Seq
+	EventUnpinned EventType = 16
 )
 
 // Event is what a message of KindSystem tells.
@@ -38,4 +41,5 @@ type Event struct {
 
 	Policy Policy
 	Timer  time.Duration // of EventTimer; 0: they stay
+	Seq    Seq           // of EventPinned and EventUnpinned
 }

@@ -94,6 +94,11 @@ type Extras struct {
 
 	// Markdown says that the body of a text message is Markdown. Edits keep it.
 	Markdown bool
+
+	// Thread is the root of the thread that the message replies in, or 0. With ThreadOnly, the reply is shown
+	// and unread only there, and has the ordinal of the message before it. A deleted message keeps both.
+	Thread     Seq
+	ThreadOnly bool
 }
 
 // What a message may have of them.
@@ -107,7 +112,8 @@ const (
 // Empty reports whether there are none.
 func (x *Extras) Empty() bool {
 	return x.ReplyTo == 0 && !x.Forwarded && len(x.Mentions) == 0 && len(x.Media) == 0 && x.Imported.IsZero() &&
-		x.Metadata == "" && !x.Quiet && !x.Streaming && !x.Notice && !x.Silent && !x.MentionsEveryone && x.Card == "" && !x.Markdown
+		x.Metadata == "" && !x.Quiet && !x.Streaming && !x.Notice && !x.Silent && !x.MentionsEveryone && x.Card == "" && !x.Markdown &&
+		x.Thread == 0 && !x.ThreadOnly
 }
 
 // Message is what a user sent, once it has a sequence.
@@ -138,6 +144,9 @@ type Amended struct {
 
 	// Failed marks a streamed reply that ended incomplete or empty. An edit clears it.
 	Failed bool
+
+	Annotations []Annotation   // in the order of their types
+	Summary     *ThreadSummary // of the thread whose root the message is, or nil
 }
 
 // Reaction is one emoji, and how many members answered a message with it.

@@ -23,7 +23,7 @@ const (
 	MayDescribe        Permission = 9 // change the title, description and picture
 	MaySetMetadata     Permission = 10
 	MaySetTimer        Permission = 11
-	MayLeave           Permission = 12 // the last one that a conversation can override
+	MayLeave           Permission = 12
 	MayDeleteAny       Permission = 13 // other members' messages
 	MayRemoveMembers   Permission = 14 // of a lower role
 	MaySetRoles        Permission = 15
@@ -32,12 +32,13 @@ const (
 	MaySilence         Permission = 18 // members of a lower role
 	MaySetSlowMode     Permission = 19
 	MaySetPermissions  Permission = 20
+	MayPin             Permission = 21 // and unpin messages
 )
 
 var permissionNames = []string{
 	"read", "send", "attach", "react", "edit", "delete", "mention_everyone",
 	"add_members", "invite", "describe", "set_metadata", "set_timer", "leave", "delete_any",
-	"remove_members", "set_roles", "set_policy", "freeze", "silence", "set_slow_mode", "set_permissions",
+	"remove_members", "set_roles", "set_policy", "freeze", "silence", "set_slow_mode", "set_permissions", "pin",
 }
 
 // String returns the name that the REST API uses, such as add_members.
@@ -47,6 +48,9 @@ func (p Permission) String() string {
 	}
 	return permissionNames[p]
 }
+
+// Overridable reports whether a conversation can have its own least role for the permission.
+func (p Permission) Overridable() bool { return p >= MaySend && p <= MayLeave || p == MayPin }
 
 // ParsePermission is the reverse of Permission.String.
 func ParsePermission(name string) (Permission, bool) {
