@@ -7,7 +7,7 @@ type AnnotationType uint8
 // The types of annotation. Their numbers are stored and sent; they never change.
 const (
 	AnnotationPin        AnnotationType = 1 // shared: the byte 1
-	AnnotationVote       AnnotationType = 2 // personal: the chosen options, a byte each, ascending from 0
+	AnnotationVote       AnnotationType = 2 // personal: two little-endian bytes, in which bit n is option n
 	AnnotationPollClosed AnnotationType = 3 // shared: the byte 1
 	AnnotationThread     AnnotationType = 4 // set by the server on a root; readers get a ThreadSummary instead
 )
