@@ -5,25 +5,17 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
-	"code.dny.dev/ssrf"
+	"github.com/parleychat/parley/internal/access/publicaddr"
 )
 
 var (
 	errPrivate   = errors.New("not a public address, and not in --push-allow")
 	errPlainHTTP = errors.New("plain HTTP is allowed only to the networks in --push-allow")
-
-	publicOnly = ssrf.New()
-
-	// A host name's last label is never a number. Some resolvers read such a name, for
-	// example 2130706433 or 0x7f.1, as an IPv4 address.
-	hostName   = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$`)
-	numberLast = regexp.MustCompile(`(^|\.)([0-9]+|0x[0-9a-f]*)$`)
 )
 
 // guard keeps URLs that users give away from private addresses. It lists the exempt networks.
@@ -35,11 +27,8 @@ func (g guard) permit(ip netip.Addr, tls bool) error {
 	if slices.ContainsFunc(g, func(p netip.Prefix) bool { return p.Contains(ip) }) {
 		return nil
 	}
-	if ssrf.IPv6NAT64Prefix.Contains(ip) { // how an IPv6-only server reaches IPv4
-		ip = netip.AddrFrom4([4]byte(ip.AsSlice()[12:]))
-	}
 	switch {
-	case !ip.IsValid() || publicOnly.SafeAddr(ip) != nil:
+	case !publicaddr.IsPublic(ip):
 		return errPrivate
 	case !tls:
 		return errPlainHTTP
@@ -81,9 +70,9 @@ func (g guard) endpoint(address string) (*url.URL, error) {
 	switch {
 	case err == nil:
 		err = g.permit(ip, tls)
-	case len(name) > 253 || !hostName.MatchString(name) || numberLast.MatchString(name):
+	case !publicaddr.IsName(name):
 		return nil, errors.New("the host of a Web Push endpoint must be a DNS name or an IP address")
-	case under(name, "localhost"):
+	case publicaddr.Under(name, "localhost"):
 		err = g.permit(netip.IPv6Loopback(), tls)
 		if err != nil {
 			err = g.permit(netip.AddrFrom4([4]byte{127, 0, 0, 1}), tls)
@@ -98,9 +87,6 @@ func (g guard) endpoint(address string) (*url.URL, error) {
 	}
 	return u, nil
 }
-
-// under reports whether a host name is domain or one of its subdomains.
-func under(name, domain string) bool { return name == domain || strings.HasSuffix(name, "."+domain) }
 
 // printable reports whether s is ASCII without spaces and control characters.
 func printable(s string) bool {

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	webpush "github.com/SherClockHolmes/webpush-go"
+
+	"github.com/parleychat/parley/internal/access/publicaddr"
 )
 
 const (
@@ -37,7 +39,8 @@ var browserDomains = []string{
 }
 
 func isBrowserService(u *url.URL) bool {
-	return u.Scheme == "https" && slices.ContainsFunc(browserDomains, func(domain string) bool { return under(u.Host, domain) })
+	return u.Scheme == "https" &&
+		slices.ContainsFunc(browserDomains, func(domain string) bool { return publicaddr.Under(u.Host, domain) })
 }
 
 // WebOptions configure Web Push.
