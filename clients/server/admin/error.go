@@ -22,7 +22,7 @@ type Error struct {
 }
 
 // Error returns the code and the detail.
-func (e *Error) Error() string { return e.Code + ": " + e.Detail }
+func (e *Error) Error() string { return e.Code + ": " + strings.TrimPrefix(e.Detail, e.Code+": ") }
 
 // Unwrap returns the cause, such as a context's error, or nil.
 func (e *Error) Unwrap() error { return e.cause }

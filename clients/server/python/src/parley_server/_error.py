@@ -21,7 +21,8 @@ class ParleyError(Exception):
         self.code = code
 
     def __str__(self) -> str:
-        return ": ".join(self.args)
+        prefix = f"{self.code}: "
+        return prefix + ": ".join(self.args[1:]).removeprefix(prefix)
 
     @property
     def temporary(self) -> bool:
