@@ -58,7 +58,9 @@ func dripping(t *testing.T, beginning string, open *atomic.Int32) *Fetcher {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.lookup = func(context.Context, string, string) ([]netip.Addr, error) { return []netip.Addr{netip.MustParseAddr(siteIP)}, nil }
+	f.lookup = func(context.Context, string, string) ([]netip.Addr, error) {
+		return []netip.Addr{netip.MustParseAddr(siteIP)}, nil
+	}
 	f.dial = func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		open.Add(1)
