@@ -10980,7 +10980,7 @@ type ArchiveAmendment struct {
 	Sender        []byte                 `protobuf:"bytes,1,opt,name=sender,proto3" json:"sender,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
 	Content       *Content               `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
-	Entry         uint64                 `protobuf:"varint,4,opt,name=entry,proto3" json:"entry,omitempty"` // of a vote or a poll's closing: its number in the group log
+	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"` // of a vote or a poll's closing: when the server stored it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11036,9 +11036,9 @@ func (x *ArchiveAmendment) GetContent() *Content {
 	return nil
 }
 
-func (x *ArchiveAmendment) GetEntry() uint64 {
+func (x *ArchiveAmendment) GetAt() int64 {
 	if x != nil {
-		return x.Entry
+		return x.At
 	}
 	return 0
 }
@@ -13172,12 +13172,12 @@ const file_wire_parley_proto_rawDesc = "" +
 	"amendments\x18\a \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\n" +
 	"amendments\x12\x1c\n" +
 	"\tconfirmed\x18\b \x01(\bR\tconfirmed\x12=\n" +
-	"\vannotations\x18\t \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\vannotations\"\x86\x01\n" +
+	"\vannotations\x18\t \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\vannotations\"\x80\x01\n" +
 	"\x10ArchiveAmendment\x12\x16\n" +
 	"\x06sender\x18\x01 \x01(\fR\x06sender\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12,\n" +
-	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent\x12\x14\n" +
-	"\x05entry\x18\x04 \x01(\x04R\x05entry\"\xbc\x01\n" +
+	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent\x12\x0e\n" +
+	"\x02at\x18\x04 \x01(\x03R\x02at\"\xbc\x01\n" +
 	"\aControl\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x1b\n" +
 	"\x06frozen\x18\x02 \x01(\bH\x00R\x06frozen\x88\x01\x01\x12 \n" +

@@ -9838,8 +9838,8 @@ func (m *ArchiveAmendment) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Entry != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Entry))
+	if m.At != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.At))
 		i--
 		dAtA[i] = 0x20
 	}
@@ -15057,8 +15057,8 @@ func (m *ArchiveAmendment) SizeVT() (n int) {
 		l = m.Content.SizeVT()
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
-	if m.Entry != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Entry))
+	if m.At != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.At))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -41026,9 +41026,9 @@ func (m *ArchiveAmendment) UnmarshalVT(dAtA []byte) error {
 			iNdEx = postIndex
 		case 4:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Entry", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field At", wireType)
 			}
-			m.Entry = 0
+			m.At = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -41038,7 +41038,7 @@ func (m *ArchiveAmendment) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Entry |= uint64(b&0x7F) << shift
+				m.At |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -69388,9 +69388,9 @@ func (m *ArchiveAmendment) UnmarshalVTUnsafe(dAtA []byte) error {
 			iNdEx = postIndex
 		case 4:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Entry", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field At", wireType)
 			}
-			m.Entry = 0
+			m.At = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -69400,7 +69400,7 @@ func (m *ArchiveAmendment) UnmarshalVTUnsafe(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Entry |= uint64(b&0x7F) << shift
+				m.At |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

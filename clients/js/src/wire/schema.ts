@@ -1751,8 +1751,8 @@ export interface ArchiveAmendment {
   sender: Uint8Array;
   digest: Uint8Array;
   content?: Content | undefined;
-  /** of a vote or a poll's closing: its number in the group log */
-  entry: number;
+  /** of a vote or a poll's closing: when the server stored it */
+  at: number;
 }
 
 /** Control changes a conversation's controls. Absent fields stay as they are. The reply is Done. */
@@ -2103,7 +2103,7 @@ export const messages: readonly string[] = [
   "name s,sha256 y,size l,messages l", // 127 ArchivePart
   "conversation y,encryptedSince l,peer y,ledger y", // 128 ArchiveConversation
   "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b,annotations *m130", // 129 ArchiveMessage
-  "sender y,digest y,content ?m119,entry l", // 130 ArchiveAmendment
+  "sender y,digest y,content ?m119,at l", // 130 ArchiveAmendment
   "conversation y,frozen ?b,slowMode ?u,permissions *m134", // 131 Control
   "conversation y,user s,until l", // 132 Silence
   "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b", // 133 Controls
