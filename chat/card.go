@@ -40,18 +40,23 @@ func (s *Service) checkCard(card string, kind parley.Kind, body []byte) error {
 	case depth(card) > metadataDepthMax:
 		return fmt.Errorf("%w: the card is nested more than %d levels deep", parley.BadCard, metadataDepthMax)
 	}
-	return cmp.Or(checkCardType(members), s.require(rules.Version6, "a card"))
+	return cmp.Or(checkCardType(card, members), s.require(rules.Version6, "a card"))
 }
 
-func checkCardType(card map[string]any) error {
-	name, _ := card["type"].(string)
-	if name != "location" {
-		if len(name) > cardTypeMax || !applicationType.MatchString(name) {
-			return fmt.Errorf("%w: the card's type is %.80q; use location, or a name with a dot of up to %d characters, such as shop.offer",
-				parley.BadCard, name, cardTypeMax)
-		}
-		return nil
+func checkCardType(card string, members map[string]any) error {
+	switch name, _ := members["type"].(string); {
+	case name == "link":
+		return checkLinkCard(card)
+	case name == "location":
+		return checkLocation(members)
+	case len(name) > cardTypeMax || !applicationType.MatchString(name):
+		return fmt.Errorf("%w: the card's type is %.80q; use link, location, or a name with a dot of up to %d characters, such as shop.offer",
+			parley.BadCard, name, cardTypeMax)
 	}
+	return nil
+}
+
+func checkLocation(card map[string]any) error {
 	latitude, hasLatitude := card["latitude"].(float64)
 	longitude, hasLongitude := card["longitude"].(float64)
 	if !hasLatitude || !hasLongitude || math.Abs(latitude) > 90 || math.Abs(longitude) > 180 {
@@ -63,14 +68,14 @@ func checkCardType(card map[string]any) error {
 // Revision is the new content of a message.
 type Revision struct {
 	Body []byte  // if it is empty and Card is set, the body stays
-	Card *string // nil keeps the card, and an empty text removes it
+	Card *string // nil keeps the card, unless it previews a link that is gone; an empty text removes it
 }
 
 // complete fills in what a revision leaves as it is.
 func (to Revision) complete(f *found) (body []byte, card string) {
 	switch {
 	case to.Card == nil:
-		return to.Body, f.Card
+		return to.Body, keptCard(f.Card, to.Body)
 	case len(to.Body) == 0:
 		return f.Body, *to.Card
 	}

@@ -17,7 +17,11 @@ func (s *Service) Features() []string {
 	if !s.has(rules.Version6) {
 		return nil
 	}
-	return []string{"cards", "controls"}
+	features := []string{"cards", "controls"}
+	if s.opts.LinkPreviews {
+		features = append(features, "link_previews")
+	}
+	return features
 }
 
 // ControlChange changes a conversation's parley.Controls. Nil fields stay as they are.

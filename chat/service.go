@@ -79,6 +79,9 @@ type Options struct {
 	// UserSearch enables SearchUsers.
 	UserSearch bool
 
+	// LinkPreviews says that the server fetches link previews for clients; see Features.
+	LinkPreviews bool
+
 	// PresenceToMembers lets a conversation count as shared for presence as soon as both
 	// users are members. Default: once the watched user has taken part in it.
 	PresenceToMembers bool

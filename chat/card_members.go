@@ -1,0 +1,50 @@
+package chat
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/parleychat/parley"
+)
+
+var memberName = regexp.MustCompile(`^[a-z0-9_]+$`)
+
+// cardType returns the type of a valid card, or "" if there is no card.
+func cardType(card string) string {
+	var members map[string]any
+	if card == "" || json.Unmarshal([]byte(card), &members) != nil {
+		return ""
+	}
+	name, _ := members["type"].(string)
+	return name
+}
+
+// decodeCard reads one of Parley's cards into a struct. JSON parsers disagree about repeated names and
+// about case, so it refuses both. Otherwise a client could show a text that moderation has not seen.
+func decodeCard(card string, into any) error {
+	if err := json.Unmarshal([]byte(card), into); err != nil {
+		return fmt.Errorf("%w: %.300s", parley.BadCard, err.Error())
+	}
+	d, seen := json.NewDecoder(strings.NewReader(card)), make(map[string]bool)
+	_, err := d.Token() // the opening brace
+	for err == nil && d.More() {
+		token, _ := d.Token()
+		name, _ := token.(string)
+		if seen[name] || !memberName.MatchString(name) {
+			return fmt.Errorf("%w: the card's member %.80q is repeated, or its name is not in a-z, 0-9 and _", parley.BadCard, name)
+		}
+		seen[name] = true
+		err = d.Decode(new(json.RawMessage))
+	}
+	return err
+}
+
+func checkCardText(what, text string, most int) error {
+	if n := utf8.RuneCountInString(text); n > most {
+		return fmt.Errorf("%w: %s has %d characters, the limit is %d", parley.BadCard, what, n, most)
+	}
+	return nil
+}
