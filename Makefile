@@ -114,7 +114,7 @@ npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(P
 js-test js-scenarios go-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 
 # Only `js` writes clients/js/dist, so the suites that read it can run at the same time.
-js-test: build js $(LINT_DEPS) ## the JavaScript SDK: types, and tests in Node.js and a browser
+js-test: build js $(LINT_DEPS) ## the JavaScript SDK: types, and tests in Node.js and a browser; LONG=1 for the long form
 	cd clients/js && npm run --silent check && node test/run.mjs
 
 js-scenarios: build js ## clients/scenarios with the JavaScript SDK
@@ -123,7 +123,7 @@ js-scenarios: build js ## clients/scenarios with the JavaScript SDK
 go-scenarios: build ## clients/scenarios with the Go SDK
 	node clients/js/scenario/run.mjs --sdk go
 
-react-test: build $(SERVER_JS) $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
+react-test: build $(SERVER_JS) $(REACT_DEPS) ## the React package: types and tests; LONG=1 for the long form, with React 18 and Preact
 	cd clients/react && npm test
 	node tools/js/css-compat.mjs
 
@@ -198,7 +198,7 @@ web-check: $(WEB_DEPS) ## type-check the messenger, and fail if web/dist is stal
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long cross-compile lint test-years \
-		scenarios shard-suites web-test react-test react-apps react-native-test kotlin-test swift-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
+		js-test scenarios shard-suites web-test react-test react-apps react-native-test kotlin-test swift-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...

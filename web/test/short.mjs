@@ -1,12 +1,17 @@
-// The short form: every test file in one process and one Chromium, each with its own server.
+// The short form: the test files in one process and one Chromium, each with its own server.
 // Loading Playwright and starting a browser once per file would take a third of the CPU time.
 import { readdirSync } from "node:fs";
 import { after, before, describe } from "node:test";
 import { shareBrowser } from "./browser.mjs";
 import { load } from "./suite.mjs";
 
+// These run only in the long form. Any other file, and so any new one, runs in both.
+const longFiles = "backend daily devices features groups languages list login outage presence scroll search secure shell together trouble"
+  .split(" ")
+  .map((name) => `${name}.test.mjs`);
+
 const suites = new Map();
-for (const file of readdirSync(new URL(".", import.meta.url)).filter((f) => f.endsWith(".test.mjs"))) {
+for (const file of readdirSync(new URL(".", import.meta.url)).filter((f) => f.endsWith(".test.mjs") && !longFiles.includes(f))) {
   suites.set(file, await load(new URL(file, import.meta.url)));
 }
 
