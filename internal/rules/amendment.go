@@ -49,6 +49,7 @@ func AmendmentsOf(c parley.ConversationID, s parley.Seq) parley.ConversationID {
 //	earlier edits: count (varint), each (5)
 //	reactions: count (2), each user (16) and emoji (text)
 //	counts: count (1), each emoji (text) and how many (4)
+//	annotations: see annotationSet
 //
 // place is the sequence modulo AmendedTogether. at is when it was edited or deleted
 // last. edit is the companion's message with the newest body, 0 where it is the first
@@ -77,6 +78,9 @@ type AmendedMessage struct {
 	Reactions []Reaction
 	Counts    []parley.Reaction // Emoji and Count alone
 
+	annotations     []annotationSet // they have versions of their own
+	annotationsSize int             // in the row that was decoded
+
 	expired uint64 // with PlaceExpired: which messages of author have; else 0
 }
 
@@ -100,6 +104,7 @@ const (
 	flagEncryptedReactions // each reaction is stored with its entry
 	flagStreamed           // the first edit finished a streamed reply
 	flagCard               // the newest edit has a card
+	flagAnnotated          // only in the stored flags: annotations follow
 )
 
 // The bounds of what may be changed.
@@ -129,7 +134,7 @@ func (list AmendedBlock) encode() []byte {
 			b = AppendU64(append(append(b, a.Place), a.Author[:]...), a.expired)
 			continue
 		}
-		b = append40(append(b, a.Place, a.Flags, byte(a.Kind)), uint64(a.Version))
+		b = append40(append(b, a.Place, a.Flags|flagIf(flagAnnotated, len(a.annotations) > 0), byte(a.Kind)), uint64(a.Version))
 		b = AppendU32(append40(AppendU64(b, uint64(a.at)), uint64(a.Edit)), a.hash)
 		if a.Flags&flagCounted != 0 {
 			b = append(b, a.Author[:]...)
@@ -150,6 +155,9 @@ func (list AmendedBlock) encode() []byte {
 		b = append(b, byte(len(a.Counts)))
 		for _, r := range a.Counts {
 			b = AppendU32(AppendText(b, r.Emoji), uint32(r.Count))
+		}
+		if len(a.annotations) > 0 {
+			b = appendAnnotations(b, a.annotations)
 		}
 	}
 	return b
@@ -182,6 +190,11 @@ func DecodeAmendments(b []byte) (list AmendedBlock, err error) {
 		}
 		for range d.U8() {
 			a.Counts = append(a.Counts, parley.Reaction{Emoji: d.Text(), Count: int(d.U32())})
+		}
+		if a.Flags&flagAnnotated != 0 {
+			before := len(d.Rest)
+			a.annotations = d.annotations()
+			a.Flags, a.annotationsSize = a.Flags&^flagAnnotated, before-len(d.Rest)
 		}
 		d.Bad = d.Bad || a.Place >= AmendedTogether || len(list) > 0 && list[len(list)-1].Place >= a.Place
 		list = append(list, a)
@@ -254,7 +267,9 @@ func (x *change) gone(s parley.Seq) bool { return x.Flags&FlagDeleted != 0 || x.
 func (x *change) expired(s parley.Seq) bool { return x.list.Expired()&(1<<(s%AmendedTogether)) != 0 }
 
 // fits reports whether the row has room for so many bytes more.
-func (x *change) fits(more int) bool { return x.at == nil || len(x.at.Row())+more <= amendmentsMax }
+func (x *change) fits(more int) bool {
+	return x.at == nil || len(x.at.Row())-x.list.annotationsSize()+more <= amendmentsMax
+}
 
 // store writes the row. link makes the command a message of the companion, which holds
 // the body.
@@ -458,7 +473,7 @@ func (m *Machine) deleted(tx *engine.Tx, at *engine.Conversation, x *change, c *
 	tx.Erase(at, parley.SeqRange{From: t.Seq, To: t.Seq})
 	closeReplies(tx, c.Tenant, t.Conversation, parley.SeqRange{From: t.Seq, To: t.Seq})
 	x.eraseEdits(tx, t.Conversation, t.Seq)
-	*x.AmendedMessage = AmendedMessage{Place: x.Place, Flags: FlagDeleted, at: tx.Time()}
+	*x.AmendedMessage = AmendedMessage{Place: x.Place, Flags: FlagDeleted, at: tx.Time(), annotations: x.dropAnnotations(tx, at, t.Seq)}
 	if t.Kind.Counts() {
 		x.Flags, x.Author = FlagDeleted|flagCounted, t.Author
 	}
@@ -574,6 +589,7 @@ func (m *Machine) amended(tx *engine.Tx, at *engine.Conversation, x *change, c *
 // By is what one user alone has changed about a message; nil for nothing.
 func (a *AmendedMessage) By(u, author parley.UserID) *AmendedMessage {
 	own := *a
+	own.annotations = nil
 	own.Reactions = slices.DeleteFunc(slices.Clone(a.Reactions), func(r Reaction) bool { return r.User != u })
 	if author != u {
 		own.Edit = 0

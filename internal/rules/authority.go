@@ -38,12 +38,16 @@ var authority = [...]struct {
 	parley.MaySilence:         {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
 	parley.MaySetSlowMode:     {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
 	parley.MaySetPermissions:  {direct: nobody, group: parley.RoleOwner, channel: parley.RoleOwner},
+	parley.MayPin:             {direct: parley.RoleMember, channel: parley.RoleAdmin}, // see least
 }
 
 // least is the least role for an operation.
 func (c Conversation) least(o parley.Permission) parley.Role {
 	if b := c.fields().get(fieldControls); b != nil && b[atOverrides+o] != 0 {
 		return parley.Role(b[atOverrides+o])
+	}
+	if o == parley.MayPin && c.Kind() != parley.Direct {
+		return c.least(parley.MayDescribe)
 	}
 	rule := &authority[o]
 	switch c.Kind() {

@@ -39,6 +39,11 @@ const (
 	MemberSilenced       ChangeType = 26
 	MemberUnsilenced     ChangeType = 27
 	ConversationUnread   ChangeType = 28 // User has left messages unread
+
+	MessagePinned   ChangeType = 29
+	MessageUnpinned ChangeType = 30
+
+	newestChangeType = MessageUnpinned
 )
 
 // Change is an entry of the Outbox. Apart from an emoji and the external ID of a deleted conversation it holds
@@ -70,6 +75,9 @@ type Change struct {
 	last   parley.Seq // of the conversation, in a ConversationUnread
 
 	externalID string // of a ConversationDeleted, whose row no longer has it
+
+	annotation    string // see AnnotationOf
+	hasAnnotation bool
 }
 
 // Expired returns the messages of a MessagesExpired.
@@ -94,13 +102,14 @@ const (
 	changeSilent     uint8 = 1 // no value
 	changeLast       uint8 = 2 // a sequence (5)
 	changeExternalID uint8 = 3
+	changeAnnotation uint8 = 4 // a personal value, which may be empty
 )
 
 func validChangeField(tag uint8, value []byte) bool {
 	if tag == changeExternalID {
 		return len(value) > 0 && len(value) <= KeyMax
 	}
-	return tag == changeSilent && len(value) == 0 || tag == changeLast && len(value) == 5
+	return tag == changeSilent && len(value) == 0 || tag == changeLast && len(value) == 5 || tag == changeAnnotation
 }
 
 // IsSilent reports whether a change is the creation of a message that causes no notification.
@@ -143,6 +152,9 @@ func (c *Change) appendTo(b []byte) []byte {
 	}
 	if c.externalID != "" {
 		f = f.with(changeExternalID, []byte(c.externalID))
+	}
+	if c.hasAnnotation {
+		f = f.with(changeAnnotation, []byte(c.annotation))
 	}
 	if f != nil {
 		b = f.appendTo(b)
@@ -187,9 +199,10 @@ func DecodeChange(c *Change, b []byte) (opens, ok bool) {
 	if len(d.Rest) > 0 {
 		f := d.fields(validChangeField)
 		c.silent, c.externalID = f.has(changeSilent), string(f.get(changeExternalID))
+		c.annotation, c.hasAnnotation = string(f.get(changeAnnotation)), f.has(changeAnnotation)
 		if last := f.get(changeLast); last != nil {
 			c.last = parley.Seq(u40(last))
 		}
 	}
-	return c.opens, d.Whole() && c.Type != 0 && c.Type <= ConversationUnread
+	return c.opens, d.Whole() && c.Type != 0 && c.Type <= newestChangeType
 }

@@ -157,7 +157,7 @@ func (x ControlChange) applyTo(c parley.Controls, kind parley.ConversationKind) 
 // of a channel have no place in its row, so they cannot be given more than they have.
 func CanOverride(kind parley.ConversationKind, p parley.Permission, role parley.Role) bool {
 	switch {
-	case p < parley.MaySend || p > parley.MayLeave || role > nobody:
+	case !p.Overridable() || role > nobody:
 		return false
 	case role == 0 || kind == parley.Group:
 		return true

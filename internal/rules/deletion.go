@@ -203,7 +203,7 @@ func (*Machine) RowStays(row []byte) []byte {
 		return row[:1]
 	case rowFollower:
 		if f, err := DecodeFollower(row); err == nil {
-			f.Reacted = nil
+			f.Reacted, f.Annotated = nil, nil
 			return f.encode()
 		}
 	case ConversationVersion:

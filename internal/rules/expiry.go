@@ -95,6 +95,7 @@ func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if len(x.Sent) == 0 {
 		return engine.Result{Version: row.Version()}
 	}
+	listed := len(row.fields().get(fieldListed))
 	y := blockOf(tx, x.Conversation, x.Messages.From)
 	fresh := y.expire(tx, at, x)
 	if len(fresh) == 0 {
@@ -109,6 +110,9 @@ func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	y.store(tx, false)
 	row = showBlockers(tx, at, 0)
 	m.tell(tx, Told{Conversation: x.Conversation, Version: row.Version(), command: c, Expired: fresh, blockers: true}, row)
+	if len(row.fields().get(fieldListed)) != listed { // the members' states have changed
+		m.tell(tx, Told{Conversation: x.Conversation, Version: row.Version(), command: c}, row)
+	}
 	return engine.Result{Version: row.Version()}
 }
 
@@ -128,6 +132,7 @@ func (x *change) expire(tx *engine.Tx, at *engine.Conversation, e *Expiry) []par
 			if changed {
 				x.AmendedMessage = &x.list[i]
 				x.eraseEdits(tx, e.Conversation, seq)
+				x.dropAnnotations(tx, at, seq)
 				x.list = slices.Delete(x.list, i, i+1)
 			}
 		}

@@ -29,6 +29,9 @@ type Follower struct {
 	Version parley.Version
 	settled parley.Seq
 	Reacted []Reacted
+
+	Annotated          []OwnAnnotation
+	annotationsSettled parley.Seq
 }
 
 // Reacted is a follower's reaction to one message.
@@ -56,7 +59,7 @@ func (f *Follower) encode() []byte {
 	for _, r := range f.Reacted {
 		b = AppendText(append40(b, uint64(r.Seq)), r.Emoji)
 	}
-	return b
+	return f.appendAnnotated(b)
 }
 
 // DecodeFollower reads the row of a FollowerOf companion.
@@ -69,7 +72,12 @@ func DecodeFollower(b []byte) (f Follower, err error) {
 	}
 	last := f.settled
 	for len(d.Rest) > 0 && !d.Bad {
-		r := Reacted{parley.Seq(d.u40()), d.Text()}
+		seq := parley.Seq(d.u40())
+		if seq == 0 {
+			f.readAnnotated(&d)
+			break
+		}
+		r := Reacted{seq, d.Text()}
 		d.Bad = d.Bad || r.Seq <= last
 		f.Reacted, last = append(f.Reacted, r), r.Seq
 	}
@@ -365,7 +373,15 @@ func (m *Machine) reactInChannel(tx *engine.Tx, c *engine.Command, t *Target, em
 			f.Reacted = slices.Delete(f.Reacted, 0, 1)
 		}
 	}
-	x.Version, x.Kind = row.Version()+1, t.Kind // devices learn it with the next change
+	x.Version = row.Version() + 1 // devices learn it with the next change
+	return m.countedInChannel(tx, c, t, &x, f)
+}
+
+// countedInChannel stores a message's new counts and the actor's row, and notifies only the actor.
+func (m *Machine) countedInChannel(tx *engine.Tx, c *engine.Command, t *Target, x *change, f *following) engine.Result {
+	at, row := conversationIn(tx, c, t.Conversation)
+	staff := row.Member(t.Actor)
+	x.Kind = t.Kind
 	if row[atRowFlags]&flagAnswered == 0 {
 		row = tx.Alter(at)
 		row[atRowFlags] |= flagAnswered

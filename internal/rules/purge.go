@@ -111,6 +111,7 @@ func (*Machine) purgeMessages(tx *engine.Tx, c *engine.Command, d Decoder) engin
 		x.AmendedMessage = &a
 		if r.Contains(seq) {
 			x.eraseEdits(tx, id, seq)
+			x.dropAnnotations(tx, at, seq)
 		}
 		return r.Contains(seq)
 	})

@@ -7,7 +7,7 @@ import "github.com/parleychat/parley"
 // writes are the permissions that every freeze withholds. The backend's freeze and a silence withhold all but exempt.
 const (
 	writes parley.Permissions = 1<<parley.MaySend | 1<<parley.MayAttach | 1<<parley.MayReact | 1<<parley.MayEdit |
-		1<<parley.MayDelete | 1<<parley.MayMentionEveryone
+		1<<parley.MayDelete | 1<<parley.MayMentionEveryone | 1<<parley.MayPin
 	exempt parley.Permissions = 1<<parley.MayRead | 1<<parley.MayLeave | 1<<parley.MayDeleteAny
 
 	// locked includes the policy, which sets the defaults, and with it encryption, which ends notices.

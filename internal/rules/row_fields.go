@@ -18,8 +18,10 @@ const (
 	fieldSilences        uint8 = 4 // userValues: when each silence ends
 	fieldReminders       uint8 = 5 // userValues: the first unread sequence at each member's last reminder
 	fieldBackendSilences uint8 = 6 // userValues: those of fieldSilences that the backend has set
+	fieldListed          uint8 = 7 // see annotation_list.go
 
-	rowFieldsMax = 2 + 6*fieldHeaderSize + controlsSize + noticesSizeMax + (2*SilencesMax+RemindedBelow)*userValueSize
+	rowFieldsMax = 2 + 7*fieldHeaderSize + controlsSize + noticesSizeMax + (2*SilencesMax+RemindedBelow)*userValueSize +
+		listingsMax*listingSize
 )
 
 func validRowField(tag uint8, value []byte) bool {
@@ -34,6 +36,8 @@ func validRowField(tag uint8, value []byte) bool {
 		return userValues(value).valid(SilencesMax)
 	case fieldReminders:
 		return userValues(value).valid(RemindedBelow)
+	case fieldListed:
+		return validListings(value)
 	}
 	return false
 }

@@ -96,6 +96,10 @@ const (
 	KindExpireAudit uint8 = 93 // erases its oldest entries
 
 	KindFail uint8 = 94 // a finish whose text is incomplete
+
+	KindAnnotate          uint8 = 95 // sets or removes an annotation
+	KindEncryptedAnnotate uint8 = 96 // sets one that is an entry of the group log
+	KindUnannotate        uint8 = 97 // removes an erased user's annotations
 )
 
 // systemHeaderSize is what remains of an erased system message with a text: its conversation and its actor.
@@ -218,6 +222,13 @@ func init() {
 		KindExpireAudit: {name: "expire-audit", since: Version6, load: loadInternal, apply: (*Machine).expireAudit},
 
 		KindFail: {name: "fail", since: Version6, load: loadRow | loadTarget, apply: (*Machine).finish, event: finished, stays: TargetSize},
+
+		KindAnnotate: {name: "annotate", since: Version6, load: loadRow | loadTarget | loadOwnFollower,
+			apply: (*Machine).annotate, event: annotationChanged, system: showAnnotate},
+		KindEncryptedAnnotate: {name: "encrypted-annotate", since: Version6, load: loadRow | loadTarget | loadGroupLog,
+			apply: (*Machine).annotate, event: annotationChanged, stays: annotateHeaderSize},
+		KindUnannotate: {name: "unannotate", since: Version6, load: loadRow | loadTarget | loadOwnFollower | loadGroupLog,
+			apply: (*Machine).unannotate},
 	}
 }
 

@@ -51,6 +51,7 @@ type Told struct {
 	command   *engine.Command // valid inside Apply
 	also      parley.UserID   // told, though no member any longer
 	only      parley.UserID   // told alone
+	except    parley.UserID   // not told of an Amendment
 	regrouped bool            // members joined or left with it
 	blockers  bool            // also told to members who block the peer
 	from, to  int             // of To, in effects.users
@@ -138,6 +139,9 @@ type Amendment struct {
 	Card   string        // that the message has with Body
 	By     parley.UserID // zero where the operator deleted it
 	Emoji  string        // what By answers with now, empty for nothing; else not set
+
+	Annotated parley.AnnotationType // whose values have changed, or 0; By is then zero
+	Own       bool                  // it is only for the user who annotated, and has their personal values
 }
 
 // tellAmended notes that a message was changed.
@@ -155,7 +159,8 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *Target, x *change, c *engine.Com
 
 // Amended is what a reader sees of it.
 func (a *AmendedMessage) Amended(reader parley.UserID) parley.Amended {
-	out := parley.Amended{Version: a.Version, Deleted: a.Flags&FlagDeleted != 0, Reactions: slices.Clone(a.Counts)}
+	out := parley.Amended{Version: a.NewestVersion(), Deleted: a.Flags&FlagDeleted != 0, Reactions: slices.Clone(a.Counts)}
+	out.Annotations = a.shownAnnotations(reader)
 	if a.edits() > 0 && a.at != 0 {
 		out.EditedAt = TimeOf(a.at)
 	}
@@ -186,7 +191,8 @@ func (x *Effects) members(t *Told, row Conversation) (from, to int) {
 	}
 	from = len(x.users)
 	for i := range row.Members() {
-		if who := row.Place(i); who.Role() != 0 && (!who.Flag(FlagBlocks) || t.blockers) && (t.Amendment == nil || who.BelongsAt(t.Amendment.Seq)) {
+		if who := row.Place(i); who.Role() != 0 && (!who.Flag(FlagBlocks) || t.blockers) &&
+			(t.Amendment == nil || who.BelongsAt(t.Amendment.Seq) && who.User() != t.except) {
 			x.users = append(x.users, who.User())
 		}
 	}
