@@ -36,6 +36,22 @@ var annotationTypes = map[parley.AnnotationType]*annotationType{
 		set:     outcome{MessagePinned, parley.EventPinned},
 		removed: outcome{MessageUnpinned, parley.EventUnpinned},
 	},
+	parley.AnnotationVote: {
+		personal: true,
+		secret:   true,
+		accepts:  isVote,
+		refusal:  needs(parley.MayReact),
+		endedBy:  parley.AnnotationPollClosed,
+		set:      outcome{change: PollVoted},
+		removed:  outcome{change: PollVoted},
+	},
+	parley.AnnotationPollClosed: {
+		permanent: true,
+		secret:    true,
+		accepts:   isSwitch,
+		refusal:   closingRefusal,
+		set:       outcome{change: PollClosed},
+	},
 }
 
 func (t *annotationType) outcomeOf(value []byte) outcome {

@@ -42,8 +42,10 @@ const (
 
 	MessagePinned   ChangeType = 29
 	MessageUnpinned ChangeType = 30
+	PollVoted       ChangeType = 31 // or a vote was retracted; Actor is zero if the poll is anonymous
+	PollClosed      ChangeType = 32
 
-	newestChangeType = MessageUnpinned
+	newestChangeType = PollClosed
 )
 
 // Change is an entry of the Outbox. Apart from an emoji and the external ID of a deleted conversation it holds
