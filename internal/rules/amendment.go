@@ -423,9 +423,9 @@ func over(tx *engine.Tx, at int64, seconds uint32) bool {
 // delete takes a message away for everyone: its author's own, or another's in the view
 // of an admin. It keeps its sequence.
 func (m *Machine) delete(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
-	t := d.Target()
+	t, root := d.Target(), d.root()
 	switch {
-	case !d.Whole():
+	case !d.Whole() || root != 0 && !enabled(tx, Version6):
 		return refuse(parley.BadRequest)
 	case t.Actor.IsZero():
 		return m.deleteAny(tx, c, &t)
@@ -470,15 +470,27 @@ func (m *Machine) deleteAny(tx *engine.Tx, c *engine.Command, t *Target) engine.
 
 // deleted ends a deletion that is allowed.
 func (m *Machine) deleted(tx *engine.Tx, at *engine.Conversation, x *change, c *engine.Command, t *Target) engine.Result {
+	root, counted := rootOf(c), t.Kind.Counts()
+	if root != 0 {
+		reply, ok := threadIn(tx, t.Conversation, root).find(t.Seq)
+		if !ok {
+			return refuse(parley.BadRequest)
+		}
+		counted = !reply.Only
+	}
 	tx.Erase(at, parley.SeqRange{From: t.Seq, To: t.Seq})
 	closeReplies(tx, c.Tenant, t.Conversation, parley.SeqRange{From: t.Seq, To: t.Seq})
 	x.eraseEdits(tx, t.Conversation, t.Seq)
 	*x.AmendedMessage = AmendedMessage{Place: x.Place, Flags: FlagDeleted, at: tx.Time(), annotations: x.dropAnnotations(tx, at, t.Seq)}
-	if t.Kind.Counts() {
+	if counted {
 		x.Flags, x.Author = FlagDeleted|flagCounted, t.Author
 	}
-	uncount(tx, at, t)
-	return m.amended(tx, at, x, c, t, false)
+	uncount(tx, at, t, counted)
+	r := m.amended(tx, at, x, c, t, false)
+	if root != 0 {
+		removeReplies(tx, at, root, parley.SeqRange{From: t.Seq, To: t.Seq})
+	}
+	return r
 }
 
 // eraseEdits has the bodies that a message was given leave the disk, and its encrypted reactions. The
@@ -497,7 +509,7 @@ func (x *change) eraseEdits(tx *engine.Tx, c parley.ConversationID, s parley.Seq
 }
 
 // uncount has a message that is gone count no longer as unread, and mention nobody.
-func uncount(tx *engine.Tx, at *engine.Conversation, t *Target) {
+func uncount(tx *engine.Tx, at *engine.Conversation, t *Target, counted bool) {
 	row := Conversation(tx.Alter(at))
 	row.deleted(t.Seq)
 	free := 0
@@ -506,7 +518,7 @@ func uncount(tx *engine.Tx, at *engine.Conversation, t *Target) {
 		if who.Role() == 0 || who.Read() >= t.Seq {
 			continue
 		}
-		if who.User() != t.Author && who.BelongsAt(t.Seq) && !mutant.On(mutant.DeletionNotCounted) {
+		if counted && who.User() != t.Author && who.BelongsAt(t.Seq) && !mutant.On(mutant.DeletionNotCounted) {
 			who.setGone(who.Gone() + 1)
 		}
 		if n := who.mentionsUpTo(t.Seq); n > 0 && n > who.mentionsUpTo(t.Seq-1) {

@@ -205,7 +205,7 @@ func (m *Machine) tellAnnotated(tx *engine.Tx, t *Target, a *AmendedMessage, typ
 		return
 	}
 	all := Told{Conversation: t.Conversation, Version: row.Version()}
-	all.Amendment = &Amendment{Seq: t.Seq, Amended: a.Amended(parley.UserID{}), Kind: a.Kind, Annotated: typ}
+	all.Amendment = &Amendment{Seq: t.Seq, Amended: a.Amended(parley.UserID{}), Kind: a.Kind, Annotated: typ, HasThread: a.HasThread()}
 	if annotationTypes[typ].personal && !row.Member(t.Actor).None() {
 		own := *all.Amendment
 		own.Annotations, own.Own = a.shownAnnotations(t.Actor), true

@@ -52,6 +52,7 @@ var annotationTypes = map[parley.AnnotationType]*annotationType{
 		refusal:   closingRefusal,
 		set:       outcome{change: PollClosed},
 	},
+	parley.AnnotationThread: {survives: true}, // see markRoot
 }
 
 func (t *annotationType) outcomeOf(value []byte) outcome {

@@ -88,10 +88,11 @@ type Mark struct {
 	User         parley.UserID
 	Delivered    parley.Seq
 	Read         parley.Seq
-	Ordinal      parley.Ordinal // at read
-	Own          uint64         // the user's counting messages up to read
-	Gone         uint32         // the others' that counted, behind read, and were deleted
-	Deletions    uint32         // of the conversation, when gone was looked up
+	Ordinal      parley.Ordinal   // at read
+	Own          uint64           // the user's counting messages up to read
+	Gone         uint32           // the others' that counted, behind read, and were deleted
+	Deletions    uint32           // of the conversation, when gone was looked up
+	Scope        parley.ReadScope // needs Version6 unless it is 0
 }
 
 // AppendUser appends the body of a user command.
@@ -176,12 +177,16 @@ func AppendSend(b []byte, from parley.UserID, d *parley.Draft) []byte {
 	if d.Extras.Empty() {
 		return append(append(b, byte(d.Kind)), d.Body...)
 	}
-	kind, x := byte(d.Kind)|flagIf(noticeBit, d.Notice), d.Extras
-	x.Notice = false
-	if x.Empty() {
-		return append(append(b, kind), d.Body...)
+	x := d.Extras
+	x.Notice, x.Thread, x.ThreadOnly = false, 0, false // the header has these
+	b = append(b, byte(d.Kind)|flagIf(noticeBit, d.Notice)|flagIf(replyBit, d.Thread != 0)|flagIf(extrasBit, !x.Empty()))
+	if d.Thread != 0 {
+		b = appendReplyHeader(b, &d.Extras)
 	}
-	return append(appendExtras(append(b, kind|extrasBit), &x), d.Body...)
+	if !x.Empty() {
+		b = appendExtras(b, &x)
+	}
+	return append(b, d.Body...)
 }
 
 // AppendMark appends the body of a mark command.
@@ -191,17 +196,20 @@ func AppendMark(b []byte, m Mark) []byte {
 	b = binary.AppendUvarint(b, uint64(m.Read))
 	b = binary.AppendUvarint(b, uint64(m.Ordinal))
 	b = binary.AppendUvarint(b, m.Own)
-	if m.Deletions == 0 {
-		return b
+	if m.Deletions != 0 {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(m.Gone)), uint64(m.Deletions))
 	}
-	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(m.Gone)), uint64(m.Deletions))
+	if m.Scope != parley.ReadFlat {
+		b = append(b, byte(m.Scope))
+	}
+	return b
 }
 
 // The size of a mark's body, whose numbers are of 1 to 10 bytes each, the last two of
 // at most 5.
 const (
 	MarkSizeMin = 16 + 16 + 4
-	MarkSizeMax = 16 + 16 + 4*binary.MaxVarintLen64 + 2*binary.MaxVarintLen32
+	MarkSizeMax = 16 + 16 + 4*binary.MaxVarintLen64 + 2*binary.MaxVarintLen32 + 1
 )
 
 func (d *Decoder) mark() Mark {
@@ -210,9 +218,13 @@ func (d *Decoder) mark() Mark {
 		Delivered: parley.Seq(d.Varint()), Read: parley.Seq(d.Varint()),
 		Ordinal: parley.Ordinal(d.Varint()), Own: d.Varint(),
 	}
-	if len(d.Rest) > 0 {
+	if len(d.Rest) > 1 {
 		k.Gone, k.Deletions = d.varint32(), d.varint32()
 		d.Bad = d.Bad || k.Deletions == 0
+	}
+	if len(d.Rest) == 1 {
+		k.Scope = parley.ReadScope(d.U8())
+		d.Bad = d.Bad || k.Scope != parley.ReadTimeline && k.Scope != parley.ReadAll
 	}
 	return k
 }
@@ -229,24 +241,33 @@ func bodyHash(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
 // SendHash is what is kept of a body, to tell a repeat from another message
 // under the same number: CRC-32C of kind, extras and body.
-func SendHash(body []byte) uint32 { return bodyHash(withoutMarkdown(body)[SendHeaderSize-1:]) }
+func SendHash(body []byte) uint32 {
+	body = withoutMarkdown(body)
+	if isReply(body) && len(body) >= replyHeaderSize { // without the root's author, whom the sender does not name
+		return crc32.Update(bodyHash(body[SendHeaderSize-1:atRootAuthor]), castagnoli, body[replyHeaderSize:])
+	}
+	return bodyHash(body[SendHeaderSize-1:])
+}
 
 // SendOf reads a send's fixed part.
 func SendOf(body []byte) (from parley.UserID, stream parley.StreamID, number parley.Number, kind parley.Kind) {
 	return parley.UserID(body[16:32]), parley.StreamID(binary.LittleEndian.Uint64(body[32:])),
-		parley.Number(binary.LittleEndian.Uint32(body[40:])), parley.Kind(body[44] &^ (extrasBit | noticeBit))
+		parley.Number(binary.LittleEndian.Uint32(body[40:])), parley.Kind(body[44] &^ (extrasBit | noticeBit | replyBit))
 }
 
 // ContentOf reads what stands behind a send's fixed part.
 func ContentOf(body []byte) (x parley.Extras, content []byte, ok bool) {
-	if body[44]&extrasBit == 0 {
+	if body[44]&(extrasBit|replyBit) == 0 {
 		x.Notice = IsNotice(body)
 		return x, body[SendHeaderSize:], true
 	}
-	d := Decoder{Rest: body[SendHeaderSize:]}
-	x = d.extras()
+	d := Decoder{Rest: afterHeader(body)}
+	if body[44]&extrasBit != 0 {
+		x = d.extras()
+	}
 	x.Notice = IsNotice(body)
-	return x, d.Rest, !d.Bad
+	x.Thread, x.ThreadOnly = replyOf(body)
+	return x, d.Rest, !d.Bad && isReply(body) == (x.Thread != 0)
 }
 
 // FilesOf are the files that the message shows which a command sends, or the parts of a handshake.
@@ -273,6 +294,7 @@ func MessageOf(c parley.ConversationID, m *engine.Message) (parley.Message, bool
 		out.From, out.Stream, out.Number, out.Kind = SendOf(m.Body)
 		out.Deleted = m.Erased
 		if m.Erased {
+			out.Thread, out.ThreadOnly = replyOf(m.Body)
 			return out, true
 		}
 		ok := false

@@ -167,7 +167,7 @@ func (g GroupState) CheckSend(body []byte) parley.Code {
 // skipExtras returns the content of a valid send command, and whether it has metadata or a card. Unlike
 // ContentOf, it does not allocate.
 func skipExtras(body []byte) (content []byte, metadata bool) {
-	d := Decoder{Rest: body[SendHeaderSize:]}
+	d := Decoder{Rest: afterHeader(body)}
 	if body[SendHeaderSize-1]&extrasBit == 0 {
 		return d.Rest, false
 	}

@@ -46,7 +46,7 @@ func (m *Machine) evict(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 	case row.Full() || who.Role() != 0 && row.Kind() != parley.Direct:
 		return refuse(parley.NotAllowed)
 	}
-	who = who.in(tx.Alter(at))
+	who = who.in(tx.Alter(at)).clearThreads(tx, at, CountMax)
 	who.SetFlag(FlagErased, true)
 	row = who.Row
 	if row.Kind() != parley.Direct {

@@ -14,6 +14,7 @@ import (
 //
 //	conversation (16) from (8) to (8) seen (8) next (4)
 //	sent: to its end, each user (16) and which of the block (8)
+//	[thread (5)]
 //
 // The messages are the first ones of a term, and of one block of AmendedTogether. Where from
 // and to are 0 there are none. seen is the last message when it was looked up, and next the
@@ -23,13 +24,39 @@ type Expiry struct {
 	Messages     parley.SeqRange
 	Seen         parley.Seq
 	Next         uint32
-	Sent         []Authored // of the messages, those that users have sent
+	Sent         []Authored // of the messages, those that users have sent; thread-only replies have the zero user
+	Thread       parley.Seq // the root of all replies among them, or 0
 }
 
 // Authored is which messages of a block are a user's: a bit each, the lowest for the first.
 type Authored struct {
 	User  parley.UserID
 	Which uint64
+}
+
+// Add extends the messages by the next one of their block. It reports false, and adds nothing, for a reply
+// in a second thread, because a command can load the row of only one.
+func (x *Expiry) Add(m *engine.Message) bool {
+	if m.Kind != KindSend { // system messages stay
+		x.Messages.To = m.Seq
+		return true
+	}
+	from, _, _, _ := SendOf(m.Body)
+	root, only := replyOf(m.Body)
+	if root != 0 && x.Thread != 0 && root != x.Thread {
+		return false
+	}
+	if only {
+		from = parley.UserID{}
+	}
+	i := slices.IndexFunc(x.Sent, func(a Authored) bool { return a.User == from })
+	if i < 0 {
+		i = len(x.Sent)
+		x.Sent = append(x.Sent, Authored{User: from})
+	}
+	x.Sent[i].Which |= 1 << (m.Seq % AmendedTogether)
+	x.Messages.To, x.Thread = m.Seq, max(x.Thread, root)
+	return true
 }
 
 // AppendTo appends the body of an expire command.
@@ -39,7 +66,7 @@ func (x *Expiry) AppendTo(b []byte) []byte {
 	for _, a := range x.Sent {
 		b = AppendU64(append(b, a.User[:]...), a.Which)
 	}
-	return b
+	return appendRoot(b, x.Thread)
 }
 
 func (d *Decoder) expiry() *Expiry {
@@ -47,6 +74,7 @@ func (d *Decoder) expiry() *Expiry {
 	x.Seen, x.Next = parley.Seq(d.U64()), d.U32()
 	for len(d.Rest) > 0 && !d.Bad {
 		x.Sent = append(x.Sent, Authored{d.User(), d.U64()})
+		x.Thread = d.root()
 	}
 	return x
 }
@@ -70,7 +98,7 @@ func (x *Expiry) valid() bool {
 // their sequences, and count as unread no longer.
 func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	x := d.expiry()
-	if !d.Whole() || !x.valid() {
+	if !d.Whole() || !x.valid() || x.Thread != 0 && !enabled(tx, Version6) {
 		return refuse(parley.BadRequest)
 	}
 	at, row := conversationIn(tx, c, x.Conversation)
@@ -108,9 +136,10 @@ func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	m.changed(tx, x.Conversation, row)
 	row.setAmended(row.Version())
 	y.store(tx, false)
+	wereUnread := x.Thread != 0 && removeReplies(tx, at, x.Thread, x.Messages)
 	row = showBlockers(tx, at, 0)
 	m.tell(tx, Told{Conversation: x.Conversation, Version: row.Version(), command: c, Expired: fresh, blockers: true}, row)
-	if len(row.fields().get(fieldListed)) != listed { // the members' states have changed
+	if wereUnread || len(row.fields().get(fieldListed)) != listed { // the members' states have changed
 		m.tell(tx, Told{Conversation: x.Conversation, Version: row.Version(), command: c}, row)
 	}
 	return engine.Result{Version: row.Version()}
@@ -127,7 +156,7 @@ func (x *change) expire(tx *engine.Tx, at *engine.Conversation, e *Expiry) []par
 			seq := first + parley.Seq(bits.TrailingZeros64(rest))
 			i, changed := x.list.Find(seq)
 			if !changed || x.list[i].Flags&FlagDeleted == 0 {
-				uncount(tx, at, &Target{Seq: seq, Author: a.User})
+				uncount(tx, at, &Target{Seq: seq, Author: a.User}, !a.User.IsZero())
 			}
 			if changed {
 				x.AmendedMessage = &x.list[i]

@@ -25,7 +25,7 @@ const (
 
 // ExtrasMax is the most bytes that they take.
 const ExtrasMax = 1 + 10 + 1 + 16*parley.MentionsMax + 1 + 16*parley.MediaMax + 8 + 2 + parley.MetadataMax +
-	1 + 2 + 4*fieldHeaderSize + parley.CardMax
+	1 + 2 + 4*fieldHeaderSize + parley.CardMax + replyHeaderSize - SendHeaderSize
 
 // The fields of a send.
 const (
@@ -76,7 +76,7 @@ func peekExtras(body []byte) (f fields, what uint8) {
 	if body[SendHeaderSize-1]&extrasBit == 0 {
 		return nil, 0
 	}
-	d := Decoder{Rest: body[SendHeaderSize:]}
+	d := Decoder{Rest: afterHeader(body)}
 	return d.extrasStart()
 }
 

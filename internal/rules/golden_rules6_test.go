@@ -13,7 +13,7 @@ func TestGoldenRules6(t *testing.T) {
 	const path = "testdata/rules6.golden"
 	texts := Info{Metadata: `{"product":42}`, withheld: 2}
 	row := newConversation(parley.DefaultTenant, parley.Direct, texts, 1).joined([]parley.UserID{goldenAnn, goldenBob}, 0)
-	row.Place(0).sent(1)
+	row.Place(0).sent(1, true)
 	row.Place(0).setReplyFailed(true)
 	now := fmt.Appendf(nil, "row direct %x\n", []byte(row))
 	if *update {

@@ -61,7 +61,7 @@ func goldenCommands() map[string][]byte {
 		"remove":  AppendRemove(nil, goldenRoom, goldenAnn, goldenBob),
 		"role":    AppendRole(nil, goldenRoom, goldenAnn, goldenBob, parley.RoleAdmin),
 		"send":    AppendSend(nil, goldenAnn, &draft),
-		"mark":    AppendMark(nil, Mark{goldenRoom, goldenBob, 12, 11, 10, 4, 0, 0}),
+		"mark":    AppendMark(nil, Mark{goldenRoom, goldenBob, 12, 11, 10, 4, 0, 0, parley.ReadFlat}),
 		"prefer":  AppendPrefer(nil, goldenRoom, goldenBob, PreferMute, 1767225600000000),
 		"rename":  AppendRename(nil, goldenRoom, goldenAnn, "tïtle"),
 		"connect": AppendConnect(nil, goldenAnn, &goldenDevice),
@@ -71,7 +71,7 @@ func goldenCommands() map[string][]byte {
 		"beat":    AppendBeat(nil, 1767225600000001, 1767225630000000),
 
 		"send with extras":  AppendSend(nil, goldenAnn, &rich),
-		"mark with deleted": AppendMark(nil, Mark{goldenRoom, goldenBob, 12, 11, 10, 4, 2, 3}),
+		"mark with deleted": AppendMark(nil, Mark{goldenRoom, goldenBob, 12, 11, 10, 4, 2, 3, parley.ReadFlat}),
 		"describe":          AppendLongText(append(AppendActor(nil, goldenRoom, goldenAnn), DescribeText), "änd more"),
 		"govern":            append(AppendActor(nil, goldenRoom, goldenAnn), byte(parley.OpenHistory)),
 		"invite":            AppendU32(AppendU64(append(AppendActor(nil, goldenRoom, goldenAnn), goldenCode[:]...), 1767229200000000), 5),
@@ -159,7 +159,7 @@ func goldenConversation() Conversation {
 	ann.setDelivered(20)
 	ann.setRead(19, 17, 5)
 	for range 6 {
-		ann.sent(20)
+		ann.sent(20, true)
 	}
 	row = append(row, make([]byte, mentionSize)...)
 	row.Member(goldenAnn).mention(20)

@@ -91,6 +91,8 @@ func (*Machine) CheckConversation(row []byte) error {
 		_, err = decodeBans(row)
 	case rowGroupLog:
 		err = checkGroupLog(row)
+	case rowThread:
+		err = Thread(row).check()
 	case rowRoster:
 		_, err = decodeRoster(row)
 	default:
@@ -202,7 +204,7 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 		(extras.Quiet || extras.Metadata != "") && !enabled(tx, Version2) {
 		return refuse(parley.BadRequest)
 	}
-	if (extras.Notice || hasFields(&extras)) && !enabled(tx, Version6) {
+	if (extras.Notice || extras.Thread != 0 || hasFields(&extras)) && !enabled(tx, Version6) {
 		return refuse(parley.BadRequest)
 	}
 	if extras.Streaming && (!enabled(tx, Version5) || !IsPlaceholder(kind, &extras, content)) {
@@ -234,12 +236,17 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 			return refuse(code)
 		}
 	}
+	if extras.Thread != 0 {
+		if code := replyRefusal(tx, at, sender, c.Body); code != parley.OK {
+			return refuse(code)
+		}
+	}
 	if extras.Streaming {
 		if code := openReply(tx, OpenReply{c.Tenant, id, at.Last() + 1, from, tx.Time()}); code != parley.OK {
 			return refuse(code)
 		}
 	}
-	ordinal := sender.Row.Ordinal() + 1
+	ordinal := sender.Row.Ordinal() + parley.Ordinal(one(!extras.ThreadOnly))
 	seq := tx.Link(at, ordinal)
 	if room := streams.Room(stream); room > 0 {
 		sender = sender.in(tx.Resize(at, len(sender.Row)+room))
@@ -256,14 +263,14 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 		first = !sender.TookPart()
 		sender.SetFlag(flagTookPart, enabled(tx, Version2))
 	}
-	sender.sent(seq)
+	sender.sent(seq, !extras.ThreadOnly)
 	streams.Accept(stream, number, seq, hash)
 	woke := row.Dormant()
 	if woke {
 		row.wake(tx, id)
 	}
 	if extras.Quiet {
-		readQuietly(tx, at, from, seq)
+		readQuietly(tx, at, from, seq, !extras.ThreadOnly)
 	}
 	if len(extras.Mentions) > 0 || extras.MentionsEveryone {
 		row = noteMentions(tx, at, from, seq, &extras)
@@ -273,12 +280,17 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 	if mutant.On(mutant.DiskInApply) && tx.OnDisk(at) {
 		row.setVersion(row.Version() + 1)
 	}
+	var readers []parley.UserID
+	if extras.Thread != 0 {
+		row, readers = addReply(tx, at, c.Body, &extras)
+	}
 	if woke || extras.Quiet { // the state alone
 		m.tell(tx, Told{Conversation: id, Version: row.Version(), command: c}, row)
 	}
 	if !extras.Quiet {
 		if t := m.next(tx); t != nil {
 			t.Conversation, t.Seq, t.Ordinal, t.Version, t.First, t.command = id, seq, ordinal, row.Version(), first, c
+			t.ThreadReaders = readers
 			m.effects.complete(tx, t, row)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // mark raises a member's watermarks.
 func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	k := d.mark()
-	if !d.Whole() {
+	if !d.Whole() || k.Scope != parley.ReadFlat && !enabled(tx, Version6) {
 		return refuse(parley.BadRequest)
 	}
 	at, who := conversationOf(tx, c, k.Conversation, k.User)
@@ -31,8 +31,10 @@ func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 		delivered = k.Read // no more is kept for members of a large group
 	}
 	rose := k.Read > who.Read()
+	raises, threads := rose || delivered > who.Delivered(), row.HasThreads()
+	clears := threads && (k.Scope == parley.ReadAll || k.Scope == parley.ReadFlat && rose) && who.UnreadThreadsUpTo(k.Read)
 	switch {
-	case delivered <= who.Delivered() && !rose, who.Flag(FlagBlocks):
+	case !raises && !clears, who.Flag(FlagBlocks):
 		return engine.Result{Repeat: true, Version: row.Version()}
 	case row.Full():
 		return refuse(parley.NotAllowed)
@@ -43,6 +45,9 @@ func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 			return refuse(parley.Unavailable) // something was deleted since that was looked up
 		}
 		gone = k.Gone
+	}
+	if clears {
+		who = who.clearThreads(tx, at, k.Read)
 	}
 	before := who.Delivered()
 	who = who.in(tx.Alter(at))
@@ -65,8 +70,14 @@ func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	if rose {
 		emitRead(tx, &k, row)
 	}
+	if clears && !rose { // the state
+		m.tell(tx, Told{Conversation: k.Conversation, Version: row.Version(), command: c, only: k.User}, row)
+	}
+	if !raises {
+		return engine.Result{Version: row.Version()}
+	}
 	if t := m.next(tx); t != nil {
-		t.Conversation, t.Version, t.command = k.Conversation, row.Version(), c
+		t.Conversation, t.Version, t.HasThreads, t.command = k.Conversation, row.Version(), threads, c
 		t.Marker, t.Marks, t.ReadRose, t.Delivered, t.Last = k.User, who.ShownMarks(), rose, delivered > before, last
 		if large {
 			t.only = k.User // the others ask: each telling all would be the square of the members
@@ -79,7 +90,7 @@ func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 // GoneIn is how many messages of a range, in a block from first on, counted and are gone.
 func (a *AmendedMessage) GoneIn(r parley.SeqRange, first parley.Seq) uint32 {
 	switch {
-	case a.Place == PlaceExpired:
+	case a.Place == PlaceExpired && !a.Author.IsZero(): // zero stands for thread-only replies
 		return uint32(bits.OnesCount64(a.expired & BitsOf(r, first)))
 	case a.Flags&flagCounted != 0 && r.Contains(first+parley.Seq(a.Place)):
 		return 1

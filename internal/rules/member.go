@@ -131,7 +131,7 @@ func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		return refuse(parley.NotAllowed)
 	}
 	seq := tx.Link(at, by.Row.Ordinal())
-	gone = gone.in(tx.Alter(at))
+	gone = gone.in(tx.Alter(at)).clearThreads(tx, at, CountMax)
 	wasOwner := gone.Role() == parley.RoleOwner
 	gone.end(seq)
 	gone.setLeft(gone.Row.Version() + 1) // the one that the change brings
@@ -284,7 +284,7 @@ func (m *Machine) block(
 ) engine.Result {
 	last := at.Last()
 	if on {
-		by = by.in(tx.Alter(at))
+		by = by.in(tx.Alter(at)).clearThreads(tx, at, CountMax)
 		by.SetFlag(FlagBlocks, true)
 		by.SetFlag(FlagUnread, false)
 		by.shut(last)

@@ -21,5 +21,5 @@ func noteMentions(tx *engine.Tx, at *engine.Conversation, from parley.UserID, se
 			b.places[b.last().At+atMentions]++
 		}
 	}
-	return replace(tx, at, append(b.places, b.parts...))
+	return replace(tx, at, append(append(b.places, b.parts...), row.unreadEntries()...))
 }

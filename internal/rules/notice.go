@@ -67,9 +67,14 @@ func (m *Machine) notice(tx *engine.Tx, c *engine.Command) engine.Result {
 	case x.MentionsEveryone && row.Kind() != parley.Group:
 		return refuse(parley.NotAllowed)
 	}
+	if x.Thread != 0 {
+		if code := replyRefusal(tx, at, Member{}, c.Body); code != parley.OK {
+			return refuse(code)
+		}
+	}
 	notices := make([]byte, 5+len(streams)+streams.Room(stream))
 	copy(notices[5:], streams)
-	ordinal := row.Ordinal() + 1
+	ordinal := row.Ordinal() + parley.Ordinal(one(!x.ThreadOnly))
 	seq := tx.Link(at, ordinal)
 	put40(notices, uint64(seq))
 	engine.Streams(notices[5:]).Accept(stream, number, seq, hash)
@@ -77,10 +82,14 @@ func (m *Machine) notice(tx *engine.Tx, c *engine.Command) engine.Result {
 	row.setOrdinal(ordinal)
 	row.setActive(tx.Time())
 	if author := row.Member(from); !author.None() { // it is not unread for them
-		author.sent(seq)
+		author.sent(seq, !x.ThreadOnly)
 	}
 	row = schedule(tx, at, noteMentions(tx, at, from, seq, &x), m.obeyed(tx).Retention)
 	m.changed(tx, id, row)
-	m.tell(tx, Told{Conversation: id, Seq: seq, Ordinal: ordinal, Version: row.Version(), command: c}, row)
+	told := Told{Conversation: id, Seq: seq, Ordinal: ordinal, Version: row.Version(), command: c}
+	if x.Thread != 0 {
+		row, told.ThreadReaders = addReply(tx, at, c.Body, &x)
+	}
+	m.tell(tx, told, row)
 	return engine.Result{Seq: seq, Version: row.Version()}
 }

@@ -18,12 +18,15 @@ func ImportedAuthor(row Conversation, body []byte) Member {
 }
 
 // readQuietly advances to a quiet message the members who had nothing unread before it.
-// The message is already counted in the row.
-func readQuietly(tx *engine.Tx, at *engine.Conversation, from parley.UserID, seq parley.Seq) {
+// The message is already counted in the row, if it counts.
+func readQuietly(tx *engine.Tx, at *engine.Conversation, from parley.UserID, seq parley.Seq, counts bool) {
 	row := Conversation(tx.Alter(at))
 	for i := range row.Members() {
 		who := row.Place(i)
-		if who.Role() != 0 && !who.Flag(FlagBlocks) && who.Counts().Unread() == one(who.User() != from) {
+		if who.Mentions() > 0 && row.HasThreads() { // a thread-only reply can mention a member whose count is 0
+			continue
+		}
+		if who.Role() != 0 && !who.Flag(FlagBlocks) && who.Counts().Unread() == one(counts && who.User() != from) {
 			who.setDelivered(seq)
 			who.setRead(seq, row.Ordinal(), who.Own())
 			who.setGone(0)

@@ -32,7 +32,7 @@ import (
 // then title, description and picture, each a length (2) and bytes; of those a direct
 // conversation has none. Then the invites, 44
 // bytes each (see invite), the members' places, 72 bytes each, and the parts of them
-// whose length differs, in the same order.
+// whose length differs, in the same order. The unread entries of threads come last.
 //
 //	0      16     17      18      26          31     36        41
 //	+------+------+-------+-------+-----------+------+---------+-----
@@ -378,9 +378,9 @@ func (m Member) setRead(s parley.Seq, o parley.Ordinal, own uint64) {
 	put40(m.Row[m.At+atOwnAtRead:], own)
 }
 
-// sent counts a message of his.
-func (m Member) sent(s parley.Seq) {
-	put40(m.Row[m.At+atOwn:], m.Own()+1)
+// sent records a message of the member. A thread-only reply does not count.
+func (m Member) sent(s parley.Seq, counts bool) {
+	put40(m.Row[m.At+atOwn:], m.Own()+one(counts))
 	put40(m.Row[m.At+atLastOwn:], uint64(s))
 	m.setReplyFailed(false)
 }
@@ -444,7 +444,7 @@ const PlacesMax = 10_000
 const growMax = 1 << 20
 
 const _ = uint(engine.RowMax - growMax - PlacesMax*(engine.StreamsMax*engine.StreamSize+4) -
-	rowFieldsMax - groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize)
+	rowFieldsMax - groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize - UnreadEntriesMax*unreadEntrySize)
 
 // mayGrow reports whether there is room for newcomers, so many of whom need a place.
 func (c Conversation) mayGrow(newcomers, places int) bool {
@@ -524,7 +524,7 @@ func (c Conversation) joinedOpen(users []parley.UserID, seq parley.Seq, dated, s
 	out := Conversation(b.places)
 	binary.LittleEndian.PutUint16(out[atMembers:], uint16((len(out)-c.Places())/memberSize))
 	out.setPresent(c.Present() + len(users))
-	return append(out, b.parts...)
+	return append(append(out, b.parts...), c.unreadEntries()...)
 }
 
 // begin has a member begin with the message at seq.
@@ -703,9 +703,13 @@ func CheckConversation(c Conversation) error {
 		}
 		end += m.size()
 	}
+	end += c.unreadCount() * unreadEntrySize
 	if end != len(c) || present != c.Present() {
 		return fmt.Errorf("%w: conversation row is %d bytes, expected %d; it has %d current members, its header says %d",
 			engine.ErrCorrupt, len(c), end, present, c.Present())
+	}
+	if !c.hasValidUnreadEntries() {
+		return fmt.Errorf("%w: invalid unread threads in a conversation row", engine.ErrCorrupt)
 	}
 	return nil
 }

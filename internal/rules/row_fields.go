@@ -19,9 +19,10 @@ const (
 	fieldReminders       uint8 = 5 // userValues: the first unread sequence at each member's last reminder
 	fieldBackendSilences uint8 = 6 // userValues: those of fieldSilences that the backend has set
 	fieldListed          uint8 = 7 // see annotation_list.go
+	fieldThreads         uint8 = 8 // see thread_unread.go
 
-	rowFieldsMax = 2 + 7*fieldHeaderSize + controlsSize + noticesSizeMax + (2*SilencesMax+RemindedBelow)*userValueSize +
-		listingsMax*listingSize
+	rowFieldsMax = 2 + 8*fieldHeaderSize + controlsSize + noticesSizeMax + (2*SilencesMax+RemindedBelow)*userValueSize +
+		listingsMax*listingSize + 2
 )
 
 func validRowField(tag uint8, value []byte) bool {
@@ -38,6 +39,8 @@ func validRowField(tag uint8, value []byte) bool {
 		return userValues(value).valid(RemindedBelow)
 	case fieldListed:
 		return validListings(value)
+	case fieldThreads:
+		return len(value) == 2 && binary.LittleEndian.Uint16(value) <= UnreadEntriesMax
 	}
 	return false
 }

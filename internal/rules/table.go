@@ -100,6 +100,9 @@ const (
 	KindAnnotate          uint8 = 95 // sets or removes an annotation
 	KindEncryptedAnnotate uint8 = 96 // sets one that is an entry of the group log
 	KindUnannotate        uint8 = 97 // removes an erased user's annotations
+
+	KindMarkThread   uint8 = 98 // a member has read replies of a thread
+	KindFollowThread uint8 = 99 // a member follows a thread, or stops
 )
 
 // systemHeaderSize is what remains of an erased system message with a text: its conversation and its actor.
@@ -150,7 +153,7 @@ func init() {
 		KindJoin: {name: "join", load: loadRow | loadOwnFollower | loadBans,
 			apply: (*Machine).join, event: joined, system: showJoin},
 		KindEdit:   {name: "edit", load: loadRow | loadTarget, apply: (*Machine).edit, event: edited, stays: TargetSize},
-		KindDelete: {name: "delete", load: loadRow | loadTarget | loadGroupLog, apply: (*Machine).delete, event: deleted},
+		KindDelete: {name: "delete", load: loadRow | loadTarget | loadGroupLog | loadThread, apply: (*Machine).delete, event: deleted},
 		KindReact:  {name: "react", load: loadRow | loadTarget | loadOwnFollower, apply: (*Machine).react, event: reactionChanged},
 		KindHide:   {name: "hide", load: loadRow | loadHidden, apply: (*Machine).hide},
 		KindFollow: {name: "follow", load: loadRow | loadFollower | loadBans, apply: (*Machine).follow, event: withUser(MemberAdded)},
@@ -158,7 +161,7 @@ func init() {
 		KindReport: {name: "report", load: loadInternal, apply: (*Machine).report, event: reported, stays: reportHeaderSize},
 		KindErase:  {name: "erase", apply: (*Machine).erase, event: erased, changesUser: true},
 		KindTimer:  {name: "timer", load: loadRow, apply: (*Machine).setTimer, event: updated, system: showTimer},
-		KindExpire: {name: "expire", load: loadRow | loadExpired | loadGroupLog, apply: (*Machine).expire, event: expired},
+		KindExpire: {name: "expire", load: loadRow | loadExpired | loadGroupLog | loadThread, apply: (*Machine).expire, event: expired},
 		KindRules:  {name: "rules", apply: (*Machine).raiseRules},
 
 		KindRetire: {name: "retire", since: Version2, apply: (*Machine).retire, changesUser: true},
@@ -223,17 +226,20 @@ func init() {
 
 		KindFail: {name: "fail", since: Version6, load: loadRow | loadTarget, apply: (*Machine).finish, event: finished, stays: TargetSize},
 
-		KindAnnotate: {name: "annotate", since: Version6, load: loadRow | loadTarget | loadOwnFollower,
+		KindAnnotate: {name: "annotate", since: Version6, load: loadRow | loadTarget | loadOwnFollower | loadGroupLog,
 			apply: (*Machine).annotate, event: annotationChanged, system: showAnnotate},
 		KindEncryptedAnnotate: {name: "encrypted-annotate", since: Version6, load: loadRow | loadTarget | loadGroupLog,
 			apply: (*Machine).annotate, event: annotationChanged, stays: annotateHeaderSize},
 		KindUnannotate: {name: "unannotate", since: Version6, load: loadRow | loadTarget | loadOwnFollower | loadGroupLog,
 			apply: (*Machine).unannotate},
+
+		KindMarkThread:   {name: "mark-thread", since: Version6, load: loadRow | loadThread, apply: (*Machine).markThread},
+		KindFollowThread: {name: "follow-thread", since: Version6, load: loadRow | loadThread, apply: (*Machine).followThread},
 	}
 }
 
 // rows selects what the engine loads from disk before apply: the row whose ID starts the body, and
-// at most engine.CompanionsMax of its companions. The rows of the other tables are always in memory.
+// at most engine.WideCompanionsMax of its companions. The rows of the other tables are always in memory.
 type rows uint16
 
 const (
@@ -247,6 +253,7 @@ const (
 	loadHidden                       // the actor's Hidden messages
 	loadFollower                     // in a channel, the Follower row of the user after the actor
 	loadBans                         // the banned users
+	loadThread                       // the thread of rootOf, and its root's amendments; a send has it if it is a reply
 )
 
 // CommandName returns the name that docs/internals/format gives a kind, or "" if this build has no such command.
@@ -275,9 +282,19 @@ func (*Machine) Conversation(c *engine.Command) (id parley.ConversationID, ok bo
 	return parley.ConversationID(c.Body), true
 }
 
-// Companions implements engine.Companions.
-func (*Machine) Companions(c *engine.Command, ids *[engine.CompanionsMax]parley.ConversationID) (n int) {
+// Companions returns the first of WideCompanions. The engine does not call it.
+func (m *Machine) Companions(c *engine.Command, ids *[engine.CompanionsMax]parley.ConversationID) (n int) {
+	var all [engine.WideCompanionsMax]parley.ConversationID
+	n = m.WideCompanions(c, &all)
+	return copy(ids[:], all[:n])
+}
+
+// WideCompanions implements engine.WideCompanions.
+func (*Machine) WideCompanions(c *engine.Command, ids *[engine.WideCompanionsMax]parley.ConversationID) (n int) {
 	load := commands[c.Kind].load
+	if c.Kind == KindSend && isReply(c.Body) {
+		load |= loadThread
+	}
 	if load <= loadInternal || len(c.Body) < 32 || load&loadTarget != 0 && len(c.Body) < TargetSize {
 		return 0 // nearly always
 	}
@@ -310,11 +327,25 @@ func (*Machine) Companions(c *engine.Command, ids *[engine.CompanionsMax]parley.
 	if load&loadBans != 0 {
 		add(BansOf(id))
 	}
+	if load&loadThread == 0 {
+		return n
+	}
+	if root := rootOf(c); root != 0 {
+		add(ThreadOf(id, root))
+		if block := AmendmentsOf(id, root); block != ids[0] {
+			add(block)
+		}
+	}
 	return n
 }
 
 // Stays implements engine.Machine.
-func (*Machine) Stays(c *engine.Command) int { return cmp.Or(commands[c.Kind].stays, len(c.Body)) }
+func (*Machine) Stays(c *engine.Command) int {
+	if c.Kind == KindSend && isReply(c.Body) {
+		return replyHeaderSize
+	}
+	return cmp.Or(commands[c.Kind].stays, len(c.Body))
+}
 
 func (m *Machine) apply(tx *engine.Tx, c *engine.Command) engine.Result {
 	if from, ok := engine.Rewinds(c); ok {

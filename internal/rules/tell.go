@@ -26,6 +26,11 @@ type Told struct {
 	// First says that with this message its author begins to take part; see SharesIn.
 	First bool
 
+	// HasThreads says, with Marker, that the conversation has had a reply in a thread.
+	HasThreads bool
+	// ThreadReaders are the members for whom the message is unread in its thread. The list may be kept.
+	ThreadReaders []parley.UserID
+
 	// Origin is that of the Batch that brought it, 0 for other calls.
 	Origin uint64
 
@@ -142,6 +147,9 @@ type Amendment struct {
 
 	Annotated parley.AnnotationType // whose values have changed, or 0; By is then zero
 	Own       bool                  // it is only for the user who annotated, and has their personal values
+
+	Thread    parley.Seq // the root, if a reply was deleted
+	HasThread bool       // the message is a root
 }
 
 // tellAmended notes that a message was changed.
@@ -149,7 +157,8 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *Target, x *change, c *engine.Com
 	if m.effects == nil || !tx.Live() {
 		return
 	}
-	a := &Amendment{Seq: t.Seq, Amended: x.Amended(parley.UserID{}), Kind: t.Kind, By: t.Actor, Emoji: emojiOf(c)}
+	a := &Amendment{Seq: t.Seq, Amended: x.Amended(parley.UserID{}), Kind: t.Kind, By: t.Actor, Emoji: emojiOf(c), Thread: rootOf(c)}
+	a.HasThread = x.HasThread()
 	if IsEdit(c.Kind) {
 		r, _ := RevisionOf(c)
 		a.Edited, a.Body, a.Card, a.Failed = true, r.Body, r.Card, r.Failed
