@@ -97,6 +97,9 @@ const methods = {
     "With `name`, a browser saves the download under that name.",
   pictureUrl: "Returns a temporary URL for an uploaded picture. Any other `picture` is returned unchanged and unchecked.",
 
+  supports: "Whether the server offered a feature in the last session.",
+  pinMessage: "Pins a message for all members, or removes its pin. It needs a connection.",
+  pinnedMessages: "The pinned messages that this device can show, the latest pin first.",
   markRead: "Marks the messages up to `seq` as read, by default all. It works offline.",
   markUnread: "Sets or clears a conversation's unread mark on all of the user's devices.",
   mute: "Mutes a conversation on all of the user's devices until a time. Without a time, it unmutes.",

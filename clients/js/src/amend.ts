@@ -1,3 +1,4 @@
+import { amendedAnnotations } from "./annotations.js";
 import type { AmendmentRecord, MessageRecord } from "./store.js";
 import { sameBytes } from "./wire/bytes.js";
 
@@ -34,6 +35,7 @@ function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
     ...(a.editedAt > 0 && { editedAt: a.editedAt }),
     ...(a.body && !m.unreadable && (m.text === undefined ? { data: a.body.data } : { text: a.body.text })),
     ...(a.body && !m.unreadable && (a.body.card || m.card) && { card: a.body.card }),
+    ...((a.annotations || m.annotations) && { annotations: amendedAnnotations(m.annotations, a) }),
     reactions: a.news ? a.reactions.map((r) => ({ ...r, mine: r.emoji === mineOf(m, a.news!) })) : a.reactions,
   };
   return isSame(m, next) ? m : next;
@@ -46,5 +48,6 @@ function mineOf(m: MessageRecord, news: { readonly mine: string | undefined }): 
 
 function isSame(a: MessageRecord, b: MessageRecord): boolean {
   return a.amended === b.amended && a.editedAt === b.editedAt && a.text === b.text && a.card === b.card && sameBytes(a.data, b.data) &&
+    JSON.stringify(a.annotations) === JSON.stringify(b.annotations) &&
     a.failed === b.failed && JSON.stringify(a.reactions ?? []) === JSON.stringify(b.reactions ?? []);
 }

@@ -33,11 +33,14 @@ export interface Place {
   readonly address?: string;
 }
 
-/** Something that a member may be allowed to do. A conversation can override those from `send` to `leave`. */
+/** Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, and `pin`. */
 export type Permission =
   | "read" | "send" | "attach" | "react" | "edit" | "delete" | "mention_everyone"
   | "add_members" | "invite" | "describe" | "set_metadata" | "set_timer" | "leave" | "delete_any"
-  | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions";
+  | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions" | "pin";
+
+/** Something that an older server lacks, or that its operator must turn on. */
+export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews";
 
 /** Restrictions on what the members of a conversation can do. */
 export interface Controls {
@@ -261,12 +264,14 @@ export interface Conversation {
   readonly may?: readonly Permission[];
   /** Set while the user is silenced. A `conversation` event follows when that ends. */
   readonly silencedUntil?: Date;
+  /** The sequences of the pinned messages, the latest pin first. Absent if there are none. */
+  readonly pinnedMessages?: readonly number[];
 }
 
 /** What a message of kind `system` tells. */
 export interface SystemEvent {
   readonly type: "created" | "added" | "removed" | "left" | "role" | "renamed" | "described" | "policy" | "joined" | "timer"
-    | "encrypted" | "encryption_reset" | "unknown" | "frozen" | "unfrozen";
+    | "encrypted" | "encryption_reset" | "unknown" | "frozen" | "unfrozen" | "pinned" | "unpinned";
   readonly users: readonly UserId[];
   readonly role: Role;
   readonly title: string;
@@ -276,6 +281,8 @@ export interface SystemEvent {
   readonly timer?: number;
   /** Set if the app's backend made the change. The message's `from` is empty then. */
   readonly byOperator?: boolean;
+  /** The message that was pinned or unpinned. */
+  readonly seq?: number;
 }
 
 /** One emoji, and who answered a message with it. */
@@ -351,6 +358,8 @@ export interface Message {
   readonly attachments?: readonly Attachment[];
   /** It shows an edit or a reaction of the user that is still queued on this device. */
   readonly pending?: boolean;
+  /** It is pinned for all members. */
+  readonly pinned?: boolean;
 }
 
 /** Sequences that are there, and have nothing to show to this user. */

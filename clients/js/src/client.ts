@@ -1,7 +1,7 @@
 import type {
   AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, StreamedReply,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
-  ControlChange, EditOptions, Failure,
+  ControlChange, EditOptions, Failure, Feature, Message,
 } from "./api.js";
 import type { FileContent, FileDetails, OutgoingFile, SendFileOptions } from "./attachment-api.js";
 import { attachmentKinds, withCaption } from "./attachment.js";
@@ -146,6 +146,11 @@ export class Client implements ClientApi {
     return this.#link.durable;
   }
 
+  /** Whether the server offered a feature in the last session. Without it, the feature's calls reject with `unsupported`. */
+  supports(feature: Feature): boolean {
+    return this.#mirror.features.includes(feature);
+  }
+
   conversations(): readonly Conversation[] {
     return this.#mirror.conversations();
   }
@@ -280,6 +285,17 @@ export class Client implements ClientApi {
 
   async react(id: ConversationId, seq: number, emoji: string): Promise<void> {
     return this.#call("react", id, seq, emoji);
+  }
+
+  /** Pins a message for all members, or removes its pin. It needs a connection. A 51st pin rejects with `too_large`. */
+  async pinMessage(id: ConversationId, seq: number, pinned: boolean): Promise<void> {
+    if (typeof pinned !== "boolean") throw new ParleyError("bad_request", "pinned must be true or false");
+    return this.#call("pinMessage", id, seq, pinned);
+  }
+
+  /** Returns the pinned messages that this device can show, the latest pin first. Offline, it returns those that it holds. */
+  async pinnedMessages(id: ConversationId): Promise<readonly Message[]> {
+    return this.#call("pinnedMessages", id);
   }
 
   async report(id: ConversationId, seqs: readonly number[], reason: string, quotes: readonly string[] = []): Promise<void> {

@@ -6,7 +6,7 @@ export type * from "./search-api.js";
 export type * from "./timeline-api.js";
 export type {
   AmendmentRecord, Changes, ConversationRecord, DraftRecord, ExtrasRecord, LaneRecord, MemberRecord, MessageRecord, MetaRecord, PolicyRecord, ReactionRecord, Saved, Span,
-  Store, TallyRecord, ChangeRecord, FileRecord, SideRecords,
+  Store, TallyRecord, ChangeRecord, FileRecord, SideRecords, AnnotationRecord, Annotations,
 } from "./store.js";
 export { amend, byMessage } from "./amend.js";
 export { attachmentKindOf, readAttachments } from "./attachment.js";

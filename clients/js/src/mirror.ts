@@ -16,6 +16,7 @@ export class Mirror {
   user = "";
   device = "";
   bodyMax = bodyMaxDefault;
+  features: readonly string[] = [];
   connection: Connection = { status: "offline" };
   #list: readonly ConversationView[] = [];
   readonly #byId = new Map<string, ConversationView>();
@@ -62,6 +63,7 @@ export class Mirror {
     const events: AnyEvent[] = [];
     if (p.user !== undefined) this.user = p.user;
     if (p.device !== undefined) this.device = p.device;
+    if (p.features) this.features = p.features;
     if (p.bodyMax) this.bodyMax = p.bodyMax;
     if (p.connection !== undefined) {
       this.connection = p.connection;

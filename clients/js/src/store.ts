@@ -35,6 +35,21 @@ export interface ReactionRecord {
   readonly users: readonly string[];
 }
 
+/** The sum of a message's annotations of one type. Values are in hexadecimal digits. */
+export interface AnnotationRecord {
+  /** Of a type that all members share. */
+  readonly value: string;
+  /** The user's own value, and how many users have one. */
+  readonly mine: string;
+  readonly count: number;
+  readonly tallies: readonly { readonly count: number; readonly users: readonly string[] }[];
+  /** This device cannot decrypt some values. */
+  readonly incomplete: boolean;
+}
+
+/** A message's annotations, by the wire's number of their type. */
+export type Annotations = { readonly [type: number]: AnnotationRecord };
+
 /** A message as it is kept. Times are microseconds since 1970, kinds and roles the numbers of the wire. */
 export interface MessageRecord extends ExtrasRecord {
   readonly conversation: string;
@@ -46,7 +61,7 @@ export interface MessageRecord extends ExtrasRecord {
   readonly data?: Uint8Array;
   readonly unreadable?: "history" | "invalid";
   readonly waiting?: true;
-  readonly event?: { readonly type: number; readonly users: readonly string[]; readonly role: number; readonly title: string; readonly policy?: PolicyRecord | undefined; readonly timer?: number; readonly byOperator?: boolean };
+  readonly event?: { readonly type: number; readonly users: readonly string[]; readonly role: number; readonly title: string; readonly policy?: PolicyRecord | undefined; readonly timer?: number; readonly byOperator?: boolean; readonly seq?: number };
   readonly stream: bigint;
   readonly number: number;
   /** When it was sent elsewhere, if it was brought here. */
@@ -60,6 +75,7 @@ export interface MessageRecord extends ExtrasRecord {
   readonly deleted?: boolean;
   readonly reactions?: readonly ReactionRecord[];
   readonly failed?: boolean;
+  readonly annotations?: Annotations | undefined;
 }
 
 /** What was changed about a message, as it is since. */
@@ -75,6 +91,9 @@ export interface AmendmentRecord {
   /** In news, which are the same for all users: with what this one answers now; undefined
    * where he has not changed that. */
   readonly news?: { readonly mine: string | undefined };
+  /** All that the message has now. A push has the user's own value only for the type `own`. */
+  readonly annotations?: Annotations | undefined;
+  readonly own?: number;
 }
 
 export interface MemberRecord {
@@ -110,6 +129,8 @@ export interface ConversationRecord {
   unscreened?: number | undefined;
   backendOwned?: boolean;
   controls?: Controls | undefined;
+  /** The pinned messages, including those that the user has hidden. */
+  pinnedMessages?: readonly number[];
   /** What the user may do, as the wire's bit set. 0 or absent if no server has said. */
   may?: number;
   /** When the user's silence ends, and what replaces `may` then. */

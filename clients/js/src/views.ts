@@ -106,13 +106,14 @@ export function messageView(m: MessageRecord, user: string): Message {
     ...cardView(m.card), ...(m.mentionsEveryone && !m.deleted && !m.unreadable && { mentionsEveryone: true }),
     ...(m.notice && { notice: true }), ...(m.silent && { silent: true }),
     ...(m.markdown && { markdown: true }), ...(m.failed && { failed: true }),
+    ...(m.annotations?.[wire.ANNOTATION_PIN] && { pinned: true }),
     ...(m.media && m.kind !== wire.KIND_CIPHERTEXT && readAttachments(m.data, m.media)),
   };
 }
 
 function eventView(e: NonNullable<MessageRecord["event"]>): SystemEvent {
   const type = eventTypes[e.type] ?? "unknown";
-  return { type, users: e.users, role: roles[e.role] ?? "none", title: e.title, ...(type === "policy" && { policy: e.policy ?? noPolicy }), ...(type === "timer" && { timer: e.timer ?? 0 }), ...(e.byOperator && { byOperator: true }) };
+  return { type, users: e.users, role: roles[e.role] ?? "none", title: e.title, ...(type === "policy" && { policy: e.policy ?? noPolicy }), ...(type === "timer" && { timer: e.timer ?? 0 }), ...(e.byOperator && { byOperator: true }), ...(e.seq && { seq: e.seq }) };
 }
 
 /** The items of a range that is held: where no message is, there is none to show. */
@@ -186,6 +187,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
   const may = r.left ? 0 : r.may ?? 0;
   if (v.mayView?.of !== may) v.mayView = { of: may, view: permissionsOf(may) };
   const { preview, waiting } = v;
+  const pins = r.left ? [] : r.pinnedMessages?.filter((seq) => !ranges.run(r.hidden, seq));
   const { upTo = Infinity, except, read = Infinity } = r.confirmed ?? {};
   if (preview && v.previewView?.of !== preview) v.previewView = { of: preview, view: messageView(preview, user) };
   return {
@@ -199,9 +201,15 @@ export function conversationData(v: Conv, user: string): ConversationData {
     ...v.memberViews, ...(v.metadataView ??= metadataView(r.metadata)), ...(r.externalId && { externalId: r.externalId }),
     ...(r.backendOwned && { backendOwned: true }), ...(r.controls && { controls: r.controls }), ...(r.may && { may: v.mayView.view }),
     ...(r.silence && { silencedUntil: dateOf(r.silence.until) }),
+    ...(pins?.length && { pinnedMessages: unchanged(v.shown?.pinnedMessages, pins) }),
     ...(r.mutedUntil > 0 && { mutedUntil: dateOf(r.mutedUntil) }),
     ...(preview && v.previewView && { preview: v.previewView.view }),
   };
+}
+
+/** Returns `old` if it has the same contents, so that `sameData` finds no difference. */
+function unchanged<T>(old: T | undefined, next: T): T {
+  return old && JSON.stringify(old) === JSON.stringify(next) ? old : next;
 }
 
 /** Whether an app would see no difference. */
@@ -248,6 +256,7 @@ export class ConversationView implements Conversation {
   declare readonly controls?: Controls;
   declare readonly may?: readonly Permission[];
   declare readonly silencedUntil?: Date;
+  declare readonly pinnedMessages?: readonly number[];
   private declare readonly tickDelivered: number;
   private declare readonly tickRead: number;
   private declare readonly tickExcept?: readonly Span[];

@@ -1,5 +1,6 @@
 import type { AnyEvent, Item } from "../api.js";
 import { amend } from "../amend.js";
+import { annotationsOf } from "../annotations.js";
 import * as ranges from "../ranges.js";
 import type { AmendmentRecord, MessageRecord } from "../store.js";
 import { messageView } from "../views.js";
@@ -43,6 +44,7 @@ export class Amender {
     const reacted = w.by === this.#core.meta.user && !w.body && !w.deleted;
     this.#amend(v, { ...amendmentOf(id, w), news: { mine: reacted ? w.emoji : undefined } });
     if (w.deleted && w.seq > r.read && !v.holds(w.seq)) this.#core.inbox.askState(v); // whose it was is not known
+    else if (w.deleted && r.pinnedMessages?.includes(w.seq)) this.#core.inbox.askState(v); // a channel pushes no state
     this.#core.put(v);
     this.#core.pulls.want(v);
   }
@@ -213,6 +215,7 @@ export class Amender {
 function amendmentOf(conversation: string, w: wire.Amendment): AmendmentRecord {
   return {
     conversation, seq: w.seq, version: w.version, editedAt: w.editedAt, deleted: w.deleted, reactions: w.reactions,
+    ...annotationsOf(w.annotations), ...(w.own > 0 && { own: w.own }),
     ...(w.body && { body: { text: w.body.text, data: w.body.data, ...(w.body.card && { card: w.body.card }), ...(w.body.failed && { failed: true }) } }),
   };
 }

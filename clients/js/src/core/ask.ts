@@ -1,6 +1,6 @@
 import { ParleyError } from "../errors.js";
 import { isRetry, refusal, UNAVAILABLE } from "../views.js";
-import { toHex } from "../wire/bytes.js";
+import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
@@ -46,6 +46,17 @@ export class Asker {
     return !session;
   }
 
+  /** Reads a message's amendments from the server, and resolves once the app has them. */
+  protected async readAmendments(id: string, seq: number): Promise<void> {
+    const { core } = this;
+    const v = core.conversations.get(id);
+    if (!v) return;
+    const { r } = v;
+    const m = await this.ask({ amendments: { conversation: fromHex(id), from: seq, to: seq } }, true);
+    if (m.amendments && core.conversations.get(id)?.r === r) core.amender.takeOver(v, m.amendments);
+    await core.committed();
+  }
+
   /**
    * Asks the server and waits for the answer, for a while also for a connection. What
    * is refused for now is asked again. `repeat` says that asking twice does no harm:
@@ -57,7 +68,7 @@ export class Asker {
     try {
       const deadline = now() + callWait;
       // A restored server gives the sequences that it has lost to other messages.
-      const incarnation = (request.edit ?? request.react ?? request.delete ?? request.report) && this.core.meta.incarnation;
+      const incarnation = (request.edit ?? request.react ?? request.annotate ?? request.delete ?? request.report) && this.core.meta.incarnation;
       for (let attempt = 0; ; attempt++) {
         const s = await this.core.online(Math.min(onlineWait, deadline - now()));
         if (!s.open) continue; // just now: it was not asked

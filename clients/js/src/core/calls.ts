@@ -1,4 +1,4 @@
-import type { Audience, Badge, Device, Draft, Edit, Held, HistoryQuery, Item, ListQuery, Page, Presence, Profile, Range } from "../api.js";
+import type { Audience, Badge, Device, Draft, Edit, Held, HistoryQuery, Item, ListQuery, Message, Page, Presence, Profile, Range } from "../api.js";
 import { attachmentKindOf } from "../attachment.js";
 import { ParleyError, StoreError } from "../errors.js";
 import { OPAQUE } from "../file-types.js";
@@ -8,6 +8,8 @@ import { audienceNumber, conversationData, deviceView, draftView, editView, item
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
+import { ANNOTATION_PIN } from "../wire/schema.js";
+import { AnnotationCalls } from "./annotation-calls.js";
 import { onlineWait } from "./ask.js";
 import { messageOf, type Conv, type ConversationData } from "./conversation.js";
 import type { FileMessage } from "./draft-files.js";
@@ -15,7 +17,6 @@ import { StoredCopies } from "./file-copies.js";
 import type { Ticket } from "./layer.js";
 import type { Entry } from "./pending.js";
 import { pageMax } from "./pull.js";
-import { ReplyCalls } from "./reply-calls.js";
 import type { Filter, Host, Steps } from "./search.js";
 
 /** How many users one request names. */
@@ -27,7 +28,7 @@ const messagesMax = 1_000;
 const historyMax = 500;
 
 /** What a tab may ask of the device. Everything here can be posted. */
-export class Calls extends ReplyCalls {
+export class Calls extends AnnotationCalls {
   // The outbox
 
   async send(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord): Promise<Draft> {
@@ -137,6 +138,14 @@ export class Calls extends ReplyCalls {
     return this.#reading(v, () => this.#page(v, stretch(q, v.r.last)));
   }
 
+  /** Reads the pinned messages as history, so that the device holds them offline and hears of their changes. */
+  async pinnedMessages(id: string): Promise<Message[]> {
+    if (!this.core.conversations.has(id)) await this.#load(id);
+    const { pinnedMessages = [] } = conversationData(this.#conversation(id), this.core.meta.user);
+    const pages = await Promise.all(pinnedMessages.map((seq) => this.history(id, { after: seq - 1, limit: 1 })));
+    return pages.flatMap(({ items: [m] }) => (m?.type === "message" && !m.deleted && !m.unreadable ? m : []));
+  }
+
   async #page(v: Conv, { from, to, anchor }: Stretch): Promise<Page> {
     let partial = false;
     for (let missing = ranges.missing(v.r.held, from, to); missing.length > 0 && !partial; missing = ranges.missing(v.r.held, from, to)) {
@@ -216,6 +225,11 @@ export class Calls extends ReplyCalls {
 
   async react(id: string, seq: number, emoji: string): Promise<void> {
     await this.core.changes.submit({ conversation: id, seq, emoji: emoji ?? "" });
+  }
+
+  async pinMessage(id: string, seq: number, pinned: boolean): Promise<void> {
+    await this.annotate(id, seq, ANNOTATION_PIN, new Uint8Array(pinned ? [1] : []));
+    await this.#load(id).catch(() => {}); // the list is in the state, whose push may come later
   }
 
   async report(id: string, seqs: readonly number[], reason: string, quotes?: readonly string[]): Promise<void> {

@@ -124,6 +124,14 @@ async function attach(core: Core, s: Session, tenant: number): Promise<void> {
     throw new StoreError("other_user", `the store belongs to ${meta.user} (tenant ${meta.tenant}), but the token is for ${w.user} (tenant ${tenant})`);
   }
   meta.bodyMax = w.bodyMax;
+  // An older SDK has dropped the annotations of the messages and their lists in the states: read them once.
+  if (w.features.includes("pins") && !meta.features?.includes("pins")) {
+    meta.cursor = new Uint8Array();
+    for (const v of core.conversations.values()) {
+      v.asOf(0);
+      core.put(v);
+    }
+  }
   meta.features = w.features;
   // An older SDK or server has left conversations without their permissions: sync everything once.
   if (w.features.includes("controls") && [...core.conversations.values()].some((v) => v.stated && !v.r.left && !v.r.may)) {

@@ -1,4 +1,5 @@
 import type { Conversation, Message, Permission } from "../api.js";
+import { annotationsOf } from "../annotations.js";
 import { controlsOf } from "../controls.js";
 import * as ranges from "../ranges.js";
 import type { ConversationRecord, MemberRecord, MessageRecord, Span, TallyRecord } from "../store.js";
@@ -79,7 +80,7 @@ export class Conv {
   stateDue = false;
   /** It was wanted again before the answer came. */
   stateAgain = false;
-  /** The sequence of the newest system message about a freeze. A state from before it is out of date. */
+  /** The sequence of the newest system message about a freeze or a pin. A state from before it is out of date. */
   freezeSeq = 0;
   /** The version up to which it is known what was changed about all that is held, unless
    * news are missing and nobody has noticed yet; then `r.known` is. */
@@ -299,6 +300,7 @@ export class Conv {
     r.silence = w.silencedUntil > 0 ? { until: w.silencedUntil, mayAfter: w.mayAfterSilence } : undefined;
     r.archived = w.archived;
     r.pinned = w.pinned;
+    r.pinnedMessages = w.pins;
     r.blocked = w.blocked;
     r.role = w.role;
     // What was read here and is not known there yet will take the flag away.
@@ -389,5 +391,6 @@ export function messageOf(conversation: string, w: Translated): MessageRecord {
     ...(w.card && { card: w.card }), ...(w.mentionsEveryone && { mentionsEveryone: true }),
     ...(w.notice && { notice: true }), ...(w.silent && { silent: true }),
     ...(w.markdown && { markdown: true }), ...(w.failed && { failed: true }),
+    ...annotationsOf(w.annotations),
   };
 }

@@ -35,6 +35,7 @@ export interface Patch {
   user?: string;
   device?: string;
   bodyMax?: number;
+  features?: readonly string[] | undefined;
   connection?: Connection;
   conversations?: readonly ConversationData[];
   gone?: readonly string[];
@@ -167,7 +168,7 @@ export class Core {
   snapshot(): Patch {
     const all = [...this.outbox.drafts.values()].filter((d) => d.r.status !== "sent");
     return {
-      user: this.meta.user, device: this.meta.device, bodyMax: this.meta.bodyMax, connection: this.connection,
+      user: this.meta.user, device: this.meta.device, bodyMax: this.meta.bodyMax, features: this.meta.features, connection: this.connection,
       conversations: [...this.conversations.values()].filter((v) => v.stated).map((v) => (v.shown ??= conversationData(v, this.meta.user))),
       drafts: all.map((d) => ({ order: d.r.order, draft: draftView(d.r, d.progress) })),
     };
@@ -398,7 +399,7 @@ export class Core {
 
   /** Tells what a change of the store was about. */
   #tell(p: Pending, messages: readonly AnyEvent[]): void {
-    const { user, device, bodyMax } = this.meta;
+    const { user, device, bodyMax, features } = this.meta;
     const drafts = [...p.drafts].filter((d) => this.outbox.drafts.get(d.r.id) === d).map(({ r, progress }) => ({ order: r.order, draft: draftView(r, progress) }));
     const conversations: ConversationData[] = [];
     const settled: Draft[] = [];
@@ -418,7 +419,7 @@ export class Core {
       }
     }
     this.emit({
-      user, device, bodyMax, conversations, drafts, settled,
+      user, device, bodyMax, features, conversations, drafts, settled,
       gone: p.changes.gone.filter((id) => !this.conversations.has(id)),
       discarded: p.dropped.map((d) => draftView(d.r)),
       events: [...p.events, ...messages].map((e) => ("items" in e ? { ...e, items: this.shown(e.items) } : e)),

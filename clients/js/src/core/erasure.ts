@@ -1,3 +1,4 @@
+import { annotators, withUsers } from "../annotations.js";
 import { noChanges, type Changes, type MessageRecord } from "../store.js";
 import * as wire from "../wire/schema.js";
 import type { Conv } from "./conversation.js";
@@ -64,8 +65,8 @@ export class Erasure {
 
   /** Returns a message with an empty string for the user, as the server has it; the same object if it does not name them. */
   #anonymized(v: Conv, m: MessageRecord): MessageRecord {
-    const { from, mentions, event, reactions } = m;
-    const named = [from, mentions, event?.users, reactions?.map((r) => r.users)].flat(2).includes(this.#user);
+    const { from, mentions, event, reactions, annotations } = m;
+    const named = [from, mentions, event?.users, reactions?.map((r) => r.users), annotators(annotations)].flat(2).includes(this.#user);
     if (!named || (v !== this.#direct && m.at > this.#at)) return m;
     const one = (user: string) => (user === this.#user ? "" : user);
     return {
@@ -73,6 +74,7 @@ export class Erasure {
       from: one(from),
       ...(mentions && { mentions: mentions.map(one) }),
       ...(event && { event: { ...event, users: event.users.map(one) } }),
+      ...(annotations && { annotations: withUsers(annotations, one) }),
       ...(reactions && { reactions: reactions.map((r) => ({ ...r, users: r.users.map(one) })) }),
     };
   }

@@ -1,12 +1,16 @@
 import type { Init } from "../wire/codec.js";
-import type * as wire from "../wire/schema.js";
+import * as wire from "../wire/schema.js";
 
 const UNSUPPORTED = 2009;
 
 /** Returns the refusal of a request that needs a feature which the server lacks. That server would drop the field and report success. */
 export function unsupported(q: Init<wire.Request>, features: readonly string[]): wire.Error | undefined {
   const cards = q.send?.card || q.edit?.card !== undefined;
-  const needed = [cards && "cards", (q.send?.mentionsEveryone || q.control || q.silence) && "controls"];
+  const needed = [
+    cards && "cards",
+    (q.send?.mentionsEveryone || q.control || q.silence) && "controls",
+    q.annotate?.type === wire.ANNOTATION_PIN && "pins",
+  ];
   const missing = needed.find((feature) => feature && !features.includes(feature));
   if (!missing) return undefined;
   const message = `the server does not support ${missing}; upgrade it`;

@@ -162,7 +162,7 @@ export class Gate {
     const core = this.#core;
     const error = unsupported(q, s.welcome.features);
     if (error) return queueMicrotask(() => answer(core.session === s ? { replyTo: 0, error } : undefined));
-    const content = q.send ?? q.edit ?? q.react ?? q.upload ?? q.forwardFile ?? q.appendText ?? q.finishText;
+    const content = q.send ?? q.edit ?? q.react ?? q.annotate ?? q.upload ?? q.forwardFile ?? q.appendText ?? q.finishText;
     const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete)?.conversation;
     const id = conversation ? toHex(conversation) : "";
     if (!id || (!core.o.encryption && !(content && this.pins.has(id)))) return s.write(q, answer);
@@ -259,13 +259,14 @@ export const encryptedRefusal = (): wire.ServerMessage =>
   refusal(ENCRYPTED, "encrypted", "the conversation is encrypted; set the encryption option");
 
 /**
- * Whether a push or reply has an MLS private message, an encrypted reaction, or the event that starts encryption.
+ * Whether a push or reply has an MLS private message, an encrypted reaction or annotation, or the event that starts encryption.
  * Apps can send other ciphertext.
  */
 function looksEncrypted(m: wire.ServerMessage): boolean {
   const all = [m.message, m.amendment, ...(m.page?.items.map((i) => i.message) ?? []), ...(m.amendments?.amendments ?? [])];
   return all.some((x) => {
     if (x && "event" in x && x.event?.type === wire.EVENT_ENCRYPTED) return true;
+    if (x?.annotations.some((a) => a.encrypted.length > 0)) return true;
     const data = x && ("data" in x ? x.data : x.body?.data);
     return (data && toHex(data.subarray(0, 5)) === "0001000220") || x?.reactions.some((r) => /^🔒\w{32}$/u.test(r.emoji));
   });

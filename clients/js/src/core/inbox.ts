@@ -10,6 +10,9 @@ import type { Core } from "./core.js";
 import { Erasure } from "./erasure.js";
 import type { Session } from "./session.js";
 
+/** The system events after which the state is read again. */
+const stateEvents = [wire.EVENT_FROZEN, wire.EVENT_UNFROZEN, wire.EVENT_PINNED, wire.EVENT_UNPINNED];
+
 /** Takes over what the server pushes and answers about conversations. */
 export class Inbox {
   readonly #core: Core;
@@ -103,7 +106,7 @@ export class Inbox {
     v.r.active = Math.max(v.r.active, m.at);
     if (!this.#tallied(v, m)) this.askState(v);
     // A channel's followers get no push of the state.
-    if ((m.event?.type === wire.EVENT_FROZEN || m.event?.type === wire.EVENT_UNFROZEN) && m.seq > v.r.tallied.last) {
+    if (m.event && stateEvents.includes(m.event.type) && m.seq > v.r.tallied.last) {
       v.freezeSeq = Math.max(v.freezeSeq, m.seq);
       this.askState(v);
     }

@@ -183,9 +183,7 @@ export class QueuedChanges extends Asker {
     const v = core.conversations.get(id);
     // A channel pushes reactions to nobody.
     if (!v || !(shown || (emoji !== undefined && v.r.kind === wire.CONVERSATION_CHANNEL))) return;
-    const m = await this.ask({ amendments: { conversation, from: seq, to: seq } }, true);
-    if (m.amendments && core.conversations.get(id) === v) core.amender.takeOver(v, m.amendments);
-    await core.committed();
+    await this.readAmendments(id, seq);
   }
 
   /** Returns items as they will be after the deferred changes. */

@@ -44,7 +44,10 @@ export interface TickRange extends Range {
 }
 
 /** A snapshot of a conversation, as a list shows it. */
-export interface Conversation extends Omit<Source, "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil"> {
+export interface Conversation extends Omit<
+  Source,
+  "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil" | "pinnedMessages"
+> {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];
   // Kotlin matches a constructor's arguments by position, so fields that are newer than `ticks` must follow it.
@@ -58,6 +61,8 @@ export interface Conversation extends Omit<Source, "tick" | "firstUnseen" | "bac
   readonly may?: readonly api.Permission[];
   /** Set while the user is silenced. */
   readonly silencedUntil?: Date;
+  /** The sequences of the pinned messages, the latest pin first. Absent if there are none. */
+  readonly pinnedMessages?: readonly number[];
 }
 
 /** The least role that has a permission. In a change, `default` removes the override. */
@@ -77,6 +82,7 @@ export interface PermissionOverrides {
   readonly set_metadata?: LeastRole;
   readonly set_timer?: LeastRole;
   readonly leave?: LeastRole;
+  readonly pin?: LeastRole;
 }
 
 /** Restrictions on what the members of a conversation can do. */
