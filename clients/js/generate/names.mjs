@@ -50,6 +50,10 @@ export const ints = new Set([
   "height",
   "waveform",
   "failures",
+  "maxChoices",
+  "Poll.voters",
+  "vote.options",
+  "voters.option",
   "Conversation.size",
   "Invited.size",
 ]);

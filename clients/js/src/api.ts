@@ -2,6 +2,7 @@
 // gets, and the events that it hears. docs/sdk/javascript.md says how to use them.
 import type { Attachment, UploadProgress } from "./attachment-api.js";
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
+import type { Poll } from "./poll-api.js";
 
 /** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case, or `external:` and its external ID.
  * Compare it with an ID from your backend by `sameId`, not `===`. */
@@ -19,7 +20,7 @@ export type MediaId = string;
 /** The app's own JSON object on a message or conversation: at most 2,048 bytes when serialized. */
 export type Metadata = { readonly [key: string]: unknown };
 
-/** A JSON object of at most 12 KiB beside a message's body. `type` is `location`, or the app's own name with a dot, such as `shop.offer`.
+/** A JSON object of at most 12 KiB beside a message's body. `type` is `location`, `poll`, or the app's own name with a dot, such as `shop.offer`.
  * Any member can send any card: check the sender and the fields before you trust it. */
 export type Card = { readonly type: string; readonly [key: string]: unknown };
 
@@ -360,6 +361,8 @@ export interface Message {
   readonly pending?: boolean;
   /** It is pinned for all members. */
   readonly pinned?: boolean;
+  /** Set if it is a poll. Show this in place of the text, which lists the question and the options. */
+  readonly poll?: Poll;
 }
 
 /** Sequences that are there, and have nothing to show to this user. */
@@ -469,6 +472,8 @@ export interface Draft extends Extras {
   readonly attachments?: readonly Attachment[];
   /** Set until its files are uploaded. Meanwhile `discard` cancels it. */
   readonly upload?: UploadProgress;
+  /** Set if it is a poll. */
+  readonly poll?: Poll;
 }
 
 /** What to send: a text, or bytes of another kind. */

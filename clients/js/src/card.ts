@@ -1,7 +1,9 @@
 // Cards are sent and stored as JSON text. The SDK checks them itself, because the server cannot check an encrypted one.
-import type { Card, Place } from "./api.js";
+import type { Card, Message, Place } from "./api.js";
 import { ParleyError, reasonOf } from "./errors.js";
 import { wellFormedJson } from "./metadata.js";
+import { pollTerms, pollView } from "./poll.js";
+import type { MessageRecord } from "./store.js";
 import { utf8 } from "./wire/bytes.js";
 
 const cardMax = 12_288;
@@ -23,6 +25,7 @@ function parse(json: string): Card {
   if (card.type === "location" && !(isDegrees(card.latitude, 90) && isDegrees(card.longitude, 180))) {
     throw new Error("a location needs a latitude from -90 to 90 and a longitude from -180 to 180");
   }
+  if (card.type === "poll") pollTerms(card);
   return card;
 }
 
@@ -32,17 +35,22 @@ export function encodeCard(card: Card | null | undefined): string {
   try {
     const json = wellFormedJson(JSON.stringify(card) ?? "null");
     const { type } = parse(json);
-    if (type.length <= typeMax && /^(location|[\w-]+(\.[\w-]+)+)$/.test(type)) return json;
+    if (type.length <= typeMax && /^(location|poll|[\w-]+(\.[\w-]+)+)$/.test(type)) return json;
     throw new Error(`its type is "${type}"; use location, or a name with a dot of up to ${typeMax} characters, such as shop.offer`);
   } catch (e) {
     throw new ParleyError("bad_card", "invalid card: " + reasonOf(e));
   }
 }
 
-/** Returns the `card` property of a view, if there is a valid one. */
-export function cardView(json: string | undefined): { card: Card } | undefined {
+type Carrier = Pick<MessageRecord, "card" | "annotations"> & { readonly text?: string | undefined };
+
+/** Returns the properties of a view that come from its card, if there is a valid one. */
+export function cardView({ card: json, text, annotations }: Carrier): Pick<Message, "card" | "poll"> | undefined {
+  if (!json) return undefined;
   try {
-    return json ? { card: parse(json) } : undefined;
+    const card = parse(json);
+    if (card.type === "poll" && text !== undefined) return { card, poll: pollView(card, annotations) };
+    return { card };
   } catch {
     return undefined; // the app shows the text
   }

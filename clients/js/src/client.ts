@@ -25,6 +25,8 @@ import { MemoryStore } from "./memory-store.js";
 import { encodeMetadata } from "./metadata.js";
 import { Mirror } from "./mirror.js";
 import { ownerOf, storeName } from "./owner.js";
+import type { SendPollOptions, VoterPage } from "./poll-api.js";
+import { pollMessage, voteValue } from "./poll.js";
 import { pushApi } from "./push.js";
 import { References } from "./references.js";
 import { Writer } from "./reply-writer.js";
@@ -296,6 +298,27 @@ export class Client implements ClientApi {
   /** Returns the pinned messages that this device can show, the latest pin first. Offline, it returns those that it holds. */
   async pinnedMessages(id: ConversationId): Promise<readonly Message[]> {
     return this.#call("pinnedMessages", id);
+  }
+
+  /** Puts a poll into the outbox: a question of up to 300 characters, and 2 to 12 options of up to 100. Rejects with `bad_card`. */
+  async sendPoll(id: ConversationId, question: string, options: readonly string[], settings: SendPollOptions = {}): Promise<Draft> {
+    const { text, card } = pollMessage(question, options, settings);
+    return this.send(id, text, { ...settings, card });
+  }
+
+  /** Replaces the user's vote with these indexes of options. An empty list retracts it. It needs a connection. */
+  async vote(id: ConversationId, seq: number, options: readonly number[]): Promise<void> {
+    return this.#call("annotate", id, seq, wire.ANNOTATION_VOTE, voteValue(options));
+  }
+
+  /** Closes a poll permanently, as its author or an admin. Later votes reject with `too_late`. */
+  async closePoll(id: ConversationId, seq: number): Promise<void> {
+    return this.#call("annotate", id, seq, wire.ANNOTATION_CLOSED, Uint8Array.of(1));
+  }
+
+  /** Returns a page of the users who chose an option. Rejects with `not_allowed` for an anonymous poll, and in a channel. */
+  async voters(id: ConversationId, seq: number, option: number, after = ""): Promise<VoterPage> {
+    return this.#call("voters", id, seq, option, after);
   }
 
   async report(id: ConversationId, seqs: readonly number[], reason: string, quotes: readonly string[] = []): Promise<void> {

@@ -2,6 +2,7 @@
 export type * from "./api.js";
 export type * from "./attachment-api.js";
 export type * from "./encryption-api.js";
+export type * from "./poll-api.js";
 export type * from "./search-api.js";
 export type * from "./timeline-api.js";
 export type {

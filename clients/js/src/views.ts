@@ -86,7 +86,7 @@ export function draftView(d: DraftRecord, progress = { sent: 0, failures: 0 }): 
     ...(d.status === "sent" && { seq: d.seq }), ...(error && { error }),
     ...(d.replyTo && { replyTo: d.replyTo }), ...(d.forwarded && { forwarded: true }),
     ...(d.mentions && { mentions: d.mentions }), ...(d.media && { media: d.media }), ...metadataView(d.metadata),
-    ...cardView(d.card), ...(d.mentionsEveryone && { mentionsEveryone: true }), ...(d.markdown && { markdown: true }),
+    ...cardView(d), ...(d.mentionsEveryone && { mentionsEveryone: true }), ...(d.markdown && { markdown: true }),
     ...readAttachments(d.data, d.files?.map((file) => file.id) ?? d.media),
     ...(d.waiting && d.files && { upload: { ...progress, size: d.files.reduce((sum, file) => sum + file.size, 0) } }),
   };
@@ -103,7 +103,7 @@ export function messageView(m: MessageRecord, user: string): Message {
     ...(m.streaming && { streaming: true }),
     ...(m.unreadable && { unreadable: m.unreadable }), ...(m.waiting && { waiting: true }),
     ...(m.event && { event: eventView(m.event) }), ...metadataView(m.metadata),
-    ...cardView(m.card), ...(m.mentionsEveryone && !m.deleted && !m.unreadable && { mentionsEveryone: true }),
+    ...cardView(m), ...(m.mentionsEveryone && !m.deleted && !m.unreadable && { mentionsEveryone: true }),
     ...(m.notice && { notice: true }), ...(m.silent && { silent: true }),
     ...(m.markdown && { markdown: true }), ...(m.failed && { failed: true }),
     ...(m.annotations?.[wire.ANNOTATION_PIN] && { pinned: true }),

@@ -1,3 +1,4 @@
+import { pollOf } from "../poll.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 
@@ -6,7 +7,10 @@ const UNSUPPORTED = 2009;
 /** Returns the refusal of a request that needs a feature which the server lacks. That server would drop the field and report success. */
 export function unsupported(q: Init<wire.Request>, features: readonly string[]): wire.Error | undefined {
   const cards = q.send?.card || q.edit?.card !== undefined;
+  const polls =
+    q.voters || pollOf(q.send?.card) || q.annotate?.type === wire.ANNOTATION_VOTE || q.annotate?.type === wire.ANNOTATION_CLOSED;
   const needed = [
+    polls && "polls",
     cards && "cards",
     (q.send?.mentionsEveryone || q.control || q.silence) && "controls",
     q.annotate?.type === wire.ANNOTATION_PIN && "pins",

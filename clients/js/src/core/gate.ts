@@ -163,7 +163,7 @@ export class Gate {
     const error = unsupported(q, s.welcome.features);
     if (error) return queueMicrotask(() => answer(core.session === s ? { replyTo: 0, error } : undefined));
     const content = q.send ?? q.edit ?? q.react ?? q.annotate ?? q.upload ?? q.forwardFile ?? q.appendText ?? q.finishText;
-    const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete)?.conversation;
+    const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete ?? q.voters)?.conversation;
     const id = conversation ? toHex(conversation) : "";
     if (!id || (!core.o.encryption && !(content && this.pins.has(id)))) return s.write(q, answer);
     const turning = content && this.turning.get(id);

@@ -1,5 +1,6 @@
 import type { Failure } from "../api.js";
 import { ParleyError } from "../errors.js";
+import { pollOf } from "../poll.js";
 import type { DraftRecord, ExtrasRecord, FileRecord, LaneRecord, MessageRecord } from "../store.js";
 import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, refusal, RESEND_UNKNOWN, RETRY_IN_ORDER, SLOW_MODE } from "../views.js";
 import { fromHex, sameBytes, utf8 } from "../wire/bytes.js";
@@ -201,6 +202,7 @@ export class Outbox {
     if (error) throw refusal(error);
     if (this.#core.gate.pins.has(conversation)) {
       if (!this.#core.o.encryption) throw refusal(encryptedRefusal().error!);
+      if (pollOf(card)?.anonymous) throw new ParleyError("encrypted", "a poll in an encrypted conversation cannot be anonymous");
       // The ciphertext also holds the other fields, and a key for each file.
       size += utf8(JSON.stringify(extrasOf(extras))).length + sealingMax * (1 + (extras.media?.length ?? 0));
     }

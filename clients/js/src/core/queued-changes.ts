@@ -2,6 +2,7 @@ import type { Item, Message, Reaction } from "../api.js";
 import { describesFiles, readAttachments } from "../attachment.js";
 import { cardView } from "../card.js";
 import { ParleyError } from "../errors.js";
+import { pollOf } from "../poll.js";
 import type { ChangeRecord } from "../store.js";
 import { fromHex, utf8 } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
@@ -98,6 +99,7 @@ export class QueuedChanges extends Asker {
       throw new ParleyError("bad_request", `message ${seq} has files; use editCaption`);
     }
     if (!core.offline) return;
+    if (pollOf(message?.card)) throw new ParleyError("not_allowed", "a poll cannot be edited");
     const { user, bodyMax } = core.meta;
     if (message && message.from !== user) throw new ParleyError("not_allowed", `message ${seq} is another user's`);
     if (bodyMax > 0 && body.length > bodyMax) throw new ParleyError("too_large", `message too large (${body.length} bytes)`);
@@ -210,7 +212,7 @@ function changed(message: Message, { emoji, text, data, card }: Change, user: st
     Object.assign(next, readAttachments(next.data, next.media));
   }
   if (card !== undefined) delete next.card;
-  return { ...next, ...cardView(card) };
+  return { ...next, ...cardView({ card, text: next.text }) };
 }
 
 function withReaction(reactions: readonly Reaction[], emoji: string, user: string): Reaction[] {

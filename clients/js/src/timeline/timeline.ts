@@ -11,6 +11,9 @@ import { MessageWindow } from "./window.js";
 const rememberedMax = 1_000;
 /** How many sequences a load can add beside the window, or around the target of a jump. */
 const margin = 200;
+/** How often the open polls of a channel are read again, and how many of the newest. */
+const pollsEvery = 5_000;
+const pollsMax = 10;
 const none: readonly never[] = [];
 
 type Source = ClientApi & { subscribe(id: ConversationId, listener: (event: ConversationEvent) => void): () => void };
@@ -47,6 +50,7 @@ export class LiveTimeline implements Timeline {
   /** The target of the last jump. */
   #target = 0;
   #publishing: Promise<void> | undefined;
+  #pollTimer: ReturnType<typeof setTimeout> | undefined;
   #closed = false;
 
   constructor(
@@ -90,6 +94,7 @@ export class LiveTimeline implements Timeline {
   readonly close = (): void => {
     this.#closed = true;
     this.#window.close();
+    clearTimeout(this.#pollTimer);
     this.#keepMessages();
     for (const stop of this.#stops) stop();
   };
@@ -120,6 +125,21 @@ export class LiveTimeline implements Timeline {
   /** The server pushes a new name only to devices that are connected and watching. Without `all`, recent profiles are kept. */
   #refreshNames(users: readonly string[], all = false): void {
     this.link.call("knownProfiles", users, all).catch(() => {});
+  }
+
+  /** A channel pushes no votes. */
+  #watchPolls(): void {
+    const { client, id } = this;
+    if (this.#pollTimer || this.#closed || client.connection.status !== "online" || client.conversation(id)?.kind !== "channel") return;
+    const isOpen = ({ poll }: Message) => poll && !poll.closed && (!poll.closes || poll.closes.getTime() > Date.now());
+    const open = this.state.rows.flatMap(({ message }) => (message && isOpen(message) ? message.seq : [])).slice(-pollsMax);
+    if (open.length === 0) return;
+    const refresh = async () => {
+      await Promise.allSettled(open.map((seq) => this.link.call("refresh", id, seq)));
+      this.#pollTimer = undefined;
+      this.#watchPolls();
+    };
+    this.#pollTimer = setTimeout(() => void refresh(), pollsEvery);
   }
 
   #retry(): void {
@@ -171,6 +191,7 @@ export class LiveTimeline implements Timeline {
       if (this.#closed) return;
       this.state = reused(this.state, this.#snapshot());
       this.#keepMessages();
+      this.#watchPolls();
       // Each listener has its own task, so that its exception reaches neither the others nor a load.
       for (const listener of this.#listeners) queueMicrotask(listener);
     });
