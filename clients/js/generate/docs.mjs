@@ -104,6 +104,9 @@ const methods = {
   vote: "Replaces the user's vote with these indexes of options. An empty list retracts it. It needs a connection.",
   closePoll: "Closes a poll permanently, as its author or an admin.",
   voters: "A page of the users who chose an option. It fails for an anonymous poll, and in a channel.",
+  previewLink:
+    "Has the server fetch a link, and returns the card to pass to `send`. There is none after a failure, " +
+    "or in an encrypted conversation without `evenIfEncrypted`, because the server learns the URL.",
   markRead: "Marks the messages up to `seq` as read, by default all. It works offline.",
   markUnread: "Sets or clears a conversation's unread mark on all of the user's devices.",
   mute: "Mutes a conversation on all of the user's devices until a time. Without a time, it unmutes.",

@@ -2,6 +2,7 @@
 // gets, and the events that it hears. docs/sdk/javascript.md says how to use them.
 import type { Attachment, UploadProgress } from "./attachment-api.js";
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
+import type { LinkFetcher, LinkPreview } from "./link-api.js";
 import type { Poll } from "./poll-api.js";
 
 /** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case, or `external:` and its external ID.
@@ -20,7 +21,7 @@ export type MediaId = string;
 /** The app's own JSON object on a message or conversation: at most 2,048 bytes when serialized. */
 export type Metadata = { readonly [key: string]: unknown };
 
-/** A JSON object of at most 12 KiB beside a message's body. `type` is `location`, `poll`, or the app's own name with a dot, such as `shop.offer`.
+/** A JSON object of at most 12 KiB beside a message's body. `type` is `link`, `location`, `poll`, or the app's own name with a dot, such as `shop.offer`.
  * Any member can send any card: check the sender and the fields before you trust it. */
 export type Card = { readonly type: string; readonly [key: string]: unknown };
 
@@ -363,6 +364,8 @@ export interface Message {
   readonly pinned?: boolean;
   /** Set if it is a poll. Show this in place of the text, which lists the question and the options. */
   readonly poll?: Poll;
+  /** The preview of a link in its text. */
+  readonly link?: LinkPreview;
 }
 
 /** Sequences that are there, and have nothing to show to this user. */
@@ -474,6 +477,8 @@ export interface Draft extends Extras {
   readonly upload?: UploadProgress;
   /** Set if it is a poll. */
   readonly poll?: Poll;
+  /** The preview of a link in its text. */
+  readonly link?: LinkPreview;
 }
 
 /** What to send: a text, or bytes of another kind. */
@@ -770,6 +775,8 @@ export interface Options {
   /** Adds end-to-end encryption: `encryption()` of `@parleychat/client/encryption`. A function that
    * imports and returns it is called after the first sync, or earlier if a conversation is encrypted. */
   encryption?: Encryption | (() => Promise<Encryption>);
+  /** Fetches pages for `previewLink`, in place of the server. */
+  fetchLink?: LinkFetcher;
 }
 
 /** One user's device: an outbox that survives, a copy of the conversations, and a

@@ -1,6 +1,8 @@
 // Cards are sent and stored as JSON text. The SDK checks them itself, because the server cannot check an encrypted one.
 import type { Card, Message, Place } from "./api.js";
 import { ParleyError, reasonOf } from "./errors.js";
+import type { LinkDetails } from "./link-api.js";
+import { hostOf, limitedDetails, linkPreviewOf } from "./link.js";
 import { wellFormedJson } from "./metadata.js";
 import { pollTerms, pollView } from "./poll.js";
 import type { MessageRecord } from "./store.js";
@@ -25,6 +27,8 @@ function parse(json: string): Card {
   if (card.type === "location" && !(isDegrees(card.latitude, 90) && isDegrees(card.longitude, 180))) {
     throw new Error("a location needs a latitude from -90 to 90 and a longitude from -180 to 180");
   }
+  if (card.type === "link" && !hostOf(card.url))
+    throw new Error("a link needs an http or https URL of up to 2048 bytes, without a user name");
   if (card.type === "poll") pollTerms(card);
   return card;
 }
@@ -35,7 +39,7 @@ export function encodeCard(card: Card | null | undefined): string {
   try {
     const json = wellFormedJson(JSON.stringify(card) ?? "null");
     const { type } = parse(json);
-    if (type.length <= typeMax && /^(location|poll|[\w-]+(\.[\w-]+)+)$/.test(type)) return json;
+    if (type.length <= typeMax && /^(link|location|poll|[\w-]+(\.[\w-]+)+)$/.test(type)) return json;
     throw new Error(`its type is "${type}"; use location, or a name with a dot of up to ${typeMax} characters, such as shop.offer`);
   } catch (e) {
     throw new ParleyError("bad_card", "invalid card: " + reasonOf(e));
@@ -45,15 +49,24 @@ export function encodeCard(card: Card | null | undefined): string {
 type Carrier = Pick<MessageRecord, "card" | "annotations"> & { readonly text?: string | undefined };
 
 /** Returns the properties of a view that come from its card, if there is a valid one. */
-export function cardView({ card: json, text, annotations }: Carrier): Pick<Message, "card" | "poll"> | undefined {
+export function cardView({ card: json, text, annotations }: Carrier): Pick<Message, "card" | "poll" | "link"> | undefined {
   if (!json) return undefined;
   try {
     const card = parse(json);
     if (card.type === "poll" && text !== undefined) return { card, poll: pollView(card, annotations) };
-    return { card };
+    const link = linkPreviewOf(card, text ?? "");
+    return { card, ...(link && { link }) };
   } catch {
     return undefined; // the app shows the text
   }
+}
+
+/** Returns the card of a link, if the page has anything to show. The image is left out if the card has no space for it. */
+export function linkCard(url: string, details: LinkDetails): Card | undefined {
+  const { image, ...texts } = limitedDetails(details);
+  if (!texts.title && !texts.description && !image) return undefined;
+  const card = { type: "link", url, ...texts };
+  return image && utf8(JSON.stringify({ ...card, image })).length <= cardMax ? { ...card, image } : card;
 }
 
 /** Returns the text and the card for `client.send(id, text, { card })`. The text has a link to a map. Throws `bad_card`. */

@@ -1,12 +1,12 @@
 import type {
   AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, StreamedReply,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
-  ControlChange, EditOptions, Failure, Feature, Message,
+  ControlChange, EditOptions, Failure, Feature, Message, Card,
 } from "./api.js";
 import type { FileContent, FileDetails, OutgoingFile, SendFileOptions } from "./attachment-api.js";
 import { attachmentKinds, withCaption } from "./attachment.js";
 import { Blobs } from "./blobs.js";
-import { encodeCard } from "./card.js";
+import { encodeCard, linkCard } from "./card.js";
 import { overridesOf } from "./controls.js";
 import type { CallName, Calls, Link } from "./core/calls.js";
 import { fetchToken } from "./core/connect.js";
@@ -20,6 +20,8 @@ import type { DevicesApi } from "./encryption-api.js";
 import { closedError, erasedError, noEncryption, ParleyError } from "./errors.js";
 import { plainId, uuidOf } from "./ids.js";
 import { IndexedDBStore } from "./indexeddb-store.js";
+import type { LinkOptions } from "./link-api.js";
+import { hostOf } from "./link.js";
 import { put, sha256, Tickets, uploadBlob } from "./media.js";
 import { MemoryStore } from "./memory-store.js";
 import { encodeMetadata } from "./metadata.js";
@@ -53,6 +55,7 @@ export class Client implements ClientApi {
   #link!: Link;
   #encryption: Options["encryption"];
   #store: Options["store"];
+  #fetchLink: Options["fetchLink"];
   /** Of the server, for what comes by HTTP. */
   #base = "";
   #hooks: Hooks | undefined;
@@ -83,6 +86,7 @@ export class Client implements ClientApi {
     [c.#encryption, c.#store] = [options.encryption, options.store];
     c.#base = core.url.replace(/^ws/, "http");
     c.#hooks = hooks;
+    c.#fetchLink = options.fetchLink;
     const told = {
       replace: (p: Patch) => c.#emitter.emit(c.#mirror.replace(p)),
       apply: (p: Patch) => {
@@ -150,6 +154,7 @@ export class Client implements ClientApi {
 
   /** Whether the server offered a feature in the last session. Without it, the feature's calls reject with `unsupported`. */
   supports(feature: Feature): boolean {
+    if (feature === "link_previews" && this.#fetchLink) return this.supports("cards");
     return this.#mirror.features.includes(feature);
   }
 
@@ -319,6 +324,21 @@ export class Client implements ClientApi {
   /** Returns a page of the users who chose an option. Rejects with `not_allowed` for an anonymous poll, and in a channel. */
   async voters(id: ConversationId, seq: number, option: number, after = ""): Promise<VoterPage> {
     return this.#call("voters", id, seq, option, after);
+  }
+
+  /**
+   * Returns the card for a link that the user has typed, to pass to `send`. `Options.fetchLink` fetches the page, or else the server.
+   * Resolves with undefined after every failure to fetch, and by default in an encrypted conversation.
+   */
+  async previewLink(id: ConversationId, url: string, { evenIfEncrypted, signal }: LinkOptions = {}): Promise<Card | undefined> {
+    if (!hostOf(url) || !this.supports("link_previews")) return undefined;
+    if (!(evenIfEncrypted || await this.#call("isPlain", id)) || signal?.aborted) return undefined;
+    try {
+      const details = await (this.#fetchLink ? this.#fetchLink(url, signal) : this.#link.call("fetchLink", url));
+      return details && !signal?.aborted ? linkCard(url, details) : undefined;
+    } catch {
+      return undefined;
+    }
   }
 
   async report(id: ConversationId, seqs: readonly number[], reason: string, quotes: readonly string[] = []): Promise<void> {

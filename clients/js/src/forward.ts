@@ -3,7 +3,7 @@ import type { Body, ClientApi, ConversationId, DataKind, Draft, MediaId, Message
 import type { Link } from "./core/calls.js";
 import { ParleyError, reasonOf } from "./errors.js";
 
-/** Implements `Client.forward`. The copy has the body, the files and a location, and nothing that points to the source. */
+/** Implements `Client.forward`. The copy has the body, the files, and a location or link card. Nothing points to the source. */
 export async function forward(
   c: ClientApi,
   link: Link,
@@ -16,7 +16,7 @@ export async function forward(
   const body = bodyOf(m);
   const media: MediaId[] = [];
   for (const file of m.media) media.push(await copy(c, link, from, file, to));
-  const card = m.card?.type === "location" && { card: m.card };
+  const card = m.card && (m.card.type === "location" || m.link) && { card: m.card };
   return c.send(to, body, { forwarded: true, media, markdown: !!m.markdown, ...card });
 }
 

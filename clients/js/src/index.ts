@@ -2,6 +2,7 @@
 export type * from "./api.js";
 export type * from "./attachment-api.js";
 export type * from "./encryption-api.js";
+export type * from "./link-api.js";
 export type * from "./poll-api.js";
 export type * from "./search-api.js";
 export type * from "./timeline-api.js";
@@ -15,6 +16,7 @@ export { locationMessage } from "./card.js";
 export { groupCode } from "./code-text.js";
 export { ParleyError, StoreError } from "./errors.js";
 export { messageIdOf, normalizeId, sameId, toUuid } from "./ids.js";
+export { linkPreviewOf } from "./link.js";
 export { matchRanges } from "./match.js";
 export { Client } from "./client.js";
 export { MemoryStore } from "./memory-store.js";

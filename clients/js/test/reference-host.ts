@@ -39,6 +39,7 @@ interface Request extends SqlStatement {
   to: string;
   url: string;
   contentType: string;
+  token: string;
   text?: string;
   protocols: string[];
   data: Uint8Array;
@@ -170,6 +171,12 @@ export class ReferenceHost {
       encrypt: task((r) => files.encrypt(r.from, r.to, r.key)),
       decrypt: task((r) => files.decrypt(r.from, r.to, r.key)),
       upload: task((r, transfer) => files.upload(r.url, r.path, r.contentType, transfer)),
+      post: task(async (r, { signal }) => {
+        const headers = { Authorization: `Bearer ${r.token}`, "Content-Type": "application/json" };
+        const response = await fetch(r.url, { method: "POST", headers, body: r.text!, signal, redirect: "manual" });
+        await files.write(r.path, new Uint8Array(await response.arrayBuffer()));
+        return response.status;
+      }),
       download: task((r, transfer) => files.download(r.url, r.path, transfer)),
       abort: (r) => this.#transfers.get(r.task)?.abort(),
 

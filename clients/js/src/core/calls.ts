@@ -2,6 +2,7 @@ import type { Audience, Badge, Device, Draft, Edit, Held, HistoryQuery, Item, Li
 import { attachmentKindOf } from "../attachment.js";
 import { ParleyError, StoreError } from "../errors.js";
 import { OPAQUE } from "../file-types.js";
+import type { LinkDetails } from "../link-api.js";
 import * as ranges from "../ranges.js";
 import type { ExtrasRecord, FileRecord, Span } from "../store.js";
 import { audienceNumber, conversationData, deviceView, draftView, editView, itemsOf, messageView, presenceView, profileView } from "../views.js";
@@ -15,6 +16,7 @@ import { messageOf, type Conv, type ConversationData } from "./conversation.js";
 import type { FileMessage } from "./draft-files.js";
 import { StoredCopies } from "./file-copies.js";
 import type { Ticket } from "./layer.js";
+import { fetchLink } from "./link-route.js";
 import type { Entry } from "./pending.js";
 import { pageMax } from "./pull.js";
 import type { Filter, Host, Steps } from "./search.js";
@@ -234,6 +236,18 @@ export class Calls extends AnnotationCalls {
 
   async report(id: string, seqs: readonly number[], reason: string, quotes?: readonly string[]): Promise<void> {
     await this.ask({ report: { conversation: fromHex(id), seqs, reason, quotes } }, false);
+  }
+
+  // Link previews
+
+  /** Whether the device knows a conversation, and has never seen it encrypted. */
+  isPlain(id: string): boolean {
+    const { conversations, gate } = this.core;
+    return !!conversations.get(id)?.stated && !gate.pins.has(id) && !gate.turning.has(id);
+  }
+
+  fetchLink(url: string): Promise<LinkDetails | undefined> {
+    return fetchLink(this.core, url);
   }
 
   // Files

@@ -3,6 +3,7 @@ import type { ConversationRecord } from "../store.js";
 import type { Link } from "./calls.js";
 import type { Core } from "./core.js";
 import type { FileCopies } from "./file-copies.js";
+import type { Post } from "./link-route.js";
 
 /** What a host replaces in the core. `openClient` passes it to `Client.open` as the private option `parleyHooks`. */
 export interface Hooks {
@@ -13,6 +14,8 @@ export interface Hooks {
   /** Copies an attachment of a forwarded message. */
   readonly copyFile: (c: ClientApi, link: Link, from: ConversationId, media: MediaId, to: ConversationId) => Promise<MediaId>;
   readonly fileCopies: FileCopies;
+  /** Replaces `fetch`. */
+  readonly post?: Post | undefined;
   /** Hears of the messages that the app gets. */
   shown(items: readonly Item[]): void;
   opened(link: Link): void;

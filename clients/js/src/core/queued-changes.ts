@@ -211,8 +211,10 @@ function changed(message: Message, { emoji, text, data, card }: Change, user: st
     next.data = fromHex(data);
     Object.assign(next, readAttachments(next.data, next.media));
   }
-  if (card !== undefined) delete next.card;
-  return { ...next, ...cardView({ card, text: next.text }) };
+  if (card === undefined && !next.link) return next;
+  delete next.card;
+  delete next.link; // its URL may be gone from the text
+  return { ...next, ...cardView({ card: card ?? JSON.stringify(message.card), text: next.text }) };
 }
 
 function withReaction(reactions: readonly Reaction[], emoji: string, user: string): Reaction[] {

@@ -6,7 +6,7 @@ import type { SearchCursor } from "../search-api.js";
 import { randomHex } from "../wire/bytes.js";
 import type { Method } from "./calls.js";
 import { direct, type AdaptedApi, type Call } from "./native-api.js";
-import type { EditOptions, FileProgress, MatchRange } from "./native-types.js";
+import type { EditOptions, FileProgress, JsonText, MatchRange } from "./native-types.js";
 import { replyMethods } from "./replies.js";
 import { streamMethods } from "./streams.js";
 import { parse } from "./values.js";
@@ -61,6 +61,10 @@ function adapted(client: HostClient): AdaptedApi {
     sendFiles(id, files, caption = "", options) {
       const outgoing = files.map(({ path, ...details }) => ({ ...details, file: { path } }));
       return client.sendFiles(id, outgoing, { ...options, caption });
+    },
+    async previewLink(id, url, evenIfEncrypted = false) {
+      const card = await client.previewLink(id, url, { evenIfEncrypted });
+      return card && (JSON.stringify(card) as JsonText);
     },
     resend: (draftId) => client.resend(draftId),
     discard: (draftId) => client.discard(draftId),

@@ -145,6 +145,7 @@ export interface AdaptedApi {
   describe(id: ConversationId, change: DescriptionChange): Promise<void>;
   control(id: ConversationId, change: ControlChange): Promise<void>;
   silence(id: ConversationId, user: string, until: Date | undefined): Promise<void>;
+  previewLink(id: ConversationId, url: string, evenIfEncrypted?: boolean): Promise<JsonText | undefined>;
   search(this: Call, query: string, options?: SearchOptions): Promise<SearchResult>;
   readNotification(payload: JsonText, texts?: NotificationTexts): Promise<PushNotification | undefined>;
 

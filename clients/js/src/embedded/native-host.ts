@@ -97,6 +97,7 @@ const files: HostFiles = {
   encrypt: (from, to, key) => runTask({ op: "encrypt", from, to, key: side(key) }),
   decrypt: (from, to, key) => runTask({ op: "decrypt", from, to, key: side(key) }),
   upload: (url, path, contentType, transfer) => runTask({ op: "upload", url, path, contentType }, transfer),
+  post: (url, token, text, path, transfer) => runTask({ op: "post", url, token, text, path }, transfer),
   download: (url, path, transfer) => runTask({ op: "download", url, path }, transfer),
 };
 

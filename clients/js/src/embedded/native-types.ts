@@ -11,7 +11,7 @@ import type { SearchHit as Hit, SearchOptions as Options, SearchResult as Result
 export type JsonText = string & { readonly json: true };
 
 /** The options for opening a client. */
-export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "encryption" | "paused"> {
+export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "encryption" | "paused" | "fetchLink"> {
   /** The name in the user's list of devices. */
   readonly deviceName?: string;
   /** The platform in the user's list of devices, such as android or ios. */

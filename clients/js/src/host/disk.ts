@@ -1,14 +1,17 @@
 // The host's file calls with typed errors, limits and temporary files.
+import type { Post } from "../core/link-route.js";
 import type { Http } from "../encryption/server.js";
 import { reasonOf } from "../errors.js";
 import { ParleyError, StoreError } from "../index.js";
-import { randomHex } from "../wire/bytes.js";
+import { randomHex, textOf } from "../wire/bytes.js";
 import { pathOf, type ServerAddress } from "./addresses.js";
 import { OPAQUE, typeOfPath } from "../file-types.js";
 import type { FileSource, HostFiles, Transfer } from "./host.js";
 
 /** How long a transfer may make no progress. */
 const stallMax = 120_000;
+/** The size of the response to a POST. */
+const responseMax = 65_536;
 
 /** What the caller of a transfer can pass. */
 export interface Control {
@@ -160,6 +163,16 @@ export class Disk {
     const address = this.#address.resolve(url);
     return this.#transfer("download", control, max, (files, transfer) => files.download(address, path, transfer));
   }
+
+  /** Only for a host that has `post`. */
+  readonly post: Post = (url, token, json, signal) =>
+    this.scratch(async (temporary) => {
+      const path = temporary();
+      const status = await this.#transfer("request", { signal }, responseMax, (files, transfer) =>
+        files.post!(url, token, json, path, transfer),
+      );
+      return status === 200 ? textOf(await this.call("reading a file", (files) => files.read(path))) : undefined;
+    });
 
   async #transfer<T>(
     what: string,

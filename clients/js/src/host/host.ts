@@ -56,6 +56,8 @@ export interface HostFiles {
    * It resolves for every status; the file matters only for 200.
    */
   download(url: string, path: string, transfer: Transfer): Promise<{ readonly status: number; readonly type: string }>;
+  /** Posts JSON with a bearer token, saves the response as `download` does, and resolves with the status. Default: the global `fetch`. */
+  post?(url: string, token: string, json: string, path: string, transfer: Transfer): Promise<number>;
 }
 
 /** Controls an upload or a download. */
@@ -69,7 +71,7 @@ export interface Transfer {
 /** Options of `openClient(host, options): Promise<HostClient>`. */
 export interface HostOptions
   extends
-    Pick<Options, "token" | "device" | "subjectClaim" | "newDevice" | "subprotocol" | "messagesMax" | "catchUpMax">,
+    Pick<Options, "token" | "device" | "subjectClaim" | "newDevice" | "subprotocol" | "messagesMax" | "catchUpMax" | "fetchLink">,
     Pick<SqliteOptions, "markerDirectory" | "installation"> {
   /** The server: ws://host:port/ws or wss://…. */
   url: string;

@@ -46,6 +46,7 @@ export async function openClient(host: Host, options: HostOptions & Place): Prom
   const hooks: Hooks = {
     pause: pauser,
     fileCopies: outboxFiles,
+    post: host.files.post ? disk.post : undefined,
     shown: (items) => attachments.shown(items),
     socketUrl: (query) => address.socketUrl(query),
     resolve: (url) => address.resolve(url),

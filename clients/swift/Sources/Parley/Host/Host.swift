@@ -67,7 +67,8 @@ final class Host {
     case "socketClose":
       try sockets.removeValue(forKey: request["socket"].read())?.close(code: request["code"].read(Int?.self) ?? 1000)
 
-    case "token", "copy", "digest", "encrypt", "decrypt", "upload", "download": try startTask(operation, request)
+    case "token", "copy", "digest", "encrypt", "decrypt", "upload", "download", "post":
+      try startTask(operation, request)
     case "abort": tasks[try request["task"].read()]?.cancel()
     case "result", "error", "progress", "item", "state": try calls.receive(operation, request)
     default: throw HostError(message: "unknown operation \(operation)")
@@ -126,6 +127,11 @@ final class Host {
       let (status, type) = try await Transfer.download(
         request["url"].read(), to: request["path"].file(), progress: moved)
       return .object(["status": status.wire, "type": type.wire])
+    case "post":
+      return try await Transfer.post(
+        request["text"].read(), to: request["url"].read(), token: request["token"].read(),
+        file: request["path"].file(), progress: moved
+      ).wire
     case "digest":
       return try await Files.inBackground {
         let (size, sha256) = try Files.digest(request["path"].file())

@@ -60,6 +60,20 @@ final class Transfer: NSObject, URLSessionDataDelegate, Sendable {
     return (response.statusCode, response.value(forHTTPHeaderField: "Content-Type") ?? "")
   }
 
+  /// Saves the response in a file, and returns the HTTP status.
+  static func post(
+    _ json: String, to url: URL, token: String, file: URL, progress: @escaping Progress
+  ) async throws -> Int {
+    var request = try request(url)
+    request.httpMethod = "POST"
+    request.httpBody = Data(json.utf8)
+    request.setValue("application/json", forHTTPHeaderField: "Content-Type")
+    request.setValue("Bearer \(token)", forHTTPHeaderField: "Authorization")
+    let handle = try Files.create(file)
+    defer { try? handle.close() }
+    return try await run(session.dataTask(with: request), Job(progress: progress, file: handle)).statusCode
+  }
+
   private static func request(_ url: URL) throws -> URLRequest {
     guard url.scheme == "http" || url.scheme == "https" else { throw HostError(message: "the URL is not an HTTP URL") }
     return URLRequest(url: url, cachePolicy: .reloadIgnoringLocalCacheData, timeoutInterval: 3600)

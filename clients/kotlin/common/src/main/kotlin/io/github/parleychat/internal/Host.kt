@@ -81,6 +81,7 @@ internal class Host(
             "decrypt" -> task(request) { decrypt(request.path("from"), request.path("to"), request.bytes("key")).let { { json(it) } } }
             "upload" -> upload(request)
             "download" -> download(request)
+            "post" -> post(request)
             else -> throw UnsupportedOperationException("unknown operation $op")
         }
         return null
@@ -109,6 +110,15 @@ internal class Host(
         task(request) {
             val (status, type) = call.saveTo(request.path(), progressOf(request))
             return@task { fields("status" to json(status), "type" to json(type)) }
+        }
+    }
+
+    private fun post(request: Incoming) {
+        val call = network.post(request["url"].string, request["token"].string, request["text"].string)
+        transfers[request["task"].long] = call
+        task(request) {
+            val (status) = call.saveTo(request.path(), progressOf(request))
+            return@task { json(status) }
         }
     }
 

@@ -6,6 +6,7 @@ import okhttp3.MediaType
 import okhttp3.OkHttpClient
 import okhttp3.Request
 import okhttp3.RequestBody
+import okhttp3.RequestBody.Companion.toRequestBody
 import okhttp3.WebSocket
 import okhttp3.WebSocketListener
 import okio.BufferedSink
@@ -66,6 +67,15 @@ internal class Network(
     }
 
     fun download(url: String): Call = following.newCall(request(url).build())
+
+    fun post(
+        url: String,
+        token: String,
+        json: String,
+    ): Call {
+        val authorized = request(url).header("Authorization", "Bearer $token").header("Content-Type", "application/json")
+        return direct.newCall(authorized.post(json.toRequestBody()).build())
+    }
 
     private fun request(url: String) = Request.Builder().url(url)
 

@@ -1,0 +1,43 @@
+// The card of a link preview. Its sender can write anything, so every field is checked again before it is shown.
+// @ts-expect-error The package has no declarations.
+import punycode from "punycode.js";
+import type { Card } from "./api.js";
+import type { LinkDetails, LinkPreview } from "./link-api.js";
+import { utf8 } from "./wire/bytes.js";
+
+const urlMax = 2_048;
+const titleMax = 200;
+const descriptionMax = 400;
+/** 6,144 bytes in Base64. */
+const imageMax = 8_192;
+
+/** Returns the host of an HTTP URL in ASCII, or undefined if browsers could read another host from it. Phones have no usable `URL`. */
+export function hostOf(url: unknown): string | undefined {
+  if (typeof url !== "string" || utf8(url).length > urlMax) return undefined;
+  const [, name] = /^https?:\/\/([^\s/?#:]{1,253}|\[[\da-f:.]+\])(?::\d+)?(?:[/?#]\S*)?$/i.exec(url) ?? [];
+  const host = name && (punycode as { toASCII(domain: string): string }).toASCII(name.normalize("NFKC").toLowerCase());
+  return host && /^([\w.-]+|\[[\da-f:.]+\])$/.test(host) ? host : undefined;
+}
+
+/** Returns one line of limited length, without the controls that change the direction of text. */
+function line(value: unknown, max: number): string {
+  if (typeof value !== "string") return "";
+  const text = value.replace(/[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g, "").replace(/[\s\p{Cc}]+/gu, " ");
+  return [...text.trim()].slice(0, max).join("");
+}
+
+function isJpeg(value: unknown): value is string {
+  return typeof value === "string" && value.length <= imageMax && value.length % 4 === 0 && /^\/9j\/[a-zA-Z\d+/]*={0,2}$/.test(value);
+}
+
+/** Returns the details of a page within the limits of a card. */
+export function limitedDetails({ title, description, image }: LinkDetails | Card): Omit<LinkPreview, "url" | "host"> {
+  return { title: line(title, titleMax), description: line(description, descriptionMax), ...(isJpeg(image) && { image }) };
+}
+
+/** Returns what to show of a link card, or undefined if it is invalid or its URL is not in the text. */
+export function linkPreviewOf(card: Card | undefined, text: string): LinkPreview | undefined {
+  if (card?.type !== "link" || typeof card.url !== "string" || !text.includes(card.url)) return undefined;
+  const host = hostOf(card.url);
+  return host ? { url: card.url, host, ...limitedDetails(card) } : undefined;
+}
