@@ -36,7 +36,7 @@ async function fetchAttachment(client, id, media) {
   return { type: blob.type, size: blob.size, bytes: new Uint8Array(await blob.arrayBuffer()) };
 }
 
-const dateFields = new Set(["expires", "since", "until"]);
+const dateFields = new Set(["closes", "expires", "since", "until"]);
 const jsonFields = new Set(["metadata", "card"]);
 
 /** Returns the ranges of a conversation's sequences that have the same receipt status. */

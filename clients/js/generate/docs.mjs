@@ -43,10 +43,11 @@ const methods = {
   sendFiles: "Adds one message with up to 10 files to the outbox, as `sendFile` does.",
   timeline:
     "The rows of a chat screen, now and after each change: up to 200 consecutive messages, and the drafts. " +
-    "It opens at the sequence `around`, or at the newest message.",
-  loadOlder: "Adds a page of older messages to the conversation's open timelines.",
-  loadNewer: "Adds a page of newer messages to the conversation's open timelines.",
-  jumpTo: "Moves the conversation's open timelines to a sequence, or to the newest message.",
+    "It opens at the sequence `around`, or at the newest message. With `thread`, it has that root and its replies. " +
+    "With `collapseThreads`, it leaves out thread-only replies: mark it with `timelineOnly`.",
+  loadOlder: "Adds a page of older messages to the conversation's open timelines, or to those of a `thread`.",
+  loadNewer: "Adds a page of newer messages to the conversation's open timelines, or to those of a `thread`.",
+  jumpTo: "Moves the conversation's open timelines, or those of a `thread`, to a sequence or to the newest message.",
   editCaption: "Replaces the caption of one of the user's own messages with files.",
   forward:
     "Adds a copy of a message to the outbox of another conversation. Attachments need a connection. " +
@@ -107,6 +108,9 @@ const methods = {
   previewLink:
     "Has the server fetch a link, and returns the card to pass to `send`. There is none after a failure, " +
     "or in an encrypted conversation without `evenIfEncrypted`, because the server learns the URL.",
+  markThreadRead: "Marks a thread's replies up to `seq` as read, by default all. It works offline.",
+  followThread: "Makes a thread's later replies unread and notified for the user, or ends that.",
+  threads: "A page of the conversation's threads, from the server.",
   markRead: "Marks the messages up to `seq` as read, by default all. It works offline.",
   markUnread: "Sets or clears a conversation's unread mark on all of the user's devices.",
   mute: "Mutes a conversation on all of the user's devices until a time. Without a time, it unmutes.",

@@ -50,6 +50,7 @@ export const ints = new Set([
   "height",
   "waveform",
   "failures",
+  "Badge.threads",
   "maxChoices",
   "Poll.voters",
   "vote.options",

@@ -1,5 +1,6 @@
 import { amendedAnnotations } from "./annotations.js";
 import type { AmendmentRecord, MessageRecord } from "./store.js";
+import { withReply } from "./thread.js";
 import { sameBytes } from "./wire/bytes.js";
 
 /** Amendments, those of each message together and in their order. */
@@ -16,17 +17,26 @@ export function byMessage(all: readonly AmendmentRecord[]): AmendmentRecord[][] 
 
 /** A message as it is after what was changed about it; undefined if that makes no difference. */
 export function amend(m: MessageRecord | undefined, all: readonly AmendmentRecord[]): MessageRecord | undefined {
-  const now = m && all.reduce(one, m);
+  const now = m && all.reduce((before, a) => summarized(a.reply ? before : one(before, a), a), m);
   return now === m ? undefined : now;
+}
+
+/** Returns a message with the summary of its thread after an amendment. Pushes have none, so a newer push does not outdate it. */
+function summarized(m: MessageRecord, a: AmendmentRecord): MessageRecord {
+  const summary = a.reply ? withReply(m, a.reply) : a.summary;
+  return !summary || JSON.stringify(summary) === JSON.stringify(m.summary) ? m : { ...m, summary };
 }
 
 /** News of a version that is known say nothing new. What was asked for does: it has the
  * newest body, and what the user himself answers with. */
 function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
   if (m.deleted || (a.news ? a.version <= m.amended : a.version < m.amended)) return m;
-  const { conversation, seq, from, at, kind, stream, number, mentions, mentionsEveryone } = m;
+  const { conversation, seq, from, at, kind, stream, number, mentions, mentionsEveryone, thread, threadOnly, uncounted, summary } = m;
   // Whom it mentioned is kept, for the counts.
-  const kept = { ...(mentions && { mentions }), ...(mentionsEveryone && { mentionsEveryone }) };
+  const kept = {
+    ...(mentions && { mentions }), ...(mentionsEveryone && { mentionsEveryone }),
+    ...(thread && { thread }), ...(threadOnly && { threadOnly }), ...(uncounted !== undefined && { uncounted }), ...(summary && { summary }),
+  };
   if (a.deleted) return { conversation, seq, from, at, kind, stream, number, ...kept, amended: a.version, deleted: true };
   const next: MessageRecord = {
     ...m, amended: a.version,

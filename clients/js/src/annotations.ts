@@ -1,5 +1,5 @@
 // A message's annotations as the stores keep them. A new type needs no code here.
-import type { AmendmentRecord, AnnotationRecord, Annotations } from "./store.js";
+import type { AmendmentRecord, AnnotationRecord, Annotations, SummaryRecord } from "./store.js";
 import { toHex } from "./wire/bytes.js";
 import type * as wire from "./wire/schema.js";
 
@@ -7,9 +7,11 @@ function recordOf({ value, mine, count, tallies, incomplete }: wire.Annotation):
   return { value: toHex(value), mine: toHex(mine), count, tallies, incomplete };
 }
 
-/** Returns the `annotations` property of a record, if there are any. */
-export function annotationsOf(list: readonly wire.Annotation[]): { annotations: Annotations } | undefined {
-  return list.length > 0 ? { annotations: Object.fromEntries(list.map((w) => [w.type, recordOf(w)])) } : undefined;
+/** Returns the properties of a record that come from annotations, if there are any. */
+export function annotationsOf(list: readonly wire.Annotation[]): { annotations: Annotations; summary?: SummaryRecord } | undefined {
+  if (list.length === 0) return undefined;
+  const summary = list.find((w) => w.thread)?.thread;
+  return { annotations: Object.fromEntries(list.map((w) => [w.type, recordOf(w)])), ...(summary && { summary }) };
 }
 
 function mapped(annotations: Annotations, change: (a: AnnotationRecord, type: number) => AnnotationRecord): Annotations {

@@ -4,6 +4,7 @@ import type { Attachment, UploadProgress } from "./attachment-api.js";
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
 import type { LinkFetcher, LinkPreview } from "./link-api.js";
 import type { Poll } from "./poll-api.js";
+import type { ThreadSummary, UnreadThread } from "./thread-api.js";
 
 /** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case, or `external:` and its external ID.
  * Compare it with an ID from your backend by `sameId`, not `===`. */
@@ -268,6 +269,8 @@ export interface Conversation {
   readonly silencedUntil?: Date;
   /** The sequences of the pinned messages, the latest pin first. Absent if there are none. */
   readonly pinnedMessages?: readonly number[];
+  /** The followed threads with unread replies, which do not count in `unread`. Absent if there are none. */
+  readonly unreadThreads?: readonly UnreadThread[];
 }
 
 /** What a message of kind `system` tells. */
@@ -366,6 +369,12 @@ export interface Message {
   readonly poll?: Poll;
   /** The preview of a link in its text. */
   readonly link?: LinkPreview;
+  /** The root of its thread, if it is a reply there. */
+  readonly thread?: number;
+  /** It is shown and unread only in its thread. */
+  readonly threadOnly?: boolean;
+  /** Set on the root of a thread that has replies, also after the root was deleted. */
+  readonly replies?: ThreadSummary;
 }
 
 /** Sequences that are there, and have nothing to show to this user. */
@@ -410,6 +419,10 @@ export interface SendOptions extends Extras {
   readonly mentionsEveryone?: boolean;
   /** The text is Markdown. Older apps and servers treat it as ordinary text. */
   readonly markdown?: boolean;
+  /** The sequence of the message in whose thread it replies. That is also the default of `replyTo`. Channels have no threads. */
+  readonly thread?: number;
+  /** Shows it only in the thread. By default it is also in the timeline, and unread there. */
+  readonly threadOnly?: boolean;
 }
 
 /** Writes a streamed reply: a text message that readers see grow, and that is stored once. */
@@ -479,6 +492,10 @@ export interface Draft extends Extras {
   readonly poll?: Poll;
   /** The preview of a link in its text. */
   readonly link?: LinkPreview;
+  /** The root of its thread, if it is a reply there. */
+  readonly thread?: number;
+  /** It is shown and unread only in its thread. */
+  readonly threadOnly?: boolean;
 }
 
 /** What to send: a text, or bytes of another kind. */
@@ -537,6 +554,8 @@ export interface Badge {
   readonly conversations: number;
   /** Those count in any conversation. */
   readonly mentions: number;
+  /** Followed threads with unread replies. Absent if there are none. */
+  readonly threads?: number;
 }
 
 /** How `Client.upload` goes. */
@@ -668,6 +687,8 @@ export interface PushContent {
   /** Unread messages in this conversation. */
   readonly unread?: number;
   readonly mention?: boolean;
+  /** The root of the thread to open, if the message is only there. */
+  readonly thread?: number;
 }
 
 /** This device's push address. In a browser, `@parleychat/client/web-push` manages it. */

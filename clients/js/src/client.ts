@@ -18,9 +18,10 @@ import { AccountCalls } from "./devices-api.js";
 import { Emitter } from "./emitter.js";
 import type { DevicesApi } from "./encryption-api.js";
 import { closedError, erasedError, noEncryption, ParleyError } from "./errors.js";
+import type { Copy } from "./forward.js";
 import { plainId, uuidOf } from "./ids.js";
 import { IndexedDBStore } from "./indexeddb-store.js";
-import type { LinkOptions } from "./link-api.js";
+import type { LinkPreviewOptions } from "./link-api.js";
 import { hostOf } from "./link.js";
 import { put, sha256, Tickets, uploadBlob } from "./media.js";
 import { MemoryStore } from "./memory-store.js";
@@ -33,7 +34,11 @@ import { pushApi } from "./push.js";
 import { References } from "./references.js";
 import { Writer } from "./reply-writer.js";
 import type { SearchOptions, SearchResult } from "./search-api.js";
+import { SendOrder } from "./send-order.js";
+import type { ExtrasRecord } from "./store.js";
 import { Alone, Tabs } from "./tabs.js";
+import type { MarkOptions, ThreadPage } from "./thread-api.js";
+import { inThread } from "./thread.js";
 import type { Timeline, TimelineOptions } from "./timeline-api.js";
 import { LiveTimeline } from "./timeline/timeline.js";
 import { ConversationView, kindNumber } from "./views.js";
@@ -51,6 +56,7 @@ export class Client implements ClientApi {
   readonly #emitter = new Emitter();
   readonly #tickets = new Tickets();
   readonly #blobs = new Blobs();
+  readonly #order = new SendOrder();
   readonly #ids: References = new References(this);
   #link!: Link;
   #encryption: Options["encryption"];
@@ -171,7 +177,14 @@ export class Client implements ClientApi {
   }
 
   async send(id: ConversationId, body: Body, extras: SendOptions = {}): Promise<Draft> {
-    const { replyTo = 0, forwarded = false, mentions = [], media = [], key, markdown = false } = extras;
+    const enter = this.#sender(body, extras);
+    const where = { ...extras };
+    return this.#ids.use(id, (to) => this.#order.add(to, inThread(this, to, where), (thread) => enter(to, thread)));
+  }
+
+  /** Checks and copies a message, and returns the function that puts it into the outbox. */
+  #sender(body: Body, extras: SendOptions): (to: ConversationId, place?: ExtrasRecord) => Promise<Draft> {
+    const { replyTo = 0, forwarded = false, mentions = [], media = [], key, markdown = false, thread = 0, threadOnly = false } = extras;
     const [card, mentionsEveryone] = [encodeCard(extras.card), !!extras.mentionsEveryone];
     const also = { replyTo, forwarded, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(extras.metadata) };
     const [kind, text, data] = typeof body === "string"
@@ -179,9 +192,14 @@ export class Client implements ClientApi {
       : [kindNumber(body.kind), undefined, copyOf(body.data)];
     if (card && !(text ?? data)?.length) throw new ParleyError("bad_card", "a card needs a text, for notifications and older apps");
     if (markdown && data) throw new ParleyError("bad_request", "only a text message can be Markdown");
-    const name = card || mentionsEveryone ? "sendExtended" : "send";
-    return this.#ids.use(id, (to) =>
-      this.#link.call(name, key ? to + key : randomHex(16), to, kind, text, data, { ...also, card, mentionsEveryone, markdown }));
+    const name = card || mentionsEveryone || thread ? "sendExtended" : "send";
+    const all = { ...also, card, mentionsEveryone, markdown, thread, threadOnly };
+    return (to, place) => this.#link.call(name, key ? to + key : randomHex(16), to, kind, text, data, { ...all, ...place });
+  }
+
+  /** Sends a copy of a message. Later messages for the conversation wait while it is made. */
+  #sendCopy(id: ConversationId, make: (to: ConversationId) => Promise<Copy>): Promise<Draft> {
+    return this.#ids.use(id, (to) => this.#order.add(to, make(to), (copy) => this.#sender(...copy)(to)));
   }
 
   /**
@@ -199,8 +217,11 @@ export class Client implements ClientApi {
     const extras = { replyTo, forwarded, mentions: [...mentions], mentionsEveryone, card, metadata };
     const { parleyFailure: failure } = options as { parleyFailure?: Failure };
     files = files.map((given) => ({ ...given, file: ArrayBuffer.isView(given.file) ? copyOf(given.file) : given.file }));
-    return this.#ids.use(id, (conversation) =>
-      this.#link.call("sendFiles", { id: key ? conversation + key : randomHex(16), conversation, files, caption, extras, failure }));
+    return this.#ids.use(id, (conversation) => {
+      const message = { id: key ? conversation + key : randomHex(16), conversation, files, caption, failure };
+      return this.#order.add(conversation, inThread(this, conversation, options), (thread) =>
+        this.#link.call("sendFiles", { ...message, extras: { ...extras, ...thread } }));
+    });
   }
 
   /** Opens the rows of a chat screen. Close it with the screen. With `external:`, call `findConversation` first. */
@@ -242,8 +263,8 @@ export class Client implements ClientApi {
    * The server can read what is forwarded from an encrypted conversation to a plain one.
    */
   async forward(from: ConversationId, seq: number, to: ConversationId): Promise<Draft> {
-    [from, to] = [await this.#ids.resolve(from), await this.#ids.resolve(to)];
-    return (await import("./forward.js")).forward(this, this.#link, from, seq, to, this.#hooks?.copyFile);
+    return this.#sendCopy(to, async (target) =>
+      (await import("./forward.js")).forward(this, this.#link, await this.#ids.resolve(from), seq, target, this.#hooks?.copyFile));
   }
 
   async edit(id: ConversationId, seq: number, body: string | Uint8Array, { card }: EditOptions = {}): Promise<void> {
@@ -261,8 +282,12 @@ export class Client implements ClientApi {
   }
 
   /** Starts a streamed reply. In an encrypted conversation, or without a connection, only the final text is sent. */
-  streamReply(id: ConversationId, { replyTo = 0, mentions = [], media = [], metadata, markdown = false }: Extras & Pick<SendOptions, "markdown"> = {}): StreamedReply {
-    return new Writer(this.#link, this.#ids.checked(id), { replyTo, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(metadata), markdown }, this.bodyMax);
+  streamReply(id: ConversationId, options: Extras & Pick<SendOptions, "markdown" | "thread" | "threadOnly"> = {}): StreamedReply {
+    const { replyTo = 0, mentions = [], media = [], metadata, markdown = false } = options;
+    const extras = { replyTo, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(metadata), markdown };
+    const to = this.#ids.checked(id);
+    return new Writer(this.#link, to, this.bodyMax, (start) =>
+      this.#order.add(to, inThread(this, to, options), (thread) => start({ ...extras, ...thread })));
   }
 
   /** Asks the writer of a streamed reply to finish it. */
@@ -275,7 +300,7 @@ export class Client implements ClientApi {
    * the user's last message before it. Calling it twice for one reply sends one message.
    */
   async retryReply(id: ConversationId, seq: number): Promise<Draft> {
-    return (await import("./forward.js")).retryReply(this, this.#link, await this.#ids.resolve(id), seq, this.#hooks?.copyFile);
+    return this.#sendCopy(id, async (to) => (await import("./forward.js")).retryReply(this, this.#link, to, seq, this.#hooks?.copyFile));
   }
 
   async edits(id: ConversationId, seq: number): Promise<readonly Edit[]> {
@@ -330,7 +355,7 @@ export class Client implements ClientApi {
    * Returns the card for a link that the user has typed, to pass to `send`. `Options.fetchLink` fetches the page, or else the server.
    * Resolves with undefined after every failure to fetch, and by default in an encrypted conversation.
    */
-  async previewLink(id: ConversationId, url: string, { evenIfEncrypted, signal }: LinkOptions = {}): Promise<Card | undefined> {
+  async previewLink(id: ConversationId, url: string, { evenIfEncrypted, signal }: LinkPreviewOptions = {}): Promise<Card | undefined> {
     if (!hostOf(url) || !this.supports("link_previews")) return undefined;
     if (!(evenIfEncrypted || await this.#call("isPlain", id)) || signal?.aborted) return undefined;
     try {
@@ -407,8 +432,24 @@ export class Client implements ClientApi {
     return this.#hooks?.resolve(url) ?? new URL(url, this.#base).href;
   }
 
-  async markRead(id: ConversationId, seq = Infinity): Promise<void> {
-    return this.#call("markRead", id, seq);
+  async markRead(id: ConversationId, seq = Infinity, options: MarkOptions = {}): Promise<void> {
+    return this.#call("markRead", id, seq, !!options.timelineOnly);
+  }
+
+  /** Marks a thread's replies up to `seq` as read, by default all. It works offline. */
+  async markThreadRead(id: ConversationId, root: number, seq = Infinity): Promise<void> {
+    return this.#call("markThreadRead", id, root, seq);
+  }
+
+  /** Makes a thread's later replies unread and notified for the user, or ends that until they reply or are mentioned there. */
+  async followThread(id: ConversationId, root: number, following: boolean): Promise<void> {
+    if (typeof following !== "boolean") throw new ParleyError("bad_request", "following must be true or false");
+    return this.#call("followThread", id, root, following);
+  }
+
+  /** Returns a page of the conversation's threads from the server. */
+  async threads(id: ConversationId, after = ""): Promise<ThreadPage> {
+    return this.#call("threads", id, after);
   }
 
   async mute(id: ConversationId, until: Date | null): Promise<void> {

@@ -1,7 +1,10 @@
-// Sends a copy of a message: to another conversation, or as the retry of a failed reply.
-import type { Body, ClientApi, ConversationId, DataKind, Draft, MediaId, Message } from "./api.js";
+// Makes a copy of a message: for another conversation, or as the retry of a failed reply.
+import type { Body, ClientApi, ConversationId, DataKind, MediaId, Message, SendOptions } from "./api.js";
 import type { Link } from "./core/calls.js";
 import { ParleyError, reasonOf } from "./errors.js";
+
+/** The arguments of `send`. */
+export type Copy = readonly [body: Body, options: SendOptions];
 
 /** Implements `Client.forward`. The copy has the body, the files, and a location or link card. Nothing points to the source. */
 export async function forward(
@@ -11,20 +14,20 @@ export async function forward(
   seq: number,
   to: ConversationId,
   copy = copyFile,
-): Promise<Draft> {
+): Promise<Copy> {
   const m = await messageAt(c, from, seq);
   const body = bodyOf(m);
   const media: MediaId[] = [];
   for (const file of m.media) media.push(await copy(c, link, from, file, to));
   const card = m.card && (m.card.type === "location" || m.link) && { card: m.card };
-  return c.send(to, body, { forwarded: true, media, markdown: !!m.markdown, ...card });
+  return [body, { forwarded: true, media, markdown: !!m.markdown, ...card }];
 }
 
 /** How many messages before a reply without `replyTo` are searched for its question. */
 const questionDistanceMax = 50;
 
 /** Implements `Client.retryReply`. The copy has all that an assistant may have reacted to. */
-export async function retryReply(c: ClientApi, link: Link, id: ConversationId, seq: number, copy = copyFile): Promise<Draft> {
+export async function retryReply(c: ClientApi, link: Link, id: ConversationId, seq: number, copy = copyFile): Promise<Copy> {
   const reply = await messageAt(c, id, seq);
   if (!reply.failed) throw new ParleyError("bad_request", `message ${seq} is not a failed reply`);
   const question = reply.replyTo ? await messageAt(c, id, reply.replyTo) : await lastOwnBefore(c, id, seq);
@@ -32,10 +35,13 @@ export async function retryReply(c: ClientApi, link: Link, id: ConversationId, s
   const body = bodyOf(question);
   const media: MediaId[] = [];
   for (const file of question.media) media.push(await copy(c, link, id, file, id));
-  const { replyTo = 0, markdown = false, forwarded, metadata, card } = question;
+  const { replyTo = 0, thread = 0, threadOnly = false, markdown = false, forwarded, metadata, card } = question;
   const mentions = question.mentions.filter((user) => user !== ""); // an erased user has no name
   const key = `retry-reply:${seq}:${reply.at.getTime()}`; // a restored server uses sequences again
-  return c.send(id, body, { key, replyTo, markdown, forwarded, mentions, media, ...(metadata && { metadata }), ...(card && { card }) });
+  return [
+    body,
+    { key, replyTo, thread, threadOnly, markdown, forwarded, mentions, media, ...(metadata && { metadata }), ...(card && { card }) },
+  ];
 }
 
 async function lastOwnBefore(c: ClientApi, id: ConversationId, seq: number): Promise<Message | undefined> {

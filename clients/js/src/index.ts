@@ -5,10 +5,11 @@ export type * from "./encryption-api.js";
 export type * from "./link-api.js";
 export type * from "./poll-api.js";
 export type * from "./search-api.js";
+export type * from "./thread-api.js";
 export type * from "./timeline-api.js";
 export type {
   AmendmentRecord, Changes, ConversationRecord, DraftRecord, ExtrasRecord, LaneRecord, MemberRecord, MessageRecord, MetaRecord, PolicyRecord, ReactionRecord, Saved, Span,
-  Store, TallyRecord, ChangeRecord, FileRecord, SideRecords, AnnotationRecord, Annotations,
+  Store, TallyRecord, ChangeRecord, FileRecord, SideRecords, AnnotationRecord, Annotations, ReplyRecord, SummaryRecord,
 } from "./store.js";
 export { amend, byMessage } from "./amend.js";
 export { attachmentKindOf, readAttachments } from "./attachment.js";

@@ -28,7 +28,7 @@ export interface LinkPreview {
 export type LinkFetcher = (url: string, signal?: AbortSignal) => Promise<LinkDetails | undefined>;
 
 /** Options of `previewLink`. */
-export interface LinkOptions {
+export interface LinkPreviewOptions {
   /** Also fetches for an encrypted conversation. Whoever fetches learns the URL, so ask the user first. */
   readonly evenIfEncrypted?: boolean;
   /** Passed to `Options.fetchLink`. Once it has aborted, the result is undefined. */

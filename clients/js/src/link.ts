@@ -1,8 +1,9 @@
 // The card of a link preview. Its sender can write anything, so every field is checked again before it is shown.
 // @ts-expect-error The package has no declarations.
-import punycode from "punycode.js";
+import { toASCII } from "punycode.js/punycode.es6.js";
 import type { Card } from "./api.js";
 import type { LinkDetails, LinkPreview } from "./link-api.js";
+import { withoutBidiControls } from "./text/characters.js";
 import { utf8 } from "./wire/bytes.js";
 
 const urlMax = 2_048;
@@ -15,14 +16,14 @@ const imageMax = 8_192;
 export function hostOf(url: unknown): string | undefined {
   if (typeof url !== "string" || utf8(url).length > urlMax) return undefined;
   const [, name] = /^https?:\/\/([^\s/?#:]{1,253}|\[[\da-f:.]+\])(?::\d+)?(?:[/?#]\S*)?$/i.exec(url) ?? [];
-  const host = name && (punycode as { toASCII(domain: string): string }).toASCII(name.normalize("NFKC").toLowerCase());
+  const host = name && (toASCII as (domain: string) => string)(name.normalize("NFKC").toLowerCase());
   return host && /^([\w.-]+|\[[\da-f:.]+\])$/.test(host) ? host : undefined;
 }
 
 /** Returns one line of limited length, without the controls that change the direction of text. */
 function line(value: unknown, max: number): string {
   if (typeof value !== "string") return "";
-  const text = value.replace(/[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g, "").replace(/[\s\p{Cc}]+/gu, " ");
+  const text = withoutBidiControls(value).replace(/[\s\p{Cc}]+/gu, " ");
   return [...text.trim()].slice(0, max).join("");
 }
 

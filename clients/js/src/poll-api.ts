@@ -5,7 +5,7 @@ import type { SendOptions, UserId } from "./api.js";
 export interface PollSettings {
   /** How many options a voter can choose. Default 1. */
   readonly maxChoices?: number;
-  /** Hides who chose what from the other members, but not from the server. An encrypted conversation rejects it. */
+  /** Hides who chose what from the other members, but not from the server. Not in an encrypted conversation. */
   readonly anonymous?: boolean;
   /** When the poll closes by itself. */
   readonly closes?: Date;

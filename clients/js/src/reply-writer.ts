@@ -26,12 +26,16 @@ export class Writer implements StreamedReply {
   readonly #draft = randomHex(16);
   readonly #link: Link;
   readonly #id: string;
-  readonly #extras: ExtrasRecord;
+  #extras: ExtrasRecord = {};
   readonly #bodyMax: number;
 
-  constructor(link: Link, id: string, extras: ExtrasRecord, bodyMax: number) {
-    [this.#link, this.#id, this.#extras, this.#bodyMax] = [link, id, extras, bodyMax];
-    this.seq = link.call("startReply", randomHex(16), id, extras);
+  /** `inTurn` starts the reply after the conversation's earlier messages. */
+  constructor(link: Link, id: string, bodyMax: number, inTurn: (start: (extras: ExtrasRecord) => Promise<number>) => Promise<number>) {
+    [this.#link, this.#id, this.#bodyMax] = [link, id, bodyMax];
+    this.seq = inTurn((extras) => {
+      this.#extras = extras;
+      return link.call("startReply", randomHex(16), id, extras);
+    });
     this.seq.then((seq) => (seq ? this.#run(seq) : undefined)).catch((e: unknown) => this.#abort.abort(e));
   }
 

@@ -19,6 +19,8 @@ export interface ExtrasRecord {
   card?: string | undefined;
   readonly mentionsEveryone?: boolean;
   readonly markdown?: boolean;
+  readonly thread?: number;
+  readonly threadOnly?: boolean;
 }
 
 export interface PolicyRecord {
@@ -50,6 +52,26 @@ export interface AnnotationRecord {
 /** A message's annotations, by the wire's number of their type. */
 export type Annotations = { readonly [type: number]: AnnotationRecord };
 
+/** The replies of a thread that the user can read. */
+export interface SummaryRecord {
+  readonly replies: number;
+  readonly last: number;
+  readonly lastAt: number;
+  readonly authors: readonly string[];
+  readonly following: boolean;
+}
+
+/** What a new reply adds to a summary of `user`. With `follows`, they wrote it or are mentioned. */
+export interface ReplyRecord {
+  readonly seq: number;
+  readonly from: string;
+  readonly at: number;
+  readonly user: string;
+  readonly follows: boolean;
+  /** Whether the conversation is direct. */
+  readonly direct: boolean;
+}
+
 /** A message as it is kept. Times are microseconds since 1970, kinds and roles the numbers of the wire. */
 export interface MessageRecord extends ExtrasRecord {
   readonly conversation: string;
@@ -76,6 +98,10 @@ export interface MessageRecord extends ExtrasRecord {
   readonly reactions?: readonly ReactionRecord[];
   readonly failed?: boolean;
   readonly annotations?: Annotations | undefined;
+  /** Of a thread's root. Unlike annotations, it outlasts the message's deletion. */
+  readonly summary?: SummaryRecord | undefined;
+  /** The server's `threadOnly`, which decides where it is unread, if the encrypted content disagrees. */
+  readonly uncounted?: boolean;
 }
 
 /** What was changed about a message, as it is since. */
@@ -94,6 +120,10 @@ export interface AmendmentRecord {
   /** All that the message has now. A push has the user's own value only for the type `own`. */
   readonly annotations?: Annotations | undefined;
   readonly own?: number;
+  /** Never in a push. */
+  readonly summary?: SummaryRecord;
+  /** If set, the message has a new reply, and nothing else has changed. */
+  readonly reply?: ReplyRecord;
 }
 
 export interface MemberRecord {
@@ -131,6 +161,13 @@ export interface ConversationRecord {
   controls?: Controls | undefined;
   /** The pinned messages, including those that the user has hidden. */
   pinnedMessages?: readonly number[];
+  /** The unread threads of the newest state, and the marks of threads that the server has not confirmed. */
+  threads?: readonly { readonly root: number; readonly first: number; readonly last: number; readonly unread: number }[];
+  threadMarks?: readonly { readonly thread: number; readonly read: number }[];
+  /** The mark that set `read` leaves threads unread. */
+  timelineOnly?: boolean;
+  /** The device has seen a thread here. */
+  threaded?: boolean;
   /** What the user may do, as the wire's bit set. 0 or absent if no server has said. */
   may?: number;
   /** When the user's silence ends, and what replaces `may` then. */

@@ -10,6 +10,10 @@ export interface TimelineOptions {
   readonly pageSize?: number;
   /** How many rows are kept besides the drafts: at least four pages, and at most 500. Default 200, or four pages. */
   readonly rowsMax?: number;
+  /** Shows one thread: the root with this sequence, its replies and their drafts. Mark it with `markThreadRead`. */
+  readonly thread?: number | undefined;
+  /** Leaves out thread-only replies, unless the user cannot see their root or they failed to send. Mark it with `timelineOnly`. */
+  readonly collapseThreads?: boolean | undefined;
 }
 
 /** One row of a chat screen. Exactly one of `message`, `draft` and `withheld` is set. */
@@ -36,7 +40,7 @@ export interface TimelineRow {
 
 /** A snapshot of a timeline. */
 export interface TimelineState {
-  /** Every sequence from `from` to `to` once, oldest first. At the newest end, the drafts follow. */
+  /** Every sequence from `from` to `to` once, oldest first, except what the options for threads leave out. At the newest end, the drafts follow. */
   readonly rows: readonly TimelineRow[];
   readonly from: number;
   /** Below `from` if no message is loaded. Pass it to `markRead`. */

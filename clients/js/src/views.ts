@@ -10,7 +10,8 @@ import { ParleyError } from "./errors.js";
 import { messageIdOf } from "./ids.js";
 import { metadataView } from "./metadata.js";
 import * as ranges from "./ranges.js";
-import type { DraftRecord, MemberRecord, MessageRecord, Span } from "./store.js";
+import type { DraftRecord, MemberRecord, MessageRecord, Span, SummaryRecord } from "./store.js";
+import type { ThreadSummary, UnreadThread } from "./thread-api.js";
 import { toHex } from "./wire/bytes.js";
 import * as wire from "./wire/schema.js";
 
@@ -87,6 +88,7 @@ export function draftView(d: DraftRecord, progress = { sent: 0, failures: 0 }): 
     ...(d.replyTo && { replyTo: d.replyTo }), ...(d.forwarded && { forwarded: true }),
     ...(d.mentions && { mentions: d.mentions }), ...(d.media && { media: d.media }), ...metadataView(d.metadata),
     ...cardView(d), ...(d.mentionsEveryone && { mentionsEveryone: true }), ...(d.markdown && { markdown: true }),
+    ...(d.thread && { thread: d.thread }), ...(d.threadOnly && { threadOnly: true }),
     ...readAttachments(d.data, d.files?.map((file) => file.id) ?? d.media),
     ...(d.waiting && d.files && { upload: { ...progress, size: d.files.reduce((sum, file) => sum + file.size, 0) } }),
   };
@@ -107,8 +109,13 @@ export function messageView(m: MessageRecord, user: string): Message {
     ...(m.notice && { notice: true }), ...(m.silent && { silent: true }),
     ...(m.markdown && { markdown: true }), ...(m.failed && { failed: true }),
     ...(m.annotations?.[wire.ANNOTATION_PIN] && { pinned: true }),
+    ...(m.thread && { thread: m.thread }), ...(m.threadOnly && { threadOnly: true }), ...(m.summary?.replies && { replies: summaryView(m.summary) }),
     ...(m.media && m.kind !== wire.KIND_CIPHERTEXT && readAttachments(m.data, m.media)),
   };
+}
+
+function summaryView({ replies, last, lastAt, authors, following }: SummaryRecord): ThreadSummary {
+  return { count: replies, last, authors, following, ...(lastAt > 0 && { lastAt: dateOf(lastAt) }) };
 }
 
 function eventView(e: NonNullable<MessageRecord["event"]>): SystemEvent {
@@ -187,6 +194,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
   const may = r.left ? 0 : r.may ?? 0;
   if (v.mayView?.of !== may) v.mayView = { of: may, view: permissionsOf(may) };
   const { preview, waiting } = v;
+  const threads = v.unreadThreads.map(({ root, first, last, unread }) => ({ root, first, last, count: unread }));
   const pins = r.left ? [] : r.pinnedMessages?.filter((seq) => !ranges.run(r.hidden, seq));
   const { upTo = Infinity, except, read = Infinity } = r.confirmed ?? {};
   if (preview && v.previewView?.of !== preview) v.previewView = { of: preview, view: messageView(preview, user) };
@@ -202,6 +210,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
     ...(r.backendOwned && { backendOwned: true }), ...(r.controls && { controls: r.controls }), ...(r.may && { may: v.mayView.view }),
     ...(r.silence && { silencedUntil: dateOf(r.silence.until) }),
     ...(pins?.length && { pinnedMessages: unchanged(v.shown?.pinnedMessages, pins) }),
+    ...(threads.length > 0 && { unreadThreads: unchanged(v.shown?.unreadThreads, threads) }),
     ...(r.mutedUntil > 0 && { mutedUntil: dateOf(r.mutedUntil) }),
     ...(preview && v.previewView && { preview: v.previewView.view }),
   };
@@ -257,6 +266,7 @@ export class ConversationView implements Conversation {
   declare readonly may?: readonly Permission[];
   declare readonly silencedUntil?: Date;
   declare readonly pinnedMessages?: readonly number[];
+  declare readonly unreadThreads?: readonly UnreadThread[];
   private declare readonly tickDelivered: number;
   private declare readonly tickRead: number;
   private declare readonly tickExcept?: readonly Span[];

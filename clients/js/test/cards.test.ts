@@ -27,7 +27,7 @@ test("an invalid card is not queued, and is not shown", async () => {
     nested(17),
     { ...offer(1), x: "é".repeat(6144) },
   ];
-  for (const card of malformed) assert.equal(cardView(JSON.stringify(card)), undefined);
+  for (const card of malformed) assert.equal(cardView({ card: JSON.stringify(card) }), undefined);
   for (const card of [...malformed, { type: "offer" }, { type: "a.b", n: 1n }]) {
     await assert.rejects(ann.send(id, "text", { card: card as Card }), { code: "bad_card" });
   }

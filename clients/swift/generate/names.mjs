@@ -8,6 +8,7 @@ export const signatures = {
   addMembers: "addMembers(_ users, to id)",
   archive: "setArchived(_ archive, for id)",
   block: "setBlocked(_ blocked, for user)",
+  closePoll: "closePoll(_ seq, in id)",
   createChannel: "createChannel(title)",
   createDirect: "createDirect(with user)",
   createGroup: "createGroup(title, with users)",
@@ -37,16 +38,18 @@ export const signatures = {
   "encryption.verify": "verify(_ user, in id, number)",
   eraseDirectory: "erase(directory, markerDirectory)",
   findConversation: "findConversation(externalId)",
+  followThread: "setFollowing(_ following, thread root, in id)",
   forward: "forward(_ seq, from, to)",
   history: "history(of id)",
   invitations: "invitations(to id)",
   invite: "invite(to id)",
   join: "join(code)",
-  jumpTo: "jump(to seq, in id)",
-  loadNewer: "loadNewer(in id)",
-  loadOlder: "loadOlder(in id)",
+  jumpTo: "jump(to seq, in id, thread)",
+  loadNewer: "loadNewer(in id, thread)",
+  loadOlder: "loadOlder(in id, thread)",
   lookAtInvitation: "lookAtInvitation(code)",
   markRead: "markRead(_ id, upTo seq)",
+  markThreadRead: "markThreadRead(_ root, in id, upTo seq)",
   markUnread: "setMarkedUnread(_ unread, for id)",
   matchRanges: "matchRanges(of query, in text)",
   members: "members(of id)",
@@ -54,7 +57,10 @@ export const signatures = {
   pause: "pause(timeout)",
   pictureUrl: "pictureURL(of picture)",
   pin: "setPinned(_ pin, for id)",
+  pinMessage: "setPinned(_ pinned, message seq, in id)",
+  pinnedMessages: "pinnedMessages(in id)",
   presence: "presence(of users)",
+  previewLink: "previewLink(_ url, in id, evenIfEncrypted)",
   previews: "fetchPreviews(of ids)",
   profiles: "profiles(of users)",
   react: "react(_ emoji, to seq, in id)",
@@ -69,6 +75,7 @@ export const signatures = {
   sendFile: "sendFile(_ path, to id, caption)",
   sendFileBytes: "sendFile(_ data, to id, caption)",
   sendFiles: "sendFiles(_ files, to id, caption)",
+  sendPoll: "sendPoll(_ question, options, to id)",
   setRole: "setRole(_ role, of user, in id)",
   setTimer: "setTimer(_ seconds, for id)",
   silence: "silence(_ user, in id, until)",
@@ -76,12 +83,15 @@ export const signatures = {
   stopReply: "stopReply(_ seq, in id)",
   subscribe: "events(in id)",
   takeBackInvitation: "revokeInvitation(code)",
-  timeline: "timeline(of id, around)",
+  threads: "threads(in id, after)",
+  timeline: "timeline(of id, around, thread, collapseThreads)",
   typing: "setTyping(_ active, in id)",
   upload: "upload(_ path, to id, type)",
   uploadBytes: "upload(_ data, to id, type)",
   uploadGroupPicture: "uploadGroupPicture(_ path, for id, type)",
   url: "url(of media, in id, name)",
+  vote: "vote(_ options, on seq, in id)",
+  voters: "voters(of seq, in id, option, after)",
 };
 
 /** ParleyNotifications reads payloads without the engine, because an iOS extension must not open a client. */
@@ -94,7 +104,7 @@ export const omittedFields = new Set(["OpenOptions.url", "OpenOptions.directory"
 export const onClient = new Set(["matchRanges"]);
 
 /** Methods that add to the outbox. They ignore a late cancellation, because an app that saw it would send a duplicate. */
-export const committing = new Set(["send", "sendData", "sendFile", "sendFileBytes", "sendFiles", "resend", "forward"]);
+export const committing = new Set(["send", "sendData", "sendFile", "sendFileBytes", "sendFiles", "sendPoll", "resend", "forward"]);
 
 /** Structs that have a counterpart in Swift or in hand-written code. */
 export const replaced = { SeqRange: "ClosedRange<Int>", Failure: "ParleyError" };

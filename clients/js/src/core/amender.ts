@@ -38,11 +38,12 @@ export class Amender {
   /** Takes over that a message was changed. */
   pushed(s: Session, w: wire.Amendment): void {
     const id = toHex(w.conversation);
-    const v = this.#heard(s, id, w.version);
+    const v = this.#heard(s, id, w.version, w.thread === 0);
     if (!v) return;
     const { r } = v;
     const reacted = w.by === this.#core.meta.user && !w.body && !w.deleted;
     this.#amend(v, { ...amendmentOf(id, w), news: { mine: reacted ? w.emoji : undefined } });
+    this.#outdate(v, w.seq, w.seq);
     if (w.deleted && w.seq > r.read && !v.holds(w.seq)) this.#core.inbox.askState(v); // whose it was is not known
     else if (w.deleted && r.pinnedMessages?.includes(w.seq)) this.#core.inbox.askState(v); // a channel pushes no state
     this.#core.put(v);
@@ -51,7 +52,8 @@ export class Amender {
 
   /** Takes away messages that have disappeared for everybody. */
   expired(s: Session, w: wire.Expired): void {
-    const v = this.#heard(s, toHex(w.conversation), w.version);
+    const id = toHex(w.conversation);
+    const v = this.#heard(s, id, w.version, !this.#core.conversations.get(id)?.r.threaded);
     if (!v) return;
     for (const { from, to } of w.ranges) this.hide(v, from, to);
     if (w.ranges.some((x) => x.to > v.r.read)) this.#core.inbox.askState(v); // whose counts are others now
@@ -59,12 +61,46 @@ export class Amender {
     this.#core.pulls.want(v);
   }
 
-  /** Notes the version of news, and returns the conversation if it is known. */
-  #heard(s: Session, id: string, version: number): Conv | undefined {
+  /**
+   * Notes that a reply, which is about to be taken, has changed its root. `summarize` is exact only for the next message in order,
+   * and only if it can tell whether the user follows. In all other cases the summary is read again.
+   */
+  replied(v: Conv, m: MessageRecord, version: number): void {
+    const s = this.#core.session;
+    if (!s || !m.thread) return;
+    const exact = m.seq === v.r.tail + 1 && !m.mentionsEveryone && !v.reread;
+    this.#heard(s, v.r.id, version, exact);
+  }
+
+  /** Adds a message to the summary of its thread, if it is a reply. */
+  summarize(v: Conv, { conversation, seq, from, at, thread, summary, deleted, mentions }: MessageRecord): void {
+    if (thread || summary) v.r.threaded = true;
+    if (!thread || deleted) return;
+    const { user } = this.#core.meta;
+    const reply = { seq, from, at, user, follows: from === user || !!mentions?.includes(user), direct: v.r.kind === wire.CONVERSATION_DIRECT };
+    if (v.holds(thread)) this.#amend(v, { conversation, seq: thread, version: 0, editedAt: 0, deleted: false, reactions: [], reply });
+  }
+
+  /** Has all summaries read again. A reply that the user hides raises no root's version. */
+  doubtSummaries(v: Conv): void {
+    if (!v.r.threaded) return;
+    v.asOf(0);
+    this.#core.pulls.want(v);
+  }
+
+  /** Has the app read a range again if it may show replies there that the device does not hold. */
+  #outdate(v: Conv, from: number, to: number): void {
+    if (to < v.repliesFrom || ranges.missing(v.r.held, from, to).length === 0) return;
+    this.#core.note({ type: "amended", id: v.r.id, items: [], again: { from, to } });
+  }
+
+  /** Notes the version of news, and returns the conversation if it is known. Unless they are `complete`, the rest is asked for. */
+  #heard(s: Session, id: string, version: number, complete: boolean): Conv | undefined {
     const v = this.#core.conversations.get(id);
     if (!v || this.#core.inbox.outdated(s, id)) return undefined;
     const { r } = v;
-    const whole = s.synced && v.sure >= r.amended;
+    if (!complete && v.reread) v.reread.gap = true;
+    const whole = complete && s.synced && v.sure >= r.amended;
     r.amended = Math.max(r.amended, version);
     if (whole) {
       v.sure = r.amended;
@@ -75,6 +111,7 @@ export class Amender {
 
   #amend(v: Conv, a: AmendmentRecord): void {
     if (!v.holds(a.seq)) return;
+    if (a.summary) v.r.threaded = true;
     this.#core.gate.stored(v, a.seq);
     v.untold.delete(a.seq); // the store will have it as it is
     if (v.r.preview?.seq === a.seq) v.r.preview = amend(v.r.preview, [a]) ?? v.r.preview;
@@ -124,7 +161,9 @@ export class Amender {
   /** Takes over what was changed, and what the user has deleted for himself or has expired. */
   takeOver(v: Conv, page: wire.Amendments): void {
     for (const a of page.amendments) this.#amend(v, amendmentOf(v.r.id, a));
+    const before = ranges.size(v.r.hidden);
     for (const h of page.hidden) this.hide(v, h.from, h.to);
+    if (ranges.size(v.r.hidden) > before) this.doubtSummaries(v);
   }
 
   /** Replaces held messages that the encryption layer reads differently now. They are as of a version. */
@@ -153,6 +192,7 @@ export class Amender {
         if (x <= v.told) items.push({ type: "withheld", conversation: r.id, from: x, to: Math.min(y, v.told) });
       }
       r.hidden = ranges.add(r.hidden, a, b);
+      this.#outdate(v, a, b);
     }
     if (items.length > 0) this.#core.note({ type: "amended", id: r.id, items });
     if (r.preview && ranges.run(r.hidden, r.preview.seq)) {
@@ -188,7 +228,8 @@ export class Amender {
     for (const m of messages) {
       const v = conversations.get(m.conversation);
       if (!v) continue;
-      if (m.deleted && !this.#uncount(v, m)) inbox.askState(v);
+      // The version of a root can be a later reply's, so the state may count its deletion already.
+      if (m.deleted && (!this.#uncount(v, m) || m.summary && m.seq > v.r.read)) inbox.askState(v);
       if (m.seq > v.told) continue; // it comes as it is now
       const of = told.get(v);
       if (of) of.push(m);

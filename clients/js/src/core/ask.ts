@@ -52,8 +52,13 @@ export class Asker {
     const v = core.conversations.get(id);
     if (!v) return;
     const { r } = v;
+    const { amended } = r;
     const m = await this.ask({ amendments: { conversation: fromHex(id), from: seq, to: seq } }, true);
-    if (m.amendments && core.conversations.get(id)?.r === r) core.amender.takeOver(v, m.amendments);
+    if (m.amendments && core.conversations.get(id)?.r === r) {
+      core.amender.takeOver(v, m.amendments);
+      if (r.threaded) v.asOf(amended); // a reply may have overtaken the summary
+      core.pulls.want(v);
+    }
     await core.committed();
   }
 
@@ -68,7 +73,7 @@ export class Asker {
     try {
       const deadline = now() + callWait;
       // A restored server gives the sequences that it has lost to other messages.
-      const incarnation = (request.edit ?? request.react ?? request.annotate ?? request.delete ?? request.report) && this.core.meta.incarnation;
+      const incarnation = (request.edit ?? request.react ?? request.annotate ?? request.followThread ?? request.delete ?? request.report) && this.core.meta.incarnation;
       for (let attempt = 0; ; attempt++) {
         const s = await this.core.online(Math.min(onlineWait, deadline - now()));
         if (!s.open) continue; // just now: it was not asked

@@ -5,12 +5,12 @@ import { OPAQUE } from "../file-types.js";
 import type { LinkDetails } from "../link-api.js";
 import * as ranges from "../ranges.js";
 import type { ExtrasRecord, FileRecord, Span } from "../store.js";
+import { checkRoot } from "../thread.js";
 import { audienceNumber, conversationData, deviceView, draftView, editView, itemsOf, messageView, presenceView, profileView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
 import { ANNOTATION_PIN } from "../wire/schema.js";
-import { AnnotationCalls } from "./annotation-calls.js";
 import { onlineWait } from "./ask.js";
 import { messageOf, type Conv, type ConversationData } from "./conversation.js";
 import type { FileMessage } from "./draft-files.js";
@@ -20,6 +20,7 @@ import { fetchLink } from "./link-route.js";
 import type { Entry } from "./pending.js";
 import { pageMax } from "./pull.js";
 import type { Filter, Host, Steps } from "./search.js";
+import { ThreadCalls } from "./thread-calls.js";
 
 /** How many users one request names. */
 const usersMax = 200;
@@ -30,7 +31,7 @@ const messagesMax = 1_000;
 const historyMax = 500;
 
 /** What a tab may ask of the device. Everything here can be posted. */
-export class Calls extends AnnotationCalls {
+export class Calls extends ThreadCalls {
   // The outbox
 
   async send(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord): Promise<Draft> {
@@ -58,7 +59,7 @@ export class Calls extends AnnotationCalls {
     return this.core.files.all().find((file) => file.id === id);
   }
 
-  /** `send` with a card or a mention of everyone. A leading tab with an older SDK fails at this name, and would drop them from `send`. */
+  /** `send` with a card, a thread or a mention of everyone. A leading tab with an older SDK fails at this name, and would drop them from `send`. */
   async sendExtended(...args: Parameters<Calls["send"]>): Promise<Draft> {
     return this.send(...args);
   }
@@ -221,6 +222,7 @@ export class Calls extends AnnotationCalls {
       await this.ask({ delete: { conversation: fromHex(id), ranges: part } }, true);
       if (this.core.conversations.get(id) !== v) return;
       for (const { from, to } of part) this.core.amender.hide(v, from, to);
+      this.core.amender.doubtSummaries(v);
     }
     await this.core.committed();
   }
@@ -293,14 +295,25 @@ export class Calls extends AnnotationCalls {
 
   async badge(): Promise<Badge> {
     const m = await this.ask({ badge: {} }, true);
-    return m.badge ?? { unread: 0, conversations: 0, mentions: 0 };
+    const { unread = 0, conversations = 0, mentions = 0, threads } = m.badge ?? {};
+    return { unread, conversations, mentions, ...(threads && { threads }) };
   }
 
   // What the user alone sees
 
-  async markRead(id: string, seq: number): Promise<void> {
+  async markRead(id: string, seq: number, timelineOnly = false): Promise<void> {
     if (!this.core.conversations.has(id)) await this.#load(id);
-    await this.core.marks.read(this.#conversation(id), seq);
+    const v = this.#conversation(id);
+    if (!timelineOnly) this.core.threadMarks.readAll(v, seq);
+    await this.core.marks.read(v, seq, timelineOnly);
+    if (v.r.threadMarks?.length) await this.core.settled();
+  }
+
+  async markThreadRead(id: string, root: number, seq: number): Promise<void> {
+    checkRoot(root);
+    if (!this.core.conversations.has(id)) await this.#load(id);
+    this.core.threadMarks.read(this.#conversation(id), root, seq);
+    await this.core.settled();
   }
 
   async prefer(id: string, change: Pick<Init<wire.Prefer>, "muteUntil" | "archive" | "pin">): Promise<void> {
@@ -336,9 +349,9 @@ export class Calls extends AnnotationCalls {
   async #tellRead(v: Conv): Promise<void> {
     await this.core.online(onlineWait);
     const { r } = v;
-    const { id, read } = r;
+    const { id, read, timelineOnly } = r;
     if (r.incarnation !== this.core.meta.incarnation) return;
-    await this.ask({ acknowledge: { marks: [{ conversation: fromHex(id), read }] } }, true);
+    await this.ask({ acknowledge: { marks: [{ conversation: fromHex(id), read, timelineOnly }] } }, true);
     if (v.r !== r) return;
     r.confirmedRead = Math.max(r.confirmedRead, read);
     this.core.put(v);

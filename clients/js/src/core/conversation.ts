@@ -10,6 +10,8 @@ import * as wire from "../wire/schema.js";
 export interface Translated extends wire.Message {
   unreadable?: "history" | "invalid";
   waiting?: boolean;
+  /** The server's `threadOnly`, if the translation has changed it. */
+  uncounted?: boolean;
 }
 
 /** A conversation as it is posted: without its method, and with what that needs. */
@@ -86,6 +88,8 @@ export class Conv {
    * news are missing and nobody has noticed yet; then `r.known` is. */
   sure: number;
   reread: Reread | undefined;
+  /** The first sequence from which the app may show replies that are not held. */
+  repliesFrom = Infinity;
   /** How many calls read it just now. */
   reading = 0;
   /** No pull before, by the monotonic clock. */
@@ -218,6 +222,7 @@ export class Conv {
   tally(t: TallyRecord): boolean {
     const { since, tallied, read } = this.r;
     if (t.seq <= read || (t.version > 0 ? t.version <= tallied.amended : t.seq <= tallied.last)) return true;
+    if (t.version > 0 && since.some((old) => old.seq === t.seq && old.version > 0)) return true; // a deleted root still changes
     if (since.length >= sinceMax) return false;
     since.push(t);
     return true;
@@ -232,6 +237,12 @@ export class Conv {
       unread: Math.max(r.ordinal - r.readOrdinal - (r.own - r.ownAtRead) - gone, 0) + ranges.size(r.unseen ?? []),
       mentions: Math.min(Math.max(this.sum("mentions", r.mentions), 0), mentionsMax),
     };
+  }
+
+  /** The unread threads, without those that the user has marked since the state. */
+  get unreadThreads(): NonNullable<ConversationRecord["threads"]> {
+    const { left, threads = [], threadMarks = [] } = this.r;
+    return left ? [] : threads.filter(({ root, last }) => !threadMarks.some((mark) => mark.thread === root && mark.read >= last));
   }
 
   /** A count with what came since, behind the read mark. */
@@ -301,6 +312,7 @@ export class Conv {
     r.archived = w.archived;
     r.pinned = w.pinned;
     r.pinnedMessages = w.pins;
+    r.threads = w.threads;
     r.blocked = w.blocked;
     r.role = w.role;
     // What was read here and is not known there yet will take the flag away.
@@ -392,5 +404,7 @@ export function messageOf(conversation: string, w: Translated): MessageRecord {
     ...(w.notice && { notice: true }), ...(w.silent && { silent: true }),
     ...(w.markdown && { markdown: true }), ...(w.failed && { failed: true }),
     ...annotationsOf(w.annotations),
+    ...(w.thread > 0 && { thread: w.thread }), ...(w.threadOnly && { threadOnly: true }),
+    ...(w.uncounted !== undefined && { uncounted: w.uncounted }),
   };
 }

@@ -28,6 +28,7 @@ import { Restorer } from "./restore.js";
 import type { Session } from "./session.js";
 import { Silences } from "./silences.js";
 import { Syncer } from "./sync.js";
+import { ThreadMarks } from "./thread-marks.js";
 import { storedDraft, Uploads } from "./uploads.js";
 
 /** What changed, for every tab to take over and tell: plain, so that it can be posted. */
@@ -87,6 +88,7 @@ export class Core {
   readonly sync = new Syncer(this);
   readonly pulls = new Puller(this);
   readonly marks = new Marks(this);
+  readonly threadMarks = new ThreadMarks(this);
   readonly restorer = new Restorer(this);
   readonly live = new Live(this);
   readonly replies = new Replies(this);
@@ -503,6 +505,7 @@ export class Core {
     if (s && s.open) {
       if (s.syncAgain && !s.syncing) this.sync.start(s);
       this.marks.send(s);
+      this.threadMarks.send();
       this.pulls.more(s);
       this.changes.pump();
     }
@@ -550,7 +553,7 @@ export class Core {
 
   #busy(s: Session): boolean {
     if (s.open) this.marks.send(s, true);
-    return s.sends > 0 || this.outbox.sendable || this.uploads.busy || this.changes.size > 0 || this.marks.waiting || !!this.gate.layer?.reporting;
+    return s.sends > 0 || this.outbox.sendable || this.uploads.busy || this.changes.size > 0 || this.marks.waiting || this.threadMarks.waiting || !!this.gate.layer?.reporting;
   }
 
   /** Resolves when there is a session, or rejects. Unless it is `patient`, it rejects as soon as the client is `offline`. */

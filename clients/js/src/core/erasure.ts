@@ -65,8 +65,10 @@ export class Erasure {
 
   /** Returns a message with an empty string for the user, as the server has it; the same object if it does not name them. */
   #anonymized(v: Conv, m: MessageRecord): MessageRecord {
-    const { from, mentions, event, reactions, annotations } = m;
-    const named = [from, mentions, event?.users, reactions?.map((r) => r.users), annotators(annotations)].flat(2).includes(this.#user);
+    const { from, mentions, event, reactions, annotations, summary } = m;
+    const named = [from, mentions, event?.users, reactions?.map((r) => r.users), annotators(annotations), summary?.authors]
+      .flat(2)
+      .includes(this.#user);
     if (!named || (v !== this.#direct && m.at > this.#at)) return m;
     const one = (user: string) => (user === this.#user ? "" : user);
     return {
@@ -75,6 +77,7 @@ export class Erasure {
       ...(mentions && { mentions: mentions.map(one) }),
       ...(event && { event: { ...event, users: event.users.map(one) } }),
       ...(annotations && { annotations: withUsers(annotations, one) }),
+      ...(summary && { summary: { ...summary, authors: summary.authors.map(one) } }),
       ...(reactions && { reactions: reactions.map((r) => ({ ...r, users: r.users.map(one) })) }),
     };
   }

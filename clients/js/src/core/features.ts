@@ -9,7 +9,9 @@ export function unsupported(q: Init<wire.Request>, features: readonly string[]):
   const cards = q.send?.card || q.edit?.card !== undefined;
   const polls =
     q.voters || pollOf(q.send?.card) || q.annotate?.type === wire.ANNOTATION_VOTE || q.annotate?.type === wire.ANNOTATION_CLOSED;
+  const threads = q.send?.thread || q.thread || q.threads || q.followThread || q.acknowledge?.marks?.some((mark) => mark.thread);
   const needed = [
+    threads && "threads",
     polls && "polls",
     cards && "cards",
     (q.send?.mentionsEveryone || q.control || q.silence) && "controls",

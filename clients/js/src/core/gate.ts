@@ -163,7 +163,7 @@ export class Gate {
     const error = unsupported(q, s.welcome.features);
     if (error) return queueMicrotask(() => answer(core.session === s ? { replyTo: 0, error } : undefined));
     const content = q.send ?? q.edit ?? q.react ?? q.annotate ?? q.upload ?? q.forwardFile ?? q.appendText ?? q.finishText;
-    const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete ?? q.voters)?.conversation;
+    const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete ?? q.voters ?? q.thread ?? q.threads)?.conversation;
     const id = conversation ? toHex(conversation) : "";
     if (!id || (!core.o.encryption && !(content && this.pins.has(id)))) return s.write(q, answer);
     const turning = content && this.turning.get(id);
@@ -264,6 +264,7 @@ export const encryptedRefusal = (): wire.ServerMessage =>
  */
 function looksEncrypted(m: wire.ServerMessage): boolean {
   const all = [m.message, m.amendment, ...(m.page?.items.map((i) => i.message) ?? []), ...(m.amendments?.amendments ?? [])];
+  all.push(m.threadPage?.root, ...(m.threadPage?.replies ?? []), ...(m.messageList?.messages ?? []));
   return all.some((x) => {
     if (x && "event" in x && x.event?.type === wire.EVENT_ENCRYPTED) return true;
     if (x?.annotations.some((a) => a.encrypted.length > 0)) return true;

@@ -35,7 +35,9 @@ export class Inbox {
     if (w.seq === 0 || this.outdated(s, id)) return;
     s.seen?.add(id); // a sync that was answered before does not know of it
     const v = this.#core.known(id);
-    this.take(v, messageOf(id, w), w.ordinal, w.version);
+    const m = messageOf(id, w);
+    this.#core.amender.replied(v, m, w.version);
+    this.take(v, m, w.ordinal, w.version);
     this.grown(v);
   }
 
@@ -113,6 +115,7 @@ export class Inbox {
     if (v.r.kind === wire.CONVERSATION_GROUP && (m.event || m.from === this.#core.meta.user && !v.r.membersKnown)) v.membersStale = true;
     if (this.#core.store.sideRecords) this.#core.names.want(m.from, false);
     this.#core.keepMessage(v, m);
+    this.#core.amender.summarize(v, m);
   }
 
   /** Takes what a message that came adds to the counts; false where it was deleted before,
@@ -135,7 +138,7 @@ export class Inbox {
   }
 
   tallyOf(m: MessageRecord, ordinal: number): Tally {
-    return { ordinal, counts: m.kind !== wire.KIND_SYSTEM, own: m.from === this.#core.meta.user && m.from !== "" };
+    return { ordinal, counts: m.kind !== wire.KIND_SYSTEM && !(m.uncounted ?? m.threadOnly), own: m.from === this.#core.meta.user && m.from !== "" };
   }
 
   /** Adds a page to what a conversation holds, whoever asked for it. What was changed is laid

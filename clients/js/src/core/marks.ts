@@ -48,12 +48,13 @@ export class Marks {
   }
 
   /** Says that the user has seen everything up to a sequence. */
-  async read(v: Conv, seq: number): Promise<void> {
+  async read(v: Conv, seq: number, timelineOnly = false): Promise<void> {
     const { r } = v;
     seq = Math.min(Math.floor(seq), r.last);
     const seen = this.#see(v, seq);
     this.#core.gate.layer?.marked(r.id, seq);
     if (!(seq > r.read)) return seen;
+    r.timelineOnly = timelineOnly;
     r.read = seq;
     r.markedUnread = false;
     const flag = this.flags.get(r.id);
@@ -119,6 +120,7 @@ export class Marks {
   /** Has the marks of a conversation sent: at once, or together with others when some
    * were sent just now. */
   due(v: Conv): void {
+    this.#core.threadMarks.due(v);
     if (this.#markOf(v) === undefined) return;
     this.#unmarked.add(v);
     if (this.#core.session) this.#core.attend(Math.max(now(), this.#sentAt + marksWait));
@@ -225,7 +227,7 @@ export class Marks {
 }
 
 function requestOf(of: readonly Conv[]): Init<wire.Request> {
-  return { acknowledge: { marks: of.map((v) => ({ conversation: fromHex(v.r.id), delivered: v.sentDelivered, read: v.sentRead })) } };
+  return { acknowledge: { marks: of.map((v) => ({ conversation: fromHex(v.r.id), delivered: v.sentDelivered, read: v.sentRead, timelineOnly: v.r.timelineOnly })) } };
 }
 
 /** What the server is to be told; undefined if it knows. Delivered is the end of what

@@ -198,7 +198,7 @@ export class Outbox {
 
   #fits(size: number, conversation: string, { card, ...extras }: ExtrasRecord): void {
     const { features } = this.#core.meta;
-    const error = features && unsupported({ send: { card, mentionsEveryone: extras.mentionsEveryone } }, features);
+    const error = features && unsupported({ send: { card, mentionsEveryone: extras.mentionsEveryone, thread: extras.thread } }, features);
     if (error) throw refusal(error);
     if (this.#core.gate.pins.has(conversation)) {
       if (!this.#core.o.encryption) throw refusal(encryptedRefusal().error!);
@@ -434,6 +434,7 @@ export class Outbox {
     };
     this.#sentAs(l, d, sent.seq);
     const v = this.#core.known(conversation);
+    this.#core.amender.replied(v, m, sent.version);
     this.#core.inbox.take(v, m, 0, sent.version);
     this.#core.inbox.grown(v);
   }
@@ -626,11 +627,11 @@ function sizeOf(d: Pick<DraftRecord, "text" | "data" | "card">): number {
 }
 
 /** What a message has besides its body, without the rest. */
-function extrasOf({ replyTo, forwarded, mentions, media, metadata, streaming, card, mentionsEveryone, markdown }: ExtrasRecord): ExtrasRecord {
+function extrasOf({ replyTo, forwarded, mentions, media, metadata, streaming, card, mentionsEveryone, markdown, thread, threadOnly }: ExtrasRecord): ExtrasRecord {
   return {
     ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }),
     ...(metadata && { metadata }), ...(streaming && { streaming }), ...(card && { card }), ...(mentionsEveryone && { mentionsEveryone }),
-    ...(markdown && { markdown }),
+    ...(markdown && { markdown }), ...(thread && { thread }), ...(threadOnly && { threadOnly }),
   };
 }
 

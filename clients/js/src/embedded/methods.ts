@@ -2,11 +2,12 @@
 import type { TransferOptions, Progress } from "../encryption-api.js";
 import { ParleyError } from "../errors.js";
 import type { HostClient } from "../host/host.js";
+import { linkPreviewOf } from "../link.js";
 import type { SearchCursor } from "../search-api.js";
 import { randomHex } from "../wire/bytes.js";
 import type { Method } from "./calls.js";
 import { direct, type AdaptedApi, type Call } from "./native-api.js";
-import type { EditOptions, FileProgress, JsonText, MatchRange } from "./native-types.js";
+import type { EditOptions, FileProgress, MatchRange } from "./native-types.js";
 import { replyMethods } from "./replies.js";
 import { streamMethods } from "./streams.js";
 import { parse } from "./values.js";
@@ -64,7 +65,7 @@ function adapted(client: HostClient): AdaptedApi {
     },
     async previewLink(id, url, evenIfEncrypted = false) {
       const card = await client.previewLink(id, url, { evenIfEncrypted });
-      return card && (JSON.stringify(card) as JsonText);
+      return card && { card, preview: linkPreviewOf(card, url)! };
     },
     resend: (draftId) => client.resend(draftId),
     discard: (draftId) => client.discard(draftId),

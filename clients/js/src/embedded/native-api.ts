@@ -13,6 +13,7 @@ import type {
   Event,
   FileProgress,
   JsonText,
+  LinkCard,
   MatchRange,
   OpenOptions,
   OutgoingFile,
@@ -53,6 +54,9 @@ export const direct = {
     "vote",
     "closePoll",
     "voters",
+    "markThreadRead",
+    "followThread",
+    "threads",
     "report",
     "url",
     "pictureUrl",
@@ -145,7 +149,7 @@ export interface AdaptedApi {
   describe(id: ConversationId, change: DescriptionChange): Promise<void>;
   control(id: ConversationId, change: ControlChange): Promise<void>;
   silence(id: ConversationId, user: string, until: Date | undefined): Promise<void>;
-  previewLink(id: ConversationId, url: string, evenIfEncrypted?: boolean): Promise<JsonText | undefined>;
+  previewLink(id: ConversationId, url: string, evenIfEncrypted?: boolean): Promise<LinkCard | undefined>;
   search(this: Call, query: string, options?: SearchOptions): Promise<SearchResult>;
   readNotification(payload: JsonText, texts?: NotificationTexts): Promise<PushNotification | undefined>;
 
@@ -160,10 +164,10 @@ export interface AdaptedApi {
   conversationChanges(this: Call): AsyncIterable<ConversationChanges>;
   draftLists(this: Call, id: ConversationId): AsyncIterable<readonly Draft[]>;
 
-  timeline(this: Call, id: ConversationId, around?: number): AsyncIterable<TimelineState>;
-  loadOlder(id: ConversationId): Promise<void>;
-  loadNewer(id: ConversationId): Promise<void>;
-  jumpTo(id: ConversationId, seq?: number): Promise<void>;
+  timeline(this: Call, id: ConversationId, around?: number, thread?: number, collapseThreads?: boolean): AsyncIterable<TimelineState>;
+  loadOlder(id: ConversationId, thread?: number): Promise<void>;
+  loadNewer(id: ConversationId, thread?: number): Promise<void>;
+  jumpTo(id: ConversationId, seq?: number, thread?: number): Promise<void>;
 
   streamReply(id: ConversationId, extras?: Omit<SendOptions, "forwarded" | "key" | "card" | "mentionsEveryone">): number;
   replySeq(reply: number): Promise<number>;

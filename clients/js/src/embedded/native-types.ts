@@ -5,7 +5,9 @@ import type { FileDetails } from "../attachment-api.js";
 import type { Client } from "../client.js";
 import type { FailureReason } from "../encryption-api.js";
 import type { HostClient, HostOptions } from "../host/host.js";
+import type { LinkPreview } from "../link-api.js";
 import type { SearchHit as Hit, SearchOptions as Options, SearchResult as Result } from "../search-api.js";
+import type { UnreadThread } from "../thread-api.js";
 
 /** The JSON text of an object. */
 export type JsonText = string & { readonly json: true };
@@ -46,7 +48,7 @@ export interface TickRange extends Range {
 /** A snapshot of a conversation, as a list shows it. */
 export interface Conversation extends Omit<
   Source,
-  "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil" | "pinnedMessages"
+  "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil" | "pinnedMessages" | "unreadThreads"
 > {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];
@@ -63,6 +65,8 @@ export interface Conversation extends Omit<
   readonly silencedUntil?: Date;
   /** The sequences of the pinned messages, the latest pin first. Absent if there are none. */
   readonly pinnedMessages?: readonly number[];
+  /** The followed threads with unread replies, which do not count in `unread`. Absent if there are none. */
+  readonly unreadThreads?: readonly UnreadThread[];
 }
 
 /** The least role that has a permission. In a change, `default` removes the override. */
@@ -102,6 +106,14 @@ export interface EditOptions extends Omit<api.EditOptions, "card"> {
   readonly card?: api.Card;
   /** Removes the card. */
   readonly removeCard?: boolean;
+}
+
+/** A fetched link. */
+export interface LinkCard {
+  /** Pass it to `send`, with a text that contains the URL. */
+  readonly card: api.Card;
+  /** What readers will see. */
+  readonly preview: LinkPreview;
 }
 
 /** The difference between two states of the list of conversations. */

@@ -155,6 +155,8 @@ export interface PushNotification {
   /** Unread messages in this conversation. */
   readonly unread: number;
   readonly mention: boolean;
+  /** The root of the thread to open, if the message is only there. */
+  readonly thread?: number;
 }
 
 /** Replacements for the server's English wording. */

@@ -42,6 +42,7 @@ export function notificationOf(payload: unknown, texts: NotificationTexts = {}):
     ...(from && { from }),
     unread: isCount(content.unread) ? content.unread : 0,
     mention: content.mention === true,
+    ...(isCount(content.thread) && { thread: content.thread }),
   };
 }
 

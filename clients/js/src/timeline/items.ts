@@ -1,8 +1,24 @@
 // Lists of items that cover a range of sequences without a gap.
-import type { Item } from "../api.js";
+import type { Item, Withheld } from "../api.js";
 
 export const startOf = (item: Item): number => (item.type === "message" ? item.seq : item.from);
 export const endOf = (item: Item): number => (item.type === "message" ? item.seq : item.to);
+
+/** Returns an item for sequences that belong to another screen. It has no row. */
+export function skipped(conversation: string, from: number, to: number): Withheld & { skipped: true } {
+  return { type: "withheld", conversation, from, to, skipped: true };
+}
+
+export const isRow = (item: Item): boolean => !("skipped" in item);
+
+/** Returns the longest start of a list that has at most `count` rows. */
+export function firstRows(items: readonly Item[], count: number): Item[] {
+  const excess = items.filter(isRow)[count];
+  return items.slice(0, excess ? items.indexOf(excess) : items.length);
+}
+
+/** Returns the longest end of a list that has at most `count` rows. */
+export const lastRows = (items: readonly Item[], count: number): Item[] => firstRows([...items].reverse(), count).reverse();
 
 /** Returns the part of a list that is within a range. */
 export function within(items: readonly Item[], from: number, to: number): Item[] {
@@ -36,7 +52,7 @@ export function folded(items: readonly Item[]): Item[] {
       item = { type: "withheld", conversation: item.conversation, from: item.seq, to: item.seq, unavailable: true };
     }
     const last = result.at(-1);
-    if (item.type === "withheld" && last?.type === "withheld" && item.unavailable === last.unavailable) {
+    if (item.type === "withheld" && last?.type === "withheld" && item.unavailable === last.unavailable && isRow(item) === isRow(last)) {
       result[result.length - 1] = { ...last, to: item.to };
     } else {
       result.push(item);

@@ -4,8 +4,10 @@ import { ParleyError } from "../errors.js";
 import type { Span } from "../store.js";
 import type { Timeline, TimelineOptions, TimelineRow, TimelineState } from "../timeline-api.js";
 import { randomHex } from "../wire/bytes.js";
-import { within } from "./items.js";
-import { MessageWindow } from "./window.js";
+import { Collapsed } from "./collapsed.js";
+import { isRow, within } from "./items.js";
+import { OneThread } from "./one-thread.js";
+import { MessageWindow, type Selection } from "./window.js";
 
 /** How many senders, quoted messages and keys of sent drafts are remembered, each. */
 const rememberedMax = 1_000;
@@ -14,6 +16,7 @@ const margin = 200;
 /** How often the open polls of a channel are read again, and how many of the newest. */
 const pollsEvery = 5_000;
 const pollsMax = 10;
+const everything = { from: 1, to: Infinity };
 const none: readonly never[] = [];
 
 type Source = ClientApi & { subscribe(id: ConversationId, listener: (event: ConversationEvent) => void): () => void };
@@ -39,6 +42,7 @@ export class LiveTimeline implements Timeline {
   state: TimelineState = { rows: none, from: 1, to: 0, hasOlder: false, hasNewer: false, loading: true, partial: false };
 
   readonly #window: MessageWindow;
+  readonly #selection: Selection | undefined;
   readonly #listeners = new Set<() => void>();
   readonly #stops: (() => void)[];
   readonly #senders = new Map<string, Profile | undefined>();
@@ -57,15 +61,20 @@ export class LiveTimeline implements Timeline {
     private readonly client: Source,
     private readonly link: Link,
     private readonly id: ConversationId,
-    { around, pageSize = 25, rowsMax = Math.max(200, 4 * pageSize) }: TimelineOptions,
+    { around, pageSize = 25, rowsMax = Math.max(200, 4 * pageSize), thread, collapseThreads }: TimelineOptions,
   ) {
     const limits = { pageSize: checked("pageSize", pageSize, 1, 100), rowsMax: checked("rowsMax", rowsMax, 4 * pageSize, 500) };
-    this.#window = new MessageWindow(client, id, limits, () => this.#changed());
+    if (thread !== undefined) this.#selection = new OneThread(client, link, id, thread);
+    else if (collapseThreads) this.#selection = new Collapsed(client, id, () => this.#window.refresh());
+    this.#window = new MessageWindow(client, id, limits, () => this.#changed(), this.#selection);
     this.#stops = [
       client.subscribe(id, (event) => this.#heard(event)),
       client.on("connection", ({ connection }) => {
         if (connection.status !== "online") return;
         this.#retry();
+        this.#selection?.doubt?.(everything);
+        // A sync reports changes only to the replies that the device holds.
+        if (thread !== undefined) this.#window.refresh();
         this.#refreshNames([...this.#senders.keys()], true);
       }),
       client.on("profile", ({ profile }) => {
@@ -101,7 +110,7 @@ export class LiveTimeline implements Timeline {
 
   message(seq: number): Message | null | undefined {
     const [item] = within(this.#window.items, seq, seq);
-    if (item) return item.type === "message" ? item : null;
+    if (item && isRow(item)) return item.type === "message" ? item : null;
     if (!Number.isInteger(seq) || seq < 1) return null;
     if (!this.#quoted.has(seq)) void this.#fetchQuoted(seq);
     return this.#quoted.get(seq);
@@ -117,7 +126,7 @@ export class LiveTimeline implements Timeline {
 
   #keepMessages(): void {
     const beside = (from: number, to: number): Span => [Math.max(from - margin, 1), to + margin];
-    const quoted = [...this.#quoted.keys()].map((seq): Span => [seq, seq]);
+    const quoted = [...this.#quoted.keys(), ...(this.#selection?.roots() ?? [])].map((seq): Span => [seq, seq]);
     const spans = this.#closed ? [] : [beside(this.#window.from, this.#window.to), beside(this.#target, this.#target), ...quoted];
     this.link.call("show", this.#name, this.id, spans).catch(() => {});
   }
@@ -171,6 +180,7 @@ export class LiveTimeline implements Timeline {
       case "restored":
         this.#quoted.clear();
         this.#draftIds.clear();
+        this.#selection?.doubt?.(everything);
         return this.#window.reset();
       case "draft":
         if (event.draft.seq) remember(this.#draftIds, event.draft.seq, event.draft.id);
@@ -205,9 +215,10 @@ export class LiveTimeline implements Timeline {
   #snapshot(): TimelineState {
     const { items, from, to, hasNewer, loaded, retries } = this.#window;
     const partial = retries.size > 0;
-    const drafts = hasNewer && !partial ? none : this.client.drafts(this.id).filter(({ seq = Infinity }) => seq > to);
+    const shows = (draft: Draft) => (draft.seq ?? Infinity) > to && (this.#selection?.showsDraft(draft) ?? true);
+    const drafts = hasNewer && !partial ? none : this.client.drafts(this.id).filter(shows);
     const old = new Map(this.state.rows.map((row) => [row.key, row]));
-    const rows = [...items.map((item) => this.#itemRow(item)), ...drafts.map((draft) => this.#draftRow(draft))];
+    const rows = [...items.filter(isRow).map((item) => this.#itemRow(item)), ...drafts.map((draft) => this.#draftRow(draft))];
     const kept = rows.map((row) => reused(old.get(row.key), row));
     return { rows: reused(this.state.rows, kept), from, to, hasOlder: from > 1, hasNewer, loading: !loaded, partial };
   }
@@ -215,7 +226,8 @@ export class LiveTimeline implements Timeline {
   #itemRow(item: Item): TimelineRow {
     if (item.type === "withheld") return { ...this.#content("", {}), key: `withheld ${item.to}`, withheld: item };
     const draftId = this.#draftIds.get(item.seq);
-    const tick = item.own && this.client.conversation(this.id)?.tick(item.seq);
+    const reached = item.own && this.client.conversation(this.id)?.tick(item.seq);
+    const tick = reached === "read" && item.threadOnly ? "delivered" : reached; // the watermark passes it unseen
     const key = draftId ? `draft ${draftId}` : `message ${item.seq}`;
     return { ...this.#content(item.from, item), key, message: item, ...(tick && { tick }) };
   }

@@ -1,10 +1,23 @@
-import type { ClientApi, ConversationId, Events, HistoryQuery, Item, Range } from "../api.js";
-import { endOf, folded, replaced, startOf, within } from "./items.js";
+import type { ClientApi, ConversationId, Draft, Events, HistoryQuery, Item, Page, Range } from "../api.js";
+import { endOf, firstRows, folded, isRow, lastRows, replaced, startOf, within } from "./items.js";
 
 /** The limit of `history`. */
 const readMax = 500;
 /** How many changed items are remembered during a read. Beyond it, the window is read again. */
 const missedMax = 1_000;
+
+/** Chooses the messages of a timeline that shows only a part of its conversation. */
+export interface Selection {
+  /** Like `history`, but `limit` counts only the chosen messages. It need not read beyond the sequence `to`. */
+  read(query: HistoryQuery & { readonly limit: number }, to?: number): Promise<Page>;
+  /** Replaces the items that are not chosen with skipped ones. */
+  choose(items: readonly Item[]): Item[];
+  showsDraft(draft: Draft): boolean;
+  /** The roots whose changes the device must hear of. */
+  roots(): number[];
+  /** What was read of this range may be out of date. */
+  doubt?(range: Range): void;
+}
 
 type Load = "jump" | "older" | "newer";
 
@@ -33,6 +46,7 @@ export class MessageWindow {
     private readonly id: ConversationId,
     private readonly limits: { readonly pageSize: number; readonly rowsMax: number },
     private readonly changed: () => void,
+    private readonly selection?: Selection,
   ) {}
 
   get from(): number {
@@ -85,7 +99,7 @@ export class MessageWindow {
     const newest = held?.items.at(-1);
     if (!held || !newest || epoch !== this.#epoch) return;
     const hole = held.holes.filter((range) => range.to < endOf(newest)).at(-1);
-    this.#set(within(held.items, (hole?.to ?? 0) + 1, to), "newest");
+    this.#set(this.#chosen(within(held.items, (hole?.to ?? 0) + 1, to)), "newest");
     this.hasNewer = this.to < last;
     this.loaded = true;
     this.changed();
@@ -101,7 +115,7 @@ export class MessageWindow {
         if (partial) this.retries.set("older", () => this.older());
         else this.retries.delete("older");
         const joins = before === this.from && items.length > 0 && endOf(items.at(-1)!) === before - 1;
-        if (joins) this.#set([...items.slice(-this.limits.pageSize), ...this.items], "oldest");
+        if (joins) this.#set([...lastRows(items, this.limits.pageSize), ...this.items], "oldest");
       });
     });
   }
@@ -123,9 +137,9 @@ export class MessageWindow {
         else this.retries.delete("newer");
         if (after !== this.to) return;
         if (items.length === 0 && announced === this.#announced) this.#announced = 0;
-        this.#set([...this.items, ...items.slice(0, pageSize)], "newest");
+        this.#set([...this.items, ...firstRows(items, pageSize)], "newest");
         // A short page has reached what was the end. Events announce the rest.
-        const atEnd = items.length <= pageSize && (!more || this.to < after + limit);
+        const atEnd = items.filter(isRow).length <= pageSize && (!more || (!this.selection && this.to < after + limit));
         this.hasNewer = partial || (this.hasNewer && !atEnd);
       }),
     );
@@ -133,11 +147,11 @@ export class MessageWindow {
 
   /** A run of withheld sequences can be long, and fills no screen. */
   #limitBeside(item: Item | undefined): number {
-    return item?.type === "withheld" ? readMax : this.limits.pageSize;
+    return item?.type === "withheld" && isRow(item) ? readMax : this.limits.pageSize;
   }
 
   /** Runs a load, unless one of its kind is running. */
-  #load(kind: Load, run: () => Promise<void>): Promise<void> {
+  #load(kind: Load, run: () => Promise<unknown>): Promise<void> {
     const epoch = this.#epoch;
     const load =
       this.#loads.get(kind) ??
@@ -152,33 +166,51 @@ export class MessageWindow {
   }
 
   /** Reads a page, and calls `take` before any further event can arrive. A failure counts as an empty, partial page. */
-  async #read(query: HistoryQuery, take: (items: Item[], partial: boolean, after: boolean) => void): Promise<void> {
+  async #read(
+    query: Parameters<Selection["read"]>[0],
+    take: (items: Item[], partial: boolean, after: boolean) => void,
+    to?: number,
+  ): Promise<Page | undefined> {
     const epoch = this.#epoch;
     const missed = { items: [], outdated: false };
     this.#reads.add(missed);
-    const page = await this.client.history(this.id, query).catch(() => undefined);
+    const page = await (this.selection?.read(query, to) ?? this.client.history(this.id, query)).catch(() => undefined);
     this.#reads.delete(missed);
-    if (this.#closed || epoch !== this.#epoch) return;
+    if (this.#closed || epoch !== this.#epoch) return undefined;
     take(folded(replaced(page?.items ?? [], missed.items)), page?.partial ?? true, page?.after ?? false);
     if (page && missed.outdated) void this.#reread(page);
+    return page;
   }
 
   async #reread(range: Range): Promise<void> {
-    for (let from = Math.max(range.from, this.from); from <= Math.min(range.to, this.to) && !this.#closed; from += readMax) {
-      const limit = Math.min(range.to, this.to, from + readMax - 1) - from + 1;
-      await this.#read({ after: from - 1, limit }, (items, partial) => {
+    for (let from = Math.max(range.from, this.from); from <= Math.min(range.to, this.to) && !this.#closed;) {
+      const to = Math.min(range.to, this.to);
+      const take = (items: Item[], partial: boolean) => {
         if (partial) this.retries.set("reread", () => this.#reread({ from: 1, to: Infinity }));
         this.#set(replaced(this.items, items), "newest");
-      });
+      };
+      const page = await this.#read({ after: from - 1, limit: Math.min(to - from + 1, readMax) }, take, to);
       this.changed();
+      if (!page) return;
+      from = page.to >= from ? page.to + 1 : from + readMax;
     }
+  }
+
+  /** Reads everything again, including the pages that are in flight. */
+  refresh(): void {
+    for (const missed of this.#reads) missed.outdated = true;
+    void this.#reread({ from: 1, to: Infinity });
+  }
+
+  #chosen(items: readonly Item[]): readonly Item[] {
+    return this.selection?.choose(items) ?? items;
   }
 
   #set(items: readonly Item[], keep: "oldest" | "newest"): void {
     const { rowsMax } = this.limits;
     const all = folded(items);
-    if (keep === "oldest" && all.length > rowsMax) this.hasNewer = true;
-    this.items = keep === "oldest" ? all.slice(0, rowsMax) : all.slice(-rowsMax);
+    if (keep === "oldest" && all.filter(isRow).length > rowsMax) this.hasNewer = true;
+    this.items = keep === "oldest" ? firstRows(all, rowsMax) : lastRows(all, rowsMax);
   }
 
   /** If the window follows the conversation and has missed messages, reads them. After a long absence it starts again at the newest. */
@@ -195,6 +227,8 @@ export class MessageWindow {
 
   apply(event: Events["messages" | "amended"]): void {
     const again = event.type === "amended" ? event.again : event.hole;
+    if (again) this.selection?.doubt?.(again);
+    event = { ...event, items: this.#chosen(event.items) };
     for (const missed of this.#reads) {
       if (again || missed.items.length + event.items.length > missedMax) missed.outdated = true;
       else missed.items.push(...event.items);

@@ -90,12 +90,13 @@ public final class ParleyClient: Sendable {
   /// In an encrypted conversation, or without a connection, only the final text is sent.
   public func streamReply(
     in conversation: String, replyTo: Int? = nil, mentions: [String] = [], media: [String] = [],
-    metadata: Metadata? = nil, markdown: Bool = false, isolation: isolated (any Actor)? = #isolation
+    metadata: Metadata? = nil, markdown: Bool = false, thread: Int? = nil, threadOnly: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
   ) async throws -> ReplyWriter {
     try Task.checkCancellation()
     let extras: [String: Wire] = [
       "replyTo": replyTo.wire, "mentions": mentions.wire, "media": media.wire, "metadata": .metadata(metadata),
-      "markdown": markdown.wire,
+      "markdown": markdown.wire, "thread": thread.wire, "threadOnly": threadOnly.wire,
     ]
     let reply = try await engine.call(
       "streamReply", [conversation.wire, .fields(extras)], cancellable: false, isolation: isolation, as: Int.self)

@@ -50,6 +50,8 @@ public struct PushNotification: Sendable, Hashable {
   public let unread: Int
   /// Whether a message mentions the user.
   public let mention: Bool
+  /// The root of the thread to open, if the message is only there.
+  public let thread: Int?
 
   /// Reads a notification's `userInfo`, from APNs or FCM. Returns nil unless it is a valid notification of Parley.
   public init?(userInfo: [AnyHashable: Any], texts: Texts = Texts()) {
@@ -74,6 +76,7 @@ public struct PushNotification: Sendable, Hashable {
     from = shows && payload.text("from") != "" ? payload.text("from") : nil
     unread = shows ? payload.count("unread") ?? 0 : 0
     mention = shows && payload.flag("mention")
+    thread = shows ? payload.count("thread") : nil
   }
 
   /// The server's generic wording is alone in the body, or follows the author's name in a group.

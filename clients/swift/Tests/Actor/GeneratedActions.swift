@@ -28,6 +28,10 @@ import Parley
     request in
     try await request.client().setBlocked(request.args[1].read(Bool.self), for: request.args[0].read(String.self))
   }
+  actions["closePoll"] = {
+    request in
+    try await request.client().closePoll(request.args[1].read(Int.self), in: request.args[0].read(String.self))
+  }
   actions["control"] = {
     request in
     try await request.client().control(
@@ -268,6 +272,14 @@ import Parley
     request in
     try await request.client().findConversation(externalID: request.args[0].read(String.self))
   }
+  actions["followThread"] = {
+    request in
+    try await request.client().setFollowing(
+      request.args[2].read(Bool.self),
+      thread: request.args[1].read(Int.self),
+      in: request.args[0].read(String.self)
+    )
+  }
   actions["forward"] = {
     request in
     try await request.client().forward(
@@ -314,7 +326,11 @@ import Parley
   }
   actions["jumpTo"] = {
     request in
-    try await request.client().jump(to: request.args[1].read(Int?.self), in: request.args[0].read(String.self))
+    try await request.client().jump(
+      to: request.args[1].read(Int?.self),
+      in: request.args[0].read(String.self),
+      thread: request.args[2].read(Int?.self)
+    )
   }
   actions["leave"] = {
     request in
@@ -330,11 +346,17 @@ import Parley
   }
   actions["loadNewer"] = {
     request in
-    try await request.client().loadNewer(in: request.args[0].read(String.self))
+    try await request.client().loadNewer(
+      in: request.args[0].read(String.self),
+      thread: request.args[1].read(Int?.self)
+    )
   }
   actions["loadOlder"] = {
     request in
-    try await request.client().loadOlder(in: request.args[0].read(String.self))
+    try await request.client().loadOlder(
+      in: request.args[0].read(String.self),
+      thread: request.args[1].read(Int?.self)
+    )
   }
   actions["lookAtInvitation"] = {
     request in
@@ -342,7 +364,19 @@ import Parley
   }
   actions["markRead"] = {
     request in
-    try await request.client().markRead(request.args[0].read(String.self), upTo: request.args[1].read(Int?.self))
+    try await request.client().markRead(
+      request.args[0].read(String.self),
+      upTo: request.args[1].read(Int?.self),
+      timelineOnly: request.args[2]["timelineOnly"].read(or: false)
+    )
+  }
+  actions["markThreadRead"] = {
+    request in
+    try await request.client().markThreadRead(
+      request.args[1].read(Int.self),
+      in: request.args[0].read(String.self),
+      upTo: request.args[2].read(Int?.self)
+    )
   }
   actions["markUnread"] = {
     request in
@@ -386,9 +420,29 @@ import Parley
     request in
     try await request.client().setPinned(request.args[1].read(Bool.self), for: request.args[0].read(String.self))
   }
+  actions["pinMessage"] = {
+    request in
+    try await request.client().setPinned(
+      request.args[2].read(Bool.self),
+      message: request.args[1].read(Int.self),
+      in: request.args[0].read(String.self)
+    )
+  }
+  actions["pinnedMessages"] = {
+    request in
+    try await request.client().pinnedMessages(in: request.args[0].read(String.self))
+  }
   actions["presence"] = {
     request in
     try await request.client().presence(of: request.args[0].read([String].self))
+  }
+  actions["previewLink"] = {
+    request in
+    try await request.client().previewLink(
+      request.args[1].read(String.self),
+      in: request.args[0].read(String.self),
+      evenIfEncrypted: request.args[2].read(or: false)
+    )
   }
   actions["previews"] = {
     request in
@@ -506,7 +560,9 @@ import Parley
       key: request.args[2]["key"].read(String?.self),
       card: request.args[2]["card"].metadata(),
       mentionsEveryone: request.args[2]["mentionsEveryone"].read(or: false),
-      markdown: request.args[2]["markdown"].read(or: false)
+      markdown: request.args[2]["markdown"].read(or: false),
+      thread: request.args[2]["thread"].read(Int?.self),
+      threadOnly: request.args[2]["threadOnly"].read(or: false)
     )
   }
   actions["sendData"] = {
@@ -523,7 +579,9 @@ import Parley
       key: request.args[3]["key"].read(String?.self),
       card: request.args[3]["card"].metadata(),
       mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false),
-      markdown: request.args[3]["markdown"].read(or: false)
+      markdown: request.args[3]["markdown"].read(or: false),
+      thread: request.args[3]["thread"].read(Int?.self),
+      threadOnly: request.args[3]["threadOnly"].read(or: false)
     )
   }
   actions["sendFile"] = {
@@ -546,7 +604,9 @@ import Parley
       metadata: request.args[4]["metadata"].metadata(),
       key: request.args[4]["key"].read(String?.self),
       card: request.args[4]["card"].metadata(),
-      mentionsEveryone: request.args[4]["mentionsEveryone"].read(or: false)
+      mentionsEveryone: request.args[4]["mentionsEveryone"].read(or: false),
+      thread: request.args[4]["thread"].read(Int?.self),
+      threadOnly: request.args[4]["threadOnly"].read(or: false)
     )
   }
   actions["sendFileBytes"] = {
@@ -569,7 +629,9 @@ import Parley
       metadata: request.args[4]["metadata"].metadata(),
       key: request.args[4]["key"].read(String?.self),
       card: request.args[4]["card"].metadata(),
-      mentionsEveryone: request.args[4]["mentionsEveryone"].read(or: false)
+      mentionsEveryone: request.args[4]["mentionsEveryone"].read(or: false),
+      thread: request.args[4]["thread"].read(Int?.self),
+      threadOnly: request.args[4]["threadOnly"].read(or: false)
     )
   }
   actions["sendFiles"] = {
@@ -584,7 +646,27 @@ import Parley
       metadata: request.args[3]["metadata"].metadata(),
       key: request.args[3]["key"].read(String?.self),
       card: request.args[3]["card"].metadata(),
-      mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false)
+      mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false),
+      thread: request.args[3]["thread"].read(Int?.self),
+      threadOnly: request.args[3]["threadOnly"].read(or: false)
+    )
+  }
+  actions["sendPoll"] = {
+    request in
+    try await request.client().sendPoll(
+      request.args[1].read(String.self),
+      options: request.args[2].read([String].self),
+      to: request.args[0].read(String.self),
+      maxChoices: request.args[3]["maxChoices"].read(Int?.self),
+      anonymous: request.args[3]["anonymous"].read(or: false),
+      closes: request.args[3]["closes"].read(Date?.self),
+      replyTo: request.args[3]["replyTo"].read(Int?.self),
+      mentions: request.args[3]["mentions"].read(or: []),
+      metadata: request.args[3]["metadata"].metadata(),
+      key: request.args[3]["key"].read(String?.self),
+      mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false),
+      thread: request.args[3]["thread"].read(Int?.self),
+      threadOnly: request.args[3]["threadOnly"].read(or: false)
     )
   }
   actions["setProfile"] = {
@@ -623,9 +705,20 @@ import Parley
     request in
     try await request.client().stopReply(request.args[1].read(Int.self), in: request.args[0].read(String.self))
   }
+  actions["supports"] = {
+    request in
+    try await request.client().supports(request.args[0].read(Feature.self))
+  }
   actions["takeBackInvitation"] = {
     request in
     try await request.client().revokeInvitation(code: request.args[0].read(String.self))
+  }
+  actions["threads"] = {
+    request in
+    try await request.client().threads(
+      in: request.args[0].read(String.self),
+      after: request.args[1].read(String?.self)
+    )
   }
   actions["typing"] = {
     request in
@@ -665,6 +758,23 @@ import Parley
       of: request.args[1].read(String.self),
       in: request.args[0].read(String.self),
       name: request.args[2].read(String?.self)
+    )
+  }
+  actions["vote"] = {
+    request in
+    try await request.client().vote(
+      request.args[2].read([Int].self),
+      on: request.args[1].read(Int.self),
+      in: request.args[0].read(String.self)
+    )
+  }
+  actions["voters"] = {
+    request in
+    try await request.client().voters(
+      of: request.args[1].read(Int.self),
+      in: request.args[0].read(String.self),
+      option: request.args[2].read(Int.self),
+      after: request.args[3].read(String?.self)
     )
   }
   actions["watch"] = {

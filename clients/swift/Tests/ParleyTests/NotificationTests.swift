@@ -16,6 +16,7 @@ final class NotificationTests: XCTestCase {
       let from: String?
       let unread: Int
       let mention: Bool
+      let thread: Int?
     }
 
     let name: String
@@ -37,7 +38,8 @@ final class NotificationTests: XCTestCase {
       let actual = PushNotification(userInfo: fields["payload"] as? [String: Any] ?? [:], texts: texts).map {
         Vector.Expected(
           action: $0.action.rawValue, user: $0.user, conversation: $0.conversation, tag: $0.tag, seq: $0.seq,
-          title: $0.title, body: $0.body, badge: $0.badge, from: $0.from, unread: $0.unread, mention: $0.mention)
+          title: $0.title, body: $0.body, badge: $0.badge, from: $0.from, unread: $0.unread, mention: $0.mention,
+          thread: $0.thread)
       }
       XCTAssertEqual(actual, vector.expected, vector.name)
     }

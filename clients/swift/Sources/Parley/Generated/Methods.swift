@@ -47,6 +47,16 @@ extension ParleyClient {
     return try await engine.call("block", arguments, isolation: isolation, as: Conversation.self)
   }
 
+  /// Closes a poll permanently, as its author or an admin.
+  public func closePoll(
+    _ seq: Int,
+    in conversation: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, seq.wire]
+    _ = try await engine.call("closePoll", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// Freezes a group or channel, or changes its slow mode or permissions. Absent values stay as they are.
   ///
   /// - Parameter frozen: Makes the conversation read-only, or lifts that.
@@ -341,6 +351,17 @@ extension ParleyClient {
     return try await engine.call("findConversation", arguments, isolation: isolation, as: Conversation?.self)
   }
 
+  /// Makes a thread's later replies unread and notified for the user, or ends that.
+  public func setFollowing(
+    _ following: Bool,
+    thread root: Int,
+    in conversation: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, root.wire, following.wire]
+    _ = try await engine.call("followThread", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// Adds a copy of a message to the outbox of another conversation. Attachments need a connection. The server can
   /// read what is forwarded from an encrypted conversation to a plain one.
   @discardableResult
@@ -428,13 +449,14 @@ extension ParleyClient {
     return try await engine.call("join", arguments, isolation: isolation, as: Conversation.self)
   }
 
-  /// Moves the conversation's open timelines to a sequence, or to the newest message.
+  /// Moves the conversation's open timelines, or those of a `thread`, to a sequence or to the newest message.
   public func jump(
     to seq: Int? = nil,
     in conversation: String,
+    thread: Int? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    let arguments: [Wire] = [conversation.wire, seq.wire]
+    let arguments: [Wire] = [conversation.wire, seq.wire, thread.wire]
     _ = try await engine.call("jumpTo", arguments, isolation: isolation, as: Wire.self)
   }
 
@@ -460,15 +482,23 @@ extension ParleyClient {
     return try await engine.call("list", arguments, isolation: isolation, as: ListPage.self)
   }
 
-  /// Adds a page of newer messages to the conversation's open timelines.
-  public func loadNewer(in conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
-    let arguments: [Wire] = [conversation.wire]
+  /// Adds a page of newer messages to the conversation's open timelines, or to those of a `thread`.
+  public func loadNewer(
+    in conversation: String,
+    thread: Int? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, thread.wire]
     _ = try await engine.call("loadNewer", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Adds a page of older messages to the conversation's open timelines.
-  public func loadOlder(in conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
-    let arguments: [Wire] = [conversation.wire]
+  /// Adds a page of older messages to the conversation's open timelines, or to those of a `thread`.
+  public func loadOlder(
+    in conversation: String,
+    thread: Int? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, thread.wire]
     _ = try await engine.call("loadOlder", arguments, isolation: isolation, as: Wire.self)
   }
 
@@ -482,13 +512,28 @@ extension ParleyClient {
   }
 
   /// Marks the messages up to `seq` as read, by default all. It works offline.
+  ///
+  /// - Parameter timelineOnly: Leaves threads unread. Set it if the screen collapses threads.
   public func markRead(
     _ conversation: String,
     upTo seq: Int? = nil,
+    timelineOnly: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    let arguments: [Wire] = [conversation.wire, seq.wire]
+    let optionsFields: [String: Wire] = ["timelineOnly": timelineOnly.wire]
+    let arguments: [Wire] = [conversation.wire, seq.wire, .fields(optionsFields)]
     _ = try await engine.call("markRead", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// Marks a thread's replies up to `seq` as read, by default all. It works offline.
+  public func markThreadRead(
+    _ root: Int,
+    in conversation: String,
+    upTo seq: Int? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, root.wire, seq.wire]
+    _ = try await engine.call("markThreadRead", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Sets or clears a conversation's unread mark on all of the user's devices.
@@ -569,6 +614,26 @@ extension ParleyClient {
     _ = try await engine.call("pin", arguments, isolation: isolation, as: Wire.self)
   }
 
+  /// Pins a message for all members, or removes its pin. It needs a connection.
+  public func setPinned(
+    _ pinned: Bool,
+    message seq: Int,
+    in conversation: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, seq.wire, pinned.wire]
+    _ = try await engine.call("pinMessage", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// The pinned messages that this device can show, the latest pin first.
+  public func pinnedMessages(
+    in conversation: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> [Message] {
+    let arguments: [Wire] = [conversation.wire]
+    return try await engine.call("pinnedMessages", arguments, isolation: isolation, as: [Message].self)
+  }
+
   /// Returns whether users are online.
   public func presence(
     of users: [String],
@@ -576,6 +641,18 @@ extension ParleyClient {
   ) async throws -> [Presence] {
     let arguments: [Wire] = [users.wire]
     return try await engine.call("presence", arguments, isolation: isolation, as: [Presence].self)
+  }
+
+  /// Has the server fetch a link, and returns the card to pass to `send`. There is none after a failure, or in an
+  /// encrypted conversation without `evenIfEncrypted`, because the server learns the URL.
+  public func previewLink(
+    _ url: String,
+    in conversation: String,
+    evenIfEncrypted: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> LinkCard? {
+    let arguments: [Wire] = [conversation.wire, url.wire, evenIfEncrypted.wire]
+    return try await engine.call("previewLink", arguments, isolation: isolation, as: LinkCard?.self)
   }
 
   /// Fetches the last message of each conversation, for rows that come into view. The newest 50 are fetched
@@ -761,6 +838,9 @@ extension ParleyClient {
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
   /// - Parameter markdown: The text is Markdown. Older apps and servers treat it as ordinary text.
+  /// - Parameter thread: The sequence of the message in whose thread it replies. That is also the default of
+  /// `replyTo`. Channels have no threads.
+  /// - Parameter threadOnly: Shows it only in the thread. By default it is also in the timeline, and unread there.
   @discardableResult
   public func send(
     _ text: String,
@@ -774,6 +854,8 @@ extension ParleyClient {
     card: Metadata? = nil,
     mentionsEveryone: Bool = false,
     markdown: Bool = false,
+    thread: Int? = nil,
+    threadOnly: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -786,7 +868,9 @@ extension ParleyClient {
       "key": key.wire,
       "card": Wire.metadata(card),
       "mentionsEveryone": mentionsEveryone.wire,
-      "markdown": markdown.wire
+      "markdown": markdown.wire,
+      "thread": thread.wire,
+      "threadOnly": threadOnly.wire
     ]
     let arguments: [Wire] = [conversation.wire, text.wire, .fields(optionsFields)]
     return try await engine.call("send", arguments, cancellable: false, isolation: isolation, as: Draft.self)
@@ -804,6 +888,9 @@ extension ParleyClient {
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
   /// - Parameter markdown: The text is Markdown. Older apps and servers treat it as ordinary text.
+  /// - Parameter thread: The sequence of the message in whose thread it replies. That is also the default of
+  /// `replyTo`. Channels have no threads.
+  /// - Parameter threadOnly: Shows it only in the thread. By default it is also in the timeline, and unread there.
   @discardableResult
   public func send(
     _ data: Data,
@@ -818,6 +905,8 @@ extension ParleyClient {
     card: Metadata? = nil,
     mentionsEveryone: Bool = false,
     markdown: Bool = false,
+    thread: Int? = nil,
+    threadOnly: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -830,7 +919,9 @@ extension ParleyClient {
       "key": key.wire,
       "card": Wire.metadata(card),
       "mentionsEveryone": mentionsEveryone.wire,
-      "markdown": markdown.wire
+      "markdown": markdown.wire,
+      "thread": thread.wire,
+      "threadOnly": threadOnly.wire
     ]
     let arguments: [Wire] = [conversation.wire, kind.wire, data.wire, .fields(optionsFields)]
     return try await engine.call("sendData", arguments, cancellable: false, isolation: isolation, as: Draft.self)
@@ -856,6 +947,9 @@ extension ParleyClient {
   /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  /// - Parameter thread: The sequence of the message in whose thread it replies. That is also the default of
+  /// `replyTo`. Channels have no threads.
+  /// - Parameter threadOnly: Shows it only in the thread. By default it is also in the timeline, and unread there.
   @discardableResult
   public func sendFile(
     _ file: URL,
@@ -876,6 +970,8 @@ extension ParleyClient {
     key: String? = nil,
     card: Metadata? = nil,
     mentionsEveryone: Bool = false,
+    thread: Int? = nil,
+    threadOnly: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -896,7 +992,9 @@ extension ParleyClient {
       "metadata": Wire.metadata(metadata),
       "key": key.wire,
       "card": Wire.metadata(card),
-      "mentionsEveryone": mentionsEveryone.wire
+      "mentionsEveryone": mentionsEveryone.wire,
+      "thread": thread.wire,
+      "threadOnly": threadOnly.wire
     ]
     let arguments: [Wire] = [
       conversation.wire,
@@ -926,6 +1024,9 @@ extension ParleyClient {
   /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  /// - Parameter thread: The sequence of the message in whose thread it replies. That is also the default of
+  /// `replyTo`. Channels have no threads.
+  /// - Parameter threadOnly: Shows it only in the thread. By default it is also in the timeline, and unread there.
   @discardableResult
   public func sendFile(
     _ data: Data,
@@ -946,6 +1047,8 @@ extension ParleyClient {
     key: String? = nil,
     card: Metadata? = nil,
     mentionsEveryone: Bool = false,
+    thread: Int? = nil,
+    threadOnly: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -966,7 +1069,9 @@ extension ParleyClient {
       "metadata": Wire.metadata(metadata),
       "key": key.wire,
       "card": Wire.metadata(card),
-      "mentionsEveryone": mentionsEveryone.wire
+      "mentionsEveryone": mentionsEveryone.wire,
+      "thread": thread.wire,
+      "threadOnly": threadOnly.wire
     ]
     let arguments: [Wire] = [
       conversation.wire,
@@ -994,6 +1099,9 @@ extension ParleyClient {
   /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  /// - Parameter thread: The sequence of the message in whose thread it replies. That is also the default of
+  /// `replyTo`. Channels have no threads.
+  /// - Parameter threadOnly: Shows it only in the thread. By default it is also in the timeline, and unread there.
   @discardableResult
   public func sendFiles(
     _ files: [OutgoingFile],
@@ -1006,6 +1114,8 @@ extension ParleyClient {
     key: String? = nil,
     card: Metadata? = nil,
     mentionsEveryone: Bool = false,
+    thread: Int? = nil,
+    threadOnly: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -1016,7 +1126,9 @@ extension ParleyClient {
       "metadata": Wire.metadata(metadata),
       "key": key.wire,
       "card": Wire.metadata(card),
-      "mentionsEveryone": mentionsEveryone.wire
+      "mentionsEveryone": mentionsEveryone.wire,
+      "thread": thread.wire,
+      "threadOnly": threadOnly.wire
     ]
     let arguments: [Wire] = [
       conversation.wire,
@@ -1025,6 +1137,55 @@ extension ParleyClient {
       .fields(optionsFields)
     ]
     return try await engine.call("sendFiles", arguments, cancellable: false, isolation: isolation, as: Draft.self)
+  }
+
+  /// Adds a poll to the outbox: a question of up to 300 characters, and 2 to 12 options of up to 100.
+  ///
+  /// - Parameter maxChoices: How many options a voter can choose. Default 1.
+  /// - Parameter anonymous: Hides who chose what from the other members, but not from the server. Not in an
+  /// encrypted conversation.
+  /// - Parameter closes: When the poll closes by itself.
+  /// - Parameter replyTo: The sequence of the message that it answers.
+  /// - Parameter mentions: Up to 50 members, who are notified even if they muted the conversation.
+  /// - Parameter metadata: Every member can read it. Edits keep it, and deletion removes it.
+  /// - Parameter key: An idempotency key, for apps with a queue of their own. A send with the same conversation and
+  /// key returns the first draft, while that is in the outbox or among this device's last 1,000 sent.
+  /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  /// - Parameter thread: The sequence of the message in whose thread it replies. That is also the default of
+  /// `replyTo`. Channels have no threads.
+  /// - Parameter threadOnly: Shows it only in the thread. By default it is also in the timeline, and unread there.
+  @discardableResult
+  public func sendPoll(
+    _ question: String,
+    options: [String],
+    to conversation: String,
+    maxChoices: Int? = nil,
+    anonymous: Bool = false,
+    closes: Date? = nil,
+    replyTo: Int? = nil,
+    mentions: [String] = [],
+    metadata: Metadata? = nil,
+    key: String? = nil,
+    mentionsEveryone: Bool = false,
+    thread: Int? = nil,
+    threadOnly: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Draft {
+    try Task.checkCancellation()
+    let settingsFields: [String: Wire] = [
+      "maxChoices": maxChoices.wire,
+      "anonymous": anonymous.wire,
+      "closes": closes.wire,
+      "replyTo": replyTo.wire,
+      "mentions": mentions.wire,
+      "metadata": Wire.metadata(metadata),
+      "key": key.wire,
+      "mentionsEveryone": mentionsEveryone.wire,
+      "thread": thread.wire,
+      "threadOnly": threadOnly.wire
+    ]
+    let arguments: [Wire] = [conversation.wire, question.wire, options.wire, .fields(settingsFields)]
+    return try await engine.call("sendPoll", arguments, cancellable: false, isolation: isolation, as: Draft.self)
   }
 
   /// Changes the user's profile. Absent values stay as they are.
@@ -1093,16 +1254,33 @@ extension ParleyClient {
     engine.stream("subscribe", [conversation.wire])
   }
 
+  /// Whether the server offered a feature in the last session.
+  public func supports(_ feature: Feature, isolation: isolated (any Actor)? = #isolation) async throws -> Bool {
+    let arguments: [Wire] = [feature.wire]
+    return try await engine.call("supports", arguments, isolation: isolation, as: Bool.self)
+  }
+
   /// Revokes an invitation code.
   public func revokeInvitation(code: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [code.wire]
     _ = try await engine.call("takeBackInvitation", arguments, isolation: isolation, as: Wire.self)
   }
 
+  /// A page of the conversation's threads, from the server.
+  public func threads(
+    in conversation: String,
+    after: String? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> ThreadPage {
+    let arguments: [Wire] = [conversation.wire, after.wire]
+    return try await engine.call("threads", arguments, isolation: isolation, as: ThreadPage.self)
+  }
+
   /// The rows of a chat screen, now and after each change: up to 200 consecutive messages, and the drafts. It opens
-  /// at the sequence `around`, or at the newest message.
-  public func timeline(of conversation: String, around: Int? = nil) -> AsyncThrowingStream<TimelineState, any Error> {
-    engine.stream("timeline", [conversation.wire, around.wire])
+  /// at the sequence `around`, or at the newest message. With `thread`, it has that root and its replies. With
+  /// `collapseThreads`, it leaves out thread-only replies: mark it with `timelineOnly`.
+  public func timeline(of conversation: String, around: Int? = nil, thread: Int? = nil, collapseThreads: Bool = false) -> AsyncThrowingStream<TimelineState, any Error> {
+    engine.stream("timeline", [conversation.wire, around.wire, thread.wire, collapseThreads.wire])
   }
 
   /// Reports that the user is typing, or has stopped. Call it at each key.
@@ -1198,6 +1376,29 @@ extension ParleyClient {
   ) async throws -> URL {
     let arguments: [Wire] = [conversation.wire, media.wire, name.wire]
     return try await engine.call("url", arguments, isolation: isolation, as: URL.self)
+  }
+
+  /// Replaces the user's vote with these indexes of options. An empty list retracts it. It needs a connection.
+  public func vote(
+    _ options: [Int],
+    on seq: Int,
+    in conversation: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, seq.wire, options.wire]
+    _ = try await engine.call("vote", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// A page of the users who chose an option. It fails for an anonymous poll, and in a channel.
+  public func voters(
+    of seq: Int,
+    in conversation: String,
+    option: Int,
+    after: String? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> VoterPage {
+    let arguments: [Wire] = [conversation.wire, seq.wire, option.wire, after.wire]
+    return try await engine.call("voters", arguments, isolation: isolation, as: VoterPage.self)
   }
 
   /// Sets the conversations that are on the screen, at most 8. Presence, typing and streamed text arrive only for

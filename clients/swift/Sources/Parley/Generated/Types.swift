@@ -137,6 +137,8 @@ public struct Badge: Sendable, Hashable {
   public let conversations: Int
   /// Unread mentions, which also count in muted and archived conversations.
   public let mentions: Int
+  /// Followed threads with unread replies. Absent if there are none.
+  public let threads: Int?
 }
 
 extension Badge: WireReadable {
@@ -144,6 +146,7 @@ extension Badge: WireReadable {
     self.unread = try wire["unread"].read(Int.self)
     self.conversations = try wire["conversations"].read(Int.self)
     self.mentions = try wire["mentions"].read(Int.self)
+    self.threads = try wire["threads"].read(Int?.self)
   }
 }
 
@@ -321,6 +324,10 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let may: [Permission]?
   /// Set while the user is silenced.
   public let silencedUntil: Date?
+  /// The sequences of the pinned messages, the latest pin first. Absent if there are none.
+  public let pinnedMessages: [Int]
+  /// The followed threads with unread replies, which do not count in `unread`. Absent if there are none.
+  public let unreadThreads: [UnreadThread]
 }
 
 extension Conversation: WireReadable {
@@ -359,6 +366,8 @@ extension Conversation: WireReadable {
     self.controls = try wire["controls"].read(Controls?.self)
     self.may = try wire["may"].read([Permission]?.self)
     self.silencedUntil = try wire["silencedUntil"].read(Date?.self)
+    self.pinnedMessages = try wire["pinnedMessages"].read(or: [])
+    self.unreadThreads = try wire["unreadThreads"].read(or: [])
   }
 }
 
@@ -504,6 +513,14 @@ public struct Draft: Sendable, Hashable, Identifiable {
   public let attachments: [Attachment]
   /// Set until its files are uploaded. Meanwhile `discard` cancels it.
   public let upload: UploadProgress?
+  /// Set if it is a poll.
+  public let poll: Poll?
+  /// The preview of a link in its text.
+  public let link: LinkPreview?
+  /// The root of its thread, if it is a reply there.
+  public let thread: Int?
+  /// It is shown and unread only in its thread.
+  public let threadOnly: Bool
 }
 
 extension Draft: WireReadable {
@@ -528,6 +545,10 @@ extension Draft: WireReadable {
     self.caption = try wire["caption"].read(String?.self)
     self.attachments = try wire["attachments"].read(or: [])
     self.upload = try wire["upload"].read(UploadProgress?.self)
+    self.poll = try wire["poll"].read(Poll?.self)
+    self.link = try wire["link"].read(LinkPreview?.self)
+    self.thread = try wire["thread"].read(Int?.self)
+    self.threadOnly = try wire["threadOnly"].read(or: false)
   }
 }
 
@@ -772,6 +793,24 @@ extension FailureReason: WireReadable, WireWritable {
   package var wire: Wire { .string(rawValue) }
 }
 
+/// Something that an older server lacks, or that its operator must turn on.
+public enum Feature: String, Sendable {
+  case cards
+  case controls
+  case linkPreviews = "link_previews"
+  case pins
+  case polls
+  case threads
+}
+
+extension Feature: WireReadable, WireWritable {
+  package init(wire: Wire) throws {
+    guard let value = Self(rawValue: try wire.read()) else { throw unexpected(Self.self) }
+    self = value
+  }
+  package var wire: Wire { .string(rawValue) }
+}
+
 /// How far an upload or a download has come, in bytes.
 public struct FileProgress: Sendable, Hashable {
   public let done: Int
@@ -883,6 +922,46 @@ extension LeastRole: WireReadable, WireWritable {
     self = Self(rawValue: try wire.read()) ?? .unknown
   }
   package var wire: Wire { .string(rawValue) }
+}
+
+/// A fetched link.
+public struct LinkCard: Sendable, Hashable {
+  /// Pass it to `send`, with a text that contains the URL.
+  public let card: Metadata
+  /// What readers will see.
+  public let preview: LinkPreview
+}
+
+extension LinkCard: WireReadable {
+  package init(wire: Wire) throws {
+    self.card = wire["card"].metadata()
+    self.preview = try wire["preview"].read(LinkPreview.self)
+  }
+}
+
+/// The preview of a link in a message's text. The sender can forge all but `url` and `host`, so always show the
+/// host.
+public struct LinkPreview: Sendable, Hashable {
+  /// An `http` or `https` URL that occurs in the text.
+  public let url: String
+  /// The URL's host in ASCII, so that it cannot look like another.
+  public let host: String
+  /// Plain text, or empty.
+  public let title: String
+  /// Plain text, or empty.
+  public let description: String
+  /// A JPEG in Base64, without a `data:` prefix.
+  public let image: String?
+}
+
+extension LinkPreview: WireReadable {
+  package init(wire: Wire) throws {
+    self.url = try wire["url"].read(String.self)
+    self.host = try wire["host"].read(String.self)
+    self.title = try wire["title"].read(String.self)
+    self.description = try wire["description"].read(String.self)
+    self.image = try wire["image"].read(String?.self)
+  }
 }
 
 /// A page of the list, by newest message. A `preview` has only the start of a long text, and no data.
@@ -1026,6 +1105,18 @@ public struct Message: Sendable, Hashable {
   public let attachments: [Attachment]
   /// It shows an edit or a reaction of the user that is still queued on this device.
   public let pending: Bool
+  /// It is pinned for all members.
+  public let pinned: Bool
+  /// Set if it is a poll. Show this in place of the text, which lists the question and the options.
+  public let poll: Poll?
+  /// The preview of a link in its text.
+  public let link: LinkPreview?
+  /// The root of its thread, if it is a reply there.
+  public let thread: Int?
+  /// It is shown and unread only in its thread.
+  public let threadOnly: Bool
+  /// Set on the root of a thread that has replies, also after the root was deleted.
+  public let replies: ThreadSummary?
 }
 
 extension Message: WireReadable {
@@ -1063,6 +1154,12 @@ extension Message: WireReadable {
     self.caption = try wire["caption"].read(String?.self)
     self.attachments = try wire["attachments"].read(or: [])
     self.pending = try wire["pending"].read(or: false)
+    self.pinned = try wire["pinned"].read(or: false)
+    self.poll = try wire["poll"].read(Poll?.self)
+    self.link = try wire["link"].read(LinkPreview?.self)
+    self.thread = try wire["thread"].read(Int?.self)
+    self.threadOnly = try wire["threadOnly"].read(or: false)
+    self.replies = try wire["replies"].read(ThreadSummary?.self)
   }
 }
 
@@ -1312,7 +1409,8 @@ extension Page: WireReadable {
   }
 }
 
-/// Something that a member may be allowed to do. A conversation can override those from `send` to `leave`.
+/// Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, and
+/// `pin`.
 public enum Permission: String, Sendable {
   case addMembers = "add_members"
   case attach
@@ -1324,6 +1422,7 @@ public enum Permission: String, Sendable {
   case invite
   case leave
   case mentionEveryone = "mention_everyone"
+  case pin
   case react
   case read
   case removeMembers = "remove_members"
@@ -1359,6 +1458,7 @@ public struct PermissionChange: Sendable, Hashable {
   public var setMetadata: LeastRole?
   public var setTimer: LeastRole?
   public var leave: LeastRole?
+  public var pin: LeastRole?
 
   /// Makes a value. What is left out has its default.
   public init(
@@ -1373,7 +1473,8 @@ public struct PermissionChange: Sendable, Hashable {
     describe: LeastRole? = nil,
     setMetadata: LeastRole? = nil,
     setTimer: LeastRole? = nil,
-    leave: LeastRole? = nil
+    leave: LeastRole? = nil,
+    pin: LeastRole? = nil
   ) {
     self.send = send
     self.attach = attach
@@ -1387,6 +1488,7 @@ public struct PermissionChange: Sendable, Hashable {
     self.setMetadata = setMetadata
     self.setTimer = setTimer
     self.leave = leave
+    self.pin = pin
   }
 }
 
@@ -1404,6 +1506,7 @@ extension PermissionChange: WireReadable {
     self.setMetadata = try wire["set_metadata"].read(LeastRole?.self)
     self.setTimer = try wire["set_timer"].read(LeastRole?.self)
     self.leave = try wire["leave"].read(LeastRole?.self)
+    self.pin = try wire["pin"].read(LeastRole?.self)
   }
 }
 
@@ -1421,7 +1524,8 @@ extension PermissionChange: WireWritable {
       "describe": describe.wire,
       "set_metadata": setMetadata.wire,
       "set_timer": setTimer.wire,
-      "leave": leave.wire
+      "leave": leave.wire,
+      "pin": pin.wire
     ])
   }
 }
@@ -1440,6 +1544,7 @@ public struct PermissionOverrides: Sendable, Hashable {
   public let setMetadata: LeastRole?
   public let setTimer: LeastRole?
   public let leave: LeastRole?
+  public let pin: LeastRole?
 }
 
 extension PermissionOverrides: WireReadable {
@@ -1456,6 +1561,7 @@ extension PermissionOverrides: WireReadable {
     self.setMetadata = try wire["set_metadata"].read(LeastRole?.self)
     self.setTimer = try wire["set_timer"].read(LeastRole?.self)
     self.leave = try wire["leave"].read(LeastRole?.self)
+    self.pin = try wire["pin"].read(LeastRole?.self)
   }
 }
 
@@ -1477,6 +1583,57 @@ extension Policy: WireReadable {
     self.membersAdd = try wire["membersAdd"].read(Bool.self)
     self.membersEdit = try wire["membersEdit"].read(Bool.self)
     self.openHistory = try wire["openHistory"].read(Bool.self)
+  }
+}
+
+/// A poll with its current totals.
+public struct Poll: Sendable, Hashable {
+  public let question: String
+  /// A vote names options by their index in this list.
+  public let options: [PollOption]
+  /// How many options a voter can choose.
+  public let maxChoices: Int
+  /// The author has hidden the voters' names. In a channel they are always hidden.
+  public let anonymous: Bool
+  /// How many users have voted.
+  public let voters: Int
+  /// Whether someone has closed it. It also takes no votes after `closes`.
+  public let closed: Bool
+  /// When it closes by itself. No event reports that.
+  public let closes: Date?
+  /// This device cannot decrypt some votes, so the totals may be too low.
+  public let incomplete: Bool
+}
+
+extension Poll: WireReadable {
+  package init(wire: Wire) throws {
+    self.question = try wire["question"].read(String.self)
+    self.options = try wire["options"].read([PollOption].self)
+    self.maxChoices = try wire["maxChoices"].read(Int.self)
+    self.anonymous = try wire["anonymous"].read(Bool.self)
+    self.voters = try wire["voters"].read(Int.self)
+    self.closed = try wire["closed"].read(Bool.self)
+    self.closes = try wire["closes"].read(Date?.self)
+    self.incomplete = try wire["incomplete"].read(or: false)
+  }
+}
+
+/// One option of a poll, with its votes.
+public struct PollOption: Sendable, Hashable {
+  public let text: String
+  public let count: Int
+  /// Whether the user has chosen it.
+  public let mine: Bool
+  /// The first 20 voters. Empty in an anonymous poll.
+  public let users: [String]
+}
+
+extension PollOption: WireReadable {
+  package init(wire: Wire) throws {
+    self.text = try wire["text"].read(String.self)
+    self.count = try wire["count"].read(Int.self)
+    self.mine = try wire["mine"].read(Bool.self)
+    self.users = try wire["users"].read([String].self)
   }
 }
 
@@ -1793,6 +1950,8 @@ public struct SystemEvent: Sendable, Hashable {
   public let timer: TimeInterval?
   /// Set if the app's backend made the change. The message's `from` is empty then.
   public let byOperator: Bool
+  /// The message that was pinned or unpinned.
+  public let seq: Int?
 }
 
 extension SystemEvent: WireReadable {
@@ -1804,6 +1963,7 @@ extension SystemEvent: WireReadable {
     self.policy = try wire["policy"].read(Policy?.self)
     self.timer = try wire["timer"].read(TimeInterval?.self)
     self.byOperator = try wire["byOperator"].read(or: false)
+    self.seq = try wire["seq"].read(Int?.self)
   }
 }
 
@@ -1816,6 +1976,7 @@ public enum SystemEventType: String, Sendable {
   case frozen
   case joined
   case left
+  case pinned
   case policy
   case removed
   case renamed
@@ -1823,6 +1984,7 @@ public enum SystemEventType: String, Sendable {
   case timer
   case unfrozen
   case unknown
+  case unpinned
 }
 
 extension SystemEventType: WireReadable, WireWritable {
@@ -1830,6 +1992,45 @@ extension SystemEventType: WireReadable, WireWritable {
     self = Self(rawValue: try wire.read()) ?? .unknown
   }
   package var wire: Wire { .string(rawValue) }
+}
+
+/// A page of a conversation's threads.
+public struct ThreadPage: Sendable, Hashable {
+  /// The roots, newest first. It can be empty although there is another page.
+  public let roots: [Message]
+  /// Set if there may be another page. Pass it as `after`.
+  public let next: String?
+}
+
+extension ThreadPage: WireReadable {
+  package init(wire: Wire) throws {
+    self.roots = try wire["roots"].read([Message].self)
+    self.next = try wire["next"].read(String?.self)
+  }
+}
+
+/// What the root of a thread shows of its replies.
+public struct ThreadSummary: Sendable, Hashable {
+  /// How many replies the user can read.
+  public let count: Int
+  /// The sequence of the newest reply.
+  public let last: Int
+  /// The last three authors, newest first.
+  public let authors: [String]
+  /// Whether new replies count as unread for the user, and notify them.
+  public let following: Bool
+  /// When the newest reply was sent.
+  public let lastAt: Date?
+}
+
+extension ThreadSummary: WireReadable {
+  package init(wire: Wire) throws {
+    self.count = try wire["count"].read(Int.self)
+    self.last = try wire["last"].read(Int.self)
+    self.authors = try wire["authors"].read([String].self)
+    self.following = try wire["following"].read(Bool.self)
+    self.lastAt = try wire["lastAt"].read(Date?.self)
+  }
 }
 
 /// How far one of the user's own messages has come.
@@ -1902,7 +2103,8 @@ extension TimelineRow: WireReadable {
 
 /// A snapshot of a timeline.
 public struct TimelineState: Sendable, Hashable {
-  /// Every sequence from `from` to `to` once, oldest first. At the newest end, the drafts follow.
+  /// Every sequence from `from` to `to` once, oldest first, except what the options for threads leave out. At the
+  /// newest end, the drafts follow.
   public let rows: [TimelineRow]
   public let from: Int
   /// Below `from` if no message is loaded. Pass it to `markRead`.
@@ -1983,6 +2185,26 @@ extension TypingEvent: WireReadable {
   }
 }
 
+/// A followed thread with unread replies.
+public struct UnreadThread: Sendable, Hashable {
+  /// The sequence of its root.
+  public let root: Int
+  /// The sequence of the first unread reply.
+  public let first: Int
+  /// The sequence of the newest unread reply.
+  public let last: Int
+  public let count: Int
+}
+
+extension UnreadThread: WireReadable {
+  package init(wire: Wire) throws {
+    self.root = try wire["root"].read(Int.self)
+    self.first = try wire["first"].read(Int.self)
+    self.last = try wire["last"].read(Int.self)
+    self.count = try wire["count"].read(Int.self)
+  }
+}
+
 public enum UnreadableReason: String, Sendable {
   case history
   case invalid
@@ -2025,6 +2247,20 @@ extension UploadProgress: WireReadable {
     self.sent = try wire["sent"].read(Int.self)
     self.size = try wire["size"].read(Int.self)
     self.failures = try wire["failures"].read(Int.self)
+  }
+}
+
+/// A page of the users who chose an option.
+public struct VoterPage: Sendable, Hashable {
+  public let users: [String]
+  /// Set if there is another page. Pass it as `after`.
+  public let next: String?
+}
+
+extension VoterPage: WireReadable {
+  package init(wire: Wire) throws {
+    self.users = try wire["users"].read([String].self)
+    self.next = try wire["next"].read(String?.self)
   }
 }
 

@@ -113,10 +113,13 @@ public class ParleyClient private constructor(
         media: List<String>? = null,
         metadata: JsonObject? = null,
         markdown: Boolean? = null,
+        thread: Long? = null,
+        threadOnly: Boolean? = null,
     ): ReplyWriter {
         // A cancelled call would lose the only handle that can finish the reply.
         currentCoroutineContext().ensureActive()
-        return ReplyWriter(this, withContext(NonCancellable) { streamReplyCall(id, replyTo, mentions, media, metadata, markdown = markdown) })
+        val reply = withContext(NonCancellable) { streamReplyCall(id, replyTo, mentions, media, metadata, markdown, thread, threadOnly) }
+        return ReplyWriter(this, reply)
     }
 
     /**

@@ -1,0 +1,80 @@
+import type { Item, Range } from "../api.js";
+import { ParleyError } from "../errors.js";
+import * as ranges from "../ranges.js";
+import type { MessageRecord } from "../store.js";
+import type { ThreadPage } from "../thread-api.js";
+import { messageView } from "../views.js";
+import { fromHex } from "../wire/bytes.js";
+import { AnnotationCalls } from "./annotation-calls.js";
+import { messageOf, type Conv } from "./conversation.js";
+
+/** How many stored messages one call searches for replies, and how many it reads at once. */
+const scanMax = 10_000;
+const readMax = 500;
+
+/** Asks for the first replies within a range, or for the last. */
+export interface ReplyQuery extends Range {
+  readonly root: number;
+  readonly backward: boolean;
+  readonly limit: number;
+}
+
+/** Replies, oldest first. With `more`, the range has further ones. With `partial`, some may be missing anywhere. */
+interface Replies<M> {
+  readonly replies: readonly M[];
+  readonly more: boolean;
+  readonly partial: boolean;
+}
+
+/** What a tab asks for to read and follow threads. */
+export class ThreadCalls extends AnnotationCalls {
+  async followThread(id: string, root: number, following: boolean): Promise<void> {
+    await this.inTurn("follow " + id, async () => {
+      await this.ask({ followThread: { conversation: fromHex(id), root, off: !following } }, true);
+      await this.refresh(id, root);
+    });
+  }
+
+  async threads(id: string, after: string): Promise<ThreadPage> {
+    if (!/^\d{0,15}$/.test(after)) throw new ParleyError("bad_request", `after must be the next of a page of threads, not ${after}`);
+    const { messageList } = await this.ask({ threads: { conversation: fromHex(id), cursor: Number(after) } }, true);
+    const roots = (messageList?.messages ?? []).map((w) => messageView(messageOf(id, w), this.core.meta.user));
+    return { roots, ...(messageList?.cursor && { next: String(messageList.cursor) }) };
+  }
+
+  /** Reads replies. Those from the server are not stored, because the device can hold only a few separate ranges. */
+  async replies(id: string, q: ReplyQuery): Promise<Replies<Item>> {
+    const { core } = this;
+    const v = core.conversations.get(id);
+    if (!v) throw new ParleyError("unknown", `unknown conversation ${id}`);
+    const held = q.to - q.from < scanMax && ranges.missing(v.r.held, q.from, q.to).length === 0;
+    // The server is not trusted to list an encrypted thread.
+    const local = q.to < q.from || (held && core.gate.pins.has(id)) || (await this.unreachable());
+    const page = local ? { ...(await this.#stored(v, q)), partial: !held } : await this.#fetched(v, q);
+    return { ...page, replies: core.shown(page.replies.map((m) => messageView(m, core.meta.user))) };
+  }
+
+  async #fetched(v: Conv, q: ReplyQuery): Promise<Replies<MessageRecord>> {
+    const { id } = v.r;
+    v.repliesFrom = Math.min(v.repliesFrom, q.from);
+    const { threadPage } = await this.ask({ thread: { conversation: fromHex(id), ...q } }, true);
+    if (!threadPage) throw new ParleyError("unavailable", "invalid server message");
+    return { replies: threadPage.replies.map((w) => messageOf(id, w)), more: threadPage.more, partial: false };
+  }
+
+  async #stored(v: Conv, { root, from, to, backward, limit }: ReplyQuery): Promise<Omit<Replies<MessageRecord>, "partial">> {
+    await this.core.settled();
+    let unread = ranges.within(v.r.held, from, to);
+    let found: MessageRecord[] = [];
+    for (let scanned = 0; unread.length > 0 && found.length <= limit && scanned < scanMax;) {
+      let [first, last] = unread.at(backward ? -1 : 0)!;
+      if (backward) first = Math.max(first, last - readMax + 1);
+      else last = Math.min(last, first + readMax - 1);
+      const replies = (await this.core.store.messages(v.r.id, first, last, readMax)).filter((m) => m.thread === root && !m.deleted);
+      found = backward ? [...replies, ...found] : [...found, ...replies];
+      unread = backward ? ranges.within(unread, from, first - 1) : ranges.within(unread, last + 1, to);
+      scanned += last - first + 1;
+    }
+    return { replies: backward ? found.slice(-limit) : found.slice(0, limit), more: found.length > limit };
+  }
+}
