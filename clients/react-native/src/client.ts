@@ -14,6 +14,7 @@ import { files, sha256 } from "./files.ts";
 import { followAppState, followNetwork } from "./lifecycle.ts";
 import { locations } from "./locations.ts";
 import { nativeMls } from "./mls.ts";
+import { erasePhotos } from "./photo-files.ts";
 import { deleteDatabase, openDatabase } from "./sqlite.ts";
 
 /** Options of `openClient`. `url` and `token` must be set. */
@@ -45,6 +46,8 @@ export async function openClient({ account = "", mls, pauseInBackground = true, 
       { ...options, ...place, token, device: { name: `${platform} app`, platform, ...options.device } },
     );
     superseded = undefined;
+    const { erase } = client; // logOut calls it too
+    client.erase = () => erase().finally(erasePhotos);
     if (pauseInBackground) followAppState(client);
     followNetwork(client);
     return client;
@@ -56,7 +59,7 @@ export async function openClient({ account = "", mls, pauseInBackground = true, 
 
 /** Deletes an account's stores and files without reading them. It first closes the account's client. */
 export async function eraseClient(account?: string): Promise<void> {
-  await withAccount(account, (host, place) => eraseOnHost(host, place));
+  await withAccount(account, (host, place) => eraseOnHost(host, place).finally(erasePhotos));
 }
 
 /**

@@ -1,6 +1,7 @@
 // "@parleychat/react-native/photos": on expo-image-picker and expo-image-manipulator, which other apps need not install.
 import { ImageManipulator, SaveFormat, type ImageRef, type SaveOptions } from "expo-image-manipulator";
 import { launchImageLibraryAsync } from "expo-image-picker";
+import { keepPhoto, removeCopy } from "./photo-files.ts";
 import { filesMax, type PickedFile } from "./picked-file.ts";
 
 export type { PickedFile };
@@ -12,21 +13,28 @@ const thumbnailSide = 48;
 export async function pickPhotos(): Promise<PickedFile[]> {
   const { assets } = await launchImageLibraryAsync({ mediaTypes: "images", allowsMultipleSelection: true, selectionLimit: filesMax });
   const photos = [];
-  for (const { uri } of assets ?? []) photos.push(await preparePhoto(uri)); // one bitmap in memory at a time
+  try {
+    for (const { uri } of assets ?? []) photos.push(await preparePhoto(uri)); // one bitmap in memory at a time
+  } finally {
+    for (const { uri } of assets ?? []) await removeCopy(uri);
+  }
   return photos;
 }
 
 /**
  * Encodes an image again, with at most 2,048 pixels a side, and adds a thumbnail. That removes the camera's metadata, such as the
  * location, and converts HEIC, which most browsers cannot show. A PNG stays one, and all others become JPEG.
+ * Logging out deletes the new file.
  */
 export async function preparePhoto(uri: string): Promise<PickedFile> {
   const format = /\.png$/i.test(uri) ? SaveFormat.PNG : SaveFormat.JPEG;
   const original = await render(uri);
   try {
-    const { uri: path, width, height } = await saveScaled(original, sideMax, { format, compress: 0.85 });
-    const { base64 } = await saveScaled(original, thumbnailSide, { format: SaveFormat.JPEG, compress: 0.5, base64: true });
-    return { file: { path }, name: `photo.${format}`, type: `image/${format}`, width, height, thumbnail: base64 };
+    const { uri: saved, width, height } = await saveScaled(original, sideMax, { format, compress: 0.85 });
+    const path = await keepPhoto(saved);
+    const thumbnail = await saveScaled(original, thumbnailSide, { format: SaveFormat.JPEG, compress: 0.5, base64: true });
+    await removeCopy(thumbnail.uri);
+    return { file: { path }, name: `photo.${format}`, type: `image/${format}`, width, height, thumbnail: thumbnail.base64 };
   } finally {
     original.release();
   }

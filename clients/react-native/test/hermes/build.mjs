@@ -25,6 +25,8 @@ const modules = {
   "@parleychat/react/hooks": "../react/src/hooks.ts",
   "@parleychat/react-native": "src/index.ts",
   "@parleychat/react-native/push": "src/push.ts",
+  "expo-image-manipulator": "test/hermes/phone/images.js",
+  "expo-image-picker": "test/hermes/phone/images.js",
   react: "node_modules/react/index.js",
   "react/jsx-runtime": "node_modules/react/jsx-runtime.js",
   "react-native": "test/hermes/phone/react-native.js",

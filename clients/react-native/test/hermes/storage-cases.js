@@ -1,10 +1,11 @@
 import { eraseClient } from "@parleychat/react-native";
 import { files } from "../../src/files.ts";
 import { nativeMls } from "../../src/mls.ts";
+import { pickPhotos } from "../../src/photos.ts";
 import { openDatabase } from "../../src/sqlite.ts";
 import { codeOf, equal, online, open, pair, png, textsOf, until } from "./check.jsx";
 import { callSync } from "./phone/loop.js";
-import { phone, setAppState, setNetwork } from "./phone/state.js";
+import { localPath, phone, setAppState, setNetwork } from "./phone/state.js";
 
 /** Returns the directories that have database files, without the accounts' names. */
 const databaseDirectories = () => [
@@ -33,6 +34,17 @@ export const storageCases = {
       );
       await eraseClient("../Änn/\0");
       equal(databaseDirectories(), []);
+    }
+  },
+
+  async "each picked photo has one file, which logging out or erasing deletes"(setup) {
+    const photos = () => callSync("list", phone.home).filter((path) => path.endsWith(".jpg"));
+    const client = await online(await open(setup, "ann"));
+    for (const end of [() => client.logOut(), () => eraseClient("ann")]) {
+      const [{ file }] = await pickPhotos();
+      equal([photos().length, await files.size(localPath(file.path))], [2, 5]);
+      await end();
+      equal(photos(), []);
     }
   },
 

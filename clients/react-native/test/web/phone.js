@@ -4,7 +4,7 @@ import { encryption } from "@parleychat/client/encryption";
 
 export { View as SafeAreaView } from "react-native";
 
-// src/client.ts, paths.ts and open-file.ts: the browser's client, on which a file's path is its URL.
+// src/client.ts, paths.ts, open-file.ts and photo-files.ts: the browser's client, on which a file's path is its URL.
 export async function openClient({ url, token }) {
   const client = await Client.open({ url, token, encryption: encryption() });
   const sendFiles = client.sendFiles.bind(client);
@@ -15,7 +15,7 @@ export async function openClient({ url, token }) {
   return client;
 }
 export const urlOf = (path) => path;
-export const nameOf = urlOf;
+export const [nameOf, keepPhoto, removeCopy] = [urlOf, urlOf, urlOf];
 export const [eraseClient, repairClient, openFile] = [];
 
 const blobOf = async (url) => (await fetch(url)).blob();
