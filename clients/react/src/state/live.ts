@@ -4,6 +4,7 @@ import { isBlank } from "@parleychat/client/text";
 import { Files } from "../uploads/files.ts";
 import { t, useLanguage } from "../base/i18n.ts";
 import { kept } from "../base/kept.ts";
+import { inputKey, type ThreadTarget } from "../base/thread.ts";
 import { Unfinished } from "./unfinished.ts";
 import type { UploadStore } from "../uploads/upload-store.ts";
 import { Uploads } from "../uploads/uploads.ts";
@@ -28,13 +29,14 @@ interface Begun {
   text?: string; // is set once the user has typed in this tab
   answers?: Message | undefined; // is what the text will answer
   editing?: Message | null;
+  alsoToChat?: boolean;
   readonly leaving: string[];
 }
 
 /**
  * Live is the client as components see it: what to show now, and who must draw
  * again when that changes. Topics are "connection", "list", "people", "presence",
- * "news", "minute", "unfinished", and for each conversation its id. What happens between two frames is
+ * "news", "minute", "unfinished", "thread", and for each conversation its id. What happens between two frames is
  * drawn once.
  */
 export class Live {
@@ -47,6 +49,7 @@ export class Live {
   version = 0;
   /** What the banner says while no token can be fetched, if tokens do not come from the server. */
   tokenFailureText = "";
+  requestedThread: ThreadTarget | undefined;
   readonly files: Files;
   readonly uploads: Uploads;
   readonly unfinished: Unfinished;
@@ -313,17 +316,42 @@ export class Live {
     this.draw(); // now, so that the next key goes to the right input
   }
 
+  /** Reports whether the replies from a thread's input are also shown in the timeline. */
+  alsoToChat(input: string): boolean {
+    return !!this.writing.get(input)?.alsoToChat;
+  }
+
+  setAlsoToChat(input: string, on: boolean): void {
+    this.begunOf(input).alsoToChat = on;
+    this.changed(input);
+    this.draw(); // now, or a controlled checkbox would spring back for a frame
+  }
+
+  /** Returns the options that place an input's next message: its thread, and the message that it quotes. */
+  placement(id: ConversationId, thread: number | undefined): Pick<SendOptions, "replyTo" | "thread" | "threadOnly"> {
+    const input = inputKey(id, thread);
+    const quoted = this.answers(input);
+    return { ...(quoted && { replyTo: quoted.seq }), ...(thread ? { thread, threadOnly: !this.alsoToChat(input) } : {}) };
+  }
+
+  /** Asks the view of a conversation to open a thread. An app can render that view apart from the list, and later. */
+  requestThread(thread: ThreadTarget): void {
+    this.requestedThread = thread;
+    this.changed("thread");
+  }
+
   /** leave sends a text. Until it is safe in the outbox it is kept as one that was
    * begun, in case the page goes before that. */
   async leave(id: ConversationId, text: string, extras: SendOptions): Promise<void> {
-    const { leaving } = this.begunOf(id);
+    const input = inputKey(id, extras.thread);
+    const { leaving } = this.begunOf(input);
     leaving.push(text);
-    this.begin(id, "");
+    this.begin(input, "");
     try {
       await this.uploads.send(id, [], text, extras);
     } finally {
       leaving.splice(leaving.indexOf(text), 1);
-      this.keepBegun(id);
+      this.keepBegun(input);
     }
   }
 
@@ -344,7 +372,7 @@ export class Live {
   forget(): void {
     const own = this.begunKey("");
     this.unfinished.end();
-    for (const key of kept.keys()) if (key.startsWith(own) && key.length === own.length + 32) kept.remove(key);
+    for (const key of kept.keys()) if (key.startsWith(own) && /^.{32}(\/\d+)?$/.test(key.slice(own.length))) kept.remove(key);
   }
 
   private begunKey(id: ConversationId): string {
