@@ -5,7 +5,8 @@ import { fileURLToPath } from "node:url";
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const read = (path) => readFileSync(at(path), "utf8");
 
-const iconNames = "alert back chat check clip close down file lock muted pencil pin place play reply send trash".split(" ");
+const iconNames =
+  "alert back chat check clip close down file link list lock muted pencil pin place play poll reply send thread trash".split(" ");
 const tickNames = ["queued", "failed", "sent", "delivered", "read"];
 
 /** Returns the content of tokens.json: the colours that the interface `Colors` names, and those of people. */

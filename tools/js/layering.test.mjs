@@ -38,9 +38,9 @@ const packages = {
     ["state/"],
     ["ui/"],
     // The features.
-    ["people/", "presence/", "reactions/", "search/", "devices/"],
+    ["people/", "presence/", "reactions/", "search/", "devices/", "links/", "polls/"],
     ["text/", "encryption/"],
-    ["attachments/", "composer/", "groups/"],
+    ["attachments/", "composer/", "groups/", "pins/", "threads/"],
     ["messages/"],
     // The two panes, what arranges them, and the exports.
     ["conversation/"],

@@ -8,6 +8,7 @@ export const permissions: Record<string, string> = {
   edit: "Edit own messages",
   delete: "Delete own messages",
   mention_everyone: "Mention everyone",
+  pin: "Pin messages",
   add_members: "Add members",
   invite: "Invite",
   describe: "Change title and picture",
@@ -20,7 +21,7 @@ export const permissions: Record<string, string> = {
 function rolesFor(kind: Conversation["kind"], permission: string): string[] {
   if (kind === "group") return ["member", "admin", "owner", "nobody"];
   if (kind === "channel") return permission === "mention_everyone" ? [] : ["admin", "owner", "nobody"];
-  return ["send", "attach", "react", "edit", "delete", "set_timer"].includes(permission) ? ["nobody"] : [];
+  return ["send", "attach", "react", "edit", "delete", "pin", "set_timer"].includes(permission) ? ["nobody"] : [];
 }
 
 /** The form fields for a conversation's slow mode and permissions. */

@@ -18,6 +18,8 @@ const verbs: Record<string, string> = {
   timer: "changed the timer for disappearing messages",
   frozen: "froze the conversation",
   unfrozen: "unfroze the conversation",
+  pinned: "pinned a message",
+  unpinned: "unpinned a message",
   encrypted: "turned on encryption",
   encryption_reset: "reset the encryption",
 };

@@ -1,8 +1,9 @@
 import type { Client, ConversationId } from "@parleychat/client";
 import { kept } from "@parleychat/react/src/base/kept.ts";
 import { t } from "@parleychat/react/src/base/i18n.ts";
+import { unreadIn } from "@parleychat/react/src/base/thread.ts";
 import { workerTray } from "./service-worker.ts";
-import type { NoticeData, WorkerMessage } from "./tray.ts";
+import { fragmentOf, type NoticeData, type WorkerMessage } from "./tray.ts";
 
 /** The browser's permission to show notifications. */
 export const permission = (): NotificationPermission | "unsupported" =>
@@ -35,7 +36,7 @@ export class Notifications {
   constructor(private readonly client: Client, private readonly account: string) {
     void workerTray.then((tray) => tray && navigator.serviceWorker.addEventListener("message", ({ data, ports }: MessageEvent<WorkerMessage>) => {
       if (data.type === "account") ports[0]?.postMessage(account);
-      if (data.type === "open") location.hash = `#${data.conversation}`;
+      if (data.type === "open") location.hash = fragmentOf(data);
     }, { signal: this.closing.signal }));
     this.ends = [
       client.on("conversation", ({ id }) => this.changed(id)),
@@ -53,24 +54,24 @@ export class Notifications {
   }
 
   /** show replaces the conversation's notification. */
-  async show(conversation: ConversationId, seq: number, title: string, line: string): Promise<void> {
+  async show(conversation: ConversationId, seq: number, title: string, line: string, thread?: number): Promise<void> {
     if (!notificationsOn() || this.waiting >= waitingMax) return;
     const body = previewsOn() ? [...line].slice(0, 200).join("") : t("New message");
     this.waiting++;
     const tray = await workerTray;
-    const handled = await tray?.show({ account: this.account, conversation, seq }, title, body, false).then(() => true, () => false);
-    if (!handled) this.showOwn(conversation, title, body);
+    const handled = await tray?.show({ account: this.account, conversation, seq, ...(thread ? { thread } : {}) }, title, body, false).then(() => true, () => false);
+    if (!handled) this.showOwn(conversation, title, body, thread);
     this.waiting--;
   }
 
-  private showOwn(id: ConversationId, title: string, body: string): void {
+  private showOwn(id: ConversationId, title: string, body: string, thread: number | undefined): void {
     try {
       const options = { body, tag: id, renotify: true }; // which TypeScript does not know
       const n = new Notification(title, options);
       this.own.set(id, n);
       n.onclick = () => {
         focus();
-        location.hash = `#${id}`;
+        location.hash = fragmentOf({ conversation: id, thread });
         n.close();
       };
     } catch { /* some phones only allow them to a service worker */ }
@@ -79,10 +80,12 @@ export class Notifications {
   private changed(id: ConversationId): void {
     const c = this.client.conversation(id);
     if (c?.unread) return;
+    if (c?.unreadThreads) return this.sweepSoon();
     this.own.get(id)?.close();
     this.own.delete(id);
     if (!notificationsOn()) return;
-    if (c && this.client.connection.status === "online") this.read.set(id, { account: this.account, conversation: id, seq: c.last });
+    // Whether a reply is unread is known only after it has arrived.
+    if (c && !c.preview?.threadOnly && this.client.connection.status === "online") this.read.set(id, { account: this.account, conversation: id, seq: c.last });
     this.sweepSoon();
   }
 
@@ -100,6 +103,7 @@ export class Notifications {
       if (!data) return !document.hidden;
       if (data.account !== this.account) return false;
       const c = this.client.conversation(data.conversation);
+      if (data.thread && unreadIn(c, data.thread)) return false;
       // A push can be ahead of what this device has synced.
       return c ? c.left || (c.unread === 0 && c.last >= data.seq) : this.client.connection.status === "online";
     });

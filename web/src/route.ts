@@ -1,29 +1,52 @@
 import { useEffect, useState } from "preact/hooks";
 import type { ConversationId } from "@parleychat/client";
 import { phone } from "@parleychat/react/src/base/device.ts";
+import type { ThreadTarget } from "@parleychat/react/src/base/thread.ts";
+import { useOpenThread } from "@parleychat/react/src/state/open-thread.ts";
 import type { Route } from "@parleychat/react/src/shell/Panes.tsx";
 
 // The open conversation stands in the address (#id), so that a reload shows it
 // again, and the browser's and the phone's way back closes it. On a phone, where the
-// details cover the conversation, the way back closes them first.
+// details or a thread cover the conversation, the way back closes them first.
 
 /** Entry is what the browser's history keeps of a place: what was opened to come there. */
 interface Entry {
   readonly opened?: boolean;
   readonly details?: boolean;
+  readonly thread?: ThreadTarget | null;
 }
 
-const here = (): ConversationId | null => /^#([0-9a-f]{32})$/.exec(location.hash.replaceAll("-", "").toLowerCase())?.[1] ?? null;
+const here = (): ConversationId | null => /^#([0-9a-f]{32})(\/\d+)?$/.exec(location.hash.replaceAll("-", "").toLowerCase())?.[1] ?? null;
 
 const entry = (): Entry => (history.state as Entry | null) ?? {};
 const detailsHere = () => here() !== null && !!entry().details;
 
+/** A notification leads to `#id/root`. This opens that thread, and leaves the conversation's address. */
+function useThreadLink(): void {
+  const openThread = useOpenThread();
+  useEffect(() => {
+    const follow = () => {
+      const id = here();
+      const root = Number(location.hash.split("/")[1]);
+      if (!id || !root) return;
+      history.replaceState(history.state, "", `#${id}`);
+      openThread(id, root);
+    };
+    follow();
+    addEventListener("hashchange", follow);
+    return () => removeEventListener("hashchange", follow);
+  }, [openThread]);
+}
+
 export function useRoute(): Route {
+  useThreadLink();
   const [open, setOpen] = useState(here);
   const [details, showDetails] = useState(() => phone() && detailsHere());
+  const [thread, showThread] = useState(() => entry().thread ?? null);
   useEffect(() => {
     const follow = () => {
       setOpen(here());
+      showThread(entry().thread ?? null);
       if (phone()) showDetails(detailsHere());
     };
     addEventListener("popstate", follow);
@@ -34,14 +57,15 @@ export function useRoute(): Route {
   const go = (id: ConversationId | null) => {
     if (id === here()) return;
     const now = entry();
+    showThread(null);
     if (id === null || phone()) showDetails(false);
     if (id === null) {
-      if (now.opened) return history.go(now.details ? -2 : -1);
+      if (now.opened) return history.go(now.details || now.thread ? -2 : -1);
       history.replaceState(null, "", location.pathname);
     } else if (here() === null) {
       history.pushState({ opened: true } satisfies Entry, "", `#${id}`);
     } else {
-      history.replaceState({ ...now, details: false } satisfies Entry, "", `#${id}`);
+      history.replaceState({ ...now, details: false, thread: null } satisfies Entry, "", `#${id}`);
     }
     setOpen(id);
   };
@@ -53,5 +77,13 @@ export function useRoute(): Route {
     showDetails(on);
   };
 
-  return { open, go, details, setDetails };
+  const setThread = (to: ThreadTarget | null) => {
+    const now = entry();
+    if (now.thread && to) history.replaceState({ ...now, thread: to } satisfies Entry, "");
+    else if (now.thread && thread) history.back();
+    else if (to && phone()) history.pushState({ ...now, thread: to } satisfies Entry, "");
+    showThread(to);
+  };
+
+  return { open, go, details, setDetails, thread, setThread };
 }

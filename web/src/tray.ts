@@ -6,7 +6,13 @@ export interface NoticeData {
   readonly account: string;
   readonly conversation: string;
   readonly seq: number;
+  /** The root, if the message is only in a thread. */
+  readonly thread?: number | undefined;
 }
+
+/** Returns the fragment of the address that shows what a notification is about. */
+export const fragmentOf = ({ conversation, thread }: Pick<NoticeData, "conversation" | "thread">): string =>
+  thread ? `#${conversation}/${thread}` : `#${conversation}`;
 
 /** The user whose device has the browser's one push subscription. */
 export interface Owner {
@@ -18,7 +24,9 @@ export interface Owner {
 }
 
 /** What the service worker posts to a page. The page answers `account` on the message's port. */
-export type WorkerMessage = { readonly type: "open"; readonly conversation: string } | { readonly type: "account" | "resubscribe" };
+export type WorkerMessage =
+  | { readonly type: "open"; readonly conversation: string; readonly thread?: number | undefined }
+  | { readonly type: "account" | "resubscribe" };
 
 interface State {
   owner: Owner | null;

@@ -62,7 +62,7 @@ test("a text begun is kept for its conversation, also through a reload", async (
   await title(ann.page, "bob");
   assert.equal(await ann.page.getByLabel("Message", { exact: true }).inputValue(), "not finished");
   await bubble(ann.page, "hello ann").click({ button: "right" });
-  await ann.page.getByRole("menuitem", { name: "Reply" }).click();
+  await ann.page.getByRole("menuitem", { name: "Reply", exact: true }).click();
   const field = ann.page.getByLabel("Message", { exact: true });
   await ann.page.locator(".about").waitFor();
   await field.press("Escape"); // no reply

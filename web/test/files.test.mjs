@@ -44,7 +44,7 @@ test("a photo is sent with a caption, made smaller, and seen by the other", asyn
 
 test("an answer to a photo shows it small", async () => {
   await bubble(bob.page, "At the lake").click({ button: "right" });
-  await bob.page.getByRole("menuitem", { name: "Reply" }).click();
+  await bob.page.getByRole("menuitem", { name: "Reply", exact: true }).click();
   await bob.page.getByLabel("Message", { exact: true }).fill("how blue");
   await bob.page.keyboard.press("Enter");
   await bubble(ann.page, "how blue").locator(".quote img").waitFor();

@@ -78,7 +78,7 @@ const screens = {
   answer: async (page) => {
     await open(page, "Harbour release");
     await page.locator(".message:not(.own) .bubble").last().click({ button: "right", position: { x: 6, y: 6 } });
-    await page.getByRole("menuitem", { name: "Reply" }).click();
+    await page.getByRole("menuitem", { name: "Reply", exact: true }).click();
     await page.locator(".about").waitFor();
     await page.getByLabel("Message", { exact: true }).fill("I can, if nobody minds. @");
     await page.getByRole("listbox").waitFor();

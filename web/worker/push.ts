@@ -1,6 +1,6 @@
 // Push messages, and clicks on notifications.
 import type { PushContent } from "../../clients/js/src/api.ts";
-import { setBadge, Tray, type NoticeData, type WorkerMessage } from "../src/tray.ts";
+import { fragmentOf, setBadge, Tray, type NoticeData, type WorkerMessage } from "../src/tray.ts";
 import { isPage } from "./shell.ts";
 
 declare const self: ServiceWorkerGlobalScope;
@@ -18,8 +18,13 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
   if (!content || content.user !== owner?.user) {
     if (content?.type !== "clear") return tray.showGeneric(owner?.texts?.generic);
   } else {
-    const { seq, title, body, unread = 1 } = content;
-    const about = { account: owner.account, conversation: content.conversation.replaceAll("-", "").toLowerCase(), seq };
+    const { seq, thread, title, body, unread = 1 } = content;
+    const about = {
+      account: owner.account,
+      conversation: content.conversation.replaceAll("-", "").toLowerCase(),
+      seq,
+      ...(thread ? { thread } : {}),
+    };
     const { one, many } = owner.texts ?? { one: "New message", many: "{count} new messages" };
     const text = (owner.previews && body) || (unread > 1 ? many.replace("{count}", String(unread)) : one);
     const current =
@@ -40,7 +45,7 @@ function parse(data: PushMessageData | null): PushContent | undefined {
       (c.type === "message" || c.type === "clear") &&
       /^[0-9a-f]{32}$/i.test(c.conversation.replaceAll("-", "")) &&
       [c.user, c.title ?? "", c.body ?? ""].every((text) => typeof text === "string") &&
-      [c.seq, c.badge, c.unread ?? 0].every((n) => Number.isSafeInteger(n) && n >= 0);
+      [c.seq, c.badge, c.unread ?? 0, c.thread ?? 0].every((n) => Number.isSafeInteger(n) && n >= 0);
     return valid ? c : undefined;
   } catch {
     return undefined;
@@ -54,8 +59,8 @@ export async function onClick(notification: Notification): Promise<void> {
   const all = await tabs();
   const accounts = await Promise.all(all.map(accountOf));
   const tab = about ? (all[accounts.indexOf(about.account)] ?? all[accounts.indexOf(undefined)]) : all[0];
-  if (!tab) return void (await self.clients.openWindow(self.registration.scope + (about ? `#${about.conversation}` : "")));
-  if (about) tab.postMessage({ type: "open", conversation: about.conversation } satisfies WorkerMessage);
+  if (!tab) return void (await self.clients.openWindow(self.registration.scope + (about ? fragmentOf(about) : "")));
+  if (about) tab.postMessage({ type: "open", conversation: about.conversation, thread: about.thread } satisfies WorkerMessage);
   await tab.focus();
 }
 

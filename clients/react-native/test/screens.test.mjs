@@ -5,19 +5,23 @@ import { after, afterEach, before, test } from "node:test";
 import { serious } from "../../../web/test/axe.mjs";
 import { Device, launch, photo } from "../../../web/test/browser.mjs";
 import { tokenOf } from "../../../web/test/console.mjs";
+import { pageTitle, startLinkedSite } from "../../../web/test/linked-site.mjs";
 import { until } from "../../../web/test/wait.mjs";
 import { startSite } from "../../react/test/site.mjs";
 import { firstApp } from "./first-app.mjs";
 import { bundle } from "./web/bundle.mjs";
 
-let site, browser, device, page;
+let site, linked, browser, device, page;
 let users = 0;
 
 before(async () => {
   const script = await bundle();
-  [site, browser] = await Promise.all([startSite(), launch()]);
+  browser = await launch();
+  const lake = (await photo(await browser.newPage(), 2400, 1500)).buffer;
+  linked = await startLinkedSite(lake);
+  site = await startSite(...linked.flags);
   site.routes.set("/app.js", script);
-  site.routes.set("/lake.jpg", (await photo(await browser.newPage(), 2400, 1500)).buffer);
+  site.routes.set("/lake.jpg", lake);
 });
 
 afterEach(async () => {
@@ -29,6 +33,7 @@ afterEach(async () => {
 after(async () => {
   await browser?.close();
   await site?.stop();
+  linked?.stop();
 });
 
 const run = (script, argument) => page.evaluate(script, argument);
@@ -296,4 +301,62 @@ test("an encrypted chat has a lock and photos, and queues while the server is do
   await site.parley.start();
   await run(() => [client, bob].forEach((each) => each.reconnect()));
   await holds(() => bob.conversation(id).preview.caption === "From the tunnel");
+});
+
+test("link previews, polls and pins", async () => {
+  await start();
+  await run(() => bob.govern(id, { membersEdit: true }));
+  await button(/Lake trip/).click();
+  await input().fill("Our route: http://trails.example/lake");
+  await page.getByText(pageTitle).waitFor();
+  await review("link-input");
+  await button("Send").click();
+  await shown(pageTitle).waitFor();
+
+  await button("Create a poll").click();
+  for (const [label, text] of Object.entries({ Question: "Which day?", "Option 1": "Friday", "Option 2": "Saturday" }))
+    await page.getByLabel(label).fill(text);
+  await review("new-poll");
+  await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
+  await holds(() => bob.conversation(id).preview.text?.includes("Which day?"));
+  await run(() => bob.vote(id, bob.conversation(id).last, [1]));
+  await page.getByRole("checkbox", { name: "Saturday, 1 vote" }).click();
+  await page.getByRole("checkbox", { name: "Saturday, 2 votes", checked: true }).waitFor();
+  await button("View votes").click();
+  await page.getByRole("dialog").getByText("Bob Marsh").waitFor();
+  await button("Close").click();
+
+  await choose("Which day?", "Pin");
+  await button(/^Pinned message.*Which day/).waitFor();
+  await review("poll-and-pin");
+  await choose("Which day?", "Close poll", "Close poll");
+  await shown("Final results").waitFor();
+  await button("Pinned messages").click();
+  await review("pins");
+  await button("Unpin").click();
+  await button("Pinned messages").waitFor({ state: "detached" });
+});
+
+test("an unread thread opens from the list, takes replies, and can be switched off", async () => {
+  await start();
+  await run(() => client.send(id, "Who brings what?"));
+  await holds(() => bob.conversation(id).preview.text);
+  await run(() => bob.send(id, "A tent", { thread: bob.conversation(id).last, threadOnly: true }));
+  await button(/^Unread threads/).click();
+  await button(/Who brings what/).waitFor();
+  await review("unread-threads");
+  await page.getByRole("dialog").getByText("Who brings what?").click();
+  await shown("A tent").waitFor();
+  await holds(() => !client.conversation(id).unreadThreads);
+  await write("A stove");
+  await holds(() => bob.conversation(id).unreadThreads);
+  await button("Unfollow").click();
+  await button("Follow").waitFor();
+  await review("thread");
+  await button("Close thread").click();
+  await button(/2 replies/).waitFor();
+  assert.equal(await shown("A stove").count(), 0);
+  await review("thread-summary");
+  await show({ features: { threads: false } });
+  await shown("A stove").waitFor();
 });

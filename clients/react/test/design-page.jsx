@@ -5,7 +5,23 @@ import { Client, MemoryStore } from "@parleychat/client";
 import * as parley from "@parleychat/react";
 import "@parleychat/react/styles.css";
 
+function OwnInput({ conversation, thread }) {
+  const { setText, send } = parley.useComposer(conversation.id);
+  const agree = () => {
+    setText("Agreed");
+    void send();
+  };
+  return <button onClick={agree}>{thread ? "Agree in thread" : "Agree"}</button>;
+}
+
 const designs = {
+  forum: {
+    Message: () => <parley.MessageContent />,
+    Composer: OwnInput,
+    PinBar: ({ messages, show }) => <button onClick={() => show(messages[0])}>Notice: {messages[0].text}</button>,
+    ThreadHeader: ({ root, close }) => <button onClick={close}>Leave {root?.text}</button>,
+    ThreadSummary: ({ message, open }) => <button onClick={open}>Comments: {message.replies.count}</button>,
+  },
   shop: {
     Header: ({ title, back }) => (
       <h2>

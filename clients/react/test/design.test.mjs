@@ -161,7 +161,8 @@ test("a message is no longer offered for editing or deleting after the server's 
 
 test("switches hide their controls, and a misspelt one is reported", longOnly, async () => {
   const names =
-    "attachments deleting details editing emojiPicker forwarding profile reactions replies reporting search voiceMessages voice";
+    "attachments deleting details editing emojiPicker forwarding profile reactions replies reporting search voiceMessages voice " +
+    "linkPreviews pins polls threads";
   await startInGroup({ features: Object.fromEntries(names.split(" ").map((name) => [name, false])) }, "theirs");
   await write(page, "mine");
   for (const text of ["theirs", "mine"]) {
@@ -169,7 +170,7 @@ test("switches hide their controls, and a misspelt one is reported", longOnly, a
     await page.keyboard.press("Escape");
   }
   assert.equal(
-    await button(/Attach|Record|emoji|Search|profile|^Menu/)
+    await button(/Attach|Record|poll|emoji|Search|profile|^Menu/)
       .or(page.locator("button.who, [type=search]"))
       .count(),
     0,
@@ -277,4 +278,71 @@ test("the widget creates its ticket with the first message, and keeps the text i
   await stored("Help me").waitFor();
   assert.equal(await page.locator(".bubble").count(), 1);
   assert.equal(await input().inputValue(), "");
+});
+
+/** Sends as `client` or `peer`, and returns the sequence. */
+async function sendAs(who, id, text, options = {}) {
+  await page.evaluate(async ([who, ...args]) => void (await globalThis[who].send(...args)), [who, id, text, options]);
+  await page.waitForFunction(([id, text]) => [client, peer].every((c) => c.conversation(id)?.preview?.text === text), [id, text]);
+  return page.evaluate((id) => client.conversation(id).last, id);
+}
+
+test("with threads off, their replies are in the timeline, and reading it clears them", longOnly, async () => {
+  const { id } = await startInGroup({});
+  const thread = await sendAs("client", id, "Boots?");
+  await sendAs("peer", id, "Wellies", { thread, threadOnly: true });
+  await button("1 unread thread").waitFor();
+  await page.waitForFunction((id) => client.conversation(id).read === client.conversation(id).last, id);
+  await show({ features: { threads: false } });
+  await bubble(page, "Wellies").getByText("Boots?").waitFor();
+  await page.waitForFunction((id) => !client.conversation(id).unreadThreads, id);
+  assert.equal(await button(/thread|1 reply/).count(), 0);
+});
+
+test("slots replace the pin bar and a thread's parts, and the app's own input writes to the thread", longOnly, async () => {
+  const { id } = await startInGroup({ design: "forum" });
+  const thread = await sendAs("peer", id, "Boots?");
+  const reply = await sendAs("peer", id, "Wellies", { thread, threadOnly: true });
+  await button("Comments: 1").click();
+  await button("Agree in thread").click();
+  await button("Comments: 2").waitFor();
+  await button("Leave Boots?").click();
+  await bubble(page, "Agreed").waitFor({ state: "detached" });
+  await admin(`PUT /conversations/${id}/messages/${reply}/pin`);
+  await button("Notice: Wellies").click();
+  await bubble(page, "Wellies").waitFor();
+});
+
+test("a long thread opens at its first unread reply, and stays within reach of a deleted root", longOnly, async () => {
+  const { id, other } = await start({});
+  const thread = await sendAs("client", id, "Boots?");
+  for (let n = 1; n <= 80; n++)
+    await admin(`POST /conversations/${id}/send`, { from: other, text: `Pair ${n}.`, thread, thread_only: true });
+  await page.evaluate(([id, thread]) => client.deleteForEveryone(id, [thread]), [id, thread]);
+  await row(page, "Marsh walk").click();
+  await button(/80 replies.*80 unread/).click();
+  await bubble(page, "Pair 1.").waitFor();
+  await button(/Jump to latest message, [1-7]\d unread/).click();
+  await bubble(page, "Pair 80.").waitFor();
+  await page.waitForFunction((id) => !client.conversation(id).unreadThreads, id);
+});
+
+test("a poll takes no more choices than it allows, and a frozen conversation offers no vote, pin or thread", longOnly, async () => {
+  const { id } = await startInGroup({});
+  const option = (name, disabled) => page.getByRole("checkbox", { name, disabled });
+  await admin(`PATCH /conversations/${id}/controls`, { permissions: { pin: "member" } });
+  await page.evaluate(
+    async (id) => void (await client.sendPoll(id, "Lunch?", ["Soup", "Pie", "Tea"], { maxChoices: 2, anonymous: true })),
+    id,
+  );
+  for (const name of ["Soup", "Pie"]) await option(name, false).click();
+  await option("Pie, 1 vote").waitFor();
+  await option("Tea", true).waitFor();
+  assert.equal(await button("View votes").count(), 0);
+  const offered = async () => (await menuOf("Lunch?")).filter((item) => /Pin|thread|poll/.test(item));
+  assert.deepEqual(await offered(), ["Reply in thread", "Pin", "Close poll"]);
+  await page.keyboard.press("Escape");
+  await admin(`PATCH /conversations/${id}/controls`, { frozen: true });
+  await option("Soup, 1 vote", true).waitFor();
+  assert.deepEqual(await offered(), []);
 });

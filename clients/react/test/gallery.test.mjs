@@ -60,6 +60,8 @@ test("the gallery shows three accessible designs, each component and each slot",
   const reveal = {
     ConversationMenu: () => page.locator(".conversation").first().click({ button: "right" }),
     Header: openGroup,
+    PinBar: () => click(/^general/),
+    ThreadHeader: () => click(/1 reply/),
     MessageMenu: () => bubble(page, "Last check").click({ button: "right" }),
   };
   for (const name of await page.getByRole("option").allTextContents()) {

@@ -43,6 +43,9 @@ const slots = {
   Attachment: "Open the group “launch”.",
   Composer: "Below the messages.",
   ComposerButtons: "Beside the input.",
+  PinBar: "Open the group “general”.",
+  ThreadSummary: "Open the group “general”.",
+  ThreadHeader: "Open the thread in “general”.",
 };
 
 function Choice({ label, options, value, choose, children }) {

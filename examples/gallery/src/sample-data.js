@@ -31,7 +31,10 @@ async function write([maya, daniel, priya, shop]) {
   await say(maya, order, "Lovely, thank you.");
 
   await say(priya, await priya.createGroup("design", ["maya", "okafor"]), "The new icons are ready for review.");
-  await say(daniel, await daniel.createGroup("general", ["maya", "priya.n"]), "The office is closed on Monday.");
+  const general = await daniel.createGroup("general", ["maya", "priya.n"]);
+  await say(daniel, general, "The office is closed on Monday.");
+  await daniel.pinMessage(general.id, 2, true);
+  await say(daniel, general, "Your key card still works.", { thread: 2, threadOnly: true });
   await say(daniel, await daniel.createDirect("maya"), "Lunch at noon?");
 
   const launch = await daniel.createGroup("launch", ["maya", "priya.n"]);

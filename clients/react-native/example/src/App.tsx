@@ -1,4 +1,4 @@
-import { ParleyProvider } from "@parleychat/react-native";
+import { ParleyProvider, useOpenThread } from "@parleychat/react-native";
 import { Chat, useColors } from "@parleychat/react-native/components";
 import { pickPhotos } from "@parleychat/react-native/photos";
 import { notificationOf, usePush } from "@parleychat/react-native/push";
@@ -26,11 +26,13 @@ function Screens() {
   useEffect(() => void requestPermissionsAsync().then((permission) => setGranted(permission.granted)), []);
   usePush({ enabled: granted });
 
+  const openThread = useOpenThread();
   const tap = useLastNotificationResponse();
   useEffect(() => {
-    const conversation = notificationOf(tap)?.conversation;
-    if (conversation) setOpen(conversation);
-  }, [tap]);
+    const tapped = notificationOf(tap);
+    if (tapped) setOpen(tapped.conversation);
+    if (tapped?.thread) openThread(tapped.conversation, tapped.thread);
+  }, [tap, openThread]);
 
   return (
     <SafeAreaView style={{ flex: 1, backgroundColor: bg }}>

@@ -3,7 +3,7 @@ import { clockTime, hueOf, markText, sentAt, t, useLive, type Mark, type Person 
 import type { ReactNode } from "react";
 import { Pressable, StyleSheet, View } from "react-native";
 import { Avatar } from "../ui/Avatar.tsx";
-import { Ticks } from "../ui/Icon.tsx";
+import { Icon, Ticks } from "../ui/Icon.tsx";
 import { Label } from "../ui/Label.tsx";
 import { layout } from "../ui/layout.ts";
 import { usePalette } from "../ui/theme.ts";
@@ -73,12 +73,15 @@ function Time({ message, mark, color, openMenu }: Pick<Props, "message" | "mark"
   return (
     <Pressable
       role="button"
-      aria-label={[who, text, ticks && markText(ticks), openMenu && t("Message options")].filter(Boolean).join(", ")}
+      aria-label={[who, text, stored?.pinned && t("Pinned message"), ticks && markText(ticks), openMenu && t("Message options")]
+        .filter(Boolean)
+        .join(", ")}
       disabled={!openMenu}
       hitSlop={8}
       style={[layout.row, styles.time]}
       onPress={openMenu}
     >
+      {stored?.pinned && <Icon name="pin" size={13} color={color} />}
       <Label size={11} color={color}>
         {text}
       </Label>

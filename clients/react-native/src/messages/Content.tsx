@@ -7,6 +7,7 @@ import {
   describePlace,
   fewEmoji,
   folded,
+  isValid,
   locationOf,
   mentionedIn,
   summary,
@@ -21,14 +22,17 @@ import { Label } from "../ui/Label.tsx";
 import { Attachments } from "./Attachments.tsx";
 import { Blocks } from "./Blocks.tsx";
 import { Tile } from "./Tile.tsx";
+import { LinkCard } from "./LinkCard.tsx";
+import { PollCard } from "./PollCard.tsx";
 
-interface Props<M = Message | Draft> {
-  message: M;
+interface Props {
+  message: Message | Draft;
+  softColor: string;
   onLongPress: (() => void) | undefined;
 }
 
 /** What a message or a draft says, or why it cannot be shown. */
-export function Content({ message, onLongPress, softColor }: Props & { softColor: string }) {
+export function Content({ message, onLongPress, softColor }: Props) {
   const live = useLive();
   const stored = "from" in message ? message : undefined;
   const { attachments = [] } = message;
@@ -42,7 +46,11 @@ export function Content({ message, onLongPress, softColor }: Props & { softColor
   return (
     <>
       <Attachments conversation={message.conversation} attachments={attachments} onLongPress={onLongPress} />
-      {stored?.card && !stored.streaming ? <Card message={stored} onLongPress={onLongPress} /> : <Words message={message} />}
+      {message.card && !stored?.streaming ? (
+        <Card message={message} softColor={softColor} onLongPress={onLongPress} />
+      ) : (
+        <Words message={message} />
+      )}
     </>
   );
 }
@@ -70,14 +78,17 @@ function Words({ message }: { message: Message | Draft }) {
   );
 }
 
-/** Shows the app's renderer of a card. Without one, or if it throws, it shows a location's tile and the text. */
-function Card({ message, onLongPress }: Props<Message>) {
+/** Shows the app's renderer of a card. Without one, or if it throws, it shows the built-in card or the text. */
+function Card({ message, softColor, onLongPress }: Props) {
   const card = message.card!;
   const Renderer = useCardRenderer(card);
   const place = locationOf(card);
   const shown = place && describePlace(place);
-  const builtIn = (
+  const builtIn = message.poll ? (
+    <PollCard message={message} poll={message.poll} softColor={softColor} onLongPress={onLongPress} />
+  ) : (
     <>
+      {message.link && <LinkCard link={message.link} onLongPress={onLongPress} />}
       {shown && (
         <Tile
           icon="place"
@@ -91,7 +102,7 @@ function Card({ message, onLongPress }: Props<Message>) {
       {textOf(message) !== place?.text && <Words message={message} />}
     </>
   );
-  if (!Renderer) return builtIn;
+  if (!Renderer || !("from" in message) || !isValid(card, message)) return builtIn;
   return (
     <Boundary subject={message} fallback={builtIn}>
       <Renderer card={card} message={message}>

@@ -1,5 +1,5 @@
 import type { Conversation, Message } from "@parleychat/client";
-import { attempt, may, quickReactions, summary, t, useLive, type MessageActions } from "@parleychat/react/internal";
+import { attempt, may, openThreadText, quickReactions, summary, t, useLive, type MessageActions } from "@parleychat/react/internal";
 import { useContext, useState } from "react";
 import { Pressable, ScrollView, StyleSheet, View } from "react-native";
 import { useColors } from "../ui/theme.ts";
@@ -21,7 +21,7 @@ export function MessageMenu({ conversation, message, actions, close }: Props) {
   const live = useLive();
   const colors = useColors();
   const { menuItems } = useContext(OptionsContext);
-  const [deleting, setDeleting] = useState(false);
+  const [confirming, confirm] = useState<"delete" | "close poll" | null>(null);
   const { id } = conversation;
   const closing = (action: () => unknown) => () => {
     close();
@@ -37,7 +37,14 @@ export function MessageMenu({ conversation, message, actions, close }: Props) {
             {message.text || message.caption || summary(message, live)}
           </Label>
         </ScrollView>
-        {deleting ? (
+        {confirming === "close poll" && actions.closePoll ? (
+          <>
+            <Label size={15} style={styles.text}>
+              {t("Nobody will be able to vote. This can’t be undone.")}
+            </Label>
+            <Item icon="poll" label={t("Close poll")} color={colors.danger} onPress={closing(actions.closePoll)} />
+          </>
+        ) : confirming === "delete" ? (
           <>
             <Item icon="trash" label={t("Delete for me")} color={colors.danger} onPress={deleteForMe} />
             {may.deleteForEveryone(conversation, message, live.lastOnline) && (
@@ -48,11 +55,15 @@ export function MessageMenu({ conversation, message, actions, close }: Props) {
           <>
             {actions.react && <QuickReactions message={message} actions={actions} close={close} />}
             {actions.reply && <Item icon="reply" label={t("Reply")} onPress={closing(actions.reply)} />}
+            {actions.openThread && <Item icon="thread" label={openThreadText(message)} onPress={closing(actions.openThread)} />}
             {actions.edit && <Item icon="pencil" label={t("Edit")} onPress={closing(actions.edit)} />}
+            {actions.pin && <Item icon="pin" label={t("Pin")} onPress={closing(actions.pin)} />}
+            {actions.unpin && <Item icon="pin" label={t("Unpin")} onPress={closing(actions.unpin)} />}
+            {actions.closePoll && <Item icon="poll" label={t("Close poll")} onPress={() => confirm("close poll")} />}
             {menuItems?.(message).map(({ label, onPress }) => (
               <Item key={label} label={label} onPress={closing(onPress)} />
             ))}
-            {actions.delete && <Item icon="trash" label={t("Delete")} color={colors.danger} onPress={() => setDeleting(true)} />}
+            {actions.delete && <Item icon="trash" label={t("Delete")} color={colors.danger} onPress={() => confirm("delete")} />}
           </>
         )}
         <Item icon="close" label={t("Cancel")} onPress={close} />

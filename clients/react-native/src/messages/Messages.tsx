@@ -3,9 +3,15 @@ import {
   actionsOf,
   attempt,
   deviceChangeText,
+  inputKey,
   noteText,
+  setPinned,
   t,
+  ThreadContext,
+  threadOf,
   timelineRows,
+  unreadIn,
+  unreadThreadsText,
   useLive,
   type Act,
   type Offers,
@@ -22,6 +28,8 @@ import { MessageMenu } from "./MessageMenu.tsx";
 import { OptionsContext } from "./options.ts";
 import { DraftRow, MessageRow, Note } from "./rows.tsx";
 import { useScrolling } from "./use-scrolling.ts";
+import { PinBar } from "./PinBar.tsx";
+import { ShowThreadContext } from "./thread-navigation.ts";
 
 interface Props {
   conversation: Conversation;
@@ -37,44 +45,61 @@ interface Props {
 /** A loaded timeline. It starts at the first unread message, and marks what the user sees as read. */
 export function Messages(given: Props) {
   const { conversation, timeline, encryption, firstUnread, watched, offers } = given;
-  const { id, read, firstUnseen = Infinity } = conversation;
+  const { id, firstUnseen = Infinity } = conversation;
+  const { thread, collapseThreads } = timeline.view;
+  const input = inputKey(id, thread);
+  const showThread = useContext(ShowThreadContext);
+  const target = useContext(ThreadContext)?.seq;
   const live = useLive();
   const colors = useColors();
   const { onVerify } = useContext(OptionsContext);
   const [unread, setUnread] = useState(firstUnread);
   const [menu, setMenu] = useState(0);
   // The parent renders whenever the conversation changes. Scrolling renders only this component, and must not render the rows.
-  const rows = useMemo(() => {
-    const drafts = timeline.after ? [] : live.client.drafts(id);
-    return timelineRows(conversation, timeline, timeline.items, drafts, unread, encryption?.notices ?? []).reverse();
-  }, [given, unread]);
+  const rows = useMemo(
+    () => timelineRows(conversation, timeline, timeline.items, timeline.drafts, unread, encryption?.notices ?? []).reverse(),
+    [given, unread],
+  );
   const { list, props, away, seen, show, showNewest } = useScrolling(timeline, rows, firstUnread);
 
+  const due = watched && (timeline.unreadUpTo(seen) || (!thread && seen >= firstUnseen));
   useEffect(() => {
-    if (watched && (seen > read || seen >= firstUnseen)) live.client.markRead(id, seen).catch(() => undefined);
-  }, [live, id, watched, seen, firstUnseen]);
+    if (due) void timeline.markRead(seen);
+  }, [timeline, due, seen, firstUnseen]);
+
+  useEffect(() => {
+    if (target) void show(target);
+  }, [target]);
 
   useEffect(
     () =>
-      live.subscribe(`sent ${id}`, () => {
+      live.subscribe(`sent ${input}`, () => {
         setUnread(undefined);
         void showNewest();
       }),
-    [live, id, timeline],
+    [live, input, timeline],
   );
 
   const act: Act = (what, message, emoji = "") => {
     if (what === "react") void attempt(live.client.react(id, message.seq, emoji));
     if (what === "retry") void attempt(live.client.retryReply(id, message.seq));
-    if (what === "edit") live.edit(id, message);
+    if (what === "pin" || what === "unpin") setPinned(live, message, what === "pin");
+    if (what === "close poll") void attempt(live.client.closePoll(id, message.seq));
+    if (what === "thread") showThread?.(threadOf(message));
+    if (what === "edit") live.edit(input, message);
     if (what === "reply") {
-      live.edit(id, null);
-      live.answer(id, message);
+      live.edit(input, null);
+      live.answer(input, message);
     }
   };
-  const context = { conversation, items: timeline.items, live, offers, act };
+  const context = { conversation, timeline, items: timeline.items, live, offers, act };
   const find = (seq: number | undefined) => (seq ? timeline.message(seq) : undefined);
   const chosen = find(menu);
+
+  function goTo(seq: number, message = find(seq)) {
+    if (collapseThreads && message?.threadOnly) showThread?.(threadOf(message));
+    else void show(seq);
+  }
 
   function renderRow(row: Row) {
     if (row.type === "draft")
@@ -87,7 +112,7 @@ export function Messages(given: Props) {
           first={row.first}
           repliedTo={find(row.message.replyTo)}
           actions={actionsOf(row.message, context)}
-          show={(seq) => void show(seq)}
+          show={goTo}
           openMenu={() => setMenu(row.message.seq)}
         />
       );
@@ -102,16 +127,26 @@ export function Messages(given: Props) {
 
   const elements = useMemo(() => rows.map(renderRow), [rows, colors, onVerify]);
   const older = timeline.partial ? <Note text={t("Older messages will load when you reconnect.")} /> : <Waiting />;
-  const count = conversation.unread;
+  const count = thread ? unreadIn(conversation, thread)?.count : conversation.unread;
+  const unreadThreads = (collapseThreads && conversation.unreadThreads) || [];
   if (rows.length === 0 && !timeline.before) return <Empty text={t("No messages yet")} />;
   return (
     <View style={layout.fill}>
+      {offers("pins") && !thread && !!conversation.pinnedMessages && <PinBar conversation={conversation} show={(m) => goTo(m.seq, m)} />}
+      {unreadThreads.length > 0 && (
+        <View style={{ backgroundColor: colors.accentSoft }}>
+          <TextButton
+            label={unreadThreadsText(unreadThreads.length)}
+            onPress={() => showThread?.({ conversation: id, root: unreadThreads[0]!.root })}
+          />
+        </View>
+      )}
       <FlatList
         ref={list}
         {...props}
         inverted
         role="region"
-        aria-label={t("Messages")}
+        aria-label={thread ? t("Replies") : t("Messages")}
         data={rows}
         renderItem={({ index }) => elements[index]!}
         initialNumToRender={16}

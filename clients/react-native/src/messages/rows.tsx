@@ -1,6 +1,19 @@
 // The three kinds of row in a conversation: a message, a draft, and a note in the middle.
 import type { Conversation, Draft, Message } from "@parleychat/client";
-import { attempt, mayResend, may, refusalText, t, uploadText, useLive, type MessageActions } from "@parleychat/react/internal";
+import {
+  attempt,
+  hasThread,
+  may,
+  mayResend,
+  quotedBy,
+  refusalText,
+  t,
+  tickOf,
+  uploadText,
+  useLive,
+  useThreadRoot,
+  type MessageActions,
+} from "@parleychat/react/internal";
 import type { ReactNode } from "react";
 import { ActivityIndicator, Pressable, StyleSheet, View } from "react-native";
 import { TextButton } from "../ui/buttons.tsx";
@@ -10,6 +23,7 @@ import { useColors } from "../ui/theme.ts";
 import { Bubble } from "./Bubble.tsx";
 import { Quote } from "./Quote.tsx";
 import { Reactions } from "./Reactions.tsx";
+import { ThreadSummary } from "./ThreadSummary.tsx";
 
 interface Shared {
   conversation: Conversation;
@@ -27,7 +41,8 @@ interface MessageProps extends Shared {
 export function MessageRow({ conversation, message, first, repliedTo, actions, show, openMenu }: MessageProps) {
   const live = useLive();
   const colors = useColors();
-  const { seq, from, own, notice, replyTo, deleted } = message;
+  const { seq, from, own, notice, deleted } = message;
+  const replyTo = quotedBy(message, useThreadRoot(conversation.id));
   const noticeText = () => (from ? t("Notice from {name}", { name: live.person(from).name }) : t("Notice"));
   const stop = () => void attempt(live.client.stopReply(conversation.id, seq), { too_late: t("This reply has already ended.") });
   const quote = !!replyTo && !deleted && (
@@ -39,13 +54,16 @@ export function MessageRow({ conversation, message, first, repliedTo, actions, s
     <Bubble
       message={message}
       first={first}
-      mark={own && !notice ? (conversation.tick(seq) ?? "sent") : undefined}
+      mark={own && !notice ? tickOf(conversation, message) : undefined}
       sender={conversation.kind !== "direct" && !own && !notice ? live.person(from) : undefined}
       origin={notice ? noticeText() : message.forwarded ? t("Forwarded") : ""}
       quote={quote}
       openMenu={openMenu}
     >
       {message.reactions.length > 0 && <Reactions message={message} react={actions.react} />}
+      {actions.openThread && hasThread(message) && (
+        <ThreadSummary message={message} conversation={conversation} open={actions.openThread} />
+      )}
       {!!message.streaming && (
         <View style={[layout.row, styles.status]}>
           <ActivityIndicator aria-label={t("Writing")} color={colors.accent} />
@@ -64,7 +82,8 @@ export function MessageRow({ conversation, message, first, repliedTo, actions, s
 export function DraftRow({ conversation, draft, first, repliedTo }: Shared & { draft: Draft }) {
   const live = useLive();
   const { danger, inkSoft } = useColors();
-  const { status, upload, replyTo } = draft;
+  const { status, upload } = draft;
+  const replyTo = quotedBy(draft, useThreadRoot(conversation.id));
   const discard = () => void attempt(live.client.discard(draft));
   const quote = !!replyTo && (
     <View style={styles.quote}>

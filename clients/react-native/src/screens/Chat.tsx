@@ -1,8 +1,8 @@
 import type { ConversationId } from "@parleychat/client";
 import { useConversations } from "@parleychat/react/hooks";
 import { t } from "@parleychat/react/internal";
-import { useEffect, useState, type ReactElement, type ReactNode } from "react";
-import { BackHandler, Platform, View } from "react-native";
+import { useState, type ReactElement, type ReactNode } from "react";
+import { Platform, View } from "react-native";
 import { TextButton } from "../ui/buttons.tsx";
 import { Directed } from "../ui/Frame.tsx";
 import { Label } from "../ui/Label.tsx";
@@ -10,6 +10,7 @@ import { layout } from "../ui/layout.ts";
 import { useColors } from "../ui/theme.ts";
 import { ConversationList, type ConversationListProps } from "./ConversationList.tsx";
 import { ConversationView, type ConversationViewProps } from "./ConversationView.tsx";
+import { useBackButton } from "./use-back-button.ts";
 
 /** The props of `Chat`. */
 export interface ChatProps
@@ -30,14 +31,7 @@ export function Chat({ conversation, onConversationChange, listActions, filter, 
     choose(id);
     onConversationChange?.(id);
   }
-  useEffect(() => {
-    if (!open || view.focused === false || Platform.OS !== "android") return;
-    const subscription = BackHandler.addEventListener("hardwareBackPress", () => {
-      go(null);
-      return true;
-    });
-    return () => subscription.remove();
-  }, [open, view.focused, onConversationChange]);
+  useBackButton(!!open && view.focused !== false, () => go(null));
   // The list stays mounted, and so keeps its scroll position.
   return (
     <View style={[layout.fill, style]}>

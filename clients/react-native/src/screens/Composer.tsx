@@ -3,16 +3,19 @@ import { useComposer, type ComposerState } from "@parleychat/react/hooks";
 import {
   attempt,
   closedText,
+  inputKey,
   intervalText,
   isAdmin,
   may,
   t,
   useConversationId,
+  useFeatures,
   useLanguage,
   useLive,
   useProvided,
+  useThreadRoot,
 } from "@parleychat/react/internal";
-import { useEffect, useRef, type ComponentRef, type ReactElement } from "react";
+import { useEffect, useRef, useState, type ComponentRef, type ReactElement } from "react";
 import { Platform, StyleSheet, TextInput, View, type ViewProps } from "react-native";
 import { Quote } from "../messages/Quote.tsx";
 import type { PickedFile } from "../picked-file.ts";
@@ -25,6 +28,9 @@ import { layout } from "../ui/layout.ts";
 import { useColors, usePalette } from "../ui/theme.ts";
 import { PickedFiles } from "./PickedFiles.tsx";
 import { usePickedFiles } from "./use-picked-files.ts";
+import { Choice } from "../ui/Choice.tsx";
+import { NewPoll } from "./NewPoll.tsx";
+import { PendingLink } from "./PendingLink.tsx";
 
 /** The props of `Composer`. */
 export interface ComposerProps extends Pick<ViewProps, "style"> {
@@ -56,11 +62,17 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
   const live = useLive();
   const { colors, dark } = usePalette();
   const { dir } = useLanguage();
-  const composer = useComposer(conversation.id);
+  const offers = useFeatures();
+  const thread = useThreadRoot(conversation.id);
+  const key = inputKey(conversation.id, thread);
+  const [polling, setPolling] = useState(false);
+  const composer = useComposer(conversation.id, { linkPreviews: offers("linkPreviews") });
   const picked = usePickedFiles(conversation, composer);
   const input = useRef<ComponentRef<typeof TextInput>>(null);
   const { editing, replyTo } = composer;
   const withFiles = !editing && picked.files.length > 0;
+  const label = thread ? t("Reply in thread") : t("Message");
+  const polls = offers("polls") && live.client.supports("polls") && !editing && !withFiles && !composer.text;
   const error = composer.error || picked.error;
   const slowMode = isAdmin(conversation) ? 0 : conversation.controls?.slowMode;
 
@@ -71,9 +83,10 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
     return () => clearTimeout(timer);
   }, [editing, replyTo]);
 
+  const sent = () => live.changed(`sent ${key}`);
   async function send() {
     await (withFiles ? picked.send() : composer.send());
-    if (!editing) live.changed(`sent ${conversation.id}`);
+    if (!editing) sent();
   }
 
   return (
@@ -82,6 +95,15 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
       {!!error && <Banner text={error} urgent />}
       {(editing ?? replyTo) && <Subject composer={composer} />}
       {withFiles && <PickedFiles files={picked.files} remove={picked.remove} />}
+      {composer.link && !withFiles && <PendingLink link={composer.link} />}
+      {!!thread && !editing && (
+        <Choice
+          label={t("Also send to the chat")}
+          checked={live.alsoToChat(key)}
+          onPress={() => live.setAlsoToChat(key, !live.alsoToChat(key))}
+        />
+      )}
+      {polling && <NewPoll conversation={conversation} close={() => setPolling(false)} sent={sent} />}
       <View style={styles.controls}>
         {pickFiles && !editing && may.attach(conversation) && (
           <IconButton icon="clip" label={t("Attach files")} disabled={picked.busy} onPress={() => void picked.add(pickFiles)} />
@@ -90,14 +112,15 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
           ref={input}
           multiline
           numberOfLines={Platform.OS === "web" ? 1 : undefined}
-          aria-label={editing ? t("Edit message") : t("Message")}
-          placeholder={withFiles ? t("Caption") : t("Message")}
+          aria-label={editing ? t("Edit message") : label}
+          placeholder={withFiles ? t("Caption") : label}
           placeholderTextColor={colors.inkSoft}
           keyboardAppearance={dark ? "dark" : "light"}
           style={[styles.input, dir === "rtl" && styles.rightToLeft, { color: colors.ink, backgroundColor: colors.bgSunken }]}
           value={composer.text}
           onChangeText={composer.setText}
         />
+        {polls && <IconButton icon="poll" label={t("Create a poll")} onPress={() => setPolling(true)} />}
         <IconButton
           icon={editing ? "check" : "send"}
           label={editing ? t("Save") : t("Send")}

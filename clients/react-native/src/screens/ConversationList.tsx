@@ -1,11 +1,12 @@
 import type { ConversationId } from "@parleychat/client";
 import { useConversations, type UseConversationsOptions } from "@parleychat/react/hooks";
-import { t } from "@parleychat/react/internal";
+import { t, useFeatures } from "@parleychat/react/internal";
 import type { ReactElement } from "react";
 import { FlatList, type ViewProps } from "react-native";
 import { Banners } from "../ui/Banner.tsx";
 import { Empty, Frame, Waiting } from "../ui/Frame.tsx";
 import { ConversationRow } from "./ConversationRow.tsx";
+import { UnreadThreads } from "./UnreadThreads.tsx";
 
 /** The props of `ConversationList`. */
 export interface ConversationListProps extends UseConversationsOptions, Pick<ViewProps, "style"> {
@@ -16,9 +17,11 @@ export interface ConversationListProps extends UseConversationsOptions, Pick<Vie
 /** The user's conversations, each with its latest message and its unread count. */
 export function ConversationList({ onConversationChange, style, ...options }: ConversationListProps): ReactElement {
   const { conversations, loading } = useConversations(options);
+  const threads = useFeatures()("threads") && !options.archived;
   return (
     <Frame style={style}>
       <Banners />
+      {threads && <UnreadThreads filter={options.filter} go={onConversationChange} />}
       <FlatList
         role="region"
         aria-label={t("Conversations")}

@@ -1,15 +1,17 @@
 import type { Conversation } from "@parleychat/client";
-import { formatBadge, listTime, mutedNow, previewOf, t, useLive, useResendRequests } from "@parleychat/react/internal";
+import { formatBadge, listTime, mutedNow, previewOf, t, useLive, useResendRequests, useUnread } from "@parleychat/react/internal";
 import { Pressable, StyleSheet, View } from "react-native";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Icon, Ticks } from "../ui/Icon.tsx";
 import { Label } from "../ui/Label.tsx";
 import { layout } from "../ui/layout.ts";
 import { useColors } from "../ui/theme.ts";
+import { Badge } from "../ui/Badge.tsx";
 
 export function ConversationRow({ conversation, onPress }: { conversation: Conversation; onPress: () => void }) {
-  const { id, unread, mentions, markedUnread, pinned, encrypted } = conversation;
+  const { id, mentions, markedUnread, pinned, encrypted } = conversation;
   const live = useLive("people", `text ${id}`);
+  const { count: unread, threads } = useUnread(conversation);
   const colors = useColors();
   const face = live.face(conversation);
   const { at, text, sender, mark, state } = previewOf(conversation, live, false);
@@ -59,6 +61,7 @@ export function ConversationRow({ conversation, onPress }: { conversation: Conve
           {undelivered && <Icon name="alert" size={18} color={colors.danger} label={t("messages to resend")} />}
           {muted && <Icon name="muted" size={18} label={t("muted")} />}
           {pinned && <Icon name="pin" size={18} label={t("pinned")} />}
+          {threads && <Icon name="thread" size={20} color={muted ? colors.inkSoft : colors.accent} label={t("unread replies")} />}
           {mentions > 0 && <Badge text="@" label={t("you were mentioned")} />}
           {unread > 0 && <Badge text={formatBadge(unread)} label={`${formatBadge(unread)} ${t("unread")}`} quiet={muted} />}
           {unread === 0 && markedUnread && <Badge text="" label={t("marked as unread")} />}
@@ -68,22 +71,10 @@ export function ConversationRow({ conversation, onPress }: { conversation: Conve
   );
 }
 
-function Badge({ text, label, quiet }: { text: string; label: string; quiet?: boolean }) {
-  const colors = useColors();
-  return (
-    <View role="img" aria-label={label} style={[layout.center, styles.badge, { backgroundColor: quiet ? colors.inkSoft : colors.accent }]}>
-      <Label size={12} bold color={colors.onAccent}>
-        {text}
-      </Label>
-    </View>
-  );
-}
-
 const styles = StyleSheet.create({
   row: { gap: 12, paddingVertical: 11, paddingHorizontal: 16 },
   lines: { gap: 2 },
   preview: { gap: 4 },
   prefix: { flexShrink: 0 },
   sender: { flexDirection: "row", maxWidth: "50%" },
-  badge: { minWidth: 22, minHeight: 22, paddingHorizontal: 5, borderRadius: 11 },
 });

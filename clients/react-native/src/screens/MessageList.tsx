@@ -8,8 +8,9 @@ import {
   useFeatures,
   useKnown,
   useLive,
+  useThreadRoot,
 } from "@parleychat/react/internal";
-import { useSyncExternalStore, type ReactElement } from "react";
+import { useContext, useSyncExternalStore, type ReactElement } from "react";
 import { AccessibilityInfo, AppState, type ViewProps } from "react-native";
 import { Messages } from "../messages/Messages.tsx";
 import { OptionsContext, type MessageOptions } from "../messages/options.ts";
@@ -17,6 +18,8 @@ import { Banners } from "../ui/Banner.tsx";
 import { Empty, Frame, Waiting } from "../ui/Frame.tsx";
 import { useColors } from "../ui/theme.ts";
 import { EncryptionBanners } from "./EncryptionBanners.tsx";
+import { ShowThreadContext } from "../messages/thread-navigation.ts";
+import { ThreadHeader } from "./ThreadHeader.tsx";
 
 /** The props of `MessageList`. */
 export interface MessageListProps extends MessageOptions, Pick<ViewProps, "style"> {
@@ -52,23 +55,31 @@ function Fetched({ id, watched }: { id: string; watched: boolean }) {
 
 function Opened({ conversation, watched }: { conversation: Conversation; watched: boolean }) {
   const { client } = useLive("people", "outbox", "minute");
-  const { timeline, unread } = useChatTimeline(conversation);
+  const thread = useThreadRoot(conversation.id);
+  const showThread = useContext(ShowThreadContext);
+  const { timeline, unread } = useChatTimeline(conversation, { thread, collapseThreads: !!showThread && !thread });
   const encryption = useEncryptionStatus(conversation);
   const offers = useFeatures();
   useArrivals((id, _, text) => {
     if (id === conversation.id && watched && client.connection.status === "online") AccessibilityInfo.announceForAccessibility(text);
   });
-  if (!timeline?.loaded) return <Waiting />;
   return (
     <>
-      <Messages
-        conversation={conversation}
-        timeline={timeline}
-        encryption={encryption}
-        firstUnread={unread}
-        watched={watched}
-        offers={offers}
-      />
+      {!!thread && (
+        <ThreadHeader conversation={conversation} root={timeline?.message(thread) ?? undefined} close={() => showThread?.(null)} />
+      )}
+      {timeline?.loaded ? (
+        <Messages
+          conversation={conversation}
+          timeline={timeline}
+          encryption={encryption}
+          firstUnread={unread}
+          watched={watched}
+          offers={offers}
+        />
+      ) : (
+        <Waiting />
+      )}
       {conversation.encrypted && <EncryptionBanners conversation={conversation} status={encryption} />}
     </>
   );

@@ -1,13 +1,14 @@
 import type { Conversation } from "@parleychat/client";
 import type { ComposerState } from "@parleychat/react/hooks";
 import type { HostClient } from "@parleychat/client/host";
-import { explain, mentionsFor, t, useLive } from "@parleychat/react/internal";
+import { explain, inputKey, mentionsFor, t, useLive, useThreadRoot } from "@parleychat/react/internal";
 import { useRef, useState } from "react";
 import { filesMax, type PickedFile } from "../picked-file.ts";
 
 /** The files that wait in the composer. They are sent as one message, with its text as the caption. */
 export function usePickedFiles(conversation: Conversation, composer: ComposerState) {
   const live = useLive();
+  const thread = useThreadRoot(conversation.id);
   const [files, setFiles] = useState<readonly PickedFile[]>([]);
   const [{ busy, error }, setState] = useState({ busy: false, error: "" });
   const running = useRef(false); // a second tap can come before the next render
@@ -29,13 +30,13 @@ export function usePickedFiles(conversation: Conversation, composer: ComposerSta
 
   const send = () =>
     run(async () => {
-      const { text, replyTo } = composer;
+      const { text } = composer;
       const caption = text.trim();
-      const options = { caption, ...mentionsFor(caption, conversation, live), ...(replyTo && { replyTo: replyTo.seq }) };
+      const options = { caption, ...mentionsFor(caption, conversation, live), ...live.placement(conversation.id, thread) };
       await (live.client as HostClient).sendFiles(conversation.id, files.slice(0, filesMax), options);
       setFiles(files.slice(filesMax));
       composer.setReplyTo(null);
-      const typed = live.begun(conversation.id); // the user may have gone on typing
+      const typed = live.begun(inputKey(conversation.id, thread)); // the user may have gone on typing
       if (typed.startsWith(text)) composer.setText(typed.slice(text.length));
     });
 

@@ -9,7 +9,9 @@ const standIns = {
   name: "stand-ins",
   setup(b) {
     b.onResolve({ filter: /^(expo-image-|react-native-safe-area-context)/ }, () => ({ path: phone }));
-    b.onResolve({ filter: /\/(client|paths|open-file|photo-files)\.ts$/ }, ({ importer }) => (importer.startsWith(root) ? { path: phone } : undefined));
+    b.onResolve({ filter: /\/(client|paths|open-file|photo-files)\.ts$/ }, ({ importer }) =>
+      importer.startsWith(root) ? { path: phone } : undefined,
+    );
     b.onResolve({ filter: /^first-app$/ }, ({ path }) => ({ path, namespace: "manual" }));
     b.onLoad({ filter: /./, namespace: "manual" }, () => ({ contents: firstApp, loader: "tsx", resolveDir: root }));
   },

@@ -8,6 +8,8 @@ import type { Live } from "../state/live.ts";
 import { mentionsFor } from "../text/everyone.ts";
 import { prepare, type Prepared } from "../uploads/prepare.ts";
 import { explain, toast } from "../ui/Toasts.tsx";
+import { inputKey } from "../base/thread.ts";
+import { useThreadRoot } from "../state/open-thread.ts";
 
 export const filesMost = 10; // sent at once
 
@@ -21,6 +23,7 @@ interface Props {
 
 /** AttachDialog shows files before they are sent, and takes a caption for them. */
 export function AttachDialog({ live, conversation: c, files, close, sent }: Props) {
+  const thread = useThreadRoot(c.id);
   const [ready, setReady] = useState<readonly (Prepared & { url: string })[] | null>(null);
   const [caption, setCaption] = useState("");
   const [error, setError] = useState("");
@@ -54,19 +57,21 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
   function send(e: SyntheticEvent) {
     e.preventDefault();
     if (!ready || storing) return;
-    const answers = live.answers(c.id);
+    const input = inputKey(c.id, thread);
+    const answers = live.answers(input);
+    const placement = live.placement(c.id, thread);
     const text = caption.trim();
     const mentions = mentionsFor(text, c, live);
-    live.answer(c.id, undefined);
+    live.answer(input, undefined);
     const prepared = ready.map(({ blob, about }) => ({ blob, about }));
     setStoring(true);
-    live.uploads.send(c.id, prepared, text, { ...mentions, ...(answers && { replyTo: answers.seq }) }).then(
+    live.uploads.send(c.id, prepared, text, { ...mentions, ...placement }).then(
       () => {
         if (current.current === files) close();
       },
       (failure: Failure) => {
         if (current.current !== files) return toast(explain(failure));
-        live.answer(c.id, answers);
+        live.answer(input, answers);
         setError(explain(failure));
         setStoring(false);
       },

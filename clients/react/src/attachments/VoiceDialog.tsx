@@ -8,6 +8,8 @@ import type { Prepared } from "../uploads/prepare.ts";
 import { record } from "./recorder.ts";
 import { attempt } from "../ui/Toasts.tsx";
 import { VoiceNote, Waveform } from "./VoiceNote.tsx";
+import { inputKey } from "../base/thread.ts";
+import { useThreadRoot } from "../state/open-thread.ts";
 
 const errors = (): Record<string, string> => ({
   NotAllowedError: t("Allow this page to use the microphone in your browser’s settings, then try again."),
@@ -19,6 +21,7 @@ const errors = (): Record<string, string> => ({
 /** VoiceDialog records a voice message. The user can send it at once, or stop and listen first. */
 export function VoiceDialog({ conversation: id, close, sent }: { conversation: ConversationId; close: () => void; sent: () => void }) {
   const live = useLive();
+  const thread = useThreadRoot(id);
   const stop = useRef<AbortController | null>(null);
   const [progress, setProgress] = useState<{ seconds: number; levels: number[] } | null>(null);
   const [note, setNote] = useState<{ file: Prepared; url: string } | null>(null);
@@ -27,9 +30,8 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
   const sendWhenStopped = useRef(false);
 
   async function send(file: Prepared) {
-    const answers = live.answers(id);
-    if (!(await attempt(live.uploads.send(id, [file], "", answers ? { replyTo: answers.seq } : {})))) return;
-    live.answer(id, undefined);
+    if (!(await attempt(live.uploads.send(id, [file], "", live.placement(id, thread))))) return;
+    live.answer(inputKey(id, thread), undefined);
     sent();
     close();
   }

@@ -46,11 +46,15 @@ export const may = {
     inTime(m, server?.editWindow) &&
     can(c, "edit", true) &&
     !m.notice &&
-    !m.card &&
+    (!m.card || m.card.type === "link") &&
     !m.deleted &&
     !m.unreadable &&
     !m.streaming &&
     (m.kind === "text" || m.media.length > 0),
+  pin: (c: Conversation): boolean => can(c, "pin") && !c.blocked && !peerErased(c),
+  closePoll: (c: Conversation, m: Message): boolean => may.react(c, m) && ((m.own && !m.notice) || (!c.encrypted && can(c, "delete_any"))),
+  startThread: (c: Conversation, m: Message): boolean => c.kind !== "channel" && may.write(c) && !m.deleted && !m.unreadable,
+  followThread: (c: Conversation): boolean => !c.left && !c.blocked,
   forward: (m: Message): boolean => !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
   deleteForEveryone: (c: Conversation, m: Message, server?: Connection): boolean =>
     !m.deleted &&

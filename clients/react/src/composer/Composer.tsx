@@ -1,4 +1,4 @@
-import { useEffect, useId, useLayoutEffect, useRef, useState, type ClipboardEvent, type KeyboardEvent } from "react";
+import { useEffect, useId, useLayoutEffect, useRef, useState, type ClipboardEvent, type KeyboardEvent, type ReactNode } from "react";
 import type { Conversation } from "@parleychat/client";
 import { composing, touch } from "../base/device.ts";
 import { bytesOf } from "../base/format.ts";
@@ -16,6 +16,8 @@ import { may } from "../base/may.ts";
 import { everyone } from "../text/everyone.ts";
 import { useFeatures } from "../state/features.ts";
 import { Part } from "../ui/parts.tsx";
+import { useThreadRoot } from "../state/open-thread.ts";
+import { PendingLink } from "../links/PendingLink.tsx";
 
 const near = 0.8; // of the longest message: from here on the counter shows
 
@@ -26,13 +28,18 @@ interface Props {
   editLast: () => void;
   attach: (files: File[]) => void;
   record: () => void;
+  createPoll: () => void;
   sent: () => void;
+  /** Shown below the input. */
+  children?: ReactNode;
 }
 
 /** Composer is where one writes. Enter sends, Shift and Enter makes a line. */
-export function Composer({ live, conversation: c, autoFocus, editLast, attach, record, sent }: Props) {
+export function Composer({ live, conversation: c, autoFocus, editLast, attach, record, createPoll, sent, children }: Props) {
   const { id } = c;
-  const { text, setText: write, send: submit, error, replyTo: answers, editing, setEditing } = useComposer(id);
+  const offers = useFeatures();
+  const label = useThreadRoot(id) ? t("Reply in thread") : t("Message");
+  const { text, setText: write, send: submit, error, replyTo: answers, setReplyTo, editing, setEditing, link } = useComposer(id, { linkPreviews: offers("linkPreviews") });
   const done = () => setEditing(null);
   const [place, setPlace] = useState(0); // of the caret
   const [chosen, choose] = useState(0); // of those who could be mentioned
@@ -47,9 +54,9 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   const begun = c.kind === "direct" ? null : mentionAt(text, place);
   const all = !!begun && !editing && may.mentionEveryone(c) && everyone.name.startsWith(begun.name.toLowerCase());
   const people = [...membersOf(peopleIn(c), live), ...(all ? [everyone] : [])];
-  const offers = useFeatures();
   const attaches = offers("attachments") && !editing && may.attach(c);
   const records = offers("voiceMessages") && !editing && may.attach(c);
+  const polls = offers("polls") && !editing && live.client.supports("polls");
   const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
 
   useEffect(() => { if ((autoFocus && !touch()) || editing || answers) field.current?.focus(); }, [id, answers]);
@@ -100,7 +107,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
     }
     if (e.key === "Enter" && !e.shiftKey && !touch()) { e.preventDefault(); send(); }
     else if (e.key === "Escape" && editing) { stop(); done(); }
-    else if (e.key === "Escape" && answers) { stop(); live.answer(id, undefined); }
+    else if (e.key === "Escape" && answers) { stop(); setReplyTo(null); }
     else if (e.key === "ArrowUp" && !text && !editing && !e.altKey) { stop(); editLast(); }
   }
 
@@ -123,11 +130,12 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
         <div className="about">
           <Icon name={editing ? "pencil" : "reply"} />
           <Quote message={editing ?? answers} live={live} />
-          <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : live.answer(id, undefined))}><Icon name="close" /></button>
+          <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : setReplyTo(null))}><Icon name="close" /></button>
         </div>
       )}
+      {link && <PendingLink link={link} focusInput={() => field.current!.focus()} />}
       <textarea
-        ref={field} className="field-text" rows={1} dir="auto" placeholder={t("Message")} aria-label={editing ? t("Edit message") : t("Message")} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
+        ref={field} className="field-text" rows={1} dir="auto" placeholder={label} aria-label={editing ? t("Edit message") : label} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
         aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
         onChange={(e) => { write(e.currentTarget.value); caret(); }}
         onSelect={() => { if (field.current!.selectionStart !== place) caret(); }}
@@ -147,8 +155,10 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
         </Part>
       </div>
       {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
+      {polls && !text && <button type="button" className="icon-button clip" aria-label={t("Create a poll")} onClick={createPoll}><Icon name="poll" /></button>}
       {records && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
       <button className="send" aria-label={editing ? t("Save") : t("Send")} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
+      {children}
     </form>
   );
 }

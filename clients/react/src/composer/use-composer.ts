@@ -8,6 +8,9 @@ import { useProvided } from "../state/live.ts";
 import { may } from "../base/may.ts";
 import { mentionsFor } from "../text/everyone.ts";
 import { explain } from "../ui/Toasts.tsx";
+import { inputKey } from "../base/thread.ts";
+import { useThreadRoot } from "../state/open-thread.ts";
+import { useLinkPreview, type ComposerLink } from "../links/use-link-preview.ts";
 
 /** The result of `useComposer`. */
 export interface ComposerState {
@@ -30,25 +33,39 @@ export interface ComposerState {
   /** The user's own message that is being edited. `text` is its text meanwhile. */
   readonly editing: Message | null;
   setEditing(message: Message | null): void;
+  /** With the option `linkPreviews`, the preview of the text's first link. */
+  readonly link?: ComposerLink | undefined;
+}
+
+/** The options of `useComposer`. */
+export interface UseComposerOptions {
+  /** The root of the thread to reply in. In a slot inside a thread's panel, the default is that thread. */
+  readonly thread?: number | undefined;
+  /** Fetches a preview of the first link, and sends it with the text. Show `link` if you set this. */
+  readonly linkPreviews?: boolean | undefined;
 }
 
 /** textOf is what the user wrote: the caption, if the message has attachments. */
 const textOf = (m: Message): string => m.text ?? attachedOf(m).caption;
 
 /** Returns the state of a conversation's input. Names after an @ become mentions. */
-export function useComposer(conversation: string | null | undefined): ComposerState {
+export function useComposer(conversation: string | null | undefined, options: UseComposerOptions = {}): ComposerState {
   const { id } = useConversationId(conversation);
-  const live = useProvided(id, `text ${id}`);
+  const enclosing = useThreadRoot(id);
+  const thread = options.thread ?? enclosing;
+  const input = inputKey(id, thread);
+  const live = useProvided(id, input, `text ${input}`);
   const [, render] = useState(0);
   const [edited, setEdited] = useState<{ of: Message; text: string } | null>(null);
-  const [failure, setFailure] = useState({ id, text: "" });
+  const [failure, setFailure] = useState({ input, text: "" });
   const c = live?.client.conversation(id);
-  const editing = live?.editing(id) ?? null;
-  const replyTo = editing ? null : (live?.answers(id) ?? null);
-  const stored = useMemo(() => live?.begun(id), [live, id]); // read once, so that typing in another tab does not change this input
-  const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : (live?.begun(id, stored) ?? ""));
+  const editing = live?.editing(input) ?? null;
+  const replyTo = editing ? null : (live?.answers(input) ?? null);
+  const stored = useMemo(() => live?.begun(input), [live, input]); // read once, so that typing in another tab does not change it
+  const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : (live?.begun(input, stored) ?? ""));
   const text = current();
-  const setError = (text: string) => setFailure({ id, text });
+  const setError = (text: string) => setFailure({ input, text });
+  const { link, card } = useLinkPreview(c, options.linkPreviews && !editing ? text : "");
 
   useEffect(
     () => () => {
@@ -61,7 +78,7 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
     setError("");
     if (editing) return setEdited({ of: editing, text: value });
     if (!live || !id) return;
-    live.begin(id, value);
+    live.begin(input, value);
     live.client.typing(id, value.trim() !== "");
     render((n) => n + 1); // now: a controlled input that is updated a frame later loses its caret
   }
@@ -83,18 +100,19 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
       if (editing) {
         if (body !== textOf(editing))
           await (editing.kind === "text" ? live.client.edit(id, editing.seq, body) : live.client.editCaption(id, editing.seq, body));
-        if (live.editing(id) === editing) live.edit(id, null);
+        if (live.editing(input) === editing) live.edit(input, null);
         return true;
       }
-      const mentions = mentionsFor(body, c, live);
+      const extras = { ...mentionsFor(body, c, live), ...live.placement(id, thread) };
+      const fits = card && excess + bytesOf(JSON.stringify(card)) <= 0; // the card counts towards the limit
       live.client.typing(id, false);
-      live.answer(id, undefined);
-      await live.leave(id, body, { ...mentions, ...(replyTo && { replyTo: replyTo.seq }) });
+      live.answer(input, undefined);
+      await live.leave(id, body, fits ? { ...extras, card } : extras);
       return true;
     } catch (e) {
       if (!editing) {
-        live.begin(id, [typed, live.begun(id)].filter(Boolean).join("\n"));
-        live.answer(id, replyTo ?? undefined);
+        live.begin(input, [typed, live.begun(input)].filter(Boolean).join("\n"));
+        live.answer(input, replyTo ?? undefined);
       }
       setError(explain(e as Failure));
       return false;
@@ -107,12 +125,13 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
     send,
     replyTo,
     editing,
+    link,
     canSend: !!c && may.write(c) && text.trim() !== "",
-    error: failure.id === id ? failure.text : "",
-    setReplyTo: (message) => live?.answer(id, message ?? undefined),
+    error: failure.input === input ? failure.text : "",
+    setReplyTo: (message) => live?.answer(input, message ?? undefined),
     setEditing: (message) => {
       setEdited(null);
-      live?.edit(id, message);
+      live?.edit(input, message);
     },
   };
 }

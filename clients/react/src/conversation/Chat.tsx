@@ -4,7 +4,7 @@ import type { Act, Action } from "../state/actions.ts";
 import { AttachDialog } from "../attachments/AttachDialog.tsx";
 import { ChatBar } from "./ChatBar.tsx";
 import { Composer } from "../composer/Composer.tsx";
-import { covered } from "../base/device.ts";
+import { composing, covered } from "../base/device.ts";
 import { WaitingNotice } from "../encryption/EncryptionNotices.tsx";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
@@ -13,7 +13,7 @@ import { isAdmin, may } from "../base/may.ts";
 import { MessageDialog } from "../messages/MessageDialog.tsx";
 import { MessageList } from "../messages/MessageList.tsx";
 import { usePrefetchDetails } from "./lazy-details.tsx";
-import { VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
+import { NewPollDialog, VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
 import { Part } from "../ui/parts.tsx";
 import { ResendNotice } from "../encryption/ResendNotice.tsx";
 import { copyMessages, SelectionBar } from "../messages/SelectionBar.tsx";
@@ -24,12 +24,25 @@ import { SlowMode } from "./SlowMode.tsx";
 import { useFeatures } from "../state/features.ts";
 import { closedText } from "./status-texts.ts";
 import { useChatTimeline } from "./use-chat-timeline.ts";
+import { inputKey, threadOf, type ThreadTarget } from "../base/thread.ts";
+import { setPinned } from "../pins/set-pinned.ts";
+import { AlsoToChat } from "../threads/AlsoToChat.tsx";
+import { NextThreadButton } from "../threads/NextThreadButton.tsx";
+import { ThreadHeader } from "../threads/ThreadHeader.tsx";
+import { usePanelFocus } from "../threads/use-panel-focus.ts";
+import { chunk } from "../ui/chunk.ts";
+
+const usePins = chunk(() => import("../pins/PinBar.tsx"));
 
 interface Props {
   id: ConversationId;
   back?: (() => void) | undefined;
-  details: boolean;
-  setDetails: (on: boolean) => void;
+  details?: boolean;
+  setDetails?: (on: boolean) => void;
+  /** Collapses threads, which open in a panel. Without it, all replies are in the timeline. */
+  threads?: { current: ThreadTarget | null; open: (thread: ThreadTarget) => void } | undefined;
+  /** Makes this the panel of a thread. */
+  panel?: { thread: ThreadTarget; close: () => void };
   search?: (() => void) | undefined;
   hit?: SearchHit | undefined; // the search result to show
   only?: "messages" | "composer" | undefined; // renders just this part
@@ -38,18 +51,21 @@ interface Props {
 }
 
 /** Chat is the open conversation: its head, its messages, and where to write. */
-export function Chat({ id, back, details, setDetails, search, hit, only, header, autoFocus = true }: Props) {
-  const live = useLive(id, "connection", "people", "outbox", "minute");
+export function Chat({ id, back, details = false, setDetails, threads, panel, search, hit, only, header, autoFocus = true }: Props) {
+  const root = panel?.thread.root;
+  const input = inputKey(id, root);
+  const live = useLive(id, input, "connection", "people", "outbox", "minute");
   const conversation = live.client.conversation(id)!;
   const offers = useFeatures();
-  const editing = live.editing(id);
-  const edit = (m: Message | null) => live.edit(id, m);
+  const editing = live.editing(input);
+  const edit = (m: Message | null) => live.edit(input, m);
   const edited = useRef(false); // the input gets the focus back after an edit
   edited.current ||= !!editing;
   const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
   const [files, attach] = useState<readonly File[] | null>(null);
   const [over, setOver] = useState(false); // files are held over the page
   const [recording, setRecording] = useState(false);
+  const [polling, setPolling] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
   const encryption = useEncryptionStatus(conversation);
   const { selected, toggle, clear } = useSelection(id);
@@ -57,30 +73,33 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
   const pane = useRef<HTMLDivElement>(null);
   const list = useRef<MessageList>(null);
   usePrefetchDetails();
+  usePanelFocus(pane, !!panel);
+  const pins = usePins(offers("pins") && !panel && only !== "composer" && !!conversation.pinnedMessages?.length);
 
-  const { timeline, unread, setUnread } = useChatTimeline(conversation, !hit);
+  const target = panel ? panel.thread.seq : threads && hit?.message.threadOnly ? hit.message.thread : hit?.message.seq;
+  const { timeline, unread, setUnread } = useChatTimeline(conversation, { thread: root, collapseThreads: !!threads }, !target);
   useEffect(() => {
-    if (hit) list.current?.show(hit.message.seq);
-  }, [hit, timeline]);
+    if (target) list.current?.show(target);
+  }, [hit, panel?.thread, timeline]);
 
   // What comes while nobody looks is marked as new, once.
   useEffect(
     () =>
       live.client.on("messages", (e) => {
-        const first = e.items.find((i) => i.type === "message" && !i.own && i.kind !== "system");
-        if (e.id === id && document.hidden && first?.type === "message")
+        const first = e.items.find((i) => i.type === "message" && !i.own && !i.threadOnly && i.kind !== "system");
+        if (e.id === id && !root && document.hidden && first?.type === "message")
           setUnread((u) => (u !== undefined && live.client.conversation(id)!.unread > e.items.length ? u : first.seq));
       }),
     [live, id],
   );
 
+  const sidePane = details || !!threads?.current;
   const seen = useCallback(
     (seq: number, withUnseen: boolean) => {
-      const c = live.client.conversation(id);
-      if (c && !document.hidden && !(details && covered(pane.current)) && (seq > c.read || withUnseen))
-        void live.client.markRead(id, seq).catch(() => undefined);
+      if (document.hidden || (sidePane && covered(pane.current))) return;
+      if (withUnseen || timeline?.unreadUpTo(seq)) void timeline?.markRead(seq);
     },
-    [live, id, details],
+    [timeline, sidePane],
   );
 
   const sent = useCallback(() => {
@@ -90,13 +109,17 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
   }, [live, id]);
   useEffect(() => (only === "messages" ? live.subscribe(`sent ${id}`, sent) : undefined), [only, sent]);
 
+  const show = (seq: number, message = timeline?.message(seq)) => {
+    if (threads && message?.threadOnly) threads.open(threadOf(message));
+    else list.current?.show(seq);
+  };
   const act: Act = (what, m, which) => {
     switch (what) {
       case "react":
         return void attempt(live.client.react(id, m.seq, which ?? ""));
       case "reply":
         edit(null);
-        return live.answer(id, m);
+        return live.answer(input, m);
       case "retry":
         return void attempt(live.client.retryReply(id, m.seq).then(sent));
       case "copy":
@@ -106,7 +129,12 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
       case "edit":
         return edit(m);
       case "show":
-        return list.current?.show(m.replyTo!);
+        return show(m.replyTo!);
+      case "pin":
+      case "unpin":
+        return setPinned(live, m, what === "pin");
+      case "thread":
+        return threads?.open(threadOf(m));
       default:
         ask({ what, message: m, which });
     }
@@ -125,20 +153,21 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
   // Who begins to write while the messages have the focus writes in the field.
   const keys = (e: KeyboardEvent) => {
     const on = e.target as HTMLElement;
-    if (selecting && e.key === "Escape" && !on.closest("dialog")) {
+    if ((selecting || panel) && e.key === "Escape" && !composing(e) && !e.defaultPrevented && !on.closest("dialog")) {
       e.preventDefault();
-      unselect();
+      if (selecting) unselect();
+      else panel?.close();
     }
     if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li"))
-      on.closest(".chat")!.querySelector("textarea")?.focus();
+      pane.current!.querySelector("textarea")?.focus();
   };
   const holdsFiles = (e: DragEvent) => offers("attachments") && may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
   const Pane = only ? "div" : "section";
   return (
     <Pane
       ref={pane}
-      className="pane chat"
-      aria-label={only ? undefined : live.face(conversation).name}
+      className={panel ? "pane details thread" : "pane chat"}
+      aria-label={only ? undefined : panel ? t("Thread") : live.face(conversation).name}
       onKeyDown={keys}
       onDragOver={(e) => {
         if (holdsFiles(e)) {
@@ -157,7 +186,8 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
         }
       }}
     >
-      {!only && (
+      {panel && <ThreadHeader conversation={conversation} root={timeline?.message(panel.thread.root) ?? undefined} close={panel.close} />}
+      {!only && setDetails && (
         <Part
           part="Header"
           conversation={conversation}
@@ -169,7 +199,9 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
           {header ?? <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} search={search} />}
         </Part>
       )}
+      {pins && <pins.PinBar conversation={conversation} show={(m) => show(m.seq, m)} />}
       <div className="scroll" hidden={only === "composer"}>
+        {threads && <NextThreadButton conversation={conversation} except={threads.current?.root} open={threads.open} />}
         {timeline && only !== "composer" && (
           <MessageList
             self={list}
@@ -177,7 +209,7 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
             conversation={conversation}
             timeline={timeline}
             items={timeline.items}
-            drafts={timeline.after ? none : live.client.drafts(id)}
+            drafts={timeline.drafts}
             unread={unread}
             seen={seen}
             act={act}
@@ -195,7 +227,7 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
           </div>
         )}
       </div>
-      {only !== "composer" && conversation.encrypted && (
+      {only !== "composer" && !panel && conversation.encrypted && (
         <ResendNotice conversation={conversation} unverified={encryption?.unverified ?? none} verify={verify} />
       )}
       {only !== "composer" && write && conversation.encrypted && (
@@ -204,7 +236,7 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
       {selecting && <SelectionBar messages={selected} conversation={conversation} live={live} done={unselect} />}
       {only !== "messages" &&
         (!selecting || editing) && ( // unmounting would discard the edit
-          <Part part="Composer" conversation={conversation}>
+          <Part part="Composer" conversation={conversation} thread={root}>
             {slowMode > 0 && <SlowMode id={id} seconds={slowMode} items={timeline?.items ?? none} />}
             {write ? (
               <Composer
@@ -215,8 +247,11 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
                 editLast={editLast}
                 attach={attach}
                 record={() => setRecording(true)}
+                createPoll={() => setPolling(true)}
                 sent={sent}
-              />
+              >
+                {panel && !editing && <AlsoToChat input={input} />}
+              </Composer>
             ) : (
               <Closed conversation={conversation} live={live} />
             )}
@@ -224,6 +259,7 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
         )}
       {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
       {recording && <VoiceDialog conversation={id} close={() => setRecording(false)} sent={sent} />}
+      {polling && <NewPollDialog conversation={conversation} close={() => setPolling(false)} sent={sent} />}
       {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}
       {asking && <MessageDialog {...asking} live={live} conversation={conversation} items={timeline!.items} close={() => ask(null)} />}
     </Pane>

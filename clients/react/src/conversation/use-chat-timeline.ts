@@ -1,21 +1,34 @@
 import { useEffect, useRef, useState } from "react";
 import type { Conversation } from "@parleychat/client";
+import { inputKey, unreadIn } from "../base/thread.ts";
 import { useLive } from "../state/live.ts";
-import { firstUnread } from "../state/timeline.ts";
+import { firstUnread, type UseConversationOptions } from "../state/timeline.ts";
 import { useTimeline } from "../state/use-conversation.ts";
 
-/** Opens a conversation for reading. `unread` is its first unread message. Without `load`, the caller loads the first page. */
-export function useChatTimeline(conversation: Conversation, load = true) {
+/** Opens a conversation or a thread. `unread` is its first unread message. Without `load`, the caller loads the first page. */
+export function useChatTimeline(conversation: Conversation, view: UseConversationOptions, load = true) {
   const { id } = conversation;
   const live = useLive("connection");
   const [unread, setUnread] = useState<number | undefined>(undefined);
-  const timeline = useTimeline(id, (opened) => {
-    const c = live.client.conversation(id);
-    const start = firstUnread(c);
-    setUnread(start);
-    if (load) void opened.open(start !== undefined && (c!.unread > 15 || c!.firstUnseen) ? start : undefined);
-  });
-  useEffect(() => () => live.edit(id, null), [live, id]);
+  const timeline = useTimeline(
+    id,
+    (opened) => {
+      const c = live.client.conversation(id);
+      const entry = view.thread ? unreadIn(c, view.thread) : undefined;
+      const start = view.thread ? entry?.first : firstUnread(c);
+      setUnread(start);
+      if (load) void opened.open(start !== undefined && ((entry?.count ?? c!.unread) > 15 || c!.firstUnseen) ? start : undefined);
+    },
+    view,
+  );
+  const input = inputKey(id, view.thread);
+  useEffect(() => () => live.edit(input, null), [live, input]);
+
+  // If the user has hidden all of a thread's messages, no row can come into view to mark it as read.
+  const emptyThread = timeline?.loaded && !timeline.partial && timeline.items.length === 0 && view.thread;
+  useEffect(() => {
+    if (emptyThread) live.client.markThreadRead(id, emptyThread).catch(() => undefined);
+  }, [live, id, emptyThread]);
 
   // A group needs its members for names, mentions and ticks.
   const group = conversation.kind === "group" && !conversation.left;
@@ -25,7 +38,7 @@ export function useChatTimeline(conversation: Conversation, load = true) {
   }, [live, id, group, online]);
 
   // Opening removes "marked as unread". A mark that is set while the conversation is open stays.
-  const marked = useRef(conversation.markedUnread);
+  const marked = useRef(conversation.markedUnread && !view.thread);
   useEffect(() => {
     if (!marked.current || !online) return;
     live.client.markUnread(id, false).then(

@@ -14,12 +14,15 @@ import { useConversations, type UseConversationsOptions } from "./use-conversati
 import { useFeatures } from "../state/features.ts";
 import { useMayCreate } from "../state/use-may-create.ts";
 import { Part } from "../ui/parts.tsx";
+import type { ThreadTarget } from "../base/thread.ts";
+import { UnreadThreadsLine } from "../threads/UnreadThreadsLine.tsx";
 
 /** The dialogs that the list and its menu can open. */
 export type DialogName = "chat" | "group" | "encrypted group" | "channel" | "profile" | "devices" | "backup";
 
 interface Props {
   open: ConversationId | null;
+  thread: ThreadTarget | null;
   go: (id: ConversationId | null) => void;
   search: RefObject<HTMLInputElement | null>;
   /** The conversation to which the search is confined. */
@@ -38,7 +41,7 @@ const [chatsFirst, chatsMore] = [5, 50];
 
 /** ConversationList is the pane of all conversations: the pinned ones, then the newest; or
  * of those in the archive. */
-export function ConversationList({ open, go, search, scope, clearScope, jump, filter, rowHeight = 72, show, menu }: Props) {
+export function ConversationList({ open, thread, go, search, scope, clearScope, jump, filter, rowHeight = 72, show, menu }: Props) {
   const live = useLive("people");
   const [sought, setSought] = useState("");
   const [inArchive, enterArchive] = useState(false);
@@ -167,6 +170,7 @@ export function ConversationList({ open, go, search, scope, clearScope, jump, fi
         </div>
       )}
       <SetUpLine />
+      {offers("threads") && !archived && !searching && <UnreadThreadsLine filter={filter} except={thread} go={go} />}
       {!archived && archive.length > 0 && !searching && (
         <button className="archive-line" onClick={() => enterArchive(true)}>
           <Icon name="archive" />

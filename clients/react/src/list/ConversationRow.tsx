@@ -10,6 +10,7 @@ import { Part } from "../ui/parts.tsx";
 import { Ticks } from "../ui/Ticks.tsx";
 import { useResendRequests } from "../state/use-encryption.ts";
 import { previewOf, type Preview } from "./preview.ts";
+import { useUnread } from "./use-unread.ts";
 
 interface Props {
   conversation: Conversation;
@@ -24,7 +25,8 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
   const live = useLive("people", "presence");
   const face = live.face(c);
   const preview = previewOf(c, live, current);
-  const unread = c.unread > 0 || c.markedUnread;
+  const { count, threads } = useUnread(c);
+  const unread = count > 0 || c.markedUnread;
   const muted = !!mutedNow(c);
   const undelivered = !!useResendRequests(c)?.length;
   const online = c.kind === "direct" && live.client.connection.status === "online" && !!live.presence(face.id)?.online;
@@ -32,16 +34,57 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
     <>
       <Avatar {...face} online={online} />
       <span className="text">
-        <span className="line"><WithLock conversation={c}><span className="name one-line" dir="auto">{face.name}</span></WithLock><time className="time">{listTime(preview.at)}</time></span>
+        <span className="line">
+          <WithLock conversation={c}>
+            <span className="name one-line" dir="auto">
+              {face.name}
+            </span>
+          </WithLock>
+          <time className="time">{listTime(preview.at)}</time>
+        </span>
         <span className="line">
           <PreviewLine {...preview} />
           <span className="marks">
-            {undelivered && <span className="undelivered"><Icon name="alert" /><span className="hidden-text">{t("messages to resend")}</span></span>}
-            {muted && <><Icon name="muted" /><span className="hidden-text">{t("muted")}</span></>}
-            {c.pinned && !unread && <><Icon name="pin" /><span className="hidden-text">{t("pinned")}</span></>}
-            {c.mentions > 0 && <span className="badge mentioned">@<span className="hidden-text"> {t("you were mentioned")}</span></span>}
-            {c.unread > 0 && <span className={`badge ${muted ? "quiet" : ""}`}>{formatBadge(c.unread)}<span className="hidden-text"> {t("unread")}</span></span>}
-            {c.unread === 0 && c.markedUnread && <span className="badge dot"><span className="hidden-text">{t("marked as unread")}</span></span>}
+            {undelivered && (
+              <span className="undelivered">
+                <Icon name="alert" />
+                <span className="hidden-text">{t("messages to resend")}</span>
+              </span>
+            )}
+            {muted && (
+              <>
+                <Icon name="muted" />
+                <span className="hidden-text">{t("muted")}</span>
+              </>
+            )}
+            {c.pinned && !unread && (
+              <>
+                <Icon name="pin" />
+                <span className="hidden-text">{t("pinned")}</span>
+              </>
+            )}
+            {threads && (
+              <span className="thread-mark">
+                <Icon name="thread" />
+                <span className="hidden-text">{t("unread replies")}</span>
+              </span>
+            )}
+            {c.mentions > 0 && (
+              <span className="badge mentioned">
+                @<span className="hidden-text"> {t("you were mentioned")}</span>
+              </span>
+            )}
+            {count > 0 && (
+              <span className={`badge ${muted ? "quiet" : ""}`}>
+                {formatBadge(count)}
+                <span className="hidden-text"> {t("unread")}</span>
+              </span>
+            )}
+            {count === 0 && c.markedUnread && (
+              <span className="badge dot">
+                <span className="hidden-text">{t("marked as unread")}</span>
+              </span>
+            )}
           </span>
         </span>
       </span>
@@ -49,21 +92,36 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
   );
   return (
     <button
-      className={`conversation ${unread ? "unread" : ""} ${muted ? "muted" : ""}`} data-id={c.id} tabIndex={stop ? 0 : -1}
-      aria-current={current ? "true" : undefined} onClick={() => go(c.id)} onFocus={() => focused(c.id)}
+      className={`conversation ${unread ? "unread" : ""} ${muted ? "muted" : ""}`}
+      data-id={c.id}
+      tabIndex={stop ? 0 : -1}
+      aria-current={current ? "true" : undefined}
+      onClick={() => go(c.id)}
+      onFocus={() => focused(c.id)}
     >
-      <Part part="ConversationRow" conversation={c} title={face.name} selected={current}>{content}</Part>
+      <Part part="ConversationRow" conversation={c} title={face.name} selected={current}>
+        {content}
+      </Part>
     </button>
   );
 }
 
 function PreviewLine({ text, state, mark, sender, kind }: Preview) {
-  if (state === "typing") return <span className="preview typing"><span className="one-line">{text}</span></span>;
+  if (state === "typing")
+    return (
+      <span className="preview typing">
+        <span className="one-line">{text}</span>
+      </span>
+    );
   return (
     <span className="preview">
       {state === "unsent" && <span className="draft-word">{t("Draft:")}</span>}
       {mark && <Ticks mark={mark} />}
-      {sender && <span className="by one-line"><bdi>{sender}</bdi>:</span>}
+      {sender && (
+        <span className="by one-line">
+          <bdi>{sender}</bdi>:
+        </span>
+      )}
       {kind && icons[kind] && <Icon name={icons[kind]} />}
       <bdi className="one-line">{text}</bdi>
     </span>

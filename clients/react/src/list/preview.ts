@@ -6,6 +6,7 @@ import { typingText } from "../presence/typing-text.ts";
 import type { Live } from "../state/live.ts";
 import { summary } from "../text/summary.ts";
 import type { Mark } from "../ui/Ticks.tsx";
+import { tickOf } from "../base/thread.ts";
 
 /** What a row of the list shows of a conversation's latest activity. */
 export interface Preview {
@@ -32,7 +33,7 @@ export function previewOf(c: Conversation, live: Live, open: boolean): Preview {
   if (!m) return { at, text: c.last === 0 ? t("No messages yet") : "\u00a0" };
   const preview: Preview = { at, text: summary(m, live, nounOf(c)) };
   if (m.kind === "system") return preview;
-  if (m.own && !m.notice && !m.deleted) preview.mark = c.tick(m.seq) ?? "sent";
+  if (m.own && !m.notice && !m.deleted) preview.mark = tickOf(c, m);
   if ((c.kind === "group" || m.notice) && !m.own) preview.sender = live.name(m.from);
   if (!m.deleted) preview.kind = m.kind;
   return preview;

@@ -44,7 +44,7 @@ export function Body(props: Props) {
   );
 }
 
-function Content({ message: m, live, view, time }: Props) {
+function Content({ message: m, actions, live, view, time }: Props) {
   const stored = "from" in m ? m : undefined;
   const streaming = !!stored?.streaming;
   const mentions = mentionedIn(m, live);
@@ -61,9 +61,9 @@ function Content({ message: m, live, view, time }: Props) {
         {time}
       </p>
     );
-  if (stored?.card && !streaming)
+  if ((stored?.card ?? m.poll ?? m.link) && !streaming)
     return (
-      <Card message={stored} text={m.text ?? ""} mentions={mentions}>
+      <Card message={m} actions={actions} text={m.text ?? ""} mentions={mentions}>
         {time}
       </Card>
     );

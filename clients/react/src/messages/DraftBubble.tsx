@@ -7,6 +7,8 @@ import { Body } from "./Body.tsx";
 import { PendingRow } from "./PendingRow.tsx";
 import { UploadProgress } from "./UploadProgress.tsx";
 import { mayResend, refusalText } from "./draft-status.ts";
+import { quotedBy } from "../base/thread.ts";
+import { useThreadRoot } from "../state/open-thread.ts";
 
 interface Props {
   live: Live;
@@ -19,7 +21,8 @@ interface Props {
 
 /** DraftBubble is a message on its way: a clock while it waits, and what to do when it was refused. */
 export function DraftBubble({ live, conversation, draft: d, answered, first, last }: Props) {
-  const emoji = d.kind === "text" && !d.replyTo && !d.forwarded && !d.markdown && fewEmoji(d.text ?? "") > 0;
+  const quoted = quotedBy(d, useThreadRoot(conversation.id));
+  const emoji = d.kind === "text" && !quoted && !d.forwarded && !d.markdown && fewEmoji(d.text ?? "") > 0;
   const failed = d.status === "failed";
   const discard = () => void attempt(live.client.discard(d));
   const actions = {
@@ -37,7 +40,7 @@ export function DraftBubble({ live, conversation, draft: d, answered, first, las
       failure={failed && refusalText(d, conversation)}
       content={(time) => (
         <>
-          {d.replyTo && <Quote message={answered} live={live} />}
+          {quoted && <Quote message={answered} live={live} />}
           {d.upload ? (
             <UploadProgress draft={d} upload={d.upload} cancel={discard} />
           ) : (

@@ -42,7 +42,7 @@ export function ForwardDialog({ messages, live, close, done }: Props) {
           ? live.uploads.send(id, [], m.text ?? "", {
               forwarded: true,
               ...(m.markdown && { markdown: true }),
-              ...(m.card && locationOf(m.card) && { card: m.card }),
+              ...(m.card && (m.link ?? locationOf(m.card)) && { card: m.card }),
             })
           : live.client.forward(m.conversation, m.seq, id));
     });

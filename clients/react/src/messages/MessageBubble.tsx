@@ -1,4 +1,4 @@
-import type { ReactNode } from "react";
+import { useContext, type ReactNode } from "react";
 import type { Conversation, Message } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
 import type { Act } from "../state/actions.ts";
@@ -12,10 +12,14 @@ import { ReadBy } from "./ReadBy.tsx";
 import type { Row } from "./rows.ts";
 import { markText, Ticks } from "../ui/Ticks.tsx";
 import { Writing } from "./Writing.tsx";
-import { Part } from "../ui/parts.tsx";
+import { ComponentsContext, Part } from "../ui/parts.tsx";
 import type { MessageActions } from "../ui/slots.ts";
 import { Body } from "./Body.tsx";
 import { RowPartsContext } from "./row-parts.ts";
+import { quotedBy, tickOf } from "../base/thread.ts";
+import { useThreadRoot } from "../state/open-thread.ts";
+import { hasThread } from "../threads/thread-texts.ts";
+import { ThreadSummary } from "../threads/ThreadSummary.tsx";
 
 /** The read receipts below one of the user's own messages in a group. */
 interface Receipts {
@@ -48,7 +52,10 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
   const person = c.kind !== "direct" && !m.own && !m.notice ? live.person(m.from) : undefined;
   const streaming = m.streaming && !m.deleted;
   const failed = m.failed && !m.deleted;
-  const plain = !m.replyTo && !m.forwarded && !m.card && !m.notice && !m.markdown && !m.failed;
+  const quoted = quotedBy(m, useThreadRoot(c.id));
+  const replaced = !!useContext(ComponentsContext)?.Message;
+  const thread = actions.openThread && hasThread(m) && <ThreadSummary message={m} conversation={c} open={actions.openThread} />;
+  const plain = !quoted && !m.forwarded && !m.card && !m.notice && !m.markdown && !m.failed;
   const emoji = plain && m.kind === "text" && !m.deleted && !m.streaming && fewEmoji(m.text ?? "") > 0;
   const meta = <Meta message={m} conversation={c} receipts={receipts} act={act} />;
   const content = (time: ReactNode) => (
@@ -65,7 +72,7 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
           {t("Forwarded")}
         </p>
       )}
-      {m.replyTo && !m.deleted && (
+      {quoted && !m.deleted && (
         <button className="quote-button" onClick={() => act("show", m)}>
           <span className="hidden-text">{t("Replying to")} </span>
           <Quote message={answered} live={live} />
@@ -88,6 +95,7 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
   const footer = (
     <>
       {m.reactions.length > 0 && <Reactions message={m} live={live} react={actions.react} />}
+      {thread}
       {receipts.shown && <ReadBy conversation={c} seq={m.seq} opened={receipts.opened} live={live} />}
     </>
   );
@@ -113,6 +121,8 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
         </div>
         {footer}
       </Part>
+      {/* The replies stay within reach if a slot omits the footer. Otherwise the style sheet hides this copy. */}
+      {replaced && thread && <div className="slot-thread">{thread}</div>}
     </RowPartsContext.Provider>
   );
 }
@@ -137,7 +147,7 @@ type MetaProps = Pick<Props, "conversation" | "receipts" | "act"> & { message: M
 
 /** Meta shows a message's time, whether it was edited, and its delivery status. */
 function Meta({ message: m, conversation: c, receipts, act }: MetaProps) {
-  const tick = m.own && !m.notice ? (c.tick(m.seq) ?? "sent") : undefined;
+  const tick = m.own && !m.notice ? tickOf(c, m) : undefined;
   const { clock, exact } = timesOf(m);
   const time = (
     <>
@@ -149,12 +159,17 @@ function Meta({ message: m, conversation: c, receipts, act }: MetaProps) {
   );
   return (
     <span className="meta" dir="ltr">
+      {c.pinnedMessages?.includes(m.seq) && (
+        <span className="pin-mark" role="img" aria-label={t("Pinned message")}>
+          <Icon name="pin" />
+        </span>
+      )}
       {m.editedAt && !m.deleted && (
         <button aria-label={t("Edited. View edit history")} onClick={() => act("edits", m)}>
           {t("edited")}
         </button>
       )}
-      {c.kind === "group" && tick && !m.deleted ? (
+      {c.kind === "group" && tick && !m.threadOnly && !m.deleted ? (
         <button
           aria-expanded={receipts.opened}
           aria-label={t("{time}, {status}. View read receipts", { time: clock, status: markText(tick) })}

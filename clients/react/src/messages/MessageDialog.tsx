@@ -2,8 +2,11 @@ import type { Conversation, Item, Message } from "@parleychat/client";
 import type { Action } from "../state/actions.ts";
 import { DeleteDialog } from "./DeleteDialog.tsx";
 import type { Live } from "../state/live.ts";
-import { EditsDialog, ForwardDialog, ReactedDialog, ReportDialog } from "../ui/on-demand.tsx";
+import { EditsDialog, ForwardDialog, ReactedDialog, ReportDialog, VotesDialog } from "../ui/on-demand.tsx";
 import { Viewer } from "../attachments/Viewer.tsx";
+import { t } from "../base/i18n.ts";
+import { Confirm } from "../ui/Dialog.tsx";
+import { attempt } from "../ui/Toasts.tsx";
 
 interface Props {
   what: Action;
@@ -24,6 +27,13 @@ export function MessageDialog({ what, message, which, items, conversation, live,
     case "report": return <ReportDialog conversation={conversation} message={message} live={live} close={close} />;
     case "forward": return <ForwardDialog messages={[message]} {...{ live, close }} />;
     case "view": return <Viewer media={which} {...{ message, items, live, close }} />;
+    case "votes": return <VotesDialog message={items.find((i): i is Message => i.type === "message" && i.seq === message.seq) ?? message} close={close} />;
+    case "close poll": return (
+      <Confirm
+        title={t("Close this poll?")} text={t("Nobody will be able to vote. This can’t be undone.")} action={t("Close poll")}
+        close={close} act={() => void attempt(live.client.closePoll(conversation.id, message.seq))}
+      />
+    );
     default: return null;
   }
 }

@@ -22,6 +22,7 @@ import type { Offers } from "../state/features.ts";
 import { actionsOf } from "./message-actions.ts";
 import { focusableRows, skipOtherRows } from "./tab-order.ts";
 import { noteText, timelineRows } from "./timeline-rows.ts";
+import { unreadIn } from "../base/thread.ts";
 
 interface Props {
   self: { current: MessageList | null }; // is set to this list: a ref is not, of a component
@@ -302,7 +303,7 @@ export class MessageList extends Component<Props, State> {
     }, 150);
     const seq = this.inSight();
     if (seq === 0) return;
-    const { firstUnseen } = this.props.conversation;
+    const firstUnseen = this.props.timeline.view.thread ? undefined : this.props.conversation.firstUnseen;
     if (firstUnseen === undefined || !this.isAbove(firstUnseen)) this.approached = firstUnseen;
     const missed = this.approached !== firstUnseen;
     if (missed !== this.state.missed) this.setState({ missed });
@@ -343,10 +344,12 @@ export class MessageList extends Component<Props, State> {
     this.rows = timelineRows(c, timeline, items, drafts, unread, notices);
     const empty = timeline.loaded && this.rows.length === 0;
     const chosen = menu && timeline.message(menu.seq);
-    const lastOwn = c.kind === "group" ? this.lastOwn() : undefined;
+    const { thread } = timeline.view;
+    const count = thread ? (unreadIn(c, thread)?.count ?? 0) : c.unread;
+    const lastOwn = c.kind === "group" && !thread ? this.lastOwn() : undefined;
     return (
       <>
-        <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
+        <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={thread ? t("Replies") : t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
           {!timeline.loaded && <Loading />}
           {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
           {empty && (
@@ -357,7 +360,7 @@ export class MessageList extends Component<Props, State> {
           <ol ref={this.list} role="list" onContextMenu={this.rightButton} {...this.fingers.handlers}>
             {this.rows.map((r) => this.row(r, live, c, opened, lastOwn))}
           </ol>
-          {!timeline.after && <TypingLine conversation={c} grown={() => { if (this.following) this.follow(); }} />}
+          {!timeline.after && !thread && <TypingLine conversation={c} grown={() => { if (this.following) this.follow(); }} />}
         </div>
         <span ref={this.exit} tabIndex={0} onFocus={this.enter} />
         {!menu && this.props.selected.length === 0 && <MessageTools box={this.box} find={this.find} actionsOf={this.actionsOf} act={act} menu={this.menu} />}
@@ -367,8 +370,8 @@ export class MessageList extends Component<Props, State> {
             <Icon name="down" />
           </button>
         )}
-        <button className="to-newest" hidden={!away} aria-label={c.unread ? t("Jump to latest message, {count} unread", { count: c.unread }) : t("Jump to latest message")} tabIndex={away ? 0 : -1} onClick={this.down}>
-          {c.unread > 0 && <span className="badge" aria-hidden="true">{formatBadge(c.unread)}</span>}
+        <button className="to-newest" hidden={!away} aria-label={count ? t("Jump to latest message, {count} unread", { count }) : t("Jump to latest message")} tabIndex={away ? 0 : -1} onClick={this.down}>
+          {count > 0 && <span className="badge" aria-hidden="true">{formatBadge(count)}</span>}
           <Icon name="down" />
         </button>
       </>
@@ -387,6 +390,8 @@ export class MessageList extends Component<Props, State> {
         return <li className="day" key={r.key}><span>{noteText(r, c, live)}</span></li>;
       case "unread":
         return <li className="unread-line" key={r.key}>{noteText(r, c, live)}</li>;
+      case "replies":
+        return <li className="replies-line" key={r.key}>{noteText(r, c, live)}</li>;
       case "system": {
         const text = noteText(r, c, live);
         return (
@@ -410,7 +415,7 @@ export class MessageList extends Component<Props, State> {
       case "message": {
         const m = r.message;
         const answered = m.replyTo ? this.props.timeline.message(m.replyTo) : undefined;
-        const shown = c.kind === "group" && m.own && (opened === r.key || lastOwn === r.key);
+        const shown = c.kind === "group" && m.own && !m.threadOnly && (opened === r.key || lastOwn === r.key);
         const receipts = { shown, opened: opened === r.key, toggle: () => this.readers(r.key) };
         const { selected, act } = this.props;
         return (

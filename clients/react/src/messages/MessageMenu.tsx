@@ -8,6 +8,7 @@ import type { MessageActions } from "../ui/slots.ts";
 import { FloatingMenu, MenuItem, type Place } from "../ui/Menu.tsx";
 import { EmojiPicker } from "../ui/on-demand.tsx";
 import { QuickReactions } from "../reactions/QuickReactions.tsx";
+import { openThreadText } from "../threads/thread-texts.ts";
 
 interface Props {
   conversation: Conversation;
@@ -46,9 +47,13 @@ export function MessageMenu({ conversation: c, message: m, at, emoji, actions, a
       <Part part="MessageMenu" message={m} conversation={c} actions={actions}>
         {actions.react && <QuickReactions item message={m} act={doing} more={() => setPicking(true)} />}
         {item(actions.reply, "reply", t("Reply"))}
+        {item(actions.openThread, "thread", openThreadText(m))}
         {item(actions.copy, "copy", t("Copy text"))}
         {item(actions.forward, "forward", t("Forward"))}
         {item(actions.edit, "pencil", t("Edit"))}
+        {item(actions.pin, "pin", t("Pin"))}
+        {item(actions.unpin, "pin", t("Unpin"))}
+        {item(actions.closePoll, "poll", t("Close poll"))}
         {item(actions.select, "check", t("Select"))}
         {m.reactions.length > 0 && item(() => act("who", m), "smile", t("View reactions"))}
         {item(actions.report, "flag", t("Report"))}

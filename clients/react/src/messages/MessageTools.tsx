@@ -6,6 +6,7 @@ import { Icon } from "../ui/Icon.tsx";
 import type { Place } from "../ui/Menu.tsx";
 import { QuickReactions } from "../reactions/QuickReactions.tsx";
 import type { MessageActions } from "../ui/slots.ts";
+import { openThreadText } from "../threads/thread-texts.ts";
 
 interface Props {
   box: RefObject<HTMLElement | null>; // in which the messages scroll
@@ -24,7 +25,7 @@ interface Beside {
 }
 
 const menuWidth = 240;
-const room = { tools: 116, quick: 276 }; // pixels that they need
+const room = { tools: 116, withThread: 146, quick: 276 }; // pixels that they need
 
 /**
  * MessageTools stand beside the message under the mouse. There is one set for all messages;
@@ -81,7 +82,7 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
   };
   const done: Act = (what, m, e) => { setAt(null); act(what, m, e); };
   const width = box.current!.parentElement!.clientWidth;
-  const gap = Math.min(at.side + 6, width - (quick ? room.quick : room.tools));
+  const gap = Math.min(at.side + 6, width - (quick ? room.quick : actionsOf(m).openThread ? room.withThread : room.tools));
   // They do not scroll with the messages, and so would keep the wheel from them.
   const wheel = (e: WheelEvent) => box.current!.scrollBy({ top: e.deltaY * (e.deltaMode === globalThis.WheelEvent.DOM_DELTA_LINE ? 20 : 1), behavior: "instant" });
   return (
@@ -92,6 +93,7 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
           <>
             {actionsOf(m).react && <button tabIndex={-1} aria-label={t("React")} onPointerEnter={() => setQuick(true)} onClick={() => setQuick(true)}><Icon name="smile" /></button>}
             {actionsOf(m).reply && <button tabIndex={-1} aria-label={t("Reply")} onClick={() => done("reply", m)}><Icon name="reply" /></button>}
+            {actionsOf(m).openThread && <button tabIndex={-1} aria-label={openThreadText(m)} onClick={() => done("thread", m)}><Icon name="thread" /></button>}
             <button tabIndex={-1} aria-label={t("Message options")} onClick={() => open(false)}><Icon name="dots" /></button>
           </>
         )}

@@ -5,11 +5,15 @@ import type { Offers } from "../state/features.ts";
 import type { Live } from "../state/live.ts";
 import type { MessageActions } from "../ui/slots.ts";
 import { attachedOf } from "../uploads/attached.ts";
+import { isClosed } from "../polls/closed.ts";
+import type { Timeline } from "../state/timeline.ts";
+import { hasThread } from "../threads/thread-texts.ts";
 
 interface Context {
   conversation: Conversation;
   /** The loaded part of the conversation. */
   items: readonly Item[];
+  timeline: Timeline;
   live: Live;
   offers: Offers;
   act: Act;
@@ -17,8 +21,11 @@ interface Context {
 
 /** Returns what the user can do with a message. The menu, the hover tools, gestures and slots all offer just these. */
 export function actionsOf(m: Message, context: Context): MessageActions {
-  const { conversation: c, live, offers, act } = context;
+  const { conversation: c, timeline, live, offers, act } = context;
   const action = (what: Action, allowed: boolean) => (allowed ? () => act(what, m) : undefined);
+  const pins = offers("pins") && live.client.supports("pins") && may.pin(c) && !m.deleted;
+  const pinned = !!c.pinnedMessages?.includes(m.seq);
+  const threaded = hasThread(m) || (live.client.supports("threads") && may.startThread(c, m));
   return {
     copy: action("copy", !m.deleted && !!(m.text || attachedOf(m).caption)),
     delete: action("delete", offers("deleting")),
@@ -29,6 +36,11 @@ export function actionsOf(m: Message, context: Context): MessageActions {
     report: action("report", offers("reporting") && !m.own && !m.deleted),
     retry: action("retry", mayRetry(m, context)),
     select: action("select", true),
+    pin: action("pin", pins && !pinned && !m.unreadable),
+    unpin: action("unpin", pins && pinned),
+    openThread: action("thread", !!timeline.view.collapseThreads && threaded),
+    viewVotes: action("votes", !!m.poll?.options.some(({ users }) => users.length > 0)),
+    closePoll: action("close poll", !!m.poll && !isClosed(m.poll) && may.closePoll(c, m)),
   };
 }
 

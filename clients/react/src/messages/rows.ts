@@ -5,6 +5,7 @@ import { dayOf, sentAt } from "../base/format.ts";
 export type Row =
   | { type: "day"; key: string; at: number }
   | { type: "unread"; key: string }
+  | { type: "replies"; key: string; root: Message | undefined }
   | { type: "system"; key: string; message: Message }
   | { type: "withheld"; key: string }
   | { type: "unavailable"; key: string }

@@ -10,6 +10,7 @@ import { Panes } from "../shell/Panes.tsx";
 import { Root, WhenOpen, type StyleProps } from "./Root.tsx";
 import { useFeatures } from "../state/features.ts";
 import { useMayCreate } from "../state/use-may-create.ts";
+import type { ThreadTarget } from "../base/thread.ts";
 
 /** The props of `Chat` and `ConversationList`. */
 export interface ChatProps extends StyleProps {
@@ -34,15 +35,24 @@ function Routed({ conversation, onConversationChange, listOnly, filter, rowHeigh
     throw new RangeError(`rowHeight must be a number of at least 16 pixels, not ${JSON.stringify(rowHeight)}.`);
   const [own, setOwn] = useState<ConversationId | null>(null);
   const [detailsOf, setDetailsOf] = useState<ConversationId | null>(null);
+  const [thread, setThread] = useState<ThreadTarget | null>(null);
   const chosen = useConversationId(conversation).id;
   const open = conversation === undefined ? own : chosen || null;
   const go = (id: ConversationId | null) => {
     if (id === open) return;
     setOwn(id);
     setDetailsOf(null);
+    setThread(null);
     onConversationChange?.(id);
   };
-  const route = { open, go, details: open !== null && detailsOf === open, setDetails: (on: boolean) => setDetailsOf(on ? open : null) };
+  const route = {
+    open,
+    go,
+    thread,
+    setThread,
+    details: open !== null && detailsOf === open,
+    setDetails: (on: boolean) => setDetailsOf(on ? open : null),
+  };
   return (
     <Root kind={listOnly ? "list" : "chat"} {...style}>
       <WhenOpen>

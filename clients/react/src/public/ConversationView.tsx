@@ -9,6 +9,9 @@ import { t } from "../base/i18n.ts";
 import { Toasts } from "../ui/Toasts.tsx";
 import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
 import { useKnown } from "../state/use-known.ts";
+import type { ThreadTarget } from "../base/thread.ts";
+import { ThreadPanel } from "../conversation/ThreadPanel.tsx";
+import { useSidePane } from "../shell/side-pane.ts";
 
 /** The props of `MessageList`. */
 export interface MessageListProps extends StyleProps {
@@ -57,7 +60,11 @@ interface PaneProps extends Pick<ConversationViewProps, "autoFocus" | "onBack" |
 /** SinglePane shows a conversation without the list, and fetches it if the device does not have it yet. */
 export function SinglePane({ id, only, header, autoFocus = false, onBack, onConversationChange }: PaneProps) {
   const { conversation: known, missing } = useKnown(id);
-  const [details, setDetails] = useState(false);
+  const [details, showDetails] = useState(false);
+  const [target, setThread] = useState<ThreadTarget | null>(null);
+  // A list on its own shows every reply, because a panel would bring a second input.
+  const side = { details, setDetails: showDetails, thread: target, setThread };
+  const { thread, threads, closeThread, setDetails } = useSidePane(only ? null : id, side);
 
   const go = (to: ConversationId | null) => {
     setDetails(false);
@@ -67,12 +74,22 @@ export function SinglePane({ id, only, header, autoFocus = false, onBack, onConv
   return (
     <div className="app">
       {only === "composer" ? <div /> : <Banner />}
-      <div className={`panes single ${details ? "with-details" : ""}`}>
+      <div className={`panes single ${details || thread ? "with-details" : ""}`}>
         {known ? (
-          <Chat id={id} back={onBack} only={only} header={header} autoFocus={autoFocus} details={details} setDetails={setDetails} />
+          <Chat
+            id={id}
+            back={onBack}
+            only={only}
+            header={header}
+            autoFocus={autoFocus}
+            details={details}
+            setDetails={setDetails}
+            threads={threads}
+          />
         ) : (
           only !== "composer" && absent
         )}
+        {known && thread && <ThreadPanel thread={thread} close={closeThread} />}
         {known && details && <Details id={id} close={() => setDetails(false)} go={go} left={() => go(null)} />}
       </div>
       {only !== "composer" && <Announcer open={id} />}

@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState, type KeyboardEvent } from "react";
+import { useContext, useEffect, useRef, useState, type KeyboardEvent } from "react";
 import type { Client, Failure } from "@parleychat/client";
 import { useConversationId } from "../state/use-conversation-id.ts";
 import { composing } from "../base/device.ts";
@@ -11,6 +11,8 @@ import { SinglePane } from "./ConversationView.tsx";
 import { useConnection } from "./ParleyProvider.tsx";
 import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
 import { FirstMessage, useFirstMessage } from "./FirstMessage.tsx";
+import { unreadReplies } from "../base/thread.ts";
+import { FeaturesContext } from "../state/features.ts";
 
 /** The props of `SupportWidget`. */
 export interface SupportWidgetProps extends StyleProps {
@@ -37,7 +39,9 @@ export function SupportWidget({ conversation, create, title = t("Support"), ...s
   const id = found || first.created || found;
   const live = useProvided(id ?? "");
   const all = useBadge();
-  const unread = id === undefined && typeof conversation === "function" ? all : (live?.client.conversation(id ?? "")?.unread ?? 0);
+  const known = live?.client.conversation(id ?? "");
+  const features = { polls: false, threads: false, ...useContext(FeaturesContext) }; // a support chat is one short exchange
+  const unread = id === undefined && typeof conversation === "function" ? all : known ? known.unread + unreadReplies(known) : 0;
   const launcher = useRef<HTMLButtonElement>(null);
   const panel = useRef<HTMLDivElement>(null);
   useEffect(() => setMounted(true), []);
@@ -69,7 +73,9 @@ export function SupportWidget({ conversation, create, title = t("Support"), ...s
             {create && (id === "" || first.text) ? (
               <FirstMessage {...first} />
             ) : id !== undefined ? (
-              <SinglePane key={id} id={id} header={false} autoFocus />
+              <FeaturesContext.Provider value={features}>
+                <SinglePane key={id} id={id} header={false} autoFocus />
+              </FeaturesContext.Provider>
             ) : error ? (
               <Notice>
                 {explain(error)}

@@ -17,13 +17,14 @@ import { useFeatures } from "../state/features.ts";
 import { useMayCreate } from "../state/use-may-create.ts";
 import { Part } from "../ui/parts.tsx";
 import type { UseConversationsOptions } from "../list/use-conversations.ts";
+import { threadOf } from "../base/thread.ts";
+import { ThreadPanel } from "../conversation/ThreadPanel.tsx";
+import { useSidePane, type SidePane } from "./side-pane.ts";
 
-/** Route is the open conversation, and whether its details are shown. */
-export interface Route {
+/** Route is the open conversation, and what is shown beside it. */
+export interface Route extends SidePane {
   open: ConversationId | null;
   go: (id: ConversationId | null) => void;
-  details: boolean;
-  setDetails: (on: boolean) => void;
 }
 
 interface Props {
@@ -42,17 +43,9 @@ interface Props {
 }
 
 /** Panes is the list, the open conversation, and its details. */
-export function Panes({
-  route: { open, go, details, setDetails },
-  wholePage = false,
-  menu,
-  logo,
-  notify,
-  listOnly = false,
-  filter,
-  rowHeight,
-}: Props) {
+export function Panes({ route: { open, go, ...side }, wholePage = false, menu, logo, notify, listOnly = false, filter, rowHeight }: Props) {
   const live = useLive("list", "connection");
+  const { details, setDetails, thread, threads, closeThread } = useSidePane(listOnly ? null : open, side);
   const box = useRef<HTMLDivElement>(null);
   const [code, putAway] = useInvitation();
   const [dialog, setDialog] = useState<DialogName | null>(null);
@@ -112,6 +105,7 @@ export function Panes({
       if (next) go(next);
     } else if (e.key === "Escape" && !e.defaultPrevented) {
       if (details) setDetails(false);
+      else if (thread) closeThread();
       else if (open) close();
     }
   };
@@ -136,6 +130,8 @@ export function Panes({
   const jump = (to: SearchHit | undefined) => {
     if (!to) return setFound(undefined);
     setFound({ ...to });
+    if (to.message.threadOnly) live.requestThread(threadOf(to.message));
+    else closeThread();
     go(to.conversation);
   }; // a copy, so that a second click jumps again
   const searchOpen = () => {
@@ -152,9 +148,10 @@ export function Panes({
     <App className="app" ref={box}>
       {wholePage && narrow && open && <h1 className="hidden-text">{t("Conversations")}</h1>}
       <Banner />
-      <div className={listOnly ? "panes single" : `panes ${open ? "reading" : ""} ${open && details ? "with-details" : ""}`}>
+      <div className={listOnly ? "panes single" : `panes ${open ? "reading" : ""} ${open && (details || thread) ? "with-details" : ""}`}>
         <ConversationList
           open={open}
+          thread={thread}
           go={go}
           search={search}
           scope={scope}
@@ -174,8 +171,10 @@ export function Panes({
               details={details}
               setDetails={setDetails}
               search={offers("search") ? searchOpen : undefined}
+              threads={threads}
               hit={hit}
             />
+            {thread && <ThreadPanel thread={thread} close={closeThread} />}
           </Matches.Provider>
         ) : (
           <div className="pane chat">

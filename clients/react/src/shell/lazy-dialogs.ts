@@ -2,6 +2,7 @@
 import "../styles/gallery.css";
 import "../styles/keys.css";
 import "../styles/picker.css";
+import "../styles/poll-dialogs.css";
 import "../styles/search.css";
 
 export { AddMembersDialog } from "../groups/AddMembersDialog.tsx";
@@ -15,6 +16,7 @@ export { GalleryDialog } from "../attachments/GalleryDialog.tsx";
 export { InvitationsDialog } from "../groups/InvitationsDialog.tsx";
 export { JoinDialog } from "../groups/JoinDialog.tsx";
 export { NewGroupDialog } from "../groups/NewGroupDialog.tsx";
+export { NewPollDialog } from "../polls/NewPollDialog.tsx";
 export { PolicyDialog } from "../people/PolicyDialog.tsx";
 export { ProfileDialog } from "../people/ProfileDialog.tsx";
 export { ReactedDialog } from "../reactions/ReactedDialog.tsx";
@@ -23,5 +25,7 @@ export { ReportDialog } from "../messages/ReportDialog.tsx";
 export { SearchResults } from "../list/SearchResults.tsx";
 export { SetUpDialog } from "../devices/SetUpDialog.tsx";
 export { UnfinishedDialog } from "../devices/UnfinishedDialog.tsx";
+export { UnreadThreadsDialog } from "../threads/UnreadThreadsDialog.tsx";
 export { VerifyDialog } from "../encryption/VerifyDialog.tsx";
 export { VoiceDialog } from "../attachments/VoiceDialog.tsx";
+export { VotesDialog } from "../polls/VotesDialog.tsx";

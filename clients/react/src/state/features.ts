@@ -12,8 +12,14 @@ export interface Features {
   /** The input's emoji button. */
   emojiPicker?: boolean | undefined;
   forwarding?: boolean | undefined;
+  /** Adding a preview to a typed link. Received previews are still shown. */
+  linkPreviews?: boolean | undefined;
   /** Starting direct conversations and groups. */
   newConversations?: boolean | undefined;
+  /** Pinning messages, and the bar that shows them. */
+  pins?: boolean | undefined;
+  /** Creating polls. Users can still vote in existing ones. */
+  polls?: boolean | undefined;
   /** The dialog in which users change their own profile. */
   profile?: boolean | undefined;
   /** Adding reactions. Existing ones are still shown. */
@@ -21,6 +27,8 @@ export interface Features {
   replies?: boolean | undefined;
   reporting?: boolean | undefined;
   search?: boolean | undefined;
+  /** When off, replies in threads are shown in the timeline, with a quote. */
+  threads?: boolean | undefined;
   voiceMessages?: boolean | undefined;
 }
 

@@ -1,7 +1,16 @@
-import type { Client, Conversation, ConversationId, Item, Message, Timeline as Source } from "@parleychat/client";
+import type { Client, Conversation, ConversationId, Draft, Item, Message, Timeline as Source } from "@parleychat/client";
 
 /** A page is drawn within a frame, and every row that is kept is in the DOM. */
 const limits = { pageSize: 16, rowsMax: 140 };
+const none: readonly never[] = [];
+
+/** Which of a conversation's messages to show. By default, all are shown. */
+export interface UseConversationOptions {
+  /** Shows only this root and its replies. */
+  readonly thread?: number | undefined;
+  /** Leaves out the replies that are only in a thread, and keeps them unread. */
+  readonly collapseThreads?: boolean | undefined;
+}
 
 /** Timeline presents the SDK's timeline as the message lists read it. It starts at the first `open`. */
 export class Timeline {
@@ -16,11 +25,13 @@ export class Timeline {
   private source: Source | undefined;
   private latestLoad: Promise<void> | undefined;
   private closed = false;
+  private filtered: { all: readonly Draft[]; shown: readonly Draft[] } | undefined;
 
   constructor(
     private readonly client: Client,
     readonly id: ConversationId,
     private readonly changed: () => void,
+    readonly view: UseConversationOptions = {},
   ) {}
 
   close(): void {
@@ -33,7 +44,7 @@ export class Timeline {
     if (this.closed) return;
     if (this.source) return this.load("newer", this.source.jumpTo(around));
     try {
-      this.source = this.client.timeline(this.id, { ...limits, around });
+      this.source = this.client.timeline(this.id, { ...limits, ...this.view, around });
       this.source.subscribe(() => this.update());
     } catch {
       this.loaded = true; // the ID is invalid
@@ -56,6 +67,33 @@ export class Timeline {
   /** message is undefined while it is being read, and null if it can not be shown. */
   message(seq: number): Message | null | undefined {
     return this.source?.message(seq);
+  }
+
+  /** The drafts that follow the items. A failed reply is also shown outside its thread, which the user may have closed. */
+  get drafts(): readonly Draft[] {
+    if (this.after) return none;
+    const { thread, collapseThreads } = this.view;
+    const belongs = (d: Draft) => (thread ? d.thread === thread : !collapseThreads || !d.threadOnly || d.status === "failed");
+    const all = this.client.drafts(this.id);
+    if (this.filtered?.all !== all) this.filtered = { all, shown: all.filter(belongs) };
+    return this.filtered.shown;
+  }
+
+  /** Reports whether `markRead` would change anything. */
+  unreadUpTo(seq: number): boolean {
+    const c = this.client.conversation(this.id);
+    const { thread, collapseThreads } = this.view;
+    if (!c) return false;
+    if (thread) return !!c.unreadThreads?.some(({ root, first }) => root === thread && first <= seq);
+    return seq > c.read || (!collapseThreads && !!c.unreadThreads?.some(({ last }) => last <= seq));
+  }
+
+  /** Marks what this timeline shows as read, up to a sequence. It never rejects. */
+  async markRead(seq: number): Promise<void> {
+    const { client, id } = this;
+    const { thread, collapseThreads } = this.view;
+    const marking = thread ? client.markThreadRead(id, thread, seq) : client.markRead(id, seq, { timelineOnly: !!collapseThreads });
+    await marking.catch(() => undefined);
   }
 
   private async load(way: "older" | "newer", loading: Promise<void>): Promise<void> {

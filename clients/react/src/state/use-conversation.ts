@@ -2,7 +2,7 @@ import { useEffect, useMemo, useState } from "react";
 import type { Conversation, ConversationId, Draft, Message } from "@parleychat/client";
 import { useConversationId } from "./use-conversation-id.ts";
 import { useProvided } from "./live.ts";
-import { Timeline } from "./timeline.ts";
+import { Timeline, type UseConversationOptions } from "./timeline.ts";
 
 /** The result of `useConversation`. Its functions never reject. */
 export interface ConversationState {
@@ -28,10 +28,10 @@ export interface ConversationState {
 const none: readonly never[] = [];
 
 /** Returns a conversation and a range of its messages, which starts at the newest and follows new ones. */
-export function useConversation(conversation: string | null | undefined): ConversationState {
+export function useConversation(conversation: string | null | undefined, options: UseConversationOptions = {}): ConversationState {
   const { id, pending } = useConversationId(conversation);
   const live = useProvided(id);
-  const timeline = useTimeline(id, (opened) => opened.open());
+  const timeline = useTimeline(id, (opened) => opened.open(), options);
   const items = timeline?.items;
   const messages = useMemo(() => items?.filter((i) => i.type === "message") ?? none, [items]);
   const actions = useMemo(
@@ -40,7 +40,7 @@ export function useConversation(conversation: string | null | undefined): Conver
       loadNewer: async () => timeline?.newer(),
       jumpTo: async (seq?: number) => timeline?.open(seq),
       markRead: async () => {
-        if (timeline?.to) await live?.client.markRead(id, timeline.to).catch(() => undefined);
+        if (timeline?.to) await timeline.markRead(timeline.to);
       },
     }),
     [timeline],
@@ -48,7 +48,7 @@ export function useConversation(conversation: string | null | undefined): Conver
   return {
     conversation: live?.client.conversation(id),
     messages,
-    drafts: live && timeline && !timeline.after ? live.client.drafts(id) : none,
+    drafts: timeline?.drafts ?? none,
     loading: pending || (!!id && !timeline?.loaded),
     hasOlder: !!timeline?.before,
     hasNewer: !!timeline?.after,
@@ -57,12 +57,16 @@ export function useConversation(conversation: string | null | undefined): Conver
 }
 
 /** Keeps a conversation's timeline, and renders when it changes. `start` reads its first page. */
-export function useTimeline(id: ConversationId, start: (timeline: Timeline) => unknown): Timeline | null {
+export function useTimeline(
+  id: ConversationId,
+  start: (timeline: Timeline) => unknown,
+  { thread, collapseThreads }: UseConversationOptions,
+): Timeline | null {
   const live = useProvided();
   const [state, setState] = useState<{ live: unknown; timeline: Timeline } | null>(null);
   useEffect(() => {
     if (!live || !id) return;
-    const timeline = new Timeline(live.client, id, () => setState({ live, timeline }));
+    const timeline = new Timeline(live.client, id, () => setState({ live, timeline }), { thread, collapseThreads });
     const unwatch = live.watch(id);
     setState({ live, timeline });
     start(timeline);
@@ -70,6 +74,6 @@ export function useTimeline(id: ConversationId, start: (timeline: Timeline) => u
       timeline.close();
       unwatch();
     };
-  }, [live, id]);
-  return state && state.live === live && state.timeline.id === id ? state.timeline : null;
+  }, [live, id, thread, collapseThreads]);
+  return state && state.live === live && state.timeline.id === id && state.timeline.view.thread === thread ? state.timeline : null;
 }

@@ -1,13 +1,21 @@
 import { type ReactNode } from "react";
-import type { Message } from "@parleychat/client";
+import type { Draft, Message } from "@parleychat/client";
 import type { Person } from "../state/live.ts";
 import { Replaced, useCardRenderer } from "../ui/parts.tsx";
 import { Location } from "./Location.tsx";
 import { Text } from "./Text.tsx";
 import { locationOf } from "./place.ts";
+import { LinkCard } from "../links/LinkCard.tsx";
+import { chunk } from "../ui/chunk.ts";
+import type { MessageActions } from "../ui/slots.ts";
+import { isValid } from "./valid-card.ts";
+
+/** Until it has arrived, or if it cannot be loaded, a poll shows its text. */
+const usePollCard = chunk(() => import("../polls/PollCard.tsx"));
 
 interface Props {
-  message: Message;
+  message: Message | Draft;
+  actions?: MessageActions;
   /** The message's text or caption. */
   text: string;
   mentions: readonly Person[];
@@ -16,27 +24,41 @@ interface Props {
 }
 
 /** Card shows a message's card, or its text if the card is unknown or invalid. */
-export function Card({ message, text, mentions, children }: Props) {
-  const card = message.card!;
-  const renderer = useCardRenderer(card);
-  const place = locationOf(card);
-  const plain = (
+export function Card({ message, text, mentions, actions = {}, children }: Props) {
+  const { card, link, poll } = message;
+  const stored = "from" in message ? message : undefined;
+  const place = card && locationOf(card);
+  const appRenderer = useCardRenderer(card ?? { type: "" });
+  const renderer = stored && card && isValid(card, message) ? appRenderer : undefined;
+  const polls = usePollCard(!!poll);
+  const words = (time?: ReactNode) => (
     <Text text={text} mentions={mentions} markdown={message.markdown}>
-      {children}
+      {time}
     </Text>
   );
-  if (card.type === "location" ? !place : !renderer) return plain;
-  const builtIn = (
-    <>
-      {place && <Location place={place} />}
-      {text !== place?.text && <Text text={text} mentions={mentions} markdown={message.markdown} />}
-    </>
-  );
+  const preview = link && <LinkCard link={link} />;
+  if (!renderer && !place && !polls)
+    return (
+      <>
+        {preview}
+        {words(children)}
+      </>
+    );
+  const builtIn =
+    poll && polls ? (
+      <polls.PollCard message={message} poll={poll} actions={actions} />
+    ) : (
+      <>
+        {preview}
+        {place && <Location place={place} />}
+        {text !== place?.text && words()}
+      </>
+    );
   return (
     <>
       <div className="message-card">
         {renderer ? (
-          <Replaced by={renderer} props={{ card, message }}>
+          <Replaced by={renderer} props={{ card: card!, message: stored! }}>
             {builtIn}
           </Replaced>
         ) : (

@@ -59,6 +59,10 @@ function byOperator(e: SystemEvent, channel: boolean, onlyMe: boolean, names: st
       return t("End-to-end encryption was turned on");
     case "policy":
       return t("Member permissions were changed");
+    case "pinned":
+      return t("A message was pinned");
+    case "unpinned":
+      return t("A message was unpinned");
     case "frozen":
       return t("The conversation was closed");
     case "unfrozen":
@@ -90,6 +94,10 @@ function byMe(e: SystemEvent, channel: boolean, onlyMe: boolean, names: string):
       return t("You updated the description or picture");
     case "policy":
       return t("You changed member permissions");
+    case "pinned":
+      return t("You pinned a message");
+    case "unpinned":
+      return t("You unpinned a message");
     case "frozen":
       return t("You froze the conversation");
     case "unfrozen":
@@ -135,6 +143,10 @@ function byOther(e: SystemEvent, channel: boolean, onlyMe: boolean, names: strin
       return t("{name} updated the description or picture", { name });
     case "policy":
       return t("{name} changed member permissions", { name });
+    case "pinned":
+      return t("{name} pinned a message", { name });
+    case "unpinned":
+      return t("{name} unpinned a message", { name });
     case "frozen":
       return t("{name} froze the conversation", { name });
     case "unfrozen":

@@ -26,6 +26,7 @@ export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, li
   if (m.deleted) return m.own ? t("You deleted this message") : t("This message was deleted");
   if (m.waiting) return t("Waiting for this message");
   if (m.unreadable) return m.unreadable === "history" ? t("Message not available on this device") : t("This message couldn’t be decrypted");
+  if (m.poll) return t("Poll: {question}", { question: inLine(m.poll.question) });
   if (m.kind === "audio" && !attachedOf(m).caption && attachedOf(m).files[0]?.waveform) return t("Voice message");
   if (m.kind !== "text")
     return inLine(plain(attachedOf(m).caption, false, live) || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);

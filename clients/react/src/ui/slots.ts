@@ -23,6 +23,14 @@ export interface MessageActions {
   /** Drops a failed draft, or cancels its upload. */
   readonly discard?: Action;
   readonly select?: Action;
+  readonly pin?: Action;
+  readonly unpin?: Action;
+  /** Opens the thread that the message starts or belongs to. */
+  readonly openThread?: Action;
+  /** Lists who chose each option of a poll. */
+  readonly viewVotes?: Action;
+  /** Asks whether to close a poll. */
+  readonly closePoll?: Action;
 }
 
 /**
@@ -41,8 +49,8 @@ export interface Components {
   }>;
   /** The picture of a user or a group. `id` is the user's or the conversation's, and `picture` a URL or "". */
   Avatar?: Slot<{ id: string; name: string; picture: string }>;
-  /** The input below the messages, or the notice that the user cannot write. */
-  Composer?: Slot<{ conversation: Conversation }>;
+  /** The input below the messages, or the notice that the user cannot write. In a thread's panel, `thread` is its root. */
+  Composer?: Slot<{ conversation: Conversation; thread?: number | undefined }>;
   /** The buttons before the input. `insert` puts text at the caret, and `attach` opens the dialog that sends files. */
   ComposerButtons?: Slot<{ conversation: Conversation; insert: (text: string) => void; attach?: ((files: File[]) => void) | undefined }>;
   /** The items of a conversation's menu, in its header and in the list. */
@@ -67,6 +75,12 @@ export interface Components {
   MessageMenu?: Slot<{ message: Message; conversation: Conversation; actions: MessageActions }>;
   /** The row of one of the user's messages that is uploading, queued or failed. */
   PendingMessage?: Slot<{ message: Draft; conversation: Conversation; actions: MessageActions; first: boolean; last: boolean }>;
+  /** The bar below the header while there are pinned messages, which are newest first. `show` goes to one. */
+  PinBar?: Slot<{ conversation: Conversation; messages: readonly Message[]; show: (message: Message) => void }>;
   /** A line such as "Ann added Bob". `text` is in the user's language. */
   SystemMessage?: Slot<{ message: Message; conversation: Conversation; text: string }>;
+  /** The bar above a thread, which must offer `close`. `root` is undefined while it loads, and if the user cannot see it. */
+  ThreadHeader?: Slot<{ conversation: Conversation; root: Message | undefined; close: () => void }>;
+  /** The button below a thread's root, and below a reply in the timeline. `unread` counts the root's unread replies. */
+  ThreadSummary?: Slot<{ message: Message; conversation: Conversation; unread: number; open: () => void }>;
 }

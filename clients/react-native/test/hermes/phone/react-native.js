@@ -20,6 +20,7 @@ export const useColorScheme = () => "light";
 export const StyleSheet = { create: (styles) => styles };
 export const AccessibilityInfo = { announceForAccessibility: (text) => phone.announced.push(text) };
 export const BackHandler = { addEventListener: phone.backButton.addListener };
+export const Keyboard = { dismiss() {} };
 export const Linking = { openURL: async (url) => phone.opened.push(["browser", url]) };
 export const Share = { share: async ({ url }) => phone.opened.push(["share", url]) };
 export const [Image, Modal, Pressable, Text, TextInput, View] = ["Image", "Modal", "Pressable", "Text", "TextInput", "View"];
