@@ -66,6 +66,9 @@ func (m *Machine) annotate(tx *engine.Tx, c *engine.Command, _ Decoder) engine.R
 	row, set, now := Conversation(w.at.Row()), w.message.setOf(w.Type), w.storedValue()
 	before := set.valueOf(w.Actor)
 	if w.follower != nil {
+		if w.Seq <= w.follower.annotationsSettled { // the value is forgotten, so a repeat cannot be recognised
+			return refuse(parley.TooLate)
+		}
 		before.value = w.follower.valueOf(w.Seq, w.Type)
 	}
 	if before.value == now.value || before.value != "" && w.rule.permanent {
@@ -161,7 +164,6 @@ func (w *annotating) checkChange(tx *engine.Tx, set *annotationSet, adds bool) p
 	needsEncryption := row.Encrypted() && w.rule.secret && w.rule.personal
 	switch {
 	case w.message.has(w.rule.endedBy), w.Terms.Closes != 0 && tx.Time() >= w.Terms.Closes,
-		w.follower != nil && w.Seq <= w.follower.annotationsSettled,
 		(w.encrypted || needsEncryption) && w.Seq < row.EncryptedSince():
 		return parley.TooLate
 	case needsEncryption && !w.encrypted:

@@ -108,8 +108,6 @@ func (a *AmendedMessage) Until(until parley.Version, reader, author parley.UserI
 		case t.listed > 0: // see Member.Listed
 		case s.version <= until:
 			seen.annotations = append(seen.annotations, s)
-		case t.accepts == nil: // it has no values
-			seen.annotations = append(seen.annotations, annotationSet{typ: s.typ, version: until})
 		case blocker && t.personal && s.find(reader) >= 0:
 			own := annotationSet{typ: s.typ, flags: s.flags, version: until, tallies: make([]uint32, len(s.tallies))}
 			own.put(s.valueOf(reader))
