@@ -57,7 +57,7 @@ type annotating struct {
 func (m *Machine) annotate(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Result {
 	a, ok := AnnotateOf(c.Body)
 	w := &annotating{Annotate: a, rule: annotationTypes[a.Type], encrypted: c.Kind == KindEncryptedAnnotate}
-	if !ok || !w.valid() {
+	if !ok || !enabled(tx, w.rule.since) || !w.valid() {
 		return refuse(parley.BadRequest)
 	}
 	if code := w.authorize(tx, c, m.obeyed(tx)); code != parley.OK {

@@ -5,6 +5,8 @@ import "github.com/parleychat/parley"
 // annotationType defines one type of annotation. Deletion, expiry, erasure, blocks and sync work
 // from this table, and name no type. docs/internals/format/annotations.md is the specification.
 type annotationType struct {
+	since uint32 // the rules version that adds it, if that is later than the commands
+
 	personal  bool // each user has a value; otherwise the message has one
 	permanent bool // a shared value cannot be changed or removed
 	secret    bool // in an encrypted conversation, the value can be an entry of the group log; a personal one must
