@@ -111,7 +111,7 @@ export interface EditOptions extends Omit<api.EditOptions, "card"> {
 /** A fetched link. */
 export interface LinkCard {
   /** Pass it to `send`, with a text that contains the URL. */
-  readonly card: api.Card;
+  readonly card?: api.Card;
   /** What readers will see. */
   readonly preview: LinkPreview;
 }

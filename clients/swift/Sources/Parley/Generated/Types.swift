@@ -927,7 +927,7 @@ extension LeastRole: WireReadable, WireWritable {
 /// A fetched link.
 public struct LinkCard: Sendable, Hashable {
   /// Pass it to `send`, with a text that contains the URL.
-  public let card: Metadata
+  public let card: Metadata?
   /// What readers will see.
   public let preview: LinkPreview
 }
