@@ -147,6 +147,10 @@ export interface ConversationRecord {
   policy: PolicyRecord | undefined;
   /** Not there in records of before there were timers. */
   timer?: number;
+  /** Older messages may have a timer, whatever `timer` is now. */
+  hadTimer?: boolean;
+  /** Messages in this range were removed by the device's clock, and the server has not confirmed that. */
+  lapsed?: Span | undefined;
   /** The app's JSON object as text, and its ID for the conversation. Empty or absent if there is none. */
   metadata?: string;
   externalId?: string;

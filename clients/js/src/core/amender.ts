@@ -184,6 +184,16 @@ export class Amender {
   /** Takes away what the user has deleted for himself, or has expired. */
   hide(v: Conv, from: number, to: number): void {
     const { r } = v;
+    this.remove(v, from, to);
+    for (const [a, b] of ranges.missing(r.hidden, from, to)) {
+      r.hidden = ranges.add(r.hidden, a, b);
+      this.#outdate(v, a, b);
+    }
+  }
+
+  /** Takes the messages of a range from the store and from the app. The range stays held. */
+  remove(v: Conv, from: number, to: number): void {
+    const { r } = v;
     const items: Item[] = [];
     for (const [a, b] of ranges.missing(r.hidden, from, to)) {
       for (const [x, y] of ranges.within(r.held, a, b)) {
@@ -191,11 +201,9 @@ export class Amender {
         for (const seq of v.untold.keys()) if (seq >= x && seq <= y) v.untold.delete(seq);
         if (x <= v.told) items.push({ type: "withheld", conversation: r.id, from: x, to: Math.min(y, v.told) });
       }
-      r.hidden = ranges.add(r.hidden, a, b);
-      this.#outdate(v, a, b);
     }
     if (items.length > 0) this.#core.note({ type: "amended", id: r.id, items });
-    if (r.preview && ranges.run(r.hidden, r.preview.seq)) {
+    if (r.preview && (r.preview.seq >= from && r.preview.seq <= to || ranges.run(r.hidden, r.preview.seq))) {
       r.preview = undefined;
       void this.#findPreview(v).catch((e: unknown) => this.#core.storeBroke(e));
     }

@@ -162,6 +162,7 @@ function detach(core: Core, s: Session): void {
     v.reread = undefined;
   }
   core.pulls.clear();
+  core.expiry.start();
 }
 
 /** Takes what the server sent. What came with one reading is durable before the next

@@ -19,6 +19,7 @@ import { Inbox } from "./inbox.js";
 import { Live } from "./live.js";
 import { Marks } from "./marks.js";
 import { Names } from "./names.js";
+import { OfflineExpiry } from "./offline-expiry.js";
 import { Outbox } from "./outbox.js";
 import { Pending } from "./pending.js";
 import { Puller } from "./pull.js";
@@ -93,6 +94,7 @@ export class Core {
   readonly live = new Live(this);
   readonly replies = new Replies(this);
   readonly silences = new Silences(this);
+  readonly expiry = new OfflineExpiry(this);
   readonly calls = new Calls(this);
   readonly gate = new Gate(this);
 
@@ -162,6 +164,7 @@ export class Core {
     this.o.hooks?.pause.attach(this);
     this.gate.start();
     this.files.start();
+    this.expiry.start();
     for (const v of this.conversations.values()) this.silences.check(v);
     this.#connecting = connect(this);
   }
@@ -357,6 +360,7 @@ export class Core {
     } else if (c.status === "online") {
       this.changes.pump();
       void this.names.fetch();
+      void this.expiry.confirm();
     }
   }
 
@@ -529,6 +533,7 @@ export class Core {
     this.live.close();
     this.uploads.close();
     this.silences.close();
+    this.expiry.close();
     void this.gate.close();
     clearTimeout(this.#timer);
     if (e.code !== "closed") this.emit(stoppedPatch(e));

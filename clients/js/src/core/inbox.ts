@@ -95,6 +95,7 @@ export class Inbox {
     this.#core.outbox.own(m);
     if (v.holds(m.seq)) return;
     if (m.event?.type === wire.EVENT_ENCRYPTED) v.r.encryptedSince ||= m.seq;
+    if (m.event?.type === wire.EVENT_TIMER) v.r.hadTimer = true;
     v.hold(m.seq, m.seq);
     this.#core.gate.stored(v, m.seq);
     if (ranges.run(v.r.hidden, m.seq)) return; // it was taken away before it came
