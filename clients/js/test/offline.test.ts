@@ -385,7 +385,7 @@ test("a former member's name is kept until they are erased", async () => {
   await eventually(sender, "Bob Marsh");
   await parley.admin("DELETE", `users/${bob.user}`);
   next.resume();
-  await until("the name is gone", () => sender() !== "Bob Marsh");
+  await eventually(sender, "", "neither the name nor the ID is shown");
   await next.close();
   assert.ok(!readFileSync(next.directory + "/messages.db").includes("Bob Marsh"));
 });

@@ -405,6 +405,10 @@ export class Calls extends ThreadCalls {
     return names.known(users);
   }
 
+  checkSenders(id: string, messages: readonly Pick<Message, "from" | "seq">[]): Promise<void> {
+    return this.inTurn("senders " + id, () => this.core.names.checkSenders(id, messages));
+  }
+
   /** The results are not cached: they lack the user's own privacy settings. */
   async searchUsers(query: string, limit: number): Promise<Profile[]> {
     const m = await this.ask({ searchUsers: { query, limit } }, true);

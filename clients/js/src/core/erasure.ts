@@ -15,16 +15,16 @@ const pageMax = 1_000;
 export class Erasure {
   readonly #core: Core;
   readonly #user: string;
-  readonly #direct: Conv;
+  readonly #direct: Conv | undefined;
   readonly #at: number;
   readonly #conversations: Conv[];
 
-  /** Changes what is in memory. `direct` is the conversation whose state reported the erasure. */
-  constructor(core: Core, user: string, direct: Conv) {
+  /** Changes what is in memory. The ID was the user's until `at`. `direct` is the conversation whose state reported the erasure. */
+  constructor(core: Core, user: string, at: number, direct?: Conv) {
     this.#core = core;
     this.#user = user;
     this.#direct = direct;
-    this.#at = direct.r.changed;
+    this.#at = at;
     this.#conversations = [...core.conversations.values()].filter((v) => v === direct || v.r.kind !== wire.CONVERSATION_DIRECT);
     for (const v of this.#conversations) {
       const { members, preview } = v.r;

@@ -81,7 +81,7 @@ export class Inbox {
       this.#core.sync.gone(v);
       return undefined;
     }
-    if (w.peer?.user === "" && peer?.user) this.#core.change().erasures.push(new Erasure(this.#core, peer.user, v));
+    if (w.peer?.user === "" && peer?.user) this.#core.change().erasures.push(new Erasure(this.#core, peer.user, v.r.changed, v));
     // The server's watch ends with the membership.
     if (left && !v.r.left && this.#core.session) this.#core.live.watchAgain(this.#core.session);
     this.grown(v);

@@ -1,7 +1,9 @@
 import type { Profile } from "../api.js";
 import { profileView } from "../views.js";
-import { sameBytes, textOf, toHex, utf8 } from "../wire/bytes.js";
+import { fromHex, sameBytes, textOf, toHex, utf8 } from "../wire/bytes.js";
+import { CONVERSATION_DIRECT } from "../wire/schema.js";
 import { Asker } from "./ask.js";
+import { Erasure } from "./erasure.js";
 
 const PREFIX = "profile/";
 /** How many profiles are stored, and how many one request names. */
@@ -66,6 +68,28 @@ export class Names extends Asker {
     for (const { user, name, picture } of members) {
       const old = stored.get(user);
       if (old && (old.name !== name || old.picture !== picture)) this.want(user, true);
+    }
+  }
+
+  /**
+   * Finds out whether the senders of some messages were erased. The server reports that only to direct peers, and an erased user's
+   * profile looks like an empty one. But they are no member any longer, and the server's copy of their message has no sender.
+   */
+  async checkSenders(id: string, messages: readonly { readonly from: string; readonly seq: number }[]): Promise<void> {
+    const { core } = this;
+    const v = core.conversations.get(id);
+    if (!v || !core.session || v.r.kind === CONVERSATION_DIRECT) return;
+    if (!v.r.left && (!v.r.membersKnown || v.membersStale)) await core.calls.members(id).catch(() => {});
+    for (const { from, seq } of messages) {
+      if (!v.r.left && v.member(from)?.role) continue;
+      const { page } = await this.ask({ history: { conversation: fromHex(id), from: seq, to: seq } }, true);
+      const current = page?.items[0]?.message;
+      if (current?.from !== "") continue;
+      const [stored] = await core.store.messages(id, seq, seq, 1);
+      if (stored?.from !== from || stored.at !== current.at) continue;
+      core.change().erasures.push(new Erasure(core, from, stored.at));
+      core.put(v);
+      await core.committed();
     }
   }
 

@@ -46,6 +46,8 @@ export class LiveTimeline implements Timeline {
   readonly #listeners = new Set<() => void>();
   readonly #stops: (() => void)[];
   readonly #senders = new Map<string, Profile | undefined>();
+  /** For each sender without a name, the newest message that was checked for their erasure. */
+  readonly #checked = new Map<string, number>();
   /** Messages outside the window, as `message` returns them. */
   readonly #quoted = new Map<number, Message | null | undefined>();
   /** The drafts that became messages, by sequence. */
@@ -79,6 +81,7 @@ export class LiveTimeline implements Timeline {
       }),
       client.on("profile", ({ profile }) => {
         if (!this.#senders.has(profile.user)) return;
+        this.#checked.delete(profile.user);
         this.#senders.set(profile.user, profile);
         this.#changed();
       }),
@@ -134,6 +137,18 @@ export class LiveTimeline implements Timeline {
   /** The server pushes a new name only to devices that are connected and watching. Without `all`, recent profiles are kept. */
   #refreshNames(users: readonly string[], all = false): void {
     this.link.call("knownProfiles", users, all).catch(() => {});
+  }
+
+  /** A sender without a name is shown by their ID, which must not outlast their erasure. */
+  #checkSenders(): void {
+    const newest = new Map<string, { from: string; seq: number }>();
+    for (const { message } of this.state.rows) {
+      if (!message || message.own || this.#senders.get(message.from)?.name !== "") continue;
+      const { from, seq } = message;
+      if (seq > (this.#checked.get(from) ?? 0)) newest.set(from, { from, seq });
+    }
+    for (const { from, seq } of newest.values()) remember(this.#checked, from, seq);
+    if (newest.size > 0) this.link.call("checkSenders", this.id, [...newest.values()]).catch(() => {});
   }
 
   /** A channel pushes no votes. */
@@ -201,6 +216,7 @@ export class LiveTimeline implements Timeline {
       if (this.#closed) return;
       this.state = reused(this.state, this.#snapshot());
       this.#keepMessages();
+      this.#checkSenders();
       this.#watchPolls();
       // Each listener has its own task, so that its exception reaches neither the others nor a load.
       for (const listener of this.#listeners) queueMicrotask(listener);
