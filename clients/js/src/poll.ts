@@ -3,6 +3,7 @@ import type { Card } from "./api.js";
 import { ParleyError } from "./errors.js";
 import type { Poll, PollSettings } from "./poll-api.js";
 import type { Annotations } from "./store.js";
+import { withoutBidiControls } from "./text/characters.js";
 import { fromHex } from "./wire/bytes.js";
 import { ANNOTATION_CLOSED, ANNOTATION_VOTE } from "./wire/schema.js";
 
@@ -76,7 +77,10 @@ export function pollView(card: Card, annotations: Annotations = {}): Poll {
   const chosen = low | (high << 8);
   return {
     ...terms,
-    options: terms.options.map((text, i) => ({ text, count: 0, users: [], ...votes?.tallies[i], mine: (chosen & (1 << i)) !== 0 })),
+    question: withoutBidiControls(terms.question),
+    options: terms.options
+      .map(withoutBidiControls)
+      .map((text, i) => ({ text, count: 0, users: [], ...votes?.tallies[i], mine: (chosen & (1 << i)) !== 0 })),
     voters: votes?.count ?? 0,
     closed: ANNOTATION_CLOSED in annotations,
     ...(votes?.incomplete && { incomplete: true }),
