@@ -33,7 +33,7 @@ export interface FileDetails {
   readonly name?: string;
   /** Such as image/jpeg. Default: the file's own, or that of its name's extension. */
   readonly type?: string;
-  /** Default: by the type. What browsers cannot show is a document. */
+  /** Default: by the type. What browsers cannot show is a document. An image keeps its GPS position only if you pass `document`. */
   readonly kind?: AttachmentKind;
   /** The display width of an image or a video, in pixels. */
   readonly width?: number;

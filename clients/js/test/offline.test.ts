@@ -10,6 +10,7 @@ import type { Host, HostFiles } from "../src/host/index.js";
 import { ParleyError, readAttachments, type Client, type Message } from "../src/index.js";
 import { utf8 } from "../src/wire/bytes.js";
 import { host, Phones, type Phone } from "./hosted.js";
+import { jpeg, latitude } from "./photo.js";
 import { Parley } from "./parley.js";
 import { eventually, until } from "./wait.js";
 
@@ -369,6 +370,16 @@ test("edits and reactions are shown at once, survive a restart, and are undone i
   next.resume();
   for (const c of [next, bob]) await eventually(() => summary(c), ["third,👍2,false", "lake,,false"]);
   await eventually(() => troubles.map((message) => message.startsWith(`the reaction to message ${file!.seq}`)), [true]);
+});
+
+test("a photo arrives without its position, and the app's file keeps it", async () => {
+  const { ann, bob, id } = await pair();
+  const path = parley.dir + "/located.jpg";
+  writeFileSync(path, jpeg);
+  await ann.sendFile(id, { path });
+  const media = await until("the photo", () => bob.conversation(id)?.preview?.media[0]);
+  const received = readFileSync((await bob.download(id, media)).path);
+  assert.deepEqual([received.length, received.includes(latitude), readFileSync(path).includes(latitude)], [jpeg.length, false, true]);
 });
 
 test("a former member's name is kept until they are erased", async () => {

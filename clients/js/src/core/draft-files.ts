@@ -85,7 +85,7 @@ export class DraftFiles {
     try {
       for (const description of described) {
         const copy = { id: randomHex(16), type: description.type };
-        description.size = await this.copies.add(copy, description.file, (size) => this.#admit(size, records));
+        description.size = await this.copies.add(copy, description.file, (size) => this.#admit(size, records), description.photo);
         records.push({ ...copy, size: description.size });
         // The server takes no empty upload. Ciphertext is never empty.
         if (description.size === 0 && !failure && !this.#core.gate.pins.has(conversation)) {
@@ -143,7 +143,8 @@ function describe(given: OutgoingFile) {
   const ownName = own.name ?? nameOfPath(String(own.path ?? ""));
   const name = given.name ?? ownName;
   const type = given.type || own.type || typeOfPath(name.includes(".") ? name : ownName);
-  return { ...given, name, type, kind: given.kind ?? attachmentKindOf(type), size: 0 };
+  const photo = given.kind === "image" || (/^image\//i.test(type) && given.kind !== "document");
+  return { ...given, name, type, photo, kind: given.kind ?? attachmentKindOf(type), size: 0 };
 }
 
 function nameOfPath(path: string): string {

@@ -3,6 +3,7 @@ import type { MediaId, UploadOptions } from "../api.js";
 import type { FileContent } from "../attachment-api.js";
 import { ParleyError, reasonOf } from "../errors.js";
 import { uploadBlob } from "../media.js";
+import { removePosition } from "../photo-position.js";
 import type { FileRecord, SideRecords, Store } from "../store.js";
 import type { Core } from "./core.js";
 import type { LayerCalls } from "./layer.js";
@@ -11,8 +12,8 @@ import type { LayerCalls } from "./layer.js";
 export interface FileCopies {
   /** Deletes copies that a killed process has left. It runs before any `add`. */
   sweep(needed: readonly FileRecord[]): Promise<void>;
-  /** Makes a durable copy, and resolves with its size. `admit` throws for a size that is not allowed. */
-  add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void): Promise<number>;
+  /** Makes a durable copy, and resolves with its size. `admit` throws for a size that is not allowed. A photo loses its position. */
+  add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void, photo: boolean): Promise<number>;
   upload(conversation: string, file: FileRecord, options: UploadOptions): Promise<MediaId>;
   /** Gives up a copy. With `sent`, a host moves it to its download cache. */
   release(file: FileRecord, sent?: SentFile): Promise<void>;
@@ -57,13 +58,14 @@ export class StoredCopies implements FileCopies {
     if (orphans.length > 0) await this.#records.write(new Map(orphans.map((key) => [key, undefined])));
   }
 
-  async add({ id }: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void): Promise<number> {
+  async add({ id }: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void, photo: boolean): Promise<number> {
     const blob = ArrayBuffer.isView(content) ? new Blob([content as Uint8Array<ArrayBuffer>]) : content;
     if (!("arrayBuffer" in blob)) throw new ParleyError("bad_request", "a file must be a Blob or a Uint8Array; a path needs openClient");
     admit(blob.size);
     const buffer = await blob.arrayBuffer().catch((cause: unknown) => {
       throw new ParleyError("no_media", "reading a file failed: " + reasonOf(cause), { cause });
     });
+    if (photo) removePosition(new Uint8Array(buffer));
     await this.#records.write(new Map([[PREFIX + id, new Uint8Array(buffer)]]));
     return buffer.byteLength;
   }

@@ -4,6 +4,7 @@ import type { FileContent } from "../attachment-api.js";
 import type { FileCopies, SentFile } from "../core/file-copies.js";
 import { safeType } from "../file-types.js";
 import { ParleyError } from "../index.js";
+import { removePosition } from "../photo-position.js";
 import type { FileRecord, SideRecords } from "../store.js";
 import { sameBytes } from "../wire/bytes.js";
 import type { Attachments } from "./attachments.js";
@@ -13,6 +14,8 @@ import type { LocalFile } from "./host.js";
 const PREFIX = "outbox/";
 /** For how many sent copies the media ID is remembered. */
 const sentMax = 1_000;
+/** A photo's position is removed in memory. */
+const photoMax = 64 * 1024 * 1024;
 
 const nameOf = ({ id, type }: Omit<FileRecord, "size">): string => `${id}.${safeType(type).extension}`;
 
@@ -59,7 +62,7 @@ export class OutboxFiles implements FileCopies {
     await this.#records.write(new Map([[PREFIX + name, undefined]]));
   }
 
-  add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void): Promise<number> {
+  add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void, photo: boolean): Promise<number> {
     const disk = this.#disk;
     const copying = disk.scratch(async (temporary) => {
       const copy = temporary();
@@ -72,6 +75,7 @@ export class OutboxFiles implements FileCopies {
         );
         await this.#checkSize(copy, size);
       }
+      if (photo) await this.#removePosition(copy, size);
       const { sha256 } = await disk.digest(copy);
       await this.#records.write(new Map([[PREFIX + nameOf(file), sha256]]));
       await disk.call("creating a directory", (files) => files.makeDirectory(disk.outboxDirectory));
@@ -79,6 +83,12 @@ export class OutboxFiles implements FileCopies {
       return size;
     });
     return copying.catch(vanished);
+  }
+
+  async #removePosition(path: string, size: number): Promise<void> {
+    if (size > photoMax) throw new ParleyError("too_large", `a photo has at most ${photoMax} bytes, not ${size}; send it as a document`);
+    const bytes = await this.#disk.call("reading a file", (files) => files.read(path));
+    if (removePosition(bytes)) await this.#disk.call("writing a file", (files) => files.write(path, bytes));
   }
 
   async #checkSize(path: string, expected: number): Promise<void> {

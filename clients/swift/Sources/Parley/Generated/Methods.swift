@@ -933,7 +933,8 @@ extension ParleyClient {
   ///
   /// - Parameter name: The file name. Default: the file's own.
   /// - Parameter type: Such as image/jpeg. Default: the file's own, or that of its name's extension.
-  /// - Parameter kind: Default: by the type. What browsers cannot show is a document.
+  /// - Parameter kind: Default: by the type. What browsers cannot show is a document. An image keeps its GPS
+  /// position only if you pass `document`.
   /// - Parameter width: The display width of an image or a video, in pixels.
   /// - Parameter height: The display height of an image or a video, in pixels.
   /// - Parameter duration: The length of a video or a recording.
@@ -1010,7 +1011,8 @@ extension ParleyClient {
   ///
   /// - Parameter name: The file name. Default: the file's own.
   /// - Parameter type: Such as image/jpeg. Default: the file's own, or that of its name's extension.
-  /// - Parameter kind: Default: by the type. What browsers cannot show is a document.
+  /// - Parameter kind: Default: by the type. What browsers cannot show is a document. An image keeps its GPS
+  /// position only if you pass `document`.
   /// - Parameter width: The display width of an image or a video, in pixels.
   /// - Parameter height: The display height of an image or a video, in pixels.
   /// - Parameter duration: The length of a video or a recording.

@@ -1317,7 +1317,8 @@ public struct OutgoingFile: Sendable, Hashable {
   public var name: String?
   /// Such as image/jpeg. Default: the file's own, or that of its name's extension.
   public var type: String?
-  /// Default: by the type. What browsers cannot show is a document.
+  /// Default: by the type. What browsers cannot show is a document. An image keeps its GPS position only if you
+  /// pass `document`.
   public var kind: AttachmentKind?
   /// The display width of an image or a video, in pixels.
   public var width: Int?
