@@ -65,6 +65,8 @@ async function perform(player, actor, step) {
   switch (step.do) {
     case "send":
       return send(player, c, id, step);
+    case "sendPoll":
+      return c.sendPoll(id, step.question, step.options, { maxChoices: step.maxChoices, anonymous: step.anonymous });
     case "sendFile":
       return sendFile(player, c, id, step);
     case "download":
@@ -76,7 +78,7 @@ async function perform(player, actor, step) {
     case "history":
       return history(c, id, step);
     case "markRead":
-      return c.markRead(id, step.upTo);
+      return step.timelineOnly ? c.markRead(id, step.upTo, { timelineOnly: true }) : c.markRead(id, step.upTo);
     case "markUnread":
       return c.markUnread(id, step.unread);
     case "mute":

@@ -1,6 +1,6 @@
 // An actor: a device of a user, with the SDK that is tested. It does what an app
 // does: it takes events, and shows what they bring.
-import { showMore, showPolicy } from "./amend.mjs";
+import { showMore, showPolicy, showPoll } from "./amend.mjs";
 
 /** How long an actor waits before it tries to connect again, as one does who has a button for it. */
 const reconnectAfter = 50;
@@ -122,7 +122,7 @@ const wholeMax = 300;
 /** Writes a message as a scenario does. */
 export function show(m) {
   if (m.event !== undefined) return `* ${m.from} ${showEvent(m.event)}`;
-  let text = m.text ?? (m.deleted ? "" : `<${showData(m)}>`);
+  let text = m.poll ? showPoll(m.poll) : m.text ?? (m.deleted ? "" : `<${showData(m)}>`);
   const bytes = Buffer.byteLength(text);
   if (bytes > wholeMax) {
     const points = Array.from(text);
@@ -155,6 +155,9 @@ function showEvent(e) {
       return "joined";
     case "encrypted":
       return "encrypted it";
+    case "pinned":
+    case "unpinned":
+      return `${e.type} ${e.seq}`;
     case "frozen":
       return "froze it";
     case "unfrozen":

@@ -29,14 +29,25 @@ export async function amend(c, id, step) {
       return c.deleteForMe(id, [seq]);
     case "react":
       return c.react(id, seq, step.emoji);
+    case "pinMessage":
+      return c.pinMessage(id, seq, step.pinned);
+    case "vote":
+      return c.vote(id, seq, step.options);
+    case "closePoll":
+      return c.closePoll(id, seq);
+    case "followThread":
+      return c.followThread(id, seq, step.following);
+    case "markThreadRead":
+      return c.markThreadRead(id, seq);
   }
   throw new Error(`unknown action ${step.do}`);
 }
 
 /** What a step sends besides a text. */
-export async function extras(c, id, { answers, forwarded, mentions, card, mentionsEveryone }) {
+export async function extras(c, id, { answers, forwarded, mentions, card, mentionsEveryone, thread, threadOnly }) {
   const reply = answers === undefined ? {} : { replyTo: (await awaited(c, id, answers)).seq };
-  return { forwarded, mentions, card, mentionsEveryone, ...reply };
+  const place = thread === undefined ? {} : { thread: (await awaited(c, id, thread)).seq, threadOnly };
+  return { forwarded, mentions, card, mentionsEveryone, ...reply, ...place };
 }
 
 const policies = ["adminsSend", "membersAdd", "membersEdit", "openHistory"];
@@ -52,17 +63,29 @@ export async function describe(c, id, { description, picture, policy }) {
 
 /** What there is to a message besides its text. */
 export function showMore(m) {
-  if (m.deleted) return "(deleted)";
+  if (m.deleted) return "(deleted)" + showReplies(m);
   const reactions = m.reactions.map((r) => `${r.emoji} ${r.count}`).sort(byBytes);
   return [
     m.replyTo === undefined ? "" : ` (answers ${m.replyTo})`,
     m.forwarded ? " (forwarded)" : "",
     m.mentions.length === 0 ? "" : ` (mentions ${m.mentions.join(" ")})`,
     m.mentionsEveryone ? " (mentions everyone)" : "",
-    m.card === undefined ? "" : ` (card ${Object.entries(m.card).map((field) => field.join("=")).sort().join(" ")})`,
+    m.card === undefined || m.poll ? "" : ` (card ${Object.entries(m.card).map((field) => field.join("=")).sort().join(" ")})`,
     m.editedAt === undefined ? "" : " (edited)",
+    m.thread ? ` (${m.threadOnly ? "only in" : "in"} thread ${m.thread})` : "",
+    m.pinned ? " (pinned)" : "",
+    showReplies(m),
     reactions.length === 0 ? "" : ` [${reactions.join(", ")}]`,
   ].join("");
+}
+
+function showReplies({ replies }) {
+  return replies ? ` (${replies.count} replies by ${replies.authors.join(" ")}${replies.following ? ", following" : ""})` : "";
+}
+
+export function showPoll({ options, voters, closed }) {
+  const totals = options.map(({ text, count, users, mine }) => [text, count, ...[...users].sort(), ...(mine ? ["mine"] : [])].join(" "));
+  return `<${closed ? "closed poll" : "poll"} of ${voters}: ${totals.join(", ")}>`;
 }
 
 const byBytes = (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b));

@@ -79,6 +79,7 @@ function checkValue(kind, v, actors) {
     number: () => Number.isInteger(v) && v >= 0,
     boolean: () => typeof v === "boolean",
     texts: () => Array.isArray(v) && v.every((x) => typeof x === "string"),
+    numbers: () => Array.isArray(v) && v.every(Number.isInteger),
     object: () => isObject(v),
     actor: () => actors.has(v),
   }[kind];

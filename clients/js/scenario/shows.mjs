@@ -64,6 +64,10 @@ export async function shows(player, actor, step) {
       return list((await c.encryption.resendRequests(id)).flatMap((r) => r.seqs.map((seq) => `${r.user} ${seq}`)));
     case "verified":
       return String((await c.encryption.safetyNumber(id, step.user))?.verified ?? false);
+    case "pinnedMessages":
+      return list((await c.pinnedMessages(id)).map(show));
+    case "threads":
+      return list((await c.threads(id)).roots.map(show));
     case "invites":
       return showsInvites(c, id);
     case "message":
@@ -111,6 +115,8 @@ async function showsConversation(c, actor, v, step) {
   switch (step.expect) {
     case "unread":
       return String(v.unread);
+    case "unreadThreads":
+      return list((v.unreadThreads ?? []).map((t) => `${t.count} in ${t.root}`).sort());
     case "flagged":
       return String(v.markedUnread);
     case "muted":
