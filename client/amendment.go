@@ -33,12 +33,14 @@ type Amendment struct {
 	Card         string // with Body: the card that the message has now, or empty
 	Failed       bool   // with Body: the value that Message.Failed has now
 	Reactions    []Reaction
+	Annotations  []Annotation
 
 	// Pushed says that this is one change, told to all alike: of its Reactions Mine is
 	// not set. Reacted is what the user himself answers with since, nil if that is as
 	// before.
 	Pushed  bool
 	Reacted *string
+	Own     parley.AnnotationType // with Pushed: the only annotation whose Mine is set
 }
 
 // Lay changes a message, and reports whether it did: one that has a newer change
@@ -59,6 +61,7 @@ func (a *Amendment) Lay(m *Message) bool {
 		}
 	}
 	m.Amended, m.Deleted, m.Reactions = a.Version, a.Deleted, reactions
+	m.Annotations = a.annotationsAfter(m)
 	switch {
 	case a.Deleted:
 		m.Body, m.Extras, m.EditedAt, m.Unreadable = nil, Extras{}, time.Time{}, ""
@@ -83,6 +86,7 @@ func amendmentOf(c parley.ConversationID, w *wire.Amendment) Amendment {
 	a := Amendment{
 		Conversation: c, Seq: parley.Seq(w.Seq), Version: parley.Version(w.Version),
 		Deleted: w.Deleted, EditedAt: timeOf(w.EditedAt), Reactions: reactionsOf(w.Reactions),
+		Annotations: annotationsOf(w.Annotations), Own: parley.AnnotationType(w.Own),
 	}
 	if w.Body != nil {
 		a.Body, a.Card, a.Failed = bodyOf(w.Body), strings.Clone(w.Body.Card), w.Body.Failed
@@ -147,6 +151,9 @@ func (c *Client) uncount(v *conversation, seq parley.Seq) {
 
 // lay has a change laid over a message that the device holds.
 func (c *Client) lay(v *conversation, a Amendment) {
+	if a.Deleted {
+		c.dropPins(v, parley.SeqRange{From: a.Seq, To: a.Seq})
+	}
 	if !ranges(v.Held).contains(a.Seq) || ranges(v.Hidden).contains(a.Seq) {
 		return
 	}
@@ -169,6 +176,7 @@ func (c *Client) hide(v *conversation, r parley.SeqRange) {
 		})
 		v.Hidden = ranges(v.Hidden).add(r)
 		c.dropUnseen(v, r)
+		c.dropPins(v, r)
 		c.tellAmended(v, r)
 	}
 }

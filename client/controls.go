@@ -106,7 +106,7 @@ func (c *Client) refusedByControl(id parley.ConversationID, code parley.Code) {
 	}
 }
 
-// refreshControls fetches the state, because a channel's followers get no push when its controls change. c.mu is held.
+// refreshControls fetches the state, because a channel's followers get no push when its controls or pins change. c.mu is held.
 func (c *Client) refreshControls(v *conversation) {
 	v.stateAgain = v.stateDue // the reply in flight may be older than the change
 	c.askState(v)

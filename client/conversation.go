@@ -160,6 +160,7 @@ func (v *conversation) adopt(w *wire.State) {
 	if w.Left {
 		if version == 0 || version >= v.Version {
 			v.Left, v.Role = true, 0
+			v.PinnedMessages = nil
 			v.May, v.MayAfterSilence, v.SilencedUntil = v.May&(1<<parley.MayRead), 0, time.Time{}
 			v.Version = max(v.Version, version)
 			v.changed(w.Changed)
@@ -214,6 +215,7 @@ func (v *conversation) adopt(w *wire.State) {
 		v.Title = strings.Clone(w.Title)
 	}
 	v.MutedUntil = timeOf(w.MutedUntil)
+	v.adoptPins(w.Pins)
 	// What was read here and is not known there yet will take the flag away.
 	v.MarkedUnread = w.MarkedUnread && parley.Seq(w.Read) >= v.Marks.Read
 	v.changed(w.Changed)

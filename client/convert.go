@@ -58,6 +58,7 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 	m.Metadata, m.Streaming = strings.Clone(w.Metadata), w.Streaming
 	m.Card, m.MentionsEveryone, m.Notice, m.Silent = strings.Clone(w.Card), w.MentionsEveryone, w.Notice, w.Silent
 	m.Markdown, m.Failed = w.Markdown, w.Failed
+	m.Annotations = annotationsOf(w.Annotations)
 	if m.Kind == parley.KindText {
 		m.Body = []byte(w.Text)
 	} else if len(w.Data) > 0 {
@@ -69,10 +70,17 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 		m.Event = &SystemEvent{
 			Type: parley.EventType(e.Type), Role: parley.Role(e.Role), Title: strings.Clone(e.Title),
 			Users: textsOf(e.Users), Policy: policyOf(e.Policy), Timer: time.Duration(e.Timer) * time.Second,
-			ByOperator: e.ByOperator,
+			ByOperator: e.ByOperator, Seq: parley.Seq(e.Seq),
 		}
 	}
 	return m
+}
+
+func messagesOf(c parley.ConversationID, list []*wire.Message) (messages []Message) {
+	for _, w := range list {
+		messages = append(messages, messageOf(c, w))
+	}
+	return messages
 }
 
 func textsOf(list []string) (texts []string) {
@@ -155,7 +163,7 @@ func wireOf(m *Message) *wire.Message {
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: m.Mentions, Media: wireMedia(m.Media), Metadata: m.Metadata,
 		Amended: uint64(m.Amended), EditedAt: microsOf(m.EditedAt), Deleted: m.Deleted, Reactions: wireReactions(m.Reactions),
 		Streaming: m.Streaming, Card: m.Card, MentionsEveryone: m.MentionsEveryone, Notice: m.Notice, Silent: m.Silent,
-		Markdown: m.Markdown, Failed: m.Failed,
+		Markdown: m.Markdown, Failed: m.Failed, Annotations: wireAnnotations(m.Annotations),
 	}
 	if m.Kind == parley.KindText {
 		w.Text = string(m.Body)
@@ -164,7 +172,7 @@ func wireOf(m *Message) *wire.Message {
 	}
 	if e := m.Event; e != nil {
 		w.Event = &wire.Event{Type: wire.EventType(e.Type), Users: e.Users, Role: wire.Role(e.Role), Title: e.Title, Timer: uint32(e.Timer / time.Second)}
-		w.Event.ByOperator = e.ByOperator
+		w.Event.ByOperator, w.Event.Seq = e.ByOperator, uint64(e.Seq)
 		if e.Policy != 0 {
 			w.Event.Policy = wirePolicy(e.Policy)
 		}
@@ -185,7 +193,7 @@ func (c *Conversation) clone() Conversation {
 	d := *c
 	d.Held, d.Members, d.Doubt = slices.Clone(c.Held), slices.Clone(c.Members), slices.Clone(c.Doubt)
 	d.Hidden, d.Lacking, d.Withheld = slices.Clone(c.Hidden), slices.Clone(c.Lacking), slices.Clone(c.Withheld)
-	d.Unseen = slices.Clone(c.Unseen)
+	d.Unseen, d.PinnedMessages = slices.Clone(c.Unseen), slices.Clone(c.PinnedMessages)
 	return d
 }
 

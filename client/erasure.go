@@ -83,7 +83,7 @@ func (e *erasure) apply(store Store, next *Changes) error {
 	}
 	for i := range next.Amendments {
 		if a := &next.Amendments[i]; a.Conversation == e.direct || slices.Contains(e.others, a.Conversation) {
-			a.Reactions = e.reactions(a.Reactions)
+			a.Reactions, a.Annotations = e.reactions(a.Reactions), e.annotations(a.Annotations)
 		}
 	}
 	return nil
@@ -117,6 +117,7 @@ func (e *erasure) rewrite(store Store, id parley.ConversationID) error {
 func (e *erasure) anonymize(m *Message) bool {
 	named := m.From == e.user || slices.Contains(m.Mentions, e.user) ||
 		m.Event != nil && slices.Contains(m.Event.Users, e.user) ||
+		slices.ContainsFunc(m.Annotations, func(a Annotation) bool { return a.names(e.user) }) ||
 		slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.Contains(r.Users, e.user) })
 	until := e.at
 	if m.Event != nil && m.Event.Type == parley.EventLeft {
@@ -129,6 +130,7 @@ func (e *erasure) anonymize(m *Message) bool {
 		m.From = ""
 	}
 	m.Mentions, m.Reactions = e.users(m.Mentions), e.reactions(m.Reactions)
+	m.Annotations = e.annotations(m.Annotations)
 	if m.Event != nil {
 		event := *m.Event
 		event.Users = e.users(event.Users)
@@ -141,6 +143,18 @@ func (e *erasure) reactions(list []Reaction) []Reaction {
 	list = slices.Clone(list)
 	for i := range list {
 		list[i].Users = e.users(list[i].Users)
+	}
+	return list
+}
+
+func (e *erasure) annotations(list []Annotation) []Annotation {
+	list = slices.Clone(list)
+	for i := range list {
+		a := &list[i]
+		a.Tallies = slices.Clone(a.Tallies)
+		for j := range a.Tallies {
+			a.Tallies[j].Users = e.users(a.Tallies[j].Users)
+		}
 	}
 	return list
 }

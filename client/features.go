@@ -12,6 +12,7 @@ import (
 const (
 	FeatureCards    = "cards"
 	FeatureControls = "controls" // and mentioning everyone
+	FeaturePins     = "pins"
 )
 
 // Features returns what the server offered at the latest connection. It is not known before the first one since Open.
@@ -23,25 +24,34 @@ func (c *Client) Features() (features []string, known bool) {
 
 // unsupported refuses the use of a feature that the server is known to lack: it would skip the fields and report success.
 // c.mu is held.
-func (c *Client) unsupported(cards, controls bool) *Refusal {
-	var lacking string
-	switch {
-	case c.welcome == nil:
-		return nil
-	case cards && !slices.Contains(c.welcome.Features, FeatureCards):
-		lacking = FeatureCards
-	case controls && !slices.Contains(c.welcome.Features, FeatureControls):
-		lacking = FeatureControls
-	default:
-		return nil
+func (c *Client) unsupported(features ...string) *Refusal {
+	for _, feature := range features {
+		if c.welcome != nil && !slices.Contains(c.welcome.Features, feature) {
+			return &Refusal{Code: parley.Unsupported, Message: fmt.Sprintf("the server lacks the feature %q; upgrade it", feature)}
+		}
 	}
-	return &Refusal{Code: parley.Unsupported, Message: fmt.Sprintf("the server lacks the feature %q; upgrade it", lacking)}
+	return nil
 }
 
 func (c *Client) unsupportedDraft(x *Extras) *Refusal {
-	return c.unsupported(x.Card != "", x.MentionsEveryone)
+	var needed []string
+	if x.Card != "" {
+		needed = append(needed, FeatureCards)
+	}
+	if x.MentionsEveryone {
+		needed = append(needed, FeatureControls)
+	}
+	return c.unsupported(needed...)
 }
 
 func (c *Client) unsupportedCall(q *wire.Request) *Refusal {
-	return c.unsupported(q.Edit != nil && q.Edit.Card != nil, q.Control != nil || q.Silence != nil)
+	switch {
+	case q.Edit != nil && q.Edit.Card != nil:
+		return c.unsupported(FeatureCards)
+	case q.Control != nil, q.Silence != nil:
+		return c.unsupported(FeatureControls)
+	case q.PinnedMessages != nil, q.Annotate.GetType() == wire.AnnotationType_ANNOTATION_PIN:
+		return c.unsupported(FeaturePins)
+	}
+	return nil
 }

@@ -37,6 +37,8 @@ type Message struct {
 	Deleted   bool           // for everyone: nothing is left of what it said
 	Reactions []Reaction
 
+	Annotations []Annotation `json:",omitempty"` // at most one of each type
+
 	// Failed marks a streamed reply that ended incomplete or empty; see Client.RetryReply. An edit clears it.
 	Failed bool `json:",omitempty"`
 }
@@ -98,6 +100,7 @@ type SystemEvent struct {
 
 	Policy parley.Policy
 	Timer  time.Duration // of parley.EventTimer; 0: messages stay
+	Seq    parley.Seq    `json:",omitempty"` // the message of parley.EventPinned and parley.EventUnpinned
 
 	ByOperator bool // the application's backend made the change, not a user
 }
@@ -142,6 +145,9 @@ type Conversation struct {
 
 	BackendOwned bool            `json:",omitempty"` // the backend created it for itself, and it needs no owner
 	Controls     parley.Controls `json:",omitzero"`
+
+	// PinnedMessages has the latest pin first. Client.PinnedMessages fetches the messages.
+	PinnedMessages []parley.Seq `json:",omitempty"`
 
 	// May is what the user may do now, or 0 if the server does not say. While they are silenced, SilencedUntil is set.
 	// At that time MayAfterSilence replaces May, and Changed reports it.

@@ -198,6 +198,9 @@ func dropUnasked(q *wire.Request, m *wire.ServerMessage) {
 	if q.Edits == nil {
 		m.Edits = nil
 	}
+	if q.PinnedMessages == nil {
+		m.MessageList = nil
+	}
 	if q.List == nil {
 		m.ListPage = nil
 	}
@@ -234,6 +237,8 @@ func (s *session) Reply(q *wire.Request, m *wire.ServerMessage) bool {
 		return s.holdReply(q.Amendments.Conversation, q, m)
 	case m.Edits != nil:
 		return s.holdReply(q.Edits.Conversation, q, m)
+	case m.MessageList != nil && q.PinnedMessages != nil:
+		return s.holdReply(q.PinnedMessages.Conversation, q, m)
 	case m.Error == nil && q.Delete != nil:
 		return s.holdReply(q.Delete.Conversation, q, m)
 	}

@@ -23,6 +23,7 @@ func messagesOf(m *wire.ServerMessage) iter.Seq[*wire.Message] {
 				return
 			}
 		}
+		slices.Values(m.MessageList.GetMessages())(yield)
 	}
 }
 
