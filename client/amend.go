@@ -84,6 +84,11 @@ func (c *Client) amend(ctx context.Context, id parley.ConversationID, q *wire.Re
 		}
 		return err
 	}
+	return c.fetchAmendments(ctx, id, seqs...)
+}
+
+// fetchAmendments brings held messages up to date.
+func (c *Client) fetchAmendments(ctx context.Context, id parley.ConversationID, seqs ...parley.Seq) error {
 	ask := func() *wire.Request {
 		g := &wire.GetAmendments{Conversation: id[:], From: uint64(slices.Min(seqs)), To: uint64(slices.Max(seqs))}
 		if v := c.conversations[id]; v != nil && !id.IsChannel() {

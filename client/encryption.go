@@ -178,6 +178,8 @@ func (s *session) leaks(q *wire.Request) bool {
 		conversation = q.Edit.Conversation
 	case q.React != nil && q.React.Emoji != "":
 		conversation = q.React.Conversation
+	case q.Annotate.GetType() == wire.AnnotationType_ANNOTATION_VOTE:
+		conversation = q.Annotate.Conversation
 	case q.Upload != nil:
 		conversation = q.Upload.Conversation
 	}

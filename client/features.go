@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/card"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -13,6 +14,7 @@ const (
 	FeatureCards    = "cards"
 	FeatureControls = "controls" // and mentioning everyone
 	FeaturePins     = "pins"
+	FeaturePolls    = "polls"
 )
 
 // Features returns what the server offered at the latest connection. It is not known before the first one since Open.
@@ -38,6 +40,9 @@ func (c *Client) unsupportedDraft(x *Extras) *Refusal {
 	if x.Card != "" {
 		needed = append(needed, FeatureCards)
 	}
+	if x.CardType() == card.Poll {
+		needed = append(needed, FeaturePolls)
+	}
 	if x.MentionsEveryone {
 		needed = append(needed, FeatureControls)
 	}
@@ -52,6 +57,8 @@ func (c *Client) unsupportedCall(q *wire.Request) *Refusal {
 		return c.unsupported(FeatureControls)
 	case q.PinnedMessages != nil, q.Annotate.GetType() == wire.AnnotationType_ANNOTATION_PIN:
 		return c.unsupported(FeaturePins)
+	case q.Voters != nil, q.Annotate != nil:
+		return c.unsupported(FeaturePolls)
 	}
 	return nil
 }

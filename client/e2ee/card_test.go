@@ -88,7 +88,7 @@ func TestCardsSurviveLinkAndBackup(t *testing.T) {
 }
 
 func TestMalformedCardIsOmitted(t *testing.T) {
-	for card, kept := range map[string]bool{offer: true, `{"type":"poll"}`: true, "[": false, `{"type":"location"}`: false} {
+	for card, kept := range map[string]bool{offer: true, `{"type":"later"}`: true, "[": false, `{"type":"location"}`: false} {
 		c := &wire.Content{Type: wire.ContentType_CONTENT_MESSAGE, Kind: wire.Kind_KIND_TEXT, Text: "text", Card: card}
 		if err := checkContent(c); err != nil || (cardOf(c) != "") != kept {
 			t.Errorf("%s is shown as %q: %v", card, cardOf(c), err)

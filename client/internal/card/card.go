@@ -27,8 +27,9 @@ func Check(card string) error {
 		return nil
 	}
 	name, err := parse(card)
-	if err == nil && name != Location && (len(name) > typeMax || !applicationType.MatchString(name)) {
-		return bad("the card's type is %.80q; use location, or a name with a dot of up to %d characters, such as shop.offer", name, typeMax)
+	if err == nil && name != Location && name != Poll && (len(name) > typeMax || !applicationType.MatchString(name)) {
+		return bad("the card's type is %.80q; use location, poll, or a name with a dot of up to %d characters, such as shop.offer",
+			name, typeMax)
 	}
 	return err
 }
@@ -56,7 +57,28 @@ func parse(card string) (name string, err error) {
 	if name == Location && !(within(members["latitude"], 90) && within(members["longitude"], 180)) {
 		return "", bad("a location needs a latitude from -90 to 90 and a longitude from -180 to 180")
 	}
+	if name == Poll {
+		_, err = parsePoll(card)
+	}
+	if err != nil {
+		return "", err
+	}
 	return name, nil
+}
+
+// decode reads a card's members by their exact names. A struct would also match other letter cases,
+// so this SDK could show another card than the others do.
+func decode(card string, into map[string]any) error {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal([]byte(card), &members); err != nil {
+		return bad("the card is not a JSON object")
+	}
+	for name, field := range into {
+		if value := members[name]; value != nil && json.Unmarshal(value, field) != nil {
+			return bad("the card's %s cannot be %.80s", name, value)
+		}
+	}
+	return nil
 }
 
 func within(value any, limit float64) bool {
