@@ -12,12 +12,12 @@ import (
 // amendRetries is how often an edit or reaction is encrypted again before the client backs off.
 const amendRetries = 5
 
-// amend encrypts and sends an edit or a reaction.
+// amend encrypts and sends an edit, a reaction, a vote or a poll's closing.
 func (w *worker) amend(q *wire.Request) (*wire.ServerMessage, error) {
 	for attempt := 1; ; attempt++ {
 		out, err := w.sealAmendment(q)
 		if errors.Is(err, ErrNotEncrypted) && !permanent(err) {
-			out, err = &wire.Request{Edit: q.Edit, React: q.React}, nil
+			out, err = &wire.Request{Edit: q.Edit, React: q.React, Annotate: q.Annotate}, nil
 		}
 		if err != nil {
 			return nil, err
@@ -30,7 +30,7 @@ func (w *worker) amend(q *wire.Request) (*wire.ServerMessage, error) {
 		if w.loaded && !temporary(err) {
 			err = errors.Join(err, w.update(func(c *change) error {
 				if d := digestOf(c.state.Amend); err != nil && !c.w.repeated {
-					c.remove(c.key(tableMessage, seqField(max(q.Edit.GetSeq(), q.React.GetSeq())), d[:]))
+					c.remove(c.key(tableMessage, seqField(amendedSeq(q)), d[:]))
 				}
 				c.state.Amend = nil
 				return nil
@@ -40,13 +40,20 @@ func (w *worker) amend(q *wire.Request) (*wire.ServerMessage, error) {
 	}
 }
 
-// sealAmendment returns the encrypted form of an edit or a reaction, and stores its plaintext.
+func amendedSeq(q *wire.Request) uint64 {
+	return max(q.Edit.GetSeq(), q.React.GetSeq(), q.Annotate.GetSeq())
+}
+
+// sealAmendment returns the encrypted form of an amendment, and stores its plaintext.
 func (w *worker) sealAmendment(q *wire.Request) (*wire.Request, error) {
 	if err := w.prepare(); err != nil {
 		return nil, err
 	}
-	seq := max(q.Edit.GetSeq(), q.React.GetSeq())
+	seq := amendedSeq(q)
 	content, err := w.amendmentOf(q, seq)
+	if err == nil && content == nil { // a closing without counts
+		return &wire.Request{Annotate: q.Annotate}, nil
+	}
 	if err == nil {
 		err = checkContent(content)
 	}
@@ -75,11 +82,20 @@ func (w *worker) sealAmendment(q *wire.Request) (*wire.Request, error) {
 	if q.Edit != nil {
 		return &wire.Request{Edit: &wire.Edit{Conversation: w.id[:], Seq: seq, Data: w.state.Amend}}, err
 	}
+	if q.Annotate != nil {
+		return &wire.Request{Annotate: &wire.Annotate{Conversation: w.id[:], Seq: seq, Type: q.Annotate.Type, Data: w.state.Amend}}, err
+	}
 	return &wire.Request{React: &wire.React{Conversation: w.id[:], Seq: seq, Data: w.state.Amend}}, err
 }
 
-// amendmentOf returns the content of an edit or a reaction, which names its message by digest.
+// amendmentOf returns the content of an amendment, which names its message by digest.
 func (w *worker) amendmentOf(q *wire.Request, seq uint64) (*wire.Content, error) {
+	switch q.Annotate.GetType() {
+	case wire.AnnotationType_ANNOTATION_VOTE:
+		return w.voteOf(q.Annotate)
+	case wire.AnnotationType_ANNOTATION_CLOSED:
+		return w.closingOf(seq)
+	}
 	if seq > w.state.Seq {
 		if err := w.catchUp(); err != nil {
 			return nil, err

@@ -143,6 +143,7 @@ func (c *change) verdict(seq uint64, p *plaintext, key []byte, r *request) (mls.
 		return decision, nil, err
 	}
 	m := &wire.ArchiveMessage{Seq: seq, At: p.At, Sender: p.Sender, Digest: p.Digest, Content: parseContent(p.Content)}
+	m.Annotations = onlyBy(p.Sender, c.annotationRecords(seq))
 	if edit, content := c.plaintext(seq, p.Edit); p.Edit != nil && content != nil {
 		m.Amendments = []*wire.ArchiveAmendment{{Sender: edit.Sender, Digest: p.Edit, Content: content}}
 	}
@@ -198,6 +199,7 @@ func (c *change) fillWanted(user mls.UserHash, m *wire.ArchiveMessage) bool {
 	}
 	// The author vouches only for their own words.
 	m.Sender, m.At = x.Sender, x.At
+	m.Annotations = onlyBy(x.Sender, m.Annotations)
 	m.Amendments = slices.DeleteFunc(m.Amendments, func(a *wire.ArchiveAmendment) bool {
 		return a.Content.Type != wire.ContentType_CONTENT_EDIT || !bytes.Equal(a.Sender, x.Sender)
 	})

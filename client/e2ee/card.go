@@ -8,14 +8,28 @@ import (
 
 // cardOf omits a malformed card. Its message stays readable, as it is on devices that know no cards.
 func cardOf(c *wire.Content) string {
-	if card.Type(c.Card) == "" {
+	if card.Type(c.GetCard()) == "" || isAnonymousPoll(c.Card) {
 		return ""
 	}
 	return c.Card
 }
 
+// isAnonymousPoll reports a poll that cannot keep its promise, because every member's device sees each vote's sender.
+func isAnonymousPoll(encoded string) bool {
+	terms := card.PollOf(encoded)
+	return terms != nil && terms.Anonymous
+}
+
+// changesPoll reports an edit from or to a poll, which would change the meaning of votes.
+func changesPoll(before, after string) bool {
+	return card.Type(before) == card.Poll || card.Type(after) == card.Poll
+}
+
 // editOf returns the content of an edit. That replaces the whole of the current content, so it repeats what the request keeps.
 func editOf(q *wire.Edit, current *wire.Content, target []byte) (*wire.Content, error) {
+	if changesPoll(current.Card, q.GetCard()) {
+		return nil, refuse(parley.NotAllowed, "a poll cannot be edited, and an edit cannot add one")
+	}
 	c := &wire.Content{Type: wire.ContentType_CONTENT_EDIT, Kind: current.Kind, Text: q.Text, Data: q.Data, Card: q.GetCard(), Target: target}
 	if q.Card == nil {
 		c.Card = cardOf(current)

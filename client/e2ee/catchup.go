@@ -16,7 +16,7 @@ import (
 const partMax = 16 << 20
 
 func (w *worker) fetchLog(from uint64, welcome bool) (*wire.GroupLog, error) {
-	q := &wire.GetGroupLog{Conversation: w.id[:], From: from, Welcome: welcome, Notes: w.s.notes.Load()}
+	q := &wire.GetGroupLog{Conversation: w.id[:], From: from, Welcome: welcome, Notes: w.s.notes.Load(), Annotations: true}
 	return call(w.s, &wire.Request{GroupLog: q}, (*wire.ServerMessage).GetGroupLog)
 }
 
@@ -298,7 +298,7 @@ func (c *change) readMessage(m *wire.Message) error {
 	return err
 }
 
-// readAmendments decrypts and stores edits, reactions and notes. Invalid ones are ignored.
+// readAmendments decrypts and stores edits, reactions, annotations and notes. Invalid ones are ignored.
 func (c *change) readAmendments(entries []*wire.Entry) error {
 	for _, e := range entries {
 		c.state.Entry = max(c.state.Entry, e.Number)
@@ -326,6 +326,8 @@ func (c *change) readAmendments(entries []*wire.Entry) error {
 			continue
 		}
 		switch {
+		case isAnnotation(content) && isUser(e.From, p.Sender):
+			c.keepAnnotations(e.Seq, &wire.ArchiveAmendment{Sender: p.Sender, Digest: d[:], Content: content, At: e.At})
 		case content.Type == wire.ContentType_CONTENT_REACTION,
 			content.Type == wire.ContentType_CONTENT_EDIT && message == nil && e.Seq > c.state.Since: // its message may still come
 			c.keep(e.Seq, d[:], p)

@@ -63,7 +63,9 @@ func checkContent(c *wire.Content) error {
 		return refuse(parley.BadRequest, "only a message can have attachments")
 	case c.Type == wire.ContentType_CONTENT_REACTION && (c.Text == "" || len(c.Text) > emojiMax):
 		return refuse(parley.TooLarge, "emoji is %d bytes, must be 1 to %d", len(c.Text), emojiMax)
-	case c.Type == wire.ContentType_CONTENT_REACTION:
+	case isAnnotation(c) && (len(c.Data) > closingMax || len(c.Target) != len(digest{})):
+		return refuse(parley.BadRequest, "a vote or a poll's closing is malformed")
+	case c.Type == wire.ContentType_CONTENT_REACTION, isAnnotation(c):
 		return nil
 	case c.Kind < wire.Kind_KIND_TEXT || c.Kind > wire.Kind_KIND_CIPHERTEXT:
 		return refuse(parley.BadRequest, "clients cannot send messages of kind %d", c.Kind)

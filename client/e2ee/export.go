@@ -242,6 +242,11 @@ func (t *txn) record(seq uint64) *wire.ArchiveMessage {
 		d := key[keyFields+8:]
 		stored, content := t.plaintext(seq, d)
 		a := &wire.ArchiveAmendment{Sender: stored.Sender, Digest: d, Content: content}
+		if isAnnotation(content) {
+			a.At = stored.At
+			m.Annotations = append(m.Annotations, a)
+			continue
+		}
 		size += a.SizeVT()
 		switch {
 		case p == nil && content.GetType() == wire.ContentType_CONTENT_EDIT: // its message may have a timer

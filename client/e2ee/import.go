@@ -139,6 +139,11 @@ func checkRecord(m *wire.ArchiveMessage) error {
 			return err
 		}
 	}
+	for _, a := range m.Annotations { // fill skips the types of later versions
+		if len(a.Sender) != len(mls.UserHash{}) || len(a.Digest) != len(digest{}) {
+			return errors.New("an annotation's sender or digest is malformed")
+		}
+	}
 	if m.Content == nil {
 		return nil
 	}
@@ -399,6 +404,7 @@ func (c *change) fill(m *wire.ArchiveMessage) (filled bool) {
 		}
 		c.keepMessage(m.Seq, p, m.Content, false)
 	}
+	c.keepAnnotations(m.Seq, m.Annotations...)
 	var edit []byte
 	for _, a := range m.Amendments {
 		fresh := c.getBytes(c.key(tableMessage, seqField(m.Seq), a.Digest)) == nil

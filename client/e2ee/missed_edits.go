@@ -8,7 +8,7 @@ import (
 )
 
 // An archive lacks the edits that came after it was written, and a new device cannot decrypt them. It therefore asks for
-// those messages although it has their earlier text, because a resend includes the latest edit.
+// those messages although it has their earlier text, because a resend includes the latest edit. The same holds for a poll's closing.
 
 // editsDue waits for the join, because every edit after it can be decrypted.
 func (w *worker) editsDue() bool { return w.state.Imported && w.joined() && !w.s.importing.Load() }
@@ -19,7 +19,7 @@ func (w *worker) askForEdits() error {
 		return nil
 	}
 	err := w.eachAmendments(1, w.state.Top, 0, func(page *wire.Amendments) error {
-		edits := slices.DeleteFunc(page.Amendments, func(a *wire.Amendment) bool { return a.Body == nil || a.Deleted })
+		edits := slices.DeleteFunc(page.Amendments, func(a *wire.Amendment) bool { return authorsChange(a) == nil })
 		if len(edits) == 0 {
 			return nil
 		}
@@ -28,7 +28,7 @@ func (w *worker) askForEdits() error {
 		}
 		return w.update(func(c *change) error {
 			for _, a := range edits {
-				c.wantEdit(a.Seq, digestOf(a.Body.Data))
+				c.wantEdit(a.Seq, digest(authorsChange(a)))
 			}
 			return c.askAgain() // so that a decline from before the import does not end these requests
 		})
@@ -37,6 +37,18 @@ func (w *worker) askForEdits() error {
 		return err
 	}
 	return w.set(func(st *state) { st.Imported = false })
+}
+
+// authorsChange returns the digest of a message's latest edit or of its poll's closing, or nil.
+func authorsChange(a *wire.Amendment) []byte {
+	switch {
+	case a.Deleted:
+		return nil
+	case a.Body == nil:
+		return closingDigest(a.Annotations)
+	}
+	d := digestOf(a.Body.Data)
+	return d[:]
 }
 
 // wantEdit asks for a readable message unless it has the edit with a digest.

@@ -31,6 +31,7 @@ func (w *worker) reader(t *txn) reader {
 
 func (r reader) message(m *wire.Message, preview bool) {
 	m.Reactions = r.reactions(m.Seq, m.Reactions)
+	m.Annotations = r.annotations(m.Seq, m.Annotations)
 	if m.Seq < r.since {
 		return
 	}
@@ -137,6 +138,9 @@ func (r reader) amended(seq uint64, d []byte, t wire.ContentType) (*plaintext, *
 		t == wire.ContentType_CONTENT_EDIT && (original == nil || c.Kind != original.Kind || !bytes.Equal(p.Sender, message.Sender)) {
 		return nil, nil
 	}
+	if t == wire.ContentType_CONTENT_EDIT && changesPoll(original.Card, c.Card) {
+		return nil, nil
+	}
 	return p, c
 }
 
@@ -151,6 +155,9 @@ func (r reader) latestEdit(seq uint64, d digest) *wire.Content {
 
 func (r reader) amendment(a *wire.Amendment) {
 	a.Reactions = r.reactions(a.Seq, a.Reactions)
+	if a.Seq >= r.since {
+		a.Annotations, a.Own = r.annotations(a.Seq, a.Annotations), wire.AnnotationType_ANNOTATION_VOTE
+	}
 	if d := sealedEmoji(a.Emoji); d != nil || a.Seq >= r.since {
 		// The client reads from By and Emoji which reaction is the user's own.
 		p, c := r.amended(a.Seq, d, wire.ContentType_CONTENT_REACTION)

@@ -119,7 +119,7 @@ type plaintext struct {
 	Sender  []byte `json:",omitempty"` // user hash
 	Content []byte `json:",omitempty"` // a wire.Content; empty if the message is invalid
 
-	// Of a message.
+	// Of a message. A vote or a closing has At too.
 	At     int64  `json:",omitempty"`
 	Digest []byte `json:",omitempty"`
 	Edit   []byte `json:",omitempty"` // the digest of its latest valid edit

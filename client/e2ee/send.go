@@ -196,6 +196,8 @@ func (c *change) sealDrafts(attempts []*attempt) error {
 		err := refuse(parley.NoMedia, "this device has no key for an attachment; upload it again")
 		if s.Streaming {
 			err = refuse(parley.Encrypted, "an encrypted conversation takes only the final text of a streamed reply")
+		} else if isAnonymousPoll(s.Card) {
+			err = refuse(parley.Encrypted, "a poll in an encrypted conversation cannot be anonymous")
 		} else if !slices.Contains(content.Files, nil) {
 			err = checkContent(content)
 		}

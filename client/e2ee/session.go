@@ -165,6 +165,8 @@ func written(q *wire.Request) (parley.ConversationID, bool) {
 		return encryptable(q.Edit.Conversation)
 	case q.React != nil && q.React.Emoji != "":
 		return encryptable(q.React.Conversation)
+	case q.Annotate != nil && q.Annotate.Type != wire.AnnotationType_ANNOTATION_PIN:
+		return encryptable(q.Annotate.Conversation)
 	}
 	return parley.ConversationID{}, false
 }
@@ -172,6 +174,11 @@ func written(q *wire.Request) (parley.ConversationID, bool) {
 func (s *session) Request(q *wire.Request) bool {
 	if id, ok := encryptable(q.Describe.GetConversation()); ok && q.Describe.Encrypt {
 		s.setPlain(id, false) // the caller may give up before the reply
+	}
+	if id, ok := encryptable(q.Voters.GetConversation()); ok && !s.isPlain(id) {
+		w := s.worker(id)
+		w.answer(q, func() (*wire.ServerMessage, error) { return w.voters(q.Voters) })
+		return true
 	}
 	id, ok := written(q)
 	if !ok || s.isPlain(id) {

@@ -98,7 +98,8 @@ func (c *change) skipOwn() {
 func (w *worker) behind(m *wire.ServerMessage) bool {
 	behind := m.Edits != nil
 	for message := range messagesOf(m) {
-		behind = behind || message.Seq > w.state.Seq || message.EditedAt != 0 || len(message.Reactions) > 0
+		behind = behind || message.Seq > w.state.Seq || message.EditedAt != 0 || len(message.Reactions) > 0 ||
+			slices.ContainsFunc(message.Annotations, sealedAnnotation)
 	}
 	for a := range amendmentsOf(m) {
 		behind = behind || !a.Deleted
