@@ -15,6 +15,8 @@ const (
 	FeatureControls = "controls" // and mentioning everyone
 	FeaturePins     = "pins"
 	FeaturePolls    = "polls"
+
+	FeatureLinkPreviews = "link_previews" // the fetcher of Client.PreviewLink
 )
 
 // Features returns what the server offered at the latest connection. It is not known before the first one since Open.

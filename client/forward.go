@@ -17,7 +17,7 @@ import (
 const forwardMax = 1 << 30
 
 // Forward puts a copy of a message, marked as forwarded, into the outbox of another conversation.
-// The copy has the body, the files and a location, but no other card and nothing that points to the source. A message that is
+// The copy has the body, the files and a location or link, but no other card and nothing that points to the source. A message that is
 // deleted or not there is ErrUnknown. One that is still streaming, or is neither text nor an
 // attachment, is parley.BadRequest.
 //
@@ -29,7 +29,7 @@ func (c *Client) Forward(ctx context.Context, from parley.ConversationID, seq pa
 		return Draft{}, err
 	}
 	extras := Extras{Forwarded: true, Markdown: m.Markdown}
-	if m.CardType() == card.Location {
+	if m.CardType() == card.Location || m.Link() != nil {
 		extras.Card = m.Card
 	}
 	return c.sendCopy(ctx, m, to, extras)

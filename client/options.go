@@ -17,7 +17,7 @@ type Options struct {
 	URL string
 
 	// Token returns the token to log in with. It is called before each
-	// connection, and shortly before the token of one expires; it may go and fetch
+	// connection, and shortly before the token of one expires, and by PreviewLink; it may go and fetch
 	// one. An error is tried again later, and so is a token that the server refused
 	// and that is given again. Another one that is refused too stops the client.
 	Token func(ctx context.Context) (string, error)

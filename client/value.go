@@ -57,7 +57,7 @@ type Extras struct {
 	// conversation is watched, its body grows with each Amended event.
 	Streaming bool `json:",omitempty"`
 
-	// Card is a JSON object of at most parley.CardMax bytes, or empty. Its "type" is "location" or a name with a dot, such as
+	// Card is a JSON object of at most parley.CardMax bytes, or empty. Its "type" is "location", "link", "poll" or a name with a dot, such as
 	// "shop.offer". The body must make sense without it. Any member can send any card, so trust only that of a notice.
 	Card string `json:",omitempty"`
 

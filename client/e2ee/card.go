@@ -33,6 +33,9 @@ func editOf(q *wire.Edit, current *wire.Content, target []byte) (*wire.Content, 
 	c := &wire.Content{Type: wire.ContentType_CONTENT_EDIT, Kind: current.Kind, Text: q.Text, Data: q.Data, Card: q.GetCard(), Target: target}
 	if q.Card == nil {
 		c.Card = cardOf(current)
+		if card.Type(c.Card) == card.Link && card.PreviewIn(c.Card, []byte(c.Text)) == nil {
+			c.Card = "" // a preview goes with its link
+		}
 	} else if len(q.Text)+len(q.Data) == 0 {
 		c.Text, c.Data = current.Text, current.Data
 	}

@@ -27,8 +27,8 @@ func Check(card string) error {
 		return nil
 	}
 	name, err := parse(card)
-	if err == nil && name != Location && name != Poll && (len(name) > typeMax || !applicationType.MatchString(name)) {
-		return bad("the card's type is %.80q; use location, poll, or a name with a dot of up to %d characters, such as shop.offer",
+	if err == nil && name != Location && name != Poll && name != Link && (len(name) > typeMax || !applicationType.MatchString(name)) {
+		return bad("the card's type is %.80q; use location, poll, link, or a name with a dot of up to %d characters, such as shop.offer",
 			name, typeMax)
 	}
 	return err
@@ -57,7 +57,10 @@ func parse(card string) (name string, err error) {
 	if name == Location && !(within(members["latitude"], 90) && within(members["longitude"], 180)) {
 		return "", bad("a location needs a latitude from -90 to 90 and a longitude from -180 to 180")
 	}
-	if name == Poll {
+	switch name {
+	case Link:
+		_, err = parseLink(card)
+	case Poll:
 		_, err = parsePoll(card)
 	}
 	if err != nil {
