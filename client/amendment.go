@@ -64,7 +64,7 @@ func (a *Amendment) Lay(m *Message) bool {
 	m.Annotations = a.annotationsAfter(m)
 	switch {
 	case a.Deleted:
-		m.Body, m.Extras, m.EditedAt, m.Unreadable = nil, Extras{}, time.Time{}, ""
+		m.Body, m.Extras, m.EditedAt, m.Unreadable = nil, Extras{Thread: m.Thread, ThreadOnly: m.ThreadOnly}, time.Time{}, ""
 		m.Notice, m.Silent, m.Failed = false, false, false // as in the server's history
 	case a.Body != nil && m.Unreadable == "":
 		m.Body, m.Card, m.EditedAt, m.Streaming, m.Failed = a.Body, a.Card, a.EditedAt, false, a.Failed
@@ -114,6 +114,9 @@ func (c *Client) pushedAmendment(s *session, w *wire.Amendment) {
 	v.Amended = max(v.Amended, a.Version)
 	v.behind = v.behind || !s.synced
 	s.amended[v] = true
+	if w.Thread > 0 {
+		v.replied(a.Version)
+	}
 	c.lay(v, a)
 	c.save(v)
 	c.wantPull(v)
@@ -177,6 +180,7 @@ func (c *Client) hide(v *conversation, r parley.SeqRange) {
 		v.Hidden = ranges(v.Hidden).add(r)
 		c.dropUnseen(v, r)
 		c.dropPins(v, r)
+		c.refreshRoots(v, r)
 		c.tellAmended(v, r)
 	}
 }

@@ -18,6 +18,8 @@ type Annotation struct {
 	Count      int     `json:",omitempty"` // the users who have a value
 	Tallies    []Tally `json:",omitempty"` // by option; later options have no votes
 	Incomplete bool    `json:",omitempty"` // this device cannot decrypt some values
+
+	Thread *ThreadSummary `json:",omitempty"` // of parley.AnnotationThread
 }
 
 // Tally is the votes for one option.
@@ -43,6 +45,7 @@ func (a *Amendment) annotationsAfter(m *Message) []Annotation {
 	}
 	for i := range all {
 		known, _ := m.annotation(all[i].Type)
+		all[i].Thread = known.Thread
 		if all[i].Type != a.Own {
 			all[i].Mine = known.Mine
 		}
@@ -52,7 +55,8 @@ func (a *Amendment) annotationsAfter(m *Message) []Annotation {
 
 // names reports whether an annotation has a user's name.
 func (a Annotation) names(user string) bool {
-	return slices.ContainsFunc(a.Tallies, func(t Tally) bool { return slices.Contains(t.Users, user) })
+	return slices.ContainsFunc(a.Tallies, func(t Tally) bool { return slices.Contains(t.Users, user) }) ||
+		a.Thread != nil && slices.Contains(a.Thread.Authors, user)
 }
 
 // annotate sets an annotation, or removes it if the value is empty.
@@ -70,6 +74,9 @@ func annotationsOf(list []*wire.Annotation) (all []Annotation) {
 		for _, t := range w.Tallies {
 			a.Tallies = append(a.Tallies, Tally{Count: int(t.Count), Users: textsOf(t.Users)})
 		}
+		if w.Thread != nil {
+			a.Thread = new(summaryOf(w.Thread))
+		}
 		all = append(all, a)
 	}
 	return all
@@ -81,6 +88,7 @@ func wireAnnotations(all []Annotation) (list []*wire.Annotation) {
 		for _, t := range a.Tallies {
 			w.Tallies = append(w.Tallies, &wire.Tally{Count: uint32(t.Count), Users: t.Users})
 		}
+		w.Thread = wireSummary(a.Thread)
 		list = append(list, w)
 	}
 	return list

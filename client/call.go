@@ -188,7 +188,8 @@ func (c *Client) tellRead(ctx context.Context, id parley.ConversationID) error {
 		if v.Incarnation == c.meta.Incarnation {
 			read = v.Marks.Read
 		}
-		return &wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{{Conversation: id[:], Read: uint64(read)}}}}
+		mark := &wire.Mark{Conversation: id[:], Read: uint64(read), TimelineOnly: v.TimelineOnly}
+		return &wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{mark}}}
 	}
 	return c.callAs(ctx, ask, true, func(*wire.ServerMessage) {
 		if c.conversations[id] == v {

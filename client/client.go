@@ -64,6 +64,8 @@ type Client struct {
 	stopTold   bool
 	isClosed   bool
 	loggedOut  bool // Close empties the stores
+
+	threadMarked map[*conversation]bool // with ThreadMarks
 }
 
 // pending gathers what happened since the last Apply, so that all of it costs
@@ -113,6 +115,7 @@ func Open(o Options) (*Client, error) {
 		drafts:        make(map[uint64]*draft),
 		unmarked:      make(map[*conversation]bool),
 		silenced:      make(map[*conversation]bool),
+		threadMarked:  make(map[*conversation]bool),
 		people:        newPeople(),
 		pending:       newPending(1),
 	}
@@ -431,7 +434,7 @@ func (c *Client) settle(deadline time.Time) {
 		c.mu.Lock()
 		s := c.session
 		idle := s == nil || c.meta.Restoring || c.stopErr != nil ||
-			s.sends == 0 && !c.sendable() && s.acknowledging == 0 && len(c.unmarked)+len(s.unconfirmed)+len(s.gated) == 0
+			s.sends == 0 && !c.sendable() && s.acknowledging == 0 && len(c.unmarked)+len(s.unconfirmed)+len(s.gated)+len(c.threadMarked) == 0
 		c.mu.Unlock()
 		if idle {
 			return

@@ -131,7 +131,7 @@ const mentionsMax = 100
 // tallyOf is what a message adds.
 func (c *Client) tallyOf(m *Message, ordinal uint64) tally {
 	return tally{
-		ordinal: parley.Ordinal(ordinal), counts: m.Kind.Counts(), own: m.From == c.meta.User && m.From != "",
+		ordinal: parley.Ordinal(ordinal), counts: m.Kind.Counts() && !m.ThreadOnly, own: m.From == c.meta.User && m.From != "",
 		names: m.From != c.meta.User && (m.MentionsEveryone || slices.Contains(m.Mentions, c.meta.User)),
 	}
 }
@@ -160,7 +160,7 @@ func (v *conversation) adopt(w *wire.State) {
 	if w.Left {
 		if version == 0 || version >= v.Version {
 			v.Left, v.Role = true, 0
-			v.PinnedMessages = nil
+			v.PinnedMessages, v.UnreadThreads, v.ThreadMarks = nil, nil, nil
 			v.May, v.MayAfterSilence, v.SilencedUntil = v.May&(1<<parley.MayRead), 0, time.Time{}
 			v.Version = max(v.Version, version)
 			v.changed(w.Changed)
@@ -216,6 +216,7 @@ func (v *conversation) adopt(w *wire.State) {
 	}
 	v.MutedUntil = timeOf(w.MutedUntil)
 	v.adoptPins(w.Pins)
+	v.adoptThreads(w.Threads)
 	// What was read here and is not known there yet will take the flag away.
 	v.MarkedUnread = w.MarkedUnread && parley.Seq(w.Read) >= v.Marks.Read
 	v.changed(w.Changed)

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -59,6 +60,7 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 	m.Card, m.MentionsEveryone, m.Notice, m.Silent = strings.Clone(w.Card), w.MentionsEveryone, w.Notice, w.Silent
 	m.Markdown, m.Failed = w.Markdown, w.Failed
 	m.Annotations = annotationsOf(w.Annotations)
+	m.Thread, m.ThreadOnly = parley.Seq(w.Thread), w.ThreadOnly
 	if m.Kind == parley.KindText {
 		m.Body = []byte(w.Text)
 	} else if len(w.Data) > 0 {
@@ -163,7 +165,7 @@ func wireOf(m *Message) *wire.Message {
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: m.Mentions, Media: wireMedia(m.Media), Metadata: m.Metadata,
 		Amended: uint64(m.Amended), EditedAt: microsOf(m.EditedAt), Deleted: m.Deleted, Reactions: wireReactions(m.Reactions),
 		Streaming: m.Streaming, Card: m.Card, MentionsEveryone: m.MentionsEveryone, Notice: m.Notice, Silent: m.Silent,
-		Markdown: m.Markdown, Failed: m.Failed, Annotations: wireAnnotations(m.Annotations),
+		Markdown: m.Markdown, Failed: m.Failed, Annotations: wireAnnotations(m.Annotations), Thread: uint64(m.Thread), ThreadOnly: m.ThreadOnly,
 	}
 	if m.Kind == parley.KindText {
 		w.Text = string(m.Body)
@@ -194,6 +196,7 @@ func (c *Conversation) clone() Conversation {
 	d.Held, d.Members, d.Doubt = slices.Clone(c.Held), slices.Clone(c.Members), slices.Clone(c.Doubt)
 	d.Hidden, d.Lacking, d.Withheld = slices.Clone(c.Hidden), slices.Clone(c.Lacking), slices.Clone(c.Withheld)
 	d.Unseen, d.PinnedMessages = slices.Clone(c.Unseen), slices.Clone(c.PinnedMessages)
+	d.UnreadThreads, d.ThreadMarks = slices.Clone(c.UnreadThreads), maps.Clone(c.ThreadMarks)
 	return d
 }
 
@@ -203,6 +206,7 @@ func sendOf(d *Draft) *wire.Request {
 		Conversation: bytes.Clone(d.Conversation[:]), Stream: uint64(d.Stream), Number: uint32(d.Number), Kind: wire.Kind(d.Kind),
 		ReplyTo: uint64(d.ReplyTo), Forwarded: d.Forwarded, Mentions: d.Mentions, Media: wireMedia(d.Media), Metadata: d.Metadata,
 		Streaming: d.Streaming, Card: d.Card, MentionsEveryone: d.MentionsEveryone, Markdown: d.Markdown,
+		Thread: uint64(d.Thread), ThreadOnly: d.ThreadOnly,
 	}
 	if d.Kind == parley.KindText {
 		s.Text = string(d.Body)

@@ -151,6 +151,10 @@ func (e *erasure) annotations(list []Annotation) []Annotation {
 	list = slices.Clone(list)
 	for i := range list {
 		a := &list[i]
+		if a.Thread != nil {
+			a.Thread = new(*a.Thread)
+			a.Thread.Authors = e.users(a.Thread.Authors)
+		}
 		a.Tallies = slices.Clone(a.Tallies)
 		for j := range a.Tallies {
 			a.Tallies[j].Users = e.users(a.Tallies[j].Users)

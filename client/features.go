@@ -15,6 +15,7 @@ const (
 	FeatureControls = "controls" // and mentioning everyone
 	FeaturePins     = "pins"
 	FeaturePolls    = "polls"
+	FeatureThreads  = "threads"
 
 	FeatureLinkPreviews = "link_previews" // the fetcher of Client.PreviewLink
 )
@@ -45,6 +46,9 @@ func (c *Client) unsupportedDraft(x *Extras) *Refusal {
 	if x.CardType() == card.Poll {
 		needed = append(needed, FeaturePolls)
 	}
+	if x.Thread > 0 {
+		needed = append(needed, FeatureThreads)
+	}
 	if x.MentionsEveryone {
 		needed = append(needed, FeatureControls)
 	}
@@ -61,6 +65,8 @@ func (c *Client) unsupportedCall(q *wire.Request) *Refusal {
 		return c.unsupported(FeaturePins)
 	case q.Voters != nil, q.Annotate != nil:
 		return c.unsupported(FeaturePolls)
+	case q.Thread != nil, q.Threads != nil, q.FollowThread != nil:
+		return c.unsupported(FeatureThreads)
 	}
 	return nil
 }

@@ -49,6 +49,9 @@ func (c *Client) pushedMessage(s *session, w *wire.Message) {
 	if c.take(v, messageOf(id, w), w.Ordinal) {
 		v.heldAsOf(parley.Version(w.Version))
 	}
+	if w.Thread > 0 {
+		v.replied(parley.Version(w.Version))
+	}
 	c.grown(v)
 }
 
@@ -134,6 +137,7 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 		return true // it was taken away before it came
 	}
 	v.count(m.Seq, c.tallyOf(&m, ordinal))
+	v.HasThreads = v.HasThreads || m.Thread > 0
 	if m.From != c.meta.User {
 		v.foreign = max(v.foreign, m.Seq)
 	}

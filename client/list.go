@@ -85,13 +85,14 @@ type Badge struct {
 	Unread        uint64
 	Conversations int // with unread messages, or marked as unread
 	Mentions      int
+	Threads       int `json:",omitempty"` // followed threads with unread replies
 }
 
 // Badge asks for it.
 func (c *Client) Badge(ctx context.Context) (b Badge, err error) {
 	err = c.call(ctx, &wire.Request{Badge: &wire.GetBadge{}}, true, func(m *wire.ServerMessage) {
 		if w := m.Badge; w != nil {
-			b = Badge{Unread: w.Unread, Conversations: int(w.Conversations), Mentions: int(w.Mentions)}
+			b = Badge{Unread: w.Unread, Conversations: int(w.Conversations), Mentions: int(w.Mentions), Threads: int(w.Threads)}
 		}
 	})
 	return b, err

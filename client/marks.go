@@ -26,8 +26,13 @@ const (
 // all that the device has heard of. A lower one than before changes nothing. It
 // is told to the server at once, or when there is a connection again.
 //
-// Any call also stops counting the messages in [Conversation.Unseen] up to that sequence.
+// Any call also stops counting the messages in [Conversation.Unseen] up to that sequence,
+// and reads the threads that have no unread reply after it.
 func (c *Client) MarkRead(id parley.ConversationID, seq parley.Seq) error {
+	return c.markRead(id, seq, false)
+}
+
+func (c *Client) markRead(id parley.ConversationID, seq parley.Seq, timelineOnly bool) error {
 	c.mu.Lock()
 	if err := c.usable(); err != nil {
 		c.mu.Unlock()
@@ -45,6 +50,9 @@ func (c *Client) MarkRead(id parley.ConversationID, seq parley.Seq) error {
 		c.layer.Marked(id, seq)
 	}
 	seen := c.dropUnseen(v, parley.SeqRange{From: 1, To: seq})
+	if !timelineOnly && c.markThreads(v, seq) {
+		seen = true
+	}
 	if seq <= v.Marks.Read && seen {
 		p := c.change()
 		c.mu.Unlock()
@@ -56,6 +64,7 @@ func (c *Client) MarkRead(id parley.ConversationID, seq parley.Seq) error {
 	}
 	// The server takes the flag away as well, and does not always tell this device.
 	v.Marks.Read, v.MarkedUnread = seq, false
+	v.TimelineOnly = timelineOnly
 	if seq == v.Counted { // nothing is unread, whatever happens before the rest is counted
 		v.Counts.ReadOrdinal, v.Counts.OwnAtRead, v.Counts.Gone, v.Mentions = v.Counts.Ordinal, v.Counts.Own, 0, 0
 	}
@@ -119,6 +128,10 @@ func (c *Client) countRead(v *conversation, seq parley.Seq, behind ranges) error
 // others. c.mu is held.
 func (c *Client) dueMarks(of ...*conversation) {
 	for _, v := range of {
+		if len(v.ThreadMarks) > 0 {
+			c.threadMarked[v] = true
+			c.attend(time.Now().Add(marksWait))
+		}
 		if v.mark() != nil {
 			c.unmarked[v] = true
 		}
@@ -156,7 +169,9 @@ func (v *conversation) mark() *wire.Mark {
 		return nil
 	}
 	id := v.ID
-	return &wire.Mark{Conversation: id[:], Delivered: uint64(max(v.durable, known.Delivered)), Read: uint64(v.Marks.Read)}
+	return &wire.Mark{
+		Conversation: id[:], Delivered: uint64(max(v.durable, known.Delivered)), Read: uint64(v.Marks.Read), TimelineOnly: v.TimelineOnly,
+	}
 }
 
 // sendMarks sends the marks that the server does not know. They normally go without a request ID,
@@ -165,6 +180,7 @@ func (v *conversation) mark() *wire.Mark {
 // SDK, a timer sends that request even without new marks, because Conversation.Confirmed is public
 // and must catch up. c.mu is held.
 func (c *Client) sendMarks(s *session) {
+	c.sendThreadMarks(s)
 	if s.acknowledging > 0 || c.meta.Restoring || len(c.unmarked)+len(s.unconfirmed) == 0 {
 		return
 	}
@@ -227,7 +243,9 @@ func (c *Client) confirmMarks(s *session) {
 	marks := make([]*wire.Mark, 0, len(s.unconfirmed))
 	for v := range s.unconfirmed {
 		id := v.ID
-		marks = append(marks, &wire.Mark{Conversation: id[:], Delivered: uint64(v.sentMarks.Delivered), Read: uint64(v.sentMarks.Read)})
+		marks = append(marks, &wire.Mark{
+			Conversation: id[:], Delivered: uint64(v.sentMarks.Delivered), Read: uint64(v.sentMarks.Read), TimelineOnly: v.TimelineOnly,
+		})
 	}
 	s.acknowledging++
 	s.ask(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: marks}}, func(m *wire.ServerMessage) {

@@ -114,8 +114,12 @@ func (c *Client) SendWith(id parley.ConversationID, kind parley.Kind, body []byt
 	if err := checkExtras(extras); err != nil {
 		return Draft{}, err
 	}
+	extras, err := c.inThread(id, extras)
+	if err != nil {
+		return Draft{}, err
+	}
 	c.mu.Lock()
-	err := c.usable()
+	err = c.usable()
 	if err == nil && (c.waiting >= c.o.OutboxMax || c.waitingBytes+len(body)+len(extras.Metadata)+len(extras.Card) > c.o.OutboxBytesMax) {
 		err = fmt.Errorf("client: outbox is full (%d drafts): %w", c.waiting, parley.Overloaded)
 	}
@@ -183,7 +187,7 @@ func (c *Client) Draft(id uint64) (Draft, error) {
 	}
 	out := d.Draft
 	if v := c.conversations[d.Conversation]; v != nil && out.Status == Sent {
-		out.Status = v.Tick(out.Seq)
+		out.Status = v.TickOf(Message{Seq: out.Seq, Extras: out.Extras})
 	}
 	return out, nil
 }
@@ -491,6 +495,9 @@ func (c *Client) arrived(l *lane, d *draft, w *wire.Sent) {
 	if c.take(v, m, 0) {
 		v.heldAsOf(parley.Version(w.Version))
 	}
+	if m.Thread > 0 {
+		v.replied(parley.Version(w.Version))
+	}
 	c.grown(v)
 }
 
@@ -639,7 +646,7 @@ func (c *Client) own(m *Message) {
 	changed := m.Deleted || !m.EditedAt.IsZero()
 	is := func(d *draft) bool {
 		// The number of a refused draft is used again, perhaps for the same text alone.
-		extras := d.Code == parley.OK || d.Card == m.Card && d.MentionsEveryone == m.MentionsEveryone
+		extras := d.Code == parley.OK || d.Card == m.Card && d.MentionsEveryone == m.MentionsEveryone && d.Thread == m.Thread
 		return d.Stream == m.Stream && d.Number == m.Number && d.Kind == m.Kind &&
 			(bytes.Equal(d.Body, m.Body) && extras || changed && d.Code != parley.NumberReused)
 	}

@@ -52,7 +52,7 @@ func (c *Client) reset(v *conversation, w *wire.State) {
 		c.lose(v, old, last+1)
 	}
 	next := &conversation{Conversation: Conversation{
-		ID: v.ID, Kind: v.Kind, Title: v.Title, Changed: timeOf(w.Changed),
+		ID: v.ID, Kind: v.Kind, Title: v.Title, Changed: timeOf(w.Changed), HasThreads: v.HasThreads,
 		Tail: min(v.Tail, last), Incarnation: c.meta.Incarnation, EncryptedSince: v.EncryptedSince,
 		Doubt: old.within(parley.SeqRange{From: 1, To: last}), Unseen: ranges(v.Unseen).within(parley.SeqRange{From: 1, To: last}),
 	}}

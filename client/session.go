@@ -70,6 +70,8 @@ type session struct {
 
 	watching bool      // what is watched was told, or is on its way
 	watchAt  time.Time // no retelling before
+
+	markingThreads bool // marks of threads are in flight
 }
 
 // reserve is how many of the requests that the server allows are left for

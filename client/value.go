@@ -66,6 +66,11 @@ type Extras struct {
 
 	// Markdown says that the body of a text message is Markdown. Edits keep it. Older apps and servers ignore it.
 	Markdown bool `json:",omitempty"`
+
+	// Thread is the root of the thread that the message replies in, or 0. With ThreadOnly, the reply is unread only there, and
+	// applications with threads leave it out of the timeline unless the user cannot see the root. A deleted message keeps both.
+	Thread     parley.Seq `json:",omitempty"`
+	ThreadOnly bool       `json:",omitempty"`
 }
 
 // ID identifies the message among all conversations. The REST API calls it message_id.
@@ -148,6 +153,13 @@ type Conversation struct {
 
 	// PinnedMessages has the latest pin first. Client.PinnedMessages fetches the messages.
 	PinnedMessages []parley.Seq `json:",omitempty"`
+
+	// UnreadThreads are the followed threads with unread thread-only replies, which Unread does not count.
+	UnreadThreads []parley.UnreadThread `json:",omitempty"`
+
+	HasThreads   bool                      `json:",omitempty"` // the device has received a reply
+	ThreadMarks  map[parley.Seq]parley.Seq `json:",omitempty"` // the read marks that the server has not confirmed, by root
+	TimelineOnly bool                      `json:",omitempty"` // the latest read mark leaves threads unread
 
 	// May is what the user may do now, or 0 if the server does not say. While they are silenced, SilencedUntil is set.
 	// At that time MayAfterSilence replaces May, and Changed reports it.

@@ -35,6 +35,7 @@ func contentOf(s *wire.Send) *wire.Content {
 	return &wire.Content{
 		Kind: s.Kind, Text: s.Text, Data: s.Data, Metadata: s.Metadata, Card: s.Card, Markdown: s.Markdown,
 		ReplyTo: s.ReplyTo, Forwarded: s.Forwarded, Mentions: s.Mentions, MentionsEveryone: s.MentionsEveryone,
+		Thread: s.Thread, ThreadOnly: s.ThreadOnly,
 	}
 }
 
@@ -42,6 +43,9 @@ func (hook) Size(s *wire.Send) int {
 	c := contentOf(s)
 	if c.ReplyTo > 0 {
 		c.ReplyDigest = make([]byte, len(digest{}))
+	}
+	if c.Thread > 0 {
+		c.ThreadDigest = make([]byte, len(digest{}))
 	}
 	return c.SizeVT() + len(s.Media)*fileOverhead + sealOverhead
 }
@@ -125,6 +129,6 @@ func sameDraft(a, b []byte) bool {
 	if x == nil || y == nil {
 		return false
 	}
-	x.Timer, x.ReplyDigest = y.Timer, y.ReplyDigest
+	x.Timer, x.ReplyDigest, x.ThreadDigest = y.Timer, y.ReplyDigest, y.ThreadDigest
 	return proto.Equal(x, y)
 }

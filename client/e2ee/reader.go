@@ -41,6 +41,7 @@ func (r reader) message(m *wire.Message, preview bool) {
 	m.Card, m.MentionsEveryone, m.Notice, m.Silent = "", false, false, false
 	m.Markdown, m.Failed = false, false
 	if kind == wire.Kind_KIND_SYSTEM {
+		m.Thread, m.ThreadOnly = 0, false
 		return
 	}
 	m.Event = nil
@@ -68,6 +69,9 @@ func (r reader) message(m *wire.Message, preview bool) {
 	m.From, m.Kind, m.Text, m.Data, m.Metadata = from, c.Kind, c.Text, c.Data, c.Metadata
 	m.ReplyTo, m.Forwarded, m.Mentions = r.replyTo(m.Seq, c), c.Forwarded, c.Mentions
 	m.Card, m.MentionsEveryone, m.Markdown = cardOf(c), c.MentionsEveryone, c.Markdown && c.Kind == wire.Kind_KIND_TEXT
+	if !r.inThread(m, c) {
+		m.Thread, m.ThreadOnly = 0, false
+	}
 	for _, f := range c.Files {
 		m.Media = append(m.Media, f.Media)
 	}
@@ -79,6 +83,16 @@ func (r reader) message(m *wire.Message, preview bool) {
 	} else {
 		m.EditedAt = 0
 	}
+}
+
+// inThread reports whether the server has put a message into the thread that its author chose. Otherwise it belongs in the timeline.
+func (r reader) inThread(m *wire.Message, c *wire.Content) bool {
+	if c.Thread == 0 || c.Thread >= m.Seq || m.Thread != c.Thread || m.ThreadOnly != c.ThreadOnly {
+		return false
+	}
+	// The author or this device may be unable to read the root.
+	root := r.digestAt(c.Thread)
+	return len(c.ThreadDigest) == 0 || bytes.Equal(root, c.ThreadDigest) || root == nil && c.Thread > r.since
 }
 
 // whyMissing says whether a message without a record may still be resent. The user's own show as

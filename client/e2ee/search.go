@@ -69,6 +69,7 @@ func (r reader) stored(seq uint64, names map[string]string) *wire.Message {
 		return nil
 	}
 	m := &wire.Message{Seq: seq, At: p.At, From: names[string(p.Sender)], Kind: wire.Kind_KIND_CIPHERTEXT}
+	m.Thread, m.ThreadOnly = c.Thread, c.ThreadOnly
 	if p.Edit != nil {
 		m.EditedAt = p.At // the time of the edit is not stored
 	}

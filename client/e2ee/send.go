@@ -189,7 +189,7 @@ func (c *change) sealDrafts(attempts []*attempt) error {
 	for _, a := range attempts {
 		s := a.draft.Send
 		content := contentOf(s)
-		content.Timer, content.ReplyDigest = c.w.timer, c.digestAt(s.ReplyTo)
+		content.Timer, content.ReplyDigest, content.ThreadDigest = c.w.timer, c.digestAt(s.ReplyTo), c.digestAt(s.Thread)
 		for _, media := range s.Media {
 			content.Files = append(content.Files, c.fileKey(media))
 		}
@@ -234,6 +234,7 @@ func (c *change) sealDrafts(attempts []*attempt) error {
 		a.sealed = &wire.Request{Send: &wire.Send{
 			Conversation: s.Conversation, Stream: s.Stream, Number: s.Number, Kind: wire.Kind_KIND_CIPHERTEXT, Data: ciphertext,
 			ReplyTo: s.ReplyTo, Mentions: s.Mentions, MentionsEveryone: s.MentionsEveryone, Media: s.Media,
+			Thread: s.Thread, ThreadOnly: s.ThreadOnly,
 		}}
 	}
 	return nil

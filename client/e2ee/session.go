@@ -205,7 +205,10 @@ func dropUnasked(q *wire.Request, m *wire.ServerMessage) {
 	if q.Edits == nil {
 		m.Edits = nil
 	}
-	if q.PinnedMessages == nil {
+	if q.Thread == nil {
+		m.ThreadPage = nil
+	}
+	if q.PinnedMessages == nil && q.Threads == nil {
 		m.MessageList = nil
 	}
 	if q.List == nil {
@@ -246,6 +249,10 @@ func (s *session) Reply(q *wire.Request, m *wire.ServerMessage) bool {
 		return s.holdReply(q.Edits.Conversation, q, m)
 	case m.MessageList != nil && q.PinnedMessages != nil:
 		return s.holdReply(q.PinnedMessages.Conversation, q, m)
+	case m.MessageList != nil:
+		return s.holdReply(q.Threads.Conversation, q, m)
+	case m.ThreadPage != nil:
+		return s.holdReply(q.Thread.Conversation, q, m)
 	case m.Error == nil && q.Delete != nil:
 		return s.holdReply(q.Delete.Conversation, q, m)
 	}

@@ -23,7 +23,10 @@ func messagesOf(m *wire.ServerMessage) iter.Seq[*wire.Message] {
 				return
 			}
 		}
-		slices.Values(m.MessageList.GetMessages())(yield)
+		if root := m.ThreadPage.GetRoot(); root != nil && !yield(root) {
+			return
+		}
+		slices.Values(slices.Concat(m.MessageList.GetMessages(), m.ThreadPage.GetReplies()))(yield)
 	}
 }
 
