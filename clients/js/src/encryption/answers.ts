@@ -79,8 +79,10 @@ export async function accept(c: Context, room: Room, sender: string, records: re
       continue;
     }
     const amendments = m.amendments.filter((a) => a.content!.type === wire.CONTENT_EDIT);
+    m.annotations = m.annotations.filter((a) => toHex(a.sender) === sender); // the author cannot vouch for other votes
     if (p.content) {
-      const waiting = !amendments.some((a) => toHex(a.digest) === p.wantedEdit); // another of the author's devices may have it
+      // Another of the author's devices may have it.
+      const waiting = ![...amendments, ...m.annotations].some((a) => toHex(a.digest) === p.wantedEdit);
       if (!waiting) giveUp(room, m.seq, p);
       fill(room, { ...p, waiting }, { ...m, amendments });
       if (waiting) continue;

@@ -85,7 +85,7 @@ class Part {
         break;
       }
       if (p.content ? p.content.timer > 0 || !valid(p) : p.digest !== "" || p.reactions.length === 0) continue;
-      this.add(encodeMessage(seq, { ...p, reactions: p.reactions.filter(valid) }));
+      this.add(encodeMessage(seq, { ...p, reactions: p.reactions.filter(valid), annotations: p.annotations?.filter(valid) }));
       this.messages++;
     }
     this.covers.set(id, end);

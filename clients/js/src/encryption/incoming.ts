@@ -45,7 +45,8 @@ async function checkAuthors(
   all: readonly (wire.Message | wire.Amendment)[],
   records: readonly (Plaintext | undefined)[],
 ): Promise<void> {
-  const unknown = () => records.some((p) => p && [p, ...p.reactions].some((x) => x.stranger && !belongs(room, c.me, x.sender)));
+  const unknown = () =>
+    records.some((p) => p && [p, ...p.reactions, ...(p.annotations ?? [])].some((x) => x.stranger && !belongs(room, c.me, x.sender)));
   const erased = all.some((w, i) => {
     const p = records[i];
     if (!p) return false;
@@ -66,7 +67,7 @@ async function messages(c: Context, room: Room, all: readonly Translated[], prev
       const w = all[i]!;
       if (needsKeys(room, w) && p?.at !== w.at && (w.seq > room.r.seq || !c.isCurrent(room) || room.live(c.server).entries < 0))
         return true;
-      return lacksEntry(room, p, needsKeys(room, w) && w.editedAt ? w.data : undefined, w.reactions);
+      return lacksEntry(room, p, needsKeys(room, w) && w.editedAt ? w.data : undefined, w);
     },
   );
   await checkAuthors(c, room, all, records);
@@ -95,7 +96,7 @@ async function amendments(c: Context, room: Room, all: readonly wire.Amendment[]
     all.map((a) => a.seq),
     (i, p) => {
       const a = all[i]!;
-      return lacksEntry(room, p, isSecret(room, a.seq) ? a.body?.data : undefined, a.reactions);
+      return lacksEntry(room, p, isSecret(room, a.seq) ? a.body?.data : undefined, a);
     },
   );
   await checkAuthors(c, room, all, records);

@@ -9,7 +9,7 @@ import { isDirect } from "../ids.js";
 import type { Span } from "../store.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
-import type * as wire from "../wire/schema.js";
+import * as wire from "../wire/schema.js";
 import { AccountState } from "./account.js";
 import { pinReported, screen } from "./boundary.js";
 import { isReporting, markable } from "./chores.js";
@@ -22,6 +22,7 @@ import { downloadFile, encryptFile, fileKeysOf, keepUpload, needsKey, typeMax } 
 import * as incoming from "./incoming.js";
 import { reportMarked } from "./marked.js";
 import { forget, hasExpired, recordOf, recordsAt } from "./plaintext.js";
+import { closePoll, vote, voters } from "./poll-requests.js";
 import { approve, openRequests } from "./resender.js";
 import { Room, roomRecord, type RoomRecord } from "./room.js";
 import { decrypted, decryptedRanges } from "./search.js";
@@ -284,6 +285,9 @@ export class MlsLayer implements Layer {
     if (q.send) return send(c, room, q.send).finally(() => this.#followUp(room));
     if (q.edit) return edit(c, room, q.edit).finally(() => this.#followUp(room));
     if (q.react) return react(c, room, q.react).finally(() => this.#followUp(room));
+    if (q.annotate?.type === wire.ANNOTATION_VOTE) return vote(c, room, q.annotate).finally(() => this.#followUp(room));
+    if (q.annotate?.type === wire.ANNOTATION_CLOSED) return closePoll(c, room, q.annotate).finally(() => this.#followUp(room));
+    if (q.voters) return voters(c, room, q.voters);
     if (q.forwardFile || (q.upload && !this.#sealed.has(q.upload.sha256!)))
       throw Refused.as("encrypted", "files must be encrypted in this conversation");
     if (q.history) {

@@ -7,6 +7,7 @@ import * as wire from "../wire/schema.js";
 import { authorOf, type Authored } from "./authors.js";
 import { schedule } from "./expiry.js";
 import { DAY } from "./keys.js";
+import { changesPoll, lacksPollEntry, shownCard, translateVotes, type PollEntry } from "./poll-count.js";
 import { mark } from "./progress.js";
 import type { Room } from "./room.js";
 import { dropUnseen } from "./unseen.js";
@@ -38,12 +39,14 @@ export interface Plaintext extends Authored {
    * `waiting` is absent if it was never requested. A readable message is requested for an edit that it lacks.
    */
   readonly waiting?: boolean;
-  /** The digest of that edit. */
+  /** The digest of that edit, or of a poll's closing. */
   readonly wantedEdit?: string;
   idle?: number;
   edits: (Body & { readonly digest: string })[];
   /** The newest of each user. */
   reactions: (Authored & { readonly digest: string; readonly emoji: string })[];
+  /** Of a poll: its votes and its closing. */
+  annotations?: PollEntry[] | undefined;
 }
 
 export const NONE = new Uint8Array();
@@ -121,6 +124,8 @@ export async function replyTarget(room: Room, seq: number, { replyTo, replyDiges
 }
 
 export function keep(room: Room, seq: number, p: Plaintext): void {
+  // An edit can arrive before its message, so it is checked here.
+  p.edits = p.edits.filter((edit) => !changesPoll(p.content?.card, edit.card));
   room.vault.put(keyOf(room, seq), p);
   if (p.expires) schedule(room, seq, p.expires);
   else if (p.content || p.digest === "") mark(room, "unsaved", [[seq, seq]]);
@@ -161,13 +166,14 @@ export function bodyOf(room: Room, p: Plaintext | undefined, ciphertext: Uint8Ar
 
 const reactionOf = (p: Plaintext | undefined, emoji: string) => p?.reactions.find((r) => LOCK + r.digest === emoji);
 
-/** Whether a message or an amendment has an edit or a reaction that is not in its record. */
+/** Whether a message or an amendment has an edit, a reaction or an annotation that is not in its record. */
 export function lacksEntry(
   room: Room,
   p: Plaintext | undefined,
   edit: Uint8Array | undefined,
-  reactions: readonly wire.Reaction[],
+  { reactions, annotations }: wire.Message | wire.Amendment,
 ): boolean {
+  if (lacksPollEntry(p, annotations)) return true;
   return (!!edit && !bodyOf(room, p, edit)) || reactions.some((r) => r.emoji.startsWith(LOCK) && !reactionOf(p, r.emoji));
 }
 
@@ -207,6 +213,7 @@ export function translateMessage(room: Room, me: string, w: Translated, record: 
   const p = record?.at === w.at ? record : undefined;
   w.reactions = translateReactions(room, me, w.seq, p, w.reactions);
   if (!isSecret(room, w.seq)) return;
+  w.annotations = translateVotes(room, me, p, w.annotations);
   const ciphertext = w.data;
   Object.assign(w, { text: "", data: NONE, media: [], metadata: "", forwarded: false, replyTo: 0, imported: 0 });
   Object.assign(w, { card: "", notice: false, silent: false, markdown: false, failed: false });
@@ -228,7 +235,7 @@ export function translateMessage(room: Room, me: string, w: Translated, record: 
     text: body.text,
     data: body.data,
     metadata: c.metadata,
-    card: body.card ?? "",
+    card: shownCard(body.card),
     mentionsEveryone: !!c.mentionsEveryone,
     markdown: !!c.markdown && c.kind === wire.KIND_TEXT,
     replyTo: c.replyTo,
@@ -245,11 +252,13 @@ export function translateAmendment(room: Room, me: string, a: wire.Amendment, p:
   a.reactions = translateReactions(room, me, a.seq, p, a.reactions);
   a.emoji = reactionOf(p, a.emoji)?.emoji ?? a.emoji;
   if (!isSecret(room, a.seq)) return;
+  a.annotations = translateVotes(room, me, p, a.annotations);
+  a.own = wire.ANNOTATION_VOTE;
   const edits = p?.content ? p.edits : [];
   const body = a.body && (bodyOf(room, p, a.body.data) ?? edits.at(-1));
   if (edits.length === 0) a.editedAt = 0;
   else if (body && body !== p!.content) a.editedAt ||= p!.at;
-  a.body = body && { text: body.text, data: body.data, at: 0, card: body.card ?? "", failed: false };
+  a.body = body && { text: body.text, data: body.data, at: 0, card: shownCard(body.card), failed: false };
   // The core takes the user's own reaction from these two fields of a push.
   a.by = me;
   a.emoji = a.reactions.find((r) => r.mine)?.emoji ?? "";

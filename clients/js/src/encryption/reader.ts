@@ -10,6 +10,7 @@ import { fetchMembership, followMembers, hidesEvents, membersAt } from "./member
 import { isBadInput } from "./mls-errors.js";
 import { readNote } from "./notes.js";
 import { editsMax, emojiMax, forget, isMessage, isSecret, keep, recordOf, type Plaintext } from "./plaintext.js";
+import { isPollEntry, isUser, withEntries } from "./poll-count.js";
 import { BATCHED, gain, owe } from "./progress.js";
 import { rewind } from "./rewind.js";
 import type { Room } from "./room.js";
@@ -46,7 +47,7 @@ export class Reader {
       // With a pending handshake, skipping to a welcome could skip that handshake.
       const log = await this.#server.ask(
         {
-          groupLog: { conversation, from, welcome: !r.joined && !room.pending, notes: true },
+          groupLog: { conversation, from, welcome: !r.joined && !room.pending, notes: true, annotations: true },
         },
         "groupLog",
       );
@@ -265,7 +266,7 @@ export class Reader {
     return { at: w.at, sender: vault.hash(w.from), digest: ciphertext ? vault.mls.digest(ciphertext) : "", edits: [], reactions: [] };
   }
 
-  /** Reads an edit or a reaction. One that is invalid is ignored. */
+  /** Reads an edit, a reaction, a vote or a closing. One that is invalid is ignored. */
   async #amendment(entry: wire.Entry): Promise<void> {
     const room = this.#room;
     const p = await this.target(entry.seq);
@@ -287,6 +288,8 @@ export class Reader {
       }
     } else if (type === wire.CONTENT_REACTION && text !== "" && utf8(text).length <= emojiMax) {
       p.reactions = [...p.reactions.filter((x) => x.sender !== sender), { digest, sender, stranger, emoji: text }];
+    } else if (isPollEntry(opened.content) && p.digest !== "" && isUser(room, entry.from, sender)) {
+      p.annotations = withEntries(p.annotations, [{ digest, sender, stranger, at: entry.at, type, data }]);
     } else {
       return;
     }

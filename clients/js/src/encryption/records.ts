@@ -6,6 +6,7 @@ import { encodeRecord } from "./archive.js";
 import { expiryOf } from "./expiry.js";
 import { unmark } from "./marked.js";
 import { editsMax, emojiMax, isMessage, keep, type Plaintext } from "./plaintext.js";
+import { isPollEntry, withEntries } from "./poll-count.js";
 import { gain } from "./progress.js";
 import type { Room } from "./room.js";
 
@@ -28,8 +29,24 @@ export function encodeMessage(seq: number, p: Plaintext, confirmed = false): Uin
       content: { type: wire.CONTENT_REACTION, text: r.emoji, target },
     })),
   ];
+  const annotations = p.annotations?.map(({ sender, digest, at, type, data }) => ({
+    sender: fromHex(sender),
+    digest: fromHex(digest),
+    at,
+    content: { type, data, target },
+  }));
   const record = encodeRecord({
-    message: { seq, at: p.at, sender, digest: target, content: p.content, audience: fromHex(p.audience ?? ""), amendments, confirmed },
+    message: {
+      seq,
+      at: p.at,
+      sender,
+      digest: target,
+      content: p.content,
+      audience: fromHex(p.audience ?? ""),
+      amendments,
+      annotations,
+      confirmed,
+    },
   });
   return record.length > messageMax && p.edits.length > 1
     ? encodeMessage(seq, { ...p, edits: p.edits.slice(p.edits.length >> 1) }, confirmed)
@@ -44,7 +61,7 @@ export function isWellFormed(m: wire.ArchiveMessage): boolean {
     Number.isSafeInteger(m.seq) &&
     [m.sender, m.digest, m.audience].every(hash) &&
     (!m.content || (isMessage(m.content) && m.sender.length > 0 && m.digest.length > 0)) &&
-    m.amendments.every((a) => a.content && a.sender.length === 16 && a.digest.length === 16)
+    [...m.amendments, ...m.annotations].every((a) => a.content && a.sender.length === 16 && a.digest.length === 16)
   );
 }
 
@@ -62,7 +79,7 @@ export function fill(
   /** The new edits that precede a known one. A resend has only the last. */
   const earlier: Plaintext["edits"] = [];
   const reactions: Plaintext["reactions"] = [];
-  const seen = new Set([...(old?.edits ?? []), ...(old?.reactions ?? [])].map((x) => x.digest));
+  const seen = new Set([...(old?.edits ?? []), ...(old?.reactions ?? []), ...(old?.annotations ?? [])].map((x) => x.digest));
   for (const a of m.amendments) {
     const { type, text, data, card, target } = a.content!;
     if (type === wire.CONTENT_EDIT && seen.has(toHex(a.digest))) earlier.push(...edits.splice(0));
@@ -72,8 +89,11 @@ export function fill(
       reactions.push({ digest: toHex(a.digest), sender: toHex(a.sender), emoji: text });
     }
   }
+  const annotations = m.annotations
+    .filter((a) => isPollEntry(a.content!) && toHex(a.content!.target) === digest && !seen.has(toHex(a.digest)))
+    .map((a) => ({ sender: toHex(a.sender), digest: toHex(a.digest), at: a.at, type: a.content!.type, data: a.content!.data }));
   const readable = m.content && !old?.content;
-  if (!readable && earlier.length + edits.length + reactions.length === 0) return false;
+  if (!readable && earlier.length + edits.length + reactions.length + annotations.length === 0) return false;
   const at = known?.at ?? m.at;
   const [expires, audience] = [m.content && expiryOf(m.content, at), toHex(m.audience) || undefined];
   const base = readable || !old ? { at, sender, digest, content: m.content, expires, audience, ...extra } : old;
@@ -83,6 +103,7 @@ export function fill(
     ...base,
     edits: [...earlier, ...(readable ? [...edits, ...own] : [...own, ...edits])].slice(-editsMax),
     reactions: [...(old?.reactions ?? []), ...reactions].slice(-reactionsMax),
+    annotations: annotations.length > 0 ? withEntries(old?.annotations, annotations) : old?.annotations,
   });
   if (readable) gain(room, m.seq - (known?.idle ?? 0), m.seq);
   if (readable) unmark(room, m.seq);

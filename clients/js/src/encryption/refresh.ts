@@ -2,6 +2,7 @@ import { pause } from "../core/clock.js";
 import { within } from "../ranges.js";
 import type { MessageRecord, Span } from "../store.js";
 import { sameBytes } from "../wire/bytes.js";
+import { ANNOTATION_VOTE } from "../wire/schema.js";
 import type { Context } from "./context.js";
 import * as incoming from "./incoming.js";
 import { isSecret, NONE, recordsAt, type Plaintext } from "./plaintext.js";
@@ -15,6 +16,7 @@ function differs(room: Room, me: string, m: MessageRecord, p: Plaintext | undefi
   if (!isSecret(room, m.seq)) return !!p?.reactions.length;
   const edit = m.unreadable || m.deleted ? undefined : p?.edits.at(-1);
   if (edit && (edit.text !== (m.text ?? "") || (edit.card ?? "") !== (m.card ?? "") || !sameBytes(edit.data, m.data ?? NONE))) return true;
+  if (p?.content && m.annotations?.[ANNOTATION_VOTE]?.incomplete) return true;
   // A resend has no reactions, and an archive can bring them later.
   if (!m.unreadable) return !m.deleted && (p?.reactions.length ?? 0) > (m.reactions ?? []).reduce((n, r) => n + r.count, 0);
   return !!p?.content || (m.unreadable === "history" && !!m.waiting !== (!!p?.waiting && m.from !== me));

@@ -226,8 +226,10 @@ export async function plan(c: Context, room: Room, q: Request, spans: readonly S
   return pass;
 }
 
-const encodeResent = (seq: number, p: Plaintext, audience: string | undefined, confirmed: boolean): Uint8Array =>
-  encodeMessage(seq, { ...p, audience, edits: p.edits.slice(-1), reactions: [] }, confirmed);
+function encodeResent(seq: number, p: Plaintext, audience: string | undefined, confirmed: boolean): Uint8Array {
+  const annotations = p.annotations?.filter((entry) => entry.sender === p.sender);
+  return encodeMessage(seq, { ...p, audience, edits: p.edits.slice(-1), reactions: [], annotations }, confirmed);
+}
 
 /** Plans for another device of the own user. It also gets the audiences, so that it can answer the other members. */
 async function planForSibling(c: Context, room: Room, q: Request, spans: readonly Span[]): Promise<Pass> {

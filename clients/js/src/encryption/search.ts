@@ -6,6 +6,7 @@ import * as wire from "../wire/schema.js";
 import { authorOf } from "./authors.js";
 import { contradicts } from "./files.js";
 import { hasExpired, isSecret, recordsIn, replyTarget } from "./plaintext.js";
+import { shownCard } from "./poll-count.js";
 import type { Room } from "./room.js";
 
 /** Returns the sequences that can have a record, and those that were decrypted or need nothing. */
@@ -40,7 +41,7 @@ export async function decrypted(room: Room, me: string, spans: readonly Span[], 
       forwarded: c.forwarded,
       mentions: c.mentions,
       metadata: c.metadata,
-      card,
+      card: shownCard(card),
       mentionsEveryone: c.mentionsEveryone,
       media: c.files.map((file) => toHex(file.media)),
     });

@@ -1,4 +1,5 @@
 import { now } from "../core/clock.js";
+import { pollOf } from "../poll.js";
 import { NUMBER_REUSED, RETRY_IN_ORDER } from "../views.js";
 import { fromHex, sameBytes, toHex, utf8, wellFormed } from "../wire/bytes.js";
 import { marshal, unmarshal, type Init } from "../wire/codec.js";
@@ -8,6 +9,7 @@ import { Committer, mustRotate } from "./committer.js";
 import type { Context } from "./context.js";
 import { fileKeysOf } from "./files.js";
 import { emojiMax, isSecret, NONE, recordOf } from "./plaintext.js";
+import { changesPoll } from "./poll-count.js";
 import type { Room, Unsent } from "./room.js";
 import { isPermanent, Refused, STALE_EPOCH } from "./server.js";
 
@@ -69,6 +71,7 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
   const started = await room.run(async () => {
     if (live.refusal && now() < live.refusal.until) throw live.refusal.error;
     if (!isPrepared(c, room) || live.waiting) return undefined;
+    if (pollOf(q.card)?.anonymous) throw Refused.as("encrypted", "a poll in an encrypted conversation cannot be anonymous");
     const files: wire.FileKey[] = [];
     for (const id of media) {
       const file = (await fileKeysOf(room, toHex(id))).find((f) => f.key.length > 0);
@@ -167,6 +170,7 @@ export function edit(c: Context, room: Room, { seq = 0, text, data, card }: Init
           "too_late",
           `message ${seq} ${isSecret(room, seq) ? "cannot be read on this device" : "was sent before encryption was turned on"}`,
         );
+      if (changesPoll(p.content.card, card)) throw Refused.as("not_allowed", "a poll cannot be edited, and an edit cannot add one");
       const { kind } = p.content;
       if (kind === wire.KIND_TEXT ? data : text)
         throw Refused.as("bad_request", `an edit of message ${seq} needs ${kind === wire.KIND_TEXT ? "text" : "data"}`);
@@ -198,8 +202,8 @@ export function react(c: Context, room: Room, { seq = 0, emoji = "" }: Init<wire
   );
 }
 
-/** Sends an edit or a reaction. It holds the room, so that no other ciphertext overtakes it. */
-function amend(
+/** Sends an edit, a reaction, a vote or a closing. It holds the room, so that no other ciphertext overtakes it. */
+export function amend(
   c: Context,
   room: Room,
   seq: number,
