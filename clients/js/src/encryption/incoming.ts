@@ -1,5 +1,6 @@
 // Translates pushes and replies in place. Each function runs within `Room.run`.
 import type { Translated } from "../core/conversation.js";
+import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { belongs } from "./authors.js";
 import type { Context } from "./context.js";
@@ -22,6 +23,7 @@ import {
 import { forgetAmended } from "./reader.js";
 import type { Room } from "./room.js";
 import { ignorePermanent, Refused } from "./server.js";
+import { checkThread, completeThread } from "./threads.js";
 
 const needsKeys = (room: Room, w: wire.Message): boolean => w.kind === wire.KIND_CIPHERTEXT && !w.deleted && isSecret(room, w.seq);
 
@@ -57,7 +59,7 @@ async function checkAuthors(
   if (unknown()) await c.catchUp(room); // the author may have left since
 }
 
-async function messages(c: Context, room: Room, all: readonly Translated[], preview = false): Promise<void> {
+export async function messages(c: Context, room: Room, all: readonly Translated[], preview = false): Promise<void> {
   for (const w of all) if (w.deleted) await forget(room, w.seq, w.seq);
   const records = await recordsFor(
     c,
@@ -85,6 +87,7 @@ async function messages(c: Context, room: Room, all: readonly Translated[], prev
     const wanted = w.seq > room.r.surveyed && w.from !== "" && isYoung(w.at, c.server.now);
     // An own message is requested too, but no device may have it.
     if (w.unreadable === "history" && c.account.r.supported && w.from !== c.me) w.waiting = p?.waiting ?? wanted;
+    if (p?.content && !w.unreadable) await checkThread(room, w, p.content);
     if (w.replyTo > 0 && p?.content) w.replyTo = await replyTarget(room, w.seq, p.content);
   }
 }
@@ -127,6 +130,11 @@ export async function page(c: Context, room: Room, { items }: wire.Page): Promis
     room,
     items.flatMap((i) => i.message ?? []),
   );
+}
+
+export async function threadPage(c: Context, room: Room, q: Init<wire.GetThread>, reply: wire.ThreadPage): Promise<void> {
+  await completeThread(c, room, q, reply);
+  await messages(c, room, reply.root ? [reply.root, ...reply.replies] : reply.replies);
 }
 
 export async function amendmentPage(c: Context, room: Room, reply: wire.Amendments): Promise<void> {

@@ -300,6 +300,16 @@ export class MlsLayer implements Layer {
       await this.#translate(s, id, () => incoming.amendmentPage(c, room, amendments));
       return { replyTo: 0, amendments };
     }
+    if (q.thread) {
+      const threadPage = await c.server.ask(q, "threadPage");
+      await this.#translate(s, id, () => incoming.threadPage(c, room, q.thread!, threadPage));
+      return { replyTo: 0, threadPage };
+    }
+    if (q.threads || q.pinnedMessages) {
+      const messageList = await c.server.ask(q, "messageList");
+      await this.#translate(s, id, () => incoming.messages(c, room, messageList.messages));
+      return { replyTo: 0, messageList };
+    }
     if (q.edits) {
       const edits = await c.server.ask(q, "edits");
       await this.#translate(s, id, () => incoming.edits(c, room, q.edits!.seq ?? 0, edits));

@@ -60,6 +60,7 @@ const resendMax = 90 * DAY;
 const movedMax = 256;
 
 const keyOf = (room: Room, seq: number): string => `${room.prefix}message/${padded(seq)}`;
+const replyKeyOf = (room: Room, root: number, seq: number): string => `${room.prefix}reply/${padded(root)}/${padded(seq)}`;
 const fileKeyOf = (room: Room, file: wire.FileKey, seq: number): string => `${room.prefix}file/${toHex(file.media)}/${padded(seq)}`;
 
 export const recordOf = (room: Room, seq: number): Promise<Plaintext | undefined> => room.vault.get(keyOf(room, seq));
@@ -85,6 +86,15 @@ export async function recordsAt(room: Room, seqs: readonly number[]): Promise<(P
   if (seqs.length < 2 || to - from > 4 * seqs.length) return Promise.all(seqs.map((seq) => recordOf(room, seq)));
   const records = await recordsOf(room, from, to);
   return seqs.map((seq) => records.get(seq));
+}
+
+/** Returns the sequences of a thread's decrypted replies within a range, and whether each is thread-only. */
+export async function repliesIn(room: Room, root: number, from: number, to: number): Promise<Map<number, boolean>> {
+  const replies = new Map<number, boolean>();
+  if (to < from) return replies;
+  const entries = room.vault.entries<{ threadOnly: boolean }>(replyKeyOf(room, root, from), endOf(replyKeyOf(room, root, to)));
+  for await (const [key, { threadOnly }] of entries) replies.set(Number(key.slice(-16)), threadOnly);
+  return replies;
 }
 
 /** Whether a message with a timestamp can still be resent. */
@@ -130,6 +140,7 @@ export function keep(room: Room, seq: number, p: Plaintext): void {
   if (p.expires) schedule(room, seq, p.expires);
   else if (p.content || p.digest === "") mark(room, "unsaved", [[seq, seq]]);
   for (const file of p.content?.files ?? []) room.vault.put(fileKeyOf(room, file, seq), file);
+  if (p.content?.thread) room.vault.put(replyKeyOf(room, p.content.thread, seq), { threadOnly: p.content.threadOnly });
   if (room.r.first && room.r.first <= seq) return;
   room.r.first = seq;
   room.save();
@@ -147,6 +158,7 @@ export async function forget(room: Room, from: number, to: number): Promise<void
   }
   const drop = (seq: number, p: Plaintext | undefined) => {
     if (p) vault.delete(keyOf(room, seq));
+    if (p?.content?.thread) vault.delete(replyKeyOf(room, p.content.thread, seq));
     // The hash stays. Without it, the file would count as unencrypted, and the server could supply any content.
     for (const file of p?.content?.files ?? []) vault.put(fileKeyOf(room, file, seq), { ...file, key: NONE, type: "" });
   };

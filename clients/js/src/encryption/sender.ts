@@ -1,3 +1,4 @@
+import { cardView } from "../card.js";
 import { now } from "../core/clock.js";
 import { pollOf } from "../poll.js";
 import { NUMBER_REUSED, RETRY_IN_ORDER } from "../views.js";
@@ -54,7 +55,7 @@ function stage(room: Room, plaintext: Uint8Array, stream: bigint, number: number
 
 /** Whether two contents were made from one draft. The timer and the target of a reply may have changed in between. */
 function sameDraft(content: wire.Content, plaintext: Uint8Array): boolean {
-  const draftOf = (c: wire.Content) => marshal("Content", { ...c, timer: 0, replyDigest: NONE });
+  const draftOf = (c: wire.Content) => marshal("Content", { ...c, timer: 0, replyDigest: NONE, threadDigest: NONE });
   return sameBytes(draftOf(content), draftOf(unmarshal("Content", plaintext)));
 }
 
@@ -66,7 +67,7 @@ function isPrepared(c: Context, room: Room): boolean {
 
 /** Sends a draft. Drafts are pipelined: the room is free while the reply is awaited. */
 export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<wire.ServerMessage> {
-  const { stream = 0n, number = 0, replyTo, mentions, mentionsEveryone, media = [] } = q;
+  const { stream = 0n, number = 0, replyTo, mentions, mentionsEveryone, media = [], thread, threadOnly } = q;
   const live = room.live(c.server);
   const started = await room.run(async () => {
     if (live.refusal && now() < live.refusal.until) throw live.refusal.error;
@@ -79,6 +80,7 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
       files.push(file);
     }
     const target = replyTo ? await recordOf(room, replyTo) : undefined;
+    const root = thread ? await recordOf(room, thread) : undefined;
     const plaintext = marshal("Content", {
       kind: q.kind,
       text: q.text,
@@ -92,13 +94,16 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
       markdown: q.markdown,
       files,
       replyDigest: fromHex(target?.digest ?? ""),
+      thread,
+      threadOnly,
+      threadDigest: fromHex(root?.digest ?? ""),
       timer: c.core.conversations.get(room.id)?.r.timer,
     });
     const old = [...room.unsent.values()].find(
       (x) => x.reusable && x.stream === stream && x.number === number && sameDraft(unmarshal("Content", x.plaintext), plaintext),
     );
     const u = old ?? stage(room, plaintext, stream, number, 0, room.vault.mls.audience(room.id, room.absent(), c.server.now));
-    const clear = { conversation: room.conversation, stream, number, replyTo, mentions, mentionsEveryone, media };
+    const clear = { conversation: room.conversation, stream, number, replyTo, mentions, mentionsEveryone, media, thread, threadOnly };
     const request = { send: { ...clear, kind: wire.KIND_CIPHERTEXT, data: u.ciphertext } };
     const reply = room.vault.flush().then(() => c.server.write(request));
     room.inFlight = Promise.allSettled([room.inFlight, reply]).then(() => {});
@@ -155,6 +160,12 @@ async function findEarlier(
   return other ? undefined : { replyTo: 0, sent };
 }
 
+/** Returns the card after an edit of only the text. A preview goes with its link. */
+function keptCard(json: string | undefined, text: string): string | undefined {
+  const card = cardView({ card: json })?.card;
+  return card?.type === "link" && !text.includes(String(card.url)) ? "" : json;
+}
+
 export function edit(c: Context, room: Room, { seq = 0, text, data, card }: Init<wire.Edit>): Promise<wire.ServerMessage> {
   return amend(
     c,
@@ -181,7 +192,14 @@ export function edit(c: Context, room: Room, { seq = 0, text, data, card }: Init
       const keepsCard = card === undefined || card === (old.card ?? "");
       // The server cannot detect an edit that is repeated after a lost reply.
       if (old.text === body.text && sameBytes(old.data, body.data) && keepsCard) return undefined;
-      return { type: wire.CONTENT_EDIT, kind, text: body.text, data: body.data, card: card ?? old.card, target: fromHex(p.digest) };
+      return {
+        type: wire.CONTENT_EDIT,
+        kind,
+        text: body.text,
+        data: body.data,
+        card: card ?? keptCard(old.card, body.text),
+        target: fromHex(p.digest),
+      };
     },
   );
 }

@@ -20,6 +20,7 @@ import type { EncryptionStore } from "./store.js";
 //   c/ID/request/KEY             Request: what the device with that signature key wants resent
 //   c/ID/answer/ENTRY            Answer: a resend that has not been opened
 //   c/ID/message/SEQ             Plaintext
+//   c/ID/reply/ROOT/SEQ          a message whose content names that thread
 //   c/ID/file/MEDIA/SEQ          the FileKey of a message's attachment; without the key once the message is deleted
 //   c/ID/upload/MEDIA            the FileKey of an upload that no message has yet
 
