@@ -14,6 +14,7 @@ import (
 
 func init() {
 	eventNames[parley.EventFrozen], eventNames[parley.EventUnfrozen] = "frozen", "unfrozen"
+	eventNames[parley.EventPinned], eventNames[parley.EventUnpinned] = "pinned", "unpinned"
 }
 
 // controlMethods are about cards and controls. The SDK has them since 0.4.0.
@@ -23,6 +24,7 @@ func (d *device) controlMethods() map[string]any {
 
 func (o sendOptions) addCard(x *client.Extras) {
 	x.Card, x.MentionsEveryone = o.Card, o.MentionsEveryone
+	x.Thread, x.ThreadOnly = o.Thread, o.ThreadOnly
 }
 
 type editOptions struct {
@@ -63,17 +65,26 @@ func (d *device) silence(ctx context.Context, id parley.ConversationID, user str
 	return d.client.Silence(ctx, id, user, timeOf(until))
 }
 
-// withControls adds the fields for cards, notices and controls to an encoded value, unless they are zero.
+// withControls adds the fields of version 0.4.0 to an encoded value, unless they are zero.
 func (d *device) withControls(value any, encoded object) object {
 	var fields object
 	switch v := value.(type) {
 	case client.Conversation:
 		fields = object{
 			"backendOwned": v.BackendOwned, "controls": encodeControls(v.Controls), "may": v.May.Names(),
-			"silencedUntil": d.encode(v.SilencedUntil),
+			"silencedUntil": d.encode(v.SilencedUntil), "pinnedMessages": v.PinnedMessages, "unreadThreads": encodeUnreadThreads(v.UnreadThreads),
 		}
 	case client.Message:
-		fields = object{"card": v.Card, "mentionsEveryone": v.MentionsEveryone, "notice": v.Notice, "silent": v.Silent}
+		fields = object{
+			"card": v.Card, "mentionsEveryone": v.MentionsEveryone, "notice": v.Notice, "silent": v.Silent,
+			"pinned": v.Pinned(), "poll": d.encodePoll(v.Poll()), "link": encodeLink(v.Link()),
+			"thread": v.Thread, "threadOnly": v.ThreadOnly, "replies": d.encodeSummary(v.Replies()),
+		}
+		if event, ok := encoded["event"].(object); ok && v.Event.Seq > 0 {
+			event["seq"] = v.Event.Seq
+		}
+	case client.Badge:
+		fields = object{"threads": v.Threads}
 	case client.Member:
 		fields = object{"service": v.Service, "silencedUntil": d.encode(v.SilencedUntil)}
 	}

@@ -121,6 +121,7 @@ func (d *device) open(o openOptions) error {
 	d.methods = d.clientMethods()
 	d.methods["abort"] = d.abort
 	maps.Copy(d.methods, d.controlMethods())
+	maps.Copy(d.methods, d.annotationMethods())
 	if o.Encryption {
 		maps.Copy(d.methods, d.encryptionMethods())
 		maps.Copy(d.methods, d.accountMethods())

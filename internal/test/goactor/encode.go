@@ -45,7 +45,7 @@ func (d *device) encode(value any) any {
 	case client.Invited:
 		return object{"kind": v.Kind.String(), "title": v.Title, "size": v.Members}
 	case client.Badge:
-		return object{"unread": v.Unread, "conversations": v.Conversations, "mentions": v.Mentions}
+		return d.withControls(v, object{"unread": v.Unread, "conversations": v.Conversations, "mentions": v.Mentions})
 	case client.Presence:
 		return object{"user": v.User, "online": v.Online, "hidden": v.Hidden, "lastSeen": d.encode(v.LastSeen)}
 	case client.Profile:

@@ -129,6 +129,8 @@ type sendOptions struct {
 
 	Card             string
 	MentionsEveryone bool
+	Thread           parley.Seq
+	ThreadOnly       bool
 }
 
 func (d *device) send(id parley.ConversationID, text string, o sendOptions) (client.Draft, error) {

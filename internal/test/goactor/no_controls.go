@@ -4,9 +4,11 @@ package main
 
 import "github.com/parleychat/parley/client"
 
-// These SDKs have no cards, notices or controls.
+// These SDKs have no cards, notices, controls or annotations.
 
 func (d *device) controlMethods() map[string]any { return nil }
+
+func (d *device) annotationMethods() map[string]any { return nil }
 
 func (sendOptions) addCard(*client.Extras) {}
 
