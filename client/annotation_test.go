@@ -1,0 +1,85 @@
+package client
+
+import (
+	"errors"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/wire"
+)
+
+func TestOlderServerGetsNoAnnotationsOrThreads(t *testing.T) {
+	s, id, ctx := newServer(t), room(1), t.Context()
+	d := start(t, testOptions(s, wire.Binary, nil))
+	e := s.greetWithFeatures(state(1, 1, 1, 1, 1, 0))
+	d.untilSynced()
+	text, poll, _ := PollMessage(NewPoll{Question: "q", Options: []string{"a", "b"}})
+	errorOf := func(_ any, err error) error { return err }
+	for i, err := range []error{
+		d.PinMessage(ctx, id, 1, true), d.Vote(ctx, id, 1, 0), d.FollowThread(ctx, id, 1, true), d.MarkThreadRead(id, 1, 0),
+		errorOf(d.SendWith(id, parley.KindText, []byte(text), poll)),
+		errorOf(d.SendWith(id, parley.KindText, []byte("reply"), Extras{Thread: 1})),
+		errorOf(d.PreviewLink(ctx, id, "https://news.example/", PreviewOptions{})),
+	} {
+		if !errors.Is(err, parley.Unsupported) {
+			t.Errorf("error %d is %v", i, err)
+		}
+	}
+	e.quiet()
+}
+
+func TestAnnotationsAreStoredAndAnonymized(t *testing.T) {
+	naming := func(user string) Message {
+		return Message{
+			Conversation: room(1), Extras: Extras{Thread: 1, ThreadOnly: true}, Event: &SystemEvent{Seq: 2},
+			Annotations: []Annotation{
+				{Type: parley.AnnotationVote, Mine: []byte{1, 0}, Count: 1, Tallies: []Tally{{1, []string{user}}}, Incomplete: true},
+				{Type: parley.AnnotationThread, Thread: &ThreadSummary{1, 3, timeOf(4), []string{user}, true}},
+			},
+		}
+	}
+	m := messageOf(room(1), wireOf(new(naming("bob"))))
+	(&erasure{user: "bob", direct: room(1)}).anonymize(&m)
+	if !reflect.DeepEqual(m, naming("")) {
+		t.Errorf("%+v", m)
+	}
+}
+
+func TestInvalidPolls(t *testing.T) {
+	two := []string{"a", "b"}
+	for _, p := range []NewPoll{
+		{Options: two},
+		{Question: strings.Repeat("é", 301), Options: two},
+		{Question: "q", Options: two[:1]},
+		{Question: "q", Options: slices.Repeat(two[:1], 13)},
+		{Question: "q", Options: []string{"a", ""}},
+		{Question: "q", Options: two, MaxChoices: 3},
+	} {
+		if _, _, err := PollMessage(p); !errors.Is(err, parley.BadCard) {
+			t.Errorf("%+v: %v", p, err)
+		}
+	}
+}
+
+func TestOnlyHarmlessLinksAreShown(t *testing.T) {
+	const text = "https://bücher.example/ javascript:alert(1) https://bank.example@other.example/"
+	for members, want := range map[string]string{
+		`"url":"https://bücher.example/","title":"a\u202eb","TITLE":"c"`: "xn--bcher-kva.example ab",
+		`"url":"https://bank.example@other.example/"`:                    "other.example ",
+		`"url":"https://absent.example/"`:                                "",
+		`"url":"javascript:alert(1)"`:                                    "",
+		`"url":"https://bücher.example/","title":1`:                      "",
+		`"url":"https://bücher.example/","image":"PHN2Zz4="`:             "",
+	} {
+		m, got := Message{Body: []byte(text), Extras: Extras{Card: `{"type":"link",` + members + "}"}}, ""
+		if p := m.Link(); p != nil {
+			got = p.Host() + " " + p.Title
+		}
+		if got != want {
+			t.Errorf("%s is shown as %q, want %q", members, got, want)
+		}
+	}
+}
