@@ -69,6 +69,9 @@ const (
 	MemberSilenced       = rules.MemberSilenced
 	MemberUnsilenced     = rules.MemberUnsilenced
 	ConversationUnread   = rules.ConversationUnread
+
+	MessagePinned   = rules.MessagePinned // Seq is that of the pinned message
+	MessageUnpinned = rules.MessageUnpinned
 )
 
 // The types of handshake.

@@ -42,17 +42,20 @@ func (s *Service) editAny(ctx context.Context, backend parley.Identity, c parley
 
 // targetFor is targetOf for a user or the backend. It also finds what the user has hidden.
 func (s *Service) targetFor(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq) (_ found, err error) {
-	var sees sight
-	if by.User.IsZero() {
-		sees, err = s.sightOfAll(ctx, by.Tenant, c)
-	} else {
-		sees, err = s.sight(ctx, by, c)
-	}
+	sees, err := s.sightFor(ctx, by, c)
 	if err != nil {
 		return found{}, err
 	}
 	sees.hides = false
 	return s.targetIn(ctx, by, c, &sees, seq)
+}
+
+// sightFor is sight for a user or the backend.
+func (s *Service) sightFor(ctx context.Context, by parley.Identity, c parley.ConversationID) (sight, error) {
+	if by.User.IsZero() {
+		return s.sightOfAll(ctx, by.Tenant, c)
+	}
+	return s.sight(ctx, by, c)
 }
 
 // sightOfAll is operatorSight with an encryptedSince of 1 in an encrypted conversation.

@@ -17,7 +17,7 @@ func (s *Service) Features() []string {
 	if !s.has(rules.Version6) {
 		return nil
 	}
-	features := []string{"cards", "controls"}
+	features := []string{"cards", "controls", "pins"}
 	if s.opts.LinkPreviews {
 		features = append(features, "link_previews")
 	}

@@ -302,7 +302,7 @@ func Named(users []parley.UserID, m *parley.Message) []parley.UserID {
 	if m.Event != nil {
 		users = append(users, m.Event.Users...)
 	}
-	return namedInReactions(users, m.Reactions)
+	return namedInAmended(users, &m.Amended)
 }
 
 func namedInReactions(users []parley.UserID, reactions []parley.Reaction) []parley.UserID {
@@ -325,7 +325,7 @@ func loadNamed[T any](ctx context.Context, s *Service, items []T, named func([]p
 }
 
 func namedInAmendment(users []parley.UserID, a *Amendment) []parley.UserID {
-	return namedInReactions(users, a.Reactions)
+	return namedInAmended(users, &a.Amended)
 }
 
 func namedMember(users []parley.UserID, m *Member) []parley.UserID { return append(users, m.User) }

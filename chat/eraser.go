@@ -25,7 +25,7 @@ import (
 type Eraser struct {
 	Service  *Service
 	User     parley.Identity
-	Messages bool // also delete the user's messages, reactions, notes and reports
+	Messages bool // also delete the user's messages, reactions, annotations, notes and reports
 
 	// Release is given the attachments of deleted messages. It may be nil. Other shards
 	// use Directory.OnErase.
@@ -311,18 +311,27 @@ func (e *Eraser) deleteReactions(ctx context.Context, r parley.SeqRange) error {
 		return err
 	}
 	var cmds []engine.Command
-	remove := func(seq parley.Seq) {
+	remove := func(kind uint8, seq parley.Seq) {
 		if r.Contains(seq) {
-			cmds = append(cmds, e.command(c, rules.KindUnreact, rules.AppendTarget(nil, &rules.Target{Conversation: c, Actor: u, Seq: seq})))
+			cmds = append(cmds, e.command(c, kind, rules.AppendTarget(nil, &rules.Target{Conversation: c, Actor: u, Seq: seq})))
 		}
 	}
-	for _, own := range o.reacted {
-		remove(own.Seq)
+	if o.own != nil {
+		for _, own := range o.own.Reacted {
+			remove(rules.KindUnreact, own.Seq)
+		}
+		for _, own := range o.own.Annotated {
+			remove(rules.KindUnannotate, own.Seq)
+		}
 	}
 	for i, block := range o.blocks {
 		for k := range block {
+			seq := (o.first+parley.Seq(i))*rules.AmendedTogether + parley.Seq(block[k].Place)
 			if slices.ContainsFunc(block[k].Reactions, func(r rules.Reaction) bool { return r.User == u }) {
-				remove((o.first+parley.Seq(i))*rules.AmendedTogether + parley.Seq(block[k].Place))
+				remove(rules.KindUnreact, seq)
+			}
+			if block[k].AnnotatedBy(u) {
+				remove(rules.KindUnannotate, seq)
 			}
 		}
 	}

@@ -55,6 +55,11 @@ var explanations = map[refused]string{
 	{rules.KindFreeze, parley.NotAllowed}:  "only an admin can freeze a conversation",
 	{rules.KindControl, parley.NotAllowed}: "slow mode needs an admin and permissions need an owner; " +
 		"only the backend can lock them, or change them while they are locked",
+
+	{rules.KindAnnotate, parley.TooLarge}: fmt.Sprintf("the conversation has %d pinned messages, ", parley.PinsMax) +
+		"or the annotations of this message and its neighbours have reached their size limit",
+	{rules.KindEncryptedAnnotate, parley.TooLarge}:   "the annotations of this message and its neighbours have reached their size limit",
+	{rules.KindEncryptedAnnotate, parley.BadRequest}: "this type of annotation cannot be encrypted",
 }
 
 type refused struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/parleychat/parley/internal/rules"
 )
 
-// GroupEntry is a handshake, a note, or an encrypted edit or reaction.
+// GroupEntry is a handshake, a note, or an encrypted edit, reaction or annotation.
 type GroupEntry struct {
 	Number uint64
 	After  parley.Seq // the conversation's last sequence when it was stored
@@ -86,7 +86,7 @@ type logReader struct {
 	by     parley.Identity
 	device parley.DeviceID
 	c      parley.ConversationID
-	notes  bool // the device wants them
+	wants  LogQuery
 	sees   sight
 
 	index    rules.NoteIndex         // loaded at the first note
@@ -100,14 +100,29 @@ type logReader struct {
 func (g Groups) Log(
 	ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, from uint64, welcome bool,
 ) (GroupLog, error) {
-	return (&logReader{Groups: g, by: by, device: device, c: c}).read(ctx, from, welcome)
+	return g.ReadLog(ctx, by, device, c, LogQuery{From: from, Welcome: welcome})
 }
 
 // LogWithNotes is Log for a device that also reads notes.
 func (g Groups) LogWithNotes(
 	ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, from uint64, welcome bool,
 ) (GroupLog, error) {
-	return (&logReader{Groups: g, by: by, device: device, c: c, notes: true}).read(ctx, from, welcome)
+	return g.ReadLog(ctx, by, device, c, LogQuery{From: from, Welcome: welcome, Notes: true})
+}
+
+// LogQuery selects a page of a group log.
+type LogQuery struct {
+	From    uint64
+	Welcome bool // start at the first handshake from there on that adds the device
+
+	Notes, Annotations bool // include these entries, which older clients do not know
+}
+
+// ReadLog is Log with all options.
+func (g Groups) ReadLog(
+	ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, q LogQuery,
+) (GroupLog, error) {
+	return (&logReader{Groups: g, by: by, device: device, c: c, wants: q}).read(ctx, q.From, q.Welcome)
 }
 
 func (r *logReader) read(ctx context.Context, from uint64, welcome bool) (GroupLog, error) {
@@ -273,7 +288,18 @@ func (r *logReader) showAmendment(ctx context.Context, m *engine.Message) (Group
 		m.Kind == rules.KindEncryptedReact && !slices.ContainsFunc(a.Reactions, func(x rules.Reaction) bool { return x.Entry == m.Seq }) {
 		return e, false, nil
 	}
-	e.From, e.Seq, e.Data = t.Actor, t.Seq, bytes.Clone(d.Rest)
+	data := d.Rest
+	if m.Kind == rules.KindEncryptedAnnotate {
+		command, ok := rules.AnnotateOf(m.Body)
+		if !ok {
+			return e, false, errEntry(r.c, m.Seq)
+		}
+		if !r.wants.Annotations || !a.HasEntry(m.Seq) {
+			return e, false, nil
+		}
+		data = command.Value
+	}
+	e.From, e.Seq, e.Data = t.Actor, t.Seq, bytes.Clone(data)
 	return e, true, nil
 }
 

@@ -28,13 +28,13 @@ type Item struct {
 
 // Bytes is about how many it takes to tell the item.
 func (it *Item) Bytes() int {
-	return bytesOf(it.Message.Body, it.Message.Reactions) + len(it.Message.Metadata) + len(it.Message.Card)
+	return bytesOf(it.Message.Body, &it.Message.Amended) + len(it.Message.Metadata) + len(it.Message.Card)
 }
 
 // bytesOf is about how many it takes to tell a body, and who has reacted to it.
-func bytesOf(body []byte, reactions []parley.Reaction) int {
+func bytesOf(body []byte, a *parley.Amended) int {
 	const name = 32 // of a user, mostly
-	n := len(body)
+	n, reactions := len(body)+annotationBytes(a.Annotations), a.Reactions
 	for i := range reactions {
 		n += len(reactions[i].Emoji) + 8 + name*len(reactions[i].Users)
 	}
@@ -168,7 +168,7 @@ func (o *overlay) fill(ctx context.Context, belongs []parley.SeqRange, page *Pag
 			if err := o.lay(ctx, &shown); err != nil {
 				return err
 			}
-			if room -= bytesOf(shown.Body, shown.Reactions) + len(shown.Metadata) + len(shown.Card); room < 0 && !backward && len(page.Items) > 0 {
+			if room -= bytesOf(shown.Body, &shown.Amended) + len(shown.Metadata) + len(shown.Card); room < 0 && !backward && len(page.Items) > 0 {
 				page.Range.To = m.Seq - 1
 				return nil
 			}

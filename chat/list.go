@@ -159,7 +159,7 @@ func (s *Service) complete(ctx context.Context, by parley.Identity, list []Entry
 				e := &list[i]
 				if errs[w] = s.settle(ctx, by, &e.State); errs[w] == nil {
 					e.Preview, errs[w] = s.preview(ctx, by, e.Conversation, e.Last)
-					e.Preview.Card = ""
+					e.Preview.Card, e.Preview.Annotations = "", nil
 				}
 				s.veilState(by, &e.State)
 			}

@@ -53,7 +53,7 @@ func (r *logReader) showNote(ctx context.Context, m *engine.Message) (GroupEntry
 	if d.Bad {
 		return e, false, errEntry(r.c, m.Seq)
 	}
-	if !r.notes || !r.belongedAfter(e.After) || m.Time < r.Service.safeNow()-r.noteLife() {
+	if !r.wants.Notes || !r.belongedAfter(e.After) || m.Time < r.Service.safeNow()-r.noteLife() {
 		return e, false, nil
 	}
 	if r.index.Entry == 0 {

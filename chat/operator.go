@@ -29,6 +29,7 @@ type Inspected struct {
 
 	BackendOwned bool
 	Controls     parley.Controls
+	Pins         []parley.Seq // the latest pin first
 }
 
 // Inspect shows a conversation of a tenant to its operator. Where there is none it is
@@ -53,6 +54,7 @@ func (s *Service) Inspect(ctx context.Context, tenant parley.TenantID, c parley.
 			}
 		}
 		shown.BackendOwned, shown.Controls = row.BackendOwned(), row.Controls()
+		shown.Pins = row.Listed(parley.AnnotationPin)
 		now := s.now().UnixMicro()
 		for n, m := range shown.Members {
 			shown.Members[n].SilencedUntil = timeOrZero(row.SilencedUntil(m.User, now))

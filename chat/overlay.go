@@ -47,12 +47,12 @@ type overlay struct {
 	reader  parley.UserID
 	p       parley.PartitionID
 	c       parley.ConversationID
-	until   parley.Version // of what was changed since, the reader sees no more than shows says
+	until   parley.Version // of what was changed since, the reader sees no more than AmendedMessage.Until says
 	blocker bool
 	first   parley.Seq // of the blocks, divided by rules.AmendedTogether
 	blocks  []rules.AmendedBlock
 	hidden  rules.Hidden
-	reacted []rules.Reacted // by the reader, in a channel
+	own     *rules.Follower // the reader's reactions and annotations in a channel, or nil
 	floor   parley.Seq      // see rules.Deletion
 
 	// What no command has said yet of messages whose time is over, the clock does.
@@ -95,14 +95,14 @@ func (s *Service) overlay(ctx context.Context, by parley.Identity, c parley.Conv
 			return nil, err
 		}
 		o.blocks = append(o.blocks, list)
-		counts = counts || slices.ContainsFunc(list, func(a rules.AmendedMessage) bool { return len(a.Counts) > 0 })
+		counts = counts || slices.ContainsFunc(list, func(a rules.AmendedMessage) bool { return a.Counted() })
 	}
 	if !counts {
 		return o, nil
 	}
 	return o, o.look(ctx, rules.FollowerOf(c, by.User), func(row []byte) error {
 		f, err := rules.DecodeFollower(row)
-		o.reacted = f.Reacted
+		o.own = &f
 		return err
 	})
 }
@@ -131,21 +131,7 @@ func (o *overlay) of(m *parley.Message) *rules.AmendedMessage {
 	if !ok {
 		return nil
 	}
-	a := &o.blocks[block][i]
-	switch {
-	case o.shows(a):
-		return a
-	case o.blocker:
-		return a.By(o.reader, m.From)
-	}
-	return nil
-}
-
-// shows reports whether a change is the reader's to see. Who belongs no longer sees a
-// message that was changed since as it was at first, or that it was deleted; who has blocked
-// the other one, with what he himself has changed about it.
-func (o *overlay) shows(a *rules.AmendedMessage) bool {
-	return a.Version <= o.until || a.Flags&rules.FlagDeleted != 0
+	return o.blocks[block][i].Until(o.until, o.reader, m.From, o.blocker)
 }
 
 // withholds says why a message that stands is not shown; 0 if it is.
@@ -203,7 +189,11 @@ func (o *overlay) lay(ctx context.Context, m *parley.Message) error {
 
 func (o *overlay) amended(a *rules.AmendedMessage, s parley.Seq) parley.Amended {
 	out := a.Amended(o.reader)
-	for _, r := range o.reacted {
+	if o.own == nil {
+		return out
+	}
+	o.own.AddOwn(s, &out)
+	for _, r := range o.own.Reacted {
 		if r.Seq != s {
 			continue
 		}
@@ -267,7 +257,11 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 	for i, list := range o.blocks {
 		for k := range list {
 			a, seq := &list[k], (o.first+parley.Seq(i))*rules.AmendedTogether+parley.Seq(list[k].Place)
-			if a.Place == rules.PlaceExpired || a.Version <= since || !o.shows(a) || !want.Contains(seq) || !sees.has(seq) {
+			if a.Place == rules.PlaceExpired || !want.Contains(seq) || !sees.has(seq) {
+				continue
+			}
+			a = a.Until(o.until, o.reader, parley.UserID{}, false)
+			if a == nil || a.NewestVersion() <= since {
 				continue
 			}
 			out := Amendment{Seq: seq, Amended: o.amended(a, seq), Kind: a.Kind, Edited: a.Edit != 0}
@@ -281,7 +275,7 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 					continue
 				}
 			}
-			if room -= bytesOf(out.Body, out.Reactions) + len(out.Card) + 64; room < 0 && len(page.Amendments) > 0 {
+			if room -= bytesOf(out.Body, &out.Amended) + len(out.Card) + 64; room < 0 && len(page.Amendments) > 0 {
 				page.Range.To = seq - 1
 				return page, loadNamed(ctx, s, page.Amendments, namedInAmendment)
 			}

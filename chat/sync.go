@@ -54,6 +54,8 @@ type State struct {
 	SilencedUntil   time.Time          // zero unless the user is silenced
 	MayAfterSilence parley.Permissions // replaces May at that time
 
+	Lists *StateLists // nil if all are empty
+
 	// Left says that the user belongs no longer. What is older stays readable
 	// by History; of the other fields only Conversation, Version, of the moment
 	// he left, and Changed, by the hour, are set.
@@ -481,6 +483,7 @@ func (s *Service) stateOf(c parley.ConversationID, m rules.Member, last parley.S
 		Role: m.Role(), Marks: m.Marks(), recount: m.Recount(),
 	}
 	st.setControls(m, s.now().UnixMicro())
+	st.Lists = listsOf(m)
 	since, end := m.Encryption()
 	st.EncryptedSince, st.GroupEntries = since, end.Entries
 	if until := m.Muted(); until > 0 {

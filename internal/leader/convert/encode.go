@@ -33,12 +33,12 @@ func (e *Encoder) Message(w *wire.Message, m *parley.Message) {
 	w.Amended, w.EditedAt, w.Deleted = uint64(m.Version), Micros(m.EditedAt), m.Deleted
 	w.Reactions, w.Streaming = e.reactions(m.Reactions), m.Streaming
 	w.Card, w.Notice, w.Silent, w.MentionsEveryone = m.Card, m.Notice, m.Silent, m.MentionsEveryone
-	w.Markdown, w.Failed = m.Markdown, m.Failed
+	w.Markdown, w.Failed, w.Annotations = m.Markdown, m.Failed, e.annotations(&m.Amended)
 	switch v := m.Event; {
 	case v != nil:
 		w.Event = &wire.Event{
 			Type: wire.EventType(v.Type), Role: wire.Role(v.Role), Title: v.Title, Policy: policy(v.Policy),
-			Timer: uint32(v.Timer / time.Second), Users: e.subjects(v.Users), ByOperator: m.From.IsZero(),
+			Timer: uint32(v.Timer / time.Second), Users: e.subjects(v.Users), ByOperator: m.From.IsZero(), Seq: uint64(v.Seq),
 		}
 	case m.Kind == parley.KindText:
 		w.Text = unsafe.String(unsafe.SliceData(m.Body), len(m.Body))
@@ -59,6 +59,10 @@ func (e *Encoder) reactions(list []parley.Reaction) (out []*wire.Reaction) {
 func (e *Encoder) Amendment(a *chat.Amendment) *wire.Amendment {
 	w := &wire.Amendment{
 		Seq: uint64(a.Seq), Version: uint64(a.Version), Deleted: a.Deleted, EditedAt: Micros(a.EditedAt), Reactions: e.reactions(a.Reactions),
+		Annotations: e.annotations(&a.Amended),
+	}
+	if a.Own {
+		w.Own = wire.AnnotationType(a.Annotated)
 	}
 	if a.Edited {
 		w.Body = Body(a.Kind, a.Body)
@@ -102,6 +106,7 @@ func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.BackendOwned, w.Controls = st.BackendOwned, controls(&st.Controls)
 	w.May, w.SilencedUntil, w.MayAfterSilence = uint32(st.May), Micros(st.SilencedUntil), uint32(st.MayAfterSilence)
 	w.Peer, w.Left, w.Deleted = nil, st.Left, st.Deleted
+	w.Pins = sequences(st.Pins())
 	if st.Kind == parley.Direct {
 		e.Member(peer, &st.Peer)
 		w.Peer = peer

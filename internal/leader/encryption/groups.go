@@ -90,11 +90,8 @@ func (g *Groups) HandleGroupLog(ctx context.Context, j *work.Job) (*wire.ServerM
 	if err != nil {
 		return nil, err
 	}
-	read := g.groups.Log
-	if q.Notes {
-		read = g.groups.LogWithNotes
-	}
-	page, err := read(ctx, j.Who, device, j.Conversation, q.From, q.Welcome)
+	query := chat.LogQuery{From: q.From, Welcome: q.Welcome, Notes: q.Notes, Annotations: q.Annotations}
+	page, err := g.groups.ReadLog(ctx, j.Who, device, j.Conversation, query)
 	if err != nil {
 		return nil, err
 	}
