@@ -72,6 +72,8 @@ const (
 
 	MessagePinned   = rules.MessagePinned // Seq is that of the pinned message
 	MessageUnpinned = rules.MessageUnpinned
+	PollVoted       = rules.PollVoted // without an actor in an anonymous poll
+	PollClosed      = rules.PollClosed
 )
 
 // The types of handshake.

@@ -21,6 +21,7 @@ type found struct {
 	encryptedSince parley.Seq            // of the conversation, as far as the user may know
 	blocker        bool                  // the user blocks the peer
 	streamed       bool                  // it is a finished streamed reply
+	changes        *rules.AmendedMessage // as far as the user may know; nil without any
 }
 
 // editsMax bounds the edits of rules.AmendedTogether messages: each change of one of them reads and writes what is known
@@ -62,6 +63,7 @@ func (s *Service) targetIn(ctx context.Context, by parley.Identity, c parley.Con
 	}
 	if a := o.of(&f.Message); a != nil {
 		f.edit, f.editsIn, f.streamed = a.Edit, a.EditsIn(c, seq), a.Streamed()
+		f.changes = a
 	}
 	f.encryptedSince, f.blocker = sees.encryptedSince, sees.blocker
 	for _, list := range o.blocks {

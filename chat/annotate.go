@@ -12,7 +12,9 @@ import (
 // annotationChecks has the types of annotation that a request can set. Each function checks a
 // plaintext value against the message, and returns what apply must know about that.
 var annotationChecks = map[parley.AnnotationType]func(f *found, value []byte) (rules.Terms, error){
-	parley.AnnotationPin: checkPin,
+	parley.AnnotationPin:        checkPin,
+	parley.AnnotationVote:       checkVote,
+	parley.AnnotationPollClosed: checkClosing,
 }
 
 // annotationSet is the value of a shared annotation that is either set or absent.

@@ -40,18 +40,20 @@ func (s *Service) checkCard(card string, kind parley.Kind, body []byte) error {
 	case depth(card) > metadataDepthMax:
 		return fmt.Errorf("%w: the card is nested more than %d levels deep", parley.BadCard, metadataDepthMax)
 	}
-	return cmp.Or(checkCardType(card, members), s.require(rules.Version6, "a card"))
+	return cmp.Or(checkCardType(card, members, kind), s.require(rules.Version6, "a card"))
 }
 
-func checkCardType(card string, members map[string]any) error {
+func checkCardType(card string, members map[string]any, kind parley.Kind) error {
 	switch name, _ := members["type"].(string); {
 	case name == "link":
 		return checkLinkCard(card)
 	case name == "location":
 		return checkLocation(members)
+	case name == "poll":
+		return checkPollCard(card, kind)
 	case len(name) > cardTypeMax || !applicationType.MatchString(name):
-		return fmt.Errorf("%w: the card's type is %.80q; use link, location, or a name with a dot of up to %d characters, such as shop.offer",
-			parley.BadCard, name, cardTypeMax)
+		return fmt.Errorf("%w: the card's type is %.80q; use link, location, poll, "+
+			"or a name with a dot of up to %d characters, such as shop.offer", parley.BadCard, name, cardTypeMax)
 	}
 	return nil
 }
@@ -109,7 +111,7 @@ func (s *Service) storeEdit(ctx context.Context, by parley.Identity, f *found, k
 	if kind != rules.KindEdit && card == "" || f.Deleted || f.blocker { // the last two are refused
 		return s.amendFound(ctx, by, f, kind, func(b []byte) []byte { return append(b, body...) })
 	}
-	if err := s.checkCard(card, f.Kind, body); err != nil {
+	if err := cmp.Or(s.checkCard(card, f.Kind, body), checkPollEdit(f.Card, card)); err != nil {
 		return err
 	}
 	t := f.target(by.User)

@@ -60,6 +60,8 @@ var explanations = map[refused]string{
 		"or the annotations of this message and its neighbours have reached their size limit",
 	{rules.KindEncryptedAnnotate, parley.TooLarge}:   "the annotations of this message and its neighbours have reached their size limit",
 	{rules.KindEncryptedAnnotate, parley.BadRequest}: "this type of annotation cannot be encrypted",
+	{rules.KindAnnotate, parley.TooLate}:             "the message was deleted or has expired, or the poll is closed",
+	{rules.KindEncryptedAnnotate, parley.TooLate}:    "the message is gone or precedes encryption, or the poll is closed",
 }
 
 type refused struct {

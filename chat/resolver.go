@@ -107,7 +107,7 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 	for i := range changes {
 		var err error
 		switch c := &changes[i]; {
-		case c.Type == MessageEdited || c.Type == ReactionAdded:
+		case c.Type == MessageEdited || c.Type == ReactionAdded || c.Type == PollVoted:
 			err = r.amendment(ctx, c, &r.contents[i])
 		case rules.IsStreamed(c):
 			err = r.streamed(ctx, int32(i))
@@ -328,9 +328,9 @@ func (c *Content) system(id parley.ConversationID, m engine.Message) bool {
 	return true
 }
 
-// amendment resolves an edit or a reaction without reading the message, which may be archived.
+// amendment resolves an edit, a reaction or a vote without reading the message, which may be archived.
 func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error {
-	if c.Type == ReactionAdded {
+	if c.Type != MessageEdited && !c.Actor.IsZero() {
 		if err := DirectoryOf(r.Service).Load(ctx, c.Actor); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,7 +137,7 @@ func (x Screen) Revise(
 	case window != 0 && !repeat && s.now().UnixMicro()-f.At.UnixMicro() > window:
 		err = parley.TooLate
 	default:
-		err = s.checkCard(card, f.Kind, body)
+		err = cmp.Or(s.checkCard(card, f.Kind, body), checkPollEdit(f.Card, card))
 	}
 	return revised, err == nil && repeat, err
 }

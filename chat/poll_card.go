@@ -1,0 +1,67 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// pollCard is the card of a poll.
+type pollCard struct {
+	Question  string     `json:"question"`
+	Options   []string   `json:"options"`
+	Choices   int        `json:"choices"`
+	Anonymous bool       `json:"anonymous"`
+	Closes    *time.Time `json:"closes"`
+}
+
+// parsePoll checks a poll's card, and returns the terms that each vote carries.
+func parsePoll(card string) (rules.Terms, error) {
+	poll := pollCard{Choices: 1}
+	if err := decodeCard(card, &poll); err != nil {
+		return rules.Terms{}, err
+	}
+	err := checkPollText("the poll's question", poll.Question, parley.PollQuestionMax)
+	for i, option := range poll.Options {
+		err = cmp.Or(err, checkPollText(fmt.Sprint("the poll's option ", i), option, parley.PollOptionMax))
+	}
+	options := len(poll.Options)
+	switch {
+	case options < parley.PollOptionsMin || options > parley.PollOptionsMax:
+		err = fmt.Errorf("%w: the poll has %d options, must have %d to %d", parley.BadCard, options, parley.PollOptionsMin, parley.PollOptionsMax)
+	case poll.Choices < 1 || poll.Choices > options:
+		err = fmt.Errorf("%w: the poll's choices is %d, must be 1 to %d", parley.BadCard, poll.Choices, options)
+	}
+	terms := rules.Terms{Options: uint8(options), Most: uint8(poll.Choices), Anonymous: poll.Anonymous}
+	if poll.Closes != nil {
+		terms.Closes = max(poll.Closes.UnixMicro(), 1) // 0 would be never
+	}
+	return terms, err
+}
+
+func checkPollText(what, text string, most int) error {
+	if strings.TrimSpace(text) == "" {
+		return fmt.Errorf("%w: %s is empty", parley.BadCard, what)
+	}
+	return checkCardText(what, text, most)
+}
+
+func checkPollCard(card string, kind parley.Kind) error {
+	if kind != parley.KindText {
+		return fmt.Errorf("%w: a poll must be a text message, and this one is of kind %v", parley.BadCard, kind)
+	}
+	_, err := parsePoll(card)
+	return err
+}
+
+// checkPollEdit refuses an edit from or to a poll, which would change the meaning of votes.
+func checkPollEdit(oldCard, newCard string) error {
+	if cardType(oldCard) == "poll" || cardType(newCard) == "poll" {
+		return fmt.Errorf("%w: a poll cannot be edited, and an edit cannot add one", parley.NotAllowed)
+	}
+	return nil
+}
