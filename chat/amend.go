@@ -47,6 +47,7 @@ func (s *Service) targetIn(ctx context.Context, by parley.Identity, c parley.Con
 	if err != nil {
 		return f, err
 	}
+	o.belongs = nil // no change needs a thread's summary
 	for m, err := range s.engine.Read(ctx, o.p, c, one) {
 		if err != nil {
 			return f, err
@@ -78,7 +79,7 @@ func (f *found) target(actor parley.UserID) rules.Target {
 
 // amendFound changes a message. The facts about it stand, so that they are looked up before.
 func (s *Service) amendFound(ctx context.Context, by parley.Identity, f *found, kind uint8, rest func(b []byte) []byte) error {
-	if f.blocker && kind != rules.KindDelete { // as apply would; but the peer may have turned encryption on
+	if f.blocker { // as apply would; but the peer may have turned encryption on
 		return parley.NotAllowed
 	}
 	t := f.target(by.User)
@@ -136,7 +137,12 @@ func (s *Service) Delete(ctx context.Context, by parley.Identity, c parley.Conve
 	if err != nil {
 		return err
 	}
-	return s.amendFound(ctx, by, &f, rules.KindDelete, func(b []byte) []byte { return b })
+	return s.deleteFound(ctx, by, &f)
+}
+
+func (s *Service) deleteFound(ctx context.Context, by parley.Identity, f *found) error {
+	t := f.target(by.User)
+	return s.appendTo(ctx, by, f.Conversation, rules.KindDelete, rules.AppendDelete(nil, &t, f.Thread))
 }
 
 // React answers a message with an emoji, of up to 64 bytes, in place of the one that the

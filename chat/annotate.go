@@ -83,7 +83,7 @@ func annotationBytes(list []parley.Annotation) (n int) {
 	return n
 }
 
-// namedInAmended appends the users that a message's reactions and annotations name.
+// namedInAmended appends the users that a message's reactions, annotations and thread summary name.
 func namedInAmended(users []parley.UserID, a *parley.Amended) []parley.UserID {
 	for i := range a.Annotations {
 		x := &a.Annotations[i]
@@ -96,6 +96,9 @@ func namedInAmended(users []parley.UserID, a *parley.Amended) []parley.UserID {
 		for _, value := range x.Encrypted {
 			users = append(users, value.User)
 		}
+	}
+	if a.Summary != nil {
+		users = append(users, a.Summary.Authors...)
 	}
 	return namedInReactions(users, a.Reactions)
 }

@@ -39,12 +39,15 @@ type Batch struct {
 	bodies  []byte      // of all commands, one behind the other
 	now     int64       // seconds since 1970, when the first send was added
 	idle    atomic.Bool // no command needed the log, so far; loaders prepare some, beside Append
+
+	replies []parley.ConversationID // of the sends that are replies in threads
 }
 
 // call is one send or acknowledgement.
 type call struct {
 	command int
 	asked   parley.Watermarks // of an acknowledgement
+	thread  parley.Seq        // likewise
 }
 
 // item is one command.
@@ -53,6 +56,8 @@ type item struct {
 	asked    parley.Watermarks // the highest of its acknowledgements
 	calls    uint8             // that were combined into it
 	facts    bool              // the log must be read for it
+	scope    parley.ReadScope  // of its acknowledgements
+	thread   bool              // it marks a thread, which is left to Service.Acknowledge
 }
 
 // A batch takes no more than this, and keeps no more memory than that.
@@ -93,6 +98,7 @@ func (b *Batch) Reset() {
 	clear(b.batch.Commands)
 	b.batch.Commands, b.batch.Err = b.batch.Commands[:0], nil
 	b.items, b.calls, b.bodies, b.now = b.items[:0], b.calls[:0], b.bodies[:0], 0
+	b.replies = b.replies[:0]
 	if cap(b.bodies) > keptBytesMax {
 		b.bodies = nil
 	}
@@ -106,6 +112,9 @@ func (b *Batch) Len() int { return len(b.calls) }
 
 // Send adds a message, whose body is copied, and returns where its outcome will
 // be. An error refuses it at once, and nothing was added.
+//
+// For a reply in a thread it reads the root, and may wait for a disk. A reply must be the batch's only
+// command for its conversation: otherwise Send returns parley.Overloaded, as for a full batch.
 func (b *Batch) Send(from parley.Identity, d *parley.Draft) (at int, err error) {
 	if b.now == 0 {
 		b.now = b.service.now().Unix()
@@ -121,25 +130,37 @@ func (b *Batch) Send(from parley.Identity, d *parley.Draft) (at int, err error) 
 		plain.Markdown = false
 		d = &plain
 	}
+	var rootAuthor parley.UserID
+	if d.Thread != 0 || len(b.replies) > 0 {
+		rootAuthor, err = b.admitNearReply(from, d)
+		if err != nil {
+			return 0, err
+		}
+	}
 	start := len(b.bodies)
 	b.bodies = rules.AppendSend(b.bodies, from.User, d)
+	if d.Thread != 0 {
+		rules.SetRoot(b.bodies[start:], rootAuthor)
+	}
 	return b.add(rules.KindSend, from.Tenant, &d.Conversation, start, parley.Watermarks{}), nil
 }
 
 // Acknowledge adds an acknowledgement, and returns where its outcome will be. A member's
 // acknowledgements of one conversation may be combined, and then have the same outcome.
 func (b *Batch) Acknowledge(id parley.Identity, a Acknowledgement) (at int) {
-	if i := b.earlierMark(&id, &a.Conversation); i >= 0 {
+	if i := b.earlierMark(&id, &a.Conversation); i >= 0 && a.Thread == 0 && !b.items[i].thread && b.items[i].scope == a.Scope {
 		b.items[i].calls++
 		highest := &b.items[i].asked
 		highest.Delivered, highest.Read = max(highest.Delivered, a.Delivered), max(highest.Read, a.Read)
-		b.calls = append(b.calls, call{i, a.Watermarks})
+		b.calls = append(b.calls, call{command: i, asked: a.Watermarks})
 		return len(b.calls) - 1
 	}
 	start := len(b.bodies)
 	b.bodies = append(rules.AppendActor(b.bodies, a.Conversation, id.User), markRoom[:]...) // for Prepare to complete
 	at = b.add(rules.KindMark, id.Tenant, &a.Conversation, start, a.Watermarks)
-	b.items[len(b.items)-1].to = start + rules.MarkSizeMin
+	it := &b.items[len(b.items)-1]
+	it.to, it.scope, it.thread = start+rules.MarkSizeMin, a.Scope, a.Thread != 0
+	b.calls[at].thread = a.Thread
 	return at
 }
 
@@ -188,11 +209,12 @@ var markRoom [rules.MarkSizeMax - 32]byte
 // bodies by Append: until then bodies may move.
 func (b *Batch) add(kind uint8, tenant parley.TenantID, id *parley.ConversationID, from int, asked parley.Watermarks) (at int) {
 	n := len(b.items)
-	b.calls = append(b.calls, call{n, asked})
+	b.calls = append(b.calls, call{command: n, asked: asked})
 	b.items = slices.Grow(b.items, 1)[:n+1]
 	b.batch.Commands = slices.Grow(b.batch.Commands, 1)[:n+1] // Reset has cleared it
 	it, c := &b.items[n], &b.batch.Commands[n]
 	it.from, it.to, it.asked, it.calls = from, len(b.bodies), asked, 1
+	it.scope, it.thread = parley.ReadFlat, false
 	c.Partition, c.Kind, c.Version, c.Tenant = b.service.engine.Partition(tenant, *id), kind, rules.CommandVersion, tenant
 	return len(b.calls) - 1
 }
@@ -250,11 +272,15 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 		b.busy()
 		return engine.Result{}
 	}
+	if it.thread {
+		it.facts = true
+		return engine.Result{Repeat: true}
+	}
 	var l lookup
-	l.Conversation, l.User = parley.ConversationID(c.Body), user
+	l.Conversation, l.User, l.Scope = parley.ConversationID(c.Body), user, it.scope
 	code := l.find(v, at, c.Tenant, it.asked)
 	switch {
-	case code == parley.Unavailable || code == parley.OK && l.asks():
+	case code == parley.Unavailable || code == parley.OK && (l.asks() || l.onlyThreads):
 		it.facts = true
 		return engine.Result{Repeat: true, Version: l.version}
 	case code != parley.OK:
@@ -301,7 +327,8 @@ func (b *Batch) Acknowledgement(at int) Acknowledgement {
 	if c.Kind != rules.KindMark {
 		return Acknowledgement{}
 	}
-	return Acknowledgement{parley.ConversationID(c.Body), b.calls[at].asked}
+	added := &b.calls[at]
+	return Acknowledgement{parley.ConversationID(c.Body), added.asked, added.thread, b.items[added.command].scope}
 }
 
 // Draft is the send at a place as it was added, for Service.Repeated. Its body

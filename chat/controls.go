@@ -17,7 +17,7 @@ func (s *Service) Features() []string {
 	if !s.has(rules.Version6) {
 		return nil
 	}
-	features := []string{"cards", "controls", "pins", "polls"}
+	features := []string{"cards", "controls", "pins", "polls", "threads"}
 	if s.opts.LinkPreviews {
 		features = append(features, "link_previews")
 	}

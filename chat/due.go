@@ -233,19 +233,15 @@ func (v *visit) plan(at int64) {
 
 // take adds a message to what was found last.
 func (v *visit) take(m *engine.Message) {
-	x := &v.found[len(v.found)-1]
-	x.Messages.To = m.Seq
-	if m.Kind != rules.KindSend {
-		return // what the conversation says of itself stays
+	if !v.found[len(v.found)-1].Add(m) { // a command covers the replies of only one thread
+		next := rules.Expiry{Messages: parley.SeqRange{From: m.Seq}}
+		next.Add(m)
+		v.found = append(v.found, next)
 	}
-	shown, _ := rules.MessageOf(v.Conversation, m)
-	v.files = append(v.files, shown.Media...)
-	i := slices.IndexFunc(x.Sent, func(a rules.Authored) bool { return a.User == shown.From })
-	if i < 0 {
-		i = len(x.Sent)
-		x.Sent = append(x.Sent, rules.Authored{User: shown.From})
+	if m.Kind == rules.KindSend {
+		shown, _ := rules.MessageOf(v.Conversation, m)
+		v.files = append(v.files, shown.Media...)
 	}
-	x.Sent[i].Which |= 1 << (m.Seq % rules.AmendedTogether)
 }
 
 // putOff has the conversation looked at later for what was not found.

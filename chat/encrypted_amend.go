@@ -25,6 +25,10 @@ func isCiphertext(data []byte) bool {
 // ExplainBadSend explains parley.BadRequest in the outcome of a send.
 func ExplainBadSend(d *parley.Draft) error {
 	switch {
+	case d.Thread != 0 && d.ReplyTo <= d.Thread && (d.Kind != parley.KindCiphertext || isCiphertext(d.Body)):
+		return errNoRoot(d.Thread)
+	case d.Thread != 0:
+		return fmt.Errorf("%w; or reply_to is beyond the last message, or data is not an MLS private message", errNoRoot(d.Thread))
 	case d.Kind != parley.KindCiphertext || isCiphertext(d.Body):
 		return ErrReplyTo
 	case d.ReplyTo == 0:

@@ -280,7 +280,7 @@ func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r par
 		if v, _ := rules.MessageOf(c, &m); v.From == author {
 			// Without an actor, no delete window, block or membership applies.
 			target := rules.Target{Conversation: c, Seq: m.Seq, Author: author, At: m.Time, Kind: v.Kind}
-			deletions = append(deletions, e.command(c, rules.KindDelete, rules.AppendTarget(nil, &target)))
+			deletions = append(deletions, e.command(c, rules.KindDelete, rules.AppendDelete(nil, &target, v.Thread)))
 			if len(v.Media) > 0 && e.Release != nil {
 				withFiles = append(withFiles, parley.Message{Seq: m.Seq, Extras: parley.Extras{Media: v.Media}})
 			}

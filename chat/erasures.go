@@ -70,7 +70,7 @@ func DeletedBy(users []parley.Erasure) func(c *engine.Command) bool {
 		listed[users[i].User] = true
 	}
 	return func(c *engine.Command) bool {
-		return c.Kind == rules.KindDelete && c.Version == rules.CommandVersion && len(c.Body) == rules.TargetSize && listed[parley.UserID(c.Body[16:])]
+		return c.Kind == rules.KindDelete && c.Version == rules.CommandVersion && len(c.Body) >= rules.TargetSize && listed[parley.UserID(c.Body[16:])]
 	}
 }
 

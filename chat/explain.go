@@ -62,6 +62,7 @@ var explanations = map[refused]string{
 	{rules.KindEncryptedAnnotate, parley.BadRequest}: "this type of annotation cannot be encrypted",
 	{rules.KindAnnotate, parley.TooLate}:             "the message was deleted or has expired, or the poll is closed",
 	{rules.KindEncryptedAnnotate, parley.TooLate}:    "the message is gone or precedes encryption, or the poll is closed",
+	{rules.KindFollowThread, parley.BadRequest}:      "the root is missing, a system message or a reply",
 }
 
 type refused struct {

@@ -159,7 +159,7 @@ func (s *Service) complete(ctx context.Context, by parley.Identity, list []Entry
 				e := &list[i]
 				if errs[w] = s.settle(ctx, by, &e.State); errs[w] == nil {
 					e.Preview, errs[w] = s.preview(ctx, by, e.Conversation, e.Last)
-					e.Preview.Card, e.Preview.Annotations = "", nil
+					e.Preview.Card, e.Preview.Annotations, e.Preview.Summary = "", nil, nil
 				}
 				s.veilState(by, &e.State)
 			}
@@ -199,6 +199,7 @@ type Badge struct {
 	Unread        uint64
 	Conversations int // with unread messages, or marked as unread
 	Mentions      int
+	Threads       int // with unread replies; Unread and Conversations do not count those
 }
 
 // Waits is what waits for a user in one conversation.
@@ -211,6 +212,7 @@ type Waits struct {
 	recount parley.SeqRange // see member.recount
 	muted   bool
 	marked  bool
+	threads int
 }
 
 // Badge sums up what waits for the user in all of his conversations.
@@ -227,6 +229,7 @@ func (b *Badge) Add(o Badge) {
 	b.Unread += o.Unread
 	b.Conversations += o.Conversations
 	b.Mentions += o.Mentions
+	b.Threads += o.Threads
 }
 
 // Sub takes away what was added.
@@ -234,6 +237,7 @@ func (b *Badge) Sub(o Badge) {
 	b.Unread -= o.Unread
 	b.Conversations -= o.Conversations
 	b.Mentions -= o.Mentions
+	b.Threads -= o.Threads
 }
 
 // WaitingIn tells what waits for the user in some conversations. Those to which he does not
@@ -257,7 +261,7 @@ func (s *Service) WaitingIn(ctx context.Context, by parley.Identity, ids []parle
 func waitsOf(c parley.ConversationID, m rules.Member, now time.Time) Waits {
 	w := Waits{
 		Conversation: c, Adds: Badge{Mentions: m.Mentions()}, counts: m.Counts(),
-		recount: m.Recount(), muted: m.Flag(rules.FlagArchived), marked: m.Flag(rules.FlagUnread),
+		recount: m.Recount(), muted: m.Flag(rules.FlagArchived), marked: m.Flag(rules.FlagUnread), threads: len(m.UnreadThreads()),
 	}
 	if until := m.Muted(); until > now.UnixMicro() {
 		w.Until, w.muted = rules.TimeOf(until), true
@@ -281,6 +285,7 @@ func (w *Waits) sum() {
 		return
 	}
 	w.Adds.Unread = w.counts.Unread()
+	w.Adds.Threads = w.threads
 	if w.marked || w.Adds.Unread > 0 {
 		w.Adds.Conversations = 1
 	}

@@ -13,6 +13,9 @@ import (
 type Acknowledgement struct {
 	Conversation parley.ConversationID
 	parley.Watermarks
+
+	Thread parley.Seq       // if set, Read applies only to the thread with this root
+	Scope  parley.ReadScope // otherwise: what Read does to unread threads
 }
 
 // Acknowledge raises a user's watermarks: Delivered up to which some device of
@@ -51,15 +54,16 @@ func isFinal(err error) bool {
 	return ok && !code.Retry()
 }
 
-// highest has one mark for each conversation, as high as all for it together, in the order of
+// highest has one mark for each conversation, thread and scope, as high as all for it together, in the order of
 // the first ones. A mark may be looked up by reading all that is unread, and none is raised
 // before all are looked up: equal ones would read the same again.
 func highest(acks []Acknowledgement) []Acknowledgement {
-	out, places := make([]Acknowledgement, 0, len(acks)), make(map[parley.ConversationID]int, len(acks))
+	out, places := make([]Acknowledgement, 0, len(acks)), make(map[Acknowledgement]int, len(acks))
 	for _, a := range acks {
-		at, ok := places[a.Conversation]
+		key := Acknowledgement{Conversation: a.Conversation, Thread: a.Thread, Scope: a.Scope}
+		at, ok := places[key]
 		if !ok {
-			places[a.Conversation] = len(out)
+			places[key] = len(out)
 			out = append(out, a)
 			continue
 		}
@@ -79,6 +83,10 @@ func (s *Service) acknowledge(ctx context.Context, id parley.Identity, acks []Ac
 	var cmds []engine.Command
 	var asked []Acknowledgement // of each of cmds
 	for _, a := range acks {
+		if a.Thread != 0 {
+			refused(s.markThread(ctx, id, a))
+			a.Thread, a.Read = 0, 0
+		}
 		l, code, err := s.look(ctx, id, a)
 		if err != nil {
 			return nil, err
@@ -93,6 +101,9 @@ func (s *Service) acknowledge(ctx context.Context, id parley.Identity, acks []Ac
 		if l.raises {
 			cmds = append(cmds, l.command(id, rules.AppendMark(nil, l.Mark)))
 			asked = append(asked, a)
+		}
+		if watcher := s.watcher.Load(); l.onlyThreads && watcher != nil {
+			defer (*watcher)(id, a.Conversation) // once it is applied
 		}
 	}
 	if len(cmds) == 0 {
@@ -119,6 +130,10 @@ type lookup struct {
 	partition parley.PartitionID
 	version   parley.Version // of the conversation
 	raises    bool           // else it is no news
+
+	// onlyThreads says that it clears threads without raising the read watermark. That gives no event,
+	// so Service.Acknowledge must report it to the watcher.
+	onlyThreads bool
 
 	// recount says that messages behind the one read were deleted: it must be looked up
 	// how many, in the range.
@@ -152,7 +167,7 @@ const lookBackMax = 256
 // look finds a mark's facts as far as memory has them. It may wait for the row.
 func (s *Service) look(ctx context.Context, id parley.Identity, a Acknowledgement) (l lookup, code parley.Code, err error) {
 	l.partition = s.engine.Partition(id.Tenant, a.Conversation)
-	l.Conversation, l.User = a.Conversation, id.User
+	l.Conversation, l.User, l.Scope = a.Conversation, id.User, a.Scope
 	if !a.Conversation.IsChannel() {
 		err = s.engine.Look(ctx, l.partition, a.Conversation, func(v *engine.View, at *engine.Conversation) {
 			code = l.find(v, at, id.Tenant, a.Watermarks)
@@ -205,7 +220,13 @@ func (l *lookup) compare(m rules.Member, last parley.Seq, marks parley.Watermark
 	}
 	l.Delivered = min(marks.Delivered, last)
 	l.raises = kept && l.Delivered > m.Delivered()
-	if min(marks.Read, last) <= m.Read() {
+	if l.Scope != parley.ReadFlat && !m.Row.HasThreads() { // older rules know no scope, and a later reply is above the mark
+		l.Scope = parley.ReadFlat
+	}
+	if read := min(marks.Read, last); read <= m.Read() {
+		if l.Scope == parley.ReadAll && m.UnreadThreadsUpTo(read) {
+			l.raises, l.onlyThreads, l.Read = true, true, read
+		}
 		return false
 	}
 	l.raises, l.Read = true, min(marks.Read, last)
@@ -240,12 +261,9 @@ func (l *lookup) countBack(v *engine.View, at *engine.Conversation) bool {
 		return false
 	}
 	v.Newest(at, func(m engine.Message) bool {
-		if m.Kind == rules.KindSend {
-			from, _, _, kind := rules.SendOf(m.Body)
-			if kind.Counts() {
-				l.Ordinal--
-			}
-			if kind.Counts() && from == l.User {
+		if m.Kind == rules.KindSend && rules.CountsAsUnread(m.Body) {
+			l.Ordinal--
+			if from, _, _, _ := rules.SendOf(m.Body); from == l.User {
 				l.Own--
 			}
 		}
@@ -301,9 +319,9 @@ func (s *Service) read(ctx context.Context, l *lookup) (err error) {
 		if m.Kind != rules.KindSend {
 			continue
 		}
-		from, _, _, kind := rules.SendOf(m.Body)
+		from, _, _, _ := rules.SendOf(m.Body)
 		switch {
-		case from != l.User || !kind.Counts():
+		case from != l.User || !rules.CountsAsUnread(m.Body):
 		case l.side == before:
 			l.Own++
 		case l.side == behind && m.Seq > l.Read:

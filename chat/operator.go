@@ -93,7 +93,7 @@ func (s *Service) DeleteAny(ctx context.Context, tenant parley.TenantID, c parle
 	if err != nil {
 		return err
 	}
-	return s.amendFound(ctx, nobody, &f, rules.KindDelete, func(b []byte) []byte { return b })
+	return s.deleteFound(ctx, nobody, &f)
 }
 
 // operatorSight is all of a conversation.
@@ -101,7 +101,7 @@ func (s *Service) operatorSight(ctx context.Context, tenant parley.TenantID, c p
 	err = s.engine.Look(ctx, s.engine.Partition(tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
 		if row, ok := rules.RowOf(at, tenant); ok {
 			all := []parley.SeqRange{{From: row.Floor() + 1}}
-			sees = sight{belongs: all, last: at.Last(), version: row.Version(), amended: row.Amends(), timers: row.Timers()}
+			sees = sight{belongs: all, last: at.Last(), version: row.Version(), amended: row.Amends(), timers: row.Timers(), threads: row.HasThreads()}
 		}
 	})
 	if err == nil && sees.belongs == nil {

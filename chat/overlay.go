@@ -25,12 +25,14 @@ type sight struct {
 	encryptedSince parley.Seq // 0 if the conversation is not encrypted
 	logEnd         rules.LogEnd
 	deletion       rules.Deletion
+	threads        bool // some message has a thread
 }
 
 func sightOf(m rules.Member, last parley.Seq) sight {
 	s := sight{belongs: m.Belongs(), last: last, version: m.Row.Version(), amended: m.Row.Amends(), hides: m.Flag(rules.FlagHides), former: m.Role() == 0, blocker: m.Flag(rules.FlagBlocks), cutoff: m.Cutoff(), timers: m.Row.Timers()}
 	s.encryptedSince, s.logEnd = m.Encryption()
 	s.deletion = m.Row.Deletion()
+	s.threads = m.Row.HasThreads()
 	switch {
 	case s.former || s.blocker: // what came after is not his to know
 		s.last, s.version = m.Newest().To, m.Left()
@@ -55,6 +57,9 @@ type overlay struct {
 	own     *rules.Follower // the reader's reactions and annotations in a channel, or nil
 	floor   parley.Seq      // see rules.Deletion
 
+	// belongs are the reader's intervals, for the summaries of threads. Without them, lay adds none.
+	belongs []parley.SeqRange
+
 	// What no command has said yet of messages whose time is over, the clock does.
 	timers rules.Timers
 	now    int64
@@ -63,6 +68,7 @@ type overlay struct {
 // overlay reads what lies over a range.
 func (s *Service) overlay(ctx context.Context, by parley.Identity, c parley.ConversationID, sees *sight, over parley.SeqRange) (*overlay, error) {
 	o := &overlay{service: s, reader: by.User, p: s.engine.Partition(by.Tenant, c), c: c, until: rules.CountMax, first: over.From / rules.AmendedTogether, timers: sees.timers, now: s.expiryNow(&sees.timers)}
+	o.belongs = sees.belongs
 	if o.floor = sees.deletion.Floor; sees.former || sees.blocker {
 		o.until, o.blocker = sees.version, sees.blocker
 	}
@@ -123,15 +129,23 @@ func (o *overlay) look(ctx context.Context, id parley.ConversationID, f func(row
 
 // of is what was changed about a message, as far as it is the reader's to see; nil for nothing.
 func (o *overlay) of(m *parley.Message) *rules.AmendedMessage {
-	block := int(m.Seq/rules.AmendedTogether - o.first)
+	if a := o.stored(m.Seq); a != nil {
+		return a.Until(o.until, o.reader, m.From, o.blocker)
+	}
+	return nil
+}
+
+// stored returns all changes of a message, also those that the reader must not see, or nil.
+func (o *overlay) stored(seq parley.Seq) *rules.AmendedMessage {
+	block := int(seq/rules.AmendedTogether - o.first)
 	if block >= len(o.blocks) {
 		return nil
 	}
-	i, ok := o.blocks[block].Find(m.Seq)
+	i, ok := o.blocks[block].Find(seq)
 	if !ok {
 		return nil
 	}
-	return o.blocks[block][i].Until(o.until, o.reader, m.From, o.blocker)
+	return &o.blocks[block][i]
 }
 
 // withholds says why a message that stands is not shown; 0 if it is.
@@ -169,16 +183,23 @@ func (o *overlay) hides(s parley.Seq) bool {
 }
 
 // lay puts over a message what was changed about it.
-func (o *overlay) lay(ctx context.Context, m *parley.Message) error {
+func (o *overlay) lay(ctx context.Context, m *parley.Message) (err error) {
 	a := o.of(m)
 	m.Streaming = m.Streaming && o.until == rules.CountMax && (a == nil || a.Edit == 0) // a former member or a blocker would not see it end
-	if a == nil {
+	if a != nil {
+		m.Amended = o.amended(a, m.Seq)
+	} else if o.until == rules.CountMax { // nothing is kept from the reader, so there is no thread either
 		return nil
 	}
-	m.Amended = o.amended(a, m.Seq)
+	if o.belongs != nil && o.hasThread(m.Seq) {
+		m.Summary, err = o.summary(ctx, m.Seq)
+	}
+	if a == nil || err != nil {
+		return err
+	}
 	switch {
 	case m.Deleted:
-		m.Body, m.Extras = nil, parley.Extras{}
+		m.Body, m.Extras = nil, parley.Extras{Thread: m.Thread, ThreadOnly: m.ThreadOnly}
 	case a.Edit != 0:
 		r, _, err := o.edited(ctx, a, m.Seq, a.Edit)
 		m.Body, m.Card, m.Failed = r.Body, r.Card, r.Failed
@@ -253,18 +274,25 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 		return page, err
 	}
 	page.Hidden = o.hiddenIn(want, &sees)
-	room := pageBytesMax
+	room, summaries := pageBytesMax, 0
 	for i, list := range o.blocks {
 		for k := range list {
 			a, seq := &list[k], (o.first+parley.Seq(i))*rules.AmendedTogether+parley.Seq(list[k].Place)
-			if a.Place == rules.PlaceExpired || !want.Contains(seq) || !sees.has(seq) {
+			if a.Place == rules.PlaceExpired || a.Version > o.until && a.Flags&rules.FlagDeleted == 0 || !want.Contains(seq) || !sees.has(seq) {
 				continue
 			}
-			a = a.Until(o.until, o.reader, parley.UserID{}, false)
+			a = a.Until(o.until, o.reader, parley.UserID{}, o.blocker)
 			if a == nil || a.NewestVersion() <= since {
 				continue
 			}
 			out := Amendment{Seq: seq, Amended: o.amended(a, seq), Kind: a.Kind, Edited: a.Edit != 0}
+			if list[k].HasThread() {
+				summaries++
+				out.Summary, err = o.summary(ctx, seq)
+				if err != nil {
+					return page, err
+				}
+			}
 			if out.Edited {
 				r, sent, err := o.edited(ctx, a, seq, a.Edit)
 				if err != nil {
@@ -275,7 +303,7 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 					continue
 				}
 			}
-			if room -= bytesOf(out.Body, &out.Amended) + len(out.Card) + 64; room < 0 && len(page.Amendments) > 0 {
+			if room -= bytesOf(out.Body, &out.Amended) + len(out.Card) + 64; (room < 0 || summaries > PageMax) && len(page.Amendments) > 0 {
 				page.Range.To = seq - 1
 				return page, loadNamed(ctx, s, page.Amendments, namedInAmendment)
 			}
@@ -309,8 +337,10 @@ func (o *overlay) hiddenIn(want parley.SeqRange, sees *sight) (list rules.Hidden
 	return list
 }
 
-func (v *sight) has(s parley.Seq) bool {
-	return slices.ContainsFunc(v.belongs, func(r parley.SeqRange) bool { return s >= r.From && (r.To == 0 || s <= r.To) })
+func (v *sight) has(s parley.Seq) bool { return inIntervals(v.belongs, s) }
+
+func inIntervals(belongs []parley.SeqRange, s parley.Seq) bool {
+	return slices.ContainsFunc(belongs, func(r parley.SeqRange) bool { return s >= r.From && (r.To == 0 || s <= r.To) })
 }
 
 // sight is what a user may see of a conversation. Who never belonged is told

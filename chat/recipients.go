@@ -32,13 +32,17 @@ func (r Recipients) Behind(
 	return r.members(ctx, list, tenant, c, memberFilter{unread: seq, delivered: delivered})
 }
 
-// memberFilter holds the conditions of Members and Behind. The zero value passes every member.
+// memberFilter holds the conditions of Members and Behind. The zero value passes every member,
+// and a member who may have been notified of a thread passes every filter.
 type memberFilter struct {
 	lacking, unread parley.Seq
 	delivered       bool
 }
 
 func (f memberFilter) passes(m rules.Member) bool {
+	if m.Row.HasThreads() && (f.unread != 0 && !f.delivered || len(m.UnreadThreads()) > 0) { // watermarks pass unread replies
+		return true
+	}
 	return (f.lacking == 0 || m.Delivered() < f.lacking && m.Counts().Unread() > 0) &&
 		(f.unread == 0 || m.Read() < f.unread) && (!f.delivered || m.Delivered() > m.Read())
 }
@@ -101,6 +105,9 @@ type Recipient struct {
 	// conversation began. Both are also set for a user who has left. Created is zero after a deletion.
 	Last    parley.Seq
 	Created time.Time
+
+	Threads int                    // with unread replies; see UnreadReply
+	threads *[]parley.UnreadThread // a pointer keeps the struct comparable
 }
 
 // Find reports false for a user who is no member, or who has blocked the peer.
@@ -116,6 +123,9 @@ func (r Recipients) Find(ctx context.Context, who parley.Identity, c parley.Conv
 				Received: max(m.Delivered(), m.Read(), m.Newest().From-1), Muted: w.muted,
 				Title: m.Row.Info().Title, Lifetime: time.Duration(rules.ShorterLife(m.Row.Timer(), s.retention)) * time.Second,
 				Read: max(m.Read(), m.Newest().From-1),
+			}
+			if w.threads > 0 {
+				to.Threads, to.threads = w.threads, new(m.UnreadThreads())
 			}
 		}
 		to.Last = min(cmp.Or(m.Newest().To, last), last)
@@ -147,8 +157,9 @@ func (r Recipients) Holders() []parley.UserID {
 }
 
 // Watch has f called for the changes that concern notifications and that the Outbox does not name the
-// user for: they have muted, archived or blocked a conversation or undone that, or it was deleted. With the
-// zero conversation, one of their addresses may have come or gone. The applier calls f, so it must not wait.
+// user for: they have muted, archived or blocked a conversation or undone that, have read or unfollowed
+// one of its threads, or it was deleted. With the zero conversation, one of their addresses may have come or gone.
+// The applier calls f, so it must not wait.
 // Deletions are reported only by a service with a Deliverer.
 func (r Recipients) Watch(f func(who parley.Identity, c parley.ConversationID)) {
 	r.Addresses.service.watcher.Store(&f)
@@ -167,6 +178,9 @@ func (s *Service) reportToWatcher(b *engine.Batch) {
 		if what == rules.PreferMute || what == rules.PreferArchive || what == rules.PreferBlock {
 			(*f)(parley.Identity{Tenant: c.Tenant, User: u}, id)
 		}
+	case rules.KindMarkThread, rules.KindFollowThread:
+		id, u := d.Conversation(), d.User()
+		(*f)(parley.Identity{Tenant: c.Tenant, User: u}, id)
 	case rules.KindSetPush, rules.KindDropPush, rules.KindRevoke, rules.KindWithdraw, rules.KindRetire, rules.KindErase, rules.KindSuspend:
 		(*f)(parley.Identity{Tenant: c.Tenant, User: d.User()}, parley.ConversationID{})
 	}

@@ -76,7 +76,7 @@ func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time) 
 	}
 	m := &page.Items[0].Message
 	failedReply := m.Failed || rules.IsStreamed(c) && len(m.Body) == 0 && len(m.Media) == 0
-	if m.Deleted || failedReply || !m.Imported.IsZero() && m.Imported.Before(oldest) {
+	if m.Deleted || m.ThreadOnly || failedReply || !m.Imported.IsZero() && m.Imported.Before(oldest) {
 		return nil, nil
 	}
 	for _, u := range users {

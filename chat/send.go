@@ -42,6 +42,9 @@ func (s *Service) check(d *parley.Draft, now int64) error {
 	if err := s.checkCard(d.Card, d.Kind, d.Body); err != nil {
 		return err
 	}
+	if err := s.checkReply(d); err != nil {
+		return err
+	}
 	return s.checkExtras(&d.Extras)
 }
 

@@ -7,15 +7,16 @@ import (
 
 // StateLists has the lists of a State, which holds them by a pointer so that it stays comparable.
 type StateLists struct {
-	Pins []parley.Seq
+	Pins    []parley.Seq
+	Threads []parley.UnreadThread
 }
 
 func listsOf(m rules.Member) *StateLists {
-	pins := m.Listed(parley.AnnotationPin)
-	if len(pins) == 0 {
+	pins, threads := m.Listed(parley.AnnotationPin), m.UnreadThreads()
+	if len(pins) == 0 && len(threads) == 0 {
 		return nil
 	}
-	return &StateLists{Pins: pins}
+	return &StateLists{Pins: pins, Threads: threads}
 }
 
 // Pins returns the pinned messages within the user's membership, the latest pin first.
@@ -24,4 +25,12 @@ func (st *State) Pins() []parley.Seq {
 		return nil
 	}
 	return st.Lists.Pins
+}
+
+// UnreadThreads returns the followed threads in which the user has unread replies.
+func (st *State) UnreadThreads() []parley.UnreadThread {
+	if st.Lists == nil {
+		return nil
+	}
+	return st.Lists.Threads
 }

@@ -87,12 +87,13 @@ func (s *Service) summaryOf(u parley.UserID) (summary, error) {
 }
 
 // A summary's bytes: version (1), incarnation (8), at (8), then each: conversation (16),
-// unread (varint), mentions (1), flags (1), and where it is muted until (8).
+// unread (varint), mentions (1), flags (1), where it is muted until (8), and with addsThreads their number (1).
 const (
 	summaryVersion = 1
 
 	addsConversation = 1 << 0
 	addsLater        = 1 << 1 // it is muted
+	addsThreads      = 1 << 2
 )
 
 func encodeSummary(i parley.Incarnation, at int64, waits []Waits) []byte {
@@ -106,9 +107,15 @@ func encodeSummary(i parley.Incarnation, at int64, waits []Waits) []byte {
 		if !w.Until.IsZero() {
 			flags |= addsLater
 		}
+		if w.Adds.Threads > 0 {
+			flags |= addsThreads
+		}
 		b = append(rules.AppendVarint(append(b, w.Conversation[:]...), w.Adds.Unread), byte(w.Adds.Mentions), flags)
 		if !w.Until.IsZero() {
 			b = rules.AppendU64(b, uint64(w.Until.UnixMicro()))
+		}
+		if w.Adds.Threads > 0 {
+			b = append(b, byte(w.Adds.Threads))
 		}
 	}
 	return b
@@ -129,6 +136,9 @@ func decodeSummary(b []byte, i parley.Incarnation) summary {
 		w.Adds.Conversations = int(flags & addsConversation)
 		if flags&addsLater != 0 {
 			w.Until = rules.TimeOf(int64(d.U64()))
+		}
+		if flags&addsThreads != 0 {
+			w.Adds.Threads = int(d.U8())
 		}
 		s.waits = append(s.waits, w)
 	}

@@ -180,6 +180,7 @@ func (g *merger) badge(ctx context.Context, shards merge.Shards) (*wire.ServerMe
 		sum.Unread += m.Badge.GetUnread()
 		sum.Conversations += m.Badge.GetConversations()
 		sum.Mentions += m.Badge.GetMentions()
+		sum.Threads += m.Badge.GetThreads()
 	}
 	return &wire.ServerMessage{Badge: sum}, err
 }

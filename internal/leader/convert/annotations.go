@@ -10,6 +10,9 @@ func (e *Encoder) annotations(a *parley.Amended) (out []*wire.Annotation) {
 	for i := range a.Annotations {
 		out = append(out, e.annotation(&a.Annotations[i]))
 	}
+	if a.Summary != nil {
+		out = append(out, threadMark(e.summary(a.Summary)))
+	}
 	return out
 }
 

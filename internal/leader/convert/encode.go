@@ -33,7 +33,11 @@ func (e *Encoder) Message(w *wire.Message, m *parley.Message) {
 	w.Amended, w.EditedAt, w.Deleted = uint64(m.Version), Micros(m.EditedAt), m.Deleted
 	w.Reactions, w.Streaming = e.reactions(m.Reactions), m.Streaming
 	w.Card, w.Notice, w.Silent, w.MentionsEveryone = m.Card, m.Notice, m.Silent, m.MentionsEveryone
-	w.Markdown, w.Failed, w.Annotations = m.Markdown, m.Failed, e.annotations(&m.Amended)
+	w.Markdown, w.Failed = m.Markdown, m.Failed
+	w.Thread, w.ThreadOnly, w.Annotations = uint64(m.Thread), m.ThreadOnly, nil
+	if m.Annotations != nil || m.Summary != nil { // saves a call for most messages
+		w.Annotations = e.annotations(&m.Amended)
+	}
 	switch v := m.Event; {
 	case v != nil:
 		w.Event = &wire.Event{
@@ -59,7 +63,10 @@ func (e *Encoder) reactions(list []parley.Reaction) (out []*wire.Reaction) {
 func (e *Encoder) Amendment(a *chat.Amendment) *wire.Amendment {
 	w := &wire.Amendment{
 		Seq: uint64(a.Seq), Version: uint64(a.Version), Deleted: a.Deleted, EditedAt: Micros(a.EditedAt), Reactions: e.reactions(a.Reactions),
-		Annotations: e.annotations(&a.Amended),
+		Annotations: e.annotations(&a.Amended), Thread: uint64(a.Thread),
+	}
+	if a.HasThread && a.Summary == nil {
+		w.Annotations = append(w.Annotations, threadMark(nil))
 	}
 	if a.Own {
 		w.Own = wire.AnnotationType(a.Annotated)
@@ -106,7 +113,7 @@ func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.BackendOwned, w.Controls = st.BackendOwned, controls(&st.Controls)
 	w.May, w.SilencedUntil, w.MayAfterSilence = uint32(st.May), Micros(st.SilencedUntil), uint32(st.MayAfterSilence)
 	w.Peer, w.Left, w.Deleted = nil, st.Left, st.Deleted
-	w.Pins = sequences(st.Pins())
+	w.Pins, w.Threads = sequences(st.Pins()), unreadThreads(st.UnreadThreads())
 	if st.Kind == parley.Direct {
 		e.Member(peer, &st.Peer)
 		w.Peer = peer

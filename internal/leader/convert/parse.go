@@ -53,6 +53,7 @@ func Draft(d *parley.Draft, s *wire.Send) error {
 	d.Kind, d.Body = parley.Kind(s.Kind), body
 	d.Extras = parley.Extras{ReplyTo: parley.Seq(s.ReplyTo), Forwarded: s.Forwarded, Metadata: s.Metadata, Streaming: s.Streaming}
 	d.Card, d.MentionsEveryone, d.Markdown = s.Card, s.MentionsEveryone, s.Markdown
+	d.Thread, d.ThreadOnly = parley.Seq(s.Thread), s.ThreadOnly
 	for _, b := range s.Media {
 		id, err := MediaID(b)
 		if err != nil {
@@ -84,9 +85,20 @@ func Edit(q *wire.Edit) (c parley.ConversationID, to chat.Revision, err error) {
 // Acknowledgement parses one mark of an acknowledge request.
 func Acknowledgement(m *wire.Mark) (chat.Acknowledgement, error) {
 	c, err := ConversationID(m.Conversation)
+	scope := parley.ReadFlat
+	switch {
+	case m.TimelineOnly && m.AllThreads, m.Thread != 0 && (m.TimelineOnly || m.AllThreads):
+		err = fmt.Errorf("%w: a mark has at most one of thread, timeline_only and all_threads", parley.BadRequest)
+	case m.TimelineOnly:
+		scope = parley.ReadTimeline
+	case m.AllThreads:
+		scope = parley.ReadAll
+	}
 	return chat.Acknowledgement{
 		Conversation: c,
 		Watermarks:   parley.Watermarks{Delivered: parley.Seq(m.Delivered), Read: parley.Seq(m.Read)},
+		Thread:       parley.Seq(m.Thread),
+		Scope:        scope,
 	}, err
 }
 

@@ -86,7 +86,7 @@ func appendNamed(list []parley.UserID, t *chat.Told) []parley.UserID {
 // needsPrivacy reports whether a change leads to read receipts or states of a direct
 // conversation, which depend on both members' settings.
 func needsPrivacy(t *chat.Told) bool {
-	return t.Conversation.IsDirect() && (t.Seq == 0 || t.Message.Event != nil)
+	return t.Conversation.IsDirect() && (t.Seq == 0 || t.Message.Event != nil || t.Message.ThreadOnly)
 }
 
 // isOwnSetting reports whether a change goes to one member of a direct conversation, and

@@ -62,7 +62,13 @@ func newPusher(opts Options) *pusher {
 func (p *pusher) push(t *chat.Told, to []parley.UserID) {
 	switch {
 	case t.Seq > 0:
+		if t.Message.ThreadOnly {
+			p.pushAuthorState(t)
+		}
 		p.pushMessage(t, to)
+		if len(t.ThreadReaders) > 0 {
+			p.markChanged(t, 0, t.ThreadReaders...)
+		}
 		if t.First {
 			p.FirstMessage(parley.Identity{Tenant: t.Tenant, User: t.Message.From}, t.Conversation)
 		}
@@ -87,7 +93,7 @@ func (p *pusher) push(t *chat.Told, to []parley.UserID) {
 		p.pushMarks(t)
 		switch {
 		case !t.ReadRose: // a state does not show the user's own delivered watermark
-		case t.Marks.Read == t.Last: // the session that read to the end knows that nothing is unread
+		case t.Marks.Read == t.Last && !t.HasThreads: // the session that read to the end knows that nothing is unread
 			p.markChanged(t, wire.SessionID(t.Origin), t.Marker)
 		default:
 			p.markChanged(t, 0, t.Marker)
@@ -118,6 +124,25 @@ func (p *pusher) pushMessage(t *chat.Told, to []parley.UserID) {
 	w.Conversation, w.Version = t.Conversation[:], uint64(t.Version)
 	p.Sockets.Push(to, wire.SessionID(t.Origin), &p.messagePush)
 	w.Conversation, w.Text, w.Data, w.Event = nil, "", nil, nil
+}
+
+// pushAuthorState precedes a thread-only reply. Clients that know no threads would count the reply among
+// the author's own messages, and show one unread message too few. They ignore a state that comes late.
+func (p *pusher) pushAuthorState(t *chat.Told) {
+	author := parley.Identity{Tenant: t.Tenant, User: t.Message.From}
+	if !p.online(author.User, 0) {
+		return
+	}
+	var err error
+	p.current, err = p.Service.StateNow(author, t.Conversation)
+	p.to = append(p.to[:0], author.User)
+	switch {
+	case errors.Is(err, chat.ErrOnDisk):
+		pushLost(p.Sockets, p.to, 0)
+	case err == nil: // the author of a notice need not be a member
+		p.encoder.SetState(&p.state, &p.peer, &p.current)
+		p.Sockets.Push(p.to, 0, &p.statePush)
+	}
 }
 
 // pushMarks pushes a member's watermarks to the other members.

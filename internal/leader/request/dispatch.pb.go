@@ -128,6 +128,18 @@ func (h *handlers) call(ctx context.Context, j *work.Job) (*wire.ServerMessage, 
 		return h.HandleControl(ctx, j)
 	case q.Silence != nil:
 		return h.HandleSilence(ctx, j)
+	case q.Annotate != nil:
+		return h.HandleAnnotate(ctx, j)
+	case q.PinnedMessages != nil:
+		return h.HandlePinnedMessages(ctx, j)
+	case q.Voters != nil:
+		return h.HandleVoters(ctx, j)
+	case q.Thread != nil:
+		return h.HandleThread(ctx, j)
+	case q.Threads != nil:
+		return h.HandleThreads(ctx, j)
+	case q.FollowThread != nil:
+		return h.HandleFollowThread(ctx, j)
 	}
 	return nil, errUnknown
 }

@@ -108,6 +108,6 @@ func entries(e *convert.Encoder, list []chat.Entry) []*wire.State {
 func (h lists) HandleBadge(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	sum, err := h.badges.Get(ctx, j.Who)
 	return &wire.ServerMessage{Badge: &wire.Badge{
-		Unread: sum.Unread, Conversations: uint32(sum.Conversations), Mentions: uint32(sum.Mentions),
+		Unread: sum.Unread, Conversations: uint32(sum.Conversations), Mentions: uint32(sum.Mentions), Threads: uint32(sum.Threads),
 	}}, err
 }

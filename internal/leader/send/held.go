@@ -10,9 +10,9 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// heldSends queues the sends that must wait: for their attachments to be claimed on disk, or for
-// another shard to find the users they mention. A session's later sends queue after them, which
-// keeps their order.
+// heldSends queues the sends that must wait: for their attachments to be claimed on disk, for the root
+// of their thread, or for another shard to find the users they mention. A session's later sends queue
+// after them, which keeps their order.
 type heldSends struct {
 	path     *Path
 	sessions atomic.Int32 // len(queues), which is usually 0
@@ -119,7 +119,7 @@ func (h *heldSends) run(session wire.SessionID, who parley.Identity) {
 			d.Mentions, err = h.path.mentions(who.Tenant, q.Send.Mentions)
 		}
 		if err == nil {
-			err = h.path.sendOne(session, who, q.Id, &d, nil)
+			err = h.send(session, who, q.Id, &d)
 		}
 		if err == nil {
 			continue
@@ -131,4 +131,17 @@ func (h *heldSends) run(session wire.SessionID, who parley.Identity) {
 		}
 	}
 	h.schedule(session, who)
+}
+
+// send appends a draft. It waits for a reply in a thread, which the next send could overtake while the thread's row is loaded.
+func (h *heldSends) send(session wire.SessionID, who parley.Identity, id uint32, d *parley.Draft) error {
+	if d.Thread == 0 {
+		return h.path.sendOne(session, who, id, d, nil)
+	}
+	done := make(chan struct{})
+	if err := h.path.sendOne(session, who, id, d, done); err != nil {
+		return err
+	}
+	_ = h.path.opts.Service.Engine().Wait(h.path.opts.Pool.Context(), done) // the batch replies in any case
+	return nil
 }

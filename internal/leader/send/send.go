@@ -137,7 +137,7 @@ func (p *Path) route(s *submission, session wire.SessionID, who parley.Identity,
 		return s.addMarks(q)
 	case p.opts.Hook != nil:
 		return moderated{p, session, who, q.Id}.send(q.Send)
-	case len(q.Send.Media) > 0 || p.held.has(session):
+	case len(q.Send.Media) > 0 || q.Send.Thread != 0 || p.held.has(session):
 		return p.held.add(session, q)
 	}
 	mentions, cached, err := p.mentionsNow(who.Tenant, q.Send.Mentions)

@@ -172,6 +172,8 @@ func (s *submission) replyToSend(e *entry) {
 		s.replies.Refuse(s.session, e.id, chat.ExplainBadSend(&d))
 	case o.Code == parley.TooLarge && s.batch.Draft(e.first).Streaming:
 		s.replies.Refuse(s.session, e.id, streaming.ErrTooMany)
+	case o.Code == parley.TooLarge && s.batch.Draft(e.first).Thread != 0:
+		s.replies.Refuse(s.session, e.id, chat.ErrThreadFull)
 	case o.Code == parley.NumberReused && len(s.batch.Draft(e.first).Mentions) > 0: // an erased user's name may have a new user
 		s.queueRepeat(e)
 	case o.Code != parley.OK:
