@@ -32,7 +32,7 @@ type Content struct {
 	Redacted Redaction // if set, nothing else is but ExternalID and Controls
 
 	// Kind, Body and Extras are those of a MessageCreated, as it was sent. A MessageEdited has
-	// Kind, Body and Card.
+	// Kind, Body, Card, Markdown, Thread and ThreadOnly.
 	Kind parley.Kind
 	Body []byte
 	parley.Extras
@@ -78,6 +78,8 @@ type Resolver struct {
 
 	ahead                    *Resolver // has the messages between these positions; may be nil
 	aheadAfter, aheadThrough Position
+
+	readFailed time.Time // see unedited
 }
 
 // bodyBuffer holds the message bodies that one goroutine has read.
@@ -328,7 +330,7 @@ func (c *Content) system(id parley.ConversationID, m engine.Message) bool {
 	return true
 }
 
-// amendment resolves an edit, a reaction or a vote without reading the message, which may be archived.
+// amendment resolves an edit, a reaction or a vote. It does not depend on the message, which may be archived.
 func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error {
 	if c.Type != MessageEdited && !c.Actor.IsZero() {
 		if err := DirectoryOf(r.Service).Load(ctx, c.Actor); err != nil {
@@ -353,9 +355,10 @@ func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error
 		out.Redacted = o.redaction(c.Seq, sent)
 		if out.Redacted == 0 {
 			out.Kind, out.Body, out.Card, out.Failed = a.Kind, edit.Body, edit.Card, edit.Failed
+			r.unedited(ctx, c, out)
 		}
 	}
-	return err
+	return cmp.Or(err, ctx.Err())
 }
 
 // settings resolves the creation of a direct conversation.
