@@ -35,13 +35,20 @@ func TestProtocolPageNamesEveryCode(t *testing.T) {
 	if codes < 16 {
 		t.Errorf("looked for %d error codes", codes)
 	}
+	for _, topic := range []string{"annotations", "threads"} { // these list their own requests
+		b, err := os.ReadFile("../docs/reference/protocol-" + topic + ".md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		page += string(b)
+	}
 	for request := range requests() {
 		name := strings.NewReplacer("list_", "", "get_", "").Replace(request)
 		switch name {
 		case "send_data", "send_more", "edit_data", "prefer_reset", "create_channel", "describe_timer", "describe_metadata", "send_metadata", "create_once", "state_external", "describe_encrypt", "react_data": // further samples
 			continue
 		case "group_log_notes", "report_quotes", "set_push_data_only", "create_open", "send_streaming", "add_sharing", "send_direct_note_answer",
-			"send_card", "edit_card", "send_markdown", "finish_failed":
+			"send_card", "edit_card", "send_markdown", "finish_failed", "annotate_data", "group_log_annotations", "send_thread", "acknowledge_threads":
 			continue
 		}
 		if row := "| `" + name + "` | `"; !strings.Contains(page, row) && !strings.Contains(page, "| `"+request+"` | `") {

@@ -94,6 +94,7 @@ func TestEncryptionEnums(t *testing.T) {
 	want := map[string]int32{
 		"ENCRYPTED": 11, "RESET": 12, "HANDSHAKE_UNSPECIFIED": 0, "HANDSHAKE_CREATE": 1, "HANDSHAKE_COMMIT": 2, "HANDSHAKE_JOIN": 3,
 		"CONTENT_MESSAGE": 0, "CONTENT_EDIT": 1, "CONTENT_REACTION": 2, "CONTENT_NOTE": 3,
+		"CONTENT_VOTE": 4, "CONTENT_POLL_CLOSE": 5,
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

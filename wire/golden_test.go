@@ -288,6 +288,7 @@ func TestGoldenHoldsEveryField(t *testing.T) {
 	note(held, cardContentSample().ProtoReflect())
 	note(held, archiveSample().ProtoReflect())
 	note(held, resentSample().ProtoReflect())
+	note(held, archivedPollSample().ProtoReflect())
 	var want func(messages protoreflect.MessageDescriptors)
 	want = func(messages protoreflect.MessageDescriptors) {
 		for i := range messages.Len() {
