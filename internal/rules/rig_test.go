@@ -18,6 +18,7 @@ var ann, bob, cat, backend = parley.UserID{1}, parley.UserID{2}, parley.UserID{3
 // rig applies commands to one conversation under the newest rules.
 type rig struct {
 	*testing.T
+	fs      *vfs.MemFS
 	engine  *engine.Engine
 	id      parley.ConversationID
 	numbers map[parley.UserID]parley.Number
@@ -25,16 +26,8 @@ type rig struct {
 }
 
 func newRig(t *testing.T, kind parley.ConversationKind) *rig {
-	r, machine := &rig{T: t, numbers: make(map[parley.UserID]parley.Number)}, &Machine{}
-	effects := Listen(machine)
-	e, err := engine.Open(vfs.NewMem(), "data", machine, engine.Options{
-		Partitions: 1, HeadSize: 4 << 20, Logger: slog.New(slog.DiscardHandler), Applied: func() { effects.Deliver(r) },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = e.Close() })
-	r.engine, r.id = e, goldenRoom
+	r := &rig{T: t, fs: vfs.NewCrashableMem(), id: goldenRoom, numbers: make(map[parley.UserID]parley.Number)}
+	r.open()
 	r.do(KindRules, AppendU32(nil, NewestRules))
 	switch kind {
 	case parley.Direct:
@@ -48,6 +41,25 @@ func newRig(t *testing.T, kind parley.ConversationKind) *rig {
 		r.do(KindFollow, append(AppendActor(nil, r.id, ann), bob[:]...))
 	}
 	return r
+}
+
+func (r *rig) open() {
+	machine := &Machine{}
+	effects := Listen(machine)
+	e, err := engine.Open(r.fs, "data", machine, engine.Options{
+		Partitions: 1, HeadSize: 4 << 20, Logger: slog.New(slog.DiscardHandler), Applied: func() { effects.Deliver(r) },
+	})
+	if err != nil {
+		r.Fatal(err)
+	}
+	r.Cleanup(func() { _ = e.Close() })
+	r.engine = e
+}
+
+// crash continues on a copy of what was synced.
+func (r *rig) crash() {
+	r.fs = r.fs.CrashClone(vfs.CrashCloneCfg{})
+	r.open()
 }
 
 func (r *rig) Deliver(told []Told) {

@@ -63,6 +63,23 @@ func TestReplyIsStoredOnceAndKeepsItsRootWhenErased(t *testing.T) {
 	same(t, erased.Extras, parley.Extras{Thread: root, ThreadOnly: true})
 }
 
+func TestReplayLoadsTheFourCompanionsOfADeletion(t *testing.T) {
+	r := newRig(t, parley.Group)
+	root := r.send(ann)
+	for range AmendedTogether {
+		r.reply(bob, root)
+	}
+	last := r.reply(bob, root).Seq
+	r.expect(parley.OK, r.pin(ann, last))
+	same(t, r.engine.Checkpoint(t.Context()), nil)
+	version := r.delete(last).Version
+	r.crash()
+	same(t, r.unread(ann), []parley.UnreadThread{{Root: root, First: root + 1, Newest: last - 1, Count: AmendedTogether}})
+	same(t, r.thread(root).Len(), AmendedTogether)
+	same(t, r.amendment(root).NewestVersion(), version)
+	same(t, r.pins(ann), nil)
+}
+
 func TestMarksClearThreadsByScope(t *testing.T) {
 	r := newRig(t, parley.Group)
 	root, other := r.send(ann), r.send(ann)
