@@ -3,6 +3,7 @@ package chat
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -157,22 +158,24 @@ func (o *overlay) fill(ctx context.Context, belongs []parley.SeqRange, page *Pag
 				page.withhold(m.Seq, why)
 				continue
 			}
-			shown, ok := rules.MessageOf(o.c, &m)
-			if !ok {
-				return fmt.Errorf("%w: cannot decode message %d of conversation %v", engine.ErrCorrupt, m.Seq, o.c)
-			}
 			if page.Items == nil {
 				page.Items = make([]Item, 0, page.Range.To-m.Seq+1)
 			}
+			n := len(page.Items)
+			page.Items = slices.Grow(page.Items, 1)[:n+1] // filled in place: a message is too large to copy
+			shown, ok := &page.Items[n].Message, false
+			*shown, ok = rules.MessageOf(o.c, &m)
+			if !ok {
+				return fmt.Errorf("%w: cannot decode message %d of conversation %v", engine.ErrCorrupt, m.Seq, o.c)
+			}
 			shown.Body = kept.keep(shown.Body, int(page.Range.To-m.Seq+1))
-			if err := o.lay(ctx, &shown); err != nil {
+			if err := o.lay(ctx, shown); err != nil {
 				return err
 			}
-			if room -= bytesOf(shown.Body, &shown.Amended) + len(shown.Metadata) + len(shown.Card); room < 0 && !backward && len(page.Items) > 0 {
-				page.Range.To = m.Seq - 1
+			if room -= page.Items[n].Bytes(); room < 0 && !backward && n > 0 {
+				page.Items, page.Range.To = page.Items[:n], m.Seq-1
 				return nil
 			}
-			page.Items = append(page.Items, Item{Message: shown})
 		}
 	}
 	if room < 0 {
