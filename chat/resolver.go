@@ -109,7 +109,9 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 	for i := range changes {
 		var err error
 		switch c := &changes[i]; {
-		case c.Type == MessageEdited || c.Type == ReactionAdded || c.Type == PollVoted:
+		case c.Type == MessageEdited:
+			err = r.edit(ctx, c, &r.contents[i])
+		case c.Type == ReactionAdded || c.Type == PollVoted:
 			err = r.amendment(ctx, c, &r.contents[i])
 		case rules.IsStreamed(c):
 			err = r.streamed(ctx, int32(i))
@@ -330,7 +332,7 @@ func (c *Content) system(id parley.ConversationID, m engine.Message) bool {
 	return true
 }
 
-// amendment resolves an edit, a reaction or a vote. It does not depend on the message, which may be archived.
+// amendment resolves an edit, a reaction or a vote without reading the message, which may be archived.
 func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error {
 	if c.Type != MessageEdited && !c.Actor.IsZero() {
 		if err := DirectoryOf(r.Service).Load(ctx, c.Actor); err != nil {
@@ -355,10 +357,9 @@ func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error
 		out.Redacted = o.redaction(c.Seq, sent)
 		if out.Redacted == 0 {
 			out.Kind, out.Body, out.Card, out.Failed = a.Kind, edit.Body, edit.Card, edit.Failed
-			r.unedited(ctx, c, out)
 		}
 	}
-	return cmp.Or(err, ctx.Err())
+	return err
 }
 
 // settings resolves the creation of a direct conversation.

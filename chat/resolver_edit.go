@@ -14,6 +14,15 @@ const (
 	archiveRest = time.Minute
 )
 
+// edit resolves a MessageEdited.
+func (r *Resolver) edit(ctx context.Context, c *Change, out *Content) error {
+	if err := r.amendment(ctx, c, out); err != nil || out.Redacted != 0 {
+		return err
+	}
+	r.unedited(ctx, c, out)
+	return ctx.Err()
+}
+
 // unedited adds what an edit keeps of its message, unless that cannot be read.
 func (r *Resolver) unedited(ctx context.Context, c *Change, out *Content) {
 	ctx, cancel := context.WithTimeout(ctx, archiveWait)
