@@ -428,7 +428,7 @@ func (w *world) recount(u Login, c parley.ConversationID) (n uint64) {
 	}
 	for _, it := range w.history(u, c) {
 		m := &it.Message
-		if it.Withheld == 0 && m.Seq > st.Marks.Read && m.Kind.Counts() && m.From != u.User && !m.Deleted {
+		if it.Withheld == 0 && m.Seq > st.Marks.Read && m.Kind.Counts() && !m.ThreadOnly && m.From != u.User && !m.Deleted {
 			n++
 		}
 	}

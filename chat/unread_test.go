@@ -89,6 +89,12 @@ func (w *world) unreadCase(t *testing.T, cells []string, who map[string]Login, f
 		switch f[1] {
 		case "sends":
 			w.say(actor, c, "x")
+		case "replies":
+			d := w.draft(actor, c, "x")
+			d.Thread, d.ThreadOnly = parley.Seq(n), true
+			_, err := w.Send(ctx, actor.Identity, d)
+			w.check(err)
+			w.sent[sender{actor.Stream, c}]++
 		case "reads":
 			w.mark(actor, c, 0, parley.Seq(n))
 		case "receives":
