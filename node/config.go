@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -150,6 +151,9 @@ type Config struct {
 	// Hook is asked before each send and edit.
 	Hook HookConfig
 
+	// LinkPreviews has the server fetch web pages for senders. It is off by default.
+	LinkPreviews LinkPreviewConfig
+
 	// Audit records what API keys read and change.
 	Audit rest.AuditOptions
 
@@ -162,6 +166,8 @@ type Config struct {
 	logo logo // of Brand
 
 	words *wordlist.File // of Hook; the leaders of a node share it
+
+	previewLink func(context.Context, string) (rest.LinkCard, error) // nil without LinkPreviews
 
 	clockInjected bool                              // the caller has set Chat.Engine.Now
 	readClock     func() (time.Time, time.Duration) // for tests; see clock.Options
@@ -189,6 +195,9 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("node: %w", err)
 	}
 	if err := c.checkDev(); err != nil {
+		return c, err
+	}
+	if err := c.prepareLinkPreviews(); err != nil {
 		return c, err
 	}
 	var err error

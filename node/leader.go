@@ -130,7 +130,7 @@ func (l *leader) restOptions() rest.Options {
 	o := rest.Options{Data: l.config.Data, Verify: l.verify, Logger: l.config.Logger, Clock: l.config.systemClock()}
 	o.ListIndexMemory = l.config.ListIndexMemory
 	o.Audit, o.BehindGateway = l.config.Audit, l.hub != nil
-	o.Moderators = l.moderators()
+	o.Moderators, o.PreviewLink = l.moderators(), l.config.previewLink
 	o.Overview, o.DevelopmentKey = &leaderOverview{leader: l}, l.config.developmentAPIKey()
 	o.Events, o.Push, o.Hook = l.consumers.hub, l.config.Cluster.Push, l.config.Cluster.Hook
 	if l.gateway != nil {

@@ -51,6 +51,9 @@ type Options struct {
 	Push   chat.PushRegistry
 	Hook   Hook
 
+	// PreviewLink builds the card of a link. It must limit its time and its concurrent calls. Nil: link previews are off.
+	PreviewLink func(ctx context.Context, url string) (LinkCard, error)
+
 	// Moderators lets people use the admin API with their ID tokens. Nil: only API keys can.
 	Moderators Moderators
 
@@ -140,6 +143,8 @@ type API struct {
 	polls   *longPolls
 	audit   auditor
 
+	previews previewLimits
+
 	// Nil unless there are other shards.
 	peers    *shard.Peers
 	copies   *keyCopies
@@ -188,6 +193,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1))
 	a.admins = newRates(10*o.Rate, 10*o.Burst, max(o.RequestsMax/2, 1))
 	a.polls = newLongPolls(a.closing, o.RequestsMax)
+	a.previews = newPreviewLimits()
 	a.startAudit()
 	if err := a.joinShards(); err != nil {
 		return nil, errors.Join(err, a.Close())

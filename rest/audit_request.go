@@ -22,6 +22,7 @@ var (
 	}
 	sendingOperations = []string{
 		"send-as", "post-message", "upload-as", "import-messages", "start-reply", "append-reply", "finish-reply", "show-typing",
+		"admin-preview-link",
 	}
 )
 

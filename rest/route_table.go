@@ -49,6 +49,7 @@ func (a *API) registerAll() {
 	a.registerMedia()
 	a.registerControls()
 	a.registerAdminSending()
+	a.registerLinkPreviews()
 	replyRoutes{a}.register()
 	pushRoutes{a}.register()
 	feedRoutes{a}.register()

@@ -55,6 +55,8 @@ var bodies = map[string]string{
 	"react-as": `{"emoji":"x"}`, "mark-as": `{"read":1}`, "prefer-as": `{"pinned":true}`,
 	"upload-as": `{"from":"ann","size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
 
+	"preview-link": previewRequest, "admin-preview-link": previewRequest,
+
 	"update-conversation": `{"title":"x"}`, "admin-add-members": `{"users":["ann"]}`, "admin-set-role": `{"role":"admin"}`,
 	"start-reply": `{"from":"ann"}`, "append-reply": `{"offset":0}`, "finish-reply": `{"text":"x"}`, "edit-any-message": `{"text":"x"}`, "show-typing": `{"from":"ann"}`,
 	"set-push-address": `{"provider":"fcm","address":"x"}`, "replay-consumer": `{}`,

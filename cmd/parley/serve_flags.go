@@ -72,6 +72,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&c.Console, "console", false, "serve the admin console at /console/, where moderators sign in (default: only with --dev or --moderators)")
 	f.BoolVar(&c.Chat.UserSearch, "user-search", false, "let users find the other users of their tenant by display name (default: only with --dev)")
 	f.Var(choice{&c.Chat.PresenceToMembers, "participants", "members"}, "shared-presence", "`whose` presence a shared conversation shows: participants, who have taken part in it, or all members, even if a stranger added them")
+	addLinkPreviewFlags(f, &c.LinkPreviews)
 	group(f, groupMessages)
 
 	f.Var(&s.media.file, "media-size", "maximum size of one attachment")

@@ -3,22 +3,34 @@ package hook
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 )
 
-// setCard adds a valid card, or nothing. A location's name and address join the text, because
-// clients show them, and an endpoint may know nothing of cards.
+// setCard adds a valid card, or nothing. The texts that clients show of Parley's own cards join
+// the message's text, because an endpoint may know nothing of cards.
 func (m *message) setCard(card string) {
 	m.Card = json.RawMessage(card)
 	var members map[string]any
-	if card == "" || json.Unmarshal(m.Card, &members) != nil || members["type"] != "location" {
+	if card == "" || json.Unmarshal(m.Card, &members) != nil {
 		return
 	}
-	switch place := fieldText(m.Card, "name", "address"); {
-	case place == "":
+	m.cardStrings = stringValues(m.Card)
+	switch members["type"] {
+	case "location":
+		m.addText(fieldText(m.Card, "name", "address"))
+	case "link":
+		m.addText(fieldText(m.Card, "title", "description"))
+		m.cardStrings = slices.DeleteFunc(m.cardStrings, func(text string) bool { return text == members["image"] }) // base64 has random words
+	}
+}
+
+func (m *message) addText(lines string) {
+	switch {
+	case lines == "":
 	case m.Text == nil:
-		m.Text = &place
+		m.Text = &lines
 	default:
-		*m.Text += "\n" + place
+		*m.Text += "\n" + lines
 	}
 }
 

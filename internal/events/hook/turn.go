@@ -104,6 +104,8 @@ type message struct {
 	Metadata         json.RawMessage `json:"metadata,omitempty"`
 	Card             json.RawMessage `json:"card,omitempty"`
 	Shown
+
+	cardStrings []string // of Card, for the word list
 }
 
 // in names the conversation, and a message in it unless seq is 0.

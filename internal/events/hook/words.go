@@ -40,7 +40,7 @@ func (t *Turn) hasBlockedWord(m *message) bool {
 	t.matching.Lock()
 	defer t.matching.Unlock()
 	list := t.gate.endpoint.opts.Words.List()
-	return list.Matches(Value(m.Text)) || slices.ContainsFunc(stringValues(m.Card), list.Matches)
+	return list.Matches(Value(m.Text)) || slices.ContainsFunc(m.cardStrings, list.Matches)
 }
 
 // Store calls a function that stores the allowed message, and then reports the message if it has a blocked word.

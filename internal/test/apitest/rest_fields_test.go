@@ -129,6 +129,8 @@ func (r route) request(w *world) restRequest {
 		q.params["seq"], q.body = w.reply, object{"text": "whole"}
 	case "react", "react-as":
 		q.body = object{"emoji": "👍"}
+	case "preview-link", "admin-preview-link":
+		q.body = object{"url": "https://news.example/"}
 	case "report":
 		q.body = object{"messages": list{w.seq + 1}}
 	case "upload-media", "upload-picture":
@@ -243,6 +245,7 @@ func TestEveryRESTField(t *testing.T) {
 		p := &restProber{newProber(t, first, r.effect()), r}
 		// The tenant has no consumer of its own to replay, and may not see the state of the server or the audit log.
 		succeeds := !slices.Contains([]string{"replay-consumer", "inspect-cluster", "get-stats", "list-audit"}, r.OperationID)
+		succeeds = succeeds && !strings.HasSuffix(r.path, "/link-previews") // the fetcher is off
 		p.try("the example", "", nil, succeeds, func(*restRequest) {})
 		for _, param := range r.Parameters {
 			p.probe(param.In+"."+param.Name, param.Name, param.Schema, func(q *restRequest, change func(any) any) {
