@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -378,6 +379,15 @@ func forOperators[I, O any](a *API, op huma.Operation, scope auth.Scope, f func(
 	register(a, op, func(ctx context.Context, in *I) (*O, error) {
 		tenant := ctx.Value(tenantKey{}).(parley.TenantID)
 		return audited(ctx, a, tenant, in, func() (*O, error) { return f(ctx, tenant, in) })
+	})
+}
+
+// forBoth registers an operation for users, and the same below /v1/admin for the backend, whose identity has no user.
+func forBoth[I, O any](a *API, op huma.Operation, scope auth.Scope, f func(context.Context, parley.Identity, *I) (*O, error)) {
+	forUsers(a, op, f)
+	op.Path, op.OperationID = "/v1/admin"+strings.TrimPrefix(op.Path, "/v1"), "admin-"+op.OperationID
+	forOperators(a, op, scope, func(ctx context.Context, tenant parley.TenantID, in *I) (*O, error) {
+		return f(ctx, a.admin(tenant).Identity(), in)
 	})
 }
 

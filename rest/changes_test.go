@@ -115,6 +115,17 @@ var sceneChanges = map[string]struct {
 		},
 		found: []string{ofAnn, ofBob}, lacks: "🦊",
 	},
+	"message.pinned": {
+		act:   func(x scene) { x.do("ann", "PUT GROUP/messages/3/pin", "") },
+		found: []string{ofAnn, ofBob}, has: `"pinned_messages":[3]`,
+	},
+	"message.unpinned": {
+		act: func(x scene) {
+			x.do("ann", "PUT GROUP/messages/3/pin", "")
+			x.do("ann", "DELETE GROUP/messages/3/pin", "")
+		},
+		found: []string{ofAnn, ofBob}, has: `"type":"unpinned"`, lacks: `"pinned":true`,
+	},
 	"conversation.created": {
 		act: func(x scene) {
 			direct := x.create(`{"kind":"direct","peer":"bob"}`)
@@ -301,12 +312,12 @@ func TestSearchExportAndErasureAfterEachChange(t *testing.T) {
 
 			x.do("", "DELETE /admin/users/bob?messages=true", "")
 			for _, path := range []string{
-				"/adminGROUP", "/adminGROUP/messages", "/adminGROUP/bans",
+				"/adminGROUP", "/adminGROUP/messages", "/adminGROUP/bans", "/adminGROUP/pins",
 				"/admin/users/ann/export", "/admin/reports", "/admin/search/messages?q=bob",
 			} {
 				r := x.try("", "GET "+path, "")
 				remains := func(trace string) bool { return strings.Contains(string(r.body), trace) }
-				if r.status >= 500 || slices.ContainsFunc([]string{"bob" + x.suffix, "🦊", `"streaming"`}, remains) {
+				if r.status >= 500 || slices.ContainsFunc([]string{"bob" + x.suffix, "🦊", `"streaming"`, `"pinned":true`}, remains) {
 					t.Errorf("after the erasure, %s gives %d %s", path, r.status, r.body)
 				}
 			}

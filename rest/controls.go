@@ -45,7 +45,10 @@ func (Permissions) Schema(huma.Registry) *huma.Schema {
 		Type: huma.TypeObject, AdditionalProperties: false, Properties: map[string]*huma.Schema{},
 		Description: "The least role for each permission that differs from the default. In a request, `default` removes an override.",
 	}
-	for p := parley.MaySend; p <= parley.MayLeave; p++ {
+	for p := parley.MaySend; p <= parley.MayPin; p++ {
+		if !p.Overridable() {
+			continue
+		}
 		s.Properties[p.String()] = &huma.Schema{Type: huma.TypeString, Enum: []any{"member", "admin", "owner", "nobody", "default"}}
 	}
 	return s

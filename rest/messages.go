@@ -299,6 +299,8 @@ type Amendment struct {
 	Failed    bool       `json:"failed,omitempty" doc:"The message is a streamed reply that ended incomplete or empty."`
 	Data      []byte     `json:"data,omitempty"`
 	Reactions []Reaction `json:"reactions,omitempty"`
+
+	Pinned bool `json:"pinned,omitempty"`
 }
 
 func (a *API) amendments(ctx context.Context, who parley.Identity, in *amendmentsInput) (*content[Amendments], error) {
@@ -318,6 +320,7 @@ func (a *API) amendment(m *chat.Amendment) Amendment {
 	for _, r := range m.Reactions {
 		out.Reactions = append(out.Reactions, Reaction{r.Emoji, r.Count, r.Mine, a.subjects(r.Users)})
 	}
+	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
 	if m.Edited {
 		out.Text, out.Data = textOrData(m.Kind, m.Body)
 		out.Card, out.Failed = Card(m.Card), m.Failed

@@ -50,6 +50,7 @@ func (a *API) registerAll() {
 	a.registerControls()
 	a.registerAdminSending()
 	a.registerLinkPreviews()
+	a.registerPins()
 	replyRoutes{a}.register()
 	pushRoutes{a}.register()
 	feedRoutes{a}.register()

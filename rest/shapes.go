@@ -47,6 +47,8 @@ type Conversation struct {
 	May           *[]string `json:"may,omitempty" doc:"What the user may do now, such as send or add_members."`
 	SilencedUntil time.Time `json:"silenced_until,omitzero" doc:"When the user's silence ends."`
 
+	PinnedMessages *[]uint64 `json:"pinned_messages,omitempty" doc:"Sequence numbers of the pinned messages, the newest pin first."`
+
 	Preview *Message `json:"preview,omitempty" doc:"The newest message that the user can see. Returned only in lists."`
 }
 
@@ -101,18 +103,21 @@ type Message struct {
 	Deleted   bool       `json:"deleted,omitempty" doc:"The message was deleted for everyone."`
 	Reactions []Reaction `json:"reactions,omitempty"`
 
+	Pinned bool `json:"pinned,omitempty"`
+
 	Stream string `json:"stream,omitempty" doc:"ID of the stream on which the author sent the message."`
 	Number uint32 `json:"number,omitempty" doc:"Number of the message in that stream."`
 }
 
 // Event is what a system message tells.
 type Event struct {
-	Type   string   `json:"type" enum:"created,added,removed,left,role,renamed,described,policy,joined,timer,encrypted,encryption_reset,frozen,unfrozen"`
+	Type   string   `json:"type" enum:"created,added,removed,left,role,renamed,described,policy,joined,timer,encrypted,encryption_reset,frozen,unfrozen,pinned,unpinned"`
 	Users  []string `json:"users,omitempty"`
 	Role   string   `json:"role,omitempty"`
 	Title  string   `json:"title,omitempty"`
 	Policy *Policy  `json:"policy,omitempty"`
 	Timer  int      `json:"timer,omitempty" doc:"Disappearing-message timer in seconds."`
+	Seq    uint64   `json:"seq,omitempty" doc:"The message that was pinned or unpinned."`
 
 	ByOperator bool `json:"by_operator,omitempty" doc:"The application's backend made the change. The message's author is then empty."`
 }
@@ -121,6 +126,7 @@ var eventNames = map[parley.EventType]string{
 	parley.EventCreated: "created", parley.EventAdded: "added", parley.EventRemoved: "removed", parley.EventLeft: "left", parley.EventRole: "role",
 	parley.EventRenamed: "renamed", parley.EventDescribed: "described", parley.EventPolicy: "policy", parley.EventJoined: "joined", parley.EventTimer: "timer",
 	parley.EventEncrypted: "encrypted", parley.EventEncryptionReset: "encryption_reset", parley.EventFrozen: "frozen", parley.EventUnfrozen: "unfrozen",
+	parley.EventPinned: "pinned", parley.EventUnpinned: "unpinned",
 }
 
 // Reaction is one emoji, and who answered a message with it.
@@ -183,6 +189,7 @@ func (a *API) conversation(st *chat.State) Conversation {
 	out.Timer, out.Metadata, out.ExternalID = int(st.Timer/time.Second), Metadata(st.Metadata), st.ExternalID
 	out.Encrypted = st.EncryptedSince != 0
 	out.BackendOwned, out.Controls, out.May, out.SilencedUntil = st.BackendOwned, controlsOf(&st.Controls), new(st.May.Names()), st.SilencedUntil
+	out.PinnedMessages = pinsOf(st.Pins())
 	if st.Kind == parley.Direct {
 		peer := a.member(&st.Peer)
 		out.Peer = &peer
@@ -219,6 +226,7 @@ func (a *API) message(m *parley.Message) Message {
 	}
 	out.Streaming, out.Markdown, out.Failed = m.Streaming, m.Markdown, m.Failed
 	out.Card, out.MentionsEveryone, out.Notice, out.Silent = Card(m.Card), m.MentionsEveryone, m.Notice, m.Silent
+	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())
 	}
@@ -227,7 +235,7 @@ func (a *API) message(m *parley.Message) Message {
 	}
 	if e := m.Event; e != nil {
 		out.Event = &Event{Type: eventNames[e.Type], Users: a.subjects(e.Users), Title: e.Title, Policy: policyOf(e.Policy), Timer: int(e.Timer / time.Second)}
-		out.Event.ByOperator = m.From.IsZero()
+		out.Event.ByOperator, out.Event.Seq = m.From.IsZero(), uint64(e.Seq)
 		if e.Role != 0 {
 			out.Event.Role = e.Role.String()
 		}

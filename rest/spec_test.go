@@ -65,7 +65,10 @@ var bodies = map[string]string{
 }
 
 // bodiless are the operations that change something and want no body.
-var bodiless = []string{"close-report", "suspend-user", "join", "create-stream", "block", "ban"}
+var bodiless = []string{
+	"close-report", "suspend-user", "join", "create-stream", "block", "ban",
+	"pin-message", "admin-pin-message",
+}
 
 // operations calls f with each operation of the specification, with its path filled in.
 func operations(t *testing.T, s *server, conversation string, f func(id, what, body string, admin bool)) {

@@ -54,6 +54,9 @@ var typeNames = [...]string{
 	chat.MemberSilenced:       "member.silenced",
 	chat.MemberUnsilenced:     "member.unsilenced",
 	chat.ConversationUnread:   "conversation.unread",
+
+	chat.MessagePinned:   "message.pinned",
+	chat.MessageUnpinned: "message.unpinned",
 }
 
 // TypeMax is the highest type.
@@ -70,7 +73,7 @@ var fullTypeNames = func() (names [len(typeNames)]string) {
 func TypeName(t chat.ChangeType) string { return fullTypeNames[t] }
 
 // Types is a set of event types. The zero value has all of them.
-type Types uint32
+type Types uint64
 
 // TypesOf returns the set of the given types.
 func TypesOf(types ...chat.ChangeType) (set Types) {

@@ -25,6 +25,7 @@ func TestPhoneAfterEachChange(t *testing.T) {
 	}{
 		"message.edited": {act: func(s scene) error { return s.Edit(ctx, s.ann.Identity, s.c, 2, []byte("edited")) }},
 		"reaction.added": {act: func(s scene) error { return s.React(ctx, s.ann.Identity, s.c, 2, "🦊") }},
+		"message.pinned": {act: func(s scene) error { return s.PinMessage(ctx, s.ann.Identity, s.c, 2, true) }},
 		"conversation.created": {act: func(s scene) error {
 			_, err := s.CreateGroup(ctx, s.ann.Identity, "Other", []parley.UserID{s.bob.User})
 			return err
