@@ -307,6 +307,12 @@ func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	admin("PATCH /admin"+g.path+"/messages/"+seq, `{"text":"corrected"}`)
 	g.do("PUT", "/messages/"+seq+"/reaction", `{"emoji":"👍"}`)
 	g.do("DELETE", "/messages/"+seq+"/reaction", "")
+	poll := "/messages/" + g.field("seq",
+		g.do("POST", "/messages", `{"text":"Lunch?","card":{"type":"poll","question":"Lunch?","options":["Yes","No"]}}`))
+	g.do("PUT", poll+"/pin", "")
+	g.do("DELETE", poll+"/pin", "")
+	g.do("PUT", poll+"/vote", `{"options":[1]}`)
+	g.do("POST", poll+"/close-poll", "")
 	file := fileOver()
 	ticket := g.do("POST", "/media", fmt.Sprintf(`{"size":%d,"type":"image/gif","sha256":"%x"}`, len(file), sha256.Sum256(file)))
 	if status, _, body := do(t, "PUT", g.node.URL()+g.field("url", ticket), file, ""); status != http.StatusCreated {

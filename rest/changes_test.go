@@ -126,6 +126,21 @@ var sceneChanges = map[string]struct {
 		},
 		found: []string{ofAnn, ofBob}, has: `"type":"unpinned"`, lacks: `"pinned":true`,
 	},
+	"poll.voted": {
+		act: func(x scene) {
+			x.do("ann", "POST GROUP/messages", pollWith(""))
+			x.do("bob", "PUT GROUP/messages/4/vote", `{"options":[1]}`)
+		},
+		found: []string{ofAnn, ofBob}, has: `{"count":1,"mine":true,"users":["bob"]}`,
+	},
+	"poll.closed": {
+		act: func(x scene) {
+			x.do("ann", "POST GROUP/messages", pollWith(""))
+			x.do("bob", "PUT GROUP/messages/4/vote", `{"options":[1]}`)
+			x.do("ann", "POST GROUP/messages/4/close-poll", "")
+		},
+		found: []string{ofAnn, ofBob}, has: `"closed":true`,
+	},
 	"conversation.created": {
 		act: func(x scene) {
 			direct := x.create(`{"kind":"direct","peer":"bob"}`)
@@ -317,7 +332,7 @@ func TestSearchExportAndErasureAfterEachChange(t *testing.T) {
 			} {
 				r := x.try("", "GET "+path, "")
 				remains := func(trace string) bool { return strings.Contains(string(r.body), trace) }
-				if r.status >= 500 || slices.ContainsFunc([]string{"bob" + x.suffix, "🦊", `"streaming"`, `"pinned":true`}, remains) {
+				if r.status >= 500 || slices.ContainsFunc([]string{"bob" + x.suffix, "🦊", `"streaming"`, `"pinned":true`, `"voters":1`}, remains) {
 					t.Errorf("after the erasure, %s gives %d %s", path, r.status, r.body)
 				}
 			}

@@ -300,7 +300,8 @@ type Amendment struct {
 	Data      []byte     `json:"data,omitempty"`
 	Reactions []Reaction `json:"reactions,omitempty"`
 
-	Pinned bool `json:"pinned,omitempty"`
+	Pinned bool        `json:"pinned,omitempty"`
+	Poll   *PollResult `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
 }
 
 func (a *API) amendments(ctx context.Context, who parley.Identity, in *amendmentsInput) (*content[Amendments], error) {
@@ -321,6 +322,7 @@ func (a *API) amendment(m *chat.Amendment) Amendment {
 		out.Reactions = append(out.Reactions, Reaction{r.Emoji, r.Count, r.Mine, a.subjects(r.Users)})
 	}
 	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
+	out.Poll = a.pollResult(&m.Amended)
 	if m.Edited {
 		out.Text, out.Data = textOrData(m.Kind, m.Body)
 		out.Card, out.Failed = Card(m.Card), m.Failed

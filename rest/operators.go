@@ -131,7 +131,14 @@ func (a *API) inspectList(ctx context.Context, tenant parley.TenantID, in *inspe
 	if err != nil {
 		return nil, err
 	}
-	return a.list(ctx, who, &listInput{in.Cursor, in.Limit, in.Archived})
+	page, err := a.list(ctx, who, &listInput{in.Cursor, in.Limit, in.Archived})
+	if err != nil {
+		return nil, err
+	}
+	for i := range page.Body.Conversations {
+		page.Body.Conversations[i].Preview.hideOwnVote()
+	}
+	return page, nil
 }
 
 type createAsInput struct {

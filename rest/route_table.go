@@ -51,6 +51,7 @@ func (a *API) registerAll() {
 	a.registerAdminSending()
 	a.registerLinkPreviews()
 	a.registerPins()
+	a.registerPolls()
 	replyRoutes{a}.register()
 	pushRoutes{a}.register()
 	feedRoutes{a}.register()

@@ -101,6 +101,9 @@ func (a *API) search(ctx context.Context, q search.Query, in *SearchParameters) 
 	for i := range page.Hits {
 		hit := &page.Hits[i]
 		out.Messages[i] = FoundMessage{hit.Message.Conversation.String(), a.message(&hit.Message), SearchMatch{hit.Text, hit.Ranges}}
+		if q.Backend {
+			out.Messages[i].hideOwnVote()
+		}
 	}
 	for _, c := range page.Encrypted {
 		out.Encrypted = append(out.Encrypted, c.String())

@@ -103,7 +103,8 @@ type Message struct {
 	Deleted   bool       `json:"deleted,omitempty" doc:"The message was deleted for everyone."`
 	Reactions []Reaction `json:"reactions,omitempty"`
 
-	Pinned bool `json:"pinned,omitempty"`
+	Pinned bool        `json:"pinned,omitempty"`
+	Poll   *PollResult `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
 
 	Stream string `json:"stream,omitempty" doc:"ID of the stream on which the author sent the message."`
 	Number uint32 `json:"number,omitempty" doc:"Number of the message in that stream."`
@@ -227,6 +228,7 @@ func (a *API) message(m *parley.Message) Message {
 	out.Streaming, out.Markdown, out.Failed = m.Streaming, m.Markdown, m.Failed
 	out.Card, out.MentionsEveryone, out.Notice, out.Silent = Card(m.Card), m.MentionsEveryone, m.Notice, m.Silent
 	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
+	out.Poll = a.pollResult(&m.Amended)
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())
 	}

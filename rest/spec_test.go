@@ -56,6 +56,7 @@ var bodies = map[string]string{
 	"upload-as": `{"from":"ann","size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
 
 	"preview-link": previewRequest, "admin-preview-link": previewRequest,
+	"vote": `{"options":[0]}`, "vote-as": `{"options":[0]}`,
 
 	"update-conversation": `{"title":"x"}`, "admin-add-members": `{"users":["ann"]}`, "admin-set-role": `{"role":"admin"}`,
 	"start-reply": `{"from":"ann"}`, "append-reply": `{"offset":0}`, "finish-reply": `{"text":"x"}`, "edit-any-message": `{"text":"x"}`, "show-typing": `{"from":"ann"}`,
@@ -67,7 +68,7 @@ var bodies = map[string]string{
 // bodiless are the operations that change something and want no body.
 var bodiless = []string{
 	"close-report", "suspend-user", "join", "create-stream", "block", "ban",
-	"pin-message", "admin-pin-message",
+	"pin-message", "admin-pin-message", "close-poll", "admin-close-poll",
 }
 
 // operations calls f with each operation of the specification, with its path filled in.
@@ -82,7 +83,7 @@ func operations(t *testing.T, s *server, conversation string, f func(id, what, b
 	if err := json.Unmarshal(Specification(), &spec); err != nil {
 		t.Fatal(err)
 	}
-	fill := strings.NewReplacer("{conversation}", conversation, "{user}", "ann", "{seq}", "2", "{code}", "x", "{external_id}", "x", "{consumer}", "x", "{report}", "1", "{device}", conversation, "{media}", conversation)
+	fill := strings.NewReplacer("/voters", "/voters?option=0", "{conversation}", conversation, "{user}", "ann", "{seq}", "2", "{code}", "x", "{external_id}", "x", "{consumer}", "x", "{report}", "1", "{device}", conversation, "{media}", conversation)
 	for _, path := range slices.Sorted(maps.Keys(spec.Paths)) {
 		for method, op := range spec.Paths[path] {
 			body, ok := bodies[op.OperationID]

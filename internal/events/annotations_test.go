@@ -20,3 +20,18 @@ func TestEventsOfPins(t *testing.T) {
 	got, _ := s.feed(Query{Cursor: cursor})
 	wantShown(t, got, "message.pinned {actor:@ann,seq:2}", "message.unpinned {seq:2}")
 }
+
+func TestEventsOfAPoll(t *testing.T) {
+	s := openStore(t, vfs.NewMem(), "data", true, Options{})
+	ann := s.user(0, "ann")
+	g := must(s.CreateGroup(t.Context(), ann, "G", nil))
+	poll := parley.Draft{Conversation: g, Stream: 1, Number: 1, Kind: parley.KindText, Body: []byte("Which?")}
+	poll.Card = `{"type":"poll","question":"Which?","options":["a","b","c","d","e","f","g","h","i","j"],"choices":2}`
+	seq := must(s.Send(t.Context(), ann, poll)).Seq
+	s.check(s.Vote(t.Context(), ann, g, seq, []int{0, 9}))
+	s.check(s.Vote(t.Context(), ann, g, seq, nil))
+	s.check(s.ClosePoll(t.Context(), ann, g, seq))
+	got, _ := s.feed(Query{Filter: Filter{Types: must(ParseTypes([]string{"poll.*"}))}})
+	wantShown(t, got,
+		"poll.voted {actor:@ann,options:[0,9],seq:2}", "poll.voted {actor:@ann,options:[],seq:2}", "poll.closed {actor:@ann,seq:2}")
+}

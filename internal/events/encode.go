@@ -77,7 +77,7 @@ func (e *encoder) common(c *chat.Change) {
 		e.number("seq", uint64(c.Seq))
 		e.uuid("message_id", parley.MessageIDOf(c.Conversation, c.Seq))
 	}
-	if c.Blocked {
+	if anonymous := c.Type == chat.PollVoted && c.Actor.IsZero(); c.Blocked && !anonymous { // only one of two users is blocked
 		e.boolean("blocked", true)
 	}
 }
@@ -137,6 +137,8 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 		e.boolean("encrypted", true)
 	case c.Type == chat.ReactionAdded:
 		e.text("emoji", c.Emoji)
+	case c.Type == chat.PollVoted:
+		e.vote(c)
 	case content.Report != nil:
 		e.report(content.Report)
 	case content.Event != nil:
@@ -167,6 +169,23 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 			e.word("role", c.Role.String())
 		}
 	}
+}
+
+// vote writes the chosen options, unless the poll is anonymous or encrypted.
+func (e *encoder) vote(c *chat.Change) {
+	value, known := rules.AnnotationOf(c)
+	if !known {
+		return
+	}
+	e.key("options")
+	e.raw("[")
+	for option := range 8 * len(value) {
+		if value[option/8]&(1<<(option%8)) != 0 {
+			e.next()
+			e.b = strconv.AppendInt(e.b, int64(option), 10)
+		}
+	}
+	e.raw("]")
 }
 
 // timeMax is the last microsecond of the year 9999, after which RFC 3339 has no form.

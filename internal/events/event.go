@@ -57,6 +57,8 @@ var typeNames = [...]string{
 
 	chat.MessagePinned:   "message.pinned",
 	chat.MessageUnpinned: "message.unpinned",
+	chat.PollVoted:       "poll.voted",
+	chat.PollClosed:      "poll.closed",
 }
 
 // TypeMax is the highest type.

@@ -11,6 +11,7 @@ const events = read("../../../docs/events.schema.json");
 /** The POST and PATCH operations that are safe to repeat without an idempotency key. Any other is sent once. */
 const repeatable = new Set([
   "admin-add-members",
+  "admin-close-poll",
   "admin-preview-link",
   "append-reply",
   "create-token",

@@ -21,6 +21,13 @@ func (m *message) setCard(card string) {
 	case "link":
 		m.addText(fieldText(m.Card, "title", "description"))
 		m.cardStrings = slices.DeleteFunc(m.cardStrings, func(text string) bool { return text == members["image"] }) // base64 has random words
+	case "poll":
+		m.addText(fieldText(m.Card, "question"))
+		options, _ := members["options"].([]any)
+		for _, option := range options {
+			text, _ := option.(string)
+			m.addText(text)
+		}
 	}
 }
 

@@ -12,3 +12,11 @@ func TestTextsOfALinkAreCheckedButNotItsImage(t *testing.T) {
 		t.Errorf("got the text %q and the strings %q", *m.Text, m.cardStrings)
 	}
 }
+
+func TestTextsOfAPollAreChecked(t *testing.T) {
+	m := message{Text: new("harmless")}
+	m.setCard(`{"type":"poll","question":"Lunch?","options":["Pizza","Soup"]}`)
+	if *m.Text != "harmless\nLunch?\nPizza\nSoup" {
+		t.Errorf("got the text %q", *m.Text)
+	}
+}

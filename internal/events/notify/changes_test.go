@@ -55,6 +55,11 @@ func TestPhoneAfterEachChange(t *testing.T) {
 			},
 			want: []string{"bob <- badge 2"},
 		},
+		"poll.voted": {act: func(s scene) error {
+			card := `{"type":"poll","question":"Lunch?","options":["Yes","No"]}`
+			poll := s.send(s.bob, s.c, parley.KindText, "Lunch?", parley.Extras{Card: card})
+			return errors.Join(s.Vote(ctx, s.ann.Identity, s.c, poll, []int{0}), s.ClosePoll(ctx, s.ann.Identity, s.c, poll))
+		}},
 		"member.banned": {act: func(s scene) error { return s.admin.Ban(ctx, s.c, s.bob.User, true) }, want: cleared},
 		"user.erased": {
 			act: func(s scene) error {

@@ -74,7 +74,7 @@ func (r route) effect() effect {
 		return removes
 	case strings.HasSuffix(r.path, "/controls") || strings.HasSuffix(r.path, "/silence"):
 		return removes
-	case r.OperationID == "append-reply" || r.OperationID == "finish-reply":
+	case r.OperationID == "append-reply" || r.OperationID == "finish-reply" || strings.HasSuffix(r.path, "/close-poll"):
 		return removes
 	}
 	return writes
@@ -131,6 +131,10 @@ func (r route) request(w *world) restRequest {
 		q.body = object{"emoji": "👍"}
 	case "preview-link", "admin-preview-link":
 		q.body = object{"url": "https://news.example/"}
+	case "vote", "vote-as":
+		q.params["seq"], q.body = w.poll, object{"options": list{0}}
+	case "close-poll", "admin-close-poll", "list-voters", "admin-list-voters":
+		q.params["seq"], q.params["option"] = w.poll, 0
 	case "report":
 		q.body = object{"messages": list{w.seq + 1}}
 	case "upload-media", "upload-picture":

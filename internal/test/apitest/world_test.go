@@ -38,6 +38,7 @@ type world struct {
 	encrypted              conversation // has no MLS group yet
 	seq                    uint64       // of a message by ann
 	reply                  uint64       // of an open streamed reply by ann
+	poll                   uint64       // of an open poll by ann, which is pinned and has a thread
 	external, code         string
 	media, picture         string
 	device                 parley.DeviceID
@@ -71,6 +72,10 @@ func newWorld(b backend, routes []route) *world {
 	placeholder := w.sockets[0].draft(w.group, "")
 	placeholder.Send.Number, placeholder.Send.Streaming = 2, true
 	w.reply = w.sockets[0].must(placeholder).Sent.Seq
+	poll := w.sockets[0].draft(w.group, "Lunch?")
+	poll.Send.Number, poll.Send.Card = 3, `{"type":"poll","question":"Lunch?","options":["Pizza","Soup"]}`
+	w.poll = w.sockets[0].must(poll).Sent.Seq
+	b.must("PUT "+w.group.admin("messages", fmt.Sprint(w.poll), "pin"), nil)
 	w.cem.must("PATCH /profile", object{"picture": "media:" + w.picture})
 	return w
 }
