@@ -326,7 +326,7 @@ func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	g.do("DELETE", g.send("oops")+"?everyone=true", "")
 	admin("POST /admin"+g.path+"/send",
 		`{"from":"shop","text":"paid","notice":true,"silent":true,"mentions_everyone":true,"card":{"type":"shop.order"}}`)
-	reply := g.field("seq", admin("POST /admin"+g.path+"/replies", `{"from":"ann","markdown":true}`))
+	reply := g.field("seq", admin("POST /admin"+g.path+"/replies", `{"from":"ann","markdown":true,"thread_only":true,"thread":`+seq+`}`))
 	admin("POST /admin"+g.path+"/replies/"+reply+"/finish", `{"text":"**half","failed":true}`)
 	admin("PATCH /admin"+g.path+"/controls", `{"frozen":true,"locked":true,"slow_mode":1,"permissions":{"invite":"nobody"}}`)
 	admin("PATCH /admin"+g.path+"/controls", `{"frozen":false}`)

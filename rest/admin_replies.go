@@ -56,6 +56,9 @@ type startReplyInput struct {
 		Mentions []string `json:"mentions,omitempty" maxItems:"50" doc:"Members to mention."`
 		Metadata Metadata `json:"metadata,omitempty"`
 		Markdown bool     `json:"markdown,omitempty" doc:"The text is Markdown. Edits keep this."`
+
+		Thread     uint64 `json:"thread,omitempty" doc:"Sequence number of the root of the thread in which this is a reply."`
+		ThreadOnly bool   `json:"thread_only,omitempty" doc:"The reply is shown and unread only in its thread, and notifies only the thread's followers."`
 	}
 }
 
@@ -69,7 +72,9 @@ func (r replyRoutes) start(ctx context.Context, tenant parley.TenantID, in *star
 		return nil, err
 	}
 	l := letter{from: from, backend: true}
-	l.draft, l.err = a.draft(tenant, c, &Draft{ReplyTo: b.ReplyTo, Mentions: b.Mentions, Metadata: b.Metadata, Markdown: b.Markdown})
+	l.draft, l.err = a.draft(tenant, c, &Draft{
+		ReplyTo: b.ReplyTo, Mentions: b.Mentions, Metadata: b.Metadata, Markdown: b.Markdown, Thread: b.Thread, ThreadOnly: b.ThreadOnly,
+	})
 	if l.err != nil && !errors.Is(l.err, parley.UnknownUser) {
 		return nil, l.err
 	}
@@ -81,6 +86,9 @@ func (r replyRoutes) start(ctx context.Context, tenant parley.TenantID, in *star
 		l.receipt, l.err = a.outboxes.send(ctx, l)
 	}
 	if a.recognise(ctx, &l); errors.Is(l.err, parley.TooLarge) {
+		if b.Thread != 0 {
+			return nil, fmt.Errorf("%w; or the thread has %d replies", streaming.ErrTooMany, parley.ThreadRepliesMax)
+		}
 		return nil, streaming.ErrTooMany
 	}
 	return answer(Sent{uint64(l.receipt.Seq), l.receipt.At, parley.MessageIDOf(c, l.receipt.Seq).String()}, explainSend(&l.draft, l.err))

@@ -269,6 +269,12 @@ var sceneChanges = map[string]struct {
 		},
 		found: []string{"old word of bob", ofAnn, ofBob}, has: `"imported":"2019-05-01T12:00:00Z"`,
 	},
+	"thread-only reply": {
+		act: func(x scene) {
+			x.do("bob", "POST GROUP/messages", `{"text":"threaded word of bob","thread":2,"thread_only":true}`)
+		},
+		found: []string{"threaded word of bob", ofAnn, ofBob}, has: `"thread":2,"thread_only":true`,
+	},
 	"open reply": {act: func(x scene) { x.startReply() }, found: []string{ofAnn, ofBob}, has: `"streaming":true`},
 	"finished reply": {
 		act:   func(x scene) { x.startReply()("streamed word of bob" + x.suffix) },
@@ -326,13 +332,14 @@ func TestSearchExportAndErasureAfterEachChange(t *testing.T) {
 			}
 
 			x.do("", "DELETE /admin/users/bob?messages=true", "")
+			traces := []string{"bob" + x.suffix, "🦊", `"streaming"`, `"pinned":true`, `"voters":1`, `"count":1`}
 			for _, path := range []string{
 				"/adminGROUP", "/adminGROUP/messages", "/adminGROUP/bans", "/adminGROUP/pins",
 				"/admin/users/ann/export", "/admin/reports", "/admin/search/messages?q=bob",
 			} {
 				r := x.try("", "GET "+path, "")
 				remains := func(trace string) bool { return strings.Contains(string(r.body), trace) }
-				if r.status >= 500 || slices.ContainsFunc([]string{"bob" + x.suffix, "🦊", `"streaming"`, `"pinned":true`, `"voters":1`}, remains) {
+				if r.status >= 500 || slices.ContainsFunc(traces, remains) {
 					t.Errorf("after the erasure, %s gives %d %s", path, r.status, r.body)
 				}
 			}

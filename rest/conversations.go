@@ -213,11 +213,19 @@ type markInput struct {
 type markBody = struct {
 	Delivered uint64 `json:"delivered,omitempty" doc:"The user's devices have received every message up to this sequence number."`
 	Read      uint64 `json:"read,omitempty" doc:"The user has read every message up to this sequence number."`
+
+	Thread       uint64 `json:"thread,omitempty" doc:"Apply read only to the thread with this root."`
+	TimelineOnly bool   `json:"timeline_only,omitempty" doc:"Leave the unread threads as they are."`
 }
 
 func (a *API) mark(ctx context.Context, who parley.Identity, in *markInput) (*nothing, error) {
+	scope, err := in.scope()
+	if err != nil {
+		return nil, err
+	}
 	return done(a.service.Acknowledge(ctx, who, chat.Acknowledgement{
 		Conversation: in.id(), Watermarks: parley.Watermarks{Delivered: parley.Seq(in.Body.Delivered), Read: parley.Seq(in.Body.Read)},
+		Thread: parley.Seq(in.Body.Thread), Scope: scope,
 	}))
 }
 
@@ -250,6 +258,7 @@ type Badge struct {
 	Unread        uint64 `json:"unread"`
 	Conversations int    `json:"conversations" doc:"Number of conversations that have unread messages or are marked as unread."`
 	Mentions      int    `json:"mentions" doc:"Number of unread mentions across all conversations."`
+	Threads       int    `json:"threads,omitempty" doc:"Number of followed threads with unread replies."`
 }
 
 func (a *API) badge(ctx context.Context, who parley.Identity, _ *struct{}) (*content[Badge], error) {

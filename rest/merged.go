@@ -37,7 +37,7 @@ func (a *API) syncHere(ctx context.Context, q listing) (merge.SyncPage[Conversat
 
 func (a *API) badgeHere(ctx context.Context, who parley.Identity) (Badge, error) {
 	b, err := a.service.Badge(ctx, who)
-	return Badge{b.Unread, b.Conversations, b.Mentions}, err
+	return Badge{b.Unread, b.Conversations, b.Mentions, b.Threads}, err
 }
 
 func summary(c Conversation) merge.Summary {
@@ -96,7 +96,7 @@ func (a *API) totalBadge(ctx context.Context, who parley.Identity) (sum Badge, e
 	}
 	badges, err := merge.All(ctx, shards, func(ctx context.Context, r shard.Range) (Badge, error) { return callBadge.exactly(ctx, a, r, who) })
 	for _, b := range badges {
-		sum = Badge{sum.Unread + b.Unread, sum.Conversations + b.Conversations, sum.Mentions + b.Mentions}
+		sum = Badge{sum.Unread + b.Unread, sum.Conversations + b.Conversations, sum.Mentions + b.Mentions, sum.Threads + b.Threads}
 	}
 	return sum, err
 }

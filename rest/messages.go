@@ -37,6 +37,8 @@ type historyInput struct {
 	Before bound `query:"before" doc:"Return the messages immediately before this sequence number."`
 	After  bound `query:"after" doc:"Return the messages immediately after this sequence number."`
 	Limit  int   `query:"limit" minimum:"1" maximum:"200" default:"100"`
+
+	TimelineOnly bool `query:"timeline_only" doc:"Leave out thread-only replies. They still count towards limit, so continue by from and to."`
 }
 
 // bound is a sequence in a query. 0 is one too, before the first message: who reads a
@@ -85,18 +87,20 @@ func (a *API) history(ctx context.Context, who parley.Identity, in *historyInput
 	}
 	if !backward {
 		page, err := a.service.History(ctx, who, c, want, false)
-		return answer(a.messages(&page), err)
+		return answer(in.filter(a.messages(&page)), err)
 	}
 	page, err := a.service.Latest(ctx, who, c, want, in.Limit)
-	return answer(a.messages(&page), err)
+	return answer(in.filter(a.messages(&page)), err)
 }
+
+var errBeforeAndAfter = fmt.Errorf("%w: before and after cannot be used together", parley.BadRequest)
 
 // wanted is the range that is asked for, and whether it is for the last messages in it.
 func (in *historyInput) wanted() (want parley.SeqRange, backward bool, err error) {
 	limit, newest := parley.Seq(in.Limit), ^parley.Seq(0)
 	switch {
 	case in.Before.given && in.After.given:
-		return want, false, fmt.Errorf("%w: before and after cannot be used together", parley.BadRequest)
+		return want, false, errBeforeAndAfter
 	case in.After.given:
 		after := min(parley.Seq(in.After.Seq), newest-limit)
 		return parley.SeqRange{From: after + 1, To: after + limit}, false, nil
@@ -300,8 +304,9 @@ type Amendment struct {
 	Data      []byte     `json:"data,omitempty"`
 	Reactions []Reaction `json:"reactions,omitempty"`
 
-	Pinned bool        `json:"pinned,omitempty"`
-	Poll   *PollResult `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
+	Pinned  bool           `json:"pinned,omitempty"`
+	Poll    *PollResult    `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
+	Replies *ThreadSummary `json:"replies,omitempty" doc:"Present on the root of a thread."`
 }
 
 func (a *API) amendments(ctx context.Context, who parley.Identity, in *amendmentsInput) (*content[Amendments], error) {
@@ -322,7 +327,7 @@ func (a *API) amendment(m *chat.Amendment) Amendment {
 		out.Reactions = append(out.Reactions, Reaction{r.Emoji, r.Count, r.Mine, a.subjects(r.Users)})
 	}
 	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
-	out.Poll = a.pollResult(&m.Amended)
+	out.Poll, out.Replies = a.pollResult(&m.Amended), a.threadSummary(m.Summary)
 	if m.Edited {
 		out.Text, out.Data = textOrData(m.Kind, m.Body)
 		out.Card, out.Failed = Card(m.Card), m.Failed

@@ -23,7 +23,7 @@ func (a *API) inspectMessages(ctx context.Context, tenant parley.TenantID, in *h
 		return nil, err
 	}
 	page, err := a.service.InspectMessages(ctx, tenant, in.id(), want, in.Limit, backward)
-	return answer(a.messages(&page), err)
+	return answer(in.filter(a.messages(&page)), err)
 }
 
 func (a *API) deleteAny(ctx context.Context, tenant parley.TenantID, in *OfMessage) (*nothing, error) {

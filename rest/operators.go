@@ -276,8 +276,11 @@ func (a *API) sendAs(ctx context.Context, tenant parley.TenantID, in *sendAsInpu
 	if (b.Conversation == "") == (len(b.Users) == 0) {
 		return nil, fmt.Errorf("%w: set exactly one of conversation and users", parley.BadRequest)
 	}
-	if (b.Silent || b.MentionsEveryone || b.Card != "") && a.service.Features() == nil { // a node of 0.3.0 would drop them
-		return nil, fmt.Errorf("%w: silent, mentions_everyone and card need rules version 6", parley.Unsupported)
+	if b.Thread != 0 && b.Conversation == "" {
+		return nil, fmt.Errorf("%w: thread needs conversation instead of users", parley.BadRequest)
+	}
+	if (b.Silent || b.MentionsEveryone || b.Card != "" || b.Thread != 0) && a.service.Features() == nil { // a node of 0.3.0 would drop them
+		return nil, fmt.Errorf("%w: silent, mentions_everyone, card and thread need rules version 6", parley.Unsupported)
 	}
 	id, err := a.resolve(ctx, tenant, string(b.Conversation), true)
 	if err != nil {

@@ -14,7 +14,10 @@ import (
 
 // neutralParameters are the query parameters whose absence never makes a request select or change more: they page
 // through a result, or ask for something extra. Every other parameter is a filter, so a new one is checked by default.
-var neutralParameters = []string{"cursor", "limit", "after", "before", "wait", "reader", "order", "archive", "skip_unknown_mentions"}
+var neutralParameters = []string{
+	"cursor", "limit", "after", "before", "wait", "reader", "order", "archive", "skip_unknown_mentions",
+	"timeline_only", // a filter, but released servers accept any parameter on its route
+}
 
 // sweepingOperations delete or revoke everything below their path. A caller could take any parameter for a filter.
 var sweepingOperations = []string{"revoke-user-devices", "delete-conversation", "erase-user"}

@@ -52,6 +52,7 @@ func (a *API) registerAll() {
 	a.registerLinkPreviews()
 	a.registerPins()
 	a.registerPolls()
+	a.registerThreads()
 	replyRoutes{a}.register()
 	pushRoutes{a}.register()
 	feedRoutes{a}.register()

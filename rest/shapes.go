@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"strconv"
@@ -47,7 +48,8 @@ type Conversation struct {
 	May           *[]string `json:"may,omitempty" doc:"What the user may do now, such as send or add_members."`
 	SilencedUntil time.Time `json:"silenced_until,omitzero" doc:"When the user's silence ends."`
 
-	PinnedMessages *[]uint64 `json:"pinned_messages,omitempty" doc:"Sequence numbers of the pinned messages, the newest pin first."`
+	PinnedMessages *[]uint64       `json:"pinned_messages,omitempty" doc:"Sequence numbers of the pinned messages, the newest pin first."`
+	UnreadThreads  *[]UnreadThread `json:"unread_threads,omitempty" doc:"The followed threads with unread thread-only replies, which unread does not count."`
 
 	Preview *Message `json:"preview,omitempty" doc:"The newest message that the user can see. Returned only in lists."`
 }
@@ -103,8 +105,12 @@ type Message struct {
 	Deleted   bool       `json:"deleted,omitempty" doc:"The message was deleted for everyone."`
 	Reactions []Reaction `json:"reactions,omitempty"`
 
-	Pinned bool        `json:"pinned,omitempty"`
-	Poll   *PollResult `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
+	Pinned  bool           `json:"pinned,omitempty"`
+	Poll    *PollResult    `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
+	Replies *ThreadSummary `json:"replies,omitempty" doc:"Present on the root of a thread."`
+
+	Thread     uint64 `json:"thread,omitempty" doc:"Sequence number of the root of the thread in which this is a reply."`
+	ThreadOnly bool   `json:"thread_only,omitempty" doc:"The reply is shown and unread only in its thread, and notifies only the thread's followers."`
 
 	Stream string `json:"stream,omitempty" doc:"ID of the stream on which the author sent the message."`
 	Number uint32 `json:"number,omitempty" doc:"Number of the message in that stream."`
@@ -190,7 +196,7 @@ func (a *API) conversation(st *chat.State) Conversation {
 	out.Timer, out.Metadata, out.ExternalID = int(st.Timer/time.Second), Metadata(st.Metadata), st.ExternalID
 	out.Encrypted = st.EncryptedSince != 0
 	out.BackendOwned, out.Controls, out.May, out.SilencedUntil = st.BackendOwned, controlsOf(&st.Controls), new(st.May.Names()), st.SilencedUntil
-	out.PinnedMessages = pinsOf(st.Pins())
+	out.PinnedMessages, out.UnreadThreads = pinsOf(st.Pins()), unreadThreadsOf(st.UnreadThreads())
 	if st.Kind == parley.Direct {
 		peer := a.member(&st.Peer)
 		out.Peer = &peer
@@ -228,7 +234,8 @@ func (a *API) message(m *parley.Message) Message {
 	out.Streaming, out.Markdown, out.Failed = m.Streaming, m.Markdown, m.Failed
 	out.Card, out.MentionsEveryone, out.Notice, out.Silent = Card(m.Card), m.MentionsEveryone, m.Notice, m.Silent
 	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
-	out.Poll = a.pollResult(&m.Amended)
+	out.Poll, out.Replies = a.pollResult(&m.Amended), a.threadSummary(m.Summary)
+	out.Thread, out.ThreadOnly = uint64(m.Thread), m.ThreadOnly
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())
 	}
@@ -269,6 +276,9 @@ type Draft struct {
 	Card             Card `json:"card,omitempty"`
 	MentionsEveryone bool `json:"mentions_everyone,omitempty" doc:"Counts as a mention of each member of a group."`
 	Markdown         bool `json:"markdown,omitempty" doc:"The text is Markdown. Edits keep this."`
+
+	Thread     uint64 `json:"thread,omitempty" doc:"Sequence number of the root of the thread in which this is a reply."`
+	ThreadOnly bool   `json:"thread_only,omitempty" doc:"The reply is shown and unread only in its thread, and notifies only the thread's followers."`
 }
 
 var kindsByName = map[string]parley.Kind{
@@ -281,6 +291,8 @@ func (a *API) draft(tenant parley.TenantID, c parley.ConversationID, in *Draft) 
 	d = parley.Draft{Conversation: c, Kind: kindsByName[in.Kind]}
 	d.ReplyTo, d.Forwarded, d.Metadata = parley.Seq(in.ReplyTo), in.Forwarded, string(in.Metadata)
 	d.Card, d.MentionsEveryone, d.Markdown = string(in.Card), in.MentionsEveryone, in.Markdown
+	d.Thread, d.ThreadOnly = parley.Seq(in.Thread), in.ThreadOnly
+	d.ReplyTo = cmp.Or(d.ReplyTo, d.Thread) // clients without threads then quote the root
 	if d.Body, err = bodyOf(d.Kind, in.Text, in.Data); err != nil {
 		return d, err
 	}

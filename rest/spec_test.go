@@ -68,7 +68,7 @@ var bodies = map[string]string{
 // bodiless are the operations that change something and want no body.
 var bodiless = []string{
 	"close-report", "suspend-user", "join", "create-stream", "block", "ban",
-	"pin-message", "admin-pin-message", "close-poll", "admin-close-poll",
+	"pin-message", "admin-pin-message", "close-poll", "admin-close-poll", "follow-thread",
 }
 
 // operations calls f with each operation of the specification, with its path filled in.

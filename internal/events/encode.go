@@ -259,6 +259,10 @@ func (e *encoder) message(m *chat.Content) {
 	if m.ReplyTo != 0 {
 		e.number("reply_to", uint64(m.ReplyTo))
 	}
+	if m.Thread != 0 {
+		e.number("thread", uint64(m.Thread))
+		e.flag("thread_only", m.ThreadOnly)
+	}
 	if m.Forwarded {
 		e.boolean("forwarded", true)
 	}

@@ -97,6 +97,8 @@ type message struct {
 	Markdown         bool            `json:"markdown,omitempty"`
 	Data             []byte          `json:"data,omitzero"`
 	ReplyTo          parley.Seq      `json:"reply_to,omitempty"`
+	Thread           parley.Seq      `json:"thread,omitempty"`
+	ThreadOnly       bool            `json:"thread_only,omitempty"`
 	Forwarded        bool            `json:"forwarded,omitempty"`
 	Mentions         []user          `json:"mentions,omitempty"`
 	MentionsEveryone bool            `json:"mentions_everyone,omitempty"`
@@ -162,7 +164,7 @@ func (t *Turn) askSend(ctx context.Context, d *parley.Draft, identity []byte) er
 	if err != nil {
 		return err
 	}
-	m.MentionsEveryone = d.MentionsEveryone
+	m.MentionsEveryone, m.Thread, m.ThreadOnly = d.MentionsEveryone, d.Thread, d.ThreadOnly
 	m.ReplyTo, m.Forwarded, m.Metadata = d.ReplyTo, d.Forwarded, json.RawMessage(d.Metadata)
 	for _, u := range d.Mentions {
 		m.Mentions = append(m.Mentions, t.user(u))

@@ -12,7 +12,7 @@ type cause uint8
 
 const (
 	causeEvent    cause = 1 << iota // they have read, left or got another role
-	causeSettings                   // they have muted, archived or blocked, or undone that, or the conversation is deleted
+	causeSettings                   // they have muted, archived or blocked, or undone that, read or unfollowed a thread, or the conversation is deleted
 )
 
 // review is a slot that is to be compared with its conversation.
@@ -74,9 +74,9 @@ func (p *Planner) obsolete(ctx context.Context, r review) (parley.Seq, error) {
 	switch {
 	case err != nil:
 		return 0, err
-	case d.visible && (silenced || to.Read >= d.seq):
+	case d.visible && (silenced || !isUnread(&to, d.thread, d.seq)):
 		return max(d.seq, to.Read), nil
-	case p.forgotten(d, &to) && (silenced || to.Unread == 0):
+	case p.forgotten(d, &to) && (silenced || to.Unread == 0 && to.Threads == 0):
 		return to.Last, nil
 	}
 	return 0, nil
@@ -90,12 +90,12 @@ func (g *page) recheck(ctx context.Context, who parley.Identity) error {
 		return err
 	}
 	to, member, err := g.recipients.Find(ctx, who, c)
-	if !member || to.Read >= g.job.gone {
+	d := g.showing(slot{who.User, c})
+	if !member || to.Read >= g.job.gone && d.thread == 0 {
 		return err
 	}
 	g.badgeChanged(who.User)
-	d := g.showing(slot{who.User, c})
-	if g.forgotten(d, &to) && (to.Unread == 0 || g.job.gone >= to.Last) {
+	if g.forgotten(d, &to) && (to.Unread == 0 && to.Threads == 0 || g.job.gone >= to.Last) {
 		return g.addClear(ctx, &r, c, g.job.gone)
 	}
 	if !d.visible {

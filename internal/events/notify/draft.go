@@ -22,7 +22,7 @@ type draft struct {
 // total is what waits for a user in all conversations.
 type total struct {
 	unread   uint64
-	mentions bool      // there may be some, also in muted conversations
+	mentions bool      // there may be some, also in muted conversations, or unread threads
 	changes  time.Time // when the first mute ends; zero without a mute
 	partial  bool      // a shard has not answered
 }
@@ -38,7 +38,7 @@ func (t *total) add(unread uint64, mentions bool, changes time.Time) {
 func totalOf(ctx context.Context, s *chat.Service, who parley.Identity) (t total, _ error) {
 	all, err := s.Waiting(ctx, who)
 	for i := range all {
-		t.add(all[i].Adds.Unread, all[i].Adds.Mentions > 0, all[i].Until)
+		t.add(all[i].Adds.Unread, all[i].Adds.Mentions+all[i].Adds.Threads > 0, all[i].Until)
 	}
 	return t, err
 }
@@ -82,7 +82,7 @@ func (p *Planner) add(ctx context.Context, to *recipient, c parley.ConversationI
 	}
 	switch at := (slot{who.User, c}); {
 	case content.Type == push.TypeMessage:
-		d.shown[at] = display{seq: parley.Seq(content.Seq), visible: true, known: true}
+		d.shown[at] = display{seq: parley.Seq(content.Seq), thread: parley.Seq(content.Thread), visible: true, known: true}
 	case !c.IsZero():
 		d.shown[at] = display{seq: p.showing(at).seq, known: true}
 	}

@@ -18,6 +18,7 @@ const burstMax = 2000
 // message is one that somebody may be notified of.
 type message struct {
 	seq      parley.Seq
+	thread   parley.Seq // the root, if it is a thread-only reply
 	at       time.Time
 	author   *chat.UserInfo
 	mentions []parley.UserID
@@ -110,7 +111,9 @@ func (g *page) notify(ctx context.Context, who parley.Identity) error {
 // has received one and not read it.
 func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err error) {
 	c, seen := g.job.conversation, to.Received
-	if g.overdue {
+	if g.overdue && to.Threads > 0 {
+		seen = 0 // the read watermark passes thread-only replies unseen
+	} else if g.overdue {
 		seen = to.Read
 	}
 	after := max(seen, g.showing(slot{r.info.ID, c}).seq)
@@ -129,13 +132,13 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err
 	if g.silent != nil {
 		return g.silent
 	}
-	m, mentioned := g.choose(r, after, to.Muted)
+	m, mentioned := g.choose(r, to, after)
 	if m == nil {
 		return nil
 	}
 	subject, profile := m.author.Subject, m.author.Profile
 	content := push.Content{Type: push.TypeMessage, Seq: uint64(m.seq), From: subject, Unread: to.Unread, Mention: mentioned}
-	content.FromName = shorten(cmp.Or(profile.Name, subject), authorMax)
+	content.FromName, content.Thread = shorten(cmp.Or(profile.Name, subject), authorMax), uint64(m.thread)
 	line := ""
 	if !m.encrypts {
 		line = m.preview()
@@ -149,11 +152,12 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err
 
 // choose returns the newest message after a sequence that the user is to be notified of, or
 // nil, and whether any such message mentions them.
-func (g *page) choose(to *recipient, after parley.Seq, muted bool) (newest *message, mentioned bool) {
+func (g *page) choose(to *recipient, state *chat.Recipient, after parley.Seq) (newest *message, mentioned bool) {
 	for i := 0; i < len(g.recent) && g.recent[i].seq > after; i++ {
 		m := &g.recent[i]
 		switch mentions := m.everyone || slices.Contains(m.mentions, to.info.ID); {
-		case !mentions && (muted || newest != nil), m.encrypts && !to.Keyless:
+		case !isUnread(state, m.thread, m.seq):
+		case !mentions && (state.Muted || newest != nil), m.encrypts && !to.Keyless:
 		case !accepts(&to.info, m.author) && !m.byBackend:
 		case mentions:
 			return cmp.Or(newest, m), true
@@ -162,6 +166,22 @@ func (g *page) choose(to *recipient, after parley.Seq, muted bool) (newest *mess
 		}
 	}
 	return newest, false
+}
+
+// isUnread reports whether a message waits for a user. With a thread it is a thread-only reply, which waits only for followers.
+func isUnread(to *chat.Recipient, thread, seq parley.Seq) bool {
+	if thread != 0 {
+		return to.UnreadReply(thread, seq)
+	}
+	return seq > to.Read
+}
+
+// onlyThreadOf returns the root of a thread-only reply, and 0 for any other message.
+func onlyThreadOf(m *parley.Message) parley.Seq {
+	if m.ThreadOnly {
+		return m.Thread
+	}
+	return 0
 }
 
 // accepts reports whether a user is to be notified of an author's messages: the author is
@@ -203,7 +223,7 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 			case m.Kind.Counts() && !m.Quiet && !m.Silent && !m.Streaming && (m.Imported.IsZero() || m.Imported.After(oldest)):
 				list = append(list, message{
 					seq: m.Seq, at: m.At, author: &authors[i], mentions: m.Mentions, everyone: m.MentionsEveryone,
-					preview: lazyPreview(m.Kind, m.Body, m.Markdown),
+					preview: lazyPreview(m.Kind, m.Body, m.Markdown), thread: onlyThreadOf(m),
 				})
 			}
 		}

@@ -15,6 +15,7 @@ type slot struct {
 // display is what the planner knows of a slot.
 type display struct {
 	seq     parley.Seq // of the newest message that was notified; 0 if that is not known
+	thread  parley.Seq // its root, if it is a thread-only reply
 	visible bool       // its notification has not been cleared
 	known   bool       // false for a slot that was never set, or was forgotten
 }

@@ -48,6 +48,7 @@ type Content struct {
 	FromName string `json:"from_name,omitempty"` // their display name, or else their user name
 	Unread   uint64 `json:"unread,omitempty"`    // in this conversation
 	Mention  bool   `json:"mention,omitempty"`
+	Thread   uint64 `json:"thread,omitempty"` // the root, if the message is a thread-only reply
 }
 
 // Queue takes notifications for delivery.

@@ -135,6 +135,8 @@ func (r route) request(w *world) restRequest {
 		q.params["seq"], q.body = w.poll, object{"options": list{0}}
 	case "close-poll", "admin-close-poll", "list-voters", "admin-list-voters":
 		q.params["seq"], q.params["option"] = w.poll, 0
+	case "get-thread", "admin-get-thread":
+		q.params["seq"] = w.poll
 	case "report":
 		q.body = object{"messages": list{w.seq + 1}}
 	case "upload-media", "upload-picture":

@@ -76,6 +76,7 @@ func newWorld(b backend, routes []route) *world {
 	poll.Send.Number, poll.Send.Card = 3, `{"type":"poll","question":"Lunch?","options":["Pizza","Soup"]}`
 	w.poll = w.sockets[0].must(poll).Sent.Seq
 	b.must("PUT "+w.group.admin("messages", fmt.Sprint(w.poll), "pin"), nil)
+	b.must("POST "+w.group.admin("send"), object{"from": w.bob.name, "text": "When?", "thread": w.poll, "thread_only": true})
 	w.cem.must("PATCH /profile", object{"picture": "media:" + w.picture})
 	return w
 }

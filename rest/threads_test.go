@@ -1,0 +1,56 @@
+package rest
+
+import (
+	"testing"
+
+	"github.com/parleychat/parley"
+)
+
+func TestThreads(t *testing.T) {
+	x := newScene(t, start(t, Options{}), 1)
+	x.do("cem", "POST GROUP/messages", `{"text":"aside","thread":2,"thread_only":true}`) // seq 4
+	for _, bad := range []string{`"thread":99`, `"thread":1`, `"thread":4`, `"thread_only":true`} {
+		x.try("cem", "POST GROUP/messages", `{"text":"x",`+bad+`}`).refused(parley.BadRequest)
+	}
+	x.do("", "POST /adminGROUP/send", `{"from":"shop","notice":true,"text":"aloud","thread":2}`)
+	x.shows("ann", "GROUP/messages", `"replies":{"count":2,"last":5,`, `"authors":["shop","cem"],"following":true`,
+		`"reply_to":2`, `"thread":2,"thread_only":true`)
+	x.shows("ann", "GROUP/amendments", `"replies":{"count":2`)
+	for user, group := range map[string]string{"bob": "GROUP", "": "/adminGROUP"} {
+		x.shows(user, group+"/messages?timeline_only=true", "!aside", "aloud")
+		x.shows(user, group+"/threads", ofAnn, "!"+ofBob)
+		x.shows(user, group+"/messages/2/thread?limit=1", ofAnn, "aside", "!aloud", `"more":true`)
+		x.shows(user, group+"/messages/2/thread?after=4", "!aside", "aloud", `"more":false`)
+		x.shows(user, group+"/messages/2/thread?before=99&limit=1", "!aside", "aloud", `"more":true`)
+		x.shows(user, group+"/messages/2/thread?before=0", `"replies":[]`)
+		x.shows(user, group+"/messages/2/thread?after=18446744073709551615", `"replies":[]`)
+	}
+}
+
+func TestUnreadThreads(t *testing.T) {
+	s, n := start(t, Options{}), 0
+	for _, clears := range [][2]string{
+		{"PUT GROUP/marks", `{"read":4,"thread":2}`}, {"PUT GROUP/marks", `{"read":4}`}, {"DELETE GROUP/messages/2/follow", ""},
+	} {
+		n++
+		x := newScene(t, s, n)
+		x.do("bob", "PUT GROUP/messages/2/follow", "")
+		x.do("cem", "POST GROUP/messages", `{"text":"aside","thread":2,"thread_only":true}`)
+		x.do("bob", "PUT GROUP/marks", `{"read":4,"timeline_only":true}`)
+		x.try("bob", "PUT GROUP/marks", `{"thread":2}`).refused(parley.BadRequest)
+		x.shows("bob", "GROUP", `"unread_threads":[{"root":2,"first":4,"last":4,"count":1}]`)
+		x.shows("bob", "/badge", `"unread":0`, `"threads":1`)
+		x.do("bob", clears[0], clears[1])
+		x.shows("bob", "GROUP", "!unread_threads")
+	}
+}
+
+func TestImportOfARootWithItsReplies(t *testing.T) {
+	x := newScene(t, start(t, Options{}), 1)
+	const old = `{"at":"2019-05-01T12:00:00Z",`
+	x.do("", "POST /adminGROUP/messages", `{"after":3,"quiet":true,"messages":[`+old+`"from":"ann","text":"root"},`+
+		old+`"from":"bob","text":"one","thread":4,"thread_only":true},`+old+`"from":"bob","text":"between"},`+
+		old+`"from":"cem","text":"two","thread":4,"thread_only":true}]}`)
+	x.shows("ann", "GROUP/messages/4/thread", `"summary":{"count":2,"last":7,`, `"seq":5`, "!between")
+	x.shows("ann", "GROUP", "!unread_threads")
+}
