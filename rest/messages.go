@@ -145,6 +145,9 @@ func explainSend(d *parley.Draft, err error) error {
 	if errors.Is(err, parley.BadRequest) && err.Error() == parley.BadRequest.String() {
 		return chat.ExplainBadSend(d)
 	}
+	if d.Thread != 0 && errors.Is(err, parley.TooLarge) && err.Error() == parley.TooLarge.String() {
+		return chat.ErrThreadFull
+	}
 	return err
 }
 

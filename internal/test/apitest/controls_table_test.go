@@ -14,7 +14,9 @@ var needs = map[string]string{
 	"send": "send typing stop_text append_text finish_text " +
 		"send-message post-message send-as start-reply show-typing append-reply finish-reply",
 	"attach":          "upload forward_file upload-media forward-media",
-	"react":           "react take-back-reaction react-as unreact-as",
+	"react":           "annotate react take-back-reaction react-as unreact-as vote vote-as",
+	"pin":             "pin-message unpin-message",
+	"close_poll":      "close-poll", // no override withholds it
 	"edit":            "edit edit-message",
 	"add_members":     "change_members add-members",
 	"invite":          "invite",
@@ -25,12 +27,13 @@ var needs = map[string]string{
 	"set_permissions": "control",
 	"read": `acknowledge create prefer set_profile join report revoke_device delete take_back_invite block set_push
 		get_user_file put_user_file delete_user_files set_device_list publish_keys claim_keys commit send_note send_direct_note
-		withdraw_device
+		withdraw_device follow_thread
 		admin-add-members admin-remove-member admin-set-role ban close-report create-conversation create-conversation-as
 		create-stream create-token delete-any-message delete-conversation delete-message edit-any-message erase-user import-messages
 		import-users mark mark-as prefer-as reinstate-user remove-push-address reopen-report replay-consumer revoke-device
 		revoke-user-device revoke-user-devices set-controls set-profile set-push-address silence-member suspend-user
-		take-back-invitation unban unblock unsilence-member update-conversation upload-as upload-picture`,
+		take-back-invitation unban unblock unsilence-member update-conversation upload-as upload-picture
+		admin-pin-message admin-unpin-message admin-close-poll follow-thread unfollow-thread preview-link admin-preview-link`,
 }
 
 func permissionOf(t *testing.T, name string, e effect) string {
@@ -63,8 +66,8 @@ func restrictions() []restriction {
 			}
 		}, everything},
 	}
-	for p := parley.MaySend; p <= parley.MayLeave; p++ {
-		if name := p.String(); needs[name] != "" {
+	for p := parley.MaySend; p <= parley.MayPin; p++ {
+		if name := p.String(); needs[name] != "" && p.Overridable() {
 			all = append(all, restriction{name, "not_allowed",
 				func(w *world) {
 					w.must("PATCH "+w.group.admin("controls"), object{"permissions": object{name: "nobody"}})

@@ -72,9 +72,9 @@ func newWorld(b backend, routes []route) *world {
 	placeholder := w.sockets[0].draft(w.group, "")
 	placeholder.Send.Number, placeholder.Send.Streaming = 2, true
 	w.reply = w.sockets[0].must(placeholder).Sent.Seq
-	poll := w.sockets[0].draft(w.group, "Lunch?")
-	poll.Send.Number, poll.Send.Card = 3, `{"type":"poll","question":"Lunch?","options":["Pizza","Soup"]}`
-	w.poll = w.sockets[0].must(poll).Sent.Seq
+	card := object{"type": "poll", "question": "Lunch?", "options": list{"Pizza", "Soup"}}
+	b.must("POST "+w.group.admin("send"), object{"from": w.ann.name, "text": "Lunch?", "card": card})
+	w.poll = w.reply + 1
 	b.must("PUT "+w.group.admin("messages", fmt.Sprint(w.poll), "pin"), nil)
 	b.must("POST "+w.group.admin("send"), object{"from": w.bob.name, "text": "When?", "thread": w.poll, "thread_only": true})
 	w.cem.must("PATCH /profile", object{"picture": "media:" + w.picture})
