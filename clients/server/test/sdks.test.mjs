@@ -124,6 +124,7 @@ for (const [file, ...mode] of [["scenarios.mjs"], ["scenarios.py", "blocking"], 
       history: ["system", "once", "once too", "document", "waited", "Grüße 👍", "half"],
       users: ["ann", "bob", "shop"],
       feed: ["gap", "once", "once too", "document", "waited", "Grüße 👍", "half"],
+      features: { pins: 1, voters: ["ann"], closed: true, replies: ["When?"] },
       exported: 7,
       erased: 1,
       errors: {
@@ -139,6 +140,7 @@ for (const [file, ...mode] of [["scenarios.mjs"], ["scenarios.py", "blocking"], 
         importAfter: "network",
         update: "network",
         frozen: "frozen",
+        preview: "unsupported: the server fetches no links; start it with --link-previews",
       },
     });
     const { messages } = await rest(`admin/conversations/${encodeURIComponent("external:a/b ü?%s")}/messages`);

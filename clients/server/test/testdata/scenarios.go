@@ -42,6 +42,7 @@ func main() {
 	send(via("none"), via("lose"))
 	read(via("none"), via("steps"))
 	fail(via("none"), via("lose"))
+	features(via("none"), via("lose"))
 	check(json.NewEncoder(os.Stdout).Encode(out))
 }
 
@@ -148,4 +149,24 @@ func fail(parley, lossy *admin.Client) {
 	failures["frozen"] = failure(parley.PostMessage(ctx, chat, message{From: "ann", Text: "x"}))
 	check(parley.SetControls(ctx, chat, admin.SetControlsRequest{Frozen: new(false)}))
 	admin.Must(parley.PostMessage(ctx, chat, message{From: "ann", Text: "x"}))
+}
+
+func features(parley, lossy *admin.Client) {
+	card := admin.Object{"type": "poll", "question": "Lunch?", "options": []string{"Pizza", "Soup"}}
+	seq := admin.Must(parley.PostMessage(ctx, chat, message{From: "ann", Text: "Lunch?", Card: card})).Seq
+	check(parley.AdminPinMessage(ctx, chat, seq))
+	check(parley.VoteAs(ctx, chat, seq, "ann", admin.VoteAsRequest{Options: []int64{0}}))
+	check(lossy.AdminClosePoll(ctx, chat, seq))
+	admin.Must(parley.PostMessage(ctx, chat, message{From: "ann", Text: "When?", Thread: seq, ThreadOnly: true}))
+	pins := admin.Must(parley.AdminListPins(ctx, chat, admin.AdminListPinsQuery{})).Messages
+	voters := admin.Must(parley.AdminListVoters(ctx, chat, seq, admin.AdminListVotersQuery{Option: 0})).Users
+	var replies []string
+	for page, err := range parley.AdminGetThreadPages(ctx, chat, seq, admin.AdminGetThreadQuery{}) {
+		for _, reply := range admin.Must(page, err).Replies {
+			replies = append(replies, reply.Text)
+		}
+	}
+	out["features"] = admin.Object{"pins": len(pins), "voters": voters, "closed": pins[0].Poll.Closed, "replies": replies}
+	_, err := parley.AdminPreviewLink(ctx, admin.AdminPreviewLinkRequest{URL: "https://news.example/"})
+	failures["preview"] = fmt.Sprint(err)
 }

@@ -54,4 +54,16 @@ await parley.setControls(chat, { frozen: true });
 out.errors.frozen = await failure(parley.postMessage(chat, { from: "ann", text: "x" }));
 await parley.setControls(chat, { frozen: false });
 await parley.postMessage(chat, { from: "ann", text: "x" });
+
+const card = { type: "poll", question: "Lunch?", options: ["Pizza", "Soup"] };
+const { seq } = await parley.postMessage(chat, { from: "ann", text: "Lunch?", card });
+await parley.adminPinMessage(chat, seq);
+await parley.voteAs(chat, seq, "ann", { options: [0] });
+await lossy.adminClosePoll(chat, seq);
+await parley.postMessage(chat, { from: "ann", text: "When?", thread: seq, thread_only: true });
+const pins = (await parley.adminListPins(chat)).messages;
+const voters = (await parley.adminListVoters(chat, seq, { option: 0 })).users;
+out.features = { pins: pins.length, voters, closed: pins[0].poll.closed, replies: [] };
+for await (const page of parley.adminGetThreadPages(chat, seq)) out.features.replies.push(...page.replies.map(shown));
+out.errors.preview = await parley.adminPreviewLink({ url: "https://news.example/" }).catch((error) => error.message);
 console.log(JSON.stringify(out));

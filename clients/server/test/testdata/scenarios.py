@@ -65,6 +65,19 @@ def old(author):
     return {"from": author, "at": "2024-05-01T12:00:00Z", "text": "old"}
 
 
+async def features(parley, lossy):
+    card = {"type": "poll", "question": "Lunch?", "options": ["Pizza", "Soup"]}
+    seq = (await result(parley.post_message(CHAT, from_="ann", text="Lunch?", card=card)))["seq"]
+    await result(parley.admin_pin_message(CHAT, seq))
+    await result(parley.vote_as(CHAT, seq, "ann", options=[0]))
+    await result(lossy.admin_close_poll(CHAT, seq))
+    await result(parley.post_message(CHAT, from_="ann", text="When?", thread=seq, thread_only=True))
+    pins = (await result(parley.admin_list_pins(CHAT)))["messages"]
+    voters = (await result(parley.admin_list_voters(CHAT, seq, option=0)))["users"]
+    replies = [shown(reply) async for page in each(parley.admin_get_thread_pages(CHAT, seq)) for reply in page["replies"]]
+    return {"pins": len(pins), "voters": voters, "closed": pins[0]["poll"]["closed"], "replies": replies}
+
+
 async def main():
     errors, feed = {}, []
     out = {"errors": errors, "feed": feed, "webhooks": [verify(request) for request in INPUT["webhooks"]]}
@@ -105,6 +118,11 @@ async def main():
     errors["frozen"] = await failure(parley.post_message, CHAT, from_="ann", text="x")
     await result(parley.set_controls(CHAT, frozen=False))
     await result(parley.post_message(CHAT, from_="ann", text="x"))
+    out["features"] = await features(parley, lossy)
+    try:
+        await result(parley.admin_preview_link(url="https://news.example/"))
+    except ParleyError as error:
+        errors["preview"] = str(error)
     print(json.dumps(out))
 
 
