@@ -215,6 +215,24 @@ func (c *Client) EditAnyMessage(ctx context.Context, conversation string, seq in
 	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/%s/messages/%s", repeat: repeatSafe, segments: []any{conversation, seq}, body: body}, nil)
 }
 
+// AdminClosePoll calls POST /v1/admin/conversations/{conversation}/messages/{seq}/close-poll.
+// Close a poll permanently. Requires an API key with the scope `messages`.
+func (c *Client) AdminClosePoll(ctx context.Context, conversation string, seq int64) error {
+	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/%s/messages/%s/close-poll", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
+}
+
+// AdminUnpinMessage calls DELETE /v1/admin/conversations/{conversation}/messages/{seq}/pin.
+// Unpin a message. Requires an API key with the scope `messages`.
+func (c *Client) AdminUnpinMessage(ctx context.Context, conversation string, seq int64) error {
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/%s/messages/%s/pin", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
+}
+
+// AdminPinMessage calls PUT /v1/admin/conversations/{conversation}/messages/{seq}/pin.
+// Pin a message. Requires an API key with the scope `messages`.
+func (c *Client) AdminPinMessage(ctx context.Context, conversation string, seq int64) error {
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/messages/%s/pin", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
+}
+
 // UnreactAs calls DELETE /v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}.
 // Remove a member's reaction. Requires an API key with the scope `messages`.
 func (c *Client) UnreactAs(ctx context.Context, conversation string, seq int64, user string) error {
@@ -227,11 +245,67 @@ func (c *Client) ReactAs(ctx context.Context, conversation string, seq int64, us
 	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/messages/%s/reactions/%s", repeat: repeatSafe, segments: []any{conversation, seq, user}, body: body}, nil)
 }
 
+// AdminGetThread calls GET /v1/admin/conversations/{conversation}/messages/{seq}/thread.
+// Get a thread's root, its summary and a page of its replies. Requires an API key with the scope `read`. Without `before`
+// or `after`, the page has the oldest replies. To reply, send a message with `thread`.
+func (c *Client) AdminGetThread(ctx context.Context, conversation string, seq int64, query AdminGetThreadQuery) (ThreadPage, error) {
+	return fetch[ThreadPage](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/messages/%s/thread", repeat: repeatSafe, segments: []any{conversation, seq}, query: query})
+}
+
+// AdminGetThreadPages yields every page of [Client.AdminGetThread]. An error ends it.
+func (c *Client) AdminGetThreadPages(ctx context.Context, conversation string, seq int64, query AdminGetThreadQuery) iter.Seq2[ThreadPage, error] {
+	get := func(at AdminGetThreadQuery) (ThreadPage, error) { return c.AdminGetThread(ctx, conversation, seq, at) }
+	return pages(query, get, func(at *AdminGetThreadQuery, page ThreadPage) bool {
+		if len(page.Replies) == 0 {
+			return false
+		}
+		at.After = page.Replies[len(page.Replies)-1].Seq
+		return true
+	})
+}
+
+// AdminListVoters calls GET /v1/admin/conversations/{conversation}/messages/{seq}/voters.
+// List the users who chose an option of a poll. Requires an API key with the scope `read`. Nobody can list those of an
+// anonymous, a channel's or an encrypted poll.
+func (c *Client) AdminListVoters(ctx context.Context, conversation string, seq int64, query AdminListVotersQuery) (Voters, error) {
+	return fetch[Voters](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/messages/%s/voters", repeat: repeatSafe, segments: []any{conversation, seq}, query: query})
+}
+
+// AdminListVotersPages yields every page of [Client.AdminListVoters]. An error ends it.
+func (c *Client) AdminListVotersPages(ctx context.Context, conversation string, seq int64, query AdminListVotersQuery) iter.Seq2[Voters, error] {
+	get := func(at AdminListVotersQuery) (Voters, error) { return c.AdminListVoters(ctx, conversation, seq, at) }
+	return pages(query, get, func(at *AdminListVotersQuery, page Voters) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
+}
+
+// VoteAs calls PUT /v1/admin/conversations/{conversation}/messages/{seq}/votes/{user}.
+// Cast, replace or retract a member's vote in a poll. Requires an API key with the scope `messages`.
+func (c *Client) VoteAs(ctx context.Context, conversation string, seq int64, user string, body VoteAsRequest) error {
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/messages/%s/votes/%s", repeat: repeatSafe, segments: []any{conversation, seq, user}, body: body}, nil)
+}
+
 // TraceMessage calls GET /v1/admin/conversations/{conversation}/messages/{seq}/way.
 // Trace a message's delivery. Requires an API key with the scope `conversations`. Returns the timing of each step, without
 // the message content. Traces are kept for the newest 100,000 messages, and longer for slow messages.
 func (c *Client) TraceMessage(ctx context.Context, conversation string, seq int64) (Way, error) {
 	return fetch[Way](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/messages/%s/way", repeat: repeatSafe, segments: []any{conversation, seq}})
+}
+
+// AdminListPins calls GET /v1/admin/conversations/{conversation}/pins.
+// List the pinned messages, the newest pin first. Requires an API key with the scope `read`.
+func (c *Client) AdminListPins(ctx context.Context, conversation string, query AdminListPinsQuery) (MessageList, error) {
+	return fetch[MessageList](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/pins", repeat: repeatSafe, segments: []any{conversation}, query: query})
+}
+
+// AdminListPinsPages yields every page of [Client.AdminListPins]. An error ends it.
+func (c *Client) AdminListPinsPages(ctx context.Context, conversation string, query AdminListPinsQuery) iter.Seq2[MessageList, error] {
+	get := func(at AdminListPinsQuery) (MessageList, error) { return c.AdminListPins(ctx, conversation, at) }
+	return pages(query, get, func(at *AdminListPinsQuery, page MessageList) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
 }
 
 // StartReply calls POST /v1/admin/conversations/{conversation}/replies.
@@ -261,6 +335,21 @@ func (c *Client) PostMessage(ctx context.Context, conversation string, body Post
 	return fetch[Sent](ctx, c, call{method: "POST", path: "/v1/admin/conversations/%s/send", repeat: repeatKeyed, segments: []any{conversation}, key: body.IdempotencyKey, body: body})
 }
 
+// AdminListThreads calls GET /v1/admin/conversations/{conversation}/threads.
+// List the roots of threads, the newest first. Requires an API key with the scope `read`.
+func (c *Client) AdminListThreads(ctx context.Context, conversation string, query AdminListThreadsQuery) (MessageList, error) {
+	return fetch[MessageList](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/threads", repeat: repeatSafe, segments: []any{conversation}, query: query})
+}
+
+// AdminListThreadsPages yields every page of [Client.AdminListThreads]. An error ends it.
+func (c *Client) AdminListThreadsPages(ctx context.Context, conversation string, query AdminListThreadsQuery) iter.Seq2[MessageList, error] {
+	get := func(at AdminListThreadsQuery) (MessageList, error) { return c.AdminListThreads(ctx, conversation, at) }
+	return pages(query, get, func(at *AdminListThreadsQuery, page MessageList) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
+}
+
 // ShowTyping calls POST /v1/admin/conversations/{conversation}/typing.
 // Show that a member is typing. Requires an API key with the scope `messages`. Clients hide the indicator after a few
 // seconds, so repeat the request every 3 seconds.
@@ -288,6 +377,14 @@ func (c *Client) ListConsumers(ctx context.Context) (ConsumerList, error) {
 // any other key to those that are restricted to its tenant alone.
 func (c *Client) ReplayConsumer(ctx context.Context, consumer string, body ReplayConsumerRequest) error {
 	return c.do(ctx, call{method: "POST", path: "/v1/admin/events/consumers/%s/replay", repeat: repeatNever, segments: []any{consumer}, body: body}, nil)
+}
+
+// AdminPreviewLink calls POST /v1/admin/link-previews.
+// Build the preview of a link. Requires an API key with the scope `messages`. Fetches a public web page, and returns a
+// card to send with a message. It stores nothing. Fails with `unsupported` without `--link-previews`, and with
+// `bad_request` if the page gives no preview.
+func (c *Client) AdminPreviewLink(ctx context.Context, body AdminPreviewLinkRequest) (Object, error) {
+	return fetch[Object](ctx, c, call{method: "POST", path: "/v1/admin/link-previews", repeat: repeatSafe, body: body})
 }
 
 // SendAs calls POST /v1/admin/messages.

@@ -13,8 +13,12 @@ const (
 	TypeMessageEdited               = "parley.message.edited.v1"
 	TypeMessageDeleted              = "parley.message.deleted.v1"
 	TypeMessageExpired              = "parley.message.expired.v1"
+	TypeMessagePinned               = "parley.message.pinned.v1"
+	TypeMessageUnpinned             = "parley.message.unpinned.v1"
 	TypeReactionAdded               = "parley.reaction.added.v1"
 	TypeReactionRemoved             = "parley.reaction.removed.v1"
+	TypePollVoted                   = "parley.poll.voted.v1"
+	TypePollClosed                  = "parley.poll.closed.v1"
 	TypeConversationCreated         = "parley.conversation.created.v1"
 	TypeConversationUpdated         = "parley.conversation.updated.v1"
 	TypeConversationDeleted         = "parley.conversation.deleted.v1"
@@ -50,8 +54,12 @@ var eventTypes = []string{
 	TypeMessageEdited,
 	TypeMessageDeleted,
 	TypeMessageExpired,
+	TypeMessagePinned,
+	TypeMessageUnpinned,
 	TypeReactionAdded,
 	TypeReactionRemoved,
+	TypePollVoted,
+	TypePollClosed,
 	TypeConversationCreated,
 	TypeConversationUpdated,
 	TypeConversationDeleted,
@@ -199,6 +207,8 @@ type ControlsPermissions struct {
 	// One of: member, admin, owner, nobody, default.
 	MentionEveryone string `json:"mention_everyone,omitzero"`
 	// One of: member, admin, owner, nobody, default.
+	Pin string `json:"pin,omitzero"`
+	// One of: member, admin, owner, nobody, default.
 	React string `json:"react,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Send string `json:"send,omitzero"`
@@ -326,6 +336,8 @@ type NewControlsPermissions struct {
 	// One of: member, admin, owner, nobody, default.
 	MentionEveryone string `json:"mention_everyone,omitzero"`
 	// One of: member, admin, owner, nobody, default.
+	Pin string `json:"pin,omitzero"`
+	// One of: member, admin, owner, nobody, default.
 	React string `json:"react,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Send string `json:"send,omitzero"`
@@ -431,6 +443,8 @@ type SetControlsRequestPermissions struct {
 	// One of: member, admin, owner, nobody, default.
 	MentionEveryone string `json:"mention_everyone,omitzero"`
 	// One of: member, admin, owner, nobody, default.
+	Pin string `json:"pin,omitzero"`
+	// One of: member, admin, owner, nobody, default.
 	React string `json:"react,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Send string `json:"send,omitzero"`
@@ -512,6 +526,10 @@ type MarkAsRequest struct {
 	Delivered int64 `json:"delivered,omitzero"`
 	// The user has read every message up to this sequence number.
 	Read int64 `json:"read,omitzero"`
+	// Apply read only to the thread with this root.
+	Thread int64 `json:"thread,omitzero"`
+	// Leave the unread threads as they are.
+	TimelineOnly bool `json:"timeline_only,omitzero"`
 }
 
 // PreferAsRequest holds arguments of [Client.PreferAs].
@@ -541,13 +559,33 @@ type SystemEvent struct {
 	ByOperator bool    `json:"by_operator,omitzero"`
 	Policy     *Policy `json:"policy,omitzero"`
 	Role       string  `json:"role,omitzero"`
+	// The message that was pinned or unpinned.
+	Seq int64 `json:"seq,omitzero"`
 	// Disappearing-message timer in seconds.
 	Timer int64  `json:"timer,omitzero"`
 	Title string `json:"title,omitzero"`
 	// One of: created, added, removed, left, role, renamed, described, policy, joined, timer, encrypted, encryption_reset,
-	// frozen, unfrozen.
+	// frozen, unfrozen, pinned, unpinned.
 	Type  string   `json:"type"`
 	Users []string `json:"users,omitzero"`
+}
+
+// PollOption is an object of the REST API or of its events.
+type PollOption struct {
+	Count int64 `json:"count"`
+	Mine  bool  `json:"mine,omitzero"`
+	// The first 20 voters. Absent in an anonymous poll and in a channel.
+	Users []string `json:"users,omitzero"`
+}
+
+// PollResult is an object of the REST API or of its events.
+type PollResult struct {
+	// Somebody has closed the poll. It also ends at the card's closes, which does not set this.
+	Closed bool `json:"closed,omitzero"`
+	// In the order of the card's options. Absent without votes, and if they are encrypted.
+	Options []PollOption `json:"options,omitzero"`
+	// Number of users who have voted.
+	Voters int64 `json:"voters"`
 }
 
 // Reaction is an object of the REST API or of its events.
@@ -560,10 +598,22 @@ type Reaction struct {
 	Users []string `json:"users,omitzero"`
 }
 
+// ThreadSummary is an object of the REST API or of its events.
+type ThreadSummary struct {
+	// Up to three authors of the newest replies, the newest first.
+	Authors   []string `json:"authors,omitzero"`
+	Count     int64    `json:"count"`
+	Following bool     `json:"following,omitzero"`
+	// Sequence number of the newest reply.
+	Last   int64     `json:"last,omitzero"`
+	LastAt time.Time `json:"last_at,omitzero"`
+}
+
 // Message is an object of the REST API or of its events.
 type Message struct {
 	At time.Time `json:"at"`
-	// An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+	// `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// Body of any other kind of message, in base64.
 	Data []byte `json:"data,omitzero"`
@@ -594,8 +644,13 @@ type Message struct {
 	// The backend sent it, and its author need not be a member.
 	Notice bool `json:"notice,omitzero"`
 	// Number of the message in that stream.
-	Number    int64      `json:"number,omitzero"`
-	Reactions []Reaction `json:"reactions,omitzero"`
+	Number int64 `json:"number,omitzero"`
+	Pinned bool  `json:"pinned,omitzero"`
+	// Present on a poll that has votes or was closed.
+	Poll      *PollResult `json:"poll,omitzero"`
+	Reactions []Reaction  `json:"reactions,omitzero"`
+	// Present on the root of a thread.
+	Replies *ThreadSummary `json:"replies,omitzero"`
 	// Sequence number of the message that this one replies to.
 	ReplyTo int64 `json:"reply_to,omitzero"`
 	Seq     int64 `json:"seq"`
@@ -607,6 +662,10 @@ type Message struct {
 	Streaming bool `json:"streaming,omitzero"`
 	// Body of a text message.
 	Text string `json:"text,omitzero"`
+	// Sequence number of the root of the thread in which this is a reply.
+	Thread int64 `json:"thread,omitzero"`
+	// The reply is shown and unread only in its thread, and notifies only the thread's followers.
+	ThreadOnly bool `json:"thread_only,omitzero"`
 }
 
 // Withheld is an object of the REST API or of its events.
@@ -637,6 +696,8 @@ type InspectMessagesQuery struct {
 	// Return the messages immediately after this sequence number.
 	After *int64 `json:"after,omitzero"`
 	Limit int64  `json:"limit,omitzero"`
+	// Leave out thread-only replies. They still count towards limit, so continue by from and to.
+	TimelineOnly bool `json:"timeline_only,omitzero"`
 }
 
 // Flaw is an object of the REST API or of its events.
@@ -690,7 +751,8 @@ type ImportMessagesQuery struct {
 type Imported struct {
 	// When the message was sent in the original system, in the years 1 to 9999 (UTC).
 	At time.Time `json:"at"`
-	// An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+	// `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// Body of any other kind of message, in base64. The server does not interpret it.
 	Data      []byte `json:"data,omitzero"`
@@ -712,6 +774,10 @@ type Imported struct {
 	ReplyTo int64 `json:"reply_to,omitzero"`
 	// Body of a text message.
 	Text string `json:"text,omitzero"`
+	// Sequence number of the root of the thread in which this is a reply.
+	Thread int64 `json:"thread,omitzero"`
+	// The reply is shown and unread only in its thread, and notifies only the thread's followers.
+	ThreadOnly bool `json:"thread_only,omitzero"`
 }
 
 // ImportMessagesRequest holds arguments of [Client.ImportMessages].
@@ -744,6 +810,51 @@ type ReactAsRequest struct {
 	// One emoji, or a short code of up to 40 ASCII letters, digits and _+-:. With --free-text-reactions, any 64 bytes of
 	// UTF-8.
 	Emoji string `json:"emoji"`
+}
+
+// ThreadPage is an object of the REST API or of its events.
+type ThreadPage struct {
+	// There are further replies in the requested direction.
+	More bool `json:"more"`
+	// The oldest first.
+	Replies []Message `json:"replies"`
+	// Absent if it has expired, or the user cannot see it.
+	Root    *Message      `json:"root,omitzero"`
+	Summary ThreadSummary `json:"summary"`
+	// Version of the conversation. See list-amendments.
+	Version int64 `json:"version"`
+}
+
+// AdminGetThreadQuery holds arguments of [Client.AdminGetThread].
+type AdminGetThreadQuery struct {
+	// Return the replies immediately before this sequence number.
+	Before int64 `json:"before,omitzero"`
+	// Return the replies immediately after this sequence number.
+	After int64 `json:"after,omitzero"`
+	Limit int64 `json:"limit,omitzero"`
+}
+
+// Voters is an object of the REST API or of its events.
+type Voters struct {
+	// Continues the list. Absent on the last page.
+	Cursor string `json:"cursor,omitzero"`
+	// An erased user has an empty name.
+	Users []string `json:"users"`
+}
+
+// AdminListVotersQuery holds arguments of [Client.AdminListVoters].
+type AdminListVotersQuery struct {
+	// The option, counted from 0.
+	Option int64 `json:"option"`
+	// Pagination cursor from the previous page. Omit it for the first page.
+	Cursor string `json:"cursor,omitzero"`
+	Limit  int64  `json:"limit,omitzero"`
+}
+
+// VoteAsRequest holds arguments of [Client.VoteAs].
+type VoteAsRequest struct {
+	// The chosen options, counted from 0. They replace the earlier vote, and an empty list retracts it.
+	Options []int64 `json:"options"`
 }
 
 // Write is an object of the REST API or of its events.
@@ -796,6 +907,21 @@ type Way struct {
 	Steps []Step `json:"steps"`
 }
 
+// MessageList is an object of the REST API or of its events.
+type MessageList struct {
+	// Continues the list, also after an empty page. Absent on the last page.
+	Cursor   string    `json:"cursor,omitzero"`
+	Messages []Message `json:"messages"`
+	// Version of the conversation. See list-amendments.
+	Version int64 `json:"version"`
+}
+
+// AdminListPinsQuery holds arguments of [Client.AdminListPins].
+type AdminListPinsQuery struct {
+	// Pagination cursor from the previous page. Omit it for the first page.
+	Cursor string `json:"cursor,omitzero"`
+}
+
 // Sent is an object of the REST API or of its events.
 type Sent struct {
 	At time.Time `json:"at"`
@@ -816,6 +942,10 @@ type StartReplyRequest struct {
 	Metadata Object `json:"metadata,omitzero"`
 	// Sequence number of the message that this one replies to.
 	ReplyTo int64 `json:"reply_to,omitzero"`
+	// Sequence number of the root of the thread in which this is a reply.
+	Thread int64 `json:"thread,omitzero"`
+	// The reply is shown and unread only in its thread, and notifies only the thread's followers.
+	ThreadOnly bool `json:"thread_only,omitzero"`
 	// Makes a later call a repeat of this one. The default is a new key.
 	IdempotencyKey string `json:"-"`
 }
@@ -846,7 +976,8 @@ type FinishReplyRequest struct {
 
 // PostMessageRequest holds arguments of [Client.PostMessage].
 type PostMessageRequest struct {
-	// An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+	// `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// Body of any other kind of message, in base64. The server does not interpret it.
 	Data      []byte `json:"data,omitzero"`
@@ -873,8 +1004,19 @@ type PostMessageRequest struct {
 	Silent bool `json:"silent,omitzero"`
 	// Body of a text message.
 	Text string `json:"text,omitzero"`
+	// Sequence number of the root of the thread in which this is a reply.
+	Thread int64 `json:"thread,omitzero"`
+	// The reply is shown and unread only in its thread, and notifies only the thread's followers.
+	ThreadOnly bool `json:"thread_only,omitzero"`
 	// Makes a later call a repeat of this one. The default is a new key.
 	IdempotencyKey string `json:"-"`
+}
+
+// AdminListThreadsQuery holds arguments of [Client.AdminListThreads].
+type AdminListThreadsQuery struct {
+	// Pagination cursor from the previous page. Omit it for the first page.
+	Cursor string `json:"cursor,omitzero"`
+	Limit  int64  `json:"limit,omitzero"`
 }
 
 // ShowTypingRequest holds arguments of [Client.ShowTyping].
@@ -922,7 +1064,7 @@ type EventData struct {
 	ConversationKind string `json:"conversation_kind,omitzero"`
 	// The conversation's version after the change. Several events can have the same one.
 	Version int64 `json:"version,omitzero"`
-	// Who made the change. Absent if the backend or the server made it in nobody's name.
+	// Who made the change. Absent if the backend or the server made it in nobody's name, and for an anonymous vote.
 	Actor EventUser `json:"actor,omitzero"`
 	// The message that the event concerns, or the system message that records it. In conversation.read, the last message read.
 	Seq int64 `json:"seq,omitzero"`
@@ -932,24 +1074,28 @@ type EventData struct {
 	Redacted string `json:"redacted,omitzero"`
 	// The message was edited with an API key. The actor is its author.
 	ByOperator bool `json:"by_operator,omitzero"`
-	// The other user of a direct conversation is not shown this message, edit or reaction, because of a block.
+	// The other user of a direct conversation is not shown this message or change, because of a block.
 	Blocked bool `json:"blocked,omitzero"`
 	// One of: text, image, video, audio, document, ciphertext.
 	Kind string `json:"kind,omitzero"`
 	// The body of a text message.
 	Text string `json:"text,omitzero"`
 	// The body of any other kind of message.
-	Data      []byte      `json:"data,omitzero"`
-	ReplyTo   int64       `json:"reply_to,omitzero"`
-	Forwarded bool        `json:"forwarded,omitzero"`
-	Mentions  []EventUser `json:"mentions,omitzero"`
+	Data    []byte `json:"data,omitzero"`
+	ReplyTo int64  `json:"reply_to,omitzero"`
+	// The root of the thread in which the message is a reply.
+	Thread int64 `json:"thread,omitzero"`
+	// The reply is shown only in its thread.
+	ThreadOnly bool        `json:"thread_only,omitzero"`
+	Forwarded  bool        `json:"forwarded,omitzero"`
+	Mentions   []EventUser `json:"mentions,omitzero"`
 	// The message mentions every member.
 	MentionsEveryone bool `json:"mentions_everyone,omitzero"`
 	// The message is a notice of the backend. The actor need not be a member.
 	Notice bool `json:"notice,omitzero"`
 	// The message causes no notification.
 	Silent bool `json:"silent,omitzero"`
-	// The text is Markdown. Edits keep this, but message.edited does not repeat it.
+	// The text is Markdown. Edits keep this.
 	Markdown bool `json:"markdown,omitzero"`
 	// The message is a streamed reply that ended incomplete or empty.
 	Failed bool `json:"failed,omitzero"`
@@ -967,6 +1113,9 @@ type EventData struct {
 	Seqs []int64 `json:"seqs,omitzero"`
 	// A lock if the reaction is encrypted.
 	Emoji string `json:"emoji,omitzero"`
+	// The options that the actor chose, counted from 0; empty if they retracted their vote. Absent if the poll is anonymous or
+	// encrypted.
+	Options []int64 `json:"options,omitzero"`
 	// The users whom the event concerns.
 	Users []EventUser `json:"users,omitzero"`
 	// In member.added, the users were given the earlier messages.
@@ -1083,9 +1232,16 @@ type ReplayConsumerRequest struct {
 	Cursor string `json:"cursor,omitzero"`
 }
 
+// AdminPreviewLinkRequest holds arguments of [Client.AdminPreviewLink].
+type AdminPreviewLinkRequest struct {
+	// An http or https URL.
+	URL string `json:"url"`
+}
+
 // SendAsRequest holds arguments of [Client.SendAs].
 type SendAsRequest struct {
-	// An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+	// `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// The conversation to send to: its ID, or external: followed by its external ID. The service account must be a member.
 	Conversation string `json:"conversation,omitzero"`
@@ -1112,6 +1268,10 @@ type SendAsRequest struct {
 	Silent bool `json:"silent,omitzero"`
 	// Body of a text message.
 	Text string `json:"text,omitzero"`
+	// Sequence number of the root of the thread in which this is a reply.
+	Thread int64 `json:"thread,omitzero"`
+	// The reply is shown and unread only in its thread, and notifies only the thread's followers.
+	ThreadOnly bool `json:"thread_only,omitzero"`
 	// Users to message directly, instead of a conversation.
 	Users []string `json:"users,omitzero"`
 	// Makes a later call a repeat of this one. The default is a new key.
@@ -1145,7 +1305,8 @@ type AdminListProfilesQuery struct {
 
 // Copy is an object of the REST API or of its events.
 type Copy struct {
-	// An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+	// `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// The first 8 KiB of any other kind of message, in base64.
 	Data []byte `json:"data,omitzero"`
@@ -1205,7 +1366,8 @@ type SearchMatch struct {
 // FoundMessage is an object of the REST API or of its events.
 type FoundMessage struct {
 	At time.Time `json:"at"`
-	// An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+	// `shop.offer`.
 	Card         Object `json:"card,omitzero"`
 	Conversation string `json:"conversation"`
 	// Body of any other kind of message, in base64.
@@ -1238,8 +1400,13 @@ type FoundMessage struct {
 	// The backend sent it, and its author need not be a member.
 	Notice bool `json:"notice,omitzero"`
 	// Number of the message in that stream.
-	Number    int64      `json:"number,omitzero"`
-	Reactions []Reaction `json:"reactions,omitzero"`
+	Number int64 `json:"number,omitzero"`
+	Pinned bool  `json:"pinned,omitzero"`
+	// Present on a poll that has votes or was closed.
+	Poll      *PollResult `json:"poll,omitzero"`
+	Reactions []Reaction  `json:"reactions,omitzero"`
+	// Present on the root of a thread.
+	Replies *ThreadSummary `json:"replies,omitzero"`
 	// Sequence number of the message that this one replies to.
 	ReplyTo int64 `json:"reply_to,omitzero"`
 	Seq     int64 `json:"seq"`
@@ -1251,6 +1418,10 @@ type FoundMessage struct {
 	Streaming bool `json:"streaming,omitzero"`
 	// Body of a text message.
 	Text string `json:"text,omitzero"`
+	// Sequence number of the root of the thread in which this is a reply.
+	Thread int64 `json:"thread,omitzero"`
+	// The reply is shown and unread only in its thread, and notifies only the thread's followers.
+	ThreadOnly bool `json:"thread_only,omitzero"`
 }
 
 // SearchPage is an object of the REST API or of its events.
@@ -1418,6 +1589,16 @@ type User struct {
 	User      string `json:"user"`
 }
 
+// UnreadThread is an object of the REST API or of its events.
+type UnreadThread struct {
+	Count int64 `json:"count"`
+	// Sequence number of the first unread reply.
+	First int64 `json:"first"`
+	// Sequence number of the newest unread reply.
+	Last int64 `json:"last"`
+	Root int64 `json:"root"`
+}
+
 // Conversation is an object of the REST API or of its events.
 type Conversation struct {
 	// Time of the newest message.
@@ -1459,7 +1640,9 @@ type Conversation struct {
 	Peer    *Member `json:"peer,omitzero"`
 	Picture string  `json:"picture,omitzero"`
 	Pinned  bool    `json:"pinned,omitzero"`
-	Policy  *Policy `json:"policy,omitzero"`
+	// Sequence numbers of the pinned messages, the newest pin first.
+	PinnedMessages []int64 `json:"pinned_messages,omitzero"`
+	Policy         *Policy `json:"policy,omitzero"`
 	// The newest message that the user can see. Returned only in lists.
 	Preview *Message `json:"preview,omitzero"`
 	Read    int64    `json:"read"`
@@ -1471,6 +1654,8 @@ type Conversation struct {
 	Timer  int64  `json:"timer,omitzero"`
 	Title  string `json:"title,omitzero"`
 	Unread int64  `json:"unread"`
+	// The followed threads with unread thread-only replies, which unread does not count.
+	UnreadThreads []UnreadThread `json:"unread_threads,omitzero"`
 	// Increases with each change to the conversation.
 	Version int64 `json:"version"`
 }
@@ -1496,7 +1681,8 @@ type InspectListQuery struct {
 // ExportedMessage is an object of the REST API or of its events.
 type ExportedMessage struct {
 	At time.Time `json:"at"`
-	// An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+	// `shop.offer`.
 	Card         Object `json:"card,omitzero"`
 	Conversation string `json:"conversation"`
 	// Body of any other kind of message, in base64.
@@ -1528,8 +1714,13 @@ type ExportedMessage struct {
 	// The backend sent it, and its author need not be a member.
 	Notice bool `json:"notice,omitzero"`
 	// Number of the message in that stream.
-	Number    int64      `json:"number,omitzero"`
-	Reactions []Reaction `json:"reactions,omitzero"`
+	Number int64 `json:"number,omitzero"`
+	Pinned bool  `json:"pinned,omitzero"`
+	// Present on a poll that has votes or was closed.
+	Poll      *PollResult `json:"poll,omitzero"`
+	Reactions []Reaction  `json:"reactions,omitzero"`
+	// Present on the root of a thread.
+	Replies *ThreadSummary `json:"replies,omitzero"`
 	// Sequence number of the message that this one replies to.
 	ReplyTo int64 `json:"reply_to,omitzero"`
 	Seq     int64 `json:"seq"`
@@ -1541,6 +1732,10 @@ type ExportedMessage struct {
 	Streaming bool `json:"streaming,omitzero"`
 	// Body of a text message.
 	Text string `json:"text,omitzero"`
+	// Sequence number of the root of the thread in which this is a reply.
+	Thread int64 `json:"thread,omitzero"`
+	// The reply is shown and unread only in its thread, and notifies only the thread's followers.
+	ThreadOnly bool `json:"thread_only,omitzero"`
 }
 
 // Exported is an object of the REST API or of its events.

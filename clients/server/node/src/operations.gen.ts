@@ -150,6 +150,21 @@ export class Operations extends Transport {
     return this.call({ id: "edit-any-message", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}`, repeat: "safe", body }, options);
   }
 
+  /** Close a poll permanently. Requires an API key with the scope `messages`. */
+  async adminClosePoll(conversation: string, seq: number, options?: CallOptions): Promise<void> {
+    return this.call({ id: "admin-close-poll", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/close-poll`, repeat: "safe" }, options);
+  }
+
+  /** Unpin a message. Requires an API key with the scope `messages`. */
+  async adminUnpinMessage(conversation: string, seq: number, options?: CallOptions): Promise<void> {
+    return this.call({ id: "admin-unpin-message", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/pin`, repeat: "safe" }, options);
+  }
+
+  /** Pin a message. Requires an API key with the scope `messages`. */
+  async adminPinMessage(conversation: string, seq: number, options?: CallOptions): Promise<void> {
+    return this.call({ id: "admin-pin-message", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/pin`, repeat: "safe" }, options);
+  }
+
   /** Remove a member's reaction. Requires an API key with the scope `messages`. */
   async unreactAs(conversation: string, seq: number, user: string, options?: CallOptions): Promise<void> {
     return this.call({ id: "unreact-as", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/reactions/${segment(user)}`, repeat: "safe" }, options);
@@ -160,9 +175,44 @@ export class Operations extends Transport {
     return this.call({ id: "react-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/reactions/${segment(user)}`, repeat: "safe", body }, options);
   }
 
+  /** Get a thread's root, its summary and a page of its replies. Requires an API key with the scope `read`. Without `before` or `after`, the page has the oldest replies. To reply, send a message with `thread`. */
+  async adminGetThread(conversation: string, seq: number, query: t.AdminGetThreadQuery = {}, options?: CallOptions): Promise<t.ThreadPage> {
+    return this.call({ id: "admin-get-thread", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/thread`, repeat: "safe", query }, options);
+  }
+
+  /** Yields every page of adminGetThread. */
+  adminGetThreadPages(conversation: string, seq: number, query: t.AdminGetThreadQuery = {}, options?: CallOptions): AsyncGenerator<t.ThreadPage, void> {
+    return pages.iterate<t.AdminGetThreadQuery, t.ThreadPage>(query, (at) => this.adminGetThread(conversation, seq, at, options), (page) => pages.afterLast(page.replies));
+  }
+
+  /** List the users who chose an option of a poll. Requires an API key with the scope `read`. Nobody can list those of an anonymous, a channel's or an encrypted poll. */
+  async adminListVoters(conversation: string, seq: number, query: t.AdminListVotersQuery, options?: CallOptions): Promise<t.Voters> {
+    return this.call({ id: "admin-list-voters", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/voters`, repeat: "safe", query }, options);
+  }
+
+  /** Yields every page of adminListVoters. */
+  adminListVotersPages(conversation: string, seq: number, query: t.AdminListVotersQuery, options?: CallOptions): AsyncGenerator<t.Voters, void> {
+    return pages.iterate<t.AdminListVotersQuery, t.Voters>(query, (at) => this.adminListVoters(conversation, seq, at, options), pages.byCursor);
+  }
+
+  /** Cast, replace or retract a member's vote in a poll. Requires an API key with the scope `messages`. */
+  async voteAs(conversation: string, seq: number, user: string, body: t.VoteAsRequest, options?: CallOptions): Promise<void> {
+    return this.call({ id: "vote-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/votes/${segment(user)}`, repeat: "safe", body }, options);
+  }
+
   /** Trace a message's delivery. Requires an API key with the scope `conversations`. Returns the timing of each step, without the message content. Traces are kept for the newest 100,000 messages, and longer for slow messages. */
   async traceMessage(conversation: string, seq: number, options?: CallOptions): Promise<t.Way> {
     return this.call({ id: "trace-message", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/way`, repeat: "safe" }, options);
+  }
+
+  /** List the pinned messages, the newest pin first. Requires an API key with the scope `read`. */
+  async adminListPins(conversation: string, query: t.AdminListPinsQuery = {}, options?: CallOptions): Promise<t.MessageList> {
+    return this.call({ id: "admin-list-pins", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/pins`, repeat: "safe", query }, options);
+  }
+
+  /** Yields every page of adminListPins. */
+  adminListPinsPages(conversation: string, query: t.AdminListPinsQuery = {}, options?: CallOptions): AsyncGenerator<t.MessageList, void> {
+    return pages.iterate<t.AdminListPinsQuery, t.MessageList>(query, (at) => this.adminListPins(conversation, at, options), pages.byCursor);
   }
 
   /** Start a streamed reply. Requires an API key with the scope `messages`. Stores an empty text message that readers see grow. See docs/features/streaming.md. */
@@ -185,6 +235,16 @@ export class Operations extends Transport {
     return this.call({ id: "post-message", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/send`, repeat: "keyed", body }, options);
   }
 
+  /** List the roots of threads, the newest first. Requires an API key with the scope `read`. */
+  async adminListThreads(conversation: string, query: t.AdminListThreadsQuery = {}, options?: CallOptions): Promise<t.MessageList> {
+    return this.call({ id: "admin-list-threads", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/threads`, repeat: "safe", query }, options);
+  }
+
+  /** Yields every page of adminListThreads. */
+  adminListThreadsPages(conversation: string, query: t.AdminListThreadsQuery = {}, options?: CallOptions): AsyncGenerator<t.MessageList, void> {
+    return pages.iterate<t.AdminListThreadsQuery, t.MessageList>(query, (at) => this.adminListThreads(conversation, at, options), pages.byCursor);
+  }
+
   /** Show that a member is typing. Requires an API key with the scope `messages`. Clients hide the indicator after a few seconds, so repeat the request every 3 seconds. */
   async showTyping(conversation: string, body: t.ShowTypingRequest, options?: CallOptions): Promise<void> {
     return this.call({ id: "show-typing", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/typing`, repeat: "safe", body }, options);
@@ -203,6 +263,11 @@ export class Operations extends Transport {
   /** Move or resume an event consumer. Requires an API key with the scope `messages`. Moving it back delivers events again, and moving it forward skips them. A suspended consumer resumes. A key of the default tenant has access to all consumers, any other key to those that are restricted to its tenant alone. */
   async replayConsumer(consumer: string, body: t.ReplayConsumerRequest = {}, options?: CallOptions): Promise<void> {
     return this.call({ id: "replay-consumer", method: "POST", path: `/v1/admin/events/consumers/${segment(consumer)}/replay`, repeat: "never", body }, options);
+  }
+
+  /** Build the preview of a link. Requires an API key with the scope `messages`. Fetches a public web page, and returns a card to send with a message. It stores nothing. Fails with `unsupported` without `--link-previews`, and with `bad_request` if the page gives no preview. */
+  async adminPreviewLink(body: t.AdminPreviewLinkRequest, options?: CallOptions): Promise<Record<string, unknown>> {
+    return this.call({ id: "admin-preview-link", method: "POST", path: `/v1/admin/link-previews`, repeat: "safe", body }, options);
   }
 
   /** Send a message as a service account. Requires an API key with the scope `messages`. Sends to one conversation, or to the direct conversation with each of the listed users. */

@@ -6,8 +6,12 @@ export type EventType =
   | "parley.message.edited.v1"
   | "parley.message.deleted.v1"
   | "parley.message.expired.v1"
+  | "parley.message.pinned.v1"
+  | "parley.message.unpinned.v1"
   | "parley.reaction.added.v1"
   | "parley.reaction.removed.v1"
+  | "parley.poll.voted.v1"
+  | "parley.poll.closed.v1"
   | "parley.conversation.created.v1"
   | "parley.conversation.updated.v1"
   | "parley.conversation.deleted.v1"
@@ -137,6 +141,7 @@ export interface ControlsPermissions {
   invite?: "member" | "admin" | "owner" | "nobody" | "default";
   leave?: "member" | "admin" | "owner" | "nobody" | "default";
   mention_everyone?: "member" | "admin" | "owner" | "nobody" | "default";
+  pin?: "member" | "admin" | "owner" | "nobody" | "default";
   react?: "member" | "admin" | "owner" | "nobody" | "default";
   send?: "member" | "admin" | "owner" | "nobody" | "default";
   set_metadata?: "member" | "admin" | "owner" | "nobody" | "default";
@@ -242,6 +247,7 @@ export interface NewControlsPermissions {
   invite?: "member" | "admin" | "owner" | "nobody" | "default";
   leave?: "member" | "admin" | "owner" | "nobody" | "default";
   mention_everyone?: "member" | "admin" | "owner" | "nobody" | "default";
+  pin?: "member" | "admin" | "owner" | "nobody" | "default";
   react?: "member" | "admin" | "owner" | "nobody" | "default";
   send?: "member" | "admin" | "owner" | "nobody" | "default";
   set_metadata?: "member" | "admin" | "owner" | "nobody" | "default";
@@ -325,6 +331,7 @@ export interface SetControlsRequestPermissions {
   invite?: "member" | "admin" | "owner" | "nobody" | "default";
   leave?: "member" | "admin" | "owner" | "nobody" | "default";
   mention_everyone?: "member" | "admin" | "owner" | "nobody" | "default";
+  pin?: "member" | "admin" | "owner" | "nobody" | "default";
   react?: "member" | "admin" | "owner" | "nobody" | "default";
   send?: "member" | "admin" | "owner" | "nobody" | "default";
   set_metadata?: "member" | "admin" | "owner" | "nobody" | "default";
@@ -394,6 +401,10 @@ export interface MarkAsRequest {
   delivered?: number;
   /** The user has read every message up to this sequence number. */
   read?: number;
+  /** Apply read only to the thread with this root. */
+  thread?: number;
+  /** Leave the unread threads as they are. */
+  timeline_only?: boolean;
 }
 
 export interface PreferAsRequest {
@@ -418,11 +429,29 @@ export interface SystemEvent {
   by_operator?: boolean;
   policy?: Policy;
   role?: string;
+  /** The message that was pinned or unpinned. */
+  seq?: number;
   /** Disappearing-message timer in seconds. */
   timer?: number;
   title?: string;
-  type: "created" | "added" | "removed" | "left" | "role" | "renamed" | "described" | "policy" | "joined" | "timer" | "encrypted" | "encryption_reset" | "frozen" | "unfrozen";
+  type: "created" | "added" | "removed" | "left" | "role" | "renamed" | "described" | "policy" | "joined" | "timer" | "encrypted" | "encryption_reset" | "frozen" | "unfrozen" | "pinned" | "unpinned";
   users?: Array<string>;
+}
+
+export interface PollOption {
+  count: number;
+  mine?: boolean;
+  /** The first 20 voters. Absent in an anonymous poll and in a channel. */
+  users?: Array<string>;
+}
+
+export interface PollResult {
+  /** Somebody has closed the poll. It also ends at the card's closes, which does not set this. */
+  closed?: boolean;
+  /** In the order of the card's options. Absent without votes, and if they are encrypted. */
+  options?: Array<PollOption>;
+  /** Number of users who have voted. */
+  voters: number;
 }
 
 export interface Reaction {
@@ -434,9 +463,19 @@ export interface Reaction {
   users?: Array<string>;
 }
 
+export interface ThreadSummary {
+  /** Up to three authors of the newest replies, the newest first. */
+  authors?: Array<string>;
+  count: number;
+  following?: boolean;
+  /** Sequence number of the newest reply. */
+  last?: number;
+  last_at?: string;
+}
+
 export interface Message {
   at: string;
-  /** An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** Body of any other kind of message, in base64. */
   data?: string;
@@ -467,7 +506,12 @@ export interface Message {
   notice?: boolean;
   /** Number of the message in that stream. */
   number?: number;
+  pinned?: boolean;
+  /** Present on a poll that has votes or was closed. */
+  poll?: PollResult;
   reactions?: Array<Reaction>;
+  /** Present on the root of a thread. */
+  replies?: ThreadSummary;
   /** Sequence number of the message that this one replies to. */
   reply_to?: number;
   seq: number;
@@ -479,6 +523,10 @@ export interface Message {
   streaming?: boolean;
   /** Body of a text message. */
   text?: string;
+  /** Sequence number of the root of the thread in which this is a reply. */
+  thread?: number;
+  /** The reply is shown and unread only in its thread, and notifies only the thread's followers. */
+  thread_only?: boolean;
 }
 
 export interface Withheld {
@@ -505,6 +553,8 @@ export interface InspectMessagesQuery {
   /** Return the messages immediately after this sequence number. */
   after?: number;
   limit?: number;
+  /** Leave out thread-only replies. They still count towards limit, so continue by from and to. */
+  timeline_only?: boolean;
 }
 
 export interface Flaw {
@@ -552,7 +602,7 @@ export interface ImportMessagesQuery {
 export interface Imported {
   /** When the message was sent in the original system, in the years 1 to 9999 (UTC). */
   at: string;
-  /** An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** Body of any other kind of message, in base64. The server does not interpret it. */
   data?: string;
@@ -573,6 +623,10 @@ export interface Imported {
   reply_to?: number;
   /** Body of a text message. */
   text?: string;
+  /** Sequence number of the root of the thread in which this is a reply. */
+  thread?: number;
+  /** The reply is shown and unread only in its thread, and notifies only the thread's followers. */
+  thread_only?: boolean;
 }
 
 export interface ImportMessagesRequest {
@@ -597,6 +651,46 @@ export interface EditAnyMessageRequest {
 export interface ReactAsRequest {
   /** One emoji, or a short code of up to 40 ASCII letters, digits and _+-:. With --free-text-reactions, any 64 bytes of UTF-8. */
   emoji: string;
+}
+
+export interface ThreadPage {
+  /** There are further replies in the requested direction. */
+  more: boolean;
+  /** The oldest first. */
+  replies: Array<Message>;
+  /** Absent if it has expired, or the user cannot see it. */
+  root?: Message;
+  summary: ThreadSummary;
+  /** Version of the conversation. See list-amendments. */
+  version: number;
+}
+
+export interface AdminGetThreadQuery {
+  /** Return the replies immediately before this sequence number. */
+  before?: number;
+  /** Return the replies immediately after this sequence number. */
+  after?: number;
+  limit?: number;
+}
+
+export interface Voters {
+  /** Continues the list. Absent on the last page. */
+  cursor?: string;
+  /** An erased user has an empty name. */
+  users: Array<string>;
+}
+
+export interface AdminListVotersQuery {
+  /** The option, counted from 0. */
+  option: number;
+  /** Pagination cursor from the previous page. Omit it for the first page. */
+  cursor?: string;
+  limit?: number;
+}
+
+export interface VoteAsRequest {
+  /** The chosen options, counted from 0. They replace the earlier vote, and an empty list retracts it. */
+  options: Array<number>;
 }
 
 export interface Write {
@@ -642,6 +736,19 @@ export interface Way {
   steps: Array<Step>;
 }
 
+export interface MessageList {
+  /** Continues the list, also after an empty page. Absent on the last page. */
+  cursor?: string;
+  messages: Array<Message>;
+  /** Version of the conversation. See list-amendments. */
+  version: number;
+}
+
+export interface AdminListPinsQuery {
+  /** Pagination cursor from the previous page. Omit it for the first page. */
+  cursor?: string;
+}
+
 export interface Sent {
   at: string;
   /** Globally unique ID, derived from the conversation and the sequence number. */
@@ -660,6 +767,10 @@ export interface StartReplyRequest {
   metadata?: Record<string, unknown>;
   /** Sequence number of the message that this one replies to. */
   reply_to?: number;
+  /** Sequence number of the root of the thread in which this is a reply. */
+  thread?: number;
+  /** The reply is shown and unread only in its thread, and notifies only the thread's followers. */
+  thread_only?: boolean;
 }
 
 export interface Appended {
@@ -684,7 +795,7 @@ export interface FinishReplyRequest {
 }
 
 export interface PostMessageRequest {
-  /** An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** Body of any other kind of message, in base64. The server does not interpret it. */
   data?: string;
@@ -710,6 +821,16 @@ export interface PostMessageRequest {
   silent?: boolean;
   /** Body of a text message. */
   text?: string;
+  /** Sequence number of the root of the thread in which this is a reply. */
+  thread?: number;
+  /** The reply is shown and unread only in its thread, and notifies only the thread's followers. */
+  thread_only?: boolean;
+}
+
+export interface AdminListThreadsQuery {
+  /** Pagination cursor from the previous page. Omit it for the first page. */
+  cursor?: string;
+  limit?: number;
 }
 
 export interface ShowTypingRequest {
@@ -751,7 +872,7 @@ export interface EventData {
   conversation_kind?: "direct" | "group" | "channel";
   /** The conversation's version after the change. Several events can have the same one. */
   version?: number;
-  /** Who made the change. Absent if the backend or the server made it in nobody's name. */
+  /** Who made the change. Absent if the backend or the server made it in nobody's name, and for an anonymous vote. */
   actor?: EventUser;
   /** The message that the event concerns, or the system message that records it. In conversation.read, the last message read. */
   seq?: number;
@@ -761,7 +882,7 @@ export interface EventData {
   redacted?: "deleted" | "expired" | "damaged" | "too_large";
   /** The message was edited with an API key. The actor is its author. */
   by_operator?: boolean;
-  /** The other user of a direct conversation is not shown this message, edit or reaction, because of a block. */
+  /** The other user of a direct conversation is not shown this message or change, because of a block. */
   blocked?: boolean;
   kind?: "text" | "image" | "video" | "audio" | "document" | "ciphertext";
   /** The body of a text message. */
@@ -769,6 +890,10 @@ export interface EventData {
   /** The body of any other kind of message. */
   data?: string;
   reply_to?: number;
+  /** The root of the thread in which the message is a reply. */
+  thread?: number;
+  /** The reply is shown only in its thread. */
+  thread_only?: boolean;
   forwarded?: boolean;
   mentions?: Array<EventUser>;
   /** The message mentions every member. */
@@ -777,7 +902,7 @@ export interface EventData {
   notice?: boolean;
   /** The message causes no notification. */
   silent?: boolean;
-  /** The text is Markdown. Edits keep this, but message.edited does not repeat it. */
+  /** The text is Markdown. Edits keep this. */
   markdown?: boolean;
   /** The message is a streamed reply that ended incomplete or empty. */
   failed?: boolean;
@@ -795,6 +920,8 @@ export interface EventData {
   seqs?: Array<number>;
   /** A lock if the reaction is encrypted. */
   emoji?: string;
+  /** The options that the actor chose, counted from 0; empty if they retracted their vote. Absent if the poll is anonymous or encrypted. */
+  options?: Array<number>;
   /** The users whom the event concerns. */
   users?: Array<EventUser>;
   /** In member.added, the users were given the earlier messages. */
@@ -899,8 +1026,13 @@ export interface ReplayConsumerRequest {
   cursor?: string;
 }
 
+export interface AdminPreviewLinkRequest {
+  /** An http or https URL. */
+  url: string;
+}
+
 export interface SendAsRequest {
-  /** An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** The conversation to send to: its ID, or external: followed by its external ID. The service account must be a member. */
   conversation?: string;
@@ -926,6 +1058,10 @@ export interface SendAsRequest {
   silent?: boolean;
   /** Body of a text message. */
   text?: string;
+  /** Sequence number of the root of the thread in which this is a reply. */
+  thread?: number;
+  /** The reply is shown and unread only in its thread, and notifies only the thread's followers. */
+  thread_only?: boolean;
   /** Users to message directly, instead of a conversation. */
   users?: Array<string>;
 }
@@ -953,7 +1089,7 @@ export interface AdminListProfilesQuery {
 }
 
 export interface Copy {
-  /** An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** The first 8 KiB of any other kind of message, in base64. */
   data?: string;
@@ -1007,7 +1143,7 @@ export interface SearchMatch {
 
 export interface FoundMessage {
   at: string;
-  /** An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   conversation: string;
   /** Body of any other kind of message, in base64. */
@@ -1040,7 +1176,12 @@ export interface FoundMessage {
   notice?: boolean;
   /** Number of the message in that stream. */
   number?: number;
+  pinned?: boolean;
+  /** Present on a poll that has votes or was closed. */
+  poll?: PollResult;
   reactions?: Array<Reaction>;
+  /** Present on the root of a thread. */
+  replies?: ThreadSummary;
   /** Sequence number of the message that this one replies to. */
   reply_to?: number;
   seq: number;
@@ -1052,6 +1193,10 @@ export interface FoundMessage {
   streaming?: boolean;
   /** Body of a text message. */
   text?: string;
+  /** Sequence number of the root of the thread in which this is a reply. */
+  thread?: number;
+  /** The reply is shown and unread only in its thread, and notifies only the thread's followers. */
+  thread_only?: boolean;
 }
 
 export interface SearchPage {
@@ -1203,6 +1348,15 @@ export interface User {
   user: string;
 }
 
+export interface UnreadThread {
+  count: number;
+  /** Sequence number of the first unread reply. */
+  first: number;
+  /** Sequence number of the newest unread reply. */
+  last: number;
+  root: number;
+}
+
 export interface Conversation {
   /** Time of the newest message. */
   active?: string;
@@ -1242,6 +1396,8 @@ export interface Conversation {
   peer?: Member;
   picture?: string;
   pinned?: boolean;
+  /** Sequence numbers of the pinned messages, the newest pin first. */
+  pinned_messages?: Array<number>;
   policy?: Policy;
   /** The newest message that the user can see. Returned only in lists. */
   preview?: Message;
@@ -1253,6 +1409,8 @@ export interface Conversation {
   timer?: number;
   title?: string;
   unread: number;
+  /** The followed threads with unread thread-only replies, which unread does not count. */
+  unread_threads?: Array<UnreadThread>;
   /** Increases with each change to the conversation. */
   version: number;
 }
@@ -1275,7 +1433,7 @@ export interface InspectListQuery {
 
 export interface ExportedMessage {
   at: string;
-  /** An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   conversation: string;
   /** Body of any other kind of message, in base64. */
@@ -1307,7 +1465,12 @@ export interface ExportedMessage {
   notice?: boolean;
   /** Number of the message in that stream. */
   number?: number;
+  pinned?: boolean;
+  /** Present on a poll that has votes or was closed. */
+  poll?: PollResult;
   reactions?: Array<Reaction>;
+  /** Present on the root of a thread. */
+  replies?: ThreadSummary;
   /** Sequence number of the message that this one replies to. */
   reply_to?: number;
   seq: number;
@@ -1319,6 +1482,10 @@ export interface ExportedMessage {
   streaming?: boolean;
   /** Body of a text message. */
   text?: string;
+  /** Sequence number of the root of the thread in which this is a reply. */
+  thread?: number;
+  /** The reply is shown and unread only in its thread, and notifies only the thread's followers. */
+  thread_only?: boolean;
 }
 
 export interface Exported {

@@ -84,6 +84,7 @@ class ControlsPermissions(TypedDict):
     invite: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     leave: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     mention_everyone: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    pin: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     react: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     send: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_metadata: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
@@ -171,6 +172,7 @@ class NewControlsPermissions(TypedDict):
     invite: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     leave: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     mention_everyone: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    pin: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     react: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     send: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_metadata: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
@@ -213,6 +215,7 @@ class SetControlsRequestPermissions(TypedDict):
     invite: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     leave: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     mention_everyone: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    pin: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     react: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     send: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_metadata: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
@@ -255,6 +258,8 @@ class SystemEvent(TypedDict):
     by_operator: NotRequired[bool]
     policy: NotRequired[Policy]
     role: NotRequired[str]
+    # The message that was pinned or unpinned.
+    seq: NotRequired[int]
     # Disappearing-message timer in seconds.
     timer: NotRequired[int]
     title: NotRequired[str]
@@ -273,8 +278,26 @@ class SystemEvent(TypedDict):
         "encryption_reset",
         "frozen",
         "unfrozen",
+        "pinned",
+        "unpinned",
     ]
     users: NotRequired[list[str]]
+
+
+class PollOption(TypedDict):
+    count: int
+    mine: NotRequired[bool]
+    # The first 20 voters. Absent in an anonymous poll and in a channel.
+    users: NotRequired[list[str]]
+
+
+class PollResult(TypedDict):
+    # Somebody has closed the poll. It also ends at the card's closes, which does not set this.
+    closed: NotRequired[bool]
+    # In the order of the card's options. Absent without votes, and if they are encrypted.
+    options: NotRequired[list[PollOption]]
+    # Number of users who have voted.
+    voters: int
 
 
 class Reaction(TypedDict):
@@ -286,11 +309,22 @@ class Reaction(TypedDict):
     users: NotRequired[list[str]]
 
 
+class ThreadSummary(TypedDict):
+    # Up to three authors of the newest replies, the newest first.
+    authors: NotRequired[list[str]]
+    count: int
+    following: NotRequired[bool]
+    # Sequence number of the newest reply.
+    last: NotRequired[int]
+    last_at: NotRequired[str]
+
+
 Message = TypedDict(
     "Message",
     {
         "at": str,
-        # An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+        # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         # Body of any other kind of message, in base64.
         "data": NotRequired[str],
@@ -321,7 +355,12 @@ Message = TypedDict(
         "notice": NotRequired[bool],
         # Number of the message in that stream.
         "number": NotRequired[int],
+        "pinned": NotRequired[bool],
+        # Present on a poll that has votes or was closed.
+        "poll": NotRequired[PollResult],
         "reactions": NotRequired[list[Reaction]],
+        # Present on the root of a thread.
+        "replies": NotRequired[ThreadSummary],
         # Sequence number of the message that this one replies to.
         "reply_to": NotRequired[int],
         "seq": int,
@@ -333,6 +372,10 @@ Message = TypedDict(
         "streaming": NotRequired[bool],
         # Body of a text message.
         "text": NotRequired[str],
+        # Sequence number of the root of the thread in which this is a reply.
+        "thread": NotRequired[int],
+        # The reply is shown and unread only in its thread, and notifies only the thread's followers.
+        "thread_only": NotRequired[bool],
     },
 )
 
@@ -403,7 +446,8 @@ Imported = TypedDict(
     {
         # When the message was sent in the original system, in the years 1 to 9999 (UTC).
         "at": str,
-        # An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+        # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         # Body of any other kind of message, in base64. The server does not interpret it.
         "data": NotRequired[str],
@@ -424,8 +468,31 @@ Imported = TypedDict(
         "reply_to": NotRequired[int],
         # Body of a text message.
         "text": NotRequired[str],
+        # Sequence number of the root of the thread in which this is a reply.
+        "thread": NotRequired[int],
+        # The reply is shown and unread only in its thread, and notifies only the thread's followers.
+        "thread_only": NotRequired[bool],
     },
 )
+
+
+class ThreadPage(TypedDict):
+    # There are further replies in the requested direction.
+    more: bool
+    # The oldest first.
+    replies: list[Message]
+    # Absent if it has expired, or the user cannot see it.
+    root: NotRequired[Message]
+    summary: ThreadSummary
+    # Version of the conversation. See list-amendments.
+    version: int
+
+
+class Voters(TypedDict):
+    # Continues the list. Absent on the last page.
+    cursor: NotRequired[str]
+    # An erased user has an empty name.
+    users: list[str]
 
 
 class Write(TypedDict):
@@ -478,6 +545,14 @@ Way = TypedDict(
 )
 
 
+class MessageList(TypedDict):
+    # Continues the list, also after an empty page. Absent on the last page.
+    cursor: NotRequired[str]
+    messages: list[Message]
+    # Version of the conversation. See list-amendments.
+    version: int
+
+
 class Sent(TypedDict):
     at: str
     # Globally unique ID, derived from the conversation and the sequence number.
@@ -526,7 +601,7 @@ EventData = TypedDict(
         "conversation_kind": NotRequired[Literal["direct", "group", "channel"]],
         # The conversation's version after the change. Several events can have the same one.
         "version": NotRequired[int],
-        # Who made the change. Absent if the backend or the server made it in nobody's name.
+        # Who made the change. Absent if the backend or the server made it in nobody's name, and for an anonymous vote.
         "actor": NotRequired[EventUser],
         # The message that the event concerns, or the system message that records it. In conversation.read, the last message read.
         "seq": NotRequired[int],
@@ -536,7 +611,7 @@ EventData = TypedDict(
         "redacted": NotRequired[Literal["deleted", "expired", "damaged", "too_large"]],
         # The message was edited with an API key. The actor is its author.
         "by_operator": NotRequired[bool],
-        # The other user of a direct conversation is not shown this message, edit or reaction, because of a block.
+        # The other user of a direct conversation is not shown this message or change, because of a block.
         "blocked": NotRequired[bool],
         "kind": NotRequired[Literal["text", "image", "video", "audio", "document", "ciphertext"]],
         # The body of a text message.
@@ -544,6 +619,10 @@ EventData = TypedDict(
         # The body of any other kind of message.
         "data": NotRequired[str],
         "reply_to": NotRequired[int],
+        # The root of the thread in which the message is a reply.
+        "thread": NotRequired[int],
+        # The reply is shown only in its thread.
+        "thread_only": NotRequired[bool],
         "forwarded": NotRequired[bool],
         "mentions": NotRequired[list[EventUser]],
         # The message mentions every member.
@@ -552,7 +631,7 @@ EventData = TypedDict(
         "notice": NotRequired[bool],
         # The message causes no notification.
         "silent": NotRequired[bool],
-        # The text is Markdown. Edits keep this, but message.edited does not repeat it.
+        # The text is Markdown. Edits keep this.
         "markdown": NotRequired[bool],
         # The message is a streamed reply that ended incomplete or empty.
         "failed": NotRequired[bool],
@@ -570,6 +649,9 @@ EventData = TypedDict(
         "seqs": NotRequired[list[int]],
         # A lock if the reaction is encrypted.
         "emoji": NotRequired[str],
+        # The options that the actor chose, counted from 0; empty if they retracted their vote. Absent if the poll is anonymous or
+        # encrypted.
+        "options": NotRequired[list[int]],
         # The users whom the event concerns.
         "users": NotRequired[list[EventUser]],
         # In member.added, the users were given the earlier messages.
@@ -680,7 +762,8 @@ class Profiles(TypedDict):
 Copy = TypedDict(
     "Copy",
     {
-        # An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+        # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         # The first 8 KiB of any other kind of message, in base64.
         "data": NotRequired[str],
@@ -728,7 +811,8 @@ FoundMessage = TypedDict(
     "FoundMessage",
     {
         "at": str,
-        # An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+        # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         "conversation": str,
         # Body of any other kind of message, in base64.
@@ -761,7 +845,12 @@ FoundMessage = TypedDict(
         "notice": NotRequired[bool],
         # Number of the message in that stream.
         "number": NotRequired[int],
+        "pinned": NotRequired[bool],
+        # Present on a poll that has votes or was closed.
+        "poll": NotRequired[PollResult],
         "reactions": NotRequired[list[Reaction]],
+        # Present on the root of a thread.
+        "replies": NotRequired[ThreadSummary],
         # Sequence number of the message that this one replies to.
         "reply_to": NotRequired[int],
         "seq": int,
@@ -773,6 +862,10 @@ FoundMessage = TypedDict(
         "streaming": NotRequired[bool],
         # Body of a text message.
         "text": NotRequired[str],
+        # Sequence number of the root of the thread in which this is a reply.
+        "thread": NotRequired[int],
+        # The reply is shown and unread only in its thread, and notifies only the thread's followers.
+        "thread_only": NotRequired[bool],
     },
 )
 
@@ -874,6 +967,15 @@ class User(TypedDict):
     user: str
 
 
+class UnreadThread(TypedDict):
+    count: int
+    # Sequence number of the first unread reply.
+    first: int
+    # Sequence number of the newest unread reply.
+    last: int
+    root: int
+
+
 class Conversation(TypedDict):
     # Time of the newest message.
     active: NotRequired[str]
@@ -913,6 +1015,8 @@ class Conversation(TypedDict):
     peer: NotRequired[Member]
     picture: NotRequired[str]
     pinned: NotRequired[bool]
+    # Sequence numbers of the pinned messages, the newest pin first.
+    pinned_messages: NotRequired[list[int]]
     policy: NotRequired[Policy]
     # The newest message that the user can see. Returned only in lists.
     preview: NotRequired[Message]
@@ -924,6 +1028,8 @@ class Conversation(TypedDict):
     timer: NotRequired[int]
     title: NotRequired[str]
     unread: int
+    # The followed threads with unread thread-only replies, which unread does not count.
+    unread_threads: NotRequired[list[UnreadThread]]
     # Increases with each change to the conversation.
     version: int
 
@@ -940,7 +1046,8 @@ ExportedMessage = TypedDict(
     "ExportedMessage",
     {
         "at": str,
-        # An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
+        # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         "conversation": str,
         # Body of any other kind of message, in base64.
@@ -972,7 +1079,12 @@ ExportedMessage = TypedDict(
         "notice": NotRequired[bool],
         # Number of the message in that stream.
         "number": NotRequired[int],
+        "pinned": NotRequired[bool],
+        # Present on a poll that has votes or was closed.
+        "poll": NotRequired[PollResult],
         "reactions": NotRequired[list[Reaction]],
+        # Present on the root of a thread.
+        "replies": NotRequired[ThreadSummary],
         # Sequence number of the message that this one replies to.
         "reply_to": NotRequired[int],
         "seq": int,
@@ -984,6 +1096,10 @@ ExportedMessage = TypedDict(
         "streaming": NotRequired[bool],
         # Body of a text message.
         "text": NotRequired[str],
+        # Sequence number of the root of the thread in which this is a reply.
+        "thread": NotRequired[int],
+        # The reply is shown and unread only in its thread, and notifies only the thread's followers.
+        "thread_only": NotRequired[bool],
     },
 )
 

@@ -409,11 +409,22 @@ class Operations(Transport):
             Call("admin-remove-member", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}", "safe")
         )
 
-    def mark_as(self, conversation: str, user: str, *, delivered: int | None = None, read: int | None = None) -> None:
+    def mark_as(
+        self,
+        conversation: str,
+        user: str,
+        *,
+        delivered: int | None = None,
+        read: int | None = None,
+        thread: int | None = None,
+        timeline_only: bool | None = None,
+    ) -> None:
         """Mark messages as delivered or read for a member. Requires an API key with the scope `messages`.
 
         :param delivered: The user's devices have received every message up to this sequence number.
         :param read: The user has read every message up to this sequence number.
+        :param thread: Apply read only to the thread with this root.
+        :param timeline_only: Leave the unread threads as they are.
         """
         self._call(
             Call(
@@ -421,7 +432,7 @@ class Operations(Transport):
                 "PUT",
                 f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/marks",
                 "safe",
-                body={"delivered": delivered, "read": read},
+                body={"delivered": delivered, "read": read, "thread": thread, "timeline_only": timeline_only},
             )
         )
 
@@ -483,13 +494,20 @@ class Operations(Transport):
         )
 
     def inspect_messages(
-        self, conversation: str, *, before: int | None = None, after: int | None = None, limit: int | None = None
+        self,
+        conversation: str,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+        limit: int | None = None,
+        timeline_only: bool | None = None,
     ) -> t.Messages:
         """List the messages of any conversation. Requires an API key with the scope `read`. Returns all messages regardless of who
         can see them, except those that were deleted for everyone or have expired.
 
         :param before: Return the messages immediately before this sequence number.
         :param after: Return the messages immediately after this sequence number.
+        :param timeline_only: Leave out thread-only replies. They still count towards limit, so continue by from and to.
         """
         return cast(
             t.Messages,
@@ -499,13 +517,19 @@ class Operations(Transport):
                     "GET",
                     f"/v1/admin/conversations/{segment(conversation)}/messages",
                     "safe",
-                    query={"before": before, "after": after, "limit": limit},
+                    query={"before": before, "after": after, "limit": limit, "timeline_only": timeline_only},
                 )
             ),
         )
 
     def inspect_messages_pages(
-        self, conversation: str, *, before: int | None = None, after: int | None = None, limit: int | None = None
+        self,
+        conversation: str,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+        limit: int | None = None,
+        timeline_only: bool | None = None,
     ) -> Iterator[t.Messages]:
         """Yield every page of inspect_messages."""
         after = after or 0
@@ -515,7 +539,7 @@ class Operations(Transport):
                 "GET",
                 f"/v1/admin/conversations/{segment(conversation)}/messages",
                 "safe",
-                query={"before": before, "after": after, "limit": limit},
+                query={"before": before, "after": after, "limit": limit, "timeline_only": timeline_only},
             ),
             _pages.by_range,
         )
@@ -582,6 +606,22 @@ class Operations(Transport):
             )
         )
 
+    def admin_close_poll(self, conversation: str, seq: int) -> None:
+        """Close a poll permanently. Requires an API key with the scope `messages`."""
+        self._call(
+            Call("admin-close-poll", "POST", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/close-poll", "safe")
+        )
+
+    def admin_unpin_message(self, conversation: str, seq: int) -> None:
+        """Unpin a message. Requires an API key with the scope `messages`."""
+        self._call(
+            Call("admin-unpin-message", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/pin", "safe")
+        )
+
+    def admin_pin_message(self, conversation: str, seq: int) -> None:
+        """Pin a message. Requires an API key with the scope `messages`."""
+        self._call(Call("admin-pin-message", "PUT", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/pin", "safe"))
+
     def unreact_as(self, conversation: str, seq: int, user: str) -> None:
         """Remove a member's reaction. Requires an API key with the scope `messages`."""
         self._call(
@@ -609,6 +649,95 @@ class Operations(Transport):
             )
         )
 
+    def admin_get_thread(
+        self, conversation: str, seq: int, *, before: int | None = None, after: int | None = None, limit: int | None = None
+    ) -> t.ThreadPage:
+        """Get a thread's root, its summary and a page of its replies. Requires an API key with the scope `read`. Without `before`
+        or `after`, the page has the oldest replies. To reply, send a message with `thread`.
+
+        :param before: Return the replies immediately before this sequence number.
+        :param after: Return the replies immediately after this sequence number.
+        """
+        return cast(
+            t.ThreadPage,
+            self._call(
+                Call(
+                    "admin-get-thread",
+                    "GET",
+                    f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/thread",
+                    "safe",
+                    query={"before": before, "after": after, "limit": limit},
+                )
+            ),
+        )
+
+    def admin_get_thread_pages(
+        self, conversation: str, seq: int, *, before: int | None = None, after: int | None = None, limit: int | None = None
+    ) -> Iterator[t.ThreadPage]:
+        """Yield every page of admin_get_thread."""
+        return self._pages(
+            Call(
+                "admin-get-thread",
+                "GET",
+                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/thread",
+                "safe",
+                query={"before": before, "after": after, "limit": limit},
+            ),
+            _pages.after_last("replies"),
+        )
+
+    def admin_list_voters(
+        self, conversation: str, seq: int, *, option: int, cursor: str | None = None, limit: int | None = None
+    ) -> t.Voters:
+        """List the users who chose an option of a poll. Requires an API key with the scope `read`. Nobody can list those of an
+        anonymous, a channel's or an encrypted poll.
+
+        :param option: The option, counted from 0.
+        :param cursor: Pagination cursor from the previous page. Omit it for the first page.
+        """
+        return cast(
+            t.Voters,
+            self._call(
+                Call(
+                    "admin-list-voters",
+                    "GET",
+                    f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/voters",
+                    "safe",
+                    query={"option": option, "cursor": cursor, "limit": limit},
+                )
+            ),
+        )
+
+    def admin_list_voters_pages(
+        self, conversation: str, seq: int, *, option: int, cursor: str | None = None, limit: int | None = None
+    ) -> Iterator[t.Voters]:
+        """Yield every page of admin_list_voters."""
+        return self._pages(
+            Call(
+                "admin-list-voters",
+                "GET",
+                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/voters",
+                "safe",
+                query={"option": option, "cursor": cursor, "limit": limit},
+            ),
+            _pages.by_cursor,
+        )
+
+    def vote_as(self, conversation: str, seq: int, user: str, *, options: list[int]) -> None:
+        """Cast, replace or retract a member's vote in a poll. Requires an API key with the scope `messages`.
+
+        :param options: The chosen options, counted from 0. They replace the earlier vote, and an empty list retracts it.
+        """
+        self._call(
+            Call(
+                "vote-as",
+                "PUT",
+                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/votes/{segment(user)}",
+                "safe",
+                body={"options": options},
+            )
+        )
+
     def trace_message(self, conversation: str, seq: int) -> t.Way:
         """Trace a message's delivery. Requires an API key with the scope `conversations`. Returns the timing of each step, without
         the message content. Traces are kept for the newest 100,000 messages, and longer for slow messages."""
@@ -617,6 +746,25 @@ class Operations(Transport):
             self._call(
                 Call("trace-message", "GET", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/way", "safe")
             ),
+        )
+
+    def admin_list_pins(self, conversation: str, *, cursor: str | None = None) -> t.MessageList:
+        """List the pinned messages, the newest pin first. Requires an API key with the scope `read`.
+
+        :param cursor: Pagination cursor from the previous page. Omit it for the first page.
+        """
+        return cast(
+            t.MessageList,
+            self._call(
+                Call("admin-list-pins", "GET", f"/v1/admin/conversations/{segment(conversation)}/pins", "safe", query={"cursor": cursor})
+            ),
+        )
+
+    def admin_list_pins_pages(self, conversation: str, *, cursor: str | None = None) -> Iterator[t.MessageList]:
+        """Yield every page of admin_list_pins."""
+        return self._pages(
+            Call("admin-list-pins", "GET", f"/v1/admin/conversations/{segment(conversation)}/pins", "safe", query={"cursor": cursor}),
+            _pages.by_cursor,
         )
 
     def start_reply(
@@ -628,6 +776,8 @@ class Operations(Transport):
         mentions: list[str] | None = None,
         metadata: dict[str, Any] | None = None,
         reply_to: int | None = None,
+        thread: int | None = None,
+        thread_only: bool | None = None,
         idempotency_key: str | None = None,
     ) -> t.Sent:
         """Start a streamed reply. Requires an API key with the scope `messages`. Stores an empty text message that readers see
@@ -638,6 +788,8 @@ class Operations(Transport):
         :param mentions: Members to mention.
         :param metadata: The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
         :param reply_to: Sequence number of the message that this one replies to.
+        :param thread: Sequence number of the root of the thread in which this is a reply.
+        :param thread_only: The reply is shown and unread only in its thread, and notifies only the thread's followers.
         """
         return cast(
             t.Sent,
@@ -647,7 +799,15 @@ class Operations(Transport):
                     "POST",
                     f"/v1/admin/conversations/{segment(conversation)}/replies",
                     "keyed",
-                    body={"from": from_, "markdown": markdown, "mentions": mentions, "metadata": metadata, "reply_to": reply_to},
+                    body={
+                        "from": from_,
+                        "markdown": markdown,
+                        "mentions": mentions,
+                        "metadata": metadata,
+                        "reply_to": reply_to,
+                        "thread": thread,
+                        "thread_only": thread_only,
+                    },
                     key=idempotency_key,
                 )
             ),
@@ -707,13 +867,15 @@ class Operations(Transport):
         reply_to: int | None = None,
         silent: bool | None = None,
         text: str | None = None,
+        thread: int | None = None,
+        thread_only: bool | None = None,
         idempotency_key: str | None = None,
     ) -> t.Sent:
         """Send one message or notice. Requires an API key with the scope `messages`. Unlike send-as, it answers with an error
         status if the message was not stored.
 
-        :param card: An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as
-        `shop.offer`.
+        :param card: An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a
+        dot, such as `shop.offer`.
         :param data: Body of any other kind of message, in base64. The server does not interpret it.
         :param from_: The author: a member, or for a notice any user, who is created if they are new.
         :param markdown: The text is Markdown. Edits keep this.
@@ -725,6 +887,8 @@ class Operations(Transport):
         :param reply_to: Sequence number of the message that this one replies to.
         :param silent: Send no notification. The message still counts as unread.
         :param text: Body of a text message.
+        :param thread: Sequence number of the root of the thread in which this is a reply.
+        :param thread_only: The reply is shown and unread only in its thread, and notifies only the thread's followers.
         """
         return cast(
             t.Sent,
@@ -749,10 +913,45 @@ class Operations(Transport):
                         "reply_to": reply_to,
                         "silent": silent,
                         "text": text,
+                        "thread": thread,
+                        "thread_only": thread_only,
                     },
                     key=idempotency_key,
                 )
             ),
+        )
+
+    def admin_list_threads(self, conversation: str, *, cursor: str | None = None, limit: int | None = None) -> t.MessageList:
+        """List the roots of threads, the newest first. Requires an API key with the scope `read`.
+
+        :param cursor: Pagination cursor from the previous page. Omit it for the first page.
+        """
+        return cast(
+            t.MessageList,
+            self._call(
+                Call(
+                    "admin-list-threads",
+                    "GET",
+                    f"/v1/admin/conversations/{segment(conversation)}/threads",
+                    "safe",
+                    query={"cursor": cursor, "limit": limit},
+                )
+            ),
+        )
+
+    def admin_list_threads_pages(
+        self, conversation: str, *, cursor: str | None = None, limit: int | None = None
+    ) -> Iterator[t.MessageList]:
+        """Yield every page of admin_list_threads."""
+        return self._pages(
+            Call(
+                "admin-list-threads",
+                "GET",
+                f"/v1/admin/conversations/{segment(conversation)}/threads",
+                "safe",
+                query={"cursor": cursor, "limit": limit},
+            ),
+            _pages.by_cursor,
         )
 
     def show_typing(self, conversation: str, *, from_: str, stopped: bool | None = None) -> None:
@@ -821,6 +1020,15 @@ class Operations(Transport):
             Call("replay-consumer", "POST", f"/v1/admin/events/consumers/{segment(consumer)}/replay", "never", body={"cursor": cursor})
         )
 
+    def admin_preview_link(self, *, url: str) -> dict[str, Any]:
+        """Build the preview of a link. Requires an API key with the scope `messages`. Fetches a public web page, and returns a
+        card to send with a message. It stores nothing. Fails with `unsupported` without `--link-previews`, and with
+        `bad_request` if the page gives no preview.
+
+        :param url: An http or https URL.
+        """
+        return cast(dict[str, Any], self._call(Call("admin-preview-link", "POST", "/v1/admin/link-previews", "safe", body={"url": url})))
+
     def send_as(
         self,
         *,
@@ -838,14 +1046,16 @@ class Operations(Transport):
         reply_to: int | None = None,
         silent: bool | None = None,
         text: str | None = None,
+        thread: int | None = None,
+        thread_only: bool | None = None,
         users: list[str] | None = None,
         idempotency_key: str | None = None,
     ) -> t.Outcomes:
         """Send a message as a service account. Requires an API key with the scope `messages`. Sends to one conversation, or to the
         direct conversation with each of the listed users.
 
-        :param card: An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as
-        `shop.offer`.
+        :param card: An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a
+        dot, such as `shop.offer`.
         :param conversation: The conversation to send to: its ID, or external: followed by its external ID. The service account
         must be a member.
         :param data: Body of any other kind of message, in base64. The server does not interpret it.
@@ -858,6 +1068,8 @@ class Operations(Transport):
         :param reply_to: Sequence number of the message that this one replies to.
         :param silent: Send no notification. The message still counts as unread.
         :param text: Body of a text message.
+        :param thread: Sequence number of the root of the thread in which this is a reply.
+        :param thread_only: The reply is shown and unread only in its thread, and notifies only the thread's followers.
         :param users: Users to message directly, instead of a conversation.
         """
         return cast(
@@ -883,6 +1095,8 @@ class Operations(Transport):
                         "reply_to": reply_to,
                         "silent": silent,
                         "text": text,
+                        "thread": thread,
+                        "thread_only": thread_only,
                         "users": users,
                     },
                     key=idempotency_key,
