@@ -12,7 +12,7 @@ type cause uint8
 
 const (
 	causeEvent    cause = 1 << iota // they have read, left or got another role
-	causeSettings                   // they have muted, archived or blocked, or undone that, read or unfollowed a thread, or the conversation is deleted
+	causeSettings                   // what chat.Recipients.Watch reports, such as a mute, a block or a thread that was read
 )
 
 // review is a slot that is to be compared with its conversation.

@@ -3,7 +3,6 @@ package notify
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
@@ -56,7 +55,7 @@ func TestThreadOnlyReplyNotifiesFollowers(t *testing.T) {
 	s.want("bob <- Team | ann: two", "cem <- Team | ann: for all")
 
 	for _, u := range []chat.Login{s.bob, s.cem} {
-		s.check(s.Mute(t.Context(), u.Identity, s.c, s.now().Add(time.Hour)))
+		s.check(s.Mute(t.Context(), u.Identity, s.c, s.now().AddDate(1, 0, 0)))
 	}
 	s.quiet()
 	s.take()
