@@ -29,6 +29,12 @@ func (x *attempt) try(kind uint8, body []byte) error {
 	return x.appendTo(x.t.Context(), x.actor.Identity, x.c, kind, body)
 }
 
+// annotate appends a command about another user's message.
+func (x *attempt) annotate(t parley.AnnotationType, terms rules.Terms, value ...byte) error {
+	target := rules.Target{Conversation: x.c, Actor: x.actor.User, Seq: x.others, Author: x.other.User, Kind: parley.KindText}
+	return x.try(rules.KindAnnotate, (&rules.Annotate{Target: target, Type: t, Terms: terms, Value: value}).AppendTo(nil))
+}
+
 // A column of the matrix for each kind of actor, in the order of the letters there.
 const (
 	directActors  = "peer blocked blocker stranger far"
@@ -126,7 +132,30 @@ var matrix = []struct {
 	{rules.KindReport, "report", "+++00", "+++++00", "+++000", func(ctx context.Context, x *attempt) error {
 		return x.Report(ctx, x.actor.Identity, x.c, []parley.Seq{x.others}, "rude")
 	}},
+	{rules.KindAnnotate, "pin a message", "++-00", "++--000", "++-000", func(ctx context.Context, x *attempt) error {
+		return x.PinMessage(ctx, x.actor.Identity, x.c, x.others, true)
+	}},
+	{rules.KindAnnotate, "vote", "++-00", "++++000", "+++000", func(_ context.Context, x *attempt) error {
+		return x.annotate(parley.AnnotationVote, rules.Terms{Options: 2, Most: 1}, 1, 0)
+	}},
+	{rules.KindAnnotate, "close another's poll", "---00", "++--000", "++-000", func(_ context.Context, x *attempt) error {
+		return x.annotate(parley.AnnotationPollClosed, rules.Terms{}, 1)
+	}},
+	{rules.KindFollowThread, "follow a thread", "++-00", "++++000", "???000", func(ctx context.Context, x *attempt) error {
+		return x.FollowThread(ctx, x.actor.Identity, x.c, x.others, true)
+	}},
+	{rules.KindMarkThread, "mark a thread", "+++00", "++++000", "++0000", func(_ context.Context, x *attempt) error {
+		return x.try(rules.KindMarkThread, rules.AppendMarkThread(nil, x.c, x.actor.User, x.others, 9))
+	}},
 
+	{0, "read a thread", "+++00", "+++++00", "???000", func(ctx context.Context, x *attempt) error {
+		_, err := x.Thread(ctx, x.actor.Identity, x.c, x.others, parley.SeqRange{From: 1, To: 9}, 0, false)
+		return err
+	}},
+	{0, "read pins", "+++00", "+++++00", "+++000", func(ctx context.Context, x *attempt) error {
+		_, err := x.PinnedMessages(ctx, x.actor.Identity, x.c, 0)
+		return err
+	}},
 	{0, "read messages", "+++00", "+++++00", "+++000", func(ctx context.Context, x *attempt) error {
 		_, err := x.History(ctx, x.actor.Identity, x.c, parley.SeqRange{From: 1, To: 9}, false)
 		return err
@@ -179,6 +208,7 @@ var notInMatrix = map[uint8]string{
 	rules.KindWithdraw: "one's own device", rules.KindSetDeviceList: "one's own account", rules.KindEraseDeviceLists: "the operator's",
 	rules.KindFreeze: "see TestStateSaysWhatIsAccepted in apitest", rules.KindControl: "as freeze", rules.KindSilence: "as freeze",
 	rules.KindRemind: "the server's own", rules.KindRevise: "as edit", rules.KindFail: "as finish",
+	rules.KindEncryptedAnnotate: "as annotate", rules.KindUnannotate: "the operator's",
 	rules.KindRetime: "the operator's",
 	rules.KindFinish: "the author's or the server's; see the streaming tests of package node",
 
