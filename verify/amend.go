@@ -19,6 +19,8 @@ type Amendment struct {
 
 	hasEntries bool // its reactions are stored with their entries in the group log
 	hasCard    bool // from its newest edit
+
+	sets map[parley.AnnotationType]*annotationSet
 }
 
 // amendment is that of a message, to change it.
@@ -42,7 +44,7 @@ func (conv *Conversation) IsGone(s parley.Seq) bool {
 func (conv *Conversation) gone(u parley.UserID, behind parley.Seq) (n uint32) {
 	who := conv.Members[u]
 	for _, s := range conv.deleted {
-		if s > behind && conv.Messages[s-1].From != u && (who == nil || who.Role == 0 || who.sees(s)) {
+		if s > behind && conv.Messages[s-1].Counts && conv.Messages[s-1].From != u && (who == nil || who.Role == 0 || who.sees(s)) {
 			n++
 		}
 	}
@@ -63,14 +65,14 @@ func (conv *Conversation) blockSize(block parley.Seq) (n int) {
 	authors := make(map[parley.UserID]bool) // of messages that have expired
 	for s := block * amendedTogether; s < (block+1)*amendedTogether; s++ {
 		a := conv.Amendments[s]
-		if a != nil && a.Expired && !authors[conv.Messages[s-1].From] {
-			authors[conv.Messages[s-1].From] = true
+		if a != nil && a.Expired && !authors[conv.Messages[s-1].countedAuthor()] {
+			authors[conv.Messages[s-1].countedAuthor()] = true
 			n += 1 + 16 + 8
 		}
 		if a == nil || a.Expired {
 			continue
 		}
-		if n += 1 + 1 + 1 + 5 + 8 + 5 + 4 + 2 + 1; a.Deleted {
+		if n += 1 + 1 + 1 + 5 + 8 + 5 + 4 + 2 + 1; a.Deleted && conv.Messages[s-1].Counts {
 			n += 16
 		}
 		if a.Earlier > 0 {
@@ -173,8 +175,11 @@ func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 }
 
 func (b *Delete) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	if b.root != 0 && !m.allows(c, rules6) {
+		return 0, parley.BadRequest
+	}
 	if b.Actor.IsZero() {
-		return 0, m.deleteAny(c, &b.Target)
+		return 0, m.deleteAny(c, b)
 	}
 	conv, by, code := m.amends(c, &b.Target)
 	switch {
@@ -190,13 +195,11 @@ func (b *Delete) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	case b.late(c.Time, m.obeyed(c.Partition).DeleteWindow):
 		return 0, parley.TooLate
 	}
-	conv.delete(b.Seq)
-	m.closeReply(c, b.Conversation, b.Seq)
-	return 0, parley.OK
+	return 0, m.delete(c, conv, b)
 }
 
 // deleteAny is the operator's deletion, of any message that is there.
-func (m *Model) deleteAny(c *Command, t *Target) parley.Code {
+func (m *Model) deleteAny(c *Command, t *Delete) parley.Code {
 	conv := m.of(c, t.Conversation)
 	switch {
 	case conv == nil:
@@ -206,17 +209,25 @@ func (m *Model) deleteAny(c *Command, t *Target) parley.Code {
 	case t.Seq <= conv.floor():
 		return parley.TooLate
 	case !conv.IsGone(t.Seq):
-		conv.delete(t.Seq)
-		m.closeReply(c, t.Conversation, t.Seq)
+		return m.delete(c, conv, t)
 	case conv.Amendments[t.Seq].Expired:
 		return parley.TooLate
 	}
 	return parley.OK
 }
 
-func (conv *Conversation) delete(s parley.Seq) {
-	conv.Amendments[s] = &Amendment{Deleted: true}
-	conv.deleted = append(conv.deleted, s)
+func (m *Model) delete(c *Command, conv *Conversation, b *Delete) parley.Code {
+	if b.root != 0 && b.root != conv.Messages[b.Seq-1].root {
+		return parley.BadRequest
+	}
+	conv.Amendments[b.Seq] = &Amendment{Deleted: true}
+	conv.deleted = append(conv.deleted, b.Seq)
+	conv.unindex(b.Seq)
+	if conv.threads[b.Seq] != nil {
+		conv.markRoot(b.Seq)
+	}
+	m.closeReply(c, b.Conversation, b.Seq)
+	return parley.OK
 }
 
 func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {

@@ -16,6 +16,8 @@ type Follower struct {
 	ordinal parley.Ordinal // at Read, as a row has it
 	settled parley.Seq     // up to here it is not known any more what he answered
 	reacted map[parley.Seq]string
+
+	annotated ownAnnotations
 }
 
 // Follows reports whether he does now.

@@ -23,7 +23,7 @@ func (f *folder) checkImage(n int, e *segment.RowEntry) bool {
 	at.row = n
 	f.at[id] = at
 	i, err := decodeImage(e.Image)
-	if err == nil && slices.Contains([]byte{isAmendments, isFollower, isHidden, isReports, isBans, isKeyLog, isGroupLog, isRoster, isDeviceLists, isAudit}, i.row[0]) {
+	if err == nil && slices.Contains([]byte{isAmendments, isFollower, isHidden, isReports, isBans, isKeyLog, isGroupLog, isRoster, isDeviceLists, isAudit, isThread}, i.row[0]) {
 		f.keepCompanion(e, i)
 		return at.run == n
 	}
@@ -178,7 +178,10 @@ func (f *folder) checkRow(id parley.ConversationID, r *row, conv *Conversation, 
 		f.report.flaw("%v: invalid row (version %d, last amendment at version %d, %d invitations)", id, r.version, r.amended, len(r.invites))
 	}
 	conv.Invitations = r.invites
-	conv.claims = claims{r.version, r.amended, r.deletions, r.newestDeleted, r.followers, r.asks, r.answered, len(r.row), r.due, r.terms}
+	conv.claims = claims{
+		r.version, r.amended, r.deletions, r.newestDeleted, r.followers, r.asks, r.answered, len(r.row), r.due, r.terms,
+		r.tagged.listings, r.tagged.threaded, r.unread,
+	}
 	for i := range r.members {
 		m := &r.members[i]
 		if i > 0 && slices.Compare(r.members[i-1].user[:], m.user[:]) >= 0 {
@@ -213,15 +216,11 @@ func (who *Member) take(m *rowMember, kind parley.ConversationKind) {
 func (f *folder) checkMember(id parley.ConversationID, same func(string, any, any), conv *Conversation, r *row, m *rowMember, who *Member) {
 	ordinal, ownAtRead := conv.count(m.user, min(m.read, conv.last()))
 	_, own := conv.count(m.user, conv.last())
-	lastOwn := parley.Seq(0)
-	if n := len(conv.own[m.user]); n > 0 {
-		lastOwn = conv.own[m.user][n-1]
-	}
 	name := func(what string) string { return fmt.Sprintf("%s of %v", what, m.user) }
 	same(name("role"), m.role, who.Role)
 	same(name("took-part flag"), m.flags&flagTookPart != 0, who.TookPart)
 	same(name("own"), m.own, own)
-	same(name("last own message"), m.lastOwn, lastOwn)
+	same(name("last own message"), m.lastOwn, conv.lastOwn[m.user])
 	same(name("own messages at the read mark"), m.ownAtRead, ownAtRead)
 	same(name("ordinal at the read mark"), m.ordinal, ordinal)
 	same(name("intervals"), fmt.Sprint(m.belongs), fmt.Sprint(who.Belongs))
@@ -288,6 +287,9 @@ type claims struct {
 	size             int // of the row
 	due              uint32
 	terms            []term
+	listings         []annotationKey
+	threaded         bool
+	unread           []unreadEntry
 }
 
 // memberClaims are what it says there of a member.
@@ -391,6 +393,13 @@ func (f *folder) checkFacts(lsn wal.LSN, c *Command) {
 		f.checkTarget(lsn, c, &b.Target)
 	case *Delete:
 		f.checkTarget(lsn, c, &b.Target)
+		f.checkThreadOf(lsn, c, b.Conversation, b.Seq, b.root)
+	case *Send:
+		f.checkRoot(c, b.Conversation, b.reply.root, b.reply.rootAuthor)
+	case *followThread:
+		f.checkRoot(c, b.Conversation, b.Seq, b.Author)
+	case *annotate:
+		f.checkTarget(lsn, c, &b.Target)
 	case *React:
 		f.checkTarget(lsn, c, &b.Target)
 	case *remind:
@@ -410,6 +419,9 @@ func (f *folder) checkMark(lsn wal.LSN, c *Command, k *Mark) {
 	conv := f.report.Model.of(c, k.Conversation)
 	if conv == nil || k.Read > conv.last() || conv.member(k.User) == nil && !conv.follows(k.User) {
 		return // refused
+	}
+	if who := conv.member(k.User); who != nil && k.scope == parley.ReadAll && k.Read <= who.Read {
+		return // it only clears threads, and needs no counts
 	}
 	ordinal, own := conv.count(k.User, k.Read)
 	if conv.member(k.User) == nil { // his own are not counted

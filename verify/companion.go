@@ -73,16 +73,19 @@ func (f *folder) checkCompanions() {
 			broken = true
 			continue
 		}
-		j := judge{f, id, conv}
+		j := judge{f: f, id: id, conv: conv}
 		j.amendments(j.groupLog())
 		j.openReplies()
 		j.timers()
+		j.threads()
 		j.members()
 		j.bans()
 		if conv.Kind == parley.Channel {
 			j.followers(followers[id])
 			j.reactions()
 		}
+		j.annotationTotals()
+		j.listings()
 	}
 	f.checkPurges()
 	for id, x := range f.companions {
@@ -97,6 +100,8 @@ type judge struct {
 	f    *folder
 	id   parley.ConversationID
 	conv *Conversation
+
+	tallies map[annotationKey][]int // of each stored set
 }
 
 func (j *judge) flaw(format string, args ...any) {
@@ -146,7 +151,7 @@ func (j *judge) amendments(entries map[parley.Seq][]entry) {
 				continue
 			}
 			j.amendment(x, s, &list[i], entries[s])
-			newest = max(newest, list[i].version)
+			newest = max(newest, list[i].newestVersion())
 		}
 		j.expired(block, gone)
 		expires = expires || len(gone) > 0
@@ -235,10 +240,11 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 	}
 	switch {
 	case a.flags&flagDeleted != 0:
-		if a.flags != flagDeleted|flagCounted || a.author != m.From || a.edit != 0 || len(a.reactions)+len(a.counts) > 0 {
+		if a.flags&^flagCounted != flagDeleted || (a.flags&flagCounted != 0) != m.Counts || a.author != m.countedAuthor() || a.edit != 0 || len(a.reactions)+len(a.counts) > 0 {
 			j.flaw("message %d from %v has an invalid deletion record (author %v, flags %x, edit %d, %d reactions)", s, m.From, a.author, a.flags, a.edit, len(a.reactions)+len(a.counts))
 		}
 		j.conv.deleted = append(j.conv.deleted, s)
+		j.conv.unindex(s)
 	case a.flags != want.flags || a.edit != want.edit || !slices.Equal(a.earlier, want.earlier) || a.hash != want.hash || a.at != want.at:
 		j.flaw("message %d is recorded with edit %d at %d, hash %x and flags %x, expected edit %d at %d with hash %x", s, a.edit, a.at, a.hash, a.flags, want.edit, want.at, want.hash)
 	}
@@ -246,7 +252,7 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 	if j.conv.Kind == parley.Channel {
 		last++ // a reaction there waits for the next change
 	}
-	if a.kind != m.Kind || !m.Counts || a.version > last || len(a.counts) > 0 && j.conv.Kind != parley.Channel || len(a.reactions) > 0 && j.conv.Kind == parley.Channel {
+	if a.kind != m.Kind && !a.onlyMarksRoot() || !m.Kind.BySender() || a.newestVersion() > last || len(a.counts) > 0 && j.conv.Kind != parley.Channel || len(a.reactions) > 0 && j.conv.Kind == parley.Channel {
 		j.flaw("message %d of kind %v has an invalid amendment (kind %v, version %d, conversation version %d)", s, m.Kind, a.kind, a.version, j.conv.claims.version)
 	}
 	for u := range a.reactions {
@@ -255,6 +261,7 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 		}
 	}
 	j.conv.Amendments[s] = &Amendment{Deleted: a.flags&flagDeleted != 0, Edit: a.edit, Earlier: len(a.earlier), Hash: a.hash, Reactions: a.reactions, Counts: a.counts, hasEntries: a.entries != nil, hasCard: a.flags&flagCard != 0}
+	j.takeSets(s, a.sets, entries)
 }
 
 // members holds what a row says of each to what was deleted, hidden, and says whom it
@@ -268,7 +275,9 @@ func (j *judge) members() {
 			continue
 		}
 		j.same(fmt.Sprintf("deleted messages after the read mark of %v", u), who.claims.gone, j.conv.gone(u, who.Read))
-		want, all := j.conv.UnreadMentions(u), len(j.conv.mentions[u])+len(j.conv.erased)
+		all := len(j.conv.mentions[u]) + len(j.conv.erased)
+		j.conv.takeThreadMarks(u, who)
+		want := j.conv.UnreadMentions(u)
 		if !slices.Equal(who.claims.mentions, want) && (all <= mentionsMax && j.conv.claims.size < rowMax/2 || !within(who.claims.mentions, want)) {
 			j.flaw("row has mentions of %v in %v, but the messages give %v", u, who.claims.mentions, want)
 		}

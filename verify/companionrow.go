@@ -47,6 +47,7 @@ type rowAmendment struct {
 	reactions    map[parley.UserID]string
 	entries      map[parley.UserID]parley.Seq // of the reactions, in the group log
 	counts       map[string]int
+	sets         []storedSet
 }
 
 // The flags of an amendment.
@@ -92,6 +93,9 @@ func decodeAmendments(b []byte) (list []rowAmendment, gone []expired, err error)
 			emoji := f.text()
 			a.counts[emoji] = int(f.num(4))
 		}
+		if a.flags&flagAnnotated != 0 {
+			a.flags, a.sets = a.flags&^flagAnnotated, f.annotationSets()
+		}
 		switch {
 		case f.short:
 			return nil, nil, f.left(b)
@@ -133,7 +137,12 @@ func decodeFollower(b []byte) (*Follower, error) {
 	w.settled = parley.Seq(f.num(5))
 	w.reacted = make(map[parley.Seq]string)
 	for before := w.settled; len(f.b) > 0; {
-		s, emoji := parley.Seq(f.num(5)), f.text()
+		s := parley.Seq(f.num(5))
+		if s == 0 {
+			w.annotated = f.ownAnnotations()
+			break
+		}
+		emoji := f.text()
 		if !f.short && s <= before {
 			return w, fmt.Errorf("reaction to message %d is out of order after %d", s, before)
 		}

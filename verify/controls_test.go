@@ -2,6 +2,7 @@ package verify_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -58,7 +59,7 @@ func (x *lockstep) apply(kind uint8, parts ...[]byte) bool {
 func (x *lockstep) controls() []byte {
 	change := rules.ControlChange(nil).WithSlowMode(pick(x, 0, time.Second))
 	for range x.IntN(4) {
-		change = change.WithPermission(parley.Permission(1+x.IntN(12)), parley.Role(x.IntN(5)))
+		change = change.WithPermission(cmp.Or(parley.Permission(x.IntN(13)), parley.MayPin), parley.Role(x.IntN(5)))
 	}
 	if x.IntN(4) == 0 {
 		change = change.WithLocked(x.IntN(2) == 0)
@@ -71,13 +72,13 @@ func (x *lockstep) create(id parley.ConversationID, actor parley.UserID, kind pa
 	x.apply(rules.KindCreate, rules.AppendCreate(nil, id, actor, kind, "", users), end)
 }
 
-func (x *lockstep) send(id parley.ConversationID, from parley.UserID) {
+func (x *lockstep) send(id parley.ConversationID, from parley.UserID, root parley.Seq) {
 	d := parley.Draft{Conversation: id, Stream: x.stream, Kind: pick(x, parley.KindText, parley.KindText, parley.KindImage)}
 	d.Notice, d.Silent, d.MentionsEveryone, d.Card = x.IntN(3) == 0, x.IntN(5) == 0, x.IntN(5) == 0, pick(x, "", "", "card")
 	d.Markdown = x.IntN(3) == 0
 	switch x.IntN(8) {
 	case 0:
-		d.Imported = time.Unix(1, 0)
+		d.Imported, d.Quiet = time.Unix(1, 0), x.IntN(2) == 0
 	case 1:
 		d.Streaming = true
 	case 2:
@@ -88,7 +89,12 @@ func (x *lockstep) send(id parley.ConversationID, from parley.UserID) {
 		key = fmt.Sprint(id, x.stream)
 	}
 	d.Number = x.numbers[key] + parley.Number(min(1, x.IntN(10)))
-	if x.apply(rules.KindSend, rules.AppendSend(nil, from, &d)) {
+	d.Thread, d.ThreadOnly = root, root != 0 && x.IntN(4) > 0
+	body := rules.AppendSend(nil, from, &d)
+	if root != 0 {
+		rules.SetRoot(body, x.model.Conversations[id].RootAuthor(root))
+	}
+	if x.apply(rules.KindSend, body) {
 		x.numbers[key]++
 	}
 }
@@ -108,12 +114,13 @@ func (x *lockstep) amend(id parley.ConversationID, actor parley.UserID) {
 	}
 	actor = pick(x, actor, actor, m.From)
 	revision.Quiet = actor.IsZero() && x.IntN(3) > 0
-	target := rules.AppendTarget(nil, &rules.Target{Conversation: id, Actor: actor, Seq: seq, Author: m.From, At: m.At, Kind: m.Kind})
+	facts := &rules.Target{Conversation: id, Actor: actor, Seq: seq, Author: m.From, At: m.At, Kind: m.Kind}
+	target := rules.AppendTarget(nil, facts)
 	switch x.IntN(8) {
 	case 0:
 		x.apply(rules.KindRemind, target)
 	case 1:
-		x.apply(rules.KindDelete, target)
+		x.apply(rules.KindDelete, rules.AppendDelete(nil, facts, m.Root()))
 	case 2:
 		x.apply(rules.KindReact, rules.AppendText(target, "👍"))
 	case 3:
@@ -159,7 +166,7 @@ func (x *lockstep) step() {
 		x.create(x.ids[0], x.people[1], parley.Direct, x.people[2])
 	default:
 		if n < 29 {
-			x.send(id, user)
+			x.send(id, user, 0)
 		} else {
 			x.amend(id, actor)
 		}
@@ -198,6 +205,7 @@ func (x *lockstep) run() {
 		for i := range 300 {
 			x.stream = parley.StreamID(1+3*round+i/100) << 32
 			x.step()
+			x.discuss()
 		}
 		for _, id := range x.ids {
 			if conv := x.model.Conversations[id]; conv != nil {
@@ -219,8 +227,10 @@ func (x *lockstep) run() {
 			x.pass(8 * 24 * time.Hour)
 		}
 		x.reload(fmt.Sprint("in the log of round ", round))
+		logged := x.model.FormatAnnotations()
 		must(x.t, x.s.Engine().Checkpoint(ctx), x.s.Engine().Settle(ctx))
 		x.reload(fmt.Sprint("after the checkpoint of round ", round))
+		sameLines(x.t, logged, x.model.FormatAnnotations())
 	}
 }
 

@@ -94,6 +94,7 @@ type (
 		data      ciphertext // if that is its kind
 		media     bool
 		tagged    sendFields
+		reply     replyFields
 	}
 	// Mark raises watermarks.
 	Mark struct {
@@ -105,6 +106,8 @@ type (
 		Own          uint64
 		Gone         uint32 // holds for so many Deletions
 		Deletions    uint32
+
+		scope parley.ReadScope
 	}
 	// Prefer changes a member's own settings.
 	Prefer struct {
@@ -174,7 +177,11 @@ type (
 		revision  *revision // nil unless the command is revise
 	}
 	// Delete takes a message away for everyone.
-	Delete struct{ Target }
+	Delete struct {
+		Target
+
+		root parley.Seq // of its thread
+	}
 	// React answers a message with an emoji; an empty one takes it back.
 	React struct {
 		Target
@@ -382,7 +389,7 @@ func (f *fields) amendment(kind uint8) any {
 		f.b = nil
 		return e
 	case 22:
-		return &Delete{f.target()}
+		return &Delete{f.target(), f.optionalRoot()}
 	case 23:
 		return &React{Target: f.target(), Emoji: f.text()}
 	case 24:
@@ -397,7 +404,7 @@ func (f *fields) amendment(kind uint8) any {
 		return &Timer{f.conv(), f.user(), uint32(f.num(4))}
 	case 30:
 		return f.expire()
-	case 87, 88, 89, 90, 91:
+	case 87, 88, 89, 90, 91, 95, 96, 97, 98, 99:
 		return f.rules6Body(kind)
 	}
 	return f.rulesBody(kind)
@@ -437,14 +444,13 @@ func (f *fields) send() *Send {
 		return s
 	}
 	hashed := f.b
-	s.Hash = crc32.Checksum(f.b, castagnoli)
 	kind := f.num(1)
-	s.Kind, s.tagged.notice = parley.Kind(kind&0x3f), kind&0x40 != 0
+	s.Kind, s.tagged.notice, s.reply = parley.Kind(kind&0x1f), kind&0x40 != 0, f.replyFields(kind)
 	if kind&0x80 != 0 {
 		f.extras(s)
 	}
-	if s.tagged.markdown && !f.short {
-		s.Hash = hashWithoutMarkdown(hashed)
+	if !f.short {
+		s.Hash = s.hashOf(hashed)
 	}
 	if s.Size = len(f.b); s.Kind == parley.KindCiphertext {
 		s.data = readCiphertext(f.b)
@@ -458,8 +464,8 @@ func (f *fields) erasedSend() any {
 	s := &Send{Conversation: f.conv(), From: f.user(), Stream: parley.StreamID(f.num(8)), Number: parley.Number(f.num(4))}
 	s.erased = true
 	kind := f.num(1)
-	s.tagged.notice = kind&0x40 != 0
-	if s.Kind, s.Imported = parley.Kind(kind&0x3f), kind&0x80 != 0; f.short || len(f.b) > 0 {
+	s.tagged.notice, s.reply = kind&0x40 != 0, f.replyFields(kind)
+	if s.Kind, s.Imported = parley.Kind(kind&0x1f), kind&0x80 != 0; f.short || len(f.b) > 0 {
 		return nil
 	}
 	return s
@@ -504,10 +510,14 @@ func (f *fields) mark() *Mark {
 		Conversation: f.conv(), User: f.user(), Delivered: parley.Seq(f.varint()), Read: parley.Seq(f.varint()),
 		Ordinal: parley.Ordinal(f.varint()), Own: f.varint(),
 	}
-	if len(f.b) > 0 {
+	if len(f.b) > 1 {
 		gone, deletions := f.varint(), f.varint()
 		k.Gone, k.Deletions = uint32(gone), uint32(deletions)
 		f.short = f.short || gone>>32 != 0 || deletions>>32 != 0 || deletions == 0
+	}
+	if len(f.b) == 1 {
+		k.scope = parley.ReadScope(f.num(1))
+		f.require(k.scope == parley.ReadTimeline || k.scope == parley.ReadAll)
 	}
 	return k
 }

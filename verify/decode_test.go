@@ -62,10 +62,10 @@ func TestGoldenCommands(t *testing.T) {
 		{4, "add", &Add{room, ann, []parley.UserID{bob, {15: 3}}}},
 		{5, "remove", &Remove{room, ann, bob}},
 		{6, "role", &Role{room, ann, bob, parley.RoleAdmin}},
-		{7, "send", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum([]byte("\x02body")), 4, 0, nil, false, false, "", false, false, ciphertext{}, false, sendFields{}}},
-		{7, "send-with-extras", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum(g["command send-with-extras"][44:]), 4, 300, []parley.UserID{bob}, true, false, "", false, false, ciphertext{}, true, sendFields{}}},
-		{8, "mark", &Mark{room, bob, 12, 11, 10, 4, 0, 0}},
-		{8, "mark-with-deleted", &Mark{room, bob, 12, 11, 10, 4, 2, 3}},
+		{7, "send", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum([]byte("\x02body")), 4, 0, nil, false, false, "", false, false, ciphertext{}, false, sendFields{}, replyFields{}}},
+		{7, "send-with-extras", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum(g["command send-with-extras"][44:]), 4, 300, []parley.UserID{bob}, true, false, "", false, false, ciphertext{}, true, sendFields{}, replyFields{}}},
+		{8, "mark", &Mark{room, bob, 12, 11, 10, 4, 0, 0, 0}},
+		{8, "mark-with-deleted", &Mark{room, bob, 12, 11, 10, 4, 2, 3, 0}},
 		{9, "prefer", &Prefer{room, bob, 1, 1767225600000000}},
 		{10, "rename", &Rename{room, ann, "tïtle"}},
 		{16, "describe", &Describe{room, ann, 1, "änd more"}},
@@ -74,12 +74,12 @@ func TestGoldenCommands(t *testing.T) {
 		{19, "uninvite", &Uninvite{room, ann, code}},
 		{20, "join", &Join{room, bob, code}},
 		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, false, false, ciphertext{}, nil}},
-		{22, "delete", &Delete{target}},
+		{22, "delete", &Delete{target, 0}},
 		{23, "react", &React{target, "👍", false, ciphertext{}}},
 		{24, "hide", &Hide{room, ann, parley.SeqRange{From: 7, To: 9}}},
 		{25, "follow", &Follow{room, ann, bob}},
 		{29, "timer", &Timer{room, ann, 86400}},
-		{30, "expire", &Expire{room, 65, 70, []expired{{bob, 0b1000110}, {ann, 0b10000}}}},
+		{30, "expire", &Expire{room, 65, 70, []expired{{bob, 0b1000110}, {ann, 0b10000}}, 0}},
 		{27, "report", &Reported{reportsID(3), ann, room, "späm", []parley.Seq{7, 300}, nil, false}},
 	} {
 		r, err := DecodeRecord(record(c.kind, g["command "+c.name]))
@@ -171,9 +171,9 @@ func TestGoldenCompanions(t *testing.T) {
 	ann, bob := parley.UserID{0: 0xa0, 15: 1}, parley.UserID{0: 0xb0, 15: 2}
 	list, _, err := decodeAmendments(g["companion amendments"])
 	want := []rowAmendment{
-		{3, 4, 0, 9, 1767225601000000, 7, []parley.Seq{2, 5}, 0xdeadbeef, parley.UserID{}, map[parley.UserID]string{ann: "👍", bob: "🎉"}, nil, map[string]int{}},
-		{7, 3, 0, 12, 1767225602000000, 0, nil, 0, bob, map[parley.UserID]string{}, nil, map[string]int{}},
-		{63, 0, 0, 13, 0, 0, nil, 0, parley.UserID{}, map[parley.UserID]string{}, nil, map[string]int{"👍": 70_000}},
+		{3, 4, 0, 9, 1767225601000000, 7, []parley.Seq{2, 5}, 0xdeadbeef, parley.UserID{}, map[parley.UserID]string{ann: "👍", bob: "🎉"}, nil, map[string]int{}, nil},
+		{7, 3, 0, 12, 1767225602000000, 0, nil, 0, bob, map[parley.UserID]string{}, nil, map[string]int{}, nil},
+		{63, 0, 0, 13, 0, 0, nil, 0, parley.UserID{}, map[parley.UserID]string{}, nil, map[string]int{"👍": 70_000}, nil},
 	}
 	if err != nil || !reflect.DeepEqual(list, want) {
 		t.Errorf("amendments: %+v, want %+v (%v)", list, want, err)
@@ -186,7 +186,7 @@ func TestGoldenCompanions(t *testing.T) {
 		t.Errorf("hidden: %v, %v", hidden, err)
 	}
 	w, err := decodeFollower(g["companion follower"])
-	if want := (Follower{12, 1767225600000000, flagFollows | flagPinned, 11, 2, map[parley.Seq]string{5: "👍", 9: "🎉"}}); err != nil || !reflect.DeepEqual(*w, want) {
+	if want := (Follower{12, 1767225600000000, flagFollows | flagPinned, 11, 2, map[parley.Seq]string{5: "👍", 9: "🎉"}, ownAnnotations{}}); err != nil || !reflect.DeepEqual(*w, want) {
 		t.Errorf("follower: %+v, want %+v (%v)", w, want, err)
 	}
 	for name, decode := range map[string]func(b []byte) error{

@@ -115,6 +115,7 @@ func (conv *Conversation) clear(d deletion) {
 	conv.deletion, conv.Dormant, conv.Metadata, conv.Timer, conv.deleted = &d, true, "", 0, nil
 	conv.withheldFrom = parley.UserID{}
 	conv.Controls, conv.Silenced, conv.backendSilenced = parley.Controls{}, nil, nil
+	conv.listings, conv.threads, conv.threaded = nil, nil, false
 	clear(conv.Amendments)
 	clear(conv.mentions)
 	for _, who := range conv.Members {

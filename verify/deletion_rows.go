@@ -72,7 +72,11 @@ func (f *folder) foldDeleted(at *placement, m *segment.Placed, c *Command) bool 
 		f.clearOnce(d, conv)
 		return false
 	}
-	if hasText := m.Kind == 3 || m.Kind == 10 || m.Kind == 16 || m.Kind == 7 && len(m.Body) > sendHeaderSize; hasText && !m.Erased {
+	header := sendHeaderSize
+	if b, ok := c.Body.(*Send); ok && b.reply.root != 0 {
+		header += replySize
+	}
+	if hasText := m.Kind == 3 || m.Kind == 10 || m.Kind == 16 || m.Kind == 7 && len(m.Body) > header; hasText && !m.Erased {
 		d.bodies = append(d.bodies, m.Seq)
 	}
 	switch c.Body.(type) {
@@ -143,6 +147,9 @@ func (f *folder) checkPurges() {
 				f.report.flaw("%v: deleted message %d has its body, and is not scheduled for erasure", id, s)
 				break
 			}
+		}
+		for s := range min(d.deletion.floor, d.stored) {
+			f.excuse(threadID(id, s+1))
 		}
 		if d.kind == parley.Direct {
 			continue

@@ -33,6 +33,8 @@
 //     declare, and its messages, edits and reactions have the epoch that was current, with no
 //     change of members since its handshake;
 //   - a frozen conversation has no new message of a user, other than an import or a notice;
+//   - the pins are those of the system messages, and each poll's totals are a recount of its votes;
+//   - a thread's row has exactly its remaining replies, and its unread counts are a recount of them;
 //   - no companion is without its conversation;
 //   - every member and follower has the conversation in his list, with the right notes, and
 //     a channel has its followers in its own.

@@ -64,6 +64,7 @@ func (b *Evict) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	case who == nil || who.Erased:
 	case conv.Kind == parley.Direct:
 		who.Erased, who.Role, conv.Closed = true, 0, true
+		who.unreadReplies = nil
 		m.membersChanged(conv)
 	case who.Role != 0:
 		return 0, parley.NotAllowed

@@ -21,6 +21,8 @@ type (
 		From         parley.Seq
 		To           parley.Seq // 0: there are none
 		Sent         []expired
+
+		root parley.Seq // of the replies among them
 	}
 	// expired are messages of one author in a block, a bit each.
 	expired struct {
@@ -39,8 +41,11 @@ func (f *fields) expire() *Expire {
 	e.From, e.To = parley.Seq(f.num(8)), parley.Seq(f.num(8))
 	f.num(8) // the last message then
 	f.num(4) // when something else is due
-	for len(f.b) > 0 {
+	for len(f.b) > 5 {
 		e.Sent = append(e.Sent, expired{f.user(), f.num(8)})
+	}
+	if len(e.Sent) > 0 {
+		e.root = f.optionalRoot()
 	}
 	return e
 }
@@ -69,7 +74,7 @@ func (b *Expire) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch {
 	case conv == nil:
 		return 0, parley.NotMember
-	case b.To > conv.last():
+	case b.To > conv.last(), b.root != 0 && !m.allows(c, rules6):
 		return 0, parley.BadRequest
 	case b.From != 0 && b.From <= conv.floor():
 		return 0, parley.OK
@@ -98,6 +103,9 @@ func (conv *Conversation) expire(s parley.Seq) {
 		conv.deleted = append(conv.deleted, s)
 	}
 	conv.Amendments[s] = &Amendment{Expired: true}
+	if s > 0 { // otherwise checkExpire reports it
+		conv.unindex(s)
+	}
 }
 
 // checkExpire holds what a command says of messages to these.
@@ -107,8 +115,10 @@ func (f *folder) checkExpire(lsn wal.LSN, c *Command, b *Expire) {
 		return // refused
 	}
 	b.each(func(s parley.Seq, author parley.UserID) {
-		if s == 0 || conv.Messages[s-1].From != author {
+		if s == 0 || conv.Messages[s-1].countedAuthor() != author {
 			f.report.flaw("log record %d: expires message %v/%d with the wrong author %v", lsn, b.Conversation, s, author)
+		} else if conv.Messages[s-1].root != 0 {
+			f.checkThreadOf(lsn, c, b.Conversation, s, b.root)
 		}
 	})
 }
@@ -117,7 +127,7 @@ func (f *folder) checkExpire(lsn wal.LSN, c *Command, b *Expire) {
 func (j *judge) expired(block parley.Seq, list []expired) {
 	e := &Expire{To: min(block*amendedTogether+amendedTogether-1, j.conv.last()), Sent: list}
 	e.each(func(s parley.Seq, author parley.UserID) {
-		if m := &j.conv.Messages[max(s, 1)-1]; s == 0 || m.From != author || !m.Counts {
+		if m := &j.conv.Messages[max(s, 1)-1]; s == 0 || m.countedAuthor() != author || !m.Kind.BySender() {
 			j.flaw("message %d from %v is wrongly recorded as expired", s, author)
 			return
 		}
@@ -141,7 +151,7 @@ func (j *judge) timers() {
 		}
 		a := conv.Amendments[s]
 		switch gone, in := a != nil && a.Expired, s >= terms[n].From; {
-		case !m.Counts || s <= conv.floor():
+		case !m.Kind.BySender() || s <= conv.floor():
 		case in && gone == (terms[n].seconds == m.timer):
 			j.flaw("message %d was sent with a timer of %d s, but is in a timer period of %d s with expired=%v", s, m.timer, terms[n].seconds, gone)
 		case !in && !gone:

@@ -186,7 +186,10 @@ func (f *folder) foldMessage(at *placement, n int, m *segment.Placed, c *Command
 		return
 	}
 	s, sent := c.Body.(*Send)
-	if sent && s.Kind.Counts() {
+	if sent {
+		f.checkRoot(c, conv, s.reply.root, s.reply.rootAuthor)
+	}
+	if sent && s.Kind.Counts() && !s.reply.threadOnly {
 		at.ordinal++
 	}
 	if m.Erased {

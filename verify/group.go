@@ -223,7 +223,7 @@ func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 // end ends a membership with the message at seq.
 func (conv *Conversation) end(gone *Member, seq parley.Seq) {
 	owned := gone.Role == parley.RoleOwner
-	gone.Role = 0
+	gone.Role, gone.unreadReplies = 0, nil
 	gone.Belongs[len(gone.Belongs)-1].To = seq
 	if owned {
 		conv.handOver()

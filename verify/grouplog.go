@@ -36,6 +36,8 @@ func entryOf(c *Command) (id parley.ConversationID, ok bool) {
 		return b.conversation, true
 	case *Edit:
 		return b.Conversation, b.encrypted
+	case *annotate:
+		return b.Conversation, b.encrypted
 	case *React:
 		return b.Conversation, b.encrypted
 	}
@@ -105,7 +107,7 @@ type groupReplay struct {
 }
 
 // groupLog checks the conversation's group, and completes the model. It returns the encrypted
-// edits and reactions by message.
+// edits, reactions and annotations by message.
 func (j *judge) groupLog() map[parley.Seq][]entry {
 	e := j.conv.Encryption
 	if e == nil {
@@ -130,6 +132,9 @@ func (j *judge) groupLog() map[parley.Seq][]entry {
 		case *note:
 			r.note(x, b)
 		case *Edit:
+			r.amendment(x, &b.Target, b.data)
+			amendments[b.Seq] = append(amendments[b.Seq], x)
+		case *annotate:
 			r.amendment(x, &b.Target, b.data)
 			amendments[b.Seq] = append(amendments[b.Seq], x)
 		case *React:

@@ -78,6 +78,11 @@ type Conversation struct {
 
 	withheldFrom parley.UserID // blocked the creator of a direct conversation, and is not shown its metadata
 
+	listings []annotationKey // the newest first
+	threads  map[parley.Seq]*thread
+	threaded bool // it has had a reply
+	lastOwn  map[parley.UserID]parley.Seq
+
 	claims claims
 }
 
@@ -97,6 +102,8 @@ type Message struct {
 
 	placeholder bool // of a streamed reply
 	notice      bool
+	threadOnly  bool
+	root        parley.Seq
 }
 
 // Member is a user's place.
@@ -119,6 +126,8 @@ type Member struct {
 	forgotten uint32
 
 	partUnknown bool // TookPart depends on the rules version of a stored message
+
+	unreadReplies map[parley.Seq][]parley.Seq // by root; no list is empty
 
 	claims memberClaims
 }
@@ -256,6 +265,9 @@ func (conv *Conversation) append(m Message) parley.Seq {
 	if m.Counts && (!m.notice || conv.member(m.From) != nil) {
 		conv.own[m.From] = append(conv.own[m.From], conv.last()+1)
 	}
+	if m.Kind.BySender() && (!m.notice || conv.member(m.From) != nil) {
+		put(&conv.lastOwn, m.From, conv.last()+1)
+	}
 	m.timer = conv.Timer
 	conv.Messages = append(conv.Messages, m)
 	return conv.last()
@@ -276,7 +288,7 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.streaming && (!m.allows(c, rules5) || b.Kind != parley.KindText || b.Size > 0 || b.Imported) {
 		return 0, parley.BadRequest
 	}
-	if !m.allowsTagged(c, b) {
+	if !m.allowsTagged(c, b) || b.reply.root != 0 && !m.allows(c, rules6) {
 		return 0, parley.BadRequest
 	}
 	refusal := m.sendRefusal(c, conv, from, b)
@@ -300,10 +312,16 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if code := m.acceptSend(conv, b); code != parley.OK {
 		return 0, code
 	}
+	if code := m.replyRefusal(conv, from, b.reply); code != parley.OK {
+		return 0, code
+	}
 	if code := m.openReply(c, conv, b); code != parley.OK {
 		return 0, code
 	}
-	conv.append(Message{Index: c.Index, From: b.From, Stream: b.Stream, Number: b.Number, Hash: b.Hash, Kind: b.Kind, At: c.Time, Counts: true, placeholder: b.streaming, notice: b.tagged.notice})
+	conv.append(Message{
+		Index: c.Index, From: b.From, Stream: b.Stream, Number: b.Number, Hash: b.Hash, Kind: b.Kind, At: c.Time,
+		Counts: !b.reply.threadOnly, placeholder: b.streaming, notice: b.tagged.notice, threadOnly: b.reply.threadOnly, root: b.reply.root,
+	})
 	if b.tagged.notice {
 		conv.lastNotice = conv.last()
 	}
@@ -317,6 +335,9 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	m.takePart(c, from)
 	conv.wake()
 	conv.mention(b)
+	if b.reply.root != 0 {
+		m.addReply(conv, b)
+	}
 	if b.Quiet && !m.past { // the rows of segments have the watermarks
 		conv.readQuietly()
 	}
@@ -347,6 +368,9 @@ func (conv *Conversation) mention(b *Send) {
 }
 
 func (k *Mark) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	if k.scope != parley.ReadFlat && !m.allows(c, rules6) {
+		return 0, parley.BadRequest
+	}
 	conv, who := m.conversation(c, k.Conversation, k.User)
 	if conv == nil {
 		return 0, m.markFollower(c, k)
@@ -368,6 +392,9 @@ func (k *Mark) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		who.Delivered = max(who.Delivered, k.Delivered)
 	}
 	who.Delivered = max(who.Delivered, k.Read)
+	if k.scope == parley.ReadAll || k.scope == parley.ReadFlat && rose {
+		who.clearThreads(k.Read)
+	}
 	if rose {
 		who.Read, who.Unread, who.Concealed = k.Read, false, false
 	}
@@ -427,7 +454,7 @@ func (conv *Conversation) block(who *Member, on bool) parley.Code {
 	switch {
 	case on == who.Blocked:
 	case on:
-		who.Blocked, who.Unread = true, false
+		who.Blocked, who.Unread, who.unreadReplies = true, false, nil
 		if newest.To = last; last < newest.From {
 			newest.From = never
 		}
@@ -491,7 +518,7 @@ func (conv *Conversation) UnreadMentions(u parley.UserID) (list []parley.Seq) {
 // Find is the sequence of what a user sent under (stream, number), 0 for none.
 func (conv *Conversation) Find(from parley.UserID, s parley.StreamID, n parley.Number) parley.Seq {
 	for i, m := range conv.Messages {
-		if m.From == from && m.Stream == s && m.Number == n && m.Counts {
+		if m.From == from && m.Stream == s && m.Number == n && m.Kind.BySender() {
 			return parley.Seq(i + 1)
 		}
 	}

@@ -20,7 +20,7 @@ func defaultRole(kind parley.ConversationKind, policy parley.Policy, p parley.Pe
 		opens = parley.MembersAdd
 	case parley.MayDescribe, parley.MaySetMetadata:
 		opens = parley.MembersEdit
-	case parley.MaySetTimer:
+	case parley.MaySetTimer, parley.MayPin:
 		direct, opens = member, parley.MembersEdit
 	case parley.MayLeave:
 		group, channel = member, member
@@ -42,7 +42,7 @@ func defaultRole(kind parley.ConversationKind, policy parley.Policy, p parley.Pe
 }
 
 func canOverride(kind parley.ConversationKind, p parley.Permission, role parley.Role) bool {
-	return p >= parley.MaySend && p <= parley.MayLeave && role <= parley.RoleNobody &&
+	return (p >= parley.MaySend && p <= parley.MayLeave || p == parley.MayPin) && role <= parley.RoleNobody &&
 		(role == 0 || kind == parley.Group || role >= defaultRole(kind, 0, p))
 }
 
@@ -54,6 +54,8 @@ func (m *Model) least(c *Command, conv *Conversation, p parley.Permission) parle
 		return parley.RoleMember
 	case !m.past && override != 0:
 		return override
+	case p == parley.MayPin && conv.Kind != parley.Direct:
+		return m.least(c, conv, parley.MayDescribe)
 	}
 	return defaultRole(conv.Kind, conv.Policy, p)
 }
@@ -62,7 +64,7 @@ func (m *Model) least(c *Command, conv *Conversation, p parley.Permission) parle
 func (m *Model) restriction(c *Command, conv *Conversation, u parley.UserID, p parley.Permission) parley.Code {
 	switch x := &conv.Controls; {
 	case u.IsZero() || p == parley.MayLeave:
-	case x.FrozenByBackend, x.Frozen && p <= parley.MayMentionEveryone:
+	case x.FrozenByBackend, x.Frozen && (p <= parley.MayMentionEveryone || p == parley.MayPin):
 		return parley.Frozen
 	case m.past:
 	case conv.silencedUntil(u, c.Time) != 0:

@@ -52,6 +52,7 @@ type row struct {
 	group                       *GroupState // nil unless it is encrypted
 	deletion                    *deletion   // nil unless it was ever deleted
 	tagged                      rowFields
+	unread                      []unreadEntry
 }
 
 type rowMember struct {
@@ -151,6 +152,7 @@ func decodeConversationRow(i image) (*row, error) {
 		}
 		f.part(m)
 	}
+	r.unread = f.unreadEntries(r.tagged.unreadEntries)
 	return r, f.left(i.row)
 }
 

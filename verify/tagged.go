@@ -73,8 +73,21 @@ func (f *fields) sendFields(x *sendFields) {
 	f.require(v[3] == nil || x.card > 0 && x.card <= cardMax)
 }
 
-// hashWithoutMarkdown hashes a valid send, from its kind on, as it would be without tag 4, which is its last field.
-func hashWithoutMarkdown(send []byte) uint32 {
+// hashOf hashes the bytes of a valid send, from its kind on.
+func (s *Send) hashOf(send []byte) uint32 {
+	var thread []byte // without the root's author
+	if s.reply.root != 0 {
+		thread, send = send[1:1+replySize-16], slices.Concat(send[:1], send[1+replySize:])
+	}
+	if s.tagged.markdown {
+		send = withoutMarkdown(send)
+	}
+	sum := crc32.Update(crc32.Checksum(send[:1], castagnoli), castagnoli, thread)
+	return crc32.Update(sum, castagnoli, send[1:])
+}
+
+// withoutMarkdown returns a valid send, from its kind on, as it would be without tag 4, which is its last field.
+func withoutMarkdown(send []byte) []byte {
 	f := &fields{b: send[2:]}
 	list := f.next(int(f.num(2)))
 	kind, others := send[0], list[:len(list)-3]
@@ -86,11 +99,12 @@ func hashWithoutMarkdown(send []byte) uint32 {
 	default: // no extras remain
 		send = slices.Concat([]byte{kind &^ 0x80}, f.b[1:])
 	}
-	return crc32.Checksum(send, castagnoli)
+	return send
 }
 
 func (f *fields) changeFields(e *event) {
-	v := f.tagged(3)
+	v := f.tagged(4)
+	f.require(v[4] == nil || e.kind == 31 && !e.actor.IsZero())                 // a vote that is not anonymous
 	f.require(v[3] == nil || e.kind == 22 && len(v[3]) > 0 && len(v[3]) <= 128) // the external ID of a deleted conversation
 	e.silent, e.last = f.marker(v[1]), (&fields{b: v[2]}).num(5)
 	f.require(v[2] == nil || len(v[2]) == 5)
@@ -104,10 +118,15 @@ type rowFields struct {
 	notices            rowMember // lastOwn and the streams
 	silences, reminded map[parley.UserID]int64
 	backendSilences    map[parley.UserID]int64
+	listings           []annotationKey
+	threaded           bool
+	unreadEntries      int
 }
 
 func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
-	v := f.tagged(6)
+	v := f.tagged(8)
+	x.listings, x.threaded, x.unreadEntries = f.listings(v[7]), v[8] != nil, int((&fields{b: v[8]}).num(2))
+	f.require(v[8] == nil || len(v[8]) == 2 && x.unreadEntries <= unreadEntriesMax)
 	x.backendSilences = f.userValues(v[6], silencesMax)
 	x.backendOwned, x.silences, x.reminded = f.marker(v[1]), f.userValues(v[4], silencesMax), f.userValues(v[5], remindedBelow)
 	if v[2] != nil {
@@ -184,6 +203,14 @@ func (f *fields) rules6Body(kind uint8) any {
 		return &silence{f.conv(), f.user(), f.user(), int64(f.num(8))}
 	case 90:
 		return &remind{f.target()}
+	case 95, 96:
+		return f.annotate(kind == 96)
+	case 97:
+		return &unannotate{f.target()}
+	case 98:
+		return &markThread{f.conv(), f.user(), parley.Seq(f.num(8)), parley.Seq(f.num(8))}
+	case 99:
+		return &followThread{f.target(), f.flag()}
 	}
 	return f.revise()
 }
