@@ -50,6 +50,16 @@ const chatCommands = `  /to NAME               open the direct conversation with
   /edit N TEXT           edit your message N
   /delete N              delete message N for everyone
   /react N [EMOJI]       react to message N, or remove your reaction
+  /pin N, /unpin N       pin or unpin message N
+  /pins                  show the pinned messages
+  /poll TEXT | A | B...  send a poll with a question and its options
+  /vote N [OPTION...]    vote in poll N by option number, or retract your vote
+  /close-poll N          close poll N, permanently
+  /preview TEXT          send a message with a preview of its first link, which the server fetches
+  /thread N [TEXT]       reply only in the thread of message N, or show that thread
+  /threads               show the messages that have threads
+  /follow N              follow the thread of message N
+  /unfollow N            stop following it
   /retry                 resend failed messages
   /encrypt               turn on end-to-end encryption for the open conversation, permanently
   /safety USER           show the safety number to compare with a member

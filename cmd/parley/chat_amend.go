@@ -35,6 +35,19 @@ func (s *chatSession) amend(ctx context.Context, command string, words []string)
 		return s.c.Delete(ctx, s.open, seq)
 	case "/react":
 		return s.c.React(ctx, s.open, seq, rest)
+	case "/pin", "/unpin":
+		return s.c.PinMessage(ctx, s.open, seq, command == "/pin")
+	case "/vote":
+		return s.vote(ctx, seq, words[1:])
+	case "/close-poll":
+		return s.c.ClosePoll(ctx, s.open, seq)
+	case "/follow", "/unfollow":
+		return s.c.FollowThread(ctx, s.open, seq, command == "/follow")
+	case "/thread":
+		if rest == "" {
+			return s.showThread(ctx, seq, 0)
+		}
+		return s.sendWith(rest, client.Extras{Thread: seq, ThreadOnly: true})
 	}
 	if rest == "" {
 		return fmt.Errorf("usage: %s %d TEXT", command, n)
@@ -42,9 +55,38 @@ func (s *chatSession) amend(ctx context.Context, command string, words []string)
 	if command == "/edit" {
 		return s.c.EditText(ctx, s.open, seq, rest)
 	}
+	return s.sendWith(rest, client.Extras{ReplyTo: seq})
+}
+
+func (s *chatSession) sendWith(text string, extras client.Extras) error {
+	if chatIsSecret(text) {
+		return s.refuseSecret(text)
+	}
 	s.of(s.open)
-	_, err = s.c.SendWith(s.open, parley.KindText, []byte(rest), client.Extras{ReplyTo: seq})
+	_, err := s.c.SendWith(s.open, parley.KindText, []byte(text), extras)
 	return err
+}
+
+func (s *chatSession) showPins(ctx context.Context) error {
+	pins, err := s.c.PinnedMessages(ctx, s.open)
+	if err != nil {
+		return err
+	}
+	s.print(fmt.Sprintf("* pinned messages: %d", len(pins)))
+	return s.showListed(pins...)
+}
+
+// showListed prints messages of the open conversation that a command has asked for.
+func (s *chatSession) showListed(messages ...client.Message) error {
+	v, err := s.c.Conversation(s.open)
+	if err != nil {
+		return err
+	}
+	for i := range messages {
+		m := &messages[i]
+		s.print(fmt.Sprintf("* [%s] %d %s: %s", chatName(v), m.Seq, chatFrom(m), chatClean(s.text(v, m))))
+	}
+	return nil
 }
 
 // amended shows messages that were changed.
@@ -59,8 +101,8 @@ func (s *chatSession) amended(v client.Conversation, e client.Amended) {
 
 // chatMore is what there is to a message besides what it says.
 func chatMore(m *client.Message) string {
-	more := ""
-	if m.ReplyTo > 0 {
+	more := chatThread(m)
+	if m.ReplyTo > 0 && m.ReplyTo != m.Thread {
 		more += fmt.Sprintf(" (answers %d)", m.ReplyTo)
 	}
 	if m.Forwarded {
@@ -69,8 +111,9 @@ func chatMore(m *client.Message) string {
 	if m.MentionsEveryone {
 		more += " (mentions everyone)"
 	}
-	if m.Card != "" {
-		more += " (card " + m.CardType() + ")"
+	more += chatCard(m)
+	if m.Pinned() {
+		more += " (pinned)"
 	}
 	if !m.EditedAt.IsZero() {
 		more += " (edited)"

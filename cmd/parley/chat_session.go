@@ -334,7 +334,7 @@ func (s *chatSession) do(line string) error {
 	switch words[0] {
 	case "/to", "/group", "/join":
 		s.closeOpen()
-	case "/add", "/leave", "/history", "/retry", "/rename", "/encrypt", "/safety", "/verify", "/resend":
+	case "/add", "/leave", "/history", "/retry", "/rename", "/encrypt", "/safety", "/verify", "/resend", "/pins", "/poll", "/preview", "/threads":
 		if s.open.IsZero() {
 			return errNothingOpen
 		}
@@ -381,8 +381,16 @@ func (s *chatSession) do(line string) error {
 		return s.devices(ctx)
 	case "/revoke":
 		return s.revoke(ctx, strings.Join(rest, ""))
-	case "/edit", "/delete", "/react", "/reply":
+	case "/edit", "/delete", "/react", "/reply", "/pin", "/unpin", "/vote", "/close-poll", "/thread", "/follow", "/unfollow":
 		return s.amend(ctx, words[0], rest)
+	case "/pins":
+		return s.showPins(ctx)
+	case "/poll":
+		return s.sendPoll(strings.Join(rest, " "))
+	case "/preview":
+		return s.sendWithPreview(ctx, rest)
+	case "/threads":
+		return s.showThreads(ctx)
 	case "/encrypt":
 		return s.encrypt(ctx, strings.Join(rest, " "))
 	case "/safety", "/verify":
@@ -428,8 +436,14 @@ func (s *chatSession) enter(v client.Conversation) error {
 			return err
 		}
 		if n := v.Counts.Unread(); n > 0 {
+			if v.HasThreads { // thread-only replies are among them, and do not count
+				n = max(n, uint64(v.Last-v.Marks.Read))
+			}
 			s.say(s.history(ctx, []string{strconv.FormatUint(min(n, client.MessagesMax), 10)}))
 		}
+	}
+	if err := s.showUnreadThreads(v); err != nil {
+		return err
 	}
 	return s.c.MarkRead(v.ID, 0)
 }
@@ -437,7 +451,7 @@ func (s *chatSession) enter(v client.Conversation) error {
 func (s *chatSession) list() {
 	for _, v := range s.c.Conversations() {
 		if !v.Left {
-			s.print(fmt.Sprintf("[%s] %d unread", chatName(v), v.Unread()))
+			s.print(fmt.Sprintf("[%s] %d unread%s", chatName(v), v.Unread(), chatUnreadThreads(v)))
 		}
 	}
 }
@@ -554,7 +568,7 @@ func (s *chatSession) received(v client.Conversation, e client.Received) {
 			s.message(v, &e.Messages[i])
 		}
 	}
-	if n := len(e.Messages); n > 0 && v.ID == s.open && v.Unread() > 0 {
+	if n := len(e.Messages); n > 0 && v.ID == s.open && (v.Unread() > 0 || v.HasThreads) {
 		s.say(s.c.MarkRead(v.ID, e.Messages[n-1].Seq))
 	}
 }
@@ -565,9 +579,11 @@ func (s *chatSession) message(v client.Conversation, m *client.Message) {
 	if m.From == s.c.User() && m.Event == nil && !m.Notice {
 		tick = " ✓"
 		if v.Tick(m.Seq) != client.Sent {
-			tick = " ✓✓ " + v.Tick(m.Seq).String()
+			tick = " ✓✓ " + v.TickOf(*m).String()
 		}
-		s.noteOwn(v, m.Seq)
+		if !m.ThreadOnly {
+			s.noteOwn(v, m.Seq)
+		}
 	}
 	x := s.of(v.ID)
 	x.newest, x.onScreen = max(x.newest, m.Seq), true
@@ -681,6 +697,10 @@ func chatText(m *client.Message) string {
 			return "made the conversation read-only"
 		case parley.EventUnfrozen:
 			return "reopened the conversation"
+		case parley.EventPinned:
+			return fmt.Sprint("pinned message ", e.Seq)
+		case parley.EventUnpinned:
+			return fmt.Sprint("unpinned message ", e.Seq)
 		case parley.EventTimer:
 			if e.Timer == 0 {
 				return "turned off disappearing messages"
@@ -690,7 +710,10 @@ func chatText(m *client.Message) string {
 		return "(unknown event)"
 	}
 	if m.Deleted {
-		return "(deleted)"
+		return "(deleted)" + chatThread(m)
+	}
+	if p := m.Poll(); p != nil {
+		return chatPoll(p) + chatMore(m)
 	}
 	if m.Kind != parley.KindText {
 		return fmt.Sprintf("(%v of %d bytes)", m.Kind, len(m.Body)) + chatMore(m)
