@@ -12,7 +12,7 @@ async function find(c, id, name) {
 
 /** A message that the device holds, or will: as long as it is open. */
 export async function awaited(c, id, name) {
-  const m = await poll(() => find(c, id, name));
+  const m = await poll(async () => (await c.conversation(id)) && find(c, id, name));
   if (m === undefined) throw new Error(`it holds no message ${JSON.stringify(name)}`);
   return m;
 }

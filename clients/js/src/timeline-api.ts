@@ -40,7 +40,7 @@ export interface TimelineRow {
 
 /** A snapshot of a timeline. */
 export interface TimelineState {
-  /** Every sequence from `from` to `to` once, oldest first, except what the options for threads leave out. At the newest end, the drafts follow. */
+  /** Every sequence from `from` to `to` once, oldest first, unless an option leaves it out. At the newest end, the drafts follow. */
   readonly rows: readonly TimelineRow[];
   readonly from: number;
   /** Below `from` if no message is loaded. Pass it to `markRead`. */

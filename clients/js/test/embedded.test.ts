@@ -1,13 +1,25 @@
 // dist/parley-core.js in a bare context, against the real server.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { after, before, test, type TestContext } from "node:test";
 import type { Draft, Message, Page } from "../src/api.js";
-import type { CallError, Conversation, ConversationChanges, Event, FileProgress, SearchResult } from "../src/embedded/native-types.js";
+import type {
+  CallError,
+  Conversation,
+  ConversationChanges,
+  Event,
+  FileProgress,
+  LinkCard,
+  SearchResult,
+} from "../src/embedded/native-types.js";
 import { dateFields, jsonFields } from "../src/embedded/values.js";
 import type { Account } from "../src/encryption-api.js";
 import type { LocalFile, PushNotification } from "../src/host/host.js";
+import type { TimelineState } from "../src/timeline-api.js";
 import { checkOutput, loadModel, type Model } from "./model.js";
 import { Parley } from "./parley.js";
 import { ReferenceHost, type Pending } from "./reference-host.js";
@@ -17,7 +29,13 @@ let server: Parley;
 let model: Model;
 let directories = 0;
 const tokens = new Map<string, string>();
-before(async () => void ([server, model] = await Promise.all([Parley.start(), loadModel()])));
+/** The proxy of the server's link fetcher, which therefore connects to nothing else. */
+const site = createServer((_, response) => response.setHeader("Content-Type", "text/html; charset=utf-8").end("<title>Menü</title>"));
+before(async () => {
+  await once(site.listen(0, "127.0.0.1").unref(), "listening");
+  const proxy = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
+  [server, model] = await Promise.all([Parley.start("--link-previews", "--link-proxy", proxy), loadModel()]);
+});
 after(() => server.stop());
 
 type Kind = Parameters<typeof ReferenceHost.create>[1];
@@ -73,6 +91,28 @@ test("cards and controls cross", async (t) => {
   const end = Date.now() + 3_600_000;
   await host.call("silence", id, "buyer", end);
   assert.ok((await host.call<{ silencedUntil?: number }[]>("members", id)).some((m) => m.silencedUntil === end));
+});
+
+test("link previews, pins, polls and threads cross", async (t) => {
+  const [host, browser] = await Promise.all([online(t, "cook", undefined, { encryption: false }), server.online("cook")]);
+  const { id } = await host.call<Conversation>("createGroup", "lunch", []);
+  const url = "http://menu.example/today";
+  const { card, preview } = await host.call<LinkCard>("previewLink", id, url);
+  assert.deepEqual(preview, { url, host: "menu.example", title: "Menü", description: "" });
+  await host.call("send", id, url, { card });
+  assert.deepEqual((await messagesOf(host, id, 1))[0]!.link, preview);
+  await until("the other device has the group", () => browser.conversation(id));
+  assert.equal(JSON.stringify(await browser.previewLink(id, url)), card);
+  const closes = Date.now() + 3_600_000;
+  await host.call("sendPoll", id, "Which?", ["soup", "rice"], { closes, thread: 2, threadOnly: true });
+  await messagesOf(host, id, 2);
+  await host.call("vote", id, 3, [1]);
+  assert.deepEqual(await host.call("voters", id, 3, 1), { users: ["cook"] });
+  await host.call("pinMessage", id, 3, true);
+  const [pinned] = await host.call<Message[]>("pinnedMessages", id);
+  assert.deepEqual([pinned?.poll?.closes, pinned?.poll?.options[1]?.mine], [closes, true]);
+  const { rows } = await take(host.start<TimelineState>("timeline", id, null, 2), (state) => !state.loading);
+  assert.deepEqual([rows.map((row) => row.message?.seq), rows[0]?.message?.replies?.count], [[2, 3], 1]);
 });
 
 test("text, bytes, dates and metadata cross unchanged", async (t) => {

@@ -36,11 +36,11 @@ export class Parley {
   private key: string | undefined;
   private readonly clients: Client[] = [];
 
-  private constructor(readonly dir: string, private readonly binary: string, readonly address: string) {}
+  private constructor(readonly dir: string, private readonly binary: string, readonly address: string, private readonly flags: string[]) {}
 
-  static async start(): Promise<Parley> {
+  static async start(...flags: string[]): Promise<Parley> {
     const dir = mkdtempSync(tmpdir() + "/parley-js-");
-    const p = new Parley(dir, build(dir), `127.0.0.1:${await freePort()}`);
+    const p = new Parley(dir, build(dir), `127.0.0.1:${await freePort()}`, flags);
     await p.run();
     return p;
   }
@@ -51,7 +51,7 @@ export class Parley {
 
   /** Starts it, and waits until it says that it is ready. */
   async run(): Promise<void> {
-    const child = spawn(this.binary, ["serve", "--dev", "--listen", this.address, "--data", this.dir + "/data"], { stdio: ["ignore", "pipe", "ignore"] });
+    const child = spawn(this.binary, ["serve", "--dev", "--listen", this.address, "--data", this.dir + "/data", ...this.flags], { stdio: ["ignore", "pipe", "ignore"] });
     this.process = child;
     const ready = new Promise<void>((resolve, reject) => {
       createInterface(child.stdout!).once("line", (line) => (line.startsWith("listening on ") ? resolve() : reject(new Error(line))));

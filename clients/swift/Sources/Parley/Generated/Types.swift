@@ -2104,8 +2104,8 @@ extension TimelineRow: WireReadable {
 
 /// A snapshot of a timeline.
 public struct TimelineState: Sendable, Hashable {
-  /// Every sequence from `from` to `to` once, oldest first, except what the options for threads leave out. At the
-  /// newest end, the drafts follow.
+  /// Every sequence from `from` to `to` once, oldest first, unless an option leaves it out. At the newest end, the
+  /// drafts follow.
   public let rows: [TimelineRow]
   public let from: Int
   /// Below `from` if no message is loaded. Pass it to `markRead`.
