@@ -50,7 +50,7 @@ test("cards with scripts, other schemes, bidirectional controls or wrong types a
   await open(page, "Cards");
   await page.getByRole("checkbox", { name: markup }).waitFor();
   for (const [text] of shownAsText) await bubble(page, text).waitFor();
-  assert.deepEqual(await page.locator(".link-host").allTextContents(), ["news.example", "news.example", "xn--pple-43d.example"]);
+  assert.deepEqual(await page.locator(".link-site").allTextContents(), ["news.example", "news.example", "xn--pple-43d.example"]);
   assert.deepEqual(await page.locator(".link-title").allTextContents(), [markup, "invoicefdp.exe"]);
   assert.equal(await page.locator(".poll").count(), 1);
   assert.doesNotMatch(await page.locator(".poll").textContent(), /\u202e/);

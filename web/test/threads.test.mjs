@@ -69,8 +69,10 @@ async function reply(page, text) {
   await panel(page).locator("li[data-seq]", { hasText: text }).waitFor();
 }
 
-async function menuOf(page, text) {
-  await bubble(page, text).click({ button: "right", position: { x: 6, y: 6 } });
+const openPollMenu = (page) => page.getByText("people voted").click({ button: "right" });
+
+async function pollMenuOf(page) {
+  await openPollMenu(page);
   await page.getByRole("menu").waitFor();
   const items = await page.getByRole("menuitem").allTextContents();
   await page.keyboard.press("Escape");
@@ -151,10 +153,11 @@ for (const { name, encrypted, question } of groups) {
     await review(ann, "votes");
     await choose(ann, "Votes", "Close");
 
-    assert.ok(!(await menuOf(bob, question)).includes("Close poll"));
-    assert.equal((await menuOf(ann, question)).includes("Close poll"), !encrypted);
-    assert.ok(!(await menuOf(cem, question)).includes("Edit"));
-    await message(cem, question, "Close poll");
+    assert.ok(!(await pollMenuOf(bob)).includes("Close poll"));
+    assert.equal((await pollMenuOf(ann)).includes("Close poll"), !encrypted);
+    assert.ok(!(await pollMenuOf(cem)).includes("Edit"));
+    await openPollMenu(cem);
+    await cem.getByRole("menuitem", { name: "Close poll" }).click();
     await choose(cem, "Close this poll?", "Close poll");
     await bob.getByText("Final results").waitFor();
     assert.ok(await option(bob, "Friday").isDisabled());
@@ -166,7 +169,7 @@ for (const { name, encrypted, question } of groups) {
       await message(ann, text, "Pin");
       await pinBar(cem, text).waitFor();
     }
-    assert.ok(!(await menuOf(bob, question)).includes("Unpin"));
+    assert.ok(!(await pollMenuOf(bob)).includes("Unpin"));
     await button(ann, "Pinned messages").click();
     await button(dialog(ann, "Pinned messages").locator("li", { hasText: "-hut" }), "Unpin").click();
     await pinBar(cem, "1 of 2").click();
@@ -222,6 +225,17 @@ for (const { name, encrypted, question } of groups) {
     for (const page of [ann, bob, cem]) await gone(page.locator(".list :is(.badge, .thread-mark)").first());
   });
 }
+
+test("a search result and a notification's address open the thread", longOnly, async () => {
+  await cem.getByLabel("Search conversations").fill("stove");
+  await cem.locator(".hit", { hasText: "Lake trip" }).click();
+  await panel(cem).locator("mark", { hasText: "Stove" }).waitFor();
+  const seq = await panel(cem).locator("li[data-seq]", { hasText: root }).getAttribute("data-seq");
+  await bob.goto(`${cem.url()}/${seq}`);
+  await panel(bob).getByText("Lake trip").waitFor();
+  await panel(bob).getByText("a lamp").waitFor();
+  await button(bob, "Close thread").click();
+});
 
 test("a device that restores a backup shows the same threads, pins and totals", longOnly, async () => {
   await menu(bob, "Encrypted backup");

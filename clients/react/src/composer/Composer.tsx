@@ -38,7 +38,8 @@ interface Props {
 export function Composer({ live, conversation: c, autoFocus, editLast, attach, record, createPoll, sent, children }: Props) {
   const { id } = c;
   const offers = useFeatures();
-  const label = useThreadRoot(id) ? t("Reply in thread") : t("Message");
+  const thread = useThreadRoot(id);
+  const label = thread ? t("Reply in thread") : t("Message");
   const { text, setText: write, send: submit, error, replyTo: answers, setReplyTo, editing, setEditing, link } = useComposer(id, { linkPreviews: offers("linkPreviews") });
   const done = () => setEditing(null);
   const [place, setPlace] = useState(0); // of the caret
@@ -135,7 +136,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
       )}
       {link && <PendingLink link={link} focusInput={() => field.current!.focus()} />}
       <textarea
-        ref={field} className="field-text" rows={1} dir="auto" placeholder={label} aria-label={editing ? t("Edit message") : label} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
+        ref={field} className="field-text" rows={1} dir="auto" placeholder={thread ? t("Reply") : label} aria-label={editing ? t("Edit message") : label} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
         aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
         onChange={(e) => { write(e.currentTarget.value); caret(); }}
         onSelect={() => { if (field.current!.selectionStart !== place) caret(); }}

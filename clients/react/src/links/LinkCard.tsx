@@ -9,7 +9,7 @@ export function LinkCard({ link }: { link: LinkPreview }) {
   return (
     <a className="link-card" href={link.url} target="_blank" rel="noopener noreferrer">
       <span className="link-text">
-        <bdi className="link-host" dir="ltr">
+        <bdi className="link-site" dir="ltr">
           {link.host}
         </bdi>
         {link.title && <bdi className="link-title">{link.title}</bdi>}

@@ -82,7 +82,8 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
   };
   const done: Act = (what, m, e) => { setAt(null); act(what, m, e); };
   const width = box.current!.parentElement!.clientWidth;
-  const gap = Math.min(at.side + 6, width - (quick ? room.quick : actionsOf(m).openThread ? room.withThread : room.tools));
+  const gap = Math.min(at.side + 6, width - (quick ? room.quick : room.tools));
+  const roomy = width - gap >= room.withThread; // otherwise a fourth button would cover the message
   // They do not scroll with the messages, and so would keep the wheel from them.
   const wheel = (e: WheelEvent) => box.current!.scrollBy({ top: e.deltaY * (e.deltaMode === globalThis.WheelEvent.DOM_DELTA_LINE ? 20 : 1), behavior: "instant" });
   return (
@@ -93,7 +94,7 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
           <>
             {actionsOf(m).react && <button tabIndex={-1} aria-label={t("React")} onPointerEnter={() => setQuick(true)} onClick={() => setQuick(true)}><Icon name="smile" /></button>}
             {actionsOf(m).reply && <button tabIndex={-1} aria-label={t("Reply")} onClick={() => done("reply", m)}><Icon name="reply" /></button>}
-            {actionsOf(m).openThread && <button tabIndex={-1} aria-label={openThreadText(m)} onClick={() => done("thread", m)}><Icon name="thread" /></button>}
+            {roomy && actionsOf(m).openThread && <button tabIndex={-1} aria-label={openThreadText(m)} onClick={() => done("thread", m)}><Icon name="thread" /></button>}
             <button tabIndex={-1} aria-label={t("Message options")} onClick={() => open(false)}><Icon name="dots" /></button>
           </>
         )}
