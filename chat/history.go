@@ -65,7 +65,7 @@ func (s *Service) History(ctx context.Context, by parley.Identity, c parley.Conv
 	if err != nil {
 		return Page{}, err
 	}
-	return s.page(ctx, by, c, &sees, want, PageMax, backward)
+	return s.page(ctx, nil, by, c, &sees, want, PageMax, backward)
 }
 
 // Latest reads the last messages of a range, so many at most, as History does.
@@ -74,7 +74,7 @@ func (s *Service) Latest(ctx context.Context, by parley.Identity, c parley.Conve
 	if err != nil {
 		return Page{}, err
 	}
-	return s.page(ctx, by, c, &sees, want, min(max(limit, 1), PageMax), true)
+	return s.page(ctx, nil, by, c, &sees, want, min(max(limit, 1), PageMax), true)
 }
 
 // HistoryWithHidden is History with what the reader has hidden from himself.
@@ -84,11 +84,22 @@ func (s *Service) HistoryWithHidden(ctx context.Context, by parley.Identity, c p
 		return Page{}, err
 	}
 	sees.hides = false
-	return s.page(ctx, by, c, &sees, want, PageMax, backward)
+	return s.page(ctx, nil, by, c, &sees, want, PageMax, backward)
 }
 
-func (s *Service) page(ctx context.Context, by parley.Identity, c parley.ConversationID, sees *sight, want parley.SeqRange, limit int, backward bool) (Page, error) {
-	page := Page{Last: sees.last, Version: sees.version}
+// HistoryInto is History for up to limit messages. It reuses the memory of items, and overwrites them from the first on.
+func (s *Service) HistoryInto(
+	ctx context.Context, items []Item, by parley.Identity, c parley.ConversationID, want parley.SeqRange, limit int, backward bool,
+) (Page, error) {
+	sees, err := s.sight(ctx, by, c)
+	if err != nil {
+		return Page{}, err
+	}
+	return s.page(ctx, items, by, c, &sees, want, min(max(limit, 1), PageMax), backward)
+}
+
+func (s *Service) page(ctx context.Context, items []Item, by parley.Identity, c parley.ConversationID, sees *sight, want parley.SeqRange, limit int, backward bool) (Page, error) {
+	page := Page{Last: sees.last, Version: sees.version, Items: items[:0]}
 	page.Range = window(want, page.Last, uint64(limit), backward)
 	o, err := s.overlay(ctx, by, c, sees, page.Range)
 	if err != nil {
@@ -163,6 +174,7 @@ func (o *overlay) fill(ctx context.Context, belongs []parley.SeqRange, page *Pag
 			}
 			n := len(page.Items)
 			page.Items = slices.Grow(page.Items, 1)[:n+1] // filled in place: a message is too large to copy
+			page.Items[n].Range, page.Items[n].Withheld = parley.SeqRange{}, 0
 			shown, ok := &page.Items[n].Message, false
 			*shown, ok = rules.MessageOf(o.c, &m)
 			if !ok {

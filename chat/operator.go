@@ -77,7 +77,7 @@ func (s *Service) InspectMessages(ctx context.Context, tenant parley.TenantID, c
 	if err != nil {
 		return Page{}, err
 	}
-	return s.page(ctx, parley.Identity{Tenant: tenant}, c, &sees, want, min(max(limit, 1), PageMax), backward)
+	return s.page(ctx, nil, parley.Identity{Tenant: tenant}, c, &sees, want, min(max(limit, 1), PageMax), backward)
 }
 
 // DeleteAny takes a message away for everyone, for the operator of its tenant: whoever wrote it,

@@ -210,17 +210,8 @@ func (o *overlay) lay(ctx context.Context, m *parley.Message) (err error) {
 
 func (o *overlay) amended(a *rules.AmendedMessage, s parley.Seq) parley.Amended {
 	out := a.Amended(o.reader)
-	if o.own == nil {
-		return out
-	}
-	o.own.AddOwn(s, &out)
-	for _, r := range o.own.Reacted {
-		if r.Seq != s {
-			continue
-		}
-		for i := range out.Reactions {
-			out.Reactions[i].Mine = out.Reactions[i].Mine || out.Reactions[i].Emoji == r.Emoji
-		}
+	if o.own != nil {
+		o.own.AddOwn(s, &out)
 	}
 	return out
 }

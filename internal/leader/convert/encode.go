@@ -120,7 +120,7 @@ func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
 	}
 }
 
-// Page returns a page of history. It shares p's memory.
+// Page returns a page of history. It shares the memory that p's items point to, but not the items themselves.
 func (e *Encoder) Page(c parley.ConversationID, p *chat.Page) *wire.Page {
 	out := &wire.Page{
 		Conversation: c[:], Last: uint64(p.Last), Version: uint64(p.Version),

@@ -31,14 +31,9 @@ func (h messages) HandleHistory(ctx context.Context, j *work.Job) (*wire.ServerM
 	if limit == 0 || limit > chat.PageMax {
 		limit = chat.PageMax
 	}
-	var page chat.Page
-	var err error
-	if q.Backward {
-		page, err = h.service.Latest(ctx, who, c, want, int(limit))
-	} else {
-		want.To = min(want.To, want.From+limit-1)
-		page, err = h.service.History(ctx, who, c, want, false)
-	}
+	items := itemsPool.Get().(*pageItems)
+	defer items.release()
+	page, err := h.service.HistoryInto(ctx, items[:], who, c, want, int(limit), q.Backward)
 	if err != nil {
 		return nil, err
 	}
