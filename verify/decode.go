@@ -404,7 +404,7 @@ func (f *fields) amendment(kind uint8) any {
 		return &Timer{f.conv(), f.user(), uint32(f.num(4))}
 	case 30:
 		return f.expire()
-	case 87, 88, 89, 90, 91, 95, 96, 97, 98, 99:
+	case 87, 88, 89, 90, 91, 95, 96, 97, 98, 99, 100:
 		return f.rules6Body(kind)
 	}
 	return f.rulesBody(kind)

@@ -149,7 +149,9 @@ func (f *folder) checkPurges() {
 			}
 		}
 		for s := range min(d.deletion.floor, d.stored) {
-			f.excuse(threadID(id, s+1))
+			if x := f.excuse(threadID(id, s+1)); x != nil && s+1 < next && !slices.Equal(x.row, []byte{isThread, 0, 0}) {
+				f.report.flaw("%v: deleted message %d still has a thread", id, s+1)
+			}
 		}
 		if d.kind == parley.Direct {
 			continue

@@ -211,6 +211,8 @@ func (f *fields) rules6Body(kind uint8) any {
 		return &markThread{f.conv(), f.user(), parley.Seq(f.num(8)), parley.Seq(f.num(8))}
 	case 99:
 		return &followThread{f.target(), f.flag()}
+	case 100:
+		return &purgeThread{f.conv(), f.user(), parley.Seq(f.num(8))}
 	}
 	return f.revise()
 }

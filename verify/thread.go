@@ -44,6 +44,11 @@ type (
 		Target
 		on bool
 	}
+	purgeThread struct {
+		conversation parley.ConversationID
+		user         parley.UserID
+		root         parley.Seq
+	}
 )
 
 func (f *fields) replyFields(kind uint64) replyFields {
@@ -227,6 +232,16 @@ func (b *followThread) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	conv.markRoot(b.Seq)
 	if !b.on {
 		delete(who.unreadReplies, b.Seq)
+	}
+	return 0, parley.OK
+}
+
+func (b *purgeThread) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	switch d, exists := m.deletionOf(c.Tenant, b.conversation); {
+	case !m.allows(c, rules6):
+		return 0, parley.Unsupported
+	case !exists || !b.user.IsZero() || b.root == 0 || b.root > d.floor:
+		return 0, parley.BadRequest
 	}
 	return 0, parley.OK
 }

@@ -201,6 +201,8 @@ func (*Machine) RowStays(row []byte) []byte {
 	switch row[0] {
 	case rowAmendments:
 		return row[:1]
+	case rowThread:
+		return newThread(nil)
 	case rowFollower:
 		if f, err := DecodeFollower(row); err == nil {
 			f.Reacted, f.Annotated = nil, nil

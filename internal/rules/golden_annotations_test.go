@@ -57,6 +57,7 @@ func goldenThreads() map[string][]byte {
 		"command mark":          AppendMark(nil, Mark{Conversation: goldenRoom, User: goldenAnn, Read: 7, Scope: parley.ReadAll}),
 		"command mark-thread":   AppendMarkThread(nil, goldenRoom, goldenAnn, 2, 7),
 		"command follow-thread": AppendFollowThread(nil, &goldenTarget, true),
+		"command purge-thread":  AppendPurgeThread(nil, goldenRoom, 2),
 		"companion thread":      newThread(followers, ThreadReply{7, goldenBob, goldenEnd, true}.encode()),
 		"row unread":            appendUnreadEntry(row, goldenAnn, parley.UnreadThread{Root: 2, First: 7, Newest: 9, Count: 2}),
 	}

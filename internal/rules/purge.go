@@ -143,6 +143,29 @@ func (m *Machine) purgeFollower(tx *engine.Tx, c *engine.Command, d Decoder) eng
 	return engine.Result{}
 }
 
+// AppendPurgeThread appends the body of a purge-thread command. It begins like the other commands of a thread, without a user.
+func AppendPurgeThread(b []byte, c parley.ConversationID, root parley.Seq) []byte {
+	return AppendU64(AppendActor(b, c, parley.UserID{}), uint64(root))
+}
+
+// purgeThread erases the followers and the replies of a thread whose root was deleted with its conversation.
+func (*Machine) purgeThread(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
+	id, user, root := d.Conversation(), d.User(), parley.Seq(d.U64())
+	if !d.Whole() || !user.IsZero() || root == 0 {
+		return refuse(parley.BadRequest)
+	}
+	if row, ok := StoredRow(tx.Conversation(id), c.Tenant); !ok || root > row.Floor() {
+		return refuse(parley.BadRequest)
+	}
+	at := tx.Conversation(ThreadOf(id, root))
+	if at == nil {
+		return engine.Result{Repeat: true}
+	}
+	newThread(nil).store(tx, id, root)
+	tx.EraseRow(at)
+	return engine.Result{}
+}
+
 // KeptHandshake returns the entry of a group log that a purge does not erase, or 0. A direct
 // conversation keeps its newest handshake, from which devices join when it starts again.
 func KeptHandshake(c parley.ConversationID, r *Roster) parley.Seq {

@@ -101,8 +101,9 @@ const (
 	KindEncryptedAnnotate uint8 = 96 // sets one that is an entry of the group log
 	KindUnannotate        uint8 = 97 // removes an erased user's annotations
 
-	KindMarkThread   uint8 = 98 // a member has read replies of a thread
-	KindFollowThread uint8 = 99 // a member follows a thread, or stops
+	KindMarkThread   uint8 = 98  // a member has read replies of a thread
+	KindFollowThread uint8 = 99  // a member follows a thread, or stops
+	KindPurgeThread  uint8 = 100 // erases a thread of a deleted conversation
 )
 
 // systemHeaderSize is what remains of an erased system message with a text: its conversation and its actor.
@@ -235,6 +236,7 @@ func init() {
 
 		KindMarkThread:   {name: "mark-thread", since: Version6, load: loadRow | loadThread, apply: (*Machine).markThread},
 		KindFollowThread: {name: "follow-thread", since: Version6, load: loadRow | loadThread, apply: (*Machine).followThread},
+		KindPurgeThread:  {name: "purge-thread", since: Version6, load: loadRow | loadThread, apply: (*Machine).purgeThread},
 	}
 }
 

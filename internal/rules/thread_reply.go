@@ -212,7 +212,7 @@ func rootOf(c *engine.Command) (root parley.Seq) {
 		_, root = d.Target(), d.root()
 	case KindExpire:
 		root = d.expiry().Thread
-	case KindMarkThread, KindFollowThread:
+	case KindMarkThread, KindFollowThread, KindPurgeThread:
 		_, _, root = d.Conversation(), d.User(), parley.Seq(d.U64())
 	}
 	return root

@@ -117,6 +117,21 @@ func TestQuietReplyAndBlockLeaveNothingUnread(t *testing.T) {
 	same(t, r.row().HasThreads(), false)
 }
 
+func TestPurgeEmptiesOnlyADeletedThread(t *testing.T) {
+	r := newRig(t, parley.Group)
+	root := r.send(ann)
+	r.expect(parley.OK, r.reply(bob, root))
+	before, purge := r.thread(root), AppendPurgeThread(nil, r.id, root)
+	r.expect(parley.BadRequest, r.try(KindPurgeThread, purge))
+	r.do(KindDeleteConversation, AppendDeletion(nil, r.id, r.row().Created()))
+	same(t, r.engine.Checkpoint(t.Context()), nil)
+	r.do(KindPurgeThread, purge)
+	same(t, r.try(KindPurgeThread, AppendPurgeThread(nil, r.id, root+1)).Repeat, true)
+	r.crash()
+	same(t, r.thread(root), newThread(nil))
+	same(t, Thread((&Machine{}).RowStays(before)), newThread(nil))
+}
+
 func TestOldestUnreadThreadGivesWay(t *testing.T) {
 	r := newRig(t, parley.Group)
 	var roots []parley.Seq

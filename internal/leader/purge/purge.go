@@ -1,4 +1,4 @@
-// Package purge erases what deleted conversations leave behind: messages, attachments, followers
+// Package purge erases what deleted conversations leave behind: messages, attachments, threads, followers
 // and the copies in reports.
 //
 // The log holds the list of unfinished purges and the position of each, and every step can be
@@ -135,6 +135,9 @@ func (p *Purger) step(ctx context.Context, j *job) error {
 	if err := p.eraseFiles(ctx, j, j.Conversation, r); err != nil {
 		return err
 	}
+	if err := p.eraseThreads(ctx, j, r); err != nil {
+		return err
+	}
 	var cmds []engine.Command
 	for j.Next <= r.To {
 		to := min(r.To, j.Next/rules.AmendedTogether*rules.AmendedTogether+rules.AmendedTogether-1)
@@ -160,6 +163,23 @@ func (p *Purger) removeFollowers(ctx context.Context, j *job) error {
 		}
 	}
 	return err
+}
+
+// eraseThreads empties the threads whose roots are in a range. It tries every sequence, because an expired
+// root has no mark. The segments' filters answer for most of them.
+func (p *Purger) eraseThreads(ctx context.Context, j *job, r parley.SeqRange) error {
+	var cmds []engine.Command
+	for root := r.From; root <= r.To; root++ {
+		err := p.Service.Engine().Look(ctx, j.partition, rules.ThreadOf(j.Conversation, root), func(_ *engine.View, at *engine.Conversation) {
+			if at != nil {
+				cmds = append(cmds, j.command(rules.KindPurgeThread, rules.AppendPurgeThread(nil, j.Conversation, root)))
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return p.append(ctx, cmds)
 }
 
 // eraseFiles deletes the files of some messages of a conversation, or of some entries of its group log.

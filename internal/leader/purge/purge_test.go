@@ -154,6 +154,9 @@ func (w *world) send(r *room, u chat.Login) {
 	} else if w.rng.IntN(30) == 0 {
 		d.Streaming, d.Body = true, nil
 	}
+	if r.last > 0 && w.rng.IntN(6) == 0 {
+		d.Thread, d.ThreadOnly = r.last, w.rng.IntN(2) == 0
+	}
 	receipt, err := w.s.Send(w.Context(), u.Identity, d)
 	if w.try(err); err != nil {
 		return
@@ -200,6 +203,9 @@ func (w *world) act(r *room) {
 		} else {
 			w.try(s.SetRole(ctx, owner, r.id, other, parley.RoleMember+parley.Role(w.rng.IntN(2))))
 		}
+	case 15:
+		w.try(s.FollowThread(ctx, u.Identity, r.id, seq, true))
+		w.try(s.PinMessage(ctx, owner, r.id, seq, true))
 	default:
 		for range 1 + w.rng.IntN(3)*w.rng.IntN(12) {
 			w.send(r, w.users[w.rng.IntN(2)])
