@@ -43,6 +43,27 @@ func TestUnreadEntriesOfAConversationAreLimited(t *testing.T) {
 	same(t, r.row().unreadCount(), UnreadEntriesMax-own)
 }
 
+func TestUnreadEntriesLeaveTheSpaceForJoinsAndMentions(t *testing.T) {
+	r := newRig(t, parley.Group)
+	settings := DefaultSettings
+	settings.GroupMax = PlacesMax
+	r.do(KindSettings, settings.AppendBody(nil))
+	for i := range 25 {
+		var users []parley.UserID
+		for k := range 256 {
+			users = append(users, parley.UserID{0xff, byte(i), byte(k)})
+		}
+		r.do(KindAdd, AppendAdd(nil, r.id, ann, users))
+	}
+	for range 4 {
+		r.expect(parley.OK, r.trySend(ann, parley.Extras{Thread: r.send(ann), ThreadOnly: true, MentionsEveryone: true}))
+	}
+	same(t, len(r.row()) > growMax, true)
+	r.expect(parley.OK, r.trySend(ann, parley.Extras{Mentions: []parley.UserID{bob}}))
+	same(t, r.row().Member(bob).Mentions(), 5)
+	r.rejoin(cat)
+}
+
 func TestVotesLeaveTheSpaceForEdits(t *testing.T) {
 	r := newRig(t, parley.Group)
 	users, poll := r.fill(), r.send(ann)

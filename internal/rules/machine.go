@@ -307,7 +307,7 @@ func mention(tx *engine.Tx, at *engine.Conversation, from parley.UserID, seq par
 	for i, u := range whom {
 		who := row.Member(u)
 		if who.None() || u == from || who.Read() >= seq || who.Flag(FlagBlocks) ||
-			who.Mentions() == MentionsMax || len(row) > growMax || slices.Contains(whom[:i], u) {
+			who.Mentions() == MentionsMax || row.limitedSize() > growMax || slices.Contains(whom[:i], u) {
 			continue
 		}
 		who = who.in(tx.Resize(at, len(row)+mentionSize))

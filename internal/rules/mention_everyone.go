@@ -8,7 +8,7 @@ import (
 // noteMentions records whom a new message mentions, and returns the row.
 func noteMentions(tx *engine.Tx, at *engine.Conversation, from parley.UserID, seq parley.Seq, x *parley.Extras) Conversation {
 	row := Conversation(tx.Alter(at))
-	if !x.MentionsEveryone || len(row)+row.Present()*mentionSize > growMax {
+	if !x.MentionsEveryone || row.limitedSize()+row.Present()*mentionSize > growMax {
 		return mention(tx, at, from, seq, x.Mentions)
 	}
 	// One pass builds the new row. An insertion for each member would move the row's bytes as often.

@@ -446,9 +446,12 @@ const growMax = 1 << 20
 const _ = uint(engine.RowMax - growMax - PlacesMax*(engine.StreamsMax*engine.StreamSize+4) -
 	rowFieldsMax - groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize - UnreadEntriesMax*unreadEntrySize)
 
+// limitedSize is the size that growMax limits. Unread threads have their own limit, so they prevent no join or mention.
+func (c Conversation) limitedSize() int { return len(c) - len(c.unreadEntries()) }
+
 // mayGrow reports whether there is room for newcomers, so many of whom need a place.
 func (c Conversation) mayGrow(newcomers, places int) bool {
-	return c.Members()+places <= PlacesMax && len(c)+places*memberSize+newcomers*IntervalSize <= growMax
+	return c.Members()+places <= PlacesMax && c.limitedSize()+places*memberSize+newcomers*IntervalSize <= growMax
 }
 
 // newConversation is the row of a conversation without members.
