@@ -102,4 +102,8 @@ func TestPinChangesNothingForABlocker(t *testing.T) {
 	same(t, r.pins(bob), nil)
 	r.block(bob, false)
 	same(t, r.pins(bob), []parley.Seq{seq})
+
+	// An earlier pin stays on its message, because the end of a block would not bring it back to a device.
+	r.block(bob, true)
+	same(t, len(seen().Annotations), 1)
 }

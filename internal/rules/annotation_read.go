@@ -105,7 +105,6 @@ func (a *AmendedMessage) Until(until parley.Version, reader, author parley.UserI
 	seen.annotations = nil
 	for _, s := range a.annotations {
 		switch t := annotationTypes[s.typ]; {
-		case t.listed > 0: // see Member.Listed
 		case s.version <= until:
 			seen.annotations = append(seen.annotations, s)
 		case blocker && t.personal && s.find(reader) >= 0:
