@@ -71,7 +71,11 @@ func (p *play) backendActs() error {
 	d := newDevice(backend, 0)
 	c := p.somewhere(d)
 	var q *wire.Request
-	switch p.rng.IntN(18) {
+	switch p.rng.IntN(21) {
+	case 18, 19:
+		q = p.aPin(d)
+	case 20:
+		q = p.aClose(d)
 	case 12, 13, 14:
 		return p.backendNotifies(c)
 	case 15:

@@ -26,7 +26,8 @@ func (p *play) card(n int) string {
 
 func (w *world) cardFaults(card string, kind wire.Kind, body string) (no reasons) {
 	if card != "" {
-		no.when(!strings.Contains(card, ".") || body == "", parley.BadCard)
+		poll := pollOf(card)
+		no.when(poll == nil && !strings.Contains(card, ".") || poll != nil && len(poll.Options) > 12 || body == "", parley.BadCard)
 		no.when(len(card)+len(body) > w.limits.BodyMax, parley.TooLarge)
 		no.when(kind == wire.Kind_KIND_CIPHERTEXT, parley.Encrypted)
 	}
@@ -66,6 +67,7 @@ func (x *message) edited(q *wire.Edit) (body, card string, repeat bool) {
 func (w *world) revise(by string, x *message, q *wire.Edit, no reasons) reasons {
 	body, card, repeat := x.edited(q)
 	no = append(no, w.cardFaults(card, x.kind, body)...)
+	no.when(pollOf(x.card) != nil, parley.NotAllowed)
 	if len(no) > 0 || repeat {
 		return no
 	}

@@ -70,8 +70,11 @@ func serveCluster(ctx context.Context, c node.Config, l *layout) (err error) {
 
 // awaitCluster waits until the cluster serves, and creates the backend's API key at the first start.
 func (s *instance) awaitCluster() (err error) {
-	ctx := context.Background()
-	if err := s.cluster.AwaitShards(ctx, s.layout.Shards); err != nil {
+	ctx, shards := context.Background(), s.layout.Shards
+	if s.split {
+		shards *= 2
+	}
+	if err := s.cluster.AwaitShards(ctx, shards); err != nil {
 		s.Kill()
 		return fmt.Errorf("%w\n%s", err, &s.Log)
 	}
@@ -80,6 +83,22 @@ func (s *instance) awaitCluster() (err error) {
 	}
 	s.key, err = node.NewClusterAPIKeyClient(s.cluster.Client.Shard(0).Dial).Create(ctx, "backend", parley.DefaultTenant, auth.Scopes...)
 	return err
+}
+
+// playAfterSplits restarts a cluster whose shards were split, and has each user go on replying, voting and pinning.
+func (p *play) playAfterSplits() error {
+	p.server.split = true
+	if err := p.server.awaitCluster(); err != nil {
+		return err
+	}
+	e := &episode{play: p, err: p.crash(nil)}
+	for _, d := range p.present() {
+		e.do(d, p.aThreadReply(d))
+		e.do(d, p.aVote(d))
+		e.do(d, p.aPin(d))
+	}
+	e.then(func() error { return p.check(true) })
+	return e.err
 }
 
 // data returns a data directory that has the development key.

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,7 +30,7 @@ type controls struct {
 
 // permissions has their names, by number.
 var permissions = strings.Fields(`read send attach react edit delete mention_everyone add_members invite describe set_metadata
-	set_timer leave delete_any remove_members set_roles set_policy freeze silence set_slow_mode set_permissions`)
+	set_timer leave delete_any remove_members set_roles set_policy freeze silence set_slow_mode set_permissions pin`)
 
 const lastOverridable = int(wire.Permission_PERMISSION_LEAVE)
 
@@ -38,7 +39,7 @@ func among(name, names string) bool { return slices.Contains(strings.Fields(name
 // defaultRole is the least role for a permission without an override.
 func (c *conversation) defaultRole(to string) wire.Role {
 	switch {
-	case among(to, "read react"), c.isDirect() && among(to, "send attach edit delete set_timer"):
+	case among(to, "read react"), c.isDirect() && among(to, "send attach edit delete set_timer pin"):
 		return wire.Role_ROLE_MEMBER
 	case c.isDirect(), c.isChannel() && among(to, "mention_everyone set_policy"):
 		return roleNobody
@@ -46,7 +47,7 @@ func (c *conversation) defaultRole(to string) wire.Role {
 		return wire.Role_ROLE_OWNER
 	case to == "leave", !c.isChannel() && (among(to, "attach edit delete") || to == "send" && !c.policy.GetAdminsSend()),
 		c.policy.GetMembersAdd() && among(to, "add_members invite"),
-		c.policy.GetMembersEdit() && among(to, "describe set_metadata set_timer"):
+		c.policy.GetMembersEdit() && among(to, "describe set_metadata set_timer pin"):
 		return wire.Role_ROLE_MEMBER
 	}
 	return wire.Role_ROLE_ADMIN
@@ -56,6 +57,9 @@ func (c *conversation) defaultRole(to string) wire.Role {
 func (c *conversation) allows(m *member, to string) bool {
 	if least, set := c.overrides[to]; set {
 		return m.role >= least
+	}
+	if to == "pin" && !c.isDirect() {
+		return c.allows(m, "describe")
 	}
 	return m.role >= c.defaultRole(to)
 }
@@ -71,7 +75,7 @@ func (c *conversation) againstIf(silenced bool, by, to string) (no reasons) {
 		return nil
 	}
 	if !among(to, "read leave delete_any") {
-		no.when(c.frozenByBackend || c.frozen && among(to, "send attach react edit delete mention_everyone"), parley.Frozen)
+		no.when(c.frozenByBackend || c.frozen && among(to, "send attach react edit delete mention_everyone pin"), parley.Frozen)
 		no.when(silenced, parley.Silenced)
 	}
 	no.when(c.locked && among(to, "set_policy set_slow_mode set_permissions"), parley.NotAllowed)
@@ -173,7 +177,7 @@ func (w *world) control(by string, q *wire.Control) reasons {
 	}
 	o, no := q.Permissions[0], c.controlledBy(by, "set_permissions")
 	to, least := permissions[o.Permission], leastOf(o)
-	no.when(int(o.Permission) > lastOverridable, parley.BadRequest)
+	no.when(int(o.Permission) > lastOverridable && to != "pin", parley.BadRequest)
 	no.when((c.isDirect() || c.isChannel()) && least != wire.Role_ROLE_NONE && least < c.defaultRole(to), parley.BadRequest)
 	if len(no) == 0 {
 		c.overrides = put(c.overrides, to, least)
@@ -221,7 +225,7 @@ func (p *play) controlling(c *conversation, name string) *wire.Request {
 		until := []int64{0, soon, soon, farFuture}[p.rng.IntN(4)]
 		return &wire.Request{Silence: &wire.Silence{Conversation: c.id, User: name, Until: until}}
 	}
-	o := override(1+p.rng.IntN(lastOverridable+1), wire.Role(p.rng.IntN(5)))
+	o := override(cmp.Or(p.rng.IntN(lastOverridable+2), int(wire.Permission_PERMISSION_PIN)), wire.Role(p.rng.IntN(5)))
 	return &wire.Request{Control: &wire.Control{Conversation: c.id, Permissions: []*wire.Override{o}}}
 }
 

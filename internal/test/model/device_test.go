@@ -262,6 +262,9 @@ func (d *device) take(m *wire.ServerMessage) error {
 		return d.message(m.Message)
 	case m.Amendment != nil:
 		if h := d.shows[string(m.Amendment.Conversation)]; h != nil {
+			if err := h.checkAnonymous(m.Amendment); err != nil {
+				return err
+			}
 			h.amend(m.Amendment, d.user)
 		}
 	case m.Marks != nil:
@@ -288,7 +291,7 @@ func (d *device) answered(q *wire.Request, got *wire.ServerMessage) error {
 	case q.Acknowledge != nil: // where one mark was refused, the others hold
 		for _, m := range q.Acknowledge.Marks {
 			h := d.shows[string(m.Conversation)]
-			if h == nil {
+			if h == nil || m.Thread != 0 {
 				continue
 			}
 			h.read = max(h.read, min(m.Read, h.state.Last))
@@ -312,6 +315,9 @@ func (d *device) expired(m *wire.Expired) error {
 	}
 	unread := false
 	for _, r := range m.Ranges {
+		for seq := r.From; seq <= r.To; seq++ {
+			h.dropPin(seq)
+		}
 		h.lose(r)
 		unread = unread || r.To > h.state.Read
 	}
@@ -491,6 +497,7 @@ func (d *device) sent(q *wire.Send, s *wire.Sent) error {
 	m := &wire.Message{Conversation: q.Conversation, Seq: s.Seq, Version: s.Version, From: d.user, Kind: q.Kind, At: s.At, Text: q.Text, Data: q.Data,
 		ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media, Metadata: q.Metadata}
 	m.Card, m.MentionsEveryone, m.Markdown = q.Card, q.MentionsEveryone, q.Markdown
+	m.Thread, m.ThreadOnly = q.Thread, q.ThreadOnly
 	return d.message(m)
 }
 
@@ -504,7 +511,10 @@ func (h *held) next(i *wire.Item, self string) {
 	}
 	if m == nil || seq <= s.Last {
 		if m != nil && m.Ordinal == 0 && m.Kind != wire.Kind_KIND_SYSTEM {
-			m.Ordinal = h.ordinal(seq-1) + 1
+			m.Ordinal = h.ordinal(seq - 1)
+			if !m.ThreadOnly {
+				m.Ordinal++
+			}
 		}
 		return
 	}
@@ -513,9 +523,12 @@ func (h *held) next(i *wire.Item, self string) {
 		h.hear(m.Event)
 		return
 	}
-	s.Ordinal++
+	if !m.ThreadOnly {
+		s.Ordinal++
+	}
 	m.Ordinal = s.Ordinal // a receipt does not say it
 	switch {
+	case m.ThreadOnly && (m.From == self || m.Deleted):
 	case m.From == self:
 		s.Own++
 	case m.Deleted: // before it came
@@ -540,6 +553,10 @@ func (h *held) hear(e *wire.Event) {
 	switch e.GetType() {
 	case wire.EventType_EVENT_RENAMED:
 		h.state.Title = e.Title
+	case wire.EventType_EVENT_PINNED:
+		h.state.Pins = slices.Insert(without(h.state.Pins, e.Seq), 0, e.Seq)
+	case wire.EventType_EVENT_UNPINNED:
+		h.state.Pins = without(h.state.Pins, e.Seq)
 	case wire.EventType_EVENT_TIMER:
 		h.state.Timer = e.Timer
 	case wire.EventType_EVENT_POLICY:
@@ -564,7 +581,9 @@ func (h *held) amend(a *wire.Amendment, self string) {
 	m := h.items[a.Seq-1].Message
 	s := h.state
 	if a.Deleted && !m.Deleted && a.Version > s.Amended && m.From != self && a.Seq > s.Read && !s.Blocked {
-		s.Gone++
+		if !m.ThreadOnly {
+			s.Gone++
+		}
 		if mentions(m, self) {
 			s.Mentions--
 		}
@@ -574,8 +593,11 @@ func (h *held) amend(a *wire.Amendment, self string) {
 		m.Text, m.Data, m.Card, m.Failed = a.Body.Text, a.Body.Data, a.Body.Card, a.Body.Failed
 	}
 	if a.Deleted {
-		*m = wire.Message{Seq: m.Seq, Ordinal: m.Ordinal, From: m.From, Kind: m.Kind, Amended: a.Version, Deleted: true}
+		*m = wire.Message{Seq: m.Seq, Ordinal: m.Ordinal, From: m.From, Kind: m.Kind, Amended: a.Version, Deleted: true,
+			Thread: m.Thread, ThreadOnly: m.ThreadOnly}
+		h.dropPin(m.Seq)
 	}
+	takeAnnotations(m, a)
 	m.Reactions = a.Reactions
 	for _, r := range m.Reactions {
 		r.Mine = slices.Contains(r.Users, self)
@@ -606,6 +628,7 @@ func (h *held) acknowledged(read uint64, self string) {
 	for _, i := range h.items[read:] {
 		switch m := i.Message; {
 		case m == nil || m.Kind == wire.Kind_KIND_SYSTEM:
+		case m.ThreadOnly && (m.From == self || m.Deleted):
 		case m.From == self:
 			s.OwnAtRead--
 		case m.Deleted:

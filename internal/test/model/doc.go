@@ -12,6 +12,7 @@
 // device is told, must be what the model shows.
 //
 // controls_test.go has freezes, silences and permissions, and cards_test.go cards and notices.
+// annotations_test.go has pins and polls, and threads_test.go threads.
 //
 // At the end the backend deletes groups and channels (deletion_test.go).
 //

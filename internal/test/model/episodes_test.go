@@ -12,7 +12,7 @@ type episode struct {
 
 var episodes = []func(*episode){
 	(*episode).abandon, (*episode).rejoin, (*episode).blockPeer, (*episode).blockStranger, (*episode).banMember, (*episode).eraseMember,
-	(*episode).restrict, (*episode).restrict,
+	(*episode).restrict, (*episode).restrict, (*episode).discuss, (*episode).discuss, (*episode).discuss,
 }
 
 // twoUsers returns connected devices of two users, or nil if it drew the same user twice.

@@ -60,6 +60,7 @@ func (w *world) handOver(c *conversation, name, heir string) error {
 func (c *conversation) deleteAllBy(name string) {
 	for _, x := range c.messages {
 		x.deleted = x.deleted || x.counts() && x.from == name
+		c.vote(name, x, 0)
 		if x.reactions[name] != "" {
 			delete(x.reactions, name)
 			x.changes++
@@ -78,6 +79,10 @@ func (c *conversation) renameUser(from, to string) {
 	for _, x := range c.messages {
 		x.from, x.mentions = rename(x.from), mapped(x.mentions, rename)
 		renameKey(x.reactions, from, to)
+		renameKey(x.votes, from, to)
+		renameKey(x.follows, from, to)
+		renameKey(x.unreadBy, from, to)
+		renameKey(x.markedBy, from, to)
 		if x.event != nil {
 			x.event.Users = mapped(x.event.Users, rename)
 		}
@@ -116,10 +121,17 @@ func replaceUsers(m proto.Message, f func(string) string) {
 		x.User = f(x.User)
 	case *wire.InviteCode:
 		x.By = f(x.By)
+	case *wire.ThreadSummary:
+		x.Authors = mapped(x.Authors, f)
+	case *wire.Voters:
+		x.Users = mapped(x.Users, f)
 	case *wire.Message:
 		x.From, x.Mentions = f(x.From), mapped(x.Mentions, f)
 		for _, r := range x.Reactions {
 			r.Users = mapped(r.Users, f)
+		}
+		for _, t := range annotationOf(x.Annotations, typeVote).GetTallies() {
+			t.Users = mapped(t.Users, f)
 		}
 		if x.Event != nil {
 			x.Event.Users = mapped(x.Event.Users, f)

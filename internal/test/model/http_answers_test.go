@@ -26,6 +26,9 @@ type conversationJSON struct {
 	Policy                        *wire.Policy
 	Metadata                      json.RawMessage
 
+	Pins    []uint64                                    `json:"pinned_messages"`
+	Threads []struct{ Root, First, Last, Count uint64 } `json:"unread_threads"`
+
 	controlsJSON
 }
 
@@ -45,6 +48,7 @@ type messageJSON struct {
 		Users             []string
 		Policy            *wire.Policy
 		Timer             uint32
+		Seq               uint64
 		ByOperator        bool `json:"by_operator"`
 	}
 	ReplyTo   uint64 `json:"reply_to"`
@@ -60,6 +64,10 @@ type messageJSON struct {
 	Notice, Silent   bool
 	Markdown, Failed bool
 	MentionsEveryone bool `json:"mentions_everyone"`
+	Thread           uint64
+	ThreadOnly       bool `json:"thread_only"`
+
+	annotationsJSON
 }
 
 type pageJSON struct {
@@ -168,6 +176,10 @@ func (c *conversationJSON) wire() *wire.State {
 		Mentions: c.Mentions, Members: c.Members, Archived: c.Archived, Pinned: c.Pinned, Blocked: c.Blocked,
 		MarkedUnread: c.MarkedUnread, Policy: c.Policy, Timer: c.Timer, Metadata: string(c.Metadata)}
 	c.complete(s)
+	s.Pins = c.Pins
+	for _, t := range c.Threads {
+		s.Threads = append(s.Threads, &wire.UnreadThread{Root: t.Root, First: t.First, Last: t.Last, Unread: uint32(t.Count)})
+	}
 	if !c.MutedUntil.IsZero() {
 		s.MutedUntil = c.MutedUntil.UnixMicro()
 	}
@@ -194,13 +206,14 @@ func (m *memberJSON) wire() *wire.Member {
 
 // events are the names of system messages.
 var events = []string{"", "created", "added", "removed", "left", "role", "renamed", "described", "policy", "joined", "timer",
-	"encrypted", "encryption_reset", "frozen", "unfrozen"}
+	"encrypted", "encryption_reset", "frozen", "unfrozen", "pinned", "unpinned"}
 
 func (m *messageJSON) wire() *wire.Message {
 	w := &wire.Message{Seq: m.Seq, From: m.From, Kind: wire.Kind(slices.Index(kinds, cmp.Or(m.Kind, "text"))), Text: m.Text, Data: m.Data,
 		ReplyTo: m.ReplyTo, Forwarded: m.Forwarded, Mentions: m.Mentions, Deleted: m.Deleted, Reactions: m.Reactions, Metadata: string(m.Metadata)}
 	w.Card, w.Notice, w.Silent, w.MentionsEveryone = string(m.Card), m.Notice, m.Silent, m.MentionsEveryone
 	w.Markdown, w.Failed = m.Markdown, m.Failed
+	w.Thread, w.ThreadOnly, w.Annotations = m.Thread, m.ThreadOnly, m.annotations()
 	for _, f := range m.Media {
 		w.Media = append(w.Media, idOf(f))
 	}
@@ -209,6 +222,7 @@ func (m *messageJSON) wire() *wire.Message {
 	}
 	if e := m.Event; e != nil {
 		w.Event = &wire.Event{Type: wire.EventType(slices.Index(events, e.Type)), Title: e.Title, Role: roleOf(e.Role), Users: e.Users, Policy: e.Policy, Timer: e.Timer, ByOperator: e.ByOperator}
+		w.Event.Seq = e.Seq
 	}
 	return w
 }

@@ -200,8 +200,11 @@ func callForMessages(q *wire.Request) *call {
 	case q.Report != nil:
 		return &call{method: "POST", path: in(q.Report.Conversation, "/reports"), body: object{"messages": q.Report.Seqs, "reason": q.Report.Reason}}
 	case q.Acknowledge != nil && len(q.Acknowledge.Marks) == 1:
-		m := q.Acknowledge.Marks[0]
-		return &call{method: "PUT", path: in(m.Conversation, "/marks"), body: object{"delivered": m.Delivered, "read": m.Read}}
+		return markCall(q.Acknowledge.Marks[0])
+	case q.Annotate != nil:
+		return annotateCall(q.Annotate)
+	case q.FollowThread != nil:
+		return putOrDelete(!q.FollowThread.Off, in(q.FollowThread.Conversation, "/messages/%d/follow", q.FollowThread.Root))
 	case q.History != nil && q.History.To == 0 && !q.History.Backward && q.History.Limit > 0:
 		return &call{method: "GET", path: in(q.History.Conversation, "/messages?after=%d&limit=%d", q.History.From-1, q.History.Limit)}
 	case q.History != nil && q.History.To > 0 && q.History.From == 1 && q.History.Backward && q.History.Limit > 0:
@@ -254,6 +257,7 @@ func sendCall(q *wire.Send) *call {
 		media = append(media, id(m))
 	}
 	body["media"], body["mentions_everyone"], body["markdown"] = media, q.MentionsEveryone, q.Markdown
+	body["thread"], body["thread_only"] = q.Thread, q.ThreadOnly
 	if q.Card != "" {
 		body.withCard(&q.Card)
 	}

@@ -32,7 +32,8 @@ func (c *conversation) enter(name string, role wire.Role) {
 // message that was changed since as it was at first, or that it was deleted.
 func (c *conversation) leave(name string) {
 	m := c.members[name]
-	m.role = wire.Role_ROLE_NONE
+	m.role, m.annotated = wire.Role_ROLE_NONE, c.annotated
+	c.readThreads(name, open)
 	m.mine[len(m.mine)-1].to, m.then = c.last(), []int{}
 	for _, x := range c.messages {
 		m.then = append(m.then, x.changes)
@@ -431,7 +432,8 @@ func (w *world) block(by string, q *wire.Block, got *wire.ServerMessage) *wire.S
 	case !q.Off && !blocked:
 		w.users[by].blocks[q.User] = true
 		m.mine[len(m.mine)-1].to = c.last()
-		m.markedUnread = false
+		m.markedUnread, m.annotated = false, c.annotated
+		c.readThreads(by, open)
 	case q.Off && blocked:
 		delete(w.users[by].blocks, q.User)
 		m.read, m.delivered, c.untold = c.last(), c.last(), true

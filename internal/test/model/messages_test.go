@@ -29,6 +29,9 @@ type message struct {
 	revised                  bool // it was edited, if only in its card
 	notice, silent, everyone bool
 	markdown, failed         bool
+
+	annotations
+	threading
 }
 
 // sent is what became of a number of an outbox.
@@ -53,6 +56,7 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 	no := w.flaws(q)
 	c, m := w.place(by, q.Conversation)
 	if m == nil {
+		no.when(q.Thread != 0 && parley.ConversationID(q.Conversation).IsChannel(), parley.BadRequest)
 		return w.answer(append(no, parley.NotMember))
 	}
 	no.when(q.ReplyTo > c.last(), parley.BadRequest)
@@ -63,6 +67,9 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 	}
 	if q.MentionsEveryone {
 		no = append(no, c.against(by, "mention_everyone")...)
+	}
+	if q.Thread != 0 {
+		no = append(no, c.rootFaults(m, q.Thread)...)
 	}
 	what := describeSend(q)
 	if q.Stream == 0 {
@@ -86,6 +93,9 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 	}
 	w.takePart(c, by)
 	w.say(c, x)
+	if q.Thread != 0 {
+		w.addReply(c, x, q)
+	}
 	s := sent{seq: c.last(), what: what}
 	if q.Stream == 0 {
 		m.keys[q.Number] = s
@@ -107,6 +117,7 @@ func (w *world) receipt(s sent, what string, no reasons) *wire.ServerMessage {
 func describeSend(q *wire.Send) string {
 	own := &wire.Send{Kind: q.Kind, Text: q.Text, Data: q.Data, ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media, Metadata: q.Metadata}
 	own.Streaming, own.Card, own.MentionsEveryone = q.Streaming, q.Card, q.MentionsEveryone
+	own.Thread, own.ThreadOnly = q.Thread, q.ThreadOnly
 	return own.String()
 }
 
@@ -117,6 +128,7 @@ func (w *world) flaws(q *wire.Send) reasons {
 	no.when(q.Kind == wire.Kind_KIND_TEXT && len(q.Data) > 0 || q.Kind != wire.Kind_KIND_TEXT && q.Text != "", parley.BadRequest)
 	no.when(len(bodyOf(q)) > w.limits.BodyMax, parley.TooLarge)
 	no.when(q.Markdown && q.Kind != wire.Kind_KIND_TEXT, parley.BadRequest)
+	no.when(q.ThreadOnly && q.Thread == 0, parley.BadRequest)
 	no.when(q.Streaming && bodyOf(q) != "", parley.BadRequest)
 	no.when(!w.allKnown(q.Mentions), parley.UnknownUser)
 	return no

@@ -66,16 +66,18 @@ func TestModel(t *testing.T) {
 type figures struct {
 	failed, worlds, done, refused, overHTTP, together, kills, compared, lost, backend, erased, hidden atomic.Int64
 
-	searches, hits, splits atomic.Int64
+	searches, hits, splits, replies, pins, votes atomic.Int64
 }
 
 // String tells them.
 func (f *figures) String() string {
 	return fmt.Sprintf("%d worlds: %d requests were granted and %d refused, %d of them over HTTP; %d times several users at once; "+
 		"%d servers killed; %d devices compared, old and new; %d times pushes were lost; "+
-		"%d requests by the backend; %d users erased; %d hidden actions observed; %d searches with %d hits; %d shards split",
+		"%d requests by the backend; %d users erased; %d hidden actions observed; %d searches with %d hits; %d shards split; "+
+		"%d replies, %d pins and %d votes read",
 		f.worlds.Load(), f.done.Load(), f.refused.Load(), f.overHTTP.Load(), f.together.Load(), f.kills.Load(), f.compared.Load(), f.lost.Load(),
-		f.backend.Load(), f.erased.Load(), f.hidden.Load(), f.searches.Load(), f.hits.Load(), f.splits.Load())
+		f.backend.Load(), f.erased.Load(), f.hidden.Load(), f.searches.Load(), f.hits.Load(), f.splits.Load(),
+		f.replies.Load(), f.pins.Load(), f.votes.Load())
 }
 
 // failuresMax is after how many worlds that went wrong no more are begun.

@@ -15,7 +15,7 @@ import (
 // unknowable are the fields whose values are the server's choice: versions, times, and the
 // words for developers.
 var unknowable = map[protoreflect.Name]bool{"version": true, "amended": true, "changed": true, "active": true, "at": true,
-	"stream": true, "number": true, "cursor": true, "incarnation": true}
+	"stream": true, "number": true, "cursor": true, "incarnation": true, "last_at": true}
 
 // names are short ones for conversations, by their ids.
 type names map[string]string
@@ -54,11 +54,16 @@ func (n names) strip(m protoreflect.Message) {
 		if !x.Hidden {
 			x.Online, x.LastSeen = false, 0 // the server notices a closed socket a little later
 		}
+	case *wire.Tally:
+		slices.Sort(x.Users)
+	case *wire.Voters:
+		slices.Sort(x.Users)
 	case *wire.Event:
 		slices.Sort(x.Users)
 	case *wire.Message:
 		x.Streaming = false // a device keeps the flag after its user has left or blocked the peer
 		sortReactions(x.Reactions)
+		x.Annotations = slices.DeleteFunc(x.Annotations, isEmptySummary)
 	case *wire.Members:
 		slices.SortFunc(x.Members, func(a, b *wire.Member) int { return strings.Compare(a.User, b.User) })
 	}

@@ -43,6 +43,7 @@ func newPlay(s *instance, seed uint64) *play {
 		p.people = append(p.people, fmt.Sprintf("%s%d", n, seed))
 	}
 	p.world = newWorld(s.limits, p.people)
+	p.world.now = func() time.Time { return time.Now().Add(s.later) }
 	return p
 }
 
@@ -72,7 +73,10 @@ func (p *play) run() error {
 		return err
 	}
 	if p.splits {
-		return p.searchAcrossSplits()
+		if err := p.searchAcrossSplits(); err != nil {
+			return err
+		}
+		return p.playAfterSplits()
 	}
 	return p.deleteSome()
 }
@@ -182,6 +186,10 @@ func (p *play) isLate() (string, error) {
 			}
 			if want := p.world.state(c, name); got.State.GetUnread() != want.Unread {
 				return fmt.Sprintf("%s has %d unread messages in %s, and should have %d", name, got.State.GetUnread(), c.name, want.Unread), nil
+			}
+			if !slices.Equal(got.State.GetPins(), c.pinsFor(name)) ||
+				difference(&wire.State{Threads: got.State.GetThreads()}, &wire.State{Threads: c.unreadThreads(name)}) != "" {
+				return fmt.Sprintf("%s has expired pins or replies in %s: %s", name, c.name, text(got)), nil
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
@@ -31,6 +32,7 @@ type world struct {
 	hour          int                      // how many have passed
 	against       reasons                  // of the last request
 	lapsed        int64                    // the latest end of a silence that has passed
+	now           func() time.Time         // the server's clock
 }
 
 // reasons are all that speaks against a request. Which of them is told is the server's choice.
@@ -79,6 +81,9 @@ type conversation struct {
 
 	backendOwned bool
 	controls
+
+	pins      []uint64 // the latest first, including messages that are gone
+	annotated int      // counts the changes of annotations
 }
 
 // member is a user's place in a conversation. Who has left keeps it, with ROLE_NONE.
@@ -88,6 +93,8 @@ type member struct {
 	mine            []span // what he may read
 	hidden          map[uint64]bool
 	then            []int // of who has left: how often each message had been changed
+
+	annotated int // of the conversation, when the user left or blocked the peer
 
 	joined uint64 // the message with which this membership began; in a channel, this role above follower
 
@@ -148,6 +155,10 @@ func (w *world) change(by string, q *wire.Request, got *wire.ServerMessage) *wir
 		return w.answer(w.hide(by, q.Delete))
 	case q.React != nil:
 		return w.answer(w.react(by, q.React))
+	case q.Annotate != nil:
+		return w.answer(w.annotate(by, q.Annotate))
+	case q.FollowThread != nil:
+		return w.answer(w.followThread(by, q.FollowThread))
 	case q.Acknowledge != nil:
 		return w.answer(w.acknowledge(by, q.Acknowledge))
 	case q.Create != nil:
@@ -354,6 +365,13 @@ func (w *world) acknowledge(by string, q *wire.Acknowledge) reasons {
 			continue
 		}
 		read, delivered := min(mark.Read, c.last()), min(mark.Delivered, c.last())
+		if mark.Thread != 0 {
+			c.markThread(by, mark.Thread, read)
+			continue
+		}
+		if mark.AllThreads || read > m.read && !mark.TimelineOnly {
+			c.readThreads(by, read)
+		}
 		if read > m.read {
 			m.read = read
 			m.markedUnread, m.concealed = false, false

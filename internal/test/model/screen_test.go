@@ -85,6 +85,9 @@ func (w *world) lasting(user string, s screen) {
 			if i.Withheld.GetReason() == wire.Withheld_EXPIRED {
 				i.Withheld.Reason = wire.Withheld_HIDDEN // a device may not know which
 			}
+			if i.Message != nil {
+				lastingAnnotations(c.State, i.Message)
+			}
 			if channel && i.Message != nil {
 				i.Message.Reactions = nil
 			}
@@ -204,6 +207,9 @@ func (p *play) isShownTo(user string) error {
 		}
 	}
 	if err := p.listsAll(d); err != nil {
+		return err
+	}
+	if err := p.readsAnnotated(d); err != nil {
 		return err
 	}
 	if err := p.searches(d); err != nil {

@@ -91,6 +91,7 @@ type instance struct {
 
 	cluster *server.Cluster // nil for a standalone server
 	layout  *layout         // likewise
+	split   bool            // each shard of the layout has become two
 }
 
 // start runs a process and waits until it is ready.

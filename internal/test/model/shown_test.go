@@ -70,6 +70,7 @@ func (w *world) state(c *conversation, by string) *wire.State {
 		Delivered: m.delivered, Read: m.read, MarkedUnread: m.markedUnread, MutedUntil: m.mutedUntil,
 		Archived: m.archived, Pinned: m.pinned, Picture: c.picture, Policy: c.policy, Members: uint32(c.count()), Timer: c.timer, Metadata: c.metadata}
 	w.showControls(s, c, by)
+	s.Pins, s.Threads = c.pinsFor(by), c.unreadThreads(by)
 	if c.withheldFrom == by {
 		s.Metadata = ""
 	}
@@ -103,7 +104,10 @@ func (w *world) last(c *conversation, by string) uint64 {
 
 // count takes a message into the five numbers that the unread count follows from.
 func count(s *wire.State, x *message, seq uint64, by string, follows bool) {
-	if !x.counts() {
+	if (x.everyone || slices.Contains(x.mentions, by)) && seq > s.Read && x.from != by && !follows && !x.isGone() && !x.markedBy[by] {
+		s.Mentions++
+	}
+	if !x.counts() || x.threadOnly {
 		return
 	}
 	s.Ordinal++
@@ -120,8 +124,6 @@ func count(s *wire.State, x *message, seq uint64, by string, follows bool) {
 	case own:
 	case x.deleted || x.expired:
 		s.Gone++
-	case (x.everyone || slices.Contains(x.mentions, by)) && !follows:
-		s.Mentions++
 	}
 }
 
@@ -222,8 +224,9 @@ func withheld(seq uint64, why wire.Withheld_Reason) *wire.Item {
 func (c *conversation) shown(by string, seq uint64) *wire.Message {
 	x := c.messages[seq-1]
 	s := &wire.Message{Seq: seq, From: x.from, Kind: x.kind, Event: x.event, Deleted: x.deleted}
+	s.Thread, s.ThreadOnly, s.Annotations = x.root, x.threadOnly, c.annotationsFor(by, seq)
 	for _, before := range c.messages[:seq] {
-		if before.counts() {
+		if before.counts() && !before.threadOnly {
 			s.Ordinal++
 		}
 	}
@@ -309,7 +312,7 @@ func (w *world) preview(c *conversation, by string) *wire.Message {
 	items := w.items(c, by, 1, w.last(c, by))
 	for _, i := range slices.Backward(items) {
 		if i.Message != nil {
-			i.Message.Data, i.Message.Metadata, i.Message.Card = nil, "", ""
+			i.Message.Data, i.Message.Metadata, i.Message.Card, i.Message.Annotations = nil, "", "", nil
 			i.Message.Text = i.Message.Text[:min(len(i.Message.Text), 400)]
 			return i.Message
 		}
@@ -326,6 +329,7 @@ func (w *world) badge(by string) *wire.Badge {
 			continue
 		}
 		b.Unread += s.Unread
+		b.Threads += uint32(len(s.Threads))
 		if s.Unread > 0 || s.MarkedUnread {
 			b.Conversations++
 		}

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -44,6 +45,12 @@ var acts = []act{
 	{5, (*play).aReport},
 	{15, (*play).anUpload},
 	{25, (*play).aControl},
+	{40, (*play).aThreadReply},
+	{10, (*play).aFollow},
+	{25, (*play).aPin},
+	{25, (*play).aPoll},
+	{30, (*play).aVote},
+	{5, (*play).aClose},
 	{70, (*play).aLook},
 }
 
@@ -134,6 +141,10 @@ func (p *play) aSend(d *device) *wire.Request {
 	}
 	q.Forwarded, q.Metadata = p.oneIn(10), p.metadata(8, p.signature(d.user))
 	q.Card, q.MentionsEveryone, q.Markdown = p.card(6), p.oneIn(12), p.oneIn(6)
+	if c.last() > 1 && p.oneIn(5) {
+		q.Thread, q.ThreadOnly = max(1, min(p.aRoot(c), c.last())), !p.oneIn(4)
+		q.ReplyTo = cmp.Or(q.ReplyTo, q.Thread) // as REST does
+	}
 	if file := p.aFile(c); file != nil {
 		q.Media = [][]byte{file}
 	}
@@ -236,6 +247,7 @@ func (p *play) aMark(d *device) *wire.Request {
 				mark.Read = h.state.Last
 			}
 		}
+		p.chooseScope(c, mark)
 		q.Marks = append(q.Marks, mark)
 	}
 	return &wire.Request{Acknowledge: q}

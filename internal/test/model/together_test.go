@@ -67,7 +67,16 @@ func (p *play) aSide(d *device) []*asked {
 			return []*asked{{by: d, request: q}}
 		}
 	case 1:
-		return []*asked{{by: d, request: p.aMark(d)}}
+		q = p.aMark(d)
+		for _, m := range q.Acknowledge.Marks { // whether another scope reads a thread depends on the replies that come meanwhile
+			m.TimelineOnly, m.AllThreads = m.Thread == 0, false
+		}
+		return []*asked{{by: d, request: q}}
+	case 2:
+		q = p.aVote(d)
+		if q.Annotate.Seq <= p.lastOf(q.Annotate.Conversation) {
+			return []*asked{{by: d, request: q}}
+		}
 	}
 	return nil
 }
