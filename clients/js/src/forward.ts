@@ -30,7 +30,7 @@ const questionDistanceMax = 50;
 export async function retryReply(c: ClientApi, link: Link, id: ConversationId, seq: number, copy = copyFile): Promise<Copy> {
   const reply = await messageAt(c, id, seq);
   if (!reply.failed) throw new ParleyError("bad_request", `message ${seq} is not a failed reply`);
-  const question = reply.replyTo ? await messageAt(c, id, reply.replyTo) : await lastOwnBefore(c, id, seq);
+  const question = await questionOf(c, id, reply);
   if (!question?.own) throw new ParleyError("not_allowed", "only the user who asked can retry a reply");
   const body = bodyOf(question);
   const media: MediaId[] = [];
@@ -44,9 +44,12 @@ export async function retryReply(c: ClientApi, link: Link, id: ConversationId, s
   ];
 }
 
-async function lastOwnBefore(c: ClientApi, id: ConversationId, seq: number): Promise<Message | undefined> {
+/** In a thread, `replyTo` is the root by default, so the user's last message in that thread is the question. */
+async function questionOf(c: ClientApi, id: ConversationId, { seq, replyTo, thread }: Message): Promise<Message | undefined> {
+  if (replyTo && replyTo !== thread) return messageAt(c, id, replyTo);
   const { items } = await c.history(id, { before: seq, limit: questionDistanceMax });
-  return items.filter((m): m is Message => m.type === "message" && m.own && m.kind !== "system").at(-1);
+  const own = items.filter((m): m is Message => m.type === "message" && m.own && m.kind !== "system");
+  return own.filter((m) => (thread ? (m.thread ?? m.seq) === thread : !m.threadOnly)).at(-1);
 }
 
 async function messageAt(c: ClientApi, id: ConversationId, seq: number): Promise<Message> {

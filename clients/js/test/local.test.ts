@@ -204,3 +204,17 @@ test("only the position is removed from Exif and XMP, and a PNG stays valid", ()
   assert.equal(png.readUInt32BE(png.length - 4), crc32(png.subarray(12, -4)));
   for (let size = 0; size < jpeg.length; size++) assert.doesNotThrow(() => removePosition(Buffer.from(jpeg.subarray(0, size))));
 });
+
+test(
+  "retrying a failed reply in a thread repeats the last question there",
+  withFake(async (fake) => {
+    const { c, s } = await fake.online([state()], {}, { features });
+    const own = { from: "ann" };
+    const reply = { thread: 1, threadOnly: true, replyTo: 1 };
+    const all = [message(1, own), message(2, { ...own, ...reply }), message(3, own), message(4, { ...reply, failed: true })];
+    s.say(...all.map((m) => ({ message: m })));
+    await eventually(() => held(c), [1, 2, 3, 4]);
+    const { text, thread, threadOnly } = await c.retryReply(id, 4);
+    assert.deepEqual([text, thread, threadOnly], ["m2", 1, true]);
+  }),
+);
