@@ -43,6 +43,9 @@ func (a *Amendment) annotationsAfter(m *Message) []Annotation {
 	if !a.Pushed {
 		return all
 	}
+	if thread, isRoot := m.annotation(parley.AnnotationThread); isRoot && a.Deleted { // the push may omit it
+		return []Annotation{thread}
+	}
 	for i := range all {
 		known, _ := m.annotation(all[i].Type)
 		all[i].Thread = known.Thread

@@ -176,3 +176,17 @@ func TestAuthorsStatePrecedesAReplyOnAnotherShard(t *testing.T) {
 		t.Errorf("the summary is %v", summary)
 	}
 }
+
+func TestDeletionShowsABlockerNoLaterThread(t *testing.T) {
+	h := openTalk(t).house
+	const ann, bob = 0, 1
+	c := h.talkIn(h.direct(ann, "bob"))
+	root := c.send(bob, &wire.Send{})
+	c.ask(ann, &wire.Request{Block: &wire.Block{User: "bob"}})
+	c.reply(bob, root)
+	c.done(bob, c.deletion(root, true))
+	pushed, stored := pushes(h, ann, amendment), c.stored(ann, root)
+	if len(pushed) != 1 || len(pushed[0].Annotations) > 0 || len(stored.Annotations) > 0 {
+		t.Errorf("the blocker got %v and reads %v", pushed, stored)
+	}
+}

@@ -80,6 +80,9 @@ func (p *pusher) push(t *chat.Told, to []parley.UserID) {
 		p.pushEarly(t.Conversation)
 		w := p.encoder.Amendment(t.Amendment)
 		w.Conversation, w.By, w.Emoji = t.Conversation[:], p.encoder.Subject(t.Amendment.By), t.Amendment.Emoji
+		if w.Deleted && t.Conversation.IsDirect() { // a blocker gets this push, and must not learn of a thread that began since
+			w.Annotations = nil
+		}
 		p.Sockets.Push(to, 0, &wire.ServerMessage{Amendment: w})
 		if t.Amendment.Deleted { // it no longer counts as unread
 			p.markChanged(t, 0, t.To...)
