@@ -402,7 +402,7 @@ func TestWebhookManualListsEveryEventType(t *testing.T) {
 		got = append(got, "parley."+row[1]+".v1")
 	}
 	all, err := events.ParseTypes([]string{"*"})
-	for kind := chat.MessageCreated; all>>kind != 0; kind++ {
+	for kind := chat.MessageCreated; kind <= events.TypeMax && all&events.TypesOf(kind) != 0; kind++ {
 		want = append(want, events.TypeName(kind))
 	}
 	slices.Sort(got)

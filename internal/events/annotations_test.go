@@ -6,6 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
 )
 
 func TestEventsOfPins(t *testing.T) {
@@ -34,4 +35,15 @@ func TestEventsOfAPoll(t *testing.T) {
 	got, _ := s.feed(Query{Filter: Filter{Types: must(ParseTypes([]string{"poll.*"}))}})
 	wantShown(t, got,
 		"poll.voted {actor:@ann,options:[0,9],seq:2}", "poll.voted {actor:@ann,options:[],seq:2}", "poll.closed {actor:@ann,seq:2}")
+}
+
+func TestAFilterPassesOnlyItsOwnType(t *testing.T) {
+	for wanted := chat.MessageCreated; wanted <= TypeMax; wanted++ {
+		f := Filter{Types: must(ParseTypes([]string{TypeName(wanted)}))}
+		for other := chat.MessageCreated; other <= TypeMax; other++ {
+			if f.passes(&chat.Change{Type: other}) != (other == wanted || other == Gap) {
+				t.Errorf("the filter for %s is wrong about %s", TypeName(wanted), TypeName(other))
+			}
+		}
+	}
 }

@@ -75,12 +75,17 @@ var fullTypeNames = func() (names [len(typeNames)]string) {
 func TypeName(t chat.ChangeType) string { return fullTypeNames[t] }
 
 // Types is a set of event types. The zero value has all of them.
-type Types uint64
+type Types uint32
+
+// typeBits is the width of Types, which the released Go API fixes. There is no type 0, so type 32 has its bit.
+const typeBits = 32
+
+const _ = typeBits - TypeMax // does not compile with more types; Filter then needs a second set
 
 // TypesOf returns the set of the given types.
 func TypesOf(types ...chat.ChangeType) (set Types) {
 	for _, t := range types {
-		set |= 1 << t
+		set |= 1 << (t % typeBits)
 	}
 	return set
 }
@@ -111,5 +116,6 @@ type Filter struct {
 }
 
 func (f *Filter) passes(c *chat.Change) bool {
-	return c.Type == Gap || (f.Types == 0 || f.Types&(1<<c.Type) != 0) && (len(f.Tenants) == 0 || slices.Contains(f.Tenants, c.Tenant))
+	return c.Type == Gap || (f.Types == 0 || f.Types&TypesOf(c.Type) != 0) &&
+		(len(f.Tenants) == 0 || slices.Contains(f.Tenants, c.Tenant))
 }

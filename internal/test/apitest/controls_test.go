@@ -20,7 +20,7 @@ func TestStateSaysWhatIsAccepted(t *testing.T) {
 		{"slow_mode": 0},
 		{"frozen": true},
 		{"locked": true, "permissions": object{"attach": "nobody", "react": "owner", "delete": "admin", "leave": "nobody"}},
-		{"permissions": object{"send": "owner", "set_timer": "nobody"}},
+		{"permissions": object{"send": "owner", "set_timer": "nobody", "pin": "owner"}},
 	}
 	inParallel(t, len(settings), func(i int) string { return fmt.Sprint(i) }, func(t *testing.T, i int) {
 		for _, who := range []string{"peer", "member", "admin", "owner", "follower"} {
@@ -48,6 +48,7 @@ func TestStateSaysWhatIsAccepted(t *testing.T) {
 				{"attach", "POST " + c.path("media"), describeFile(png)},
 				{"mention_everyone", "POST " + c.path("messages"), object{"text": "x", "mentions_everyone": true}},
 				{"react", "PUT " + c.path("messages", other, "reaction"), object{"emoji": "x"}},
+				{"pin", "PUT " + c.path("messages", other, "pin"), nil},
 				{"edit", "PATCH " + c.path("messages", own), object{"text": "x"}},
 				{"delete", "DELETE " + c.path("messages", own) + "?everyone=true", nil},
 				{"delete_any", "DELETE " + c.path("messages", other) + "?everyone=true", nil},
