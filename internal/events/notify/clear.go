@@ -70,7 +70,7 @@ func (p *Planner) obsolete(ctx context.Context, r review) (parley.Seq, error) {
 		return 0, nil
 	}
 	to, member, err := p.recipients.Find(ctx, r.who, r.conversation)
-	silenced := !member || to.Muted && r.cause&causeSettings != 0 // not by a read: a mention notifies in spite of a mute
+	silenced := !member || to.Muted && !d.muted && r.cause&causeSettings != 0 // not by a read: a mention notifies in spite of a mute
 	switch {
 	case err != nil:
 		return 0, err

@@ -80,10 +80,7 @@ func (p *Planner) add(ctx context.Context, to *recipient, c parley.ConversationI
 		}
 		d.out = append(d.out, n)
 	}
-	switch at := (slot{who.User, c}); {
-	case content.Type == push.TypeMessage:
-		d.shown[at] = display{seq: parley.Seq(content.Seq), thread: parley.Seq(content.Thread), visible: true, known: true}
-	case !c.IsZero():
+	if at := (slot{who.User, c}); content.Type == push.TypeClear && !c.IsZero() { // alert records a message
 		d.shown[at] = display{seq: p.showing(at).seq, known: true}
 	}
 	return nil

@@ -147,7 +147,11 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err
 	if m.encrypts {
 		content.Title, content.Body = cmp.Or(content.Title, encryptedTitle), encryptedBody
 	}
-	return g.add(ctx, r, c, content, m.at.Add(min(cmp.Or(to.Lifetime, ageMax), ageMax)))
+	if err := g.add(ctx, r, c, content, m.at.Add(min(cmp.Or(to.Lifetime, ageMax), ageMax))); err != nil {
+		return err
+	}
+	g.draft.shown[slot{r.info.ID, c}] = display{seq: m.seq, thread: m.thread, muted: to.Muted, visible: true, known: true}
+	return nil
 }
 
 // choose returns the newest message after a sequence that the user is to be notified of, or

@@ -16,6 +16,7 @@ type slot struct {
 type display struct {
 	seq     parley.Seq // of the newest message that was notified; 0 if that is not known
 	thread  parley.Seq // its root, if it is a thread-only reply
+	muted   bool       // it was sent in spite of a mute, which therefore does not clear it
 	visible bool       // its notification has not been cleared
 	known   bool       // false for a slot that was never set, or was forgotten
 }

@@ -102,3 +102,16 @@ func TestReplyThatTheWatermarkPassedIsNotifiedWhenOverdue(t *testing.T) {
 	}
 	s.want("bob <- Team | ann: one")
 }
+
+func TestReadingAThreadKeepsAMentionInAMutedConversation(t *testing.T) {
+	s := newThreadScene(t)
+	s.check(s.Archive(t.Context(), s.bob.Identity, s.c, true))
+	s.quiet()
+	s.take()
+	reply := s.reply("one")
+	s.say(s.ann, s.c, "look", s.bob.User)
+	s.quiet()
+	s.check(s.mark(reply, s.root, parley.ReadFlat))
+	s.quiet()
+	s.want("bob <- Team | ann: look (mention)", "cem <- Team | ann: look")
+}
