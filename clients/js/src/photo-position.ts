@@ -10,6 +10,9 @@ const valueMax = 65_536;
 const propertyMax = 512;
 
 const GPS_DIRECTORY = 0x8825;
+/** Exif numbers its GPS fields from 0 to this. Some programs add a few of their own. */
+const gpsTagMax = 31;
+const gpsEntriesMax = 64;
 /** The size of one Exif value, by the number of its type. */
 const valueSizes = [0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8];
 
@@ -19,7 +22,9 @@ const textAt = (bytes: Uint8Array, at: number, length: number): string => String
 /** Overwrites the position in a photo, and returns whether it had one. The pixels, the orientation and the size stay. */
 export function removePosition(bytes: Uint8Array): boolean {
   const photo = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length); // the `fill` of Node's Buffer throws past the end
-  const exif = [...offsetsOf(photo, "II*\0"), ...offsetsOf(photo, "MM\0*")].filter((at) => clearExif(photo.subarray(at)));
+  const exif = [...offsetsOf(photo, "II*\0"), ...offsetsOf(photo, "MM\0*")].filter((at) =>
+    clearExif(photo.subarray(at, endOfExif(photo, at))),
+  );
   const xmp = [...offsetsOf(photo, ":GPS"), ...offsetsOf(photo, ":Gps")].filter((at) => clearXmp(photo, at));
   const changes = [...exif, ...xmp];
   if (changes.length > 0 && textAt(photo, 0, 4) === "\x89PNG") repairChecksums(photo, changes);
@@ -34,6 +39,16 @@ function offsetsOf(bytes: Uint8Array, signature: string): number[] {
     if (bytes[at + 1] === second && textAt(bytes, at, signature.length) === signature) found.push(at);
   }
   return found;
+}
+
+/** Returns the end of the JPEG segment, or of the PNG or WebP chunk, that holds a TIFF structure. A wrong offset must not leave it. */
+function endOfExif(photo: Uint8Array, at: number): number {
+  const view = viewOf(photo);
+  const hasBefore = (distance: number, text: string) => at >= 10 && textAt(photo, at - distance, text.length) === text;
+  if (hasBefore(10, "\xff\xe1") && hasBefore(6, "Exif\0")) return at - 8 + view.getUint16(at - 8);
+  if (hasBefore(4, "eXIf")) return at + view.getUint32(at - 8);
+  if (hasBefore(8, "EXIF")) return at + view.getUint32(at - 4, true);
+  return photo.length;
 }
 
 /**
@@ -53,8 +68,10 @@ function clearExif(tiff: Uint8Array): boolean {
   const pointer = entriesAt(long(4)).find((entry) => short(entry) === GPS_DIRECTORY && long(entry + 4) === 1);
   const directory = pointer ? long(pointer + 8) : 0;
   const entries = entriesAt(directory);
-  if (entries.length === 0) return false;
-  for (const entry of entries) {
+  // An editor that moves or removes the directory can leave the pointer, which then leads to other data.
+  const fields = entries.filter((entry) => short(entry) <= gpsTagMax && valueSizes[short(entry + 2)]);
+  if (fields.length === 0 || fields.length < entries.length / 2 || entries.length > gpsEntriesMax) return false;
+  for (const entry of fields) {
     const size = (valueSizes[short(entry + 2)] ?? 0) * long(entry + 4);
     const offset = long(entry + 8);
     if (size > 4 && size <= valueMax && offset >= 8) tiff.fill(0, offset, offset + size);
@@ -69,7 +86,9 @@ function clearXmp(photo: Uint8Array, colon: number): boolean {
   const [prefix] = /[<\s][\w-]+$/.exec(textAt(photo, start, colon - start)) ?? [];
   if (!prefix) return false;
   const pattern = prefix.startsWith("<") ? /^(:\w+)(?:\s[^<>]*)?>[^<]*<\/[\w-]+\1>/ : /^:\w+\s*=\s*(?:"[^"]*"|'[^']*')/;
-  const [property] = pattern.exec(textAt(photo, colon, propertyMax)) ?? [];
+  // A JPEG splits long XMP into segments. Their headers have a zero byte, and must stay.
+  const [text = ""] = textAt(photo, colon, propertyMax).split("\0");
+  const [property] = pattern.exec(text) ?? [];
   if (property) photo.fill(0x20, colon - prefix.length, colon + property.length);
   return !!property;
 }
