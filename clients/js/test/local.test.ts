@@ -174,6 +174,23 @@ test(
 );
 
 test(
+  "a message that a wrong clock has removed also comes back from a restored server",
+  withFake(async (fake) => {
+    const { c, s } = await fake.online([state({ timer: 3600 })]);
+    const items = [{ message: message(1) }, { message: message(2, { at: Date.now() * 1000 }) }];
+    s.say(...items);
+    await eventually(() => held(c), [1, 2]);
+    s.cut();
+    await eventually(() => held(c), [2]);
+    const server = await fake.accept();
+    server.states = [state({ timer: 3600, last: 2, delivered: 2 })];
+    server.welcome({ incarnation: 2n });
+    server.reply(await server.request(), { page: { from: 1, to: 2, last: 2, items } });
+    await eventually(() => held(c), [1, 2]);
+  }),
+);
+
+test(
   "sendFile removes a photo's position, but leaves a document and the app's bytes alone",
   withFake(async (fake) => {
     const c = await fake.open();

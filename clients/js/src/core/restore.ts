@@ -46,7 +46,8 @@ export class Restorer {
       kind, title, encryptedSince, screened, unscreened, confirmed, changed: w.changed, tail: Math.min(tail, last), doubt: ranges.within(old, 1, last),
       members: members.map((m) => ({ ...m, delivered: 0, read: 0 })),
       preview: preview !== undefined && preview.seq <= last ? preview : undefined,
-      doubtAmended: doubtAmended || amended > 0,
+      doubtAmended: doubtAmended || amended > 0 || !!v.r.lapsed, // the store lacks lapsed messages, which the server may have
+      hadTimer: v.r.hadTimer, threaded: v.r.threaded,
     });
     v.reset(next);
   }
