@@ -183,6 +183,24 @@ describe("in the long form", { skip: !(process.env.LONG || process.env.PARLEY_LO
     await eventually(async () => (await bob.c.badge()).threads ?? 0, 0);
   });
 
+  test("a server cannot hide a system message in a thread, or a thread with its root", async () => {
+    const [ann, bob, , id] = await group("buried");
+    await bob.c.close();
+    const root = await sent(ann, id, ann.c.send(id, "root"));
+    await sent(ann, id, ann.c.send(id, "reply", { thread: root, threadOnly: true }));
+    await ann.c.pinMessage(id, root, true);
+    bob.incoming = (m) => {
+      for (const w of messagesIn(m)) {
+        if (w.seq === root) Object.assign(w, { deleted: true, thread: 1, threadOnly: true });
+        if (w.event) Object.assign(w, { thread: root, threadOnly: true });
+      }
+      return [m];
+    };
+    await hasRows(await signIn(bob), id, { collapseThreads: true }, ["reply"]);
+    const [pin] = (await bob.c.history(id, { after: root + 1, limit: 1 })).items as Message[];
+    assert.deepEqual([pin?.event?.type, pin?.threadOnly], ["pinned", undefined]);
+  });
+
   test("a server cannot swap two roots, or leave a reply out of its thread", async () => {
     const [ann, bob, cem, id] = await group("roots");
     await cem.c.close();

@@ -229,6 +229,7 @@ export function translateMessage(room: Room, me: string, w: Translated, record: 
   const ciphertext = w.data;
   Object.assign(w, { text: "", data: NONE, media: [], metadata: "", forwarded: false, replyTo: 0, imported: 0 });
   Object.assign(w, { card: "", notice: false, silent: false, markdown: false, failed: false });
+  if (w.kind === wire.KIND_SYSTEM) Object.assign(w, { thread: 0, threadOnly: false });
   if (w.deleted || w.kind === wire.KIND_SYSTEM) return;
   const c = p?.content;
   const from = c && w.kind === wire.KIND_CIPHERTEXT ? authorOf(room, me, p, w.from) : undefined;

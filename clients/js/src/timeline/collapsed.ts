@@ -8,8 +8,9 @@ const pagesMax = 60;
 /** How many roots are remembered. It is more than one page can name. */
 const rootsMax = 1_000;
 
-/** Whether an item is a root from which the user can open the thread. */
-const opensThread = (item: Item | undefined): boolean => item?.type === "message" && !item.unreadable && !!item.replies;
+/** Whether an item is a root from which the user can open the thread. A server can put a summary where no screen shows it. */
+const opensThread = (item: Item | undefined): boolean =>
+  item?.type === "message" && !item.unreadable && !item.threadOnly && item.kind !== "system" && !item.event && !!item.replies;
 
 /** Returns the root of a thread-only reply that still exists. */
 const rootOf = (item: Item): number | undefined => (item.type === "message" && item.threadOnly && !item.deleted ? item.thread : undefined);
