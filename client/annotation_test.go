@@ -83,3 +83,20 @@ func TestOnlyHarmlessLinksAreShown(t *testing.T) {
 		}
 	}
 }
+
+func TestOlderStoreFetchesAnnotations(t *testing.T) {
+	s, store, id := newServer(t), NewMemoryStore(), room(1)
+	marks := parley.Watermarks{Delivered: 1, Read: 1}
+	err := store.Apply(&Changes{
+		Meta: &Meta{User: "ann", Incarnation: 5, Amends: true, Metadata: true, Encryption: true},
+		Conversations: []Conversation{{
+			ID: id, Incarnation: 5, Last: 1, Tail: 1, Counted: 1, Held: []parley.SeqRange{{From: 1, To: 1}},
+			Marks: marks, Confirmed: marks, Amended: 3, Settled: 3,
+		}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	start(t, testOptions(s, wire.Binary, store))
+	s.greetWithFeatures(state(1, 1, 1, 1, 1, 0)).expectAmendments(1, 1, 0)
+}

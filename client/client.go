@@ -148,6 +148,10 @@ func (c *Client) load(saved *Saved) error {
 		v := &conversation{Conversation: saved.Conversations[i].clone()}
 		v.told, v.tellable = v.Tail, v.Tail
 		v.durable, v.foreign = v.prefix(), v.Last
+		if !c.meta.Controls && v.Settled > 0 { // that SDK also dropped annotations
+			v.Settled = 0
+			c.save(v)
+		}
 		v.behind = v.Amended > v.Settled
 		if err := c.recount(v); err != nil {
 			return err
