@@ -45,6 +45,15 @@ func (r reader) poll(seq uint64) *card.PollTerms {
 	return card.PollOf(cardOf(c))
 }
 
+// vote returns a listed vote, or nil if this device lacks it.
+func (r reader) vote(seq uint64, value *wire.EncryptedValue) (*plaintext, *wire.Content) {
+	p, vote := r.amended(seq, value.Digest, wire.ContentType_CONTENT_VOTE)
+	if p == nil || !isUser(value.User, p.Sender) {
+		return nil, nil
+	}
+	return p, vote
+}
+
 // count adds up the votes that the server lists. Its tallies name every voter.
 func (r reader) count(seq uint64, terms *card.PollTerms, listed []*wire.Annotation) *wire.Annotation {
 	sum := &wire.Annotation{Type: wire.AnnotationType_ANNOTATION_VOTE}
@@ -53,8 +62,8 @@ func (r reader) count(seq uint64, terms *card.PollTerms, listed []*wire.Annotati
 	}
 	counted := make(map[string]bool)
 	for _, value := range annotationOf(listed, sum.Type).GetEncrypted() {
-		p, vote := r.amended(seq, value.Digest, wire.ContentType_CONTENT_VOTE)
-		if p == nil || !isUser(value.User, p.Sender) {
+		p, vote := r.vote(seq, value)
+		if p == nil {
 			sum.Incomplete = true
 			continue
 		}
@@ -86,11 +95,38 @@ func encodeCounts(sum *wire.Annotation) []byte {
 	return data
 }
 
+// canComplete reports whether the votes that a device lacks can explain the difference between final counts and its own.
+func canComplete(final []byte, sum *wire.Annotation, lacking uint32) bool {
+	if len(final) != countSize*(1+len(sum.Tallies)) {
+		return false
+	}
+	voters := binary.LittleEndian.Uint32(final)
+	if voters < sum.Count || voters-sum.Count > lacking {
+		return false
+	}
+	for i, tally := range sum.Tallies {
+		votes := binary.LittleEndian.Uint32(final[countSize*(1+i):])
+		if votes < tally.Count || votes-tally.Count > voters-sum.Count {
+			return false
+		}
+	}
+	return true
+}
+
 // takeFinalCounts completes a count from the author's closing, if this device has that.
 func (r reader) takeFinalCounts(seq uint64, sum *wire.Annotation, listed []*wire.Annotation) {
 	message, _ := r.plaintext(seq, nil)
 	p, closing := r.amended(seq, closingDigest(listed), wire.ContentType_CONTENT_POLL_CLOSE)
-	if p == nil || !bytes.Equal(p.Sender, message.Sender) || len(closing.Data) != countSize*(1+len(sum.Tallies)) {
+	if p == nil || !bytes.Equal(p.Sender, message.Sender) {
+		return
+	}
+	var lacking uint32
+	for _, value := range annotationOf(listed, sum.Type).GetEncrypted() {
+		if known, _ := r.vote(seq, value); known == nil {
+			lacking++
+		}
+	}
+	if !canComplete(closing.Data, sum, lacking) {
 		return
 	}
 	sum.Count, sum.Incomplete = binary.LittleEndian.Uint32(closing.Data), false

@@ -137,3 +137,17 @@ func TestMovedAndRepeatedVotesDoNotCount(t *testing.T) {
 	bob.showsTotals(id, repeated, "0 1 of 1")
 	bob.showsTotals(id, two, "0 0 of 0 incomplete")
 }
+
+func TestFinalCountsCannotOverruleKnownVotes(t *testing.T) {
+	sum := func(voters, a, b uint32) *wire.Annotation {
+		return &wire.Annotation{Count: voters, Tallies: []*wire.Tally{{Count: a}, {Count: b}}}
+	}
+	for final, want := range map[*wire.Annotation]bool{
+		sum(2, 2, 0): true, sum(3, 2, 1): true,
+		sum(3, 1, 1): false, sum(4, 2, 2): false, sum(3, 2, 3): false, sum(1, 2, 0): false,
+	} {
+		if got := canComplete(encodeCounts(final), sum(2, 2, 0), 1); got != want {
+			t.Errorf("%v is accepted: %v", final, got)
+		}
+	}
+}

@@ -84,18 +84,25 @@ function noVotes(options: readonly string[]): wire.Annotation {
   return { type: wire.ANNOTATION_VOTE, value: none, mine: none, count: 0, tallies, encrypted: [], incomplete: false };
 }
 
+/** Returns the listed votes that this device has decrypted, each with the server's name for its sender, and how many it lacks. */
+function listedVotes(room: Room, p: PollRecord, listed: readonly wire.Annotation[]) {
+  const known = new Map(p.annotations?.map((entry) => [entry.digest, entry]));
+  const values = valuesOf(listed, wire.ANNOTATION_VOTE);
+  const votes = values.flatMap(({ digest, user }) => {
+    const vote = known.get(toHex(digest));
+    return vote?.type === wire.CONTENT_VOTE && isUser(room, user, vote.sender) ? { vote, claimed: user } : [];
+  });
+  return { votes, lacking: values.length - votes.length };
+}
+
 /** Adds up the votes that the server lists. The tallies name every voter. */
 export function countVotes(room: Room, me: string, p: PollRecord, terms: PollTerms, listed: readonly wire.Annotation[]): wire.Annotation {
   const sum = noVotes(terms.options);
-  const known = new Map(p.annotations?.map((entry) => [entry.digest, entry]));
+  const { votes, lacking } = listedVotes(room, p, listed);
+  sum.incomplete = lacking > 0;
   const counted = new Set<string>();
-  for (const value of valuesOf(listed, wire.ANNOTATION_VOTE)) {
-    const vote = known.get(toHex(value.digest));
-    if (vote?.type !== wire.CONTENT_VOTE || !isUser(room, value.user, vote.sender)) {
-      sum.incomplete = true;
-      continue;
-    }
-    const user = authorOf(room, me, vote, value.user);
+  for (const { vote, claimed } of votes) {
+    const user = authorOf(room, me, vote, claimed);
     const choices = choicesOf(terms, vote.data);
     if (user === undefined || counted.has(vote.sender) || !choices?.length || isOver(terms, vote.at / 1000)) continue;
     counted.add(vote.sender);
@@ -117,14 +124,17 @@ export function encodeCounts(sum: wire.Annotation): Uint8Array {
   return new Uint8Array(view.buffer);
 }
 
-/** Completes a count from the author's closing, if this device has that. */
-function takeFinalCounts(sum: wire.Annotation, p: PollRecord, digest: string | undefined): void {
+/** Completes a count from the author's closing, if this device has that and the votes that it lacks can explain the difference. */
+function takeFinalCounts(sum: wire.Annotation, p: PollRecord, digest: string | undefined, lacking: number): void {
   const counters = [sum, ...sum.tallies];
   const closing = p.annotations?.find((entry) => entry.digest === digest);
   if (closing?.type !== wire.CONTENT_POLL_CLOSE || closing.sender !== p.sender || closing.data.length !== countSize * counters.length)
     return;
   const view = new DataView(Uint8Array.from(closing.data).buffer);
-  for (const [i, counter] of counters.entries()) counter.count = view.getUint32(countSize * i, true);
+  const added = counters.map(({ count }, i) => view.getUint32(countSize * i, true) - count);
+  const addedVoters = added[0]!;
+  if (addedVoters > lacking || added.some((votes) => votes < 0 || votes > addedVoters)) return;
+  for (const [i, counter] of counters.entries()) counter.count += added[i]!;
   sum.incomplete = false;
 }
 
@@ -136,7 +146,7 @@ export function translateVotes(room: Room, me: string, p: PollRecord | undefined
   // The core may still show the poll, if only the key store was lost.
   if (!p || !terms) return [...others, { ...noVotes([]), incomplete: true }];
   const sum = countVotes(room, me, p, terms, listed);
-  if (sum.incomplete) takeFinalCounts(sum, p, closingDigest(listed));
+  if (sum.incomplete) takeFinalCounts(sum, p, closingDigest(listed), listedVotes(room, p, listed).lacking);
   for (const tally of sum.tallies) tally.users = tally.users.slice(0, namedMax);
   return [...others, sum];
 }
