@@ -70,13 +70,13 @@ build() {
 
 encryption() (
 	unset PARLEY_SHARDS PARLEY_NODES
-	echo "Both SDKs of $version with encryption:"
-	PARLEY_LONG=1 go test -vet=off -count=1 -run "^TestReleasedClients$/^$version$" ./internal/test/e2eetest || exit
+	echo "Both SDKs of $version beside encryption, threads and polls:"
+	PARLEY_LONG=1 go test -vet=off -count=1 -run "^TestReleasedClients/^$version$" ./internal/test/e2eetest || exit
 	if [ "$version" != 0.1.0 ]; then
 		scripts/tools.sh versitygw || exit
 		# The skipped tests have other clients than the released SDKs.
 		PATH=$PWD/bin:$PATH go test -C "$(dirname "$(scenario_package)")/e2eetest" -vet=off -count=1 -timeout 30m \
-			-skip '^(TestChatCommand|TestDevicesOfAnEarlierRelease|TestIndependentImplementation|TestReleasedClients)$'
+			-skip '^(TestChatCommand|TestDevicesOfAnEarlierRelease|TestIndependentImplementation|TestReleasedClients.*)$'
 	fi
 )
 

@@ -136,7 +136,7 @@ func history(id parley.ConversationID) (items []object, err error) {
 func itemOf(m client.Message) object {
 	var reactions []object
 	for _, r := range m.Reactions {
-		reactions = append(reactions, object{"emoji": r.Emoji, "users": r.Users})
+		reactions = append(reactions, object{"emoji": r.Emoji, "users": r.Users, "mine": r.Mine})
 	}
 	item := object{"type": "message", "seq": m.Seq, "kind": m.Kind.String(), "deleted": m.Deleted, "reactions": reactions}
 	if m.Kind == parley.KindText {
