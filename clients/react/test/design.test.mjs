@@ -303,6 +303,8 @@ test("slots replace the pin bar and a thread's parts, and the app's own input wr
   const { id } = await startInGroup({ design: "forum" });
   const thread = await sendAs("peer", id, "Boots?");
   const reply = await sendAs("peer", id, "Wellies", { thread, threadOnly: true });
+  await bubble(page, "Wellies").waitFor(); // an app with its own input must ask for threads
+  await show({ features: { threads: true } });
   await button("Comments: 1").click();
   await button("Agree in thread").click();
   await button("Comments: 2").waitFor();
@@ -319,6 +321,12 @@ test("a long thread opens at its first unread reply, and stays within reach of a
   for (let n = 1; n <= 80; n++)
     await admin(`POST /conversations/${id}/send`, { from: other, text: `Pair ${n}.`, thread, thread_only: true });
   await page.evaluate(([id, thread]) => client.deleteForEveryone(id, [thread]), [id, thread]);
+  await show({ features: { threads: false } });
+  await row(page, "Marsh walk").click();
+  await bubble(page, "Pair 1.").waitFor();
+  await button("Jump to latest message, 80 unread").waitFor();
+  await button("Conversation menu").press("Escape");
+  await show({ features: {} });
   await row(page, "Marsh walk").click();
   await button(/80 replies.*80 unread/).click();
   await bubble(page, "Pair 1.").waitFor();

@@ -10,7 +10,6 @@ import {
   ThreadContext,
   threadOf,
   timelineRows,
-  unreadIn,
   unreadThreadsText,
   useLive,
   type Act,
@@ -127,7 +126,7 @@ export function Messages(given: Props) {
 
   const elements = useMemo(() => rows.map(renderRow), [rows, colors, onVerify]);
   const older = timeline.partial ? <Note text={t("Older messages will load when you reconnect.")} /> : <Waiting />;
-  const count = thread ? unreadIn(conversation, thread)?.count : conversation.unread;
+  const { count } = timeline.unread;
   const unreadThreads = (collapseThreads && conversation.unreadThreads) || [];
   if (rows.length === 0 && !timeline.before) return <Empty text={t("No messages yet")} />;
   return (

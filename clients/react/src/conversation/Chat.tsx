@@ -86,11 +86,11 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   useEffect(
     () =>
       live.client.on("messages", (e) => {
-        const first = e.items.find((i) => i.type === "message" && !i.own && !i.threadOnly && i.kind !== "system");
+        const first = e.items.find((i) => i.type === "message" && !i.own && !(threads && i.threadOnly) && i.kind !== "system");
         if (e.id === id && !root && document.hidden && first?.type === "message")
           setUnread((u) => (u !== undefined && live.client.conversation(id)!.unread > e.items.length ? u : first.seq));
       }),
-    [live, id],
+    [live, id, !threads],
   );
 
   const sidePane = details || !!threads?.current;

@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from "react";
 import type { Conversation } from "@parleychat/client";
-import { inputKey, unreadIn } from "../base/thread.ts";
+import { inputKey } from "../base/thread.ts";
 import { useLive } from "../state/live.ts";
-import { firstUnread, type UseConversationOptions } from "../state/timeline.ts";
+import type { UseConversationOptions } from "../state/timeline.ts";
 import { useTimeline } from "../state/use-conversation.ts";
 
 /** Opens a conversation or a thread. `unread` is its first unread message. Without `load`, the caller loads the first page. */
@@ -14,10 +14,10 @@ export function useChatTimeline(conversation: Conversation, view: UseConversatio
     id,
     (opened) => {
       const c = live.client.conversation(id);
-      const entry = view.thread ? unreadIn(c, view.thread) : undefined;
-      const start = view.thread ? entry?.first : firstUnread(c);
-      setUnread(start);
-      if (load) void opened.open(start !== undefined && ((entry?.count ?? c!.unread) > 15 || c!.firstUnseen) ? start : undefined);
+      const { first, count } = opened.unread;
+      const mayBeFarUp = count > 15 || c?.firstUnseen || (!view.thread && count !== c?.unread);
+      setUnread(first);
+      if (load) void opened.open(mayBeFarUp ? first : undefined);
     },
     view,
   );

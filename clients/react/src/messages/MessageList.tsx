@@ -22,7 +22,6 @@ import type { Offers } from "../state/features.ts";
 import { actionsOf } from "./message-actions.ts";
 import { focusableRows, skipOtherRows } from "./tab-order.ts";
 import { noteText, timelineRows } from "./timeline-rows.ts";
-import { unreadIn } from "../base/thread.ts";
 
 interface Props {
   self: { current: MessageList | null }; // is set to this list: a ref is not, of a component
@@ -345,7 +344,7 @@ export class MessageList extends Component<Props, State> {
     const empty = timeline.loaded && this.rows.length === 0;
     const chosen = menu && timeline.message(menu.seq);
     const { thread } = timeline.view;
-    const count = thread ? (unreadIn(c, thread)?.count ?? 0) : c.unread;
+    const { count } = timeline.unread;
     const lastOwn = c.kind === "group" && !thread ? this.lastOwn() : undefined;
     return (
       <>

@@ -8,6 +8,7 @@ import { attachedOf } from "../uploads/attached.ts";
 import { isClosed } from "../polls/closed.ts";
 import type { Timeline } from "../state/timeline.ts";
 import { hasThread } from "../threads/thread-texts.ts";
+import { quotedBy } from "../base/thread.ts";
 
 interface Context {
   conversation: Conversation;
@@ -48,6 +49,7 @@ export function actionsOf(m: Message, context: Context): MessageActions {
 function mayRetry(reply: Message, { conversation: c, items, live }: Context): boolean {
   if (!reply.failed || reply.own || reply.deleted || !may.write(c) || live.client.drafts(c.id).length > 0) return false;
   const own = items.filter((i): i is Message => i.type === "message" && i.own && i.kind !== "system");
-  const question = reply.replyTo ? own.find((m) => m.seq === reply.replyTo) : own.at(-1);
+  const quoted = quotedBy(reply, reply.thread);
+  const question = quoted ? own.find((m) => m.seq === quoted) : own.findLast((m) => !reply.thread || (m.thread ?? m.seq) === reply.thread);
   return !!question && !question.deleted && own.every((m) => m.seq < reply.seq);
 }

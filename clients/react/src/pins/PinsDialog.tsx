@@ -34,7 +34,7 @@ export function PinsDialog({ conversation, messages, show, close }: Props) {
                 <small className="one-line">
                   <bdi>{m.notice ? t("Notice") : live.name(m.from)}</bdi> · {listTime(sentAt(m))}
                 </small>
-                <bdi className="excerpt">{summary(m, live)}</bdi>
+                <bdi className="two-lines">{summary(m, live)}</bdi>
               </span>
             </button>
             {may.pin(conversation) && (

@@ -60,13 +60,16 @@ export function ParleyProvider(props: ParleyProviderProps) {
   useEffect(() => void setLanguage(locale, translations), [locale, JSON.stringify(translations)]);
   useEffect(() => checkNames("components", components), [components]);
   useEffect(() => checkNames("features", features), [features]);
+  // An app's own input may know nothing of threads, and would send a reply to the timeline.
+  const ownInput = !!components?.Composer;
+  const switches = useMemo(() => (ownInput ? { ...features, threads: features?.threads ?? false } : features), [features, ownInput]);
   return (
     <LiveContext.Provider value={live}>
       <OpeningContext.Provider value={opening}>
         <ThemeContext.Provider value={theme}>
           <ComponentsContext.Provider value={components}>
             <CardsContext.Provider value={cards}>
-              <FeaturesContext.Provider value={features}>{children}</FeaturesContext.Provider>
+              <FeaturesContext.Provider value={switches}>{children}</FeaturesContext.Provider>
             </CardsContext.Provider>
           </ComponentsContext.Provider>
         </ThemeContext.Provider>

@@ -13,6 +13,8 @@ import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
 import { FirstMessage, useFirstMessage } from "./FirstMessage.tsx";
 import { unreadReplies } from "../base/thread.ts";
 import { FeaturesContext } from "../state/features.ts";
+import { mutedNow } from "../base/mute.ts";
+import { useUnreadThreads } from "../threads/use-unread-threads.ts";
 
 /** The props of `SupportWidget`. */
 export interface SupportWidgetProps extends StyleProps {
@@ -38,7 +40,8 @@ export function SupportWidget({ conversation, create, title = t("Support"), ...s
   const first = useFirstMessage(create, typeof conversation === "string" ? conversation : "");
   const id = found || first.created || found;
   const live = useProvided(id ?? "");
-  const all = useBadge();
+  const threads = useUnreadThreads().filter((thread) => !thread.conversation.archived && !mutedNow(thread.conversation));
+  const all = useBadge() + threads.reduce((sum, { count }) => sum + count, 0);
   const known = live?.client.conversation(id ?? "");
   const features = { polls: false, threads: false, ...useContext(FeaturesContext) }; // a support chat is one short exchange
   const unread = id === undefined && typeof conversation === "function" ? all : known ? known.unread + unreadReplies(known) : 0;

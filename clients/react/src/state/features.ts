@@ -27,7 +27,7 @@ export interface Features {
   replies?: boolean | undefined;
   reporting?: boolean | undefined;
   search?: boolean | undefined;
-  /** When off, replies in threads are shown in the timeline, with a quote. */
+  /** When off, replies in threads are shown in the timeline, with a quote. With a `Composer` slot, it is off by default. */
   threads?: boolean | undefined;
   voiceMessages?: boolean | undefined;
 }

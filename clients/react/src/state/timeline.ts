@@ -1,4 +1,4 @@
-import type { Client, Conversation, ConversationId, Draft, Item, Message, Timeline as Source } from "@parleychat/client";
+import type { Client, ConversationId, Draft, Item, Message, Timeline as Source } from "@parleychat/client";
 
 /** A page is drawn within a frame, and every row that is kept is in the DOM. */
 const limits = { pageSize: 16, rowsMax: 140 };
@@ -79,6 +79,19 @@ export class Timeline {
     return this.filtered.shown;
   }
 
+  /** The number of unread messages in this view, and the sequence at which they start. */
+  get unread(): { count: number; first: number | undefined } {
+    const c = this.client.conversation(this.id);
+    const { thread, collapseThreads } = this.view;
+    const runs: { first: number; count: number }[] =
+      c?.unreadThreads?.filter(({ root }) => (thread ? root === thread : !collapseThreads)) ?? [];
+    if (c && !thread && (c.unread > 0 || c.firstUnseen)) runs.push({ first: c.firstUnseen ?? c.read + 1, count: c.unread });
+    return {
+      count: runs.reduce((sum, run) => sum + run.count, 0),
+      first: runs.length > 0 ? Math.min(...runs.map((run) => run.first)) : undefined,
+    };
+  }
+
   /** Reports whether `markRead` would change anything. */
   unreadUpTo(seq: number): boolean {
     const c = this.client.conversation(this.id);
@@ -115,7 +128,3 @@ export class Timeline {
     this.changed();
   }
 }
-
-/** firstUnread is the sequence behind which a reader goes on; nothing if all is read. */
-export const firstUnread = (c: Conversation | undefined): number | undefined =>
-  c?.firstUnseen ?? (c && c.unread > 0 ? c.read + 1 : undefined);

@@ -34,7 +34,7 @@ export function UnreadThreadsDialog({ threads, go, close }: Props) {
   );
   return (
     <Dialog title={t("Unread threads")} close={close} flush footer={footer}>
-      <ul className="unread-threads">
+      <ul>
         {threads.slice(0, shown).map((thread) => (
           <ThreadRow key={`${thread.conversation.id} ${thread.root}`} thread={thread} open={() => open(thread)} />
         ))}
@@ -59,7 +59,7 @@ function ThreadRow({ thread: { conversation, root, count }, open }: { thread: Li
           <small className="one-line" dir="auto">
             {face.name}
           </small>
-          <bdi className="excerpt">{text}</bdi>
+          <bdi className="two-lines">{text}</bdi>
         </span>
         <b className="badge">
           {formatBadge(count)}
