@@ -22,12 +22,13 @@ interface Props {
   origin?: string;
   quote: ReactNode;
   openMenu?: () => void;
+  viewVotes?: (() => void) | undefined;
   /** Shown below the bubble. */
   children: ReactNode;
 }
 
 /** The layout that messages and drafts share. */
-export function Bubble({ message, first, mark, sender, origin, quote, openMenu, children }: Props) {
+export function Bubble({ message, first, mark, sender, origin, quote, openMenu, viewVotes, children }: Props) {
   const { colors, names } = usePalette();
   const softColor = mark ? colors.ownInkSoft : colors.inkSoft;
   const corner = first && (mark ? styles.ownCorner : styles.otherCorner);
@@ -54,7 +55,7 @@ export function Bubble({ message, first, mark, sender, origin, quote, openMenu, 
             </Label>
           )}
           {quote}
-          <Content message={message} softColor={softColor} onLongPress={openMenu} />
+          <Content message={message} softColor={softColor} viewVotes={viewVotes} onLongPress={openMenu} />
           <Time message={message} mark={mark} color={softColor} openMenu={openMenu} />
         </Pressable>
         {children}

@@ -28,11 +28,12 @@ import { PollCard } from "./PollCard.tsx";
 interface Props {
   message: Message | Draft;
   softColor: string;
+  viewVotes: (() => void) | undefined;
   onLongPress: (() => void) | undefined;
 }
 
 /** What a message or a draft says, or why it cannot be shown. */
-export function Content({ message, onLongPress, softColor }: Props) {
+export function Content({ message, onLongPress, softColor, viewVotes }: Props) {
   const live = useLive();
   const stored = "from" in message ? message : undefined;
   const { attachments = [] } = message;
@@ -47,7 +48,7 @@ export function Content({ message, onLongPress, softColor }: Props) {
     <>
       <Attachments conversation={message.conversation} attachments={attachments} onLongPress={onLongPress} />
       {message.card && !stored?.streaming ? (
-        <Card message={message} softColor={softColor} onLongPress={onLongPress} />
+        <Card message={message} viewVotes={viewVotes} softColor={softColor} onLongPress={onLongPress} />
       ) : (
         <Words message={message} />
       )}
@@ -79,13 +80,13 @@ function Words({ message }: { message: Message | Draft }) {
 }
 
 /** Shows the app's renderer of a card. Without one, or if it throws, it shows the built-in card or the text. */
-function Card({ message, softColor, onLongPress }: Props) {
+function Card({ message, softColor, viewVotes, onLongPress }: Props) {
   const card = message.card!;
   const Renderer = useCardRenderer(card);
   const place = locationOf(card);
   const shown = place && describePlace(place);
   const builtIn = message.poll ? (
-    <PollCard message={message} poll={message.poll} softColor={softColor} onLongPress={onLongPress} />
+    <PollCard message={message} poll={message.poll} viewVotes={viewVotes} softColor={softColor} onLongPress={onLongPress} />
   ) : (
     <>
       {message.link && <LinkCard link={message.link} onLongPress={onLongPress} />}

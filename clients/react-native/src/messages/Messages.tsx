@@ -29,6 +29,7 @@ import { DraftRow, MessageRow, Note } from "./rows.tsx";
 import { useScrolling } from "./use-scrolling.ts";
 import { PinBar } from "./PinBar.tsx";
 import { ShowThreadContext } from "./thread-navigation.ts";
+import { Votes } from "./Votes.tsx";
 
 interface Props {
   conversation: Conversation;
@@ -54,6 +55,7 @@ export function Messages(given: Props) {
   const { onVerify } = useContext(OptionsContext);
   const [unread, setUnread] = useState(firstUnread);
   const [menu, setMenu] = useState(0);
+  const [votesOf, showVotes] = useState(0);
   // The parent renders whenever the conversation changes. Scrolling renders only this component, and must not render the rows.
   const rows = useMemo(
     () => timelineRows(conversation, timeline, timeline.items, timeline.drafts, unread, encryption?.notices ?? []).reverse(),
@@ -84,6 +86,7 @@ export function Messages(given: Props) {
     if (what === "retry") void attempt(live.client.retryReply(id, message.seq));
     if (what === "pin" || what === "unpin") setPinned(live, message, what === "pin");
     if (what === "close poll") void attempt(live.client.closePoll(id, message.seq));
+    if (what === "votes") showVotes(message.seq);
     if (what === "thread") showThread?.(threadOf(message));
     if (what === "edit") live.edit(input, message);
     if (what === "reply") {
@@ -94,6 +97,7 @@ export function Messages(given: Props) {
   const context = { conversation, timeline, items: timeline.items, live, offers, act };
   const find = (seq: number | undefined) => (seq ? timeline.message(seq) : undefined);
   const chosen = find(menu);
+  const polled = find(votesOf);
 
   function goTo(seq: number, message = find(seq)) {
     if (collapseThreads && message?.threadOnly) showThread?.(threadOf(message));
@@ -165,6 +169,7 @@ export function Messages(given: Props) {
           />
         </View>
       )}
+      {polled?.poll && <Votes message={polled} poll={polled.poll} close={() => showVotes(0)} />}
       {chosen && <MessageMenu conversation={conversation} message={chosen} actions={actionsOf(chosen, context)} close={() => setMenu(0)} />}
     </View>
   );

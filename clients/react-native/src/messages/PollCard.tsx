@@ -1,26 +1,24 @@
 import type { Draft, Message, Poll } from "@parleychat/client";
 import { formatNumber, t, usePoll } from "@parleychat/react/internal";
-import { useState } from "react";
 import { Pressable, StyleSheet, View } from "react-native";
 import { TextButton } from "../ui/buttons.tsx";
 import { Box } from "../ui/Choice.tsx";
 import { Label } from "../ui/Label.tsx";
 import { layout } from "../ui/layout.ts";
 import { useColors } from "../ui/theme.ts";
-import { Votes } from "./Votes.tsx";
 
 interface Props {
   message: Message | Draft;
   poll: Poll;
   softColor: string;
+  viewVotes: (() => void) | undefined;
   onLongPress: (() => void) | undefined;
 }
 
 /** Shows a poll's totals, and takes the user's vote. */
-export function PollCard({ message, poll, softColor, onLongPress }: Props) {
+export function PollCard({ message, poll, softColor, viewVotes, onLongPress }: Props) {
   const { accent, quote } = useColors();
   const { single, status, total, warning, options } = usePoll(message, poll);
-  const [listing, setListing] = useState(false);
   return (
     <View style={styles.poll}>
       <Label bold>{poll.question}</Label>
@@ -63,9 +61,8 @@ export function PollCard({ message, poll, softColor, onLongPress }: Props) {
         <Label size={13} color={softColor}>
           {total}
         </Label>
-        {poll.options.some(({ users }) => users.length > 0) && <TextButton label={t("View votes")} onPress={() => setListing(true)} />}
+        {viewVotes && <TextButton label={t("View votes")} onPress={viewVotes} />}
       </View>
-      {listing && "from" in message && <Votes message={message} poll={poll} close={() => setListing(false)} />}
     </View>
   );
 }

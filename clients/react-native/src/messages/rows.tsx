@@ -59,6 +59,7 @@ export function MessageRow({ conversation, message, first, repliedTo, actions, s
       origin={notice ? noticeText() : message.forwarded ? t("Forwarded") : ""}
       quote={quote}
       openMenu={openMenu}
+      viewVotes={actions.viewVotes}
     >
       {message.reactions.length > 0 && <Reactions message={message} react={actions.react} />}
       {actions.openThread && hasThread(message) && (
