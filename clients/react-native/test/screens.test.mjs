@@ -304,7 +304,7 @@ test("an encrypted chat has a lock and photos, and queues while the server is do
 });
 
 test("link previews, polls and pins", async () => {
-  await start();
+  await start(() => show({ strict: false }));
   await run(() => bob.govern(id, { membersEdit: true }));
   await button(/Lake trip/).click();
   await input().fill("Our route: http://trails.example/lake");
@@ -338,7 +338,7 @@ test("link previews, polls and pins", async () => {
 });
 
 test("an unread thread opens from the list, takes replies, and can be switched off", async () => {
-  await start();
+  await start(() => show({ strict: false }));
   await run(() => client.send(id, "Who brings what?"));
   await holds(() => bob.conversation(id).preview.text);
   await run(() => bob.send(id, "A tent", { thread: bob.conversation(id).last, threadOnly: true }));
@@ -357,6 +357,6 @@ test("an unread thread opens from the list, takes replies, and can be switched o
   await button(/2 replies/).waitFor();
   assert.equal(await shown("A stove").count(), 0);
   await review("thread-summary");
-  await show({ features: { threads: false } });
+  await show({ strict: false, features: { threads: false } });
   await shown("A stove").waitFor();
 });

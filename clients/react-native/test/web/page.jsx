@@ -5,7 +5,7 @@ import { ParleyProvider } from "@parleychat/react-native";
 import { Chat, useColors } from "@parleychat/react-native/components";
 import { pickPhotos } from "@parleychat/react-native/photos";
 import FirstApp from "first-app";
-import { StrictMode } from "react";
+import { Fragment, StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { Text } from "react-native";
 
@@ -26,9 +26,11 @@ Object.assign(globalThis, {
   locationMessage,
   openPeer: (token) => Client.open({ url, token: () => token, encryption: encryption() }),
   showFirstApp: () => root.render(<FirstApp />),
-  show: ({ chat, ...provider }) =>
+  // In Strict Mode, react-native-web removes a new Modal from the page until its next render.
+  show({ chat, strict = true, ...provider }) {
+    const Mode = strict ? StrictMode : Fragment;
     root.render(
-      <StrictMode>
+      <Mode>
         <ParleyProvider url={url} token={token} cards={{ "shop.order": Order }} {...provider}>
           <Chat
             pickFiles={pickPhotos}
@@ -37,6 +39,7 @@ Object.assign(globalThis, {
             {...chat}
           />
         </ParleyProvider>
-      </StrictMode>,
-    ),
+      </Mode>,
+    );
+  },
 });
