@@ -197,6 +197,9 @@ func (f *filler) history() error {
 			return err
 		}
 	}
+	if err := f.offsite(); err != nil {
+		return err
+	}
 	f.o.Progress(f.sent, f.o.Messages)
 	return nil
 }
@@ -296,13 +299,18 @@ func (f *filler) change(room *filledRoom, c *change) error {
 	return nil
 }
 
-func (f *filler) send(room *filledRoom, s *said) error {
+// draft returns a person's next text message in a room.
+func (f *filler) draft(room *filledRoom, from int, text string) parley.Draft {
 	f.sent++
-	room.numbers[s.from]++
-	d := parley.Draft{
-		Conversation: room.id, Stream: f.logins[s.from].Stream, Number: room.numbers[s.from],
-		Kind: parley.KindText, Body: []byte(s.text),
+	room.numbers[from]++
+	return parley.Draft{
+		Conversation: room.id, Stream: f.logins[from].Stream, Number: room.numbers[from],
+		Kind: parley.KindText, Body: []byte(text),
 	}
+}
+
+func (f *filler) send(room *filledRoom, s *said) error {
+	d := f.draft(room, s.from, s.text)
 	if caption, ok := strings.CutPrefix(s.text, photoLine); ok {
 		d.Body = []byte(caption)
 		if f.clock.Load() > f.o.Until.Add(-photosSince).UnixMicro() {
@@ -318,8 +326,12 @@ func (f *filler) send(room *filledRoom, s *said) error {
 	if s.answers > 0 {
 		d.ReplyTo = room.last - parley.Seq(s.answers)
 	}
+	return f.post(room, s.from, &d)
+}
+
+func (f *filler) post(room *filledRoom, from int, d *parley.Draft) error {
 	p := <-f.free
-	_, err := p.batch.Send(f.logins[s.from].Identity, &d)
+	_, err := p.batch.Send(f.logins[from].Identity, d)
 	if err != nil {
 		f.free <- p
 		return err

@@ -184,6 +184,9 @@ func TestWorldIsAsAskedFor(t *testing.T) {
 					t.Fatalf("message %d at %v, after one at %v", m.Seq, m.At, last)
 				}
 				last = m.At
+				if m.ThreadOnly && !seen[st.Conversation] { // it has no ordinal of its own
+					texts++
+				}
 				if oldest.After(m.At) {
 					oldest = m.At
 				}
@@ -231,6 +234,8 @@ func TestListHasEverything(t *testing.T) {
 			found["an answer"] = found["an answer"] || m.ReplyTo > 0 && m.ReplyTo < m.Seq
 			found["a mention"] = found["a mention"] || slices.Contains(m.Mentions, main.User)
 			found["a reaction"] = found["a reaction"] || len(m.Reactions) > 0
+			found["a vote"] = found["a vote"] || slices.ContainsFunc(m.Annotations, func(a parley.Annotation) bool { return a.Count == 3 })
+			found["a preview"] = found["a preview"] || strings.Contains(m.Card, `"link"`)
 			found["deleted"] = found["deleted"] || m.Deleted
 			found["long"] = found["long"] || len(text) > 1000
 			if m.Event != nil {
@@ -238,6 +243,8 @@ func TestListHasEverything(t *testing.T) {
 			}
 		}
 		found["pinned"] = found["pinned"] || st.Pinned
+		found["a pin"] = found["a pin"] || len(st.Pins()) > 0
+		found["an unread thread"] = found["an unread thread"] || len(st.UnreadThreads()) > 0
 		found["archived"] = found["archived"] || st.Archived
 		found["a channel"] = found["a channel"] || st.Kind == parley.Channel
 		found["muted"] = found["muted"] || !st.MutedUntil.IsZero()
@@ -260,6 +267,7 @@ func TestListHasEverything(t *testing.T) {
 	for _, want := range []string{
 		"markup", "Markdown", "Arabic", "Hebrew", "emoji", "link", "long", "muted", "marked unread", "empty",
 		"a photo", "an answer", "a mention", "a reaction", "deleted", "pinned", "archived", "a channel",
+		"a vote", "a preview", "a pin", "an unread thread",
 		"theirs unread", "read", "delivered", "sent", "event 1", "event 2", "event 3", "event 4", "event 5", "event 6",
 	} {
 		if !found[want] {
