@@ -28,11 +28,11 @@ func annotateCall(q *wire.Annotate) *call {
 	return &call{method: "PUT", path: path + "/vote", body: object{"options": options}}
 }
 
-// markCall returns nil for a mark without a scope, which REST does not have.
+// markCall returns nil for what REST does not have: a mark without a scope, or one of a thread that reads nothing.
 func markCall(m *wire.Mark) *call {
 	body := object{"delivered": m.Delivered, "read": m.Read}
 	switch {
-	case m.Thread != 0:
+	case m.Thread != 0 && m.Read != 0:
 		body["thread"] = m.Thread
 	case m.TimelineOnly:
 		body["timeline_only"] = true

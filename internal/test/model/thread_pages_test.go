@@ -120,7 +120,7 @@ func (p *play) readsPins(d *device, c *conversation) error {
 // readsVoters pages through the voters for the first option of each poll.
 func (p *play) readsVoters(d *device, c *conversation) error {
 	for i, x := range c.messages {
-		if len(x.votes) == 0 {
+		if len(x.votes) == 0 || c.members[d.user].hidden[uint64(i+1)] { // hiding a poll does not take away access to it
 			continue
 		}
 		q, got, want := &wire.GetVoters{Conversation: c.id, Seq: uint64(i + 1), Limit: 1}, &wire.Voters{}, &wire.Voters{}
