@@ -334,13 +334,13 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	from.streams = append(from.streams, stream{b.Stream, b.Number, conv.last(), b.Hash})
 	m.takePart(c, from)
 	conv.wake()
-	conv.mention(b)
 	if b.reply.root != 0 {
 		m.addReply(conv, b)
 	}
 	if b.Quiet && !m.past { // the rows of segments have the watermarks
 		conv.readQuietly()
 	}
+	conv.mention(b)
 	return conv.last(), parley.OK
 }
 
