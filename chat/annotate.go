@@ -34,7 +34,7 @@ func (s *Service) Annotate(
 		return err
 	}
 	command := rules.Annotate{Target: f.target(by.User), Type: typ, Terms: terms, Value: value}
-	return s.appendTo(ctx, by, c, rules.KindAnnotate, command.AppendTo(nil))
+	return explainAnnotation(ctx, typ, s.appendTo(ctx, by, c, rules.KindAnnotate, command.AppendTo(nil)))
 }
 
 // Annotate is Service.Annotate for a value that is an MLS private message, which becomes an entry of the group log.

@@ -2,6 +2,7 @@ package chat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/parleychat/parley"
@@ -56,13 +57,25 @@ var explanations = map[refused]string{
 	{rules.KindControl, parley.NotAllowed}: "slow mode needs an admin and permissions need an owner; " +
 		"only the backend can lock them, or change them while they are locked",
 
-	{rules.KindAnnotate, parley.TooLarge}: fmt.Sprintf("the conversation has %d pinned messages, ", parley.PinsMax) +
-		"or the annotations of this message and its neighbours have reached their size limit",
 	{rules.KindEncryptedAnnotate, parley.TooLarge}:   "the annotations of this message and its neighbours have reached their size limit",
 	{rules.KindEncryptedAnnotate, parley.BadRequest}: "this type of annotation cannot be encrypted",
 	{rules.KindAnnotate, parley.TooLate}:             "the message was deleted or has expired, or the poll is closed",
 	{rules.KindEncryptedAnnotate, parley.TooLate}:    "the message is gone or precedes encryption, or the poll is closed",
 	{rules.KindFollowThread, parley.BadRequest}:      "the root is missing, a system message or a reply",
+}
+
+// annotationExplanations has the causes that depend on the type of an annotation.
+var annotationExplanations = map[parley.AnnotationType]map[parley.Code]string{
+	parley.AnnotationPin: {
+		parley.NotAllowed: "pinning and unpinning need the permission pin, which by default those have who may rename the conversation",
+		parley.TooLarge: fmt.Sprintf("the conversation has %d pinned messages, including any from before the user joined; ", parley.PinsMax) +
+			"the backend, or a member who sees one and may pin, must unpin one first",
+	},
+	parley.AnnotationVote: {
+		parley.NotAllowed: "voting needs the permission react",
+		parley.TooLarge:   "the annotations of this message and its neighbours have reached their size limit",
+	},
+	parley.AnnotationPollClosed: {parley.NotAllowed: "only a poll's author or an admin can close it"},
 }
 
 type refused struct {
@@ -87,4 +100,13 @@ func explain(ctx context.Context, kind uint8, code parley.Code) error {
 		return nil
 	}
 	return code
+}
+
+// explainAnnotation adds the cause to the error of an annotate command.
+func explainAnnotation(ctx context.Context, typ parley.AnnotationType, err error) error {
+	code, _ := errors.AsType[parley.Code](err)
+	if text, ok := annotationExplanations[typ][code]; ok && ctx.Value(explainKey{}) != nil {
+		return fmt.Errorf("%w: %s", err, text)
+	}
+	return err
 }

@@ -67,8 +67,11 @@ func checkVote(f *found, value []byte) (rules.Terms, error) {
 	if highest := bits.Len16(chosen) - 1; highest >= int(terms.Options) {
 		return terms, errNoOption(highest)
 	}
-	if n := bits.OnesCount16(chosen); n == 0 || n > int(terms.Most) {
-		return terms, fmt.Errorf("%w: the vote has %d choices, must have 1 to %d", parley.BadRequest, n, terms.Most)
+	if chosen == 0 {
+		return terms, fmt.Errorf("%w: the vote has 0 choices; send an empty value to retract it", parley.BadRequest)
+	}
+	if n := bits.OnesCount16(chosen); n > int(terms.Most) {
+		return terms, fmt.Errorf("%w: the vote has %d choices, and the poll allows only %d", parley.BadRequest, n, terms.Most)
 	}
 	return terms, nil
 }

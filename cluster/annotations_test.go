@@ -116,8 +116,8 @@ func TestPinnedMessages(t *testing.T) {
 	c.done(ann, &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: c.id, Add: []string{"eve"}}})
 
 	next := c.send(bob, &wire.Send{})
-	c.refused(ann, c.annotation(next, pinType, 1), parley.TooLarge, "50 pinned")
-	c.refused(bob, c.annotation(pins[0], pinType), parley.NotAllowed, "")
+	c.refused(ann, c.annotation(next, pinType, 1), parley.TooLarge, "50 pinned messages, including any from before the user joined")
+	c.refused(bob, c.annotation(pins[0], pinType), parley.NotAllowed, "the permission pin")
 	c.refused(ann, c.annotation(1, pinType, 1), parley.BadRequest, "system message")
 	c.refused(ann, c.annotation(next+1, pinType, 1), parley.BadRequest, "not found")
 	c.refused(ann, c.annotation(next, pinType, 2), parley.BadRequest, "the byte 1")
@@ -150,7 +150,7 @@ func TestLinkCards(t *testing.T) {
 
 	card := fmt.Sprintf(link, `,"image":"/9j/4A==","title":"`+strings.Repeat("語", 200)+`"`)
 	seq := c.send(ann, &wire.Send{Text: "https://example.com/a", Card: card})
-	for _, edit := range []struct{ text, card string }{{"See https://example.com/a", card}, {"Never mind", ""}} {
+	for _, edit := range []struct{ text, card string }{{"See https://example.com/a", card}, {"https://example.com/ab", ""}} {
 		c.done(ann, &wire.Request{Edit: &wire.Edit{Conversation: c.id, Seq: seq, Text: edit.text}})
 		if got := c.stored(ann, seq).Card; got != edit.card {
 			t.Errorf("after the edit %q, the card is %q", edit.text, got)
