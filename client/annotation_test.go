@@ -56,6 +56,9 @@ func TestInvalidPolls(t *testing.T) {
 		{Question: "q", Options: two[:1]},
 		{Question: "q", Options: slices.Repeat(two[:1], 13)},
 		{Question: "q", Options: []string{"a", ""}},
+		{Question: " ", Options: two},
+		{Question: "q", Options: []string{"a", " \u200b"}},
+		{Question: "q", Options: []string{"a", "a "}},
 		{Question: "q", Options: two, MaxChoices: 3},
 	} {
 		if _, _, err := PollMessage(p); !errors.Is(err, parley.BadCard) {
@@ -70,6 +73,7 @@ func TestOnlyHarmlessLinksAreShown(t *testing.T) {
 		`"url":"https://bücher.example/","title":"a\u202eb","TITLE":"c"`: "xn--bcher-kva.example ab",
 		`"url":"https://bank.example@other.example/"`:                    "other.example ",
 		`"url":"https://absent.example/"`:                                "",
+		`"url":"https://bank.example"`:                                   "",
 		`"url":"javascript:alert(1)"`:                                    "",
 		`"url":"https://bücher.example/","title":1`:                      "",
 		`"url":"https://bücher.example/","image":"PHN2Zz4="`:             "",

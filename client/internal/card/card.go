@@ -27,7 +27,10 @@ func Check(card string) error {
 		return nil
 	}
 	name, err := parse(card)
-	if err == nil && name != Location && name != Poll && name != Link && (len(name) > typeMax || !applicationType.MatchString(name)) {
+	if name == Poll {
+		return PollOf(card).checkNew()
+	}
+	if err == nil && name != Location && name != Link && (len(name) > typeMax || !applicationType.MatchString(name)) {
 		return bad("the card's type is %.80q; use location, poll, link, or a name with a dot of up to %d characters, such as shop.offer",
 			name, typeMax)
 	}

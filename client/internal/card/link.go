@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"regexp"
 	"unicode/utf8"
+
+	"github.com/parleychat/parley/internal/text/textlink"
 )
 
 // Link is the type of a link preview's card.
@@ -33,7 +35,7 @@ func PreviewIn(card string, body []byte) *Preview {
 		return nil
 	}
 	p, _ := parseLink(card) // Type has checked it
-	if !bytes.Contains(body, []byte(p.URL)) {
+	if !textlink.Contains(body, p.URL) {
 		return nil
 	}
 	return p

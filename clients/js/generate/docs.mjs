@@ -110,6 +110,7 @@ const methods = {
     "or in an encrypted conversation without `evenIfEncrypted`, because the server learns the URL.",
   markThreadRead: "Marks a thread's replies up to `seq` as read, by default all. It works offline.",
   followThread: "Makes a thread's later replies unread and notified for the user, or ends that.",
+  threadSummary: "A thread's summary from the server, also if the user cannot see its root.",
   threads: "A page of the conversation's threads, from the server.",
   markRead: "Marks the messages up to `seq` as read, by default all. It works offline.",
   markUnread: "Sets or clears a conversation's unread mark on all of the user's devices.",

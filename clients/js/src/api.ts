@@ -220,6 +220,8 @@ export interface Conversation {
   readonly timer: number;
   /** Whether it is end-to-end encrypted. Once true, it stays true. */
   readonly encrypted: boolean;
+  /** The sequence at which encryption was turned on. Earlier polls take no more votes. */
+  readonly encryptedSince?: number;
   /** How many belong to it; of a channel also those who follow it. */
   readonly size: number;
   /** The other one of a direct conversation. Its `user` is empty once that user is erased. */

@@ -4,7 +4,7 @@ import { ParleyError, reasonOf } from "./errors.js";
 import type { LinkDetails } from "./link-api.js";
 import { hostOf, limitedDetails, linkPreviewOf } from "./link.js";
 import { wellFormedJson } from "./metadata.js";
-import { pollTerms, pollView } from "./poll.js";
+import { checkNewPoll, pollTerms, pollView } from "./poll.js";
 import type { MessageRecord } from "./store.js";
 import { utf8 } from "./wire/bytes.js";
 
@@ -38,7 +38,9 @@ export function encodeCard(card: Card | null | undefined): string {
   if (card === undefined || card === null) return "";
   try {
     const json = wellFormedJson(JSON.stringify(card) ?? "null");
-    const { type } = parse(json);
+    const parsed = parse(json);
+    const { type } = parsed;
+    if (type === "poll") checkNewPoll(parsed);
     if (type.length <= typeMax && /^(link|location|poll|[\w-]+(\.[\w-]+)+)$/.test(type)) return json;
     throw new Error(`its type is "${type}"; use location, or a name with a dot of up to ${typeMax} characters, such as shop.offer`);
   } catch (e) {

@@ -37,7 +37,7 @@ import type { SearchOptions, SearchResult } from "./search-api.js";
 import { SendOrder } from "./send-order.js";
 import type { ExtrasRecord } from "./store.js";
 import { Alone, Tabs } from "./tabs.js";
-import type { MarkOptions, ThreadPage } from "./thread-api.js";
+import type { MarkOptions, ThreadPage, ThreadSummary } from "./thread-api.js";
 import { inThread } from "./thread.js";
 import type { Timeline, TimelineOptions } from "./timeline-api.js";
 import { LiveTimeline } from "./timeline/timeline.js";
@@ -445,6 +445,11 @@ export class Client implements ClientApi {
   async followThread(id: ConversationId, root: number, following: boolean): Promise<void> {
     if (typeof following !== "boolean") throw new ParleyError("bad_request", "following must be true or false");
     return this.#call("followThread", id, root, following);
+  }
+
+  /** Returns a thread's summary from the server, also if the user cannot see its root. */
+  async threadSummary(id: ConversationId, root: number): Promise<ThreadSummary> {
+    return this.#call("threadSummary", id, root);
   }
 
   /** Returns a page of the conversation's threads from the server. */

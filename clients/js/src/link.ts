@@ -3,7 +3,7 @@
 import { toASCII } from "punycode.js/punycode.es6.js";
 import type { Card } from "./api.js";
 import type { LinkDetails, LinkPreview } from "./link-api.js";
-import { withoutBidiControls } from "./text/characters.js";
+import { unspaced, withoutBidiControls } from "./text/characters.js";
 import { utf8 } from "./wire/bytes.js";
 
 const urlMax = 2_048;
@@ -36,9 +36,24 @@ export function limitedDetails({ title, description, image }: LinkDetails | Card
   return { title: line(title, titleMax), description: line(description, descriptionMax), ...(isJpeg(image) && { image }) };
 }
 
-/** Returns what to show of a link card, or undefined if it is invalid or its URL is not in the text. */
+/** Consumes code and the start of each link, so that a URL inside either is skipped. */
+const codeOrLink = /```[^]*?```|`[^`\n]+`|https?:\/\/[\w./?=&#%:+~-]*/gi;
+/** More of a URL. Punctuation and formatting markers alone are not. */
+const continuation = /^[.,;:!?*_~'(]*[\p{L}\p{N}/#%&=+@$-]/u;
+
+/** Reports whether a URL is a whole link of the text, outside code. The Go package internal/text/textlink has the same rules. */
+export function hasLink(text: string, url: string): boolean {
+  const endsWithHost = /^\w+:\/\/[^/?#]+$/.test(url);
+  return [...text.matchAll(codeOrLink)].some(({ index }) => {
+    if (!text.startsWith(url, index)) return false;
+    const rest = text.slice(index + url.length);
+    return !continuation.test(rest) || (endsWithHost && unspaced.test(rest.charAt(0)));
+  });
+}
+
+/** Returns what to show of a link card, or undefined if it is invalid or its URL is not a link of the text. */
 export function linkPreviewOf(card: Card | undefined, text: string): LinkPreview | undefined {
-  if (card?.type !== "link" || typeof card.url !== "string" || !text.includes(card.url)) return undefined;
+  if (card?.type !== "link" || typeof card.url !== "string" || !hasLink(text, card.url)) return undefined;
   const host = hostOf(card.url);
   return host ? { url: card.url, host, ...limitedDetails(card) } : undefined;
 }

@@ -3,7 +3,7 @@ import type { Card } from "./api.js";
 import { ParleyError } from "./errors.js";
 import type { Poll, PollSettings } from "./poll-api.js";
 import type { Annotations } from "./store.js";
-import { withoutBidiControls } from "./text/characters.js";
+import { isBlank, withoutBidiControls } from "./text/characters.js";
 import { fromHex } from "./wire/bytes.js";
 import { ANNOTATION_CLOSED, ANNOTATION_VOTE } from "./wire/schema.js";
 
@@ -36,6 +36,13 @@ export function pollTerms(card: Card): PollTerms {
   const closes = new Date(typeof card.closes === "string" && /^\d{4}-.+T.+[Z+-]/.test(card.closes) ? card.closes : NaN);
   if (Number.isNaN(closes.getTime())) throw new Error("a poll's closing time is not a valid time");
   return { ...terms, closes };
+}
+
+/** Throws for a poll that voters could not make sense of. A received one is shown anyway, because it may have votes. */
+export function checkNewPoll(card: Card): void {
+  const { question, options } = pollTerms(card);
+  if ([question, ...options].some(isBlank)) throw new Error("a poll's question and options must not be blank");
+  if (new Set(options.map((option) => option.trim())).size < options.length) throw new Error("a poll's options must all be different");
 }
 
 /** Returns the fields of a card's JSON, if it is a valid poll. */

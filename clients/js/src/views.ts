@@ -114,7 +114,7 @@ export function messageView(m: MessageRecord, user: string): Message {
   };
 }
 
-function summaryView({ replies, last, lastAt, authors, following }: SummaryRecord): ThreadSummary {
+export function summaryView({ replies, last, lastAt, authors, following }: SummaryRecord): ThreadSummary {
   return { count: replies, last, authors, following, ...(lastAt > 0 && { lastAt: dateOf(lastAt) }) };
 }
 
@@ -211,6 +211,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
     ...(r.silence && { silencedUntil: dateOf(r.silence.until) }),
     ...(pins?.length && { pinnedMessages: unchanged(v.shown?.pinnedMessages, pins) }),
     ...(threads.length > 0 && { unreadThreads: unchanged(v.shown?.unreadThreads, threads) }),
+    ...(r.id && r.encryptedSince && { encryptedSince: r.encryptedSince }),
     ...(r.mutedUntil > 0 && { mutedUntil: dateOf(r.mutedUntil) }),
     ...(preview && v.previewView && { preview: v.previewView.view }),
   };

@@ -1,5 +1,6 @@
 // What the SDK does by itself, against a scripted server: checks of polls and links, expiry, the order of sends, and photos.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import { linkPreviewOf, MemoryStore, type Client } from "../src/index.js";
@@ -47,6 +48,9 @@ test(
     const polls = [
       c.sendPoll(id, "?", [..."abcdefghijklm"]),
       c.sendPoll(id, "?", ["a"]),
+      c.sendPoll(id, " ", ["a", "b"]),
+      c.sendPoll(id, "?", ["a", " \u200b"]),
+      c.sendPoll(id, "?", ["a", "a "]),
       c.sendPoll(id, "", ["a", "b"]),
       c.sendPoll(id, "?", ["a", "b".repeat(101)]),
       c.sendPoll(id, "?", ["a", "b"], { maxChoices: 3 }),
@@ -60,6 +64,14 @@ test(
     assert.equal(poll?.question, "?");
   }),
 );
+
+test("a preview needs its whole link, outside code", () => {
+  const json = readFileSync(`${process.env.PARLEY_JS}../../internal/text/textlink/testdata/link-vectors.json`, "utf8");
+  for (const { url, ...texts } of JSON.parse(json) as { url: string; with: string[]; without: string[] }[]) {
+    const hasPreview = (text: string) => linkPreviewOf({ type: "link", url }, text.replaceAll("URL", url));
+    assert.deepEqual([...texts.with, ...texts.without].filter(hasPreview), texts.with);
+  }
+});
 
 test("a link's preview has a host in ASCII, plain text and a JPEG", () => {
   const preview = (url: string, more = {}) => linkPreviewOf({ type: "link", url, ...more }, `see ${url}`);

@@ -83,6 +83,7 @@ export const signatures = {
   stopReply: "stopReply(_ seq, in id)",
   subscribe: "events(in id)",
   takeBackInvitation: "revokeInvitation(code)",
+  threadSummary: "threadSummary(_ root, in id)",
   threads: "threads(in id, after)",
   timeline: "timeline(of id, around, thread, collapseThreads)",
   typing: "setTyping(_ active, in id)",

@@ -2,8 +2,9 @@ import type { Item, Range } from "../api.js";
 import { ParleyError } from "../errors.js";
 import * as ranges from "../ranges.js";
 import type { MessageRecord } from "../store.js";
-import type { ThreadPage } from "../thread-api.js";
-import { messageView } from "../views.js";
+import type { ThreadPage, ThreadSummary } from "../thread-api.js";
+import { checkRoot } from "../thread.js";
+import { messageView, summaryView } from "../views.js";
 import { fromHex } from "../wire/bytes.js";
 import { AnnotationCalls } from "./annotation-calls.js";
 import { messageOf, type Conv } from "./conversation.js";
@@ -33,6 +34,13 @@ export class ThreadCalls extends AnnotationCalls {
       await this.ask({ followThread: { conversation: fromHex(id), root, off: !following } }, true);
       await this.refresh(id, root);
     });
+  }
+
+  async threadSummary(id: string, root: number): Promise<ThreadSummary> {
+    checkRoot(root);
+    const { threadPage } = await this.ask({ thread: { conversation: fromHex(id), root, limit: 1 } }, true);
+    if (!threadPage?.summary) throw new ParleyError("unavailable", "invalid server message");
+    return summaryView(threadPage.summary);
   }
 
   async threads(id: string, after: string): Promise<ThreadPage> {

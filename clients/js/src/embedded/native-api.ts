@@ -57,6 +57,7 @@ export const direct = {
     "markThreadRead",
     "followThread",
     "threads",
+    "threadSummary",
     "report",
     "url",
     "pictureUrl",

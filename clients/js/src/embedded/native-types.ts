@@ -48,7 +48,7 @@ export interface TickRange extends Range {
 /** A snapshot of a conversation, as a list shows it. */
 export interface Conversation extends Omit<
   Source,
-  "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil" | "pinnedMessages" | "unreadThreads"
+  "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil" | "pinnedMessages" | "unreadThreads" | "encryptedSince"
 > {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];
@@ -67,6 +67,8 @@ export interface Conversation extends Omit<
   readonly pinnedMessages?: readonly number[];
   /** The followed threads with unread replies, which do not count in `unread`. Absent if there are none. */
   readonly unreadThreads?: readonly UnreadThread[];
+  /** The sequence at which encryption was turned on. Earlier polls take no more votes. */
+  readonly encryptedSince?: number;
 }
 
 /** The least role that has a permission. In a change, `default` removes the override. */

@@ -1,5 +1,6 @@
 import { cardView } from "../card.js";
 import { now } from "../core/clock.js";
+import { hasLink } from "../link.js";
 import { pollOf } from "../poll.js";
 import { NUMBER_REUSED, RETRY_IN_ORDER } from "../views.js";
 import { fromHex, sameBytes, toHex, utf8, wellFormed } from "../wire/bytes.js";
@@ -163,7 +164,7 @@ async function findEarlier(
 /** Returns the card after an edit of only the text. A preview goes with its link. */
 function keptCard(json: string | undefined, text: string): string | undefined {
   const card = cardView({ card: json })?.card;
-  return card?.type === "link" && !text.includes(String(card.url)) ? "" : json;
+  return card?.type === "link" && !hasLink(text, String(card.url)) ? "" : json;
 }
 
 export function edit(c: Context, room: Room, { seq = 0, text, data, card }: Init<wire.Edit>): Promise<wire.ServerMessage> {

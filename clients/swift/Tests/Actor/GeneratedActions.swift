@@ -713,6 +713,13 @@ import Parley
     request in
     try await request.client().revokeInvitation(code: request.args[0].read(String.self))
   }
+  actions["threadSummary"] = {
+    request in
+    try await request.client().threadSummary(
+      request.args[1].read(Int.self),
+      in: request.args[0].read(String.self)
+    )
+  }
   actions["threads"] = {
     request in
     try await request.client().threads(

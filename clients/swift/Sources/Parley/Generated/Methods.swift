@@ -1268,6 +1268,16 @@ extension ParleyClient {
     _ = try await engine.call("takeBackInvitation", arguments, isolation: isolation, as: Wire.self)
   }
 
+  /// A thread's summary from the server, also if the user cannot see its root.
+  public func threadSummary(
+    _ root: Int,
+    in conversation: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> ThreadSummary {
+    let arguments: [Wire] = [conversation.wire, root.wire]
+    return try await engine.call("threadSummary", arguments, isolation: isolation, as: ThreadSummary.self)
+  }
+
   /// A page of the conversation's threads, from the server.
   public func threads(
     in conversation: String,

@@ -328,6 +328,8 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let pinnedMessages: [Int]
   /// The followed threads with unread replies, which do not count in `unread`. Absent if there are none.
   public let unreadThreads: [UnreadThread]
+  /// The sequence at which encryption was turned on. Earlier polls take no more votes.
+  public let encryptedSince: Int?
 }
 
 extension Conversation: WireReadable {
@@ -368,6 +370,7 @@ extension Conversation: WireReadable {
     self.silencedUntil = try wire["silencedUntil"].read(Date?.self)
     self.pinnedMessages = try wire["pinnedMessages"].read(or: [])
     self.unreadThreads = try wire["unreadThreads"].read(or: [])
+    self.encryptedSince = try wire["encryptedSince"].read(Int?.self)
   }
 }
 
