@@ -1,5 +1,5 @@
 import type { Conversation, Message } from "@parleychat/client";
-import { followAction, t, useLive } from "@parleychat/react/internal";
+import { t, useFollow, useLive } from "@parleychat/react/internal";
 import { View } from "react-native";
 import { IconButton, TextButton } from "../ui/buttons.tsx";
 import { Label } from "../ui/Label.tsx";
@@ -9,7 +9,7 @@ import { useColors } from "../ui/theme.ts";
 export function ThreadHeader({ conversation, root, close }: { conversation: Conversation; root: Message | undefined; close: () => void }) {
   const live = useLive("people");
   const { bg, inkSoft, line } = useColors();
-  const follow = followAction(live, conversation, root);
+  const follow = useFollow(conversation, root);
   return (
     <View style={[layout.bar, { backgroundColor: bg, borderColor: line }]}>
       <View style={{ marginHorizontal: -10 }}>

@@ -65,7 +65,7 @@ export function useComposer(conversation: string | null | undefined, options: Us
   const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : (live?.begun(input, stored) ?? ""));
   const text = current();
   const setError = (text: string) => setFailure({ input, text });
-  const { link, card } = useLinkPreview(c, options.linkPreviews && !editing ? text : "");
+  const { link, card } = useLinkPreview(c, input, options.linkPreviews && !editing ? text : "");
 
   useEffect(
     () => () => {
@@ -96,6 +96,7 @@ export function useComposer(conversation: string | null | undefined, options: Us
         : "",
     );
     if (excess > 0) return false;
+    const removedLink = live.removedLink(input);
     try {
       if (editing) {
         if (body !== textOf(editing))
@@ -112,6 +113,7 @@ export function useComposer(conversation: string | null | undefined, options: Us
     } catch (e) {
       if (!editing) {
         live.begin(input, [typed, live.begun(input)].filter(Boolean).join("\n"));
+        if (removedLink) live.setRemovedLink(input, removedLink);
         live.answer(input, replyTo ?? undefined);
       }
       setError(explain(e as Failure));

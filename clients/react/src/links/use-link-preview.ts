@@ -33,21 +33,26 @@ function firstUrl(text: string): string | undefined {
 /** What has happened to one URL in one conversation. */
 interface Progress {
   readonly subject: string;
-  readonly choice?: "accepted" | "removed";
+  readonly accepted?: boolean;
   readonly fetched?: boolean;
   readonly card?: Card | undefined;
 }
 
 /** Fetches the preview of the link in `text`. It returns what the input shows, and the card to send. */
-export function useLinkPreview(conversation: Conversation | undefined, text: string): { link?: ComposerLink; card?: Card | undefined } {
-  const client = useProvided("connection")?.client;
+export function useLinkPreview(
+  conversation: Conversation | undefined,
+  input: string,
+  text: string,
+): { link?: ComposerLink; card?: Card | undefined } {
+  const live = useProvided("connection");
+  const client = live?.client;
   const available = !!conversation && !!client?.supports("link_previews");
   const url = useMemo(() => (available ? firstUrl(text) : undefined), [available, text]);
   const subject = `${conversation?.id} ${url}`;
   const [stored, setProgress] = useState<Progress>({ subject });
-  const { choice, fetched, card }: Progress = stored.subject === subject ? stored : { subject };
-  const accepted = choice === "accepted";
-  const wanted = choice ? accepted : !conversation?.encrypted;
+  const { accepted = false, fetched, card }: Progress = stored.subject === subject ? stored : { subject };
+  const removed = !!url && url === live?.removedLink(input);
+  const wanted = !removed && (accepted || !conversation?.encrypted);
 
   useEffect(() => setProgress((now) => (now.subject === subject ? now : { subject })), [subject]);
   useEffect(() => {
@@ -65,11 +70,14 @@ export function useLinkPreview(conversation: Conversation | undefined, text: str
     };
   }, [client, subject, wanted]);
 
-  if (!url || choice === "removed") return {};
+  if (!url || removed) return {};
   const preview = card && linkPreviewOf(card, text);
   const actions = {
-    accept: () => setProgress((now) => (wanted ? now : { subject, choice: "accepted" })),
-    remove: () => setProgress({ subject, choice: "removed" }),
+    accept: () => setProgress((now) => (wanted ? now : { subject, accepted: true })),
+    remove: () => {
+      live?.setRemovedLink(input, url);
+      setProgress({ subject });
+    },
   };
   if (preview) return { card, link: { status: "ready", preview, ...actions } };
   if (!wanted) return { link: { status: "offered", preview, ...actions } };

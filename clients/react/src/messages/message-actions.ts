@@ -41,7 +41,7 @@ export function actionsOf(m: Message, context: Context): MessageActions {
     unpin: action("unpin", pins && pinned),
     openThread: action("thread", !!timeline.view.collapseThreads && threaded),
     viewVotes: action("votes", !!m.poll?.options.some(({ users }) => users.length > 0)),
-    closePoll: action("close poll", !!m.poll && !isClosed(m.poll) && may.closePoll(c, m)),
+    closePoll: action("close poll", !!m.poll && !isClosed(m.poll, m.seq, c) && may.closePoll(c, m)),
   };
 }
 

@@ -1,4 +1,7 @@
-import type { Poll } from "@parleychat/client";
+import type { Conversation, Poll } from "@parleychat/client";
 
-/** Reports whether a poll takes no more votes, by this device's clock. */
-export const isClosed = (poll: Poll): boolean => poll.closed || (!!poll.closes && poll.closes.getTime() <= Date.now());
+/** Reports whether a poll takes no more votes, by this device's clock. Turning on encryption ends all earlier polls. */
+export function isClosed(poll: Poll, seq: number | undefined, c: Conversation | undefined): boolean {
+  const precedesEncryption = !!seq && seq < (c?.encryptedSince ?? 0);
+  return poll.closed || precedesEncryption || (!!poll.closes && poll.closes.getTime() <= Date.now());
+}

@@ -1,5 +1,6 @@
 import { useRef, useState } from "react";
 import type { Conversation, Failure } from "@parleychat/client";
+import { isBlank } from "@parleychat/client/text";
 import { spanText } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { inputKey } from "../base/thread.ts";
@@ -21,8 +22,8 @@ export function usePollForm(c: Conversation, sent: () => void) {
   const [duration, setDuration] = useState(0);
   const [failure, setFailure] = useState("");
   const sending = useRef(false); // a second tap can come before the next render
-  const filled = options.map((option) => option.trim()).filter(Boolean);
-  const canSend = question.trim() !== "" && filled.length >= 2;
+  const filled = options.map((option) => option.trim()).filter((option) => !isBlank(option));
+  const canSend = !isBlank(question) && filled.length >= 2;
   const mayHideNames = c.kind === "group" && !c.encrypted; // a channel always hides them, and two people cannot
 
   function setOption(index: number, text: string): void {

@@ -24,7 +24,7 @@ export function usePoll(message: Message | Draft, poll: Poll) {
   // The choices of the newest vote in flight. A second tap builds on them.
   const [pending, setPending] = useState<readonly number[] | null>(null);
   const chosen = pending ?? poll.options.flatMap((option, index) => (option.mine ? [index] : []));
-  const closed = isClosed(poll);
+  const closed = isClosed(poll, message.seq, c);
   const closes = closed ? undefined : poll.closes?.getTime();
   useEffect(() => {
     if (!closes) return;

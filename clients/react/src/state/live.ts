@@ -30,6 +30,7 @@ interface Begun {
   answers?: Message | undefined; // is what the text will answer
   editing?: Message | null;
   alsoToChat?: boolean;
+  removedLink?: string;
   readonly leaving: string[];
 }
 
@@ -327,6 +328,17 @@ export class Live {
     this.draw(); // now, or a controlled checkbox would spring back for a frame
   }
 
+  /** Returns the URL whose preview the user has removed from an input, or "". It is kept for as long as the input's text. */
+  removedLink(input: string): string {
+    return this.writing.get(input)?.removedLink ?? kept.get(this.begunKey(`${input}/link`)) ?? "";
+  }
+
+  setRemovedLink(input: string, url: string): void {
+    this.begunOf(input).removedLink = url;
+    if (url) kept.set(this.begunKey(`${input}/link`), url);
+    else kept.remove(this.begunKey(`${input}/link`));
+  }
+
   /** Returns the options that place an input's next message: its thread, and the message that it quotes. */
   placement(id: ConversationId, thread: number | undefined): Pick<SendOptions, "replyTo" | "thread" | "threadOnly"> {
     const input = inputKey(id, thread);
@@ -364,15 +376,16 @@ export class Live {
   private keepBegun(id: ConversationId): void {
     const { text, leaving } = this.begunOf(id);
     const all = [...leaving, text].filter(Boolean).join("\n");
-    if (all) kept.set(this.begunKey(id), all);
-    else kept.remove(this.begunKey(id));
+    if (all) return kept.set(this.begunKey(id), all);
+    kept.remove(this.begunKey(id));
+    this.setRemovedLink(id, "");
   }
 
   /** forget takes away what was begun, when the user logs out. */
   forget(): void {
     const own = this.begunKey("");
     this.unfinished.end();
-    for (const key of kept.keys()) if (key.startsWith(own) && /^.{32}(\/\d+)?$/.test(key.slice(own.length))) kept.remove(key);
+    for (const key of kept.keys()) if (key.startsWith(own) && /^.{32}(\/\d+)?(\/link)?$/.test(key.slice(own.length))) kept.remove(key);
   }
 
   private begunKey(id: ConversationId): string {

@@ -4,12 +4,12 @@ import { useLive } from "../state/live.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { WithLock } from "../ui/Lock.tsx";
 import { Part } from "../ui/parts.tsx";
-import { followAction } from "./thread-actions.ts";
+import { useFollow } from "./use-follow.ts";
 
 /** The style sheet shows the arrow where the panel covers the conversation, and the cross where it is beside it. */
 export function ThreadHeader({ conversation, root, close }: { conversation: Conversation; root: Message | undefined; close: () => void }) {
   const live = useLive("people");
-  const follow = followAction(live, conversation, root);
+  const follow = useFollow(conversation, root);
   return (
     <Part part="ThreadHeader" conversation={conversation} root={root} close={close}>
       <div className="bar thread-bar">
