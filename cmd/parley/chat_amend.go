@@ -42,10 +42,10 @@ func (s *chatSession) amend(ctx context.Context, command string, words []string)
 	case "/close-poll":
 		return s.c.ClosePoll(ctx, s.open, seq)
 	case "/follow", "/unfollow":
-		return s.c.FollowThread(ctx, s.open, seq, command == "/follow")
+		return s.follow(ctx, seq, command == "/follow")
 	case "/thread":
 		if rest == "" {
-			return s.showThread(ctx, seq, 0)
+			return s.showThreadOf(ctx, seq)
 		}
 		return s.sendWith(rest, client.Extras{Thread: seq, ThreadOnly: true})
 	}
@@ -56,6 +56,15 @@ func (s *chatSession) amend(ctx context.Context, command string, words []string)
 		return s.c.EditText(ctx, s.open, seq, rest)
 	}
 	return s.sendWith(rest, client.Extras{ReplyTo: seq})
+}
+
+// lookUp returns a message of the open conversation, or the zero value if the user cannot see it.
+func (s *chatSession) lookUp(ctx context.Context, seq parley.Seq) (client.Message, error) {
+	messages, err := s.c.History(ctx, s.open, parley.SeqRange{From: seq, To: seq})
+	if err != nil || len(messages) == 0 {
+		return client.Message{}, err
+	}
+	return messages[0], nil
 }
 
 func (s *chatSession) sendWith(text string, extras client.Extras) error {
@@ -94,9 +103,27 @@ func (s *chatSession) amended(v client.Conversation, e client.Amended) {
 	for i := range e.Messages {
 		m := &e.Messages[i]
 		s.of(v.ID).onScreen = true
-		s.print(fmt.Sprintf("[%s] %d %s: %s", chatName(v), m.Seq, chatFrom(m), chatClean(s.text(v, m))))
+		if line, changed := s.noteLine(v, m); changed {
+			s.print(line)
+		}
 	}
 	s.markSeen(v, e.Messages)
+}
+
+// chatLinesMax limits the printed lines that are remembered for a conversation.
+const chatLinesMax = 200
+
+// noteLine returns a message's line, and whether it differs from its previous one. The client can report
+// one change several times, because it is both pushed and fetched.
+func (s *chatSession) noteLine(v client.Conversation, m *client.Message) (line string, changed bool) {
+	x := s.of(v.ID)
+	line = fmt.Sprintf("[%s] %d %s: %s", chatName(v), m.Seq, chatFrom(m), chatClean(s.text(v, m)))
+	changed = x.lines[m.Seq] != line
+	if x.lines == nil || len(x.lines) == chatLinesMax {
+		x.lines = make(map[parley.Seq]string)
+	}
+	x.lines[m.Seq] = line
+	return line, changed
 }
 
 // chatMore is what there is to a message besides what it says.

@@ -30,11 +30,19 @@ func (s *chatSession) sendPoll(line string) error {
 
 // vote takes the options as they are shown, from 1.
 func (s *chatSession) vote(ctx context.Context, seq parley.Seq, words []string) error {
+	m, err := s.lookUp(ctx, seq)
+	if err != nil {
+		return err
+	}
+	poll := m.Poll() // without one, Vote reports the cause
 	var options []int
 	for _, word := range words {
 		n, err := strconv.Atoi(word)
 		if err != nil || n < 1 || n > parley.PollOptionsMax {
 			return fmt.Errorf("%s is not an option number", word)
+		}
+		if poll != nil && n > len(poll.Options) {
+			return fmt.Errorf("the poll has no option %d; choose from 1 to %d", n, len(poll.Options))
 		}
 		options = append(options, n-1)
 	}

@@ -60,6 +60,10 @@ func (s *chatSession) text(v client.Conversation, m *client.Message) string {
 		return "(cannot be decrypted)"
 	case s.keys == nil && m.Kind == parley.KindCiphertext && v.EncryptedSince > 0 && m.Seq > v.EncryptedSince:
 		return "(encrypted; reading it needs --store)"
+	case m.Seq < v.EncryptedSince && m.Poll() != nil:
+		poll := m.Poll()
+		poll.Closed = true // turning on encryption ends all earlier polls
+		return chatPoll(poll) + chatMore(m)
 	}
 	return chatText(m)
 }

@@ -67,6 +67,8 @@ type chatShown struct {
 
 	lacking []parley.Seq // those of own that a member cannot decrypt yet
 
+	lines map[parley.Seq]string // see noteLine
+
 	onScreen   bool // one of its messages was printed
 	encryption chatEncryption
 }
@@ -587,7 +589,8 @@ func (s *chatSession) message(v client.Conversation, m *client.Message) {
 	}
 	x := s.of(v.ID)
 	x.newest, x.onScreen = max(x.newest, m.Seq), true
-	s.print(fmt.Sprintf("[%s] %d %s: %s%s", chatName(v), m.Seq, chatFrom(m), chatClean(s.text(v, m)), tick))
+	line, _ := s.noteLine(v, m)
+	s.print(line + tick)
 }
 
 // noteOwn remembers an own message, and what its line says of it already.

@@ -1,12 +1,40 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 )
+
+// showThreadOf prints the thread that a message starts or belongs to.
+func (s *chatSession) showThreadOf(ctx context.Context, seq parley.Seq) error {
+	m, err := s.lookUp(ctx, seq)
+	if err != nil {
+		return err
+	}
+	return s.showThread(ctx, cmp.Or(m.Thread, seq), 0)
+}
+
+// follow starts or stops following the thread that a message starts or belongs to.
+func (s *chatSession) follow(ctx context.Context, seq parley.Seq, following bool) error {
+	m, err := s.lookUp(ctx, seq)
+	if err != nil {
+		return err
+	}
+	root := cmp.Or(m.Thread, seq)
+	if err := s.c.FollowThread(ctx, s.open, root, following); err != nil {
+		return err
+	}
+	if following {
+		s.print(fmt.Sprint("* following thread ", root))
+	} else {
+		s.print(fmt.Sprint("* not following thread ", root))
+	}
+	return nil
+}
 
 // showThread prints a root and its replies after a sequence, and marks them as read.
 func (s *chatSession) showThread(ctx context.Context, root, after parley.Seq) error {

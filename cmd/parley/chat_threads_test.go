@@ -1,6 +1,11 @@
 package main
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/parleychat/parley/client"
+)
 
 func TestChatPinsPollsAndThreads(t *testing.T) {
 	s := newChatServer(t)
@@ -14,6 +19,8 @@ func TestChatPinsPollsAndThreads(t *testing.T) {
 	bob.types("/to ann")
 	bob.types("/vote 1 0")
 	bob.sees("* error: 0 is not an option number")
+	bob.types("/vote 1 3")
+	bob.sees("* error: the poll has no option 3; choose from 1 to 2")
 	bob.types("/vote 1 2")
 	bob.sees("[ann] 1 ann: Lunch? | 1. Soup: 0 | 2. Rice: 1 (yours) (poll)")
 	ann.types("/close-poll 1")
@@ -29,10 +36,34 @@ func TestChatPinsPollsAndThreads(t *testing.T) {
 	ann.sees(poll + " (replies: 1) (pinned)")
 	ann.types("/thread 1")
 	ann.sees("* [bob] 3 bob: At noon (in thread 1)")
+	bob.types("/thread 3")
+	bob.says("* [ann] 1 ann: Lunch?")
+	bob.types("/unfollow 3")
+	bob.sees("* not following thread 1")
 
 	ann.types("/preview see https://news.example/a")
 	ann.says("* no preview: ")
 	bob.sees("[ann] 4 ann: see https://news.example/a")
 	ann.leaves()
 	bob.leaves()
+
+	previous := ""
+	for line := range strings.Lines(ann.text() + bob.text()) {
+		if !strings.HasPrefix(line, "[") || !strings.Contains(line, "Rice: 1") { // before the vote, /to repeats it as unread
+			continue
+		}
+		if line == previous {
+			t.Errorf("printed again without a change: %s", line)
+		}
+		previous = line
+	}
+}
+
+func TestChatShowsPollBeforeEncryptionAsClosed(t *testing.T) {
+	m := client.Message{Seq: 2, Extras: client.Extras{Card: `{"type":"poll","question":"?","options":["a","b"]}`}}
+	for want, v := range map[string]client.Conversation{"(poll)": {EncryptedSince: 1}, "(poll, closed)": {EncryptedSince: 3}} {
+		if got := new(chatSession).text(v, &m); !strings.HasSuffix(got, want) {
+			t.Errorf("got %q, want it to end with %q", got, want)
+		}
+	}
 }
