@@ -75,7 +75,10 @@ func TestWALDump(t *testing.T) {
 // Every command in the format pages has its name in a dump.
 func TestWALDumpNamesCommands(t *testing.T) {
 	var pages []byte
-	for _, name := range []string{"chat.md", "rules.md", "keys.md", "encryption.md", "streaming.md", "deletion.md", "fields.md", "audit.md"} {
+	for _, name := range []string{
+		"chat.md", "rules.md", "keys.md", "encryption.md", "streaming.md", "deletion.md", "fields.md", "audit.md",
+		"annotations.md", "threads.md",
+	} {
 		b, err := os.ReadFile("../../docs/internals/format/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -101,9 +104,13 @@ func TestWALDumpNamesCommands(t *testing.T) {
 	if err != nil || len(lines) != 2+len(records) {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	documented := regexp.MustCompile(`(?m)^(?:\| (\d+) \| |(\d\d)  )([a-z-]+)(?: \| [A-Z]| +[a-z ]+ \((?:\d+|text)\))`).FindAllSubmatch(pages, -1)
-	if named := strings.Count(out, "Z  "); len(documented) != named-1 { // rules is in no table
-		t.Fatalf("the format pages list %d commands, the dump knows %d", len(documented)+1, named)
+	documented := regexp.MustCompile(`(?m)^(?:\| (\d+) \| |(\d{2,3}) {1,2})([a-z-]+)(?: \| [A-Z]| +[a-z ]+ \((?:\d+|text)\))`).FindAllSubmatch(pages, -1)
+	kinds := map[string]bool{} // a page that extends a command lists it again
+	for _, m := range documented {
+		kinds[string(m[1])+string(m[2])] = true
+	}
+	if named := strings.Count(out, "Z  "); len(kinds) != named-1 { // rules is in no table
+		t.Fatalf("the format pages list %d commands, the dump knows %d", len(kinds)+1, named)
 	}
 	for _, m := range documented {
 		if kind, _ := strconv.Atoi(string(m[1]) + string(m[2])); !strings.HasSuffix(lines[1+kind], "Z  "+string(m[3])) {
