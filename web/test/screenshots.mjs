@@ -35,7 +35,7 @@ const chosen = [
   "channel desktop light", "policy phone light", "invite desktop dark", "archive phone light",
   "offline desktop light", "offline desktop dark", "offline phone light", "unread desktop dark", "revoked phone light",
   "safety-number desktop light", "console desktop light", "arabic desktop light", "arabic phone dark",
-  "markdown desktop light", "markdown phone dark",
+  "markdown desktop light", "markdown phone dark", "thread desktop light", "poll phone dark",
 ];
 
 // What the page looks like depends on the system's font. Here it is Inter, if it is
@@ -113,6 +113,15 @@ const screens = {
   delete: async (page) => {
     await open(page, "Daniel");
     await message(page, "The pier this morning", "Delete");
+  },
+  poll: async (page) => {
+    await open(page, "Team offsite");
+    await page.locator(".thread-summary").waitFor();
+  },
+  thread: async (page) => {
+    await screens.poll(page);
+    await page.locator(".thread-summary").click();
+    await bubble(page, "a group ticket").waitFor();
   },
   channel: async (page) => {
     await open(page, "Harbour news");
@@ -345,7 +354,6 @@ async function consoleReport(browser, shape, options) {
 }
 
 function keepBest() {
-  rmSync(best, { recursive: true, force: true });
   mkdirSync(best, { recursive: true });
   try {
     execFileSync("pngquant", ["--force", "--ext", ".png", "--skip-if-larger", ...chosen.map((c) => join(out, `${c.replaceAll(" ", "-")}.png`))]);
