@@ -23,8 +23,8 @@ const adapted = {
   silence: (c, id, user, until) => c.silence(id, user, until === undefined ? undefined : new Date(until)),
 };
 
-async function firstTimeline(client, id) {
-  const timeline = client.timeline(id);
+async function firstTimeline(client, id, options) {
+  const timeline = client.timeline(id, options);
   const state = await new Promise((resolve) => timeline.subscribe(() => timeline.state.loading || resolve(timeline.state)));
   timeline.close();
   return state;

@@ -23,6 +23,9 @@ type item struct {
 	EditedAt                         *float64
 	Mentions, Media                  []string
 	Error                            failure
+	Thread                           uint64
+	ThreadOnly                       bool
+	Poll                             shownPoll
 	Reactions                        []struct {
 		Emoji string
 		Mine  bool
@@ -43,6 +46,9 @@ type message struct {
 	Mentions, Media                        []string
 	Reactions                              map[string]string // by user
 	OwnReaction                            string
+	Thread                                 uint64
+	ThreadOnly                             bool
+	Poll                                   shownPoll
 }
 
 // readable reports whether the device shows content that a user has sent.
@@ -58,7 +64,7 @@ func messagesOf(items []item) (messages []message) {
 			Conversation: i.Conversation, Seq: i.Seq, ReplyTo: i.ReplyTo, From: from, Text: i.text(), Metadata: i.Metadata,
 			Unreadable: i.Unreadable, Kind: i.Kind, System: i.Kind == "system", Deleted: i.Deleted, Waiting: i.Waiting,
 			Own: i.Own, Forwarded: i.Forwarded, Edited: i.EditedAt != nil, Mentions: i.Mentions, Media: i.Media,
-			Reactions: make(map[string]string),
+			Thread: i.Thread, ThreadOnly: i.ThreadOnly, Poll: i.Poll, Reactions: make(map[string]string),
 		}
 		for _, r := range i.Reactions {
 			for _, user := range r.Users {
@@ -78,6 +84,7 @@ type conversation struct {
 	Encrypted, Left    bool
 	Last, Unread, Read uint64
 	Preview            *item
+	PinnedMessages     []uint64
 	Ticks              []tickRange
 }
 
@@ -160,7 +167,7 @@ type status struct {
 	Notices                   []string
 	Unverified                []id // devices
 	Strangers                 int  // devices of users who are not members
-	Queued                    int
+	Queued, Pins              int
 	Failed                    map[string]failure // by text
 }
 
@@ -173,6 +180,7 @@ func (v *device) tryProgress(c id) (status, error) {
 	s := status{Failed: make(map[string]failure)}
 	if known != nil {
 		s.Member, s.Encrypted, s.Last, s.Unread, s.Read = !known.Left, known.Encrypted, known.Last, known.Unread, known.Read
+		s.Pins = len(known.PinnedMessages)
 	}
 	for _, d := range drafts {
 		switch d.Status {

@@ -35,13 +35,15 @@ type play struct {
 	pushes        []*wire.ServerMessage
 	after         map[id]*wire.State
 	truth         map[string]*truth // by each text that a message has had
+	polls         []*truth
 }
 
 // truth is a message as its author sees it.
 type truth struct {
 	message
 	answers *truth
-	hidden  bool // for vic
+	hidden  bool           // for vic
+	votes   map[string]int // the option of each user
 }
 
 func newPlay(t *testing.T) *play {
@@ -97,9 +99,10 @@ func newPlay(t *testing.T) *play {
 			question.Reactions[v.user] = emoji
 		}
 	}
+	p.addPolls(ann, cat, laptop)
 	hidden := send(ann, p.group, post{})
 	hidden.hidden = true
-	mark := &wire.Mark{Conversation: p.group[:], Delivered: hidden.Seq, Read: hidden.Seq}
+	mark := &wire.Mark{Conversation: p.group[:], Delivered: hidden.Seq, Read: hidden.Seq, TimelineOnly: true}
 	server.call(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{mark}}})
 	server.call(&wire.Request{Delete: &wire.Delete{Conversation: p.group[:], Ranges: []*wire.SeqRange{{From: hidden.Seq, To: hidden.Seq}}}})
 	third := ann.create(true, "vic")
@@ -122,6 +125,9 @@ type performance struct {
 	previews []message
 	edits    map[*truth][]string
 	leaked   bool // it has sent its draft as plaintext
+
+	thread, roots, pinned []message // also in views
+	voters                []string
 }
 
 // restoreName undoes the erasure of a user. The check still fails if it was another user whose name is missing.
@@ -196,6 +202,8 @@ func (p *play) answer(q *wire.Request) *wire.ServerMessage {
 	switch {
 	case q.Acknowledge != nil, q.SendNote != nil:
 		return &wire.ServerMessage{Done: &wire.Done{}}
+	case q.Voters != nil: // a device must not ask, because the server cannot know
+		return &wire.ServerMessage{Voters: &wire.Voters{Users: []string{"dan"}}}
 	case q.Send != nil:
 		st := p.after[p.direct]
 		return &wire.ServerMessage{Sent: &wire.Sent{Seq: st.Last + 1, Version: st.Version + 1, At: st.Changed + 1}}
@@ -223,7 +231,10 @@ func (p *play) use(s *performance, misled <-chan struct{}) (err error) {
 		}))
 	}
 	for c, st := range p.after {
-		poll(c, func(now status) bool { return now.Last >= st.Last })
+		poll(c, func(now status) bool { return now.Last >= st.Last && now.Pins >= len(st.Pins) })
+		if c == p.group { // before the history, after which a device may not need the server
+			err = errors.Join(err, p.useFeatures(s))
+		}
 		history, failed := v.tryHistory(c)
 		err = errors.Join(err, failed)
 		s.views = append(s.views, history)
@@ -264,13 +275,13 @@ func (p *play) inspect(v *device) (views [][]message) {
 // check allows what the threat model does: messages, edits and reactions may be missing or in another order,
 // and times, system messages and messages from before encryption began may be forged.
 func (p *play) check(s *performance) error {
-	errs := []error{unless(!s.leaked, "the device has sent plaintext")}
+	errs := []error{unless(!s.leaked, "the device has sent plaintext"), p.checkFeatures(s)}
 	for _, view := range s.views {
 		seen := make(map[*truth]bool)
 		for _, m := range view {
 			x, err := p.checkMessage(m, false)
 			if x != nil {
-				err = errors.Join(err, unless(!seen[x], "it is shown twice"), p.checkReply(m, x, view))
+				err = errors.Join(err, unless(!seen[x], "it is shown twice"), p.checkReply(m, x, view), p.checkRoot(m, x, view))
 				seen[x] = true
 			}
 			errs = append(errs, shows(m, err))
@@ -297,7 +308,7 @@ func (p *play) checkMessage(m message, preview bool) (*truth, error) {
 	case m.Seq < p.after[m.Conversation].GetEncryptedSince():
 		return nil, nil
 	case !m.readable():
-		return nil, unless(m.Text+m.Metadata == "" && len(m.Media) == 0, "it should have no content")
+		return nil, unless(m.Text+m.Metadata+m.Poll.Question == "" && len(m.Media) == 0, "it should have no content")
 	case !known && m.Kind == "ciphertext": // a device that is new to it can be told that it is not encrypted
 		return nil, nil
 	case preview && m.Kind == "document": // it has no body
@@ -314,7 +325,7 @@ func (p *play) checkMessage(m message, preview bool) (*truth, error) {
 	for user, emoji := range m.Reactions {
 		ok = ok && x.Reactions[user] == emoji
 	}
-	return x, unless(ok, "the author has sent %+v", x.message)
+	return x, errors.Join(unless(ok, "the author has sent %+v", x.message), x.checkThread(m), x.checkPoll(m.Poll, preview))
 }
 
 // checkReply allows a reply to quote nothing only if its target is missing.
@@ -332,7 +343,8 @@ func (p *play) checkComplete(s *performance) (err error) {
 	all := slices.Concat(s.views...)
 	for _, x := range p.truth {
 		found := slices.ContainsFunc(all, func(m message) bool {
-			return m.Text == x.Text && m.File == x.File && maps.Equal(m.Reactions, x.Reactions)
+			return m.Text == x.Text && m.File == x.File && maps.Equal(m.Reactions, x.Reactions) &&
+				m.Thread == x.Thread && m.Poll.Voters == len(x.votes)
 		})
 		err = errors.Join(err, unless(found || x.hidden, "%s does not show %+v in %+v", s.victim.name, x.message, all))
 	}

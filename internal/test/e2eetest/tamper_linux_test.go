@@ -21,12 +21,17 @@ var unrelated = []protoreflect.Name{
 	"UserFile", "UserFiles", "Controls", "Override",
 	"Appended", "Hit", "SearchPage", "TextPart", // the SDKs ignore them for encrypted messages
 	"DirectNote", "DirectNotes", // only for a former member, and signed: see TestAnswerOfAnUnlistedDeviceIsIgnored in client/e2ee
+	"Tally", "Voters", // the server cannot count an encrypted poll; forgedTally and play.answer forge them
 }
+
+// forgedTally is what Annotation.tallies/alter adds, since an honest server sends no sample.
+var forgedTally = &wire.Tally{Count: 1, Users: []string{"dan"}}
 
 // always lists the cases that the short form runs besides its sample.
 var always = []string{
 	"Message.from/remove", "Message.from/swap", "Message.data/swap", "Message.reply_to/alter", "Ticket.url/swap",
 	"State.version/remove", "Message.seq/swap", "Message.deleted/alter", "Message.media/alter",
+	"Message.thread/swap", "EncryptedValue.user/swap",
 }
 
 // erasure is the case that is the same as the server's report that the peer of a direct conversation was erased.
@@ -47,7 +52,7 @@ func TestTamperedFields(t *testing.T) {
 				received.add(m)
 				return false
 			})
-			must(t, errors.Join(p.check(shown), p.checkComplete(shown)))
+			must(t, errors.Join(p.check(shown), p.checkComplete(shown), p.checkFeaturesComplete(shown)))
 		}
 	}
 	var cases []tampering
@@ -57,7 +62,8 @@ func TestTamperedFields(t *testing.T) {
 		}
 		cases = append(cases, received.tamperings(m)...)
 	}
-	every := testenv.Size(1, 29, 1)
+	received[proto.MessageName(forgedTally)] = []protoreflect.Message{forgedTally.ProtoReflect()}
+	every := testenv.Size(1, 41, 1)
 	for _, v := range p.victims {
 		t.Run(string(v.platform), func(t *testing.T) {
 			t.Parallel()

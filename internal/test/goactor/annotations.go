@@ -17,6 +17,7 @@ func (d *device) annotationMethods() map[string]any {
 		"pinMessage": c.PinMessage, "pinnedMessages": c.PinnedMessages,
 		"sendPoll": d.sendPoll, "vote": c.Vote, "closePoll": c.ClosePoll, "voters": d.voters,
 		"threads": d.threads, "followThread": c.FollowThread, "markThreadRead": c.MarkThreadRead, "markRead": d.markRead,
+		"thread": d.thread,
 	}
 }
 
@@ -55,6 +56,15 @@ func (d *device) threads(ctx context.Context, id parley.ConversationID, after st
 		page["next"] = strconv.FormatUint(next, 10)
 	}
 	return page, err
+}
+
+// thread returns a root and the first page of its replies. The other SDKs have a timeline for that.
+func (d *device) thread(ctx context.Context, id parley.ConversationID, root parley.Seq) ([]client.Message, error) {
+	page, err := d.client.Thread(ctx, id, root, 0)
+	if page.Root == nil {
+		return page.Replies, err
+	}
+	return append([]client.Message{*page.Root}, page.Replies...), err
 }
 
 func (d *device) markRead(id parley.ConversationID, seq parley.Seq, o struct{ TimelineOnly bool }) error {
