@@ -39,6 +39,7 @@ func TestEmptyAndMisspeltParametersWidenNothing(t *testing.T) {
 	group, parameters := s.group("ann", "bob"), queryParameters(t)
 	var checked []string
 	operations(t, s, group, func(id, what, body string, admin bool) {
+		what, _, _ = strings.Cut(what, "?")
 		for _, name := range parameters[id] {
 			if !admin || slices.Contains(neutralParameters, name) {
 				continue
