@@ -41,6 +41,12 @@ func (p *play) addPolls(author *device, voters ...*device) {
 	author.do(nil, "pinMessage", p.group, p.polls[0].Seq, true)
 }
 
+// isOnline reports whether the first sync has ended. Until then, a timeline shows only what the device holds.
+func (v *device) isOnline() bool {
+	var state struct{ Connection struct{ Status string } }
+	return v.try(&state, "state") == nil && state.Connection.Status == "online"
+}
+
 // tryThread returns a root and its replies.
 func (v *device) tryThread(c id, root uint64) ([]message, error) {
 	var items []item
@@ -61,7 +67,7 @@ func (p *play) useFeatures(s *performance) (err error) {
 	v := s.victim
 	var pinned []item
 	var threads struct{ Roots []item }
-	listed := v.try(&threads, "threads", p.group) // first, because a timeline does not wait for the connection
+	listed := v.try(&threads, "threads", p.group)
 	s.thread, err = v.tryThread(p.group, p.polls[0].Seq)
 	err = errors.Join(err, listed, v.try(&pinned, "pinnedMessages", p.group))
 	s.roots, s.pinned = messagesOf(threads.Roots), messagesOf(pinned)

@@ -233,6 +233,7 @@ func (p *play) use(s *performance, misled <-chan struct{}) (err error) {
 	for c, st := range p.after {
 		poll(c, func(now status) bool { return now.Last >= st.Last && now.Pins >= len(st.Pins) })
 		if c == p.group { // before the history, after which a device may not need the server
+			poll(c, func(status) bool { return v.isOnline() })
 			err = errors.Join(err, p.useFeatures(s))
 		}
 		history, failed := v.tryHistory(c)
