@@ -3,11 +3,11 @@ package chat
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/text/polltext"
 )
 
 // pollCard is the card of a poll.
@@ -19,15 +19,15 @@ type pollCard struct {
 	Closes    *time.Time `json:"closes"`
 }
 
-// parsePoll checks a poll's card, and returns the terms that each vote carries.
-func parsePoll(card string) (rules.Terms, error) {
+// parsePoll decodes a poll's card, and checks its limits.
+func parsePoll(card string) (pollCard, error) {
 	poll := pollCard{Choices: 1}
 	if err := decodeCard(card, &poll); err != nil {
-		return rules.Terms{}, err
+		return poll, err
 	}
-	err := checkPollText("the poll's question", poll.Question, parley.PollQuestionMax)
+	err := checkCardText("the poll's question", poll.Question, parley.PollQuestionMax)
 	for i, option := range poll.Options {
-		err = cmp.Or(err, checkPollText(fmt.Sprint("the poll's option ", i), option, parley.PollOptionMax))
+		err = cmp.Or(err, checkCardText(fmt.Sprint("the poll's option ", i), option, parley.PollOptionMax))
 	}
 	options := len(poll.Options)
 	switch {
@@ -36,26 +36,30 @@ func parsePoll(card string) (rules.Terms, error) {
 	case poll.Choices < 1 || poll.Choices > options:
 		err = fmt.Errorf("%w: the poll's choices is %d, must be 1 to %d", parley.BadCard, poll.Choices, options)
 	}
-	terms := rules.Terms{Options: uint8(options), Most: uint8(poll.Choices), Anonymous: poll.Anonymous}
+	return poll, err
+}
+
+// terms returns what each vote carries.
+func (poll pollCard) terms() rules.Terms {
+	terms := rules.Terms{Options: uint8(len(poll.Options)), Most: uint8(poll.Choices), Anonymous: poll.Anonymous}
 	if poll.Closes != nil {
 		terms.Closes = max(poll.Closes.UnixMicro(), 1) // 0 would be never
 	}
-	return terms, err
-}
-
-func checkPollText(what, text string, most int) error {
-	if strings.TrimSpace(text) == "" {
-		return fmt.Errorf("%w: %s is empty", parley.BadCard, what)
-	}
-	return checkCardText(what, text, most)
+	return terms
 }
 
 func checkPollCard(card string, kind parley.Kind) error {
 	if kind != parley.KindText {
 		return fmt.Errorf("%w: a poll must be a text message, and this one is of kind %v", parley.BadCard, kind)
 	}
-	_, err := parsePoll(card)
-	return err
+	poll, err := parsePoll(card)
+	if err != nil {
+		return err
+	}
+	if err := polltext.Check(poll.Question, poll.Options); err != nil {
+		return fmt.Errorf("%w: %w", parley.BadCard, err)
+	}
+	return nil
 }
 
 // checkPollEdit refuses an edit from or to a poll, which would change the meaning of votes.

@@ -48,7 +48,8 @@ func (f *found) pollTerms() (rules.Terms, error) {
 	case cardType(f.Card) != "poll":
 		return rules.Terms{}, fmt.Errorf("%w: message %d is not a poll", parley.BadRequest, f.Seq)
 	}
-	return parsePoll(f.Card)
+	poll, err := parsePoll(f.Card)
+	return poll.terms(), err
 }
 
 func checkVote(f *found, value []byte) (rules.Terms, error) {

@@ -24,6 +24,8 @@ func TestBadPollsAndVotes(t *testing.T) {
 		{`{"type":"poll","question":"?","options":["a"` + strings.Repeat(`,"a"`, 12) + `]}`, "13 options"},
 		{`{"type":"poll","question":"?","options":["a"]}`, "1 options"},
 		{`{"type":"poll","question":"?","options":["a"," "]}`, "option 1 is empty"},
+		{`{"type":"poll","question":"?","options":["a","\u200b"]}`, "option 1 is empty"},
+		{`{"type":"poll","question":"?","options":["a","b","a "]}`, "options 0 and 2 are the same"},
 		{`{"type":"poll","question":"?","options":["a",2]}`, "options"},
 		{`{"type":"poll","options":["a","b"]}`, "question is empty"},
 		{strings.Replace(pollCard(""), "Soup", strings.Repeat("汤", 101), 1), "101 characters"},

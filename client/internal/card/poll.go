@@ -3,13 +3,11 @@ package card
 import (
 	"encoding/binary"
 	"math/bits"
-	"regexp"
-	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/text/polltext"
 )
 
 // Poll is the type of a card that takes votes.
@@ -56,21 +54,10 @@ func parsePoll(card string) (*PollTerms, error) {
 	return p, nil
 }
 
-// blank matches a text without a visible character.
-var blank = regexp.MustCompile(`^[\pZ\p{Cc}\p{Cf}\pM\x{115f}\x{1160}\x{2800}\x{3164}\x{ffa0}]*$`)
-
 // checkNew refuses a poll that voters could not make sense of. A received one is shown anyway, because it may have votes.
 func (p *PollTerms) checkNew() error {
-	if blank.MatchString(p.Question) || slices.ContainsFunc(p.Options, blank.MatchString) {
-		return bad("a poll's question and options must not be blank")
-	}
-	seen := make(map[string]bool)
-	for _, option := range p.Options {
-		option = strings.TrimSpace(option)
-		if seen[option] {
-			return bad("the poll has the option %q twice", option)
-		}
-		seen[option] = true
+	if err := polltext.Check(p.Question, p.Options); err != nil {
+		return bad("%v", err)
 	}
 	return nil
 }
