@@ -52,8 +52,34 @@ func (c *Client) Thread(ctx context.Context, id parley.ConversationID, root, aft
 		}
 	})
 	// The content of an encrypted message can contradict the server.
-	page.Replies = c.withReplies(slices.DeleteFunc(page.Replies, func(m Message) bool { return m.Thread != root }))
+	page.Replies = c.withReplies(slices.DeleteFunc(page.Replies, func(m Message) bool { return m.Thread != root || m.Seq <= after }))
+	if err != nil {
+		return page, err
+	}
+	if v, _ := c.Conversation(id); v.EncryptedSince > 0 {
+		err = c.addStoredReplies(&page, id, root, parley.SeqRange{From: max(root, after) + 1, To: min(cmp.Or(page.Next, v.Last), v.Last)})
+	}
 	return page, err
+}
+
+// threadScanMax is how many sequences of the store are searched for one page of a thread.
+const threadScanMax = 5 * MessagesMax
+
+// addStoredReplies completes a page from the newest part of its range, because the server is not trusted to list an encrypted thread.
+func (c *Client) addStoredReplies(page *ThreadPage, id parley.ConversationID, root parley.Seq, r parley.SeqRange) error {
+	if r.To >= r.From+threadScanMax {
+		r.From = r.To - threadScanMax + 1
+	}
+	for from := r.From; from <= r.To; from += MessagesMax {
+		stored, _, err := c.Messages(id, parley.SeqRange{From: from, To: min(from+MessagesMax-1, r.To)})
+		if err != nil {
+			return err
+		}
+		page.Replies = append(page.Replies, slices.DeleteFunc(stored, func(m Message) bool { return m.Thread != root || m.Deleted })...)
+	}
+	slices.SortStableFunc(page.Replies, func(a, b Message) int { return cmp.Compare(a.Seq, b.Seq) })
+	page.Replies = slices.CompactFunc(page.Replies, func(a, b Message) bool { return a.Seq == b.Seq })
+	return nil
 }
 
 // Threads fetches a page of the messages that have replies, the newest first. The cursor is 0 for the first page,

@@ -105,3 +105,19 @@ func TestServerCannotMoveAReply(t *testing.T) {
 		}
 	}
 }
+
+func TestServerCannotOmitOrRepeatAStoredReply(t *testing.T) {
+	w := newWorld(t)
+	ann := w.device("ann")
+	bob := w.offline("bob").filtered(func(_ *wire.Request, m *wire.ServerMessage) {
+		if replies := m.ThreadPage.GetReplies(); len(replies) == 3 {
+			m.ThreadPage.Replies = []*wire.Message{replies[2], replies[0], replies[0]}
+		}
+	})
+	id := ann.group("bob")
+	root := ann.say(id, "root")
+	for _, text := range []string{"one", "two", "three"} {
+		ann.sayWith(id, text, client.Extras{Thread: root, ThreadOnly: true})
+	}
+	bob.readsThread(id, root, "one", "two", "three")
+}
