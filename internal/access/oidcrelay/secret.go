@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	secretForm = regexp.MustCompile(`^[!-~]{1,1000}$`)
+	secretForm = regexp.MustCompile(`^[!-~]+$`)
 	quoted     = regexp.MustCompile(`^"(.*)"$|^'(.*)'$`)
 	assignment = regexp.MustCompile(`(?i)^[a-z_-]*secret[=:][^=]`)
 )
@@ -38,7 +38,7 @@ func ReadSecret(path, clientID string) (string, error) {
 		}
 		secret = file.Web.Secret
 	}
-	if !secretForm.MatchString(secret) || assignment.MatchString(secret) {
+	if len(secret) > 1000 || !secretForm.MatchString(secret) || assignment.MatchString(secret) {
 		return "", fmt.Errorf("%s must contain only the secret: one line of 1 to 1000 ASCII characters, without spaces or a name", path)
 	}
 	return secret, nil
