@@ -4,11 +4,9 @@ import type * as wire from "../src/wire/schema.js";
 import { Device } from "./encrypted.js";
 import type { Parley } from "./parley.js";
 
-let tokens = 0;
-
 /** Signs a device in with a token of its own, because revoking a device also revokes its token. */
 export function signIn(d: Device): Promise<Device> {
-  const token = d.parley.token(d.user, `${60 + ++tokens}m`);
+  const token = d.parley.token(d.user);
   return d.online({ token: () => token });
 }
 

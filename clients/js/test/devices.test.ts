@@ -244,7 +244,7 @@ describe("devices", { concurrency: 4 }, () => {
   test("revoking a linked device replaces the account key and the recovery code", async () => {
     const [ann, bob, id] = await pair("revoke");
     const old = await ann.c.encryption.enableBackup();
-    const tokens = [parley.token(ann.user, "2h"), parley.token(ann.user, "3h")];
+    const tokens = [parley.token(ann.user), parley.token(ann.user)];
     const [lost, stranger] = await Promise.all(tokens.map((token) => new Device(parley, ann.user).online({ token: () => token })));
     await lost!.c.encryption.restore(old);
     await agree(id, ann, bob, lost!, stranger!);
@@ -272,7 +272,7 @@ describe("devices", { concurrency: 4 }, () => {
     await laptop.c.logOut();
     assert.deepEqual(await bob.c.encryption.safetyNumber(id, ann.user), { number, qr, verified: true });
 
-    const token = parley.token(ann.user, "2h");
+    const token = parley.token(ann.user);
     const stranger = await new Device(parley, ann.user).online({ token: () => token });
     await agree(id, ann, bob, stranger);
     await ann.c.encryption.revokeDevice(stranger.c.device);

@@ -127,7 +127,7 @@ describe("encryption", { concurrency: 4 }, () => {
     assert.deepEqual(await ann.c.encryption.safetyNumber(id, bob.user), { ...safety, verified: true });
 
     const events = record(ann.c, "encryption");
-    const token = parley.token(bob.user, "2h");
+    const token = parley.token(bob.user);
     const phone = await new Device(parley, bob.user).online({ token: () => token });
     await agree(id, ann, bob, cem, phone);
     await ann.say(id, "three");

@@ -1,7 +1,8 @@
 // A real server in a process of its own.
 import assert from "node:assert/strict";
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { createHmac, randomUUID } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
@@ -68,8 +69,12 @@ export class Parley {
     await ended;
   }
 
-  token(user: string, ttl = "1h"): string {
-    return execFileSync(this.binary, ["token", user, "--data", this.dir + "/data", "--ttl", ttl], { encoding: "utf8" }).trim();
+  /** Signs a token as `parley token` does. Starting that command for each client is slow. */
+  token(user: string, seconds = 3600): string {
+    const [key] = (JSON.parse(readFileSync(this.dir + "/data/dev.key", "utf8")) as { keys: [{ kid: string; k: string }] }).keys;
+    const claims = { sub: user, exp: Math.floor(Date.now() / 1000) + seconds, jti: randomUUID() };
+    const signed = [{ alg: "HS256", kid: key.kid }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+    return `${signed}.${createHmac("sha256", Buffer.from(key.k, "base64url")).update(signed).digest("base64url")}`;
   }
 
   /** Calls the admin API, and returns the response's body. */

@@ -58,7 +58,7 @@ describe("a renewed backup", { concurrency: 2 }, () => {
       await next.c.leave(id);
       if (order === "after") await next.c.encryption.restore(code);
       await next.c.close();
-      const token = parley.token(next.user, "30m");
+      const token = parley.token(next.user);
       await next.online({ token: () => token, store: new MemoryStore() });
       const renewed = await next.c.encryption.enableBackup();
       await next.c.logOut();

@@ -21,7 +21,7 @@ await build({
   format: "esm",
   platform: "node",
   target: "node20",
-  sourcemap: "inline",
+  sourcemap: words.length > 0 && "inline", // loading the maps takes half a second for each file
   define: { "process.env.PARLEY_JS": JSON.stringify(fileURLToPath(new URL("..", import.meta.url))) },
 });
 const files = names.map((n) => out + n.replace(/\.ts$/, ".mjs"));

@@ -242,7 +242,7 @@ test("devices are listed, and one that is shut out stops", async () => {
 test("a token that ends while connected is replaced; what waits is sent", async () => {
   let asked = 0;
   const began = performance.now();
-  const ann = await parley.online("ann-expires", { token: () => (asked++, parley.token("ann-expires", "3s")) });
+  const ann = await parley.online("ann-expires", { token: () => (asked++, parley.token("ann-expires", 3)) });
   const bob = await parley.online("bob-expires");
   const { id } = await ann.createDirect(bob.user);
   for (let i = 0; i < 40; i++, await sleep(100)) await ann.send(id, String(i));

@@ -15,16 +15,20 @@ export const late = timeout(120_000);
 
 type Look<T> = () => T | false | undefined | Promise<T | false | undefined>;
 
-/** Returns the first truthy result of `look`, or undefined after the time-out. The pause between calls grows from 2 to 20 ms. */
+/**
+ * Returns the first truthy result of `look`, or undefined after the time-out. The pause between calls grows from 2 to 20 ms.
+ * It is longer after a slow call, so that the calls do not take the CPU from what they wait for.
+ */
 async function poll<T>(look: Look<T>, ms: number): Promise<T | undefined> {
   const end = performance.now() + ms;
   for (let tries = 0; ; tries++) {
     // The time is read first, so that a call follows every stall of the process.
-    const expired = performance.now() > end;
+    const called = performance.now();
     const result = await look();
     if (result) return result;
-    if (expired) return undefined;
-    await new Promise((resolve) => setTimeout(resolve, Math.min(2 + tries / 2, 20)));
+    if (called > end) return undefined;
+    const pause = Math.min(2 + tries / 2, 20) + Math.min(50 * (performance.now() - called), 10 * tries, 200);
+    await new Promise((resolve) => setTimeout(resolve, pause));
   }
 }
 
