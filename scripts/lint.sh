@@ -23,12 +23,15 @@ added=$({
 	git -c core.quotePath=false ls-files --others --exclude-standard -- "$@"
 } | sed -E '\#(^|/)testdata/#d' | sort -u)
 
-# module_of prints the directory of the Go module that contains a file.
-module_of() {
-	local dir
-	dir=$(dirname "$1")
-	until [ -f "$dir/go.mod" ]; do dir=$(dirname "$dir"); done
-	echo "$dir"
+# with_modules reads file names, and prints each after the directory of the Go module that contains it.
+with_modules() {
+	local file dir
+	while read -r file; do
+		[ -n "$file" ] || continue
+		dir=./$file
+		until [ -f "$dir/go.mod" ]; do dir=${dir%/*}; done
+		echo "${dir#./} $file"
+	done
 }
 
 # lint_module MODULE FILE... analyses the packages of the files, whose paths are relative to
@@ -46,7 +49,7 @@ lint_module() (
 		printf -- '--- /dev/null\n+++ b/%s\n@@ -0,0 +1 @@\n+\n' "$file"
 	done >"$patch"
 	# A package whose files are all for another system is left out.
-	packages=$(for file in "$@"; do echo "./$(dirname "$file")"; done | sort -u |
+	packages=$(dirname "${@/#/./}" | sort -u |
 		xargs go list -e -f '{{if or .GoFiles .CgoFiles .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}')
 	[ -z "$packages" ] || tr '\n' '\0' <<<"$packages" | xargs -0 "$golangci_lint" run --config "$root/.golangci.yml" \
 		--new-from-patch "$patch" --whole-files $disable --tests=$tests --allow-parallel-runners --show-stats=false
@@ -55,7 +58,7 @@ lint_module() (
 # lint_go GOOS reads file names and lints them as built for that system.
 lint_go() {
 	local file module files status=0 all
-	all=$(while read -r file; do [ -z "$file" ] || echo "$(module_of "$file") $file"; done)
+	all=$(with_modules)
 	for module in $(cut -d' ' -f1 <<<"$all" | sort -u); do
 		files=()
 		while read -r file; do files+=("${file#"$module"/}"); done < <(awk -v m="$module" '$1 == m {print $2}' <<<"$all")
