@@ -19,9 +19,8 @@ const (
 	// Test binaries stay in binaryDir between runs, and the go command links only those that are out of date.
 	binaryDir = "bin/test/packages"
 
-	// lazyGC trades memory for CPU in the Go tools and the simulators. Suites that start servers keep the default,
-	// because the server sets its own value only if the variable is absent.
-	lazyGC = "GOGC=300"
+	// lazyGC trades memory for CPU in the Go tools, the tests and the servers that they start.
+	lazyGC = "GOGC=400"
 )
 
 // A result is the outcome of a suite, or of a step of the preparation.
@@ -131,7 +130,7 @@ func execute(s suite, background bool) result {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = filepath.Join(root, s.dir)
 	cmd.Env = append(cmd.Environ(), "PARLEY_TEST_BINARY="+filepath.Join(root, "bin", "parley"))
-	if s.lane == compute {
+	if !matches(defaultGCPackages, s.dir) {
 		cmd.Env = append(cmd.Env, lazyGC)
 	}
 	return measure(s.name, cmd)

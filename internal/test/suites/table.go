@@ -63,6 +63,11 @@ var computePackages = []string{
 	"internal/cluster/route", "internal/cluster/shard", "internal/cluster/shardlog",
 }
 
+// defaultGCPackages test the server's process, which tunes its garbage collector only if GOGC is not set.
+var defaultGCPackages = []string{
+	"cmd/parley", "bench/...", "internal/test/crashtest", "internal/test/deploytest", "internal/test/wsconform",
+}
+
 // slowest lists the suites that start first, so that none of them is left running alone at the end.
 // Suites that keep a CPU busy alternate with suites that mostly wait, so that the CPUs are neither idle nor overloaded.
 var slowest = []string{
@@ -129,7 +134,7 @@ func allSuites() ([]suite, error) {
 			suites = append(suites, s)
 		}
 	}
-	for _, pattern := range slices.Concat(racePackages, computePackages, slowest) {
+	for _, pattern := range slices.Concat(racePackages, computePackages, defaultGCPackages, slowest) {
 		if !slices.ContainsFunc(suites, func(s suite) bool { return matches([]string{pattern}, s.name) }) {
 			return nil, fmt.Errorf("internal/test/suites/table.go names %q, which is no suite", pattern)
 		}
