@@ -296,12 +296,12 @@ export class MessageList extends Component<Props, State> {
   private look = (): void => {
     this.lookAgain = this.lookTimer !== 0;
     if (this.lookAgain) return;
+    const seq = this.inSight();
+    if (seq === 0) return; // before the timer, which would delay the first messages that are shown
     this.lookTimer = window.setTimeout(() => {
       this.lookTimer = 0;
       if (this.lookAgain) this.look();
     }, 150);
-    const seq = this.inSight();
-    if (seq === 0) return;
     const firstUnseen = this.props.timeline.view.thread ? undefined : this.props.conversation.firstUnseen;
     if (firstUnseen === undefined || !this.isAbove(firstUnseen)) this.approached = firstUnseen;
     const missed = this.approached !== firstUnseen;
