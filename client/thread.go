@@ -38,7 +38,7 @@ type ThreadPage struct {
 }
 
 // Thread fetches the replies of a thread after a sequence, which is 0 for the first page. Messages, History and
-// Received have all replies too.
+// Received have all replies too. In an encrypted conversation, a page also has replies that Messages returns and the server omits.
 func (c *Client) Thread(ctx context.Context, id parley.ConversationID, root, after parley.Seq) (page ThreadPage, err error) {
 	q := &wire.GetThread{Conversation: id[:], Root: uint64(root), From: uint64(after) + 1, Limit: pageMax}
 	err = c.call(ctx, &wire.Request{Thread: q}, true, func(m *wire.ServerMessage) {
@@ -47,8 +47,10 @@ func (c *Client) Thread(ctx context.Context, id parley.ConversationID, root, aft
 		if w.GetRoot().GetSeq() == uint64(root) && root > 0 {
 			page.Root = new(messageOf(id, w.Root))
 		}
-		if w.GetMore() && len(page.Replies) > 0 {
-			page.Next = page.Replies[len(page.Replies)-1].Seq
+		for i := range page.Replies {
+			if seq := page.Replies[i].Seq; w.GetMore() && seq > after {
+				page.Next = max(page.Next, seq)
+			}
 		}
 	})
 	// The content of an encrypted message can contradict the server.
@@ -56,22 +58,23 @@ func (c *Client) Thread(ctx context.Context, id parley.ConversationID, root, aft
 	if err != nil {
 		return page, err
 	}
-	if v, _ := c.Conversation(id); v.EncryptedSince > 0 {
-		err = c.addStoredReplies(&page, id, root, parley.SeqRange{From: max(root, after) + 1, To: min(cmp.Or(page.Next, v.Last), v.Last)})
+	v, _ := c.Conversation(id)
+	start, end := max(root, after), min(cmp.Or(page.Next, v.Last), v.Last)
+	if v.EncryptedSince > 0 && start < end {
+		err = c.addStoredReplies(&page, id, root, parley.SeqRange{From: start + 1, To: end})
 	}
 	return page, err
 }
 
-// threadScanMax is how many sequences of the store are searched for one page of a thread.
-const threadScanMax = 5 * MessagesMax
-
-// addStoredReplies completes a page from the newest part of its range, because the server is not trusted to list an encrypted thread.
+// addStoredReplies completes a page, because the server is not trusted to list an encrypted thread.
+// The store has no index of threads, so only both ends of a long range are searched.
 func (c *Client) addStoredReplies(page *ThreadPage, id parley.ConversationID, root parley.Seq, r parley.SeqRange) error {
-	if r.To >= r.From+threadScanMax {
-		r.From = r.To - threadScanMax + 1
+	parts := []parley.SeqRange{r} // Messages reads the end
+	if r.Len() > MessagesMax {
+		parts = append(parts, parley.SeqRange{From: r.From, To: r.From + MessagesMax - 1})
 	}
-	for from := r.From; from <= r.To; from += MessagesMax {
-		stored, _, err := c.Messages(id, parley.SeqRange{From: from, To: min(from+MessagesMax-1, r.To)})
+	for _, part := range parts {
+		stored, _, err := c.Messages(id, part)
 		if err != nil {
 			return err
 		}

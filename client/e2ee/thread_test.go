@@ -111,7 +111,7 @@ func TestServerCannotOmitOrRepeatAStoredReply(t *testing.T) {
 	ann := w.device("ann")
 	bob := w.offline("bob").filtered(func(_ *wire.Request, m *wire.ServerMessage) {
 		if replies := m.ThreadPage.GetReplies(); len(replies) == 3 {
-			m.ThreadPage.Replies = []*wire.Message{replies[2], replies[0], replies[0]}
+			m.ThreadPage.Replies, m.ThreadPage.More = []*wire.Message{replies[2], replies[0], replies[0]}, true
 		}
 	})
 	id := ann.group("bob")
@@ -120,4 +120,9 @@ func TestServerCannotOmitOrRepeatAStoredReply(t *testing.T) {
 		ann.sayWith(id, text, client.Extras{Thread: root, ThreadOnly: true})
 	}
 	bob.readsThread(id, root, "one", "two", "three")
+	first, err := bob.Thread(w.ctx, id, root, 0)
+	check(t, err)
+	if next, err := bob.Thread(w.ctx, id, root, first.Next); err != nil || len(next.Replies) > 0 {
+		t.Errorf("the next page has %+v, %v", next.Replies, err)
+	}
 }
