@@ -31,27 +31,28 @@ func (v *voter) round(ctx context.Context, room parley.ConversationID, poll parl
 	if _, err := v.SendWith(room, parley.KindText, []byte(strconv.Itoa(n)), client.Extras{Thread: poll, ThreadOnly: n%2 == 0}); err != nil {
 		return err
 	}
-	err := retry(func() error { return v.Vote(ctx, room, poll, n%len(pollOptions)) })
-	if err != nil || !v.owner {
+	ctx, cancel := context.WithTimeout(ctx, testenv.Patience)
+	defer cancel()
+	choice, pinned := n%len(pollOptions), n%2 == 1
+	err := v.Vote(ctx, room, poll, choice)
+	if v.owner {
+		err = errors.Join(err, v.PinMessage(ctx, room, poll, pinned))
+	}
+	if err != nil {
 		return err
 	}
-	return retry(func() error { return v.PinMessage(ctx, room, poll, n%2 == 1) })
-}
-
-// retry repeats a request while there is no leader.
-func retry(request func() error) (err error) {
-	_ = testenv.Poll(testenv.Patience, func() error { // err has the last result
-		err = request()
-		if errors.Is(err, parley.Unavailable) {
-			return err
-		}
-		return nil
-	})
+	// The next round would overwrite a change that was lost.
+	page, err := v.Thread(ctx, room, poll, 0)
+	if err == nil && (!page.Root.Poll().Options[choice].Mine || v.owner && page.Root.Pinned() != pinned) {
+		return fmt.Errorf("after round %d the server has %+v", n, page.Root)
+	}
 	return err
 }
 
 // checkPoll compares what a device shows with what the voters did.
 func checkPoll(ctx context.Context, device *client.Client, room parley.ConversationID, poll parley.Seq, voters []*voter) error {
+	ctx, cancel := context.WithTimeout(ctx, testenv.Patience)
+	defer cancel()
 	replies := &user{received: make(map[string]int)}
 	for after := poll; after != 0; {
 		page, err := device.Thread(ctx, room, poll, after)
@@ -130,7 +131,7 @@ func (d *deployment) failOverUnder(voters []*voter, room parley.ConversationID, 
 		playing.Go(func() {
 			for i := range rounds + extra/2 { // so that the counts differ
 				if i == rounds/2 {
-					playing.Go(kill)
+					kill() // by the first to get here, while the others have requests in flight
 				}
 				if err := v.round(d.t.Context(), room, poll); err != nil {
 					d.t.Errorf("%s: %v", v.name, err)
