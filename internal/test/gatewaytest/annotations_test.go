@@ -56,7 +56,7 @@ func checkPoll(ctx context.Context, device *client.Client, room parley.Conversat
 	replies := &user{received: make(map[string]int)}
 	for after := poll; after != 0; {
 		page, err := device.Thread(ctx, room, poll, after)
-		if err = errors.Join(err, replies.handle(client.Received{Messages: page.Replies})); err != nil {
+		if err := errors.Join(err, replies.handle(client.Received{Messages: page.Replies})); err != nil {
 			return err
 		}
 		after = page.Next
