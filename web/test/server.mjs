@@ -37,7 +37,8 @@ class Server {
   }
 
   async start() {
-    this.process = spawn(binary, this.args ?? [...this.command, "--listen", `127.0.0.1:${this.port}`, "--data", this.data], { stdio: ["ignore", "pipe", "pipe"] });
+    const env = { ...process.env, PARLEY_HEAD_SIZE: "8MiB" }; // a start writes two log files of this size
+    this.process = spawn(binary, this.args ?? [...this.command, "--listen", `127.0.0.1:${this.port}`, "--data", this.data], { env, stdio: ["ignore", "pipe", "pipe"] });
     let said = "";
     this.process.stderr.on("data", (b) => { said = (said + b).slice(-4000); });
     this.process.stdout.resume();

@@ -52,7 +52,8 @@ export class Parley {
 
   /** Starts it, and waits until it says that it is ready. */
   async run(): Promise<void> {
-    const child = spawn(this.binary, ["serve", "--dev", "--listen", this.address, "--data", this.dir + "/data", ...this.flags], { stdio: ["ignore", "pipe", "ignore"] });
+    const small = ["--head-size", "8MiB"]; // a start writes two log files of this size
+    const child = spawn(this.binary, ["serve", "--dev", ...small, "--listen", this.address, "--data", this.dir + "/data", ...this.flags], { stdio: ["ignore", "pipe", "ignore"] });
     this.process = child;
     const ready = new Promise<void>((resolve, reject) => {
       createInterface(child.stdout!).once("line", (line) => (line.startsWith("listening on ") ? resolve() : reject(new Error(line))));
