@@ -2,7 +2,7 @@
 // those whose file's name has one of them; what begins with -- goes to the runner:
 // node test/run.mjs outbox --test-name-pattern=full
 import { spawnSync } from "node:child_process";
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -12,7 +12,19 @@ const flags = process.argv.slice(2).filter((w) => w.startsWith("--"));
 const names = readdirSync(here).filter((n) => n.endsWith(".test.ts") && (words.length === 0 || words.some((w) => n.includes(w))));
 const out = here + "../node_modules/.cache/parley-tests/";
 rmSync(out, { recursive: true, force: true });
+
+// Making and checking 100 key packages for each new device takes a third of the time of a test with encryption.
+// The long form, and all suites that use the built package, keep the real numbers.
+const fewKeyPackages = {
+  name: "few-key-packages",
+  setup: (b) => b.onLoad({ filter: /src[\\/]encryption[\\/]keys\.ts$/ }, ({ path }) => ({
+    contents: readFileSync(path, "utf8").replace(/(?<=^const packages(Max|Min) = )\d+/gm, (n) => String(Math.ceil(n / 8))),
+    loader: "ts",
+  })),
+};
+
 await build({
+  plugins: process.env.LONG ? [] : [fewKeyPackages],
   entryPoints: names.map((n) => here + n),
   outdir: out,
   outExtension: { ".js": ".mjs" },
