@@ -55,6 +55,13 @@ var sharedInputs = []string{"Makefile", "go.mod", "go.sum", "scripts", "tools", 
 // racePackages are the message path, whose tests also run with -race and -short.
 var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/cluster/route", "gateway", "link"}
 
+// slowUnderRace are tests of those packages that mostly compute. They run with -race only in `make test-race-long`.
+var slowUnderRace = []string{
+	"TestErase", "TestCommitIntervalOfAStandaloneStore", "TestReplicatedTiersPowerCut", "TestSplitPurges", "TestPurgeWithPowerCuts",
+	"TestSplitForgets", "TestElasticLogSurvivesCrashes", "TestRandomDeletions", "TestEndlessResponsesCostLimitedMemory",
+	"TestManyConversationsAndRowMemory", "TestPassesFindEveryMessageOnce",
+}
+
 // computePackages have no test that a stall can fail: they use a simulated clock or none.
 var computePackages = []string{
 	".", "verify", "wire", "tiering/segment", "internal/rules", "internal/test/sim", "internal/test/clustersim",
