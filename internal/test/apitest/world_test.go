@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/text/plain"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -132,8 +133,9 @@ func (p *prober) accepted(what, field string, value any, created conversation) {
 	}
 	text, _ := value.(string)
 	seen := p.readAll(what, p.effect == removes, created)
-	// A report is not part of the world.
-	if mustAccept(field, text) && field != "reason" && !seen[text] {
+	// A report is not part of the world, and a name without a visible character is stored as no name.
+	dropped := field == "reason" || field == "name" && plain.Blank(text)
+	if mustAccept(field, text) && !dropped && !seen[text] {
 		p.t.Errorf("%s was accepted, but no route returns it", what)
 	}
 	p.unread = ""
