@@ -7,7 +7,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
-	"github.com/parleychat/parley/internal/text/polltext"
+	"github.com/parleychat/parley/internal/text/plain"
 )
 
 // pollCard is the card of a poll.
@@ -56,7 +56,7 @@ func checkPollCard(card string, kind parley.Kind) error {
 	if err != nil {
 		return err
 	}
-	if err := polltext.Check(poll.Question, poll.Options); err != nil {
+	if err := plain.CheckPoll(poll.Question, poll.Options); err != nil {
 		return fmt.Errorf("%w: %w", parley.BadCard, err)
 	}
 	return nil

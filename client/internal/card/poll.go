@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/text/polltext"
+	"github.com/parleychat/parley/internal/text/plain"
 )
 
 // Poll is the type of a card that takes votes.
@@ -56,7 +56,7 @@ func parsePoll(card string) (*PollTerms, error) {
 
 // checkNew refuses a poll that voters could not make sense of. A received one is shown anyway, because it may have votes.
 func (p *PollTerms) checkNew() error {
-	if err := polltext.Check(p.Question, p.Options); err != nil {
+	if err := plain.CheckPoll(p.Question, p.Options); err != nil {
 		return bad("%v", err)
 	}
 	return nil
