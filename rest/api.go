@@ -261,6 +261,8 @@ func shareRefusals(spec *huma.OpenAPI) {
 			if op == nil {
 				continue
 			}
+			// net/http sends this one before any route runs, so it is not a problem document.
+			op.Responses["431"] = &huma.Response{Description: "The URL and the headers exceed 32 KiB. The body is plain text."}
 			for status, r := range op.Responses {
 				if status >= "400" {
 					shared[status] = r
