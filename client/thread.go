@@ -38,7 +38,8 @@ type ThreadPage struct {
 }
 
 // Thread fetches the replies of a thread after a sequence, which is 0 for the first page. Messages, History and
-// Received have all replies too. In an encrypted conversation, a page also has replies that Messages returns and the server omits.
+// Received have all replies too. In an encrypted conversation, a page also has the stored replies that the server omits,
+// if they are within MessagesMax sequences of either end of its range.
 func (c *Client) Thread(ctx context.Context, id parley.ConversationID, root, after parley.Seq) (page ThreadPage, err error) {
 	q := &wire.GetThread{Conversation: id[:], Root: uint64(root), From: uint64(after) + 1, Limit: pageMax}
 	err = c.call(ctx, &wire.Request{Thread: q}, true, func(m *wire.ServerMessage) {
