@@ -39,10 +39,17 @@ func TestManyLoads(t *testing.T) {
 					wg.Go(func() { manyRooms(t, e, w, 8, rooms, round+1) })
 				}
 				wg.Wait()
+				// Batches that are admitted together can exceed the bound until their rows are flushed.
+				if err := e.Checkpoint(t.Context()); err != nil {
+					t.Error(err)
+				}
 				if s := e.Stats(); s.RowBytes > 2*memory || round > 0 && (s.Loads < rooms || s.Evicted == 0) {
 					t.Errorf("round %d: %+v", round, s)
 				}
 				closeEngine(t, e)
+				if t.Failed() {
+					return // later rounds would send nothing, which would look like lost messages
+				}
 			}
 			e := open(t, fs, dir, Plain{}, o)
 			defer closeEngine(t, e)

@@ -58,7 +58,7 @@ func TestScanListsFlushedAndUnflushedRowsOnce(t *testing.T) {
 	}
 	createRooms(t, e, 0, 300, 1)
 	closeEngine(t, e)
-	e = open(t, fs, testDir, Plain{}, Options{})
+	e = open(t, fs, testDir, Plain{}, Options{HeadSize: 1 << 20})
 	createRooms(t, e, 100, 350, 2)
 	if err := e.Checkpoint(t.Context()); err != nil {
 		t.Fatal(err)
@@ -105,7 +105,7 @@ func TestScanLimitsItsWork(t *testing.T) {
 }
 
 func TestScanDuringFlushesMergesAndEviction(t *testing.T) {
-	e := open(t, vfs.NewMem(), testDir, Plain{}, Options{RowMemory: 64 << 10})
+	e := open(t, vfs.NewMem(), testDir, Plain{}, Options{HeadSize: 1 << 20, RowMemory: 64 << 10})
 	defer closeEngine(t, e)
 	var want []Position
 	for round := range 30 {
