@@ -23,8 +23,6 @@ type (
 	tenantKey   struct{} // a parley.TenantID
 	tokenKey    struct{} // a chat.Device with only the user's token
 	apiKeyKey   struct{} // the text of the API key, or a moderator's token
-
-	moderatorKey struct{} // true if it is a moderator's token
 )
 
 // bearer is what a request comes with.
@@ -126,8 +124,8 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			a.refuse(ctx, err)
 			return
 		}
-		if !key.Allows(scope) {
-			a.refuse(ctx, key.lacks(scope))
+		if err := key.authorize(ctx.Operation().OperationID, scope); err != nil {
+			a.refuse(ctx, err)
 			return
 		}
 		caller := keyCaller(key.ID)
@@ -137,7 +135,6 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			return
 		}
 		ctx = huma.WithValue(ctx, apiKeyKey{}, text)
-		ctx = huma.WithValue(ctx, moderatorKey{}, key.subject != "")
 		a.admit(huma.WithValue(ctx, tenantKey{}, key.Tenant), a.admins, caller, next)
 	}
 }

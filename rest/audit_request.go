@@ -38,8 +38,7 @@ type auditKey struct{}
 // selectingAudited is a middleware that marks the requests to record.
 func selectingAudited(ctx huma.Context, next func(huma.Context)) {
 	o, id := apiOf(ctx.Context()).opts.Audit, ctx.Operation().OperationID
-	byModerator, _ := ctx.Context().Value(moderatorKey{}).(bool) // a send can name any author, so only its record names the moderator
-	if o.Enabled && !slices.Contains(unauditedOperations, id) && (o.Sends || byModerator || !slices.Contains(sendingOperations, id)) {
+	if o.Enabled && !slices.Contains(unauditedOperations, id) && (o.Sends || !slices.Contains(sendingOperations, id)) {
 		ctx = huma.WithValue(ctx, auditKey{}, ctx)
 	}
 	next(ctx)

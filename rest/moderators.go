@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -31,12 +32,23 @@ type operator struct {
 	user    parley.UserID // likewise; set by checkOperator
 }
 
-// lacks returns the refusal for a missing scope.
-func (o *operator) lacks(scope auth.Scope) error {
-	if o.subject != "" {
+// moderatingOperations are the operations of the scope messages that moderators have. Most others write in a member's name.
+var moderatingOperations = []string{
+	"delete-any-message", "close-report", "reopen-report", "admin-pin-message", "admin-unpin-message", "admin-close-poll",
+}
+
+// authorize returns an error if the caller may not use an operation, which needs a scope.
+func (o *operator) authorize(operation string, scope auth.Scope) error {
+	moderator := o.subject != ""
+	switch {
+	case moderator && !o.Allows(scope):
 		return fmt.Errorf("%w: the moderator lacks the scope %q", parley.NotAllowed, scope)
+	case !o.Allows(scope):
+		return fmt.Errorf("%w: the API key lacks the scope %q", parley.NotAllowed, scope)
+	case moderator && scope == auth.ScopeMessages && !slices.Contains(moderatingOperations, operation):
+		return fmt.Errorf("%w: %s needs an API key, not a moderator's token", parley.NotAllowed, operation)
 	}
-	return fmt.Errorf("%w: the API key lacks the scope %q", parley.NotAllowed, scope)
+	return nil
 }
 
 // identifyOperator checks only the credential itself, which is enough to route a request.
