@@ -287,6 +287,21 @@ async function sendAs(who, id, text, options = {}) {
   return page.evaluate((id) => client.conversation(id).last, id);
 }
 
+test("a message that is shown just before the user leaves is read", longOnly, async () => {
+  const { id } = await start({}, "Boots?");
+  await page.evaluate(() => {
+    const real = setTimeout; // the list reports what is in view at most every 150 ms
+    globalThis.setTimeout = (run, delay, ...rest) => real(run, delay === 150 ? 3_600_000 : delay, ...rest);
+  });
+  await row(page, "Marsh walk").click();
+  await page.waitForFunction((id) => client.conversation(id).unread === 0, id);
+  await sendAs("peer", id, "Wellies");
+  await bubble(page, "Wellies").waitFor();
+  await page.waitForFunction((id) => client.conversation(id).unread === 1, id);
+  await button("Conversation menu").press("Escape");
+  await page.waitForFunction((id) => client.conversation(id).unread === 0, id);
+});
+
 test("with threads off, their replies are in the timeline, and reading it clears them", longOnly, async () => {
   const { id } = await startInGroup({});
   const thread = await sendAs("client", id, "Boots?");

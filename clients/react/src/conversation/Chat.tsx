@@ -96,7 +96,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const sidePane = details || !!threads?.current;
   const seen = useCallback(
     (seq: number, withUnseen: boolean) => {
-      if (document.hidden || (sidePane && covered(pane.current))) return;
+      if (document.hidden || (sidePane && (!pane.current || covered(pane.current)))) return; // no pane while unmounting
       if (withUnseen || timeline?.unreadUpTo(seq)) void timeline?.markRead(seq);
     },
     [timeline, sidePane],

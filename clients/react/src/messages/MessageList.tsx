@@ -90,6 +90,7 @@ export class MessageList extends Component<Props, State> {
   override componentWillUnmount(): void {
     this.props.self.current = null;
     this.watch?.disconnect();
+    if (this.lookAgain) this.report(this.inSight());
     clearTimeout(this.lookTimer);
     this.lookTimer = 0; // Strict Mode mounts this instance again
     document.removeEventListener("visibilitychange", this.look);
@@ -302,12 +303,17 @@ export class MessageList extends Component<Props, State> {
       this.lookTimer = 0;
       if (this.lookAgain) this.look();
     }, 150);
+    this.report(seq);
+  };
+
+  private report(seq: number): void {
+    if (seq === 0) return;
     const firstUnseen = this.props.timeline.view.thread ? undefined : this.props.conversation.firstUnseen;
     if (firstUnseen === undefined || !this.isAbove(firstUnseen)) this.approached = firstUnseen;
     const missed = this.approached !== firstUnseen;
     if (missed !== this.state.missed) this.setState({ missed });
     this.props.seen(seq, !missed && firstUnseen !== undefined && firstUnseen <= seq);
-  };
+  }
 
   /** Reports whether a message ends above the view. */
   private isAbove(seq: number): boolean {
