@@ -236,14 +236,27 @@ func TestDirectNotesAcrossSplitsAndFailover(t *testing.T) {
 		all[i].room = room
 	}
 	author := all[0]
-	all[2].must(all[2].directRequest(author, seq, "after"))
-	author.awaitDirectNote()
+	// An election can lose a hint, so send repeats its requests until one arrives. It returns the recipient's notes.
+	send := func(from, to *groupDevice, requests ...*wire.Request) (notes []*wire.DirectNote) {
+		t.Helper()
+		testenv.Eventually(t, "the hint", func() bool {
+			for _, q := range requests {
+				from.must(q)
+			}
+			notes = to.must(&wire.Request{DirectNotes: &wire.GetDirectNotes{}}).DirectNotes.Notes
+			return slices.ContainsFunc(to.told, func(m *wire.ServerMessage) bool { return m.ReplyTo == 0 && m.DirectNotes != nil })
+		})
+		return notes
+	}
+	withdraw := all[2].directRequest(author, 0, "") // an unchanged request causes no hint
+	send(all[2], author, withdraw, all[2].directRequest(author, seq, "after"))
 	author.wantDirectNotes("before", "after")
 	for _, member := range all[1:] {
-		author.must(author.directAnswer(member, member.user))
-		member.awaitDirectNote()
-		if answer := member.wantDirectNotes(member.user)[0]; string(answer.List) != author.user+"'s list" {
-			t.Errorf("the answer is %v", answer)
+		answers := send(author, member, author.directAnswer(member, member.user)) // each retry is stored again
+		if len(answers) == 0 || slices.ContainsFunc(answers, func(n *wire.DirectNote) bool {
+			return string(n.Data) != member.user || string(n.List) != author.user+"'s list"
+		}) {
+			t.Errorf("the answers are %v", answers)
 		}
 	}
 	w.must(w.key, "DELETE /v1/admin/users/"+author.user, "", nil)

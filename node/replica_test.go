@@ -247,7 +247,8 @@ func TestClusterSettings(t *testing.T) {
 	wantCode(t, ann.persist(ann.text(room, 2, "bad")), parley.Rejected)
 	wantCode(t, ann.persist(ann.text(room, 2, "two")), parley.OK)
 	want("GET", "", http.StatusOK, `"edit-window":"15m","events":"true","refuse-blocked":"true","retention":"720h"`)
-	if got := chat.SettingsOf(w.nodes[0].leader().service).Retention; got != 720*time.Hour {
+	_, leading := w.shardLeader(0)
+	if got := chat.SettingsOf(leading.service).Retention; got != 720*time.Hour {
 		t.Errorf("the leader's retention is %v", got)
 	}
 	want("PATCH", `{"events":"false","retention":"0"}`, http.StatusOK, `"events":"false","refuse-blocked":"true","retention":"0s"`)

@@ -63,6 +63,7 @@ func TestRestartUnderTheSameName(t *testing.T) {
 	long := func(gateway string, changed func(parley.UserID, bool)) *presence.Redis {
 		o := redisOptions(t, gateway, changed)
 		o.Lease = 3 * soon // far beyond soon: so nobody learns of a change by asking anew
+		o.Timeout = soon   // a timeout degrades the registry, and Close then keeps the lease
 		return openRedis(t, o)
 	}
 	dead, judge := long("one", nil), long("judge", h.changed)
