@@ -5,21 +5,9 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 each=${1:-30s}
 
+# targets prints the package and name of every fuzz target.
 targets() {
-	cat <<-'END'
-		gateway  FuzzHandshake
-		gateway  FuzzExtensions
-		gateway  FuzzReceived
-		gateway  FuzzInflate
-		wire     FuzzFrames
-		wire     FuzzReassembler
-		wire     FuzzRequestBinary
-		wire     FuzzRequestJSON
-		wire     FuzzServerMessageBinary
-		wire     FuzzServerMessageJSON
-		link     FuzzInlet
-		link     FuzzGateway
-	END
+	git grep -o '^func Fuzz[A-Za-z0-9]*' -- '*_test.go' | sed 's|/[^/]*:func | |'
 }
 
 # fuzz PACKAGE TARGET. The tool sometimes calls it a failure that its time is over in
@@ -32,7 +20,7 @@ fuzz() {
 		echo "fuzz: $1 $2 failed" >&2
 		return 1
 	fi
-	printf '%-8s  %-24s  %s\n' "$1" "$2" "$(grep -o 'execs: [0-9]*' <<<"$said" | tail -1)"
+	printf '%-28s  %-32s  %s\n' "$1" "$2" "$(grep -o 'execs: [0-9]*' <<<"$said" | tail -1)"
 }
 export -f fuzz
 export each
