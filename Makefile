@@ -200,10 +200,10 @@ test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long cross-compile lint test-years \
 		js-test scenarios shard-suites web-test react-test react-apps react-native-test kotlin-test swift-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
 
-test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
+test-go-long: tools $(LINT_DEPS) $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
 
-test-race-long: build $(JS_DEPS) $(E2EE_DEPS) ## every Go package, and the Go SDK's scenarios, under the race detector
+test-race-long: tools build $(LINT_DEPS) $(JS_DEPS) $(E2EE_DEPS) ## every Go package, and the Go SDK's scenarios, under the race detector
 	CGO_ENABLED=1 $(GO) test -race -count=1 -timeout 2h ./...
 	CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' PARLEY_TEST_BINARY=$(CURDIR)/bin/parley PARLEY_LONG=1 node clients/js/scenario/run.mjs --sdk go
 
@@ -214,7 +214,7 @@ test-peers-long: ## the comparison harness with SQLite, NATS and PostgreSQL
 cross-compile: ## check that the server compiles for macOS
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/parley
 
-test-years: ## store and read back 5 million messages over three simulated years
+test-years: tools ## store and read back 5 million messages over three simulated years
 	PARLEY_YEARS=5000000 $(GO) test -count=1 -timeout 1h -run TestYears ./bench
 
 released-clients: $(JS_DEPS) $(E2EE_DEPS) ## run the SDKs of every release against the current server; PARLEY_SHARDS=4 for a cluster
@@ -242,7 +242,7 @@ chart-test: ## render the Helm chart, and install it on a Kubernetes API server;
 mls-check: ## rebuild the MLS module and compare it; cargo fmt and clippy
 	scripts/mls.sh --check
 
-mutants: frame-mutants ## check that the tests catch every injected fault
+mutants: tools frame-mutants ## check that the tests catch every injected fault
 	scripts/mutants.sh
 
 EACH ?= 30s
