@@ -44,7 +44,11 @@ func (b *Broker) Read(topic string) ([]Record, error) {
 
 // Kcat runs kcat against the broker and returns its output.
 func (b *Broker) Kcat(input []byte, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), testenv.Patience)
+	timeout := testenv.Patience
+	if testenv.Long() {
+		timeout *= 10 // the crash test reads millions of records
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	var stderr bytes.Buffer
 	p := exec.CommandContext(ctx, "kcat", append([]string{"-F", os.DevNull, "-b", b.Address()}, args...)...) // without the user's own settings
