@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -51,6 +52,11 @@ func TestRealServer(t *testing.T) {
 			}
 			profiles := t.TempDir()
 			report, err := Run(t.Context(), RunOptions{Server: server, Scenario: s, Profiles: profiles})
+			for err == nil && tooShort(s, report) && s.Duration < time.Minute {
+				wantNoViolation(t, report)
+				s.Duration *= 2
+				report, err = Run(t.Context(), RunOptions{Server: server, Scenario: s, Profiles: profiles})
+			}
 			if err := server.Stop(); err != nil {
 				t.Error(err)
 			}
@@ -66,8 +72,8 @@ func TestRealServer(t *testing.T) {
 			if _, ok := report.Metrics["availability_pct"]; ok != (s.InFlight == 0) {
 				t.Errorf("an availability is of open loops: %v", report.Metrics)
 			}
-			if len(s.Troubles) > 0 && report.Metrics["kills"]+report.Metrics["restarts"]+report.Metrics["stalls"] == 0 {
-				t.Errorf("no trouble was met: %v", report.Metrics)
+			if tooShort(s, report) {
+				t.Errorf("no fault was injected, or the profile has one stage: %v", report.Metrics)
 			}
 			if s.InFlight > 0 { // else there may be too little to profile
 				wantStages(t, report, profiles)
@@ -76,15 +82,26 @@ func TestRealServer(t *testing.T) {
 	}
 }
 
-// wantStages expects the server's time to be told apart, in figures and as a picture.
-func wantStages(t *testing.T, r *Report, profiles string) {
-	t.Helper()
-	sum, stages := 0.0, 0
+// tooShort reports whether a run ended before its first fault, or with too few profile samples, as on a busy machine.
+func tooShort(s Scenario, r *Report) bool {
+	_, stages := stageCosts(r)
+	faults := r.Metrics["kills"] + r.Metrics["restarts"] + r.Metrics["stalls"]
+	return len(s.Troubles) > 0 && faults == 0 || s.InFlight > 0 && stages < 2
+}
+
+func stageCosts(r *Report) (sum float64, stages int) {
 	for name, cost := range r.Metrics {
 		if strings.HasPrefix(name, stagePrefix) {
 			sum, stages = sum+cost, stages+1
 		}
 	}
+	return sum, stages
+}
+
+// wantStages expects the server's time to be told apart, in figures and as a picture.
+func wantStages(t *testing.T, r *Report, profiles string) {
+	t.Helper()
+	sum, stages := stageCosts(r)
 	if cost := r.Metrics["cpu_us_per_msg"]; stages < 2 || math.Abs(sum-cost) > cost/100 {
 		t.Errorf("%d stages of %.2f µs together, of a message that costs %.2f", stages, sum, cost)
 	}
