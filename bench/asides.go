@@ -95,13 +95,13 @@ func (u *user) presences(s *slot, answer *wire.Presences, now time.Duration) {
 	if answer.Degraded || len(u.run.Scenario.Troubles) > 0 {
 		return
 	}
-	online := make(map[string]bool, len(others))
+	mayBeOnline := make(map[string]bool, len(others))
 	for _, p := range answer.Presences {
-		online[p.User] = p.Online
+		mayBeOnline[p.User] = p.Online || p.Hidden // a member who has not taken part yet is hidden
 	}
 	for _, i := range others {
 		of := u.run.users[i]
-		if since := time.Duration(of.since.Load()); since != 0 && since+onlineAfter < s.intended && !online[of.name()] {
+		if since := time.Duration(of.since.Load()); since != 0 && since+onlineAfter < s.intended && !mayBeOnline[of.name()] {
 			u.run.flaws.add(newFlaw(presenceWrong, "user %d is reported offline but has been connected for %v", i, now-since).at(u, s.place))
 		}
 	}

@@ -90,8 +90,12 @@ func checkPicture(t *testing.T, r *Report) {
 			bars++
 		}
 	}
-	if bars != len(r.Baselines)+1 {
-		t.Errorf("%d bars for %d", bars, len(r.Baselines)+1)
+	want := len(r.Baselines) + 1
+	if len(r.Rows) > 0 {
+		want = len(r.Rows) * len(r.known())
+	}
+	if bars != want {
+		t.Errorf("%d bars for %d", bars, want)
 	}
 }
 
