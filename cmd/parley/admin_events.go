@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -79,11 +80,13 @@ func (p *eventPrinter) run(cmd *cobra.Command, _ []string) error {
 	if p.follow {
 		var stop context.CancelFunc
 		ctx, stop = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+		var watcher sync.WaitGroup
+		defer watcher.Wait()
 		defer stop()
-		go func() {
+		watcher.Go(func() {
 			awaitClosedPipe(ctx, p.out)
 			stop() // a second signal ends a blocked write
-		}()
+		})
 	}
 	err = p.print(ctx)
 	if errors.Is(err, errOutputClosed) || p.follow && ctx.Err() != nil && errors.Is(err, context.Canceled) {

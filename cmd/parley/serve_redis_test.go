@@ -46,18 +46,30 @@ func TestRedisTLSFlags(t *testing.T) {
 		var log bytes.Buffer
 		c.Presence.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		c.Presence.Timeout = time.Minute // otherwise a slow machine logs a timeout in place of the cause
-		r, err := presence.OpenRedis(t.Context(), c.Presence)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if test.failure == "" {
-			testenv.Eventually(t, fmt.Sprint("a heartbeat with ", test.flags), func() bool { return r.Stats().Beats > 0 })
-		}
-		if err := r.Close(); err != nil {
-			t.Error(err)
-		}
-		if connected := r.Stats().Beats > 0; connected != (test.failure == "") || !strings.Contains(log.String(), test.failure) {
+		var connected bool
+		testenv.Eventually(t, "a handshake within the dial timeout", func() bool {
+			log.Reset()
+			connected = connectsToRedis(t, c.Presence, test.failure == "")
+			return connected || !strings.Contains(log.String(), "deadline exceeded") && !strings.Contains(log.String(), "timeout")
+		})
+		if connected != (test.failure == "") || !strings.Contains(log.String(), test.failure) {
 			t.Errorf("%v: connected is %v, and the log has %q; want %q", test.flags, connected, &log, test.failure)
 		}
 	}
+}
+
+// connectsToRedis opens and closes a registry, and reports whether it sent a heartbeat. With wait, it waits for one.
+func connectsToRedis(t *testing.T, o presence.RedisOptions, wait bool) bool {
+	t.Helper()
+	r, err := presence.OpenRedis(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if wait {
+		testenv.Eventually(t, "a heartbeat", func() bool { return r.Stats().Beats > 0 })
+	}
+	if err := r.Close(); err != nil {
+		t.Error(err)
+	}
+	return r.Stats().Beats > 0
 }
