@@ -59,6 +59,7 @@ var codecs = map[string]kgo.CompressionCodec{
 type Cluster struct {
 	name    string // of the events topic
 	options []kgo.Opt
+	codec   kgo.CompressionCodec // not among the options, because each new client writes to that option's slice
 	logger  *slog.Logger
 
 	attemptMax time.Duration // limits one write, or one check of a topic
@@ -93,7 +94,7 @@ func New(c Config, logger *slog.Logger) (*Cluster, error) {
 	if !ok {
 		return nil, fmt.Errorf("kafka: --kafka-compression %.60q must be none, gzip, snappy, lz4 or zstd", c.Compression)
 	}
-	k.options = append(k.options, kgo.ProducerBatchCompression(codec))
+	k.codec = codec
 	if err := cmp.Or(CheckTopic(k.name), kgo.ValidateOpts(k.options...)); err != nil {
 		return nil, fmt.Errorf("kafka: %w", err)
 	}
@@ -108,7 +109,7 @@ type client struct {
 
 func (k *Cluster) newClient(options ...kgo.Opt) (*client, error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	c, err := kgo.NewClient(slices.Concat(k.options, options, []kgo.Opt{kgo.WithContext(ctx)})...)
+	c, err := kgo.NewClient(slices.Concat(k.options, options, []kgo.Opt{kgo.WithContext(ctx), kgo.ProducerBatchCompression(k.codec)})...)
 	if err != nil {
 		cancel()
 		return nil, err
