@@ -41,7 +41,7 @@ const comparable = (s: Saved) => [
   s.meta && defined(s.meta),
   new Set(s.conversations.map(defined)),
   new Set(s.lanes),
-  new Set(s.drafts.map(defined)),
+  [...s.drafts].sort((a, b) => (a.id < b.id ? -1 : 1)).map(defined), // comparing large sets of objects takes quadratic time
 ];
 
 async function sql(path: string, statement: string): Promise<void> {
