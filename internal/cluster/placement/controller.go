@@ -99,7 +99,7 @@ type Controller struct {
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	loaded   chan struct{} // closed once there is a plan
-	changing sync.Mutex    // held while a change is planned and stored
+	changing channelLock   // held while a change is planned and stored
 	repairer repairer
 
 	mu       sync.Mutex // guards below
@@ -109,9 +109,19 @@ type Controller struct {
 	problems map[shard.ID]string
 }
 
+// channelLock is a mutex, made with a capacity of one, whose holder may wait for a timer. In a test on simulated
+// time, a goroutine that waits for a sync.Mutex stops the clock.
+type channelLock chan struct{}
+
+func (l channelLock) Lock()   { l <- struct{}{} }
+func (l channelLock) Unlock() { <-l }
+
 // Start starts the controller of one term.
 func Start(o Options) *Controller {
-	c := &Controller{opts: o, loaded: make(chan struct{}), stopWork: func() {}, repairer: repairer{wake: make(chan struct{}, 1)}}
+	c := &Controller{
+		opts: o, loaded: make(chan struct{}), changing: make(channelLock, 1), stopWork: func() {},
+		repairer: repairer{wake: make(chan struct{}, 1)},
+	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.running.Go(func() {
 		for warned := time.Now(); c.ctx.Err() == nil; sleep(c.ctx, 2*pollEvery) {
@@ -269,7 +279,11 @@ func (c *Controller) follow(p *plan) {
 		if p.Founding {
 			parallel = foundingParallel
 		}
-		(&work{Controller: c, plan: p, asks: make(chan struct{}, asksMax), turns: make(chan struct{}, parallel)}).run(ctx)
+		w := &work{
+			Controller: c, plan: p, asks: make(chan struct{}, asksMax), turns: make(chan struct{}, parallel),
+			splitting: make(channelLock, 1),
+		}
+		w.run(ctx)
 		done := *p
 		done.Pending, done.Fresh = false, stillFresh(&p.Layout, p, c.observe(ctx, &p.Layout))
 		c.replace(ctx, &done)

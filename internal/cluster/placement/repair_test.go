@@ -241,6 +241,7 @@ func TestJobsFollowANewAddress(t *testing.T) {
 	m.dead[name(1)] = true
 	m.run(1.2)
 	c := &Controller{opts: Options{Table: newFake("")}, ctx: t.Context(), plan: m.plan, loaded: make(chan struct{}), stopWork: func() {}}
+	c.changing = make(channelLock, 1)
 	close(c.loaded)
 	err := c.Readdress(name(1), "moved")
 	if jobs := c.plan.Jobs; err != nil || len(jobs) == 0 || len(jobs) != len(m.plan.Jobs) || jobs[0].From != "moved" {

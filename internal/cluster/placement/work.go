@@ -20,7 +20,7 @@ type work struct {
 
 	// splitting is held until a split's child has a leader. A split pauses its shard while the
 	// nodes write and open a store, and splits at the same time would lengthen each other's pauses.
-	splitting sync.Mutex
+	splitting channelLock
 }
 
 // run returns when every shard is as planned, or ctx ends.
