@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/parleychat/parley/wire"
@@ -23,6 +24,7 @@ import (
 //
 // There is one exception. A device that syncs from nothing while its user is not a member finds the
 // conversation gone and deletes its plaintext, so it need not show what came before the user's return.
+// Authors may resend those messages. They then have their latest text, may lack reactions, and may count as unread.
 type oracle struct {
 	*scenario
 	messages []*wire.Message
@@ -177,10 +179,18 @@ func (o *oracle) check() {
 		if !a.done || c.op == "read" || o.messages[c.seq-1].Deleted {
 			continue
 		}
-		if o.amended[c] == nil {
+		if o.amended[c] == nil && !refusedLater(a) {
 			o.t.Errorf("the server has lost %+v", c)
 		}
 	}
+}
+
+// refusedLater reports whether a device queued an edit or reaction, and told the app that it lost a race.
+func refusedLater(a *attempt) bool {
+	a.by.mu.Lock()
+	defer a.by.mu.Unlock()
+	report := regexp.MustCompile(fmt.Sprintf(`the %s.* message %d in \S+ was not sent`, a.op, a.seq))
+	return slices.ContainsFunc(a.by.troubles, func(f failure) bool { return lostRace.MatchString(f.Code) && report.MatchString(f.Message) })
 }
 
 func (o *oracle) checkHistory(p *player) error {
@@ -216,9 +226,10 @@ func (o *oracle) checkMessage(p *player, m *wire.Message, got message) error {
 	if !o.rosters[m.Seq][p] || m.Seq < o.erased[p] && got.Unreadable != "" {
 		return unless(missing(got) && got.Text+got.Metadata == "", "it is not meant for the device")
 	}
+	resent := m.Seq < o.erased[p]
 	reactions := make(map[string]string)
 	for c, r := range o.amended {
-		if c.op == "react" && c.seq == m.Seq && r[p] {
+		if c.op == "react" && c.seq == m.Seq && r[p] && (!resent || got.Reactions[c.user] != "") {
 			reactions[c.user] = o.changes[c].Text
 		}
 	}
@@ -231,7 +242,7 @@ func (o *oracle) checkMessage(p *player, m *wire.Message, got message) error {
 		o.stored[m.Seq] = d
 	}
 	text := d.Text
-	if edit := (change{"edit", m.From, m.Seq}); o.amended[edit][p] {
+	if edit := (change{"edit", m.From, m.Seq}); o.amended[edit][p] || resent && got.Edited && o.amended[edit] != nil {
 		text = o.changes[edit].Text
 	}
 	same := got.Unreadable == "" && got.Text == text && got.File == d.File && maps.Equal(got.Reactions, reactions)
@@ -244,13 +255,19 @@ func missing(m message) bool { return m.Unreadable == "history" || m.Unreadable 
 
 func (o *oracle) checkUnread(p *player) error {
 	read, unread := o.observer.members(o.c)[p.user].Read, uint64(0)
+	resent := uint64(0) // at most
 	for _, m := range o.messages {
-		if m.Seq > read && o.visible[m.Seq][p.user] && m.From != p.user && !m.Deleted {
+		switch {
+		case !o.visible[m.Seq][p.user] || m.From == p.user || m.Deleted:
+		case m.Seq > read:
 			unread++
+		case m.Seq < o.erased[p]:
+			resent++
 		}
 	}
 	s := p.status(o.c)
-	return unless(s.Read == read && s.Unread == unread, "%s has %d unread after %d; want %d after %d", p.name, s.Unread, s.Read, unread, read)
+	return unless(s.Read == read && unread <= s.Unread && s.Unread <= unread+resent,
+		"%s has %d unread after %d; want %d to %d after %d", p.name, s.Unread, s.Read, unread, unread+resent, read)
 }
 
 // checkEvents checks that the app got no message twice, and none as unreadable that is meant for it.
