@@ -30,6 +30,7 @@ type oracle struct {
 	messages []*wire.Message
 	rosters  map[uint64]roster // by sequence
 	amended  map[change]roster // of the stored edits and reactions
+	after    map[change]uint64 // the last message before each of them
 	visible  map[uint64]map[string]bool
 	erased   map[*player]uint64 // the exception applies before this sequence
 	stored   map[uint64]*draft  // what the devices agree that a message is
@@ -41,6 +42,7 @@ func newOracle(s *scenario) *oracle {
 	o := &oracle{
 		scenario: s, messages: s.observer.messages(s.c), rosters: make(map[uint64]roster), amended: make(map[change]roster),
 		visible: make(map[uint64]map[string]bool), stored: make(map[uint64]*draft), erased: make(map[*player]uint64),
+		after: make(map[change]uint64),
 	}
 	rosters, entries := o.allRosters(), s.observer.entries(s.c)
 	members, due := map[string]bool{"ann": true, "bob": true, "cat": true, "dan": true}, roster{}
@@ -57,7 +59,8 @@ func newOracle(s *scenario) *oracle {
 				handshakes++
 				s.t.Logf("entry %d after %d: %v by %s, epoch %d: %v", e.Number, e.After, e.Handshake.Type, e.From, e.Handshake.Epoch, current)
 			} else if !e.Note {
-				o.amended[o.changeOf(e)] = current
+				c := o.changeOf(e)
+				o.amended[c], o.after[c] = current, e.After
 			}
 		}
 	}
@@ -229,7 +232,7 @@ func (o *oracle) checkMessage(p *player, m *wire.Message, got message) error {
 	resent := m.Seq < o.erased[p]
 	reactions := make(map[string]string)
 	for c, r := range o.amended {
-		if c.op == "react" && c.seq == m.Seq && r[p] && (!resent || got.Reactions[c.user] != "") {
+		if c.op == "react" && c.seq == m.Seq && r[p] && (o.after[c] >= o.erased[p] || got.Reactions[c.user] != "") {
 			reactions[c.user] = o.changes[c].Text
 		}
 	}
@@ -261,7 +264,7 @@ func (o *oracle) checkUnread(p *player) error {
 		case !o.visible[m.Seq][p.user] || m.From == p.user || m.Deleted:
 		case m.Seq > read:
 			unread++
-		case m.Seq < o.erased[p]:
+		case m.Seq < o.erased[p] && o.rosters[m.Seq][p]:
 			resent++
 		}
 	}
