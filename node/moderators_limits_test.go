@@ -20,6 +20,7 @@ func TestModeratorsCannotWriteAsAUser(t *testing.T) {
 
 	ann := m.signedIn("ann", nil)
 	for route, body := range map[string]string{
+		"POST /admin/conversations":         `{"as":"ben","kind":"group","title":"I resign"}`,
 		"POST " + order + "/send":           `{"from":"ben","text":"I resign"}`,
 		"POST " + order + "/replies":        `{"from":"ben"}`,
 		"PATCH " + message:                  `{"text":"I resign"}`,

@@ -37,6 +37,11 @@ var moderatingOperations = []string{
 	"delete-any-message", "close-report", "reopen-report", "admin-pin-message", "admin-unpin-message", "admin-close-poll",
 }
 
+// writesAsUser reports whether an operation can show its caller's words under a user's name.
+func writesAsUser(operation string, scope auth.Scope) bool {
+	return operation == "create-conversation-as" || scope == auth.ScopeMessages && !slices.Contains(moderatingOperations, operation)
+}
+
 // authorize returns an error if the caller may not use an operation, which needs a scope.
 func (o *operator) authorize(operation string, scope auth.Scope) error {
 	moderator := o.subject != ""
@@ -45,7 +50,7 @@ func (o *operator) authorize(operation string, scope auth.Scope) error {
 		return fmt.Errorf("%w: the moderator lacks the scope %q", parley.NotAllowed, scope)
 	case !o.Allows(scope):
 		return fmt.Errorf("%w: the API key lacks the scope %q", parley.NotAllowed, scope)
-	case moderator && scope == auth.ScopeMessages && !slices.Contains(moderatingOperations, operation):
+	case moderator && writesAsUser(operation, scope):
 		return fmt.Errorf("%w: %s needs an API key, not a moderator's token", parley.NotAllowed, operation)
 	}
 	return nil
