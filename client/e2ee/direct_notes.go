@@ -15,10 +15,10 @@ import (
 // Direct notes pass between a member and a former member of a group, who share no MLS group. They are
 // signed, and wait on the server. See docs/reference/protocol-encryption.md.
 
-// directPauseMax is the longest pause before a direct note that has failed is tried again.
+// directPauseMax is the longest pause between two readings of the direct notes: one may have failed, or its hint was dropped.
 const directPauseMax = time.Hour
 
-// followDirectNotes runs for the whole session. It reads the direct notes at its start, and after each hint or import.
+// followDirectNotes runs for the whole session. It reads the direct notes at its start, and after each hint, import or sync.
 func (s *session) followDirectNotes() {
 	if s.await(s.ctx, s.published) != nil || s.await(s.ctx, s.synced) != nil || !s.notes.Load() {
 		return
@@ -47,7 +47,7 @@ func (s *session) followDirectNotes() {
 		case err != nil:
 			retry = time.After(pause)
 		default:
-			retry, pause = nil, answerEvery
+			retry, pause = time.After(directPauseMax), answerEvery
 		}
 	}
 }

@@ -3,10 +3,12 @@ package e2ee
 import (
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -60,6 +62,34 @@ func TestFormerMemberResends(t *testing.T) {
 	dora.online().reads(id, "one", "<deleted>", long, "later")
 	dora.hasDirectNotes(0)
 	ann.hasDirectNotes(0)
+}
+
+// An election loses a hint together with the pushes, and only those are counted.
+func TestDirectNotesAreReadAfterLostPushes(t *testing.T) {
+	w := newWorld(t)
+	ann, cem, id, code := missedGroup(w)
+	ann.say(id, "one")
+	check(t, ann.Leave(w.ctx, id))
+	ann.stop()
+	var read, hinted, lose atomic.Bool
+	ann.filtered(func(q *wire.Request, m *wire.ServerMessage) {
+		switch {
+		case q.GetDirectNotes() != nil:
+			read.Store(true)
+		case q == nil && m.DirectNotes != nil:
+			m.DirectNotes = nil
+			hinted.Store(true)
+		case q == nil && lose.Load():
+			m.Message, m.State = nil, nil
+		}
+	})
+	testenv.Eventually(t, "the first reading", read.Load)
+	dora := w.device("dora").restoreWith(code)
+	testenv.Eventually(t, "the hint", hinted.Load)
+
+	lose.Store(true)
+	cem.direct("ann")
+	dora.reads(id, "one")
 }
 
 // The author is removed while the request is open, and the member has replaced their account key meanwhile.

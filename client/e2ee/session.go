@@ -392,8 +392,12 @@ func (s *session) observeSync(page *wire.SyncPage) {
 	for _, st := range page.States {
 		s.observe(st)
 	}
-	if !page.More && !closed(s.synced) { // the client's lock is held
+	switch {
+	case page.More:
+	case !closed(s.synced): // the client's lock is held
 		close(s.synced)
+	case len(s.e.pinned()) > 0: // what lost the pushes, such as an election, may have lost a hint too
+		signal(s.directHint)
 	}
 	if page.More || !page.Authoritative {
 		return

@@ -67,6 +67,27 @@ describe("a former member", { concurrency: 4 }, () => {
     await until("the deletion", () => dora.requests.flatMap((q) => q.directNotes?.delete ?? []).length === 4);
   });
 
+  test("finds a request whose hint was lost together with pushes", async () => {
+    const { ann, cem, dora, id, code } = await missedGroup("hint");
+    await ann.say(id, "one");
+    await ann.c.leave(id);
+    await ann.c.close();
+    let [read, hinted] = [false, false];
+    ann.incoming = (m) => {
+      const hint = m.directNotes !== undefined && m.replyTo === 0;
+      read ||= m.directNotes !== undefined && !hint;
+      hinted ||= hint;
+      return hint || (hinted && m.replyTo === 0 && (m.message || m.state)) ? [] : [m];
+    };
+    await ann.online();
+    await until("the first reading", () => read);
+    await (await dora.online()).c.encryption.restore(code);
+    await until("the hint", () => hinted);
+
+    await cem.c.createGroup("lost", [ann.user]);
+    await reads(dora, id, ["one"]);
+  });
+
   test("is asked once removed, and follows a handover of the account key", async () => {
     const [ann, cem, lost] = [await device("ann-removed"), await device("cem-removed"), await device("dora-removed")];
     const { id } = await cem.c.createGroup("g", [ann.user, lost.user], { encrypted: true });

@@ -7,10 +7,10 @@ import { readDirectAnswer } from "./former-ask.js";
 import { passEvery } from "./resender.js";
 import { isPermanent, Refused } from "./server.js";
 
-/** The longest pause before a note that has failed is tried again. */
+/** The longest pause between two readings: a note may have failed, or its hint was dropped. */
 const pauseMax = 60 * 60_000;
 
-/** DirectInbox reads the direct notes for this device during one session: at its start, and after each hint or import. */
+/** DirectInbox reads the direct notes for this device during one session: at its start, and after each hint, import or sync. */
 export class DirectInbox {
   readonly #c: Context;
   /** The notes up to this time are done with. */
@@ -19,6 +19,8 @@ export class DirectInbox {
   #fromStart = false;
   #due = false;
   #reading = false;
+  /** A reading has begun, but has not asked the server yet. */
+  #awaitsSync = false;
   #pause = passEvery;
   #retry: ReturnType<typeof setTimeout> | undefined;
 
@@ -30,6 +32,11 @@ export class DirectInbox {
       this.wake();
     };
     if (context.rooms.all().length > 0) this.wake();
+  }
+
+  /** What made a sync necessary, such as an election, may have lost a hint too. */
+  synced(): void {
+    if (!this.#awaitsSync && this.#c.rooms.all().length > 0) this.wake();
   }
 
   wake(): void {
@@ -45,7 +52,7 @@ export class DirectInbox {
       clearTimeout(this.#retry);
       // A permanent refusal comes from a server without direct notes.
       const finished = await this.#read().catch(isPermanent);
-      if (!finished && c.server.session.open) this.#retry = setTimeout(() => this.wake(), this.#pause);
+      if (c.server.session.open) this.#retry = setTimeout(() => this.wake(), finished ? pauseMax : this.#pause);
       this.#pause = finished ? passEvery : Math.min(2 * this.#pause, pauseMax);
     }
     this.#reading = false;
@@ -54,7 +61,8 @@ export class DirectInbox {
   /** Handles the new notes, and returns false if a request must be looked at again. */
   async #read(): Promise<boolean> {
     const c = this.#c;
-    await Promise.all([c.synced(), c.identity.ready(), c.keys.published()]);
+    this.#awaitsSync = true;
+    await Promise.all([c.synced(), c.identity.ready(), c.keys.published()]).finally(() => (this.#awaitsSync = false));
     if (this.#fromStart) this.#done = 0;
     this.#fromStart = false;
     let finished = true;

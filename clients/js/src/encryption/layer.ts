@@ -122,7 +122,8 @@ export class MlsLayer implements Layer {
   }
 
   attached(s: Session): void {
-    this.#attach(s);
+    const { inbox } = this.#attach(s);
+    if (s.synced) inbox.synced();
     for (const id of this.#core.gate.pins) this.changed(id);
   }
 
