@@ -2,7 +2,9 @@ package chat
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -12,6 +14,7 @@ import (
 
 // pollCard is the card of a poll.
 type pollCard struct {
+	Type      string     `json:"type"`
 	Question  string     `json:"question"`
 	Options   []string   `json:"options"`
 	Choices   int        `json:"choices"`
@@ -56,8 +59,18 @@ func checkPollCard(card string, kind parley.Kind) error {
 	if err != nil {
 		return err
 	}
-	if err := plain.CheckPoll(poll.Question, poll.Options); err != nil {
+	if err := cmp.Or(plain.CheckPoll(poll.Question, poll.Options), checkPollMembers(card)); err != nil {
 		return fmt.Errorf("%w: %w", parley.BadCard, err)
+	}
+	return nil
+}
+
+// checkPollMembers refuses an unknown member. A poll cannot be edited, so a misspelt "anonymous" would name its voters permanently.
+func checkPollMembers(card string) error {
+	d := json.NewDecoder(strings.NewReader(card))
+	d.DisallowUnknownFields()
+	if err := d.Decode(new(pollCard)); err != nil {
+		return fmt.Errorf("a poll has only question, options, choices, anonymous and closes: %.100s", strings.TrimPrefix(err.Error(), "json: "))
 	}
 	return nil
 }

@@ -29,6 +29,7 @@ func TestBadPollsAndVotes(t *testing.T) {
 		{`{"type":"poll","question":"?","options":["a",2]}`, "options"},
 		{`{"type":"poll","options":["a","b"]}`, "question is empty"},
 		{strings.Replace(pollCard(""), "Soup", strings.Repeat("汤", 101), 1), "101 characters"},
+		{pollCard(`,"anonymus":true`), `unknown field "anonymus"`},
 		{pollCard(`,"choices":0`), "choices is 0"},
 		{pollCard(`,"choices":257`), "choices is 257"},
 		{pollCard(`,"closes":"tomorrow"`), "tomorrow"},
