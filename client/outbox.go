@@ -337,7 +337,7 @@ func (c *Client) turn(s *session, l *lane, now time.Time) bool {
 		return true
 	}
 	d := l.drafts[l.sent]
-	if d.generation > c.applied || s.gate(l) != layer.Open {
+	if d.generation > c.applied || s.gate(l) != layer.Open || c.awaitsComparison(d) {
 		return false
 	}
 	unsupported := c.unsupportedDraft(&d.Extras)

@@ -72,6 +72,7 @@ func (c *Client) lose(v *conversation, held ranges, from parley.Seq) {
 	for _, r := range lost {
 		c.loseOwn(v.ID, r)
 	}
+	c.detachReplies(v.ID, parley.SeqRange{From: from, To: held.top()})
 	p := c.change()
 	p.changes.Cut = append(p.changes.Cut, Cut{v.ID, parley.SeqRange{From: from, To: held.top()}})
 	if v.restoredFrom == 0 || from < v.restoredFrom {

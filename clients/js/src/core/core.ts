@@ -309,7 +309,7 @@ export class Core {
     for (;;) {
       const messages = await this.store.messages(lost.conversation, from, lost.to, readMax);
       for (const m of messages) if (m.from === this.meta.user && !m.deleted && this.outbox.isOurs(m.stream)) this.outbox.unsend(m);
-      if (messages.length < readMax) return;
+      if (messages.length < readMax) return this.outbox.detachReplies(lost);
       from = messages.at(-1)!.seq + 1;
     }
   }

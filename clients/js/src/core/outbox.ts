@@ -317,6 +317,7 @@ export class Outbox {
       return true;
     }
     if (d.generation > this.#core.applied || !this.#core.gate.ready(s, d.r.conversation)) return false;
+    if ((d.r.replyTo ?? d.r.thread) && this.#core.conversations.get(d.r.conversation)?.r.doubt.length) return false; // see detachReplies
     d.earlier = d.earlier || d.written;
     d.written = true;
     l.sent++;
@@ -565,6 +566,21 @@ export class Outbox {
       l.r.broken = true;
       l.plan = Plan.find;
       this.#store(l);
+    }
+  }
+
+  /**
+   * Removes the references of queued and failed drafts to messages that a restore took, because other messages get
+   * their sequences. A reply therefore waits until the conversation has been compared with the server's.
+   */
+  detachReplies({ conversation, from, to }: { conversation: string; from: number; to: number }): void {
+    const lost = (seq = 0) => seq >= from && seq <= to;
+    for (const d of this.drafts.values()) {
+      const { r } = d;
+      if (r.conversation !== conversation || r.status === "sent" || !(lost(r.thread) || lost(r.replyTo))) continue;
+      if (lost(r.thread)) Object.assign(r, { thread: undefined, threadOnly: undefined });
+      if (lost(r.replyTo)) Object.assign(r, { replyTo: r.thread });
+      this.#store(this.#lane(conversation), d);
     }
   }
 

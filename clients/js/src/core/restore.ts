@@ -63,6 +63,7 @@ export class Restorer {
     const p = this.#core.change();
     p.lost.push({ conversation: id, from, to });
     p.cut(id, from, to);
+    this.#core.outbox.detachReplies({ conversation: id, from, to });
     if (v.r.preview && v.r.preview.seq >= from) v.r.preview = undefined;
     this.#core.note({ type: "restored", id, from });
   }
