@@ -3,6 +3,7 @@ package chat
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/parleychat/parley"
@@ -34,7 +35,11 @@ func (s *Service) Annotate(
 		return err
 	}
 	command := rules.Annotate{Target: f.target(by.User), Type: typ, Terms: terms, Value: value}
-	return explainAnnotation(ctx, typ, s.appendTo(ctx, by, c, rules.KindAnnotate, command.AppendTo(nil)))
+	err = s.appendTo(ctx, by, c, rules.KindAnnotate, command.AppendTo(nil))
+	if typ == parley.AnnotationPin && errors.Is(err, parley.TooLarge) {
+		err = s.replaceUnseenPin(ctx, by, &command)
+	}
+	return explainAnnotation(ctx, typ, err)
 }
 
 // Annotate is Service.Annotate for a value that is an MLS private message, which becomes an entry of the group log.

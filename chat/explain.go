@@ -17,6 +17,7 @@ var explanations = map[refused]string{
 	{rules.KindPrefer, parley.BadRequest}: "only a direct conversation can be blocked",
 	{rules.KindInvite, parley.BadRequest}: "expires is in the past",
 	{rules.KindHide, parley.BadRequest}:   "a range must start at 1 or later, and must not end before it starts",
+	{rules.KindHide, parley.NotAllowed}:   "mark the conversation as read up to these messages first; a thread's mark is not enough",
 	{rules.KindRevoke, parley.BadRequest}: "device is not one of the user's devices",
 	{rules.KindEdit, parley.TooLarge}:     "the edits and reactions of this message and its neighbours have reached their size limit",
 	{rules.KindReact, parley.TooLarge}:    "the message has reached its limit of reactions",
@@ -69,7 +70,7 @@ var annotationExplanations = map[parley.AnnotationType]map[parley.Code]string{
 	parley.AnnotationPin: {
 		parley.NotAllowed: "pinning and unpinning need the permission pin, which by default those have who may rename the conversation",
 		parley.TooLarge: fmt.Sprintf("the conversation has %d pinned messages, including any from before the user joined; ", parley.PinsMax) +
-			"the backend, or a member who sees one and may pin, must unpin one first",
+			"unpin one first, or ask an admin",
 	},
 	parley.AnnotationVote: {
 		parley.NotAllowed: "voting needs the permission react",

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -22,6 +23,30 @@ func checkPin(_ *found, value []byte) (rules.Terms, error) {
 		return rules.Terms{}, fmt.Errorf("%w: the value of a pin is the byte 1, or empty to remove it", parley.BadRequest)
 	}
 	return rules.Terms{}, nil
+}
+
+// replaceUnseenPin repeats a pin that has failed only because the list is full, after removing the oldest pin that the user
+// cannot see. Otherwise those of former members or of a blocked peer could fill the list permanently. In a group, it needs an admin.
+func (s *Service) replaceUnseenPin(ctx context.Context, by parley.Identity, pin *rules.Annotate) error {
+	if by.User.IsZero() { // the backend sees all
+		return parley.TooLarge
+	}
+	c, unseen := pin.Conversation, parley.Seq(0)
+	err := s.lookPlace(ctx, by, c, func(m rules.Member, _ parley.Seq) {
+		pins := m.Row.Listed(parley.AnnotationPin)
+		for _, seq := range pins {
+			if len(pins) == parley.PinsMax && !m.BelongsAt(seq) && (c.IsDirect() || m.Role() >= parley.RoleAdmin) {
+				unseen = seq
+			}
+		}
+	})
+	if err != nil || unseen == 0 {
+		return cmp.Or[error](err, parley.TooLarge)
+	}
+	if err := s.PinMessage(ctx, parley.Identity{Tenant: by.Tenant}, c, unseen, false); err != nil {
+		return err
+	}
+	return s.appendTo(ctx, by, c, rules.KindAnnotate, pin.AppendTo(nil))
 }
 
 // PinnedMessages returns the pinned messages that a user or the backend can read, the latest pin

@@ -132,6 +132,42 @@ func TestPinnedMessages(t *testing.T) {
 	c.wantPins(eve, next)
 }
 
+// fillPins has a user send and pin as many messages as fit. It returns them, the latest first.
+func (c *talk) fillPins(user int) (pins []uint64) {
+	for range parley.PinsMax {
+		pins = slices.Insert(pins, 0, c.send(user, &wire.Send{}))
+		c.done(user, c.annotation(pins[0], pinType, 1))
+	}
+	return pins
+}
+
+func TestAdminReplacesAPinFromBeforeJoining(t *testing.T) {
+	c := openTalk(t)
+	const ann, eve = 0, 3
+	pins := c.fillPins(ann)
+	c.done(ann, &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: c.id, Add: []string{"eve"}}})
+	c.done(ann, &wire.Request{Describe: &wire.Describe{Conversation: c.id, Policy: &wire.Policy{MembersEdit: true}}})
+	next := c.send(eve, &wire.Send{})
+	c.refused(eve, c.annotation(next, pinType, 1), parley.TooLarge, "ask an admin")
+
+	c.done(ann, &wire.Request{SetRole: &wire.SetRole{Conversation: c.id, User: "eve", Role: wire.Role_ROLE_ADMIN}})
+	c.done(eve, c.annotation(next, pinType, 1))
+	c.wantPins(eve, next)
+	c.wantPins(ann, slices.Insert(pins[:parley.PinsMax-1], 0, next)...)
+}
+
+func TestBlockedPeerCannotUseUpThePins(t *testing.T) {
+	h := openTalk(t).house
+	const ann, bob = 0, 1
+	c := h.talkIn(h.direct(ann, "bob"))
+	first := c.send(ann, &wire.Send{})
+	c.ask(ann, &wire.Request{Block: &wire.Block{User: "bob"}})
+	c.fillPins(bob)
+	c.ask(ann, &wire.Request{Block: &wire.Block{User: "bob", Off: true}})
+	c.done(ann, c.annotation(first, pinType, 1))
+	c.wantPins(ann, first)
+}
+
 func TestLinkCards(t *testing.T) {
 	c := openTalk(t)
 	const ann, link = 0, `{"type":"link","url":"https://example.com/a"%s}`
