@@ -347,7 +347,6 @@ Each one that cannot be is printed on a line that starts with "undone".`,
 				for _, what := range b.NotKept {
 					_, _ = fmt.Fprintln(cmd.OutOrStdout(), "undone   "+what)
 				}
-				slog.Info("a restore does not repeat later changes of roles, policies, privacy or encryption, nor leaving a group")
 				if b.Member != "" {
 					slog.Warn(`erasures and revocations that the old cluster had not uploaded are undone; if a node's disk is readable, ` +
 						`run "parley backup log --revocations-only --once" on it and restore again`)
