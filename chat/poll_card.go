@@ -70,7 +70,7 @@ func checkPollMembers(card string) error {
 	d := json.NewDecoder(strings.NewReader(card))
 	d.DisallowUnknownFields()
 	if err := d.Decode(new(pollCard)); err != nil {
-		return fmt.Errorf("a poll has only question, options, choices, anonymous and closes: %.100s", strings.TrimPrefix(err.Error(), "json: "))
+		return fmt.Errorf("a poll has only type, question, options, choices, anonymous and closes: %.100s", err.Error())
 	}
 	return nil
 }

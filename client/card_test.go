@@ -48,6 +48,7 @@ func TestBadCardsAreNotQueued(t *testing.T) {
 	with := func(value string) string { return `{"type":"a.b","x":` + value + `}` }
 	for _, card := range []string{
 		"null", "[]", "{", "{}", `{"type":1}`, `{"type":"poll"}`, `{"Type":"a.b"}`, `{"type":"location","latitude":1}`, with("\"\xff\""),
+		`{"type":"poll","question":"?","options":["a","b"],"anonymus":true}`,
 		with(strings.Repeat("[", 16) + strings.Repeat("]", 16)), with(`"` + strings.Repeat("x", parley.CardMax) + `"`),
 	} {
 		refused("text", card, parley.BadCard)

@@ -28,7 +28,7 @@ func Check(card string) error {
 	}
 	name, err := parse(card)
 	if name == Poll {
-		return PollOf(card).checkNew()
+		return checkNewPoll(card)
 	}
 	if err == nil && name != Location && name != Link && (len(name) > typeMax || !applicationType.MatchString(name)) {
 		return bad("the card's type is %.80q; use location, poll, link, or a name with a dot of up to %d characters, such as shop.offer",

@@ -2,7 +2,9 @@ package card
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"math/bits"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -54,8 +56,19 @@ func parsePoll(card string) (*PollTerms, error) {
 	return p, nil
 }
 
-// checkNew refuses a poll that voters could not make sense of. A received one is shown anyway, because it may have votes.
-func (p *PollTerms) checkNew() error {
+// checkNewPoll refuses a poll with a misspelt member, or that voters could not make sense of. A received one is shown
+// anyway, because it may have votes.
+func checkNewPoll(card string) error {
+	var known struct {
+		Type string `json:"type"`
+		PollTerms
+	}
+	d := json.NewDecoder(strings.NewReader(card))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&known); err != nil {
+		return bad("invalid poll: %.100s", err.Error())
+	}
+	p := known.PollTerms
 	if err := plain.CheckPoll(p.Question, p.Options); err != nil {
 		return bad("%v", err)
 	}

@@ -41,6 +41,8 @@ export function pollTerms(card: Card): PollTerms {
 /** Throws for a poll that voters could not make sense of. A received one is shown anyway, because it may have votes. */
 export function checkNewPoll(card: Card): void {
   const { question, options } = pollTerms(card);
+  const unknown = Object.keys(card).find((name) => !/^(type|question|options|choices|anonymous|closes)$/.test(name));
+  if (unknown !== undefined) throw new Error(`a poll has no field "${unknown}"`);
   if ([question, ...options].some(isBlank)) throw new Error("a poll's question and options must not be blank");
   if (new Set(options.map((option) => option.trim())).size < options.length) throw new Error("a poll's options must all be different");
 }

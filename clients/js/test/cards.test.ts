@@ -28,7 +28,8 @@ test("an invalid card is not queued, and is not shown", async () => {
     { ...offer(1), x: "é".repeat(6144) },
   ];
   for (const card of malformed) assert.equal(cardView({ card: JSON.stringify(card) }), undefined);
-  for (const card of [...malformed, { type: "offer" }, { type: "a.b", n: 1n }]) {
+  const misspelt = { type: "poll", question: "?", options: ["a", "b"], anonymus: true };
+  for (const card of [...malformed, misspelt, { type: "offer" }, { type: "a.b", n: 1n }]) {
     await assert.rejects(ann.send(id, "text", { card: card as Card }), { code: "bad_card" });
   }
   await assert.rejects(ann.send(id, "", { card: offer(1) }), { code: "bad_card" });
