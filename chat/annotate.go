@@ -36,8 +36,8 @@ func (s *Service) Annotate(
 	}
 	command := rules.Annotate{Target: f.target(by.User), Type: typ, Terms: terms, Value: value}
 	err = s.appendTo(ctx, by, c, rules.KindAnnotate, command.AppendTo(nil))
-	if typ == parley.AnnotationPin && errors.Is(err, parley.TooLarge) {
-		err = s.replaceUnseenPin(ctx, by, &command)
+	if typ == parley.AnnotationPin && errors.Is(err, parley.TooLarge) && !by.User.IsZero() {
+		err = s.retryPin(ctx, by, &command)
 	}
 	return explainAnnotation(ctx, typ, err)
 }

@@ -70,7 +70,7 @@ var annotationExplanations = map[parley.AnnotationType]map[parley.Code]string{
 	parley.AnnotationPin: {
 		parley.NotAllowed: "pinning and unpinning need the permission pin, which by default those have who may rename the conversation",
 		parley.TooLarge: fmt.Sprintf("the conversation has %d pinned messages, including any from before the user joined; ", parley.PinsMax) +
-			"unpin one first, or ask an admin",
+			"unpin one first. An admin's pin replaces one that they cannot see",
 	},
 	parley.AnnotationVote: {
 		parley.NotAllowed: "voting needs the permission react",

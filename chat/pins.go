@@ -1,9 +1,10 @@
 package chat
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
@@ -25,28 +26,38 @@ func checkPin(_ *found, value []byte) (rules.Terms, error) {
 	return rules.Terms{}, nil
 }
 
-// replaceUnseenPin repeats a pin that has failed only because the list is full, after removing the oldest pin that the user
-// cannot see. Otherwise those of former members or of a blocked peer could fill the list permanently. In a group, it needs an admin.
-func (s *Service) replaceUnseenPin(ctx context.Context, by parley.Identity, pin *rules.Annotate) error {
-	if by.User.IsZero() { // the backend sees all
-		return parley.TooLarge
-	}
+// retryPin retries a pin that has failed only because the list is full. Pins that the user cannot see, those of former members
+// or of a blocked peer, could fill it permanently. So an admin, or a user of a direct conversation, first unpins the oldest of those.
+func (s *Service) retryPin(ctx context.Context, by parley.Identity, pin *rules.Annotate) error {
 	c, unseen := pin.Conversation, parley.Seq(0)
 	err := s.lookPlace(ctx, by, c, func(m rules.Member, _ parley.Seq) {
 		pins := m.Row.Listed(parley.AnnotationPin)
+		if len(pins) < parley.PinsMax || slices.Contains(pins, pin.Seq) || !c.IsDirect() && m.Role() < parley.RoleAdmin {
+			return
+		}
 		for _, seq := range pins {
-			if len(pins) == parley.PinsMax && !m.BelongsAt(seq) && (c.IsDirect() || m.Role() >= parley.RoleAdmin) {
+			if !m.BelongsAt(seq) {
 				unseen = seq
 			}
 		}
 	})
-	if err != nil || unseen == 0 {
-		return cmp.Or[error](err, parley.TooLarge)
+	if err == nil && unseen > 0 {
+		err = s.unpinUnseen(ctx, by, c, unseen)
 	}
-	if err := s.PinMessage(ctx, parley.Identity{Tenant: by.Tenant}, c, unseen, false); err != nil {
+	if err != nil && !errors.Is(err, parley.TooLate) { // the deletion of that message has made room
 		return err
 	}
 	return s.appendTo(ctx, by, c, rules.KindAnnotate, pin.AppendTo(nil))
+}
+
+// unpinUnseen acts in the user's own name. In the backend's, it would show a peer that they had been blocked.
+func (s *Service) unpinUnseen(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq) error {
+	f, err := s.targetFor(ctx, parley.Identity{Tenant: by.Tenant}, c, seq)
+	if err != nil {
+		return err
+	}
+	unpin := rules.Annotate{Target: f.target(by.User), Type: parley.AnnotationPin}
+	return s.appendTo(ctx, by, c, rules.KindAnnotate, unpin.AppendTo(nil))
 }
 
 // PinnedMessages returns the pinned messages that a user or the backend can read, the latest pin

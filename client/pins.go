@@ -15,7 +15,8 @@ func (m Message) Pinned() bool {
 }
 
 // PinMessage pins or unpins a message for all members, which needs parley.MayPin. More than parley.PinsMax
-// pins are parley.TooLarge. It returns when the device shows the change.
+// pins are parley.TooLarge, unless the server can unpin one that the user does not see.
+// It returns when the device shows the change.
 func (c *Client) PinMessage(ctx context.Context, id parley.ConversationID, seq parley.Seq, pinned bool) error {
 	var value []byte
 	if pinned {

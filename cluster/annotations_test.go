@@ -148,7 +148,7 @@ func TestAdminReplacesAPinFromBeforeJoining(t *testing.T) {
 	c.done(ann, &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: c.id, Add: []string{"eve"}}})
 	c.done(ann, &wire.Request{Describe: &wire.Describe{Conversation: c.id, Policy: &wire.Policy{MembersEdit: true}}})
 	next := c.send(eve, &wire.Send{})
-	c.refused(eve, c.annotation(next, pinType, 1), parley.TooLarge, "ask an admin")
+	c.refused(eve, c.annotation(next, pinType, 1), parley.TooLarge, "An admin's pin")
 
 	c.done(ann, &wire.Request{SetRole: &wire.SetRole{Conversation: c.id, User: "eve", Role: wire.Role_ROLE_ADMIN}})
 	c.done(eve, c.annotation(next, pinType, 1))
@@ -162,10 +162,15 @@ func TestBlockedPeerCannotUseUpThePins(t *testing.T) {
 	c := h.talkIn(h.direct(ann, "bob"))
 	first := c.send(ann, &wire.Send{})
 	c.ask(ann, &wire.Request{Block: &wire.Block{User: "bob"}})
-	c.fillPins(bob)
+	pins := c.fillPins(bob)
 	c.ask(ann, &wire.Request{Block: &wire.Block{User: "bob", Off: true}})
 	c.done(ann, c.annotation(first, pinType, 1))
 	c.wantPins(ann, first)
+	oldest := pins[parley.PinsMax-1]
+	if m := c.stored(bob, pins[0]+2); m.From != "ann" || m.Event.GetType() != wire.EventType_EVENT_UNPINNED || m.Event.Seq != oldest {
+		t.Errorf("bob sees %v, want an ordinary removal of pin %d", m, oldest)
+	}
+	c.refused(ann, c.annotation(pins[0], pinType), parley.BadRequest, "not found")
 }
 
 func TestLinkCards(t *testing.T) {

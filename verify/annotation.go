@@ -160,10 +160,11 @@ func (b *annotate) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 // refusal returns OK if the actor may write the type on the target.
 func (b *annotate) refusal(m *Model, c *Command, conv *Conversation) parley.Code {
 	t, who := annotationTypes[b.kind], conv.member(b.Actor)
+	removesListing := t.listedMax > 0 && b.value == ""
 	switch {
 	case who == nil && !conv.follows(b.Actor) && (t.personal || !b.Actor.IsZero()):
 		return parley.NotMember
-	case b.Seq == 0 || b.Seq > conv.last() || !b.Kind.BySender() || who != nil && !m.mayHaveSeen(conv, who, b.Seq):
+	case b.Seq == 0 || b.Seq > conv.last() || !b.Kind.BySender() || who != nil && !removesListing && !m.mayHaveSeen(conv, who, b.Seq):
 		return parley.BadRequest
 	case conv.IsGone(b.Seq) || b.Seq <= conv.floor():
 		return parley.TooLate

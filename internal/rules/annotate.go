@@ -125,7 +125,7 @@ func (w *annotating) authorize(tx *engine.Tx, c *engine.Command, s *Settings) pa
 	switch {
 	case by.None() && (!w.Actor.IsZero() || w.rule.personal):
 		return parley.NotMember
-	case w.Seq == 0 || w.Seq > at.Last() || !w.Kind.BySender() || !by.None() && !by.BelongsAt(w.Seq):
+	case w.Seq == 0 || w.Seq > at.Last() || !w.Kind.BySender() || !by.None() && !by.BelongsAt(w.Seq) && !w.unlists():
 		return parley.BadRequest
 	case w.message.gone(w.Seq) || w.Seq <= row.Floor():
 		return parley.TooLate
@@ -140,6 +140,9 @@ func (w *annotating) authorize(tx *engine.Tx, c *engine.Command, s *Settings) pa
 	}
 	return w.rule.refusal(row, &w.Annotate, by.Role(), tx.Time())
 }
+
+// unlists reports whether the command makes room in a list, which can be full of messages that the actor cannot read.
+func (w *annotating) unlists() bool { return w.rule.listed > 0 && len(w.Value) == 0 }
 
 func (w *annotating) storedValue() annotationValue {
 	if w.encrypted {

@@ -77,7 +77,7 @@ test("a later member can unfollow a thread without its root, in a panel with a w
   await button("Close thread").click();
 });
 
-test("a later owner learns who can remove the pins that they cannot see", longOnly, async () => {
+test("a later owner can pin although pins that they cannot see fill the list", longOnly, async () => {
   const path = await group("Earlier pins", "bob");
   for (let i = 0; i < 50; i++) {
     const { seq } = await admin(`POST ${path}/send`, { from: "bob", text: `Rule ${i}` });
@@ -88,7 +88,7 @@ test("a later owner learns who can remove the pins that they cannot see", longOn
   await admin(`POST ${path}/send`, { from: "bob", text: "One more" });
   await open(page, "Earlier pins");
   await message(page, "One more", "Pin");
-  await page.getByText("Ask an admin who joined earlier").first().waitFor();
+  await page.getByText("You pinned a message").first().waitFor();
 });
 
 test("turning on encryption ends a poll", longOnly, async () => {

@@ -862,8 +862,8 @@ export default {
   "This browser hasn’t read all of your backup yet. Finish restoring or linking first, or delete the backup.":
     "لم يقرأ هذا المتصفح نسختك الاحتياطية كاملة بعد. أكمل الاستعادة أو الربط أولًا، أو احذف النسخة الاحتياطية.",
   "This browser is linked": "تم ربط هذا المتصفح",
-  "This chat has too many pinned messages, which you can’t see. Ask an admin who joined earlier to unpin one.":
-    "في هذه الدردشة رسائل مثبّتة كثيرة لا يمكنك رؤيتها. اطلب من مشرف انضم قبلك إلغاء تثبيت إحداها.",
+  "This chat has too many pinned messages, which you can’t see. Ask an admin to pin this one.":
+    "في هذه الدردشة رسائل مثبّتة كثيرة لا يمكنك رؤيتها. اطلب من مشرف تثبيت هذه الرسالة.",
   "This chat has too many pinned messages. Unpin one first.": "في هذه الدردشة رسائل مثبّتة كثيرة. ألغِ تثبيت إحداها أولًا.",
   "This code can’t be shown again. Without it, your backup is useless until you make a new code.":
     "لا يمكن عرض هذا الرمز مرة أخرى. ومن دونه لا فائدة من نسختك الاحتياطية حتى تنشئ رمزًا جديدًا.",

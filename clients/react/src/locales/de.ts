@@ -736,8 +736,8 @@ export default {
     "Dieser Browser hat dein Backup noch nicht ganz gelesen. Schließe zuerst das Wiederherstellen oder Verknüpfen " +
     "ab, oder lösche das Backup.",
   "This browser is linked": "Dieser Browser ist verknüpft",
-  "This chat has too many pinned messages, which you can’t see. Ask an admin who joined earlier to unpin one.":
-    "In diesem Chat sind zu viele Nachrichten angeheftet, die du nicht siehst. Bitte einen Admin, der länger dabei ist, eine zu lösen.",
+  "This chat has too many pinned messages, which you can’t see. Ask an admin to pin this one.":
+    "In diesem Chat sind zu viele Nachrichten angeheftet, die du nicht siehst. Bitte einen Admin, diese anzuheften.",
   "This chat has too many pinned messages. Unpin one first.": "In diesem Chat sind zu viele Nachrichten angeheftet. Löse zuerst eine.",
   "This code can’t be shown again. Without it, your backup is useless until you make a new code.":
     "Dieser Code kann nicht erneut angezeigt werden. Ohne ihn ist dein Backup nutzlos, bis du einen neuen Code erstellst.",

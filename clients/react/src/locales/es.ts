@@ -732,8 +732,8 @@ export default {
   "This browser hasn’t read all of your backup yet. Finish restoring or linking first, or delete the backup.":
     "Este navegador aún no ha leído toda tu copia de seguridad. Termina primero de restaurar o vincular, o elimina la copia.",
   "This browser is linked": "Este navegador está vinculado",
-  "This chat has too many pinned messages, which you can’t see. Ask an admin who joined earlier to unpin one.":
-    "Este chat tiene demasiados mensajes fijados que no puedes ver. Pide a un administrador que se unió antes que desfije uno.",
+  "This chat has too many pinned messages, which you can’t see. Ask an admin to pin this one.":
+    "Este chat tiene demasiados mensajes fijados que no puedes ver. Pide a un administrador que fije este.",
   "This chat has too many pinned messages. Unpin one first.": "Este chat tiene demasiados mensajes fijados. Desfija uno primero.",
   "This code can’t be shown again. Without it, your backup is useless until you make a new code.":
     "Este código no se puede volver a mostrar. Sin él, tu copia de seguridad no sirve hasta que crees un código nuevo.",

@@ -9,6 +9,6 @@ export function setPinned(live: Live, { conversation, seq }: Message, pinned: bo
   void attempt(live.client.pinMessage(conversation, seq, pinned), {
     too_large: seesPins
       ? t("This chat has too many pinned messages. Unpin one first.")
-      : t("This chat has too many pinned messages, which you can’t see. Ask an admin who joined earlier to unpin one."),
+      : t("This chat has too many pinned messages, which you can’t see. Ask an admin to pin this one."),
   });
 }
