@@ -396,7 +396,7 @@ func (s *session) observeSync(page *wire.SyncPage) {
 	case page.More:
 	case !closed(s.synced): // the client's lock is held
 		close(s.synced)
-	case len(s.e.pinned()) > 0: // what lost the pushes, such as an election, may have lost a hint too
+	case len(s.e.pinned()) > 0: // an election that has dropped pushes may have dropped a hint too
 		signal(s.directHint)
 	}
 	if page.More || !page.Authoritative {

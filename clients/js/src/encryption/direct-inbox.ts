@@ -18,6 +18,7 @@ export class DirectInbox {
   /** All notes must be read again, because the device can now answer more of them. */
   #fromStart = false;
   #due = false;
+  #stopped = false;
   #reading = false;
   /** A reading has begun, but has not asked the server yet. */
   #awaitsSync = false;
@@ -26,7 +27,7 @@ export class DirectInbox {
 
   constructor(context: Context) {
     this.#c = context;
-    void context.server.session.ended.then(() => clearTimeout(this.#retry));
+    void context.server.session.ended.then(() => this.stop());
     context.onImported = () => {
       this.#fromStart = true;
       this.wake();
@@ -34,9 +35,15 @@ export class DirectInbox {
     if (context.rooms.all().length > 0) this.wake();
   }
 
-  /** What made a sync necessary, such as an election, may have lost a hint too. */
+  /** An election that has dropped pushes, and so caused a sync, may have dropped a hint too. */
   synced(): void {
     if (!this.#awaitsSync && this.#c.rooms.all().length > 0) this.wake();
+  }
+
+  /** A layer can be replaced during a session. Its inbox would then delete the answers for rooms that it does not know. */
+  stop(): void {
+    this.#stopped = true;
+    clearTimeout(this.#retry);
   }
 
   wake(): void {
@@ -47,12 +54,12 @@ export class DirectInbox {
   async #run(): Promise<void> {
     const c = this.#c;
     this.#reading = true;
-    while (this.#due && c.server.session.open) {
+    while (this.#due && !this.#stopped && c.server.session.open) {
       this.#due = false;
       clearTimeout(this.#retry);
       // A permanent refusal comes from a server without direct notes.
       const finished = await this.#read().catch(isPermanent);
-      if (c.server.session.open) this.#retry = setTimeout(() => this.wake(), finished ? pauseMax : this.#pause);
+      if (!this.#stopped) this.#retry = setTimeout(() => this.wake(), finished ? pauseMax : this.#pause);
       this.#pause = finished ? passEvery : Math.min(2 * this.#pause, pauseMax);
     }
     this.#reading = false;

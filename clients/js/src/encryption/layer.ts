@@ -93,6 +93,7 @@ export class MlsLayer implements Layer {
 
   async close(): Promise<void> {
     this.#current?.upkeep.stop();
+    this.#current?.inbox.stop();
     this.#expirer?.stop();
     await this.#vault.close();
   }
