@@ -51,6 +51,7 @@ func (c *Client) reset(v *conversation, w *wire.State) {
 	if old.top() > last {
 		c.lose(v, old, last+1)
 	}
+	c.detachReplies(v.ID, parley.SeqRange{From: last + 1, To: v.Last}) // also from messages that were not held
 	next := &conversation{Conversation: Conversation{
 		ID: v.ID, Kind: v.Kind, Title: v.Title, Changed: timeOf(w.Changed), HasThreads: v.HasThreads,
 		Tail: min(v.Tail, last), Incarnation: c.meta.Incarnation, EncryptedSince: v.EncryptedSince,

@@ -21,9 +21,7 @@ func (c *Client) detachReplies(id parley.ConversationID, lost parley.SeqRange) {
 		if lost.Contains(d.Thread) {
 			d.Thread, d.ThreadOnly = 0, false
 		}
-		if lost.Contains(d.ReplyTo) {
-			d.ReplyTo = d.Thread
-		}
+		d.ReplyTo = d.Thread
 		c.storeLane(c.lane(id), d)
 		c.tell(note{kind: noteDraft, draft: d.ID})
 	}

@@ -579,7 +579,7 @@ export class Outbox {
       const { r } = d;
       if (r.conversation !== conversation || r.status === "sent" || !(lost(r.thread) || lost(r.replyTo))) continue;
       if (lost(r.thread)) Object.assign(r, { thread: undefined, threadOnly: undefined });
-      if (lost(r.replyTo)) Object.assign(r, { replyTo: r.thread });
+      Object.assign(r, { replyTo: r.thread });
       this.#store(this.#lane(conversation), d);
     }
   }

@@ -40,6 +40,7 @@ export class Restorer {
     for (const [from, to] of v.r.doubt) old = ranges.add(old, from, to); // of yet another restore
     const last = w.left ? ranges.top(old) : w.last; // unknown; the comparison will tell
     if (ranges.top(old) > last) this.lose(v, old, last + 1);
+    this.#core.outbox.detachReplies({ conversation: v.r.id, from: last + 1, to: v.r.last }); // also from messages that were not held
     const { id, kind, title, tail, members, preview, amended, doubtAmended, encryptedSince, screened, unscreened, confirmed } = v.r;
     const next = blankRecord(id, this.#core.meta.incarnation);
     Object.assign(next, {
