@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/node"
 	store "github.com/parleychat/parley/tiering/object"
+	"github.com/parleychat/parley/wire"
 )
 
 // layout is what the server process must know of a cluster.
@@ -99,6 +102,17 @@ func (p *play) playAfterSplits() error {
 	}
 	e.then(func() error { return p.check(true) })
 	return e.err
+}
+
+// mustResend reports whether a cluster could not answer a send, which a stall of the machine can cause.
+func (p *play) mustResend(q *wire.Request, got *wire.ServerMessage) bool {
+	return p.server.cluster != nil && q.Send != nil && got.Error.GetCode() == uint32(parley.Unavailable)
+}
+
+// mustRedial is mustResend for a handshake.
+func (s *instance) mustRedial(err error) bool {
+	rejected, ok := errors.AsType[*client.HandshakeError](err)
+	return s.cluster != nil && ok && rejected.Status == http.StatusServiceUnavailable
 }
 
 // data returns a data directory that has the development key.

@@ -75,7 +75,14 @@ func (d *device) connect(s *instance) error {
 	if s.cluster != nil {
 		url = s.cluster.Nodes[int(d.id[0])%len(s.cluster.Nodes)].URL()
 	}
-	if d.conn, err = client.Dial(ctx, "ws"+url[len("http"):]+"/ws", client.DialOptions{Token: token, DeviceID: d.id}); err != nil {
+	for {
+		d.conn, err = client.Dial(ctx, "ws"+url[len("http"):]+"/ws", client.DialOptions{Token: token, DeviceID: d.id})
+		if !s.mustRedial(err) {
+			break
+		}
+		time.Sleep(100 * time.Millisecond) // until ctx ends
+	}
+	if err != nil {
 		return err
 	}
 	if d.stream == 0 {

@@ -194,12 +194,20 @@ func (p *play) follow(all []*asked) error {
 // next is the first that can come next, below 0 if there is none. What is no new message comes
 // as early as it can.
 func (p *play) next(all []*asked) int {
-	seen, found := map[*device]bool{}, -1
+	type queue struct {
+		by           *device
+		conversation string
+	}
+	seen, found := map[queue]bool{}, -1
 	for i, a := range all {
-		if seen[a.by] {
+		in := queue{by: a.by}
+		if p.server.cluster != nil { // a device's requests to different shards can overtake each other
+			in.conversation = string(a.request.GetSend().GetConversation())
+		}
+		if seen[in] {
 			continue
 		}
-		seen[a.by] = true
+		seen[in] = true
 		sent := a.answer.Sent
 		if sent == nil {
 			return i
