@@ -104,9 +104,9 @@ func (p *play) playAfterSplits() error {
 	return e.err
 }
 
-// mustResend reports whether a cluster could not answer a send, which a stall of the machine can cause.
-func (p *play) mustResend(q *wire.Request, got *wire.ServerMessage) bool {
-	return p.server.cluster != nil && q.Send != nil && got.Error.GetCode() == uint32(parley.Unavailable)
+// mustResend reports whether a cluster could not answer a request, as when a shard changes its leader.
+func (p *play) mustResend(got *wire.ServerMessage) bool {
+	return p.server.cluster != nil && got.Error.GetCode() == uint32(parley.Unavailable)
 }
 
 // mustRedial is mustResend for a handshake.

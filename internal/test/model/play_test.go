@@ -226,7 +226,7 @@ func (p *play) does(d *device, q *wire.Request) error {
 		}
 	}
 	all, err := d.ask(q)
-	for end := time.Now().Add(patience); err == nil && p.mustResend(q, all[0]) && time.Now().Before(end); {
+	for end := time.Now().Add(patience); err == nil && p.mustResend(all[0]) && time.Now().Before(end); {
 		time.Sleep(100 * time.Millisecond)
 		all, err = d.ask(q)
 	}
