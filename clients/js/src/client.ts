@@ -319,7 +319,7 @@ export class Client implements ClientApi {
     return this.#call("react", id, seq, emoji);
   }
 
-  /** Pins a message for all members, or removes its pin. It needs a connection. A 51st pin rejects with `too_large`. */
+  /** Pins a message for all members, or removes its pin. It needs a connection. It rejects with `too_large` if there is no room. */
   async pinMessage(id: ConversationId, seq: number, pinned: boolean): Promise<void> {
     if (typeof pinned !== "boolean") throw new ParleyError("bad_request", "pinned must be true or false");
     return this.#call("pinMessage", id, seq, pinned);
