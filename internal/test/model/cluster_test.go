@@ -104,9 +104,19 @@ func (p *play) playAfterSplits() error {
 	return e.err
 }
 
-// mustResend reports whether a cluster could not answer a request, as when a shard changes its leader.
-func (p *play) mustResend(got *wire.ServerMessage) bool {
-	return p.server.cluster != nil && got.Error.GetCode() == uint32(parley.Unavailable)
+// advanceClock advances the server's clock by clockStep. A cluster restarts with the new time. A running leader would
+// see its own step before it hears of the others', and hand its shards over in the middle of the next requests.
+func (p *play) advanceClock() error {
+	if p.server.cluster == nil {
+		return p.server.pass()
+	}
+	p.server.later += clockStep
+	return p.crash(nil)
+}
+
+// mustResend reports whether a cluster could not answer a send, which a stall of the machine can cause.
+func (p *play) mustResend(q *wire.Request, got *wire.ServerMessage) bool {
+	return p.server.cluster != nil && q.Send != nil && got.Error.GetCode() == uint32(parley.Unavailable)
 }
 
 // mustRedial is mustResend for a handshake.

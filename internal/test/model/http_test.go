@@ -82,15 +82,6 @@ func (s *instance) decode(user string, c *call, into any) error {
 
 // call returns the status and body of the response. The backend calls the admin routes.
 func (s *instance) call(user string, c *call) (int, []byte, error) {
-	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		status, body, err := s.callOnce(user, c)
-		if s.cluster == nil || status != http.StatusServiceUnavailable || time.Now().After(end) { // see mustResend
-			return status, body, err
-		}
-	}
-}
-
-func (s *instance) callOnce(user string, c *call) (int, []byte, error) {
 	token, err := s.token(user)
 	if err != nil {
 		return 0, nil, err

@@ -159,7 +159,7 @@ func (p *play) step() error {
 func (p *play) pass() error {
 	p.world.pass()
 	p.log = append(p.log, "an hour passes")
-	if err := p.server.pass(); err != nil {
+	if err := p.advanceClock(); err != nil {
 		return err
 	}
 	for end := time.Now().Add(settleMax); ; time.Sleep(5 * time.Millisecond) {
@@ -226,7 +226,7 @@ func (p *play) does(d *device, q *wire.Request) error {
 		}
 	}
 	all, err := d.ask(q)
-	for end := time.Now().Add(patience); err == nil && p.mustResend(all[0]) && time.Now().Before(end); {
+	for end := time.Now().Add(patience); err == nil && p.mustResend(q, all[0]) && time.Now().Before(end); {
 		time.Sleep(100 * time.Millisecond)
 		all, err = d.ask(q)
 	}

@@ -118,12 +118,13 @@ func (s *instance) start() error {
 	return s.awaitCluster()
 }
 
-// pass has an hour pass for the server, and a minute more, in which what is due then is done. It
-// returns when the server's clock says so.
+// clockStep is an hour, and a minute more, in which what is due then is done.
+const clockStep = time.Hour + time.Minute
+
+// pass advances the server's clock by clockStep. It returns when the server's clock says so.
 func (s *instance) pass() error {
-	const d = time.Hour + time.Minute
-	s.later += d
-	if _, err := fmt.Fprintln(s.input, d); err != nil {
+	s.later += clockStep
+	if _, err := fmt.Fprintln(s.input, clockStep); err != nil {
 		return err
 	}
 	_, err := s.AwaitLog("ahead by " + s.later.String())
