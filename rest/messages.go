@@ -38,7 +38,7 @@ type historyInput struct {
 	After  bound `query:"after" doc:"Return the messages immediately after this sequence number."`
 	Limit  int   `query:"limit" minimum:"1" maximum:"200" default:"100"`
 
-	TimelineOnly bool `query:"timeline_only" doc:"Leave out thread-only replies. They still count towards limit, so continue by from and to."`
+	TimelineOnly bool `query:"timeline_only" doc:"Leave out thread-only replies whose root is visible. They count towards limit, so continue by from and to."`
 }
 
 // bound is a sequence in a query. 0 is one too, before the first message: who reads a
@@ -85,12 +85,16 @@ func (a *API) history(ctx context.Context, who parley.Identity, in *historyInput
 	if err != nil {
 		return nil, err
 	}
-	if !backward {
-		page, err := a.service.History(ctx, who, c, want, false)
-		return answer(in.filter(a.messages(&page)), err)
+	var page chat.Page
+	if backward {
+		page, err = a.service.Latest(ctx, who, c, want, in.Limit)
+	} else {
+		page, err = a.service.History(ctx, who, c, want, false)
 	}
-	page, err := a.service.Latest(ctx, who, c, want, in.Limit)
-	return answer(in.filter(a.messages(&page)), err)
+	if err != nil {
+		return nil, err
+	}
+	return a.timeline(ctx, who, in, a.messages(&page))
 }
 
 var errBeforeAndAfter = fmt.Errorf("%w: before and after cannot be used together", parley.BadRequest)

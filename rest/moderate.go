@@ -23,7 +23,10 @@ func (a *API) inspectMessages(ctx context.Context, tenant parley.TenantID, in *h
 		return nil, err
 	}
 	page, err := a.service.InspectMessages(ctx, tenant, in.id(), want, in.Limit, backward)
-	return answer(in.filter(a.messages(&page)), err)
+	if err != nil {
+		return nil, err
+	}
+	return a.timeline(ctx, a.admin(tenant).Identity(), in, a.messages(&page))
 }
 
 func (a *API) deleteAny(ctx context.Context, tenant parley.TenantID, in *OfMessage) (*nothing, error) {

@@ -114,12 +114,28 @@ func (a *API) unfollowThread(ctx context.Context, who parley.Identity, in *OfMes
 	return done(a.service.FollowThread(ctx, who, in.id(), parley.Seq(in.Seq), false))
 }
 
-// filter applies timeline_only. The page keeps its range, so paging works as without it.
-func (in *historyInput) filter(page Messages) Messages {
-	if in.TimelineOnly {
-		page.Messages = slices.DeleteFunc(page.Messages, func(m Message) bool { return m.ThreadOnly })
+// timeline applies timeline_only. The page keeps its range, so paging works as without it. A reply stays if the
+// reader cannot see its root, because nothing else would lead to it.
+func (a *API) timeline(ctx context.Context, who parley.Identity, in *historyInput, page Messages) (*content[Messages], error) {
+	if !in.TimelineOnly {
+		return answer(page, nil)
 	}
-	return page
+	seesRoot := map[uint64]bool{}
+	for i := range page.Messages {
+		m := &page.Messages[i]
+		seesRoot[m.Seq] = true
+		if _, known := seesRoot[m.Thread]; known || !m.ThreadOnly {
+			continue
+		}
+		noReplies := parley.SeqRange{From: 1}
+		thread, err := a.service.Thread(ctx, who, in.id(), parley.Seq(m.Thread), noReplies, 1, false)
+		if err != nil {
+			return nil, err
+		}
+		seesRoot[m.Thread] = thread.Root != nil
+	}
+	page.Messages = slices.DeleteFunc(page.Messages, func(m Message) bool { return m.ThreadOnly && seesRoot[m.Thread] })
+	return answer(page, nil)
 }
 
 // scope says which threads a mark clears. Unlike an SDK, a caller of the REST API sends read only when it means it.

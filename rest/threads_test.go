@@ -2,6 +2,7 @@ package rest
 
 import (
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley"
 )
@@ -25,6 +26,29 @@ func TestThreads(t *testing.T) {
 		x.shows(user, group+"/messages/2/thread?before=0", `"replies":[]`)
 		x.shows(user, group+"/messages/2/thread?after=18446744073709551615", `"replies":[]`)
 	}
+}
+
+func TestTimelineKeepsRepliesWithoutAVisibleRoot(t *testing.T) {
+	x := newScene(t, start(t, Options{}), 1)
+	group := x.create(`{"kind":"group","title":"late","members":["bob"]}`)
+	const timeline = "/messages?timeline_only=true&limit=1" // the root is not on the page
+	x.do("ann", "PATCH "+group, `{"timer":3600}`)
+	x.do("ann", "POST "+group+"/messages", `{"text":"root"}`) // seq 3
+	x.do("ann", "PATCH "+group, `{"timer":0}`)
+	x.do("ann", "POST "+group+"/members", `{"users":["cem"]}`)
+	x.do("ann", "POST "+group+"/messages", `{"text":"aside","thread":3,"thread_only":true}`)
+	x.shows("cem", group+timeline, "aside")
+
+	x.shows("bob", group+timeline, "!aside")
+	x.do("bob", "PUT "+group+"/marks", `{"read":3}`)
+	x.do("bob", "DELETE "+group+"/messages/3", "") // hides it
+	x.shows("bob", group+timeline, "aside")
+
+	x.shows("ann", group+timeline, "!aside")
+	x.shows("", "/admin"+group+timeline, "!aside")
+	x.ahead.Add(int64(2 * time.Hour))
+	x.shows("ann", group+timeline, "aside")
+	x.shows("", "/admin"+group+timeline, "aside")
 }
 
 func TestUnreadThreads(t *testing.T) {

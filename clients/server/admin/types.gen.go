@@ -696,7 +696,7 @@ type InspectMessagesQuery struct {
 	// Return the messages immediately after this sequence number.
 	After *int64 `json:"after,omitzero"`
 	Limit int64  `json:"limit,omitzero"`
-	// Leave out thread-only replies. They still count towards limit, so continue by from and to.
+	// Leave out thread-only replies whose root is visible. They count towards limit, so continue by from and to.
 	TimelineOnly bool `json:"timeline_only,omitzero"`
 }
 

@@ -553,7 +553,7 @@ export interface InspectMessagesQuery {
   /** Return the messages immediately after this sequence number. */
   after?: number;
   limit?: number;
-  /** Leave out thread-only replies. They still count towards limit, so continue by from and to. */
+  /** Leave out thread-only replies whose root is visible. They count towards limit, so continue by from and to. */
   timeline_only?: boolean;
 }
 

@@ -507,7 +507,8 @@ class AsyncOperations(AsyncTransport):
 
         :param before: Return the messages immediately before this sequence number.
         :param after: Return the messages immediately after this sequence number.
-        :param timeline_only: Leave out thread-only replies. They still count towards limit, so continue by from and to.
+        :param timeline_only: Leave out thread-only replies whose root is visible. They count towards limit, so continue by from
+        and to.
         """
         return cast(
             t.Messages,
