@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	testserver "github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -18,7 +19,7 @@ import (
 // by scripts/peers.sh.
 func programs(t *testing.T) []string {
 	dir := t.TempDir()
-	if err := testenv.BuildServer(filepath.Join(dir, "parley")); err != nil {
+	if err := testserver.Link(dir); err != nil {
 		t.Fatal(err)
 	}
 	return []string{dir, "../../../bin/peers"}

@@ -112,9 +112,6 @@ func (all packages) testInputs(dir string) (inputs, error) {
 		if err != nil {
 			return inputs{}, err
 		}
-		if strings.Contains(string(text), "testenv.BuildServer") {
-			all.addSources(in.sources, "cmd/parley")
-		}
 		for _, match := range pathLiteral.FindAllStringSubmatch(string(text), -1) {
 			all.addNamed(&in, match[1])
 		}
