@@ -165,7 +165,7 @@ func TestUserFilesCountAndPages(t *testing.T) {
 	b, err := h.meta.readEntry(entryPath(ann, "a"))
 	h.check(err)
 	for i := range userfile.CountMax - 1 {
-		h.check(h.meta.writeEntry(entryPath(ann, fmt.Sprintf("part/%04d", i)), b))
+		h.check(h.meta.writeEntry(entryPath(ann, fmt.Sprintf("part/%04d", i)), slices.Clone(b))) // MemFS garbles it under -race
 	}
 	h = open(t, h.fs, h.time, Options{}) // which counts them
 	if _, err := h.putTicket(ann, "b", "x"); !errors.Is(err, parley.OverQuota) {
