@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/leak"
 	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/tiering/object"
 )
 
 // TestMain fails when a test has left a goroutine of ours behind.
@@ -39,6 +40,8 @@ type server struct {
 	heads    int    // size of the store's, if it is not to be small
 	disk     disk
 	claimed  func() // called for each message, if it is set
+
+	archive object.Store // of the store, if it is set
 
 	ahead atomic.Int64 // how far the store's clock is ahead
 
@@ -141,6 +144,7 @@ func (s *server) open() {
 	var o chat.Options
 	o.Engine.Partitions, o.Engine.HeadSize, o.Engine.ReserveBytes, o.Engine.Logger = 3, max(s.heads, 1<<20), 1, quiet
 	o.Engine.Now = func() time.Time { return time.Now().Add(time.Duration(s.ahead.Load())) }
+	o.Engine.Archive = s.archive
 	var err error
 	s.disk.FS = vfs.Default
 	s.service, err = chat.Open(&s.disk, s.dir, o)

@@ -91,10 +91,7 @@ func (a *API) history(ctx context.Context, who parley.Identity, in *historyInput
 	} else {
 		page, err = a.service.History(ctx, who, c, want, false)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return a.timeline(ctx, who, in, a.messages(&page))
+	return answer(a.timeline(ctx, who, in, a.messages(&page)), err)
 }
 
 var errBeforeAndAfter = fmt.Errorf("%w: before and after cannot be used together", parley.BadRequest)

@@ -23,10 +23,7 @@ func (a *API) inspectMessages(ctx context.Context, tenant parley.TenantID, in *h
 		return nil, err
 	}
 	page, err := a.service.InspectMessages(ctx, tenant, in.id(), want, in.Limit, backward)
-	if err != nil {
-		return nil, err
-	}
-	return a.timeline(ctx, a.admin(tenant).Identity(), in, a.messages(&page))
+	return answer(a.timeline(ctx, a.admin(tenant).Identity(), in, a.messages(&page)), err)
 }
 
 func (a *API) deleteAny(ctx context.Context, tenant parley.TenantID, in *OfMessage) (*nothing, error) {

@@ -115,11 +115,14 @@ func (a *API) unfollowThread(ctx context.Context, who parley.Identity, in *OfMes
 }
 
 // timeline applies timeline_only. The page keeps its range, so paging works as without it. A reply stays if the
-// reader cannot see its root, because nothing else would lead to it.
-func (a *API) timeline(ctx context.Context, who parley.Identity, in *historyInput, page Messages) (*content[Messages], error) {
+// reader cannot see its root, because nothing else would lead to it. A root that cannot be read in time counts as
+// unseen, so that an outage of the archive fails no page of recent messages.
+func (a *API) timeline(ctx context.Context, who parley.Identity, in *historyInput, page Messages) Messages {
 	if !in.TimelineOnly {
-		return answer(page, nil)
+		return page
 	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	seesRoot := map[uint64]bool{}
 	for i := range page.Messages {
 		m := &page.Messages[i]
@@ -129,13 +132,10 @@ func (a *API) timeline(ctx context.Context, who parley.Identity, in *historyInpu
 		}
 		noReplies := parley.SeqRange{From: 1}
 		thread, err := a.service.Thread(ctx, who, in.id(), parley.Seq(m.Thread), noReplies, 1, false)
-		if err != nil {
-			return nil, err
-		}
-		seesRoot[m.Thread] = thread.Root != nil
+		seesRoot[m.Thread] = err == nil && thread.Root != nil
 	}
 	page.Messages = slices.DeleteFunc(page.Messages, func(m Message) bool { return m.ThreadOnly && seesRoot[m.Thread] })
-	return answer(page, nil)
+	return page
 }
 
 // scope says which threads a mark clears. Unlike an SDK, a caller of the REST API sends read only when it means it.

@@ -1,10 +1,13 @@
 package rest
 
 import (
+	"os"
 	"testing"
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/tiering/object"
+	"github.com/parleychat/parley/tiering/segment"
 )
 
 func TestThreads(t *testing.T) {
@@ -49,6 +52,29 @@ func TestTimelineKeepsRepliesWithoutAVisibleRoot(t *testing.T) {
 	x.ahead.Add(int64(2 * time.Hour))
 	x.shows("ann", group+timeline, "aside")
 	x.shows("", "/admin"+group+timeline, "aside")
+}
+
+func TestTimelineSurvivesAnArchiveOutage(t *testing.T) {
+	s, bucket := start(t, Options{}), t.TempDir()
+	archive, err := object.Open(bucket)
+	s.check(err)
+	s.archive = archive
+	s.restart()
+	x := newScene(t, s, 1)
+	for range segment.PageMessages {
+		x.do("ann", "POST GROUP/messages", `{"text":"long ago"}`)
+	}
+	s.check(s.service.Engine().Checkpoint(t.Context()))
+	s.ahead.Add(int64(800 * 24 * time.Hour))
+	s.check(s.service.Engine().Settle(t.Context()))
+	x.do("cem", "POST GROUP/messages", `{"text":"aside","thread":2,"thread_only":true}`)
+	const timeline = "GROUP/messages?timeline_only=true&limit=1"
+	x.shows("bob", timeline, "!aside")
+
+	s.check(os.RemoveAll(bucket))
+	s.restart() // empties the caches
+	x.try("bob", "GET GROUP/messages/2/thread", "").refused(parley.Unavailable)
+	x.shows("bob", timeline, "aside")
 }
 
 func TestUnreadThreads(t *testing.T) {
