@@ -59,10 +59,16 @@ export class DirectInbox {
       clearTimeout(this.#retry);
       // A permanent refusal comes from a server without direct notes.
       const finished = await this.#read().catch(isPermanent);
-      if (!this.#stopped) this.#retry = setTimeout(() => this.wake(), finished ? pauseMax : this.#pause);
-      this.#pause = finished ? passEvery : Math.min(2 * this.#pause, pauseMax);
+      if (finished) this.#pause = passEvery;
+      if (!this.#stopped) this.#retry = setTimeout(() => this.#afterPause(), finished ? pauseMax : this.#pause);
     }
     this.#reading = false;
+  }
+
+  /** Only a pause that has run out grows. Otherwise a series of syncs would postpone the next reading by up to an hour. */
+  #afterPause(): void {
+    this.#pause = Math.min(2 * this.#pause, pauseMax);
+    this.wake();
   }
 
   /** Handles the new notes, and returns false if a request must be looked at again. */
