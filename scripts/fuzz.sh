@@ -14,7 +14,8 @@ targets() {
 # the middle of an input (golang.org/issue/75804); a real one names the input.
 fuzz() {
 	local said status=0
-	said=$(${GO:-go} test "./$1" -run '^$' -fuzz "^$2\$" -fuzztime "$each" -parallel 1 2>&1) || status=1
+	# By default, minimising one new input can take a minute, during which the only worker tries no other.
+	said=$(${GO:-go} test "./$1" -run '^$' -fuzz "^$2\$" -fuzztime "$each" -fuzzminimizetime 20x -parallel 1 2>&1) || status=1
 	if [ $status -ne 0 ] && { ! grep -q 'context deadline exceeded' <<<"$said" || grep -q 'Failing input' <<<"$said"; }; then
 		echo "$said" | tail -40 >&2
 		echo "fuzz: $1 $2 failed" >&2
