@@ -8,7 +8,7 @@ import (
 	"github.com/parleychat/parley/rest"
 )
 
-// LinkPreviewConfig configures the fetcher of link previews. See docs/reference/link-previews.md.
+// LinkPreviewConfig configures the fetcher of link previews. See docs/operate/link-previews.md.
 type LinkPreviewConfig struct {
 	// Enabled lets users have the server fetch public web pages.
 	Enabled bool

@@ -14,7 +14,7 @@ import (
 // DevPushContact is the Web Push contact in development mode.
 const DevPushContact = "mailto:dev@example.com"
 
-// PushConfig configures the push providers. docs/reference/push-providers.md describes each.
+// PushConfig configures the push providers. docs/operate/push-providers.md describes each.
 type PushConfig struct {
 	// Contact enables Web Push. It is an email address or https URL at which push services
 	// can reach the operator. With Config.Dev the default is DevPushContact.

@@ -19,7 +19,7 @@ const (
 	AuditRetentionMin     = time.Hour
 )
 
-// AuditOptions configure the audit log. See docs/reference/audit.md.
+// AuditOptions configure the audit log. See docs/backend/audit.md.
 type AuditOptions struct {
 	// Enabled records the requests of API keys. Without it, stored records stay readable and do not expire.
 	Enabled bool

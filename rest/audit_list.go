@@ -19,7 +19,7 @@ var callAudit = newCall("audit", false, func(a *API, ctx context.Context, q audi
 func (a *API) registerAudit() {
 	op := anyShard.get("/admin/audit", "list-audit", "Read the audit log, newest first")
 	op.Description = "A page can be short or empty before the end. " +
-		"Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md."
+		"Fails with `unsupported` if the log is off and the tenant has no records. See docs/backend/audit.md."
 	forOperators(a, op, auth.ScopeAudit, a.listAudit)
 }
 

@@ -37,7 +37,7 @@ rejects a line, for example for an unknown author, the line is named, the others
 and the exit status is 1.
 
 Messages that the conversation already has are skipped, so you can run the command again
-after an interruption or after fixing the file. See docs/reference/import.md.`,
+after an interruption or after fixing the file. See docs/backend/import.md.`,
 		Example: `  parley admin import "$CONVERSATION" messages.jsonl
   parley admin import "$CONVERSATION" --encoding windows-1252 --timezone Europe/Berlin < old.json`,
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -367,7 +367,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "More than a tenth of the {{ $labels.provider }} notifications of {{ $labels.instance }} fail."
-          description: The log names the provider's response. See docs/reference/push-providers.md.
+          description: The log names the provider's response. See docs/operate/push-providers.md.
           runbook: docs/reference/alerts.md#event-and-notification-alerts
 
       - alert: ParleyNotifierLag
@@ -460,7 +460,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has acknowledged messages that the cluster has lost."
-          description: Another node's disk was probably rolled back. Read them with parley cluster lost; see docs/reference/rollbacks.md.
+          description: Another node's disk was probably rolled back. Read them with parley cluster lost; see docs/operate/rollbacks.md.
           runbook: docs/reference/alerts.md#cluster-alerts
 
       - alert: ParleyMemberNotVoting

@@ -1,5 +1,5 @@
 // Package importer imports a file of messages into a conversation through the REST API.
-// docs/reference/import.md describes the file format and the behaviour.
+// docs/backend/import.md describes the file format and the behaviour.
 //
 // An import has three phases. It parses the whole input into a temporary file, and stops if
 // any line is invalid. It then lists the messages that the conversation already has and matches

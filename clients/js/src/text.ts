@@ -1,4 +1,4 @@
-// The entry point @parleychat/client/text: what a message's text means. It needs no DOM. docs/reference/text.md has the rules.
+// The entry point @parleychat/client/text: what a message's text means. It needs no DOM. docs/features/text.md has the rules.
 export type { Alignment, Block, Inline, Link, Mentionable, TextOptions } from "./text/tree.js";
 export { isBlank } from "./text/characters.js";
 export { plainText } from "./text/formatting.js";

@@ -1,4 +1,4 @@
-// The public types of `Client.timeline`. See docs/reference/offline.md.
+// The public types of `Client.timeline`. See docs/sdk/offline.md.
 import type { Draft, Message, Tick, Withheld } from "./api.js";
 import type { Attachment } from "./attachment-api.js";
 

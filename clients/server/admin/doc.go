@@ -4,5 +4,5 @@
 //	sent, err := parley.PostMessage(ctx, "external:order-123", admin.PostMessageRequest{From: "shop", Notice: true, Text: "Shipped"})
 //
 // Every failure is an [*Error], also one that the server reports in a successful response. Only idempotent requests are
-// repeated. See docs/reference/server-sdks.md.
+// repeated. See docs/backend/server-sdks.md.
 package admin

@@ -9,7 +9,7 @@ import (
 
 // ListAudit calls GET /v1/admin/audit.
 // Read the audit log, newest first. Requires an API key with the scope `audit`. A page can be short or empty before the
-// end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md.
+// end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/backend/audit.md.
 func (c *Client) ListAudit(ctx context.Context, query ListAuditQuery) (AuditPage, error) {
 	return fetch[AuditPage](ctx, c, call{method: "GET", path: "/v1/admin/audit", repeat: repeatSafe, query: query})
 }

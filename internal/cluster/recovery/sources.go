@@ -80,12 +80,12 @@ func (p *Plan) compareSources(ctx context.Context, order orderFunc, g *group, l 
 		switch contested := x.Forked && newest != nil; {
 		case newest != nil && newest.Forked && !x.Forked && !isNewer(x, newest):
 			return fmt.Errorf("%s has no fork, and may have everything since a rollback, but another location has recorded one "+
-				"and would replace it; see docs/reference/rollbacks.md", location)
+				"and would replace it; see docs/operate/rollbacks.md", location)
 		case newest != nil && !isNewer(x, newest), contested && p.opts.SkipRevocations:
 			continue
 		case contested:
 			return fmt.Errorf("%s has recorded a fork, so restoring from it could delete everything since a rollback; "+
-				"--skip-revocations keeps the replicas instead. To use the location, see docs/reference/rollbacks.md", location)
+				"--skip-revocations keeps the replicas instead. To use the location, see docs/operate/rollbacks.md", location)
 		case node == "" && g.best() == nil:
 			return fmt.Errorf("%s has the shard, but the unusable replica on %s is in the way; stop that node, "+
 				"move %s out of its data directory, start it, and run this command again", location, readers[0], replicaDirs(g.From))

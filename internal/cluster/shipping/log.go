@@ -63,7 +63,7 @@ func (l *Log) Stopped() string {
 	if l == nil || !l.forked.Load() {
 		return ""
 	}
-	return "backups have stopped, because --backup-location has changes that the cluster lacks; see docs/reference/rollbacks.md"
+	return "backups have stopped, because --backup-location has changes that the cluster lacks; see docs/operate/rollbacks.md"
 }
 
 // Run ships at an interval until stop ends, and then once more. An interval of 0 means 2 seconds.

@@ -1,7 +1,7 @@
 // Package kafka publishes events to a Kafka topic, and carries notifications from the server
 // to notifiers and invalid push addresses back. Nothing connects before it is used, and
 // everything keeps retrying, so an unreachable cluster delays neither start-up nor shutdown.
-// docs/reference/kafka.md has the record formats.
+// docs/backend/kafka.md has the record formats.
 package kafka
 
 import (

@@ -1,7 +1,7 @@
 // Package linkpreview builds link cards from web pages, for senders who cannot fetch a page themselves.
 //
 // It connects only to public addresses, or to the configured proxy. It stores and logs nothing, and shares no
-// connection between requests. docs/reference/link-previews.md lists the guards.
+// connection between requests. docs/operate/link-previews.md lists the guards.
 package linkpreview
 
 import (

@@ -18,7 +18,7 @@ import (
 )
 
 // TestShardDown takes the majority from shard 0, and in the long form then from another shard.
-// It checks the tables in docs/reference/shard-failures.md, and that all devices converge afterwards.
+// It checks the tables in docs/operate/shard-failures.md, and that all devices converge afterwards.
 func TestShardDown(t *testing.T) {
 	testenv.SkipSlow(t)
 	c, shards := newCluster(t), evenShards(testenv.Size(2, 2, 4))

@@ -12,7 +12,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// This file follows docs/reference/controls.md. One function, against, gives both the refusals and State.may, so a
+// This file follows docs/features/controls.md. One function, against, gives both the refusals and State.may, so a
 // server that matches the model accepts exactly what it announces. Slow mode depends on real time, and is left out.
 
 // roleNobody is the least role of what only the backend may do.

@@ -1,7 +1,7 @@
 // Package plain returns what a message's text shows, without its formatting markers. Notifications,
 // search and the blocked-word list use it.
 //
-// clients/js/src/text has the same rules, docs/reference/text.md describes them, and
+// clients/js/src/text has the same rules, docs/features/text.md describes them, and
 // wire/testdata/text-vectors.json holds both implementations to the same results.
 package plain
 

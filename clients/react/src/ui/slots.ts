@@ -1,4 +1,4 @@
-// The slots that an app can fill, and their props. docs/reference/react-design.md is the manual.
+// The slots that an app can fill, and their props. docs/sdk/react-design.md is the manual.
 import type { ComponentType, ReactNode } from "react";
 import type { Conversation, DataKind, Draft, Message } from "@parleychat/client";
 

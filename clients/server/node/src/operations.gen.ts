@@ -5,7 +5,7 @@ import type * as t from "./types.gen.js";
 
 /** One method for each admin operation. */
 export class Operations extends Transport {
-  /** Read the audit log, newest first. Requires an API key with the scope `audit`. A page can be short or empty before the end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md. */
+  /** Read the audit log, newest first. Requires an API key with the scope `audit`. A page can be short or empty before the end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/backend/audit.md. */
   async listAudit(query: t.ListAuditQuery = {}, options?: CallOptions): Promise<t.AuditPage> {
     return this.call({ id: "list-audit", method: "GET", path: `/v1/admin/audit`, repeat: "safe", query }, options);
   }

@@ -26,7 +26,7 @@ class Operations(Transport):
         limit: int | None = None,
     ) -> t.AuditPage:
         """Read the audit log, newest first. Requires an API key with the scope `audit`. A page can be short or empty before the
-        end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md.
+        end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/backend/audit.md.
 
         :param key: Return only the records of the API keys with this ID or name.
         :param moderator: Return only the records of this moderator.
