@@ -41,7 +41,7 @@ func TestPathsIntoTheManualResolve(t *testing.T) {
 		}
 		for _, m := range reference.FindAllStringSubmatch(text, -1) {
 			page, err := os.ReadFile(m[1])
-			if err != nil || m[2] != "" && !hasAnchor(string(page), m[2][1:]) {
+			if err != nil || (m[2] != "" && !hasAnchor(string(page), m[2][1:])) {
 				t.Errorf("%s names %s%s, which does not exist", file, m[1], m[2])
 			}
 		}

@@ -50,7 +50,7 @@ func (p Permission) String() string {
 }
 
 // Overridable reports whether a conversation can have its own least role for the permission.
-func (p Permission) Overridable() bool { return p >= MaySend && p <= MayLeave || p == MayPin }
+func (p Permission) Overridable() bool { return (p >= MaySend && p <= MayLeave) || p == MayPin }
 
 // ParsePermission is the reverse of Permission.String.
 func ParsePermission(name string) (Permission, bool) {

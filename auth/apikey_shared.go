@@ -63,7 +63,7 @@ func (s *SharedAPIKeys) Add(k APIKey) error {
 	revoked, err := s.table.Get(sharedRevokedPrefix + k.ID)
 	i := slices.IndexFunc(keys, func(o APIKey) bool { return o.ID == k.ID })
 	switch {
-	case err != nil || i >= 0 && keys[i].Hash == k.Hash:
+	case err != nil || (i >= 0 && keys[i].Hash == k.Hash):
 		return err
 	case i >= 0 || revoked != nil:
 		return fmt.Errorf("%w: auth: API key ID %q is in use or was revoked", parley.BadRequest, k.ID)

@@ -125,7 +125,7 @@ func (d *discovery) parse(body []byte) (*endpoints, error) {
 // endpoint parses a URL of the document. It returns nil for one that is invalid or less secure than the issuer.
 func (d *discovery) endpoint(text string) *url.URL {
 	u, err := parseJWKSURL(text)
-	if err != nil || !plainHost.MatchString(u.Host) || u.Scheme != "https" && d.client.url.Scheme == "https" {
+	if err != nil || !plainHost.MatchString(u.Host) || (u.Scheme != "https" && d.client.url.Scheme == "https") {
 		return nil
 	}
 	return u

@@ -100,7 +100,7 @@ func tokenBy(t *testing.T, k *Key, id string) string {
 func expect(t *testing.T, v *Verifier, tok string, want error) {
 	t.Helper()
 	_, err := v.Verify(tok)
-	if !errors.Is(err, want) || errors.Is(err, parley.Unavailable) && errors.Is(err, parley.BadToken) {
+	if !errors.Is(err, want) || (errors.Is(err, parley.Unavailable) && errors.Is(err, parley.BadToken)) {
 		t.Errorf("Verify returned %v, want %v", err, want)
 	}
 }

@@ -134,7 +134,7 @@ func (j *jwks) update(ctx context.Context) error {
 		j.client.url = u
 	}
 	body, err := j.client.get(ctx)
-	if err != nil || j.body != nil && bytes.Equal(body, j.body) {
+	if err != nil || (j.body != nil && bytes.Equal(body, j.body)) {
 		return err
 	}
 	keys, skipped, err := parseJWKS(body)
@@ -223,7 +223,7 @@ func (j *jwks) nextFetch(seen uint64, waited bool) (<-chan struct{}, error) {
 	switch {
 	case j.closed, down && waited:
 		return nil, errJWKSDown
-	case absent && (waited || j.pending == nil && now.Sub(j.lastAt) < missInterval):
+	case absent && (waited || (j.pending == nil && now.Sub(j.lastAt) < missInterval)):
 		return nil, nil
 	case j.waiters >= missWaitersMax:
 		return nil, errJWKSPending

@@ -38,7 +38,9 @@ func parseJWKSURL(rawURL string) (*url.URL, error) {
 	}
 	address, _ := netip.ParseAddr(u.Hostname())
 	loopback := address.IsLoopback() || u.Hostname() == "localhost"
-	if u.Scheme == "https" && u.Hostname() != "" || u.Scheme == "http" && loopback {
+	secure := u.Scheme == "https" && u.Hostname() != ""
+	local := u.Scheme == "http" && loopback
+	if secure || local {
 		return u, nil
 	}
 	return nil, fmt.Errorf("JWKS URL %q must start with https:// (http:// is allowed only for localhost and loopback addresses)",

@@ -27,7 +27,7 @@ type keyFile struct {
 // load reads the file and, if it has changed, publishes and returns its keys.
 func (f *keyFile) load() ([]*Key, error) {
 	text, err := readKeyFile(f.path)
-	if err != nil || f.text != nil && bytes.Equal(text, f.text) {
+	if err != nil || (f.text != nil && bytes.Equal(text, f.text)) {
 		return nil, err
 	}
 	keys, err := parseKeyFile(f.path, text)

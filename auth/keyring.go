@@ -23,7 +23,7 @@ func (r *keyring) verify(h header, signed string, signature []byte) error {
 	tried := false
 	for _, keys := range r {
 		for _, k := range keys {
-			switch candidate := k.id == h.keyID || k.id == "" || h.keyID == "" && len(keys) == 1; {
+			switch candidate := k.id == h.keyID || k.id == "" || (h.keyID == "" && len(keys) == 1); {
 			case !candidate:
 			case k.Algorithm() != h.algorithm:
 				err = errAlgorithm

@@ -57,7 +57,7 @@ func writeOffer(disk vfs.FS, dir, name string, note any) error {
 func Ahead(ctx context.Context, s object.Store, disk vfs.FS, dir string, own parley.Incarnation, latest *Backup) (bool, error) {
 	// The notes of an earlier incarnation count until this one has the latest backup.
 	counts := func(o offer) bool {
-		return o.Incarnation == own || o.Incarnation != 0 && (latest == nil || latest.Incarnation != own)
+		return o.Incarnation == own || (o.Incarnation != 0 && (latest == nil || latest.Incarnation != own))
 	}
 	var log, now logFile
 	if readNote(disk, disk.PathJoin(dir, logNotesFile), &log); counts(log.Offered) {

@@ -73,7 +73,8 @@ func (o *FleetOptions) layouts() (all []fleetLayout, err error) {
 		size, program, other := strings.Cut(text, "@")
 		size, l.redis = strings.CutSuffix(size, "+redis")
 		_, err := fmt.Sscanf(size, "%dx%d", &l.nodes, &l.shards)
-		if err != nil || size != fmt.Sprintf("%dx%d", l.nodes, l.shards) || other && program == "" ||
+		lacksProgram := other && program == ""
+		if err != nil || size != fmt.Sprintf("%dx%d", l.nodes, l.shards) || lacksProgram ||
 			l.nodes < fleetReplicas || l.nodes > layoutNodesMax || l.shards < 1 || l.shards > fleetShardsMax {
 			return nil, fmt.Errorf("%w: layout %q must be NODESxSHARDS[+redis][@PROGRAM], with %d to %d nodes and 1 to %d shards",
 				ErrOptions, text, fleetReplicas, layoutNodesMax, fleetShardsMax)

@@ -117,7 +117,7 @@ func (l layout) start(ctx context.Context, o ServerOptions, replicas int) (nodes
 		args := append([]string{"cluster", "status", "--json", "--peers", peers}, secure...)
 		out, err := exec.CommandContext(ctx, o.Executable, args...).Output()
 		if err == nil && json.Unmarshal(out, &status) == nil && status.Available && len(status.Steps) == 0 &&
-			(len(status.Shards) == l.shards || l.shards == 1 && status.Voters == replicas) &&
+			(len(status.Shards) == l.shards || (l.shards == 1 && status.Voters == replicas)) &&
 			!slices.ContainsFunc(started, func(s *Server) bool { return !l.ready(ctx, s) }) {
 			return started, nil
 		}

@@ -25,7 +25,7 @@ func TestTargetRunsEveryWorkload(t *testing.T) {
 	}
 	for _, w := range r.Workloads {
 		// Only the steady state has a number of messages. A stall can leave the others' windows empty.
-		if w.Skipped == "" && w.Limit == "" || w.Name == loadSteady && w.Metrics["messages"] == 0 {
+		if (w.Skipped == "" && w.Limit == "") || (w.Name == loadSteady && w.Metrics["messages"] == 0) {
 			t.Errorf("no result: %+v", w)
 		}
 	}

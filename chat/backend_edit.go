@@ -27,7 +27,7 @@ func (s *Service) editAny(ctx context.Context, backend parley.Identity, c parley
 	switch err := s.checkBody(f.Kind, body); {
 	case err != nil:
 		return err
-	case card == f.Card && (f.repeatsEdit(body) || to.Card != nil && len(to.Body) == 0 && !f.Deleted):
+	case card == f.Card && (f.repeatsEdit(body) || (to.Card != nil && len(to.Body) == 0 && !f.Deleted)):
 		return nil
 	case f.encryptedSince != 0:
 		return fmt.Errorf("%w: the backend cannot edit messages in an encrypted conversation", parley.Encrypted)

@@ -108,7 +108,7 @@ var (
 
 // storeEdit appends an edit of a kind, or a revise command if the message has or gets a card.
 func (s *Service) storeEdit(ctx context.Context, by parley.Identity, f *found, kind uint8, body []byte, card string) error {
-	if kind != rules.KindEdit && card == "" || f.Deleted || f.blocker { // the last two are refused
+	if (kind != rules.KindEdit && card == "") || f.Deleted || f.blocker { // the last two are refused
 		return s.amendFound(ctx, by, f, kind, func(b []byte) []byte { return append(b, body...) })
 	}
 	if err := cmp.Or(s.checkCard(card, f.Kind, body), checkPollEdit(f.Card, card)); err != nil {

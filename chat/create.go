@@ -206,7 +206,7 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 	if s.opts.BackendCreates && !n.Backend && (flags&rules.CreateDormant == 0 || !s.has(rules.Version2)) {
 		open := false
 		err := s.lookRow(ctx, by.Tenant, id, func(row rules.Conversation, _ parley.Seq) { open = !row.Dormant() })
-		if errors.Is(err, parley.NotMember) || err == nil && !open {
+		if errors.Is(err, parley.NotMember) || (err == nil && !open) {
 			return errBackendCreates
 		} else if err != nil {
 			return err

@@ -236,7 +236,8 @@ func (e *GroupEntry) size() int {
 
 // show returns an entry as the device gets it, or false if it is omitted.
 func (r *logReader) show(ctx context.Context, m *engine.Message) (GroupEntry, bool, error) {
-	if m.Erased || !r.sees.hasEntry(parley.Seq(m.Ordinal)) || m.Seq <= r.sees.deletion.Entries && m.Kind != rules.KindHandshake {
+	deleted := m.Seq <= r.sees.deletion.Entries && m.Kind != rules.KindHandshake
+	if m.Erased || !r.sees.hasEntry(parley.Seq(m.Ordinal)) || deleted {
 		return GroupEntry{}, false, nil
 	}
 	if m.Kind == rules.KindNote {
@@ -285,7 +286,7 @@ func (r *logReader) showAmendment(ctx context.Context, m *engine.Message) (Group
 	}
 	a := o.of(&parley.Message{Seq: t.Seq})
 	if a == nil || o.redaction(t.Seq, t.At) != 0 || o.hides(t.Seq) ||
-		m.Kind == rules.KindEncryptedReact && !slices.ContainsFunc(a.Reactions, func(x rules.Reaction) bool { return x.Entry == m.Seq }) {
+		(m.Kind == rules.KindEncryptedReact && !slices.ContainsFunc(a.Reactions, func(x rules.Reaction) bool { return x.Entry == m.Seq })) {
 		return e, false, nil
 	}
 	data := d.Rest
@@ -311,7 +312,7 @@ func (g Groups) Keeps(ctx context.Context, t parley.TenantID, c parley.Conversat
 	}
 	entry, deleted := index.EntryOf(count), parley.Seq(0)
 	err = g.Service.lookStored(ctx, t, c, func(row rules.Conversation) { deleted = row.Deletion().Entries })
-	if err != nil || entry <= deleted && entry != rules.KeptHandshake(c, index) {
+	if err != nil || (entry <= deleted && entry != rules.KeptHandshake(c, index)) {
 		return false, err
 	}
 	_, h, err := g.readHandshake(ctx, t, c, entry)
@@ -334,7 +335,7 @@ func (g Groups) Reads(ctx context.Context, by parley.Identity, c parley.Conversa
 		return false, err
 	case sees.hasEntry(e.After):
 		added := slices.ContainsFunc(h.Add, func(l rules.Leaf) bool { return l.User == by.User })
-		return file == h.Commit.Media || file == h.Tree.Media || file == h.Welcome.Media && added, nil
+		return file == h.Commit.Media || file == h.Tree.Media || (file == h.Welcome.Media && added), nil
 	case file != h.Tree.Media || sees.former || sees.blocker:
 		return false, nil
 	}

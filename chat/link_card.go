@@ -41,7 +41,8 @@ func checkLinkCard(card string) error {
 		return fmt.Errorf("%w: a link needs an http or https url of up to %d bytes", parley.BadCard, linkURLMax)
 	}
 	image, err := base64.StdEncoding.DecodeString(link.Image)
-	if err != nil || len(image) > linkImageMax || len(image) > 0 && !bytes.HasPrefix(image, []byte(jpegStart)) {
+	notJPEG := len(image) > 0 && !bytes.HasPrefix(image, []byte(jpegStart))
+	if err != nil || len(image) > linkImageMax || notJPEG {
 		return fmt.Errorf("%w: a link's image must be a JPEG of up to %d bytes in base64", parley.BadCard, linkImageMax)
 	}
 	return cmp.Or(

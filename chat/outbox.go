@@ -86,7 +86,7 @@ func (o Outbox) postpone(on bool) {
 		return
 	}
 	cmds := o.switches(on)
-	if resumed := on && len(cmds) > 0; resumed || o.Enabled() && o.restored() {
+	if resumed := on && len(cmds) > 0; resumed || (o.Enabled() && o.restored()) {
 		cmds = slices.Insert(cmds, 0, engine.Command{
 			Partition: s.place(rules.OutboxKey.A), Kind: rules.KindEpoch, Version: rules.CommandVersion, Body: o.epoch(resumed),
 		})

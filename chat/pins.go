@@ -32,7 +32,7 @@ func (s *Service) retryPin(ctx context.Context, by parley.Identity, pin *rules.A
 	c, unseen := pin.Conversation, parley.Seq(0)
 	err := s.lookPlace(ctx, by, c, func(m rules.Member, _ parley.Seq) {
 		pins := m.Row.Listed(parley.AnnotationPin)
-		if len(pins) < parley.PinsMax || slices.Contains(pins, pin.Seq) || !c.IsDirect() && m.Role() < parley.RoleAdmin {
+		if len(pins) < parley.PinsMax || slices.Contains(pins, pin.Seq) || (!c.IsDirect() && m.Role() < parley.RoleAdmin) {
 			return
 		}
 		for _, seq := range pins {

@@ -23,7 +23,7 @@ func (s *Service) prepare(ctx context.Context, tenant parley.TenantID, kind uint
 			allowed, err = s.maySetPolicy(ctx, by, c, parley.Policy(d.U8()))
 		}
 	case rules.KindRemove:
-		if who := d.User(); by.User.IsZero() || who == by.User && s.mayLeave(ctx, by, c) { // nobody else can remove an owner
+		if who := d.User(); by.User.IsZero() || (who == by.User && s.mayLeave(ctx, by, c)) { // nobody else can remove an owner
 			_, err = s.appointHeir(ctx, tenant, c, who, true)
 		}
 	case rules.KindRole:

@@ -56,5 +56,5 @@ func (p *PushAddresses) take(ctx context.Context, u parley.UserID, digest [16]by
 
 // may reports whether a user may have an address. Only their home knows.
 func (p *PushAddresses) may(u parley.UserID) bool {
-	return p.holders.May(u) || p.peers != nil && !p.peers.Owns(p.service.place(u))
+	return p.holders.May(u) || (p.peers != nil && !p.peers.Owns(p.service.place(u)))
 }

@@ -40,10 +40,10 @@ type memberFilter struct {
 }
 
 func (f memberFilter) passes(m rules.Member) bool {
-	if m.Row.HasThreads() && (f.unread != 0 && !f.delivered || len(m.UnreadThreads()) > 0) { // watermarks pass unread replies
+	if m.Row.HasThreads() && ((f.unread != 0 && !f.delivered) || len(m.UnreadThreads()) > 0) { // watermarks pass unread replies
 		return true
 	}
-	return (f.lacking == 0 || m.Delivered() < f.lacking && m.Counts().Unread() > 0) &&
+	return (f.lacking == 0 || (m.Delivered() < f.lacking && m.Counts().Unread() > 0)) &&
 		(f.unread == 0 || m.Read() < f.unread) && (!f.delivered || m.Delivered() > m.Read())
 }
 

@@ -75,8 +75,9 @@ func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time) 
 		return nil, err
 	}
 	m := &page.Items[0].Message
-	failedReply := m.Failed || rules.IsStreamed(c) && len(m.Body) == 0 && len(m.Media) == 0
-	if m.Deleted || m.ThreadOnly || failedReply || !m.Imported.IsZero() && m.Imported.Before(oldest) {
+	failedReply := m.Failed || (rules.IsStreamed(c) && len(m.Body) == 0 && len(m.Media) == 0)
+	oldImport := !m.Imported.IsZero() && m.Imported.Before(oldest)
+	if m.Deleted || m.ThreadOnly || failedReply || oldImport {
 		return nil, nil
 	}
 	for _, u := range users {

@@ -90,8 +90,8 @@ func (s *Service) withErasedMentions(ctx context.Context, d *parley.Draft, first
 // FirstCreation returns the conversation that has the key or external ID of a creation whose
 // members are unknown. If there is none, it returns the refusal.
 func (x Screen) FirstCreation(ctx context.Context, by parley.Identity, n Creation, refusal error) (parley.ConversationID, error) {
-	if !errors.Is(refusal, parley.UnknownUser) || n.Kind != parley.Group ||
-		n.Key == "" && n.ExternalID == "" || n.check(x.service, by) != nil {
+	unkeyed := n.Key == "" && n.ExternalID == ""
+	if !errors.Is(refusal, parley.UnknownUser) || n.Kind != parley.Group || unkeyed || n.check(x.service, by) != nil {
 		return parley.ConversationID{}, refusal
 	}
 	if id, err := findDerived(ctx, x.service, by.Tenant, n.groupID(by)); !errors.Is(err, parley.NotMember) && !id.IsChannel() {

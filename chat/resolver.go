@@ -222,7 +222,7 @@ func (o *overlay) redaction(seq parley.Seq, sent int64) Redaction {
 	if o == nil {
 		return 0
 	}
-	if a := o.of(&parley.Message{Seq: seq}); seq <= o.floor || a != nil && a.Flags&rules.FlagDeleted != 0 {
+	if a := o.of(&parley.Message{Seq: seq}); seq <= o.floor || (a != nil && a.Flags&rules.FlagDeleted != 0) {
 		return RedactedDeleted
 	}
 	if o.expired(&engine.Message{Seq: seq, Command: engine.Command{Kind: rules.KindSend, Time: cmp.Or(sent, o.now)}}) {

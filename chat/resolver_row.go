@@ -14,7 +14,7 @@ func showsControls(c *Change) bool { return c.Type == ControlsChanged || c.Type 
 func (r *Resolver) readRows(ctx context.Context) error {
 	for i := range r.changes {
 		c, out := &r.changes[i], &r.contents[i]
-		if out.rowRead || c.Conversation.IsZero() || c.Conversation.IsDirect() && !showsControls(c) {
+		if out.rowRead || c.Conversation.IsZero() || (c.Conversation.IsDirect() && !showsControls(c)) {
 			continue
 		}
 		err := r.readRow(ctx, c, out)

@@ -96,7 +96,9 @@ func (r *repetition) lowerOwner(ctx context.Context, m standing, all []standing)
 	e, needed := m.entry, false
 	err := r.s.lookRow(ctx, e.Tenant, e.Of, func(row rules.Conversation, _ parley.Seq) {
 		heirs := row.Heirs(e.Target)
-		needed = len(heirs) > 0 && heirs[0].Role() != parley.RoleOwner || len(heirs) == 0 && (m.role != 0 || row.Followers() > 0)
+		promotesHeir := len(heirs) > 0 && heirs[0].Role() != parley.RoleOwner
+		lacksHeir := len(heirs) == 0 && (m.role != 0 || row.Followers() > 0)
+		needed = promotesHeir || lacksHeir
 		needed = needed && !row.BackendOwned()
 	})
 	for i := 0; err == nil && needed && i < len(all); i++ {

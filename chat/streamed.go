@@ -52,7 +52,7 @@ func (x Streamed) Writable(ctx context.Context, by parley.Identity, c parley.Con
 		row, exists := rules.RowOf(at, by.Tenant)
 		found, open := rules.FindOpenReply(v, by.Tenant, c, seq)
 		switch own := open && (by.User.IsZero() || by.User == found.Author); {
-		case !exists || !own && !by.User.IsZero() && row.Member(by.User).None():
+		case !exists || (!own && !by.User.IsZero() && row.Member(by.User).None()):
 			refusal = parley.NotMember
 		case !open || s.expired(row, &found, now):
 			refusal = errNotOpen

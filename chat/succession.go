@@ -54,7 +54,7 @@ func (s *Service) appointHeir(
 	for range tries {
 		heirs, err := s.heirsOf(ctx, tenant, c, owner, parley.RoleMember)
 		i := s.firstActive(ctx, heirs)
-		if err != nil || i < 0 || i == 0 && leaving {
+		if err != nil || i < 0 || (i == 0 && leaving) {
 			return i == 0, cmp.Or(err, ctx.Err())
 		}
 		err = s.SetRole(ctx, parley.Identity{Tenant: tenant}, c, heirs[i], parley.RoleOwner)

@@ -53,7 +53,7 @@ func (s *Service) rootTarget(ctx context.Context, by parley.Identity, c parley.C
 func (s *Service) rootAuthor(ctx context.Context, from parley.Identity, d *parley.Draft) (parley.UserID, error) {
 	known := false
 	err := s.lookRow(ctx, from.Tenant, d.Conversation, func(row rules.Conversation, _ parley.Seq) { _, _, known = row.Find(from.User) })
-	if errors.Is(err, parley.NotMember) || err == nil && !known && !d.Notice {
+	if errors.Is(err, parley.NotMember) || (err == nil && !known && !d.Notice) {
 		return parley.UserID{}, nil
 	} else if err != nil {
 		return parley.UserID{}, err
@@ -67,7 +67,7 @@ func (s *Service) rootAuthor(ctx context.Context, from parley.Identity, d *parle
 // could be its root, and a later one could overtake it while the thread's row is loaded.
 func (b *Batch) admitNearReply(from parley.Identity, d *parley.Draft) (rootAuthor parley.UserID, _ error) {
 	sameConversation := func(it item) bool { return parley.ConversationID(b.bodies[it.from:]) == d.Conversation }
-	if slices.Contains(b.replies, d.Conversation) || d.Thread != 0 && slices.ContainsFunc(b.items, sameConversation) {
+	if slices.Contains(b.replies, d.Conversation) || (d.Thread != 0 && slices.ContainsFunc(b.items, sameConversation)) {
 		return rootAuthor, parley.Overloaded
 	}
 	if d.Thread == 0 {

@@ -147,7 +147,7 @@ func (o *overlay) summary(ctx context.Context, root parley.Seq) (*parley.ThreadS
 		summary = rules.Thread(row).Summary(o.reader, o.showsReply)
 		return nil
 	})
-	if err != nil || summary.Replies == 0 && o.until != rules.CountMax {
+	if err != nil || (summary.Replies == 0 && o.until != rules.CountMax) {
 		return nil, err
 	}
 	return &summary, nil

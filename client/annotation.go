@@ -59,7 +59,7 @@ func (a *Amendment) annotationsAfter(m *Message) []Annotation {
 // names reports whether an annotation has a user's name.
 func (a Annotation) names(user string) bool {
 	return slices.ContainsFunc(a.Tallies, func(t Tally) bool { return slices.Contains(t.Users, user) }) ||
-		a.Thread != nil && slices.Contains(a.Thread.Authors, user)
+		(a.Thread != nil && slices.Contains(a.Thread.Authors, user))
 }
 
 // annotate sets an annotation, or removes it if the value is empty.

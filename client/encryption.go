@@ -384,7 +384,7 @@ func (h host) ReplaceUnseen(id parley.ConversationID, messages []*wire.Message, 
 			i := slices.IndexFunc(stored, func(old Message) bool { return old.Seq == m.Seq })
 			// After the loss of a key store, this may be the only readable copy.
 			if i < 0 || ranges(v.Hidden).contains(m.Seq) ||
-				m.Unreadable != "" && (stored[i].Unreadable == "" || stored[i].Unreadable == m.Unreadable) {
+				(m.Unreadable != "" && (stored[i].Unreadable == "" || stored[i].Unreadable == m.Unreadable)) {
 				continue
 			}
 			p := c.change()

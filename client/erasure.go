@@ -115,15 +115,16 @@ func (e *erasure) rewrite(store Store, id parley.ConversationID) error {
 // anonymize replaces the name in a message with the empty string, as the server does, and
 // reports whether it did. It copies lists, because the application may hold the same ones.
 func (e *erasure) anonymize(m *Message) bool {
+	inEvent := m.Event != nil && slices.Contains(m.Event.Users, e.user)
 	named := m.From == e.user || slices.Contains(m.Mentions, e.user) ||
-		m.Event != nil && slices.Contains(m.Event.Users, e.user) ||
+		inEvent ||
 		slices.ContainsFunc(m.Annotations, func(a Annotation) bool { return a.names(e.user) }) ||
 		slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.Contains(r.Users, e.user) })
 	until := e.at
 	if m.Event != nil && m.Event.Type == parley.EventLeft {
 		until = until.Add(departureMax)
 	}
-	if !named || m.Conversation != e.direct && (m.At.After(until) || !slices.Contains(e.others, m.Conversation)) {
+	if !named || (m.Conversation != e.direct && (m.At.After(until) || !slices.Contains(e.others, m.Conversation))) {
 		return false
 	}
 	if m.From == e.user {

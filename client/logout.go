@@ -148,7 +148,7 @@ func (c *Client) dueAllMarks() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dueMarks(slices.Collect(maps.Values(c.conversations))...)
-	return !c.meta.Restoring && (len(c.unmarked) > 0 || c.session != nil && len(c.session.unconfirmed) > 0)
+	return !c.meta.Restoring && (len(c.unmarked) > 0 || (c.session != nil && len(c.session.unconfirmed) > 0))
 }
 
 // withdraw stops the client with the reply, because another connection would register the device again.

@@ -15,7 +15,7 @@ func (c *Client) awaitsComparison(d *draft) bool {
 // not on the server, whose log ends before the message that it replies to. c.mu is held.
 func (c *Client) detachReplies(id parley.ConversationID, lost parley.SeqRange) {
 	for _, d := range c.drafts {
-		if d.Conversation != id || d.Status == Sent || !lost.Contains(d.Thread) && !lost.Contains(d.ReplyTo) {
+		if d.Conversation != id || d.Status == Sent || (!lost.Contains(d.Thread) && !lost.Contains(d.ReplyTo)) {
 			continue
 		}
 		if lost.Contains(d.Thread) {

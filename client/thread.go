@@ -142,7 +142,7 @@ func (c *Client) refreshRoots(v *conversation, gone parley.SeqRange) {
 			roots = append(roots, root)
 		}
 	}
-	if err != nil || len(messages) == MessagesMax || len(roots) > callsMax || len(roots) > 0 && c.session == nil {
+	if err != nil || len(messages) == MessagesMax || len(roots) > callsMax || (len(roots) > 0 && c.session == nil) {
 		c.refreshAmendments(v)
 		return
 	}

@@ -22,7 +22,7 @@ func (v *conversation) withhold(fresh []parley.SeqRange, last parley.Seq) {
 // joins reports whether a message says that a user has become a member.
 func joins(m *Message, user string) bool {
 	e := m.Event
-	return e != nil && (e.Type == parley.EventAdded && slices.Contains(e.Users, user) || e.Type == parley.EventJoined && m.From == user)
+	return e != nil && ((e.Type == parley.EventAdded && slices.Contains(e.Users, user)) || (e.Type == parley.EventJoined && m.From == user))
 }
 
 // joined turns what was withheld before the user joined at seq into holes, so that it is fetched

@@ -23,7 +23,7 @@ import (
 func (s *sharedArchive) adoptNext() (bool, error) {
 	return s.replace(func(set *segmentSet, free func(*openSegment) bool) (next *openSegment) {
 		for _, o := range set.pages {
-			if s.isBehind(o) && free(o) && (next == nil || next.first <= s.lastTried && o.first > s.lastTried) {
+			if s.isBehind(o) && free(o) && (next == nil || (next.first <= s.lastTried && o.first > s.lastTried)) {
 				next = o
 			}
 		}
@@ -199,7 +199,7 @@ func (s *sharedArchive) erase(o *openSegment, in *segment.Reader) error {
 	if err != nil {
 		return s.notErased(o, inputError{err})
 	}
-	if s.term == 0 || !left && !s.catalogue.hasForeign(o) {
+	if s.term == 0 || (!left && !s.catalogue.hasForeign(o)) {
 		return nil
 	}
 	out, _, err := s.rewrites.write(o, in)

@@ -203,7 +203,8 @@ func (s *sharedArchive) logUnused() (bool, error) {
 	if s.shared {
 		every = s.rewrites.each()
 	}
-	if s.term == 0 || s.term == s.listedTerm && now.Sub(s.listedAt).Abs() < every {
+	listedRecently := s.term == s.listedTerm && now.Sub(s.listedAt).Abs() < every
+	if s.term == 0 || listedRecently {
 		return false, nil
 	}
 	known := s.used()

@@ -72,7 +72,7 @@ func (m *member) Tend(g budget.Grant) {
 	}
 	shift := min(int64(-math.Log2(g.Part)), timingShiftMax)
 	evicts := u.Rows > g.RowLimit/16*17
-	discards := evicts || m.quiet == idleTicks || flushed && g.Part < 0.25 // a busy store soon needs its blocks again
+	discards := evicts || m.quiet == idleTicks || (flushed && g.Part < 0.25) // a busy store soon needs its blocks again
 	if change := shift - m.timingShift.Load(); closes || discards || change > 1 || change < -1 {
 		e.upkeep.start(&e.upkeep.memory, func(context.Context) {
 			if closes {

@@ -58,7 +58,7 @@ func (p *flushPacer) giveWay() {
 // urgent reports whether sends wait for this flush, or may soon be refused for want of it or of its turn.
 func (p *flushPacer) urgent() bool {
 	e := p.e
-	if e.splitWaits.Load() || e.opts.Budget != nil && e.opts.Budget.Queued(budget.Flush) {
+	if e.splitWaits.Load() || (e.opts.Budget != nil && e.opts.Budget.Queued(budget.Flush)) {
 		return true
 	}
 	return e.stats.headsWaiting.Load() > 1 || e.flushesLag() || e.rowBytes.Load() > e.rowLimit.Load()/8*9

@@ -84,7 +84,7 @@ func (v *interval) proposed(cmds []Command, now time.Duration) {
 		v.full <- struct{}{}
 	}
 	w := &v.window
-	w.shared = w.shared || n > 0 && v.collected > 0
+	w.shared = w.shared || (n > 0 && v.collected > 0)
 	w.commands += n
 	v.collected += n
 	if now-v.last > v.length/2 {

@@ -57,7 +57,7 @@ func (r *Replica) Feed(x Entry) error {
 // Busy reports whether Feed might have to wait for the applier, or a split for its flush.
 func (r *Replica) Busy() bool {
 	s := r.Splitting()
-	return len(r.e.commits)+2 > cap(r.e.commits) || s != nil && r.Cut().Index < s.Index
+	return len(r.e.commits)+2 > cap(r.e.commits) || (s != nil && r.Cut().Index < s.Index)
 }
 
 func (r *Replica) feed(x *Entry) error {
@@ -70,7 +70,7 @@ func (r *Replica) feed(x *Entry) error {
 		return nil
 	}
 	r.e.intake.Lock()
-	own := r.elected == x.Term || mutant.On(mutant.ReplicaMatchedByCount) && r.inFlight >= int(binary.LittleEndian.Uint32(x.Data[1:]))
+	own := r.elected == x.Term || (mutant.On(mutant.ReplicaMatchedByCount) && r.inFlight >= int(binary.LittleEndian.Uint32(x.Data[1:])))
 	r.e.intake.Unlock()
 	var foreign *Batch
 	if !own {
@@ -225,7 +225,7 @@ func (r *Replica) admit(b *Batch) error {
 			return fmt.Errorf("%w: this release cannot apply a command of kind %d, version %d; upgrade this node", ErrNewerRules, c.Kind, c.Version)
 		}
 		id, ok := e.machine.Conversation(c)
-		if !ok || !own.Has(c.Partition) && !mutant.On(mutant.SplitForeignApplied) {
+		if !ok || (!own.Has(c.Partition) && !mutant.On(mutant.SplitForeignApplied)) {
 			continue
 		}
 		p := e.partitions[c.Partition]
@@ -235,7 +235,7 @@ func (r *Replica) admit(b *Batch) error {
 			c.place.pins++
 		}
 		ok = c.place != nil && e.accompany(p, b, c)
-		onDisk = onDisk || ok && c.lacks() != nil
+		onDisk = onDisk || (ok && c.lacks() != nil)
 		p.mu.Unlock()
 		if !ok {
 			return ErrClosed

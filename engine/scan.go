@@ -84,7 +84,7 @@ func Scan(
 			resident = resident[1:]
 		}
 		remains := more || len(resident) > 0 || len(stored.cursors) > 0
-		if remains && (len(found) == limit || stored.skipped >= scanBudget || more && len(resident) == 0) {
+		if remains && (len(found) == limit || stored.skipped >= scanBudget || (more && len(resident) == 0)) {
 			last := Position(row.Key)
 			return found, &last, nil
 		}

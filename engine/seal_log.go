@@ -68,7 +68,7 @@ func (s *sealLog) findNext() error {
 	if err != nil {
 		return err
 	}
-	if o := holding(s.segments.current.Load().all, next); next != 0 && (o == nil || o.role == young && o.id != next) {
+	if o := holding(s.segments.current.Load().all, next); next != 0 && (o == nil || (o.role == young && o.id != next)) {
 		return fmt.Errorf("replicas have diverged: the leader sealed the heads up to %d, but no local segment ends there", next)
 	}
 	if s.next.Swap(next) != next {

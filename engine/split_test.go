@@ -387,7 +387,7 @@ func TestPurgeWithPowerCuts(t *testing.T) {
 		c.must(n.settle())
 		c.checkReads(n)
 		for o := range n.e.segments.current.Load().each() {
-			if state, _ := n.e.catalogue.purging(); !state.catalogue || o.reader != nil && n.e.catalogue.hasForeign(o) {
+			if state, _ := n.e.catalogue.purging(); !state.catalogue || (o.reader != nil && n.e.catalogue.hasForeign(o)) {
 				t.Fatalf("after a power cut before write %d, the purge is at %+v with %s", write, state, o.files[0])
 			}
 		}

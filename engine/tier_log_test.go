@@ -152,7 +152,7 @@ func TestReplicatedTiersDeposedLeader(t *testing.T) {
 				c.must(next.settle())
 				before = objectsIn(t, c.archive)
 			})
-			if err := old.settle(); before == nil || err != nil && !errors.Is(err, parley.Unavailable) {
+			if err := old.settle(); before == nil || (err != nil && !errors.Is(err, parley.Unavailable)) {
 				t.Fatalf("deposed: %t, error: %v", before != nil, err)
 			}
 			after := objectsIn(t, c.archive)

@@ -86,7 +86,7 @@ type check struct {
 // check carries out kindCheck.
 func (p *port) check(f *fields) {
 	c, h := check{p, f.u32(), f.identity(), bytes.Clone(f.rest()), time.Now()}, p.hub
-	if f.torn || h.options.Unchanged == nil || p.registered != 0 && !h.fanout.Reaches(c.who.User, p.registered) || !h.checks.add(c) {
+	if f.torn || h.options.Unchanged == nil || (p.registered != 0 && !h.fanout.Reaches(c.who.User, p.registered)) || !h.checks.add(c) {
 		c.answer(nil, 0)
 	}
 }

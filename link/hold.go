@@ -275,7 +275,7 @@ func (h *holder) reply(s *line, alias uint32, item []byte) error {
 			return
 		}
 		switch r := &b.requests[i]; {
-		case (code == parley.Overloaded || code == parley.RetryInOrder && b.waiting > 0 && b.next < i) && r.repeatable && r.until > h.now():
+		case (code == parley.Overloaded || (code == parley.RetryInOrder && b.waiting > 0 && b.next < i)) && r.repeatable && r.until > h.now():
 			// All held requests reach a new leader at once, which may be more than its queues take.
 			b.requeue(i)
 		case r.receiver != nil:
@@ -296,7 +296,7 @@ func (h *holder) reply(s *line, alias uint32, item []byte) error {
 	if !pass {
 		return nil
 	}
-	if len(item) == 0 || id == 0 && code == parley.OK {
+	if len(item) == 0 || (id == 0 && code == parley.OK) {
 		h.up.gateway.Reply(s.session, nil)
 		return nil
 	}

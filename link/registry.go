@@ -121,7 +121,7 @@ func (h *Hub) isHome(u parley.UserID) bool {
 func (p *port) handleRegistry(k kind, f *fields) error {
 	id, fanout := f.u64(), p.hub.fanout
 	switch {
-	case !p.hub.leads() || k == kindRegister && (id == 0 || p.registered != 0):
+	case !p.hub.leads() || (k == kindRegister && (id == 0 || p.registered != 0)):
 		return fmt.Errorf("%w: unexpected frame kind %d", errFrame, k)
 	case k == kindIdle:
 		if s := p.seat(p.global(wire.SessionID(id))); s != nil && fanout != nil && !fanout.Retains(s.who.User) {

@@ -74,7 +74,7 @@ func TestProfilePictureLimits(t *testing.T) {
 	} {
 		f := profilePicture(nil, c.kind)
 		f.Size = c.size
-		if _, err := h.Upload(f); !errors.Is(err, c.want) || err != nil && !strings.Contains(err.Error(), c.says) {
+		if _, err := h.Upload(f); !errors.Is(err, c.want) || (err != nil && !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%d bytes of %s: %v, want %v with %q", c.size, c.kind, err, c.want, c.says)
 		}
 	}

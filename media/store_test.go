@@ -122,7 +122,7 @@ func TestOpaqueFilesAreRelayedToScripts(t *testing.T) {
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", h.Download(h.upload([]byte("data"), c.kind)).URL, nil)
 		r.Header.Set("Sec-Fetch-Dest", c.destination)
-		if h.ServeHTTP(w, r); (w.Code == http.StatusTemporaryRedirect) != c.redirected || !c.redirected && w.Body.String() != "data" {
+		if h.ServeHTTP(w, r); (w.Code == http.StatusTemporaryRedirect) != c.redirected || (!c.redirected && w.Body.String() != "data") {
 			t.Errorf("%+v: status %d", c, w.Code)
 		}
 	}

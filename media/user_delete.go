@@ -36,7 +36,7 @@ func (f *Folder) deleteUserFile(ctx context.Context, user parley.UserID, name st
 	m.Lock()
 	defer m.Unlock()
 	e, err := f.entry(user, name)
-	if err != nil || e == (entry{}) || ifExpired && f.current(name, e) {
+	if err != nil || e == (entry{}) || (ifExpired && f.current(name, e)) {
 		return err
 	}
 	err = errors.Join(f.discard(ctx, e.Replaced), f.discard(ctx, e.Media))

@@ -11,7 +11,7 @@ import (
 func (l *leader) unchanged(ctx context.Context, who parley.Identity, cursor []byte, answer func([]byte, parley.Incarnation)) {
 	follows := false // only attached sessions get a channel's posts
 	page, err := l.service.SyncLive(ctx, who, cursor, 1, func(channels []parley.ConversationID) {
-		follows = follows || len(channels) > 0 && !mutant.On(mutant.CheckIgnoresChannels)
+		follows = follows || (len(channels) > 0 && !mutant.On(mutant.CheckIgnoresChannels))
 	})
 	if err != nil || follows || len(page.Conversations) > 0 || page.More || page.Authoritative {
 		answer(nil, 0)

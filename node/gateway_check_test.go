@@ -62,7 +62,7 @@ func TestSyncAttachesOnlyWhereNeeded(t *testing.T) {
 		for _, r := range rooms {
 			w.send(r)
 			if m := ann.await("a push", func(m *wire.ServerMessage) bool {
-				return isPush(m, r) || m.Check != nil && registryStatsOf(g).Prompts > prompts
+				return isPush(m, r) || (m.Check != nil && registryStatsOf(g).Prompts > prompts)
 			}); m.Check != nil {
 				return false
 			}

@@ -46,7 +46,7 @@ func TestProfileFromClaims(t *testing.T) {
 		payload, _ := json.Marshal(c.claims)
 		change := c.from.Change("h."+base64.RawURLEncoding.EncodeToString(payload)+".s", c.now)
 		for got, want := range map[**string]string{&change.Name: c.name, &change.Picture: c.picture} {
-			if (*got == nil) != (want == "") || *got != nil && **got != want {
+			if (*got == nil) != (want == "") || (*got != nil && **got != want) {
 				t.Errorf("%s: got %+v, want %q and %q", name, change, c.name, c.picture)
 			}
 		}

@@ -42,7 +42,7 @@ func checkNATS(c NATSConfig, region string, credentials *peer.Credentials) error
 	}
 	for server := range strings.SplitSeq(c.Servers, ",") {
 		u, err := url.Parse(strings.TrimSpace(server))
-		if err != nil || u.Hostname() == "" || u.Scheme != "nats" && u.Scheme != "tls" { // the text may hold a password
+		if err != nil || u.Hostname() == "" || (u.Scheme != "nats" && u.Scheme != "tls") { // the text may hold a password
 			return errors.New("node: --nats must list URLs such as nats://HOST:4222 or tls://HOST:4222")
 		}
 		if ip, _ := netip.ParseAddr(u.Hostname()); credentials == nil && !ip.IsLoopback() && u.Hostname() != "localhost" {

@@ -243,7 +243,7 @@ func (w *registryWorld) outage(g *Gateway, rooms []*registryRoom) {
 	load(func() bool { return len(back) > 0 })
 	w.check(<-back)
 	returned, all := time.Now(), delivered
-	load(func() bool { return all() && lone() || time.Since(returned) > late })
+	load(func() bool { return (all() && lone()) || time.Since(returned) > late })
 	if !all() || !lone() {
 		t.Fatalf("messages are missing: the groups are complete: %v, the newcomer's: %v", all(), lone())
 	}

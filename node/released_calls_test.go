@@ -75,7 +75,7 @@ func peersOfTwoShards(t *testing.T) (peers []*shard.Peers) {
 func declaredCalls(t *testing.T) (names []string) {
 	declaration := regexp.MustCompile(`shard\.Method\[.*\]\{Name: "([^"]+)"[,}]`)
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || slices.Contains([]string{".git", "bin", "node_modules", "test", "testdata"}, d.Name()) && d.IsDir() {
+		if err != nil || (slices.Contains([]string{".git", "bin", "node_modules", "test", "testdata"}, d.Name()) && d.IsDir()) {
 			return fs.SkipDir // an error is for a directory that another package's test has removed
 		}
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {

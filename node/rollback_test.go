@@ -155,7 +155,7 @@ func rollBackBesideAStoppedNode(t *testing.T, removed bool) {
 					return false
 				}
 			}
-			return len(members) == shards && !removed || len(members) == 0 && removed
+			return (len(members) == shards && !removed) || (len(members) == 0 && removed)
 		})
 		w.awaitAnnounced()
 	}

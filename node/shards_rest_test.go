@@ -371,7 +371,8 @@ func (w *restWorld) checkNotifications() {
 		ring := fmt.Sprint("ring", badge)
 		for w.send(2, 2, ring); ; {
 			c := w.web.Next(phone.Address).Content
-			if c.Body == "blocked" || c.Body == ring && (!c.BadgePartial && int(c.Badge) != badge || c.User != w.users[1] || c.From != w.users[2]) {
+			wrongBadge := !c.BadgePartial && int(c.Badge) != badge
+			if c.Body == "blocked" || (c.Body == ring && (wrongBadge || c.User != w.users[1] || c.From != w.users[2])) {
 				w.t.Errorf("notification = %+v", c)
 			}
 			if c.Body == ring {

@@ -33,14 +33,14 @@ func (c *Config) authOptions() auth.Options {
 	return auth.Options{
 		Issuer: c.Issuer, Audience: c.Audience, SubjectClaim: c.SubjectClaim,
 		Audiences: append(slices.Clip(c.Audiences), c.OIDC.ClientID), // an empty one is ignored
-		JWKSURL:   c.JWKSURL, Discover: c.OIDC.ClientID != "" || c.Moderators.enabled() || c.Issuer != "" && c.Keys+c.JWKSURL == "",
+		JWKSURL:   c.JWKSURL, Discover: c.OIDC.ClientID != "" || c.Moderators.enabled() || (c.Issuer != "" && c.Keys+c.JWKSURL == ""),
 		Reload: !c.Dev, Logger: c.Logger,
 	}
 }
 
 func (c *Config) checkOIDC() error {
 	switch o := &c.OIDC; {
-	case o.ClientID == "" && (len(o.Scopes) > 0 && !c.Moderators.enabled() || o.SkipConsent):
+	case o.ClientID == "" && ((len(o.Scopes) > 0 && !c.Moderators.enabled()) || o.SkipConsent):
 		return errors.New("--oidc-scopes and --oidc-skip-consent require --oidc-client-id")
 	case len(o.Scopes) > 0 && !slices.Contains(strings.Fields(strings.Join(o.Scopes, " ")), "openid"):
 		return fmt.Errorf("--oidc-scopes (%s) must include openid", strings.Join(o.Scopes, ","))

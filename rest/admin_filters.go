@@ -100,7 +100,7 @@ func (a *API) filterShard(ctx context.Context, r shard.Range, q activity.Query) 
 func (a *API) listByActivity(ctx context.Context, tenant parley.TenantID, in *listAllInput) (*content[ConversationList], error) {
 	q := activity.Query{Tenant: tenant, Kind: conversationKinds[in.Kind], Metadata: in.Metadata, Limit: in.Limit}
 	cursor, err := cursorOf(in.Cursor)
-	if err != nil || len(cursor) != 0 && len(cursor) != placeSize {
+	if err != nil || (len(cursor) != 0 && len(cursor) != placeSize) {
 		return nil, fmt.Errorf("%w: invalid cursor; use one returned for the same filters", parley.BadRequest)
 	} else if len(cursor) > 0 {
 		q.After = activity.Place{Active: int64(binary.LittleEndian.Uint64(cursor)), Conversation: parley.ConversationID(cursor[8:])}

@@ -53,7 +53,7 @@ type ListedUser struct {
 func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging) (*content[UserList], error) {
 	var after parley.UserID
 	b, err := cursorOf(in.Cursor)
-	if err != nil || len(b) != 0 && len(b) != len(after) {
+	if err != nil || (len(b) != 0 && len(b) != len(after)) {
 		return nil, fmt.Errorf("%w: invalid cursor; use one returned by this endpoint", parley.BadRequest)
 	}
 	copy(after[:], b)
@@ -171,8 +171,11 @@ func (a *API) putUser(ctx context.Context, tenant parley.TenantID, subject strin
 		return err
 	}
 	now, _ := a.service.Profile(who.User)
-	if change.Name != nil && *change.Name != now.Name || change.Picture != nil && *change.Picture != now.Picture ||
-		change.Metadata != nil && *change.Metadata != cmp.Or(now.Metadata, "{}") || change.Service != nil && *change.Service != now.Service {
+	newName := change.Name != nil && *change.Name != now.Name
+	newPicture := change.Picture != nil && *change.Picture != now.Picture
+	newMetadata := change.Metadata != nil && *change.Metadata != cmp.Or(now.Metadata, "{}")
+	newService := change.Service != nil && *change.Service != now.Service
+	if newName || newPicture || newMetadata || newService {
 		_, err = a.sessions.SetProfile(ctx, who, change)
 	}
 	return err

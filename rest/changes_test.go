@@ -327,7 +327,7 @@ func TestSearchExportAndErasureAfterEachChange(t *testing.T) {
 
 			export := x.plain(string(x.try("", "GET /admin/users/bob/export", "").body))
 			complete := strings.Contains(export, `"complete":true`)
-			if !complete || !strings.Contains(export, c.has) || c.lacks != "" && strings.Contains(export, c.lacks) {
+			if !complete || !strings.Contains(export, c.has) || (c.lacks != "" && strings.Contains(export, c.lacks)) {
 				t.Errorf("want an export with %q and without %q:\n%s", c.has, c.lacks, export)
 			}
 

@@ -64,7 +64,7 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 			}
 		}
 		l.from, l.draft, l.err = a.importedDraft(tenant, c, &in.Body.Messages[i], in.Body.Quiet, in.Body.After != nil)
-		if l.err != nil && !in.Body.Partial || errors.Is(l.err, parley.Unavailable) {
+		if (l.err != nil && !in.Body.Partial) || errors.Is(l.err, parley.Unavailable) {
 			unknown = cmp.Or(unknown, fmt.Errorf("message %d: %w", i+1, l.err))
 			if in.Body.After != nil || !errors.Is(l.err, parley.UnknownUser) {
 				return nil, unknown

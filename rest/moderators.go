@@ -39,7 +39,7 @@ var moderatingOperations = []string{
 
 // writesAsUser reports whether an operation can show its caller's words under a user's name.
 func writesAsUser(operation string, scope auth.Scope) bool {
-	return operation == "create-conversation-as" || scope == auth.ScopeMessages && !slices.Contains(moderatingOperations, operation)
+	return operation == "create-conversation-as" || (scope == auth.ScopeMessages && !slices.Contains(moderatingOperations, operation))
 }
 
 // authorize returns an error if the caller may not use an operation, which needs a scope.

@@ -99,7 +99,7 @@ type Voters struct {
 func (a *API) voters(ctx context.Context, who parley.Identity, in *votersInput) (*content[Voters], error) {
 	var after parley.UserID
 	cursor, err := cursorOf(in.Cursor)
-	if err != nil || len(cursor) != 0 && len(cursor) != len(after) {
+	if err != nil || (len(cursor) != 0 && len(cursor) != len(after)) {
 		return nil, errListCursor
 	}
 	copy(after[:], cursor)

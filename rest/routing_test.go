@@ -24,7 +24,7 @@ func TestDestinationsFitTheirPaths(t *testing.T) {
 				want = toUser
 			case strings.HasPrefix(path, "/v1/admin/reports"):
 				want = toReports
-			case to == anyShard || to == toCaller && !admin:
+			case to == anyShard || (to == toCaller && !admin):
 				want = to
 			}
 			if to != want {

@@ -114,7 +114,7 @@ func (b *annotate) valid() bool {
 	case b.encrypted:
 		return x == annotationTerms{} && b.value != "" && t.secret && !b.Actor.IsZero() && !b.Conversation.IsChannel()
 	case !t.personal:
-		return x == annotationTerms{} && (b.value == "\x01" || b.value == "" && !t.permanent)
+		return x == annotationTerms{} && (b.value == "\x01" || (b.value == "" && !t.permanent))
 	case x.options < 2 || x.options > 12 || x.most < 1 || x.most > x.options || x.anonymous > 1:
 		return false
 	}
@@ -138,7 +138,7 @@ func (b *annotate) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.TooLate
 	}
 	had := conv.annotationOf(b)
-	if had == b.value || had != "" && t.permanent {
+	if had == b.value || (had != "" && t.permanent) {
 		return 0, parley.OK
 	}
 	if !m.past { // deletions, which make room for listings, are not known yet
@@ -164,7 +164,7 @@ func (b *annotate) refusal(m *Model, c *Command, conv *Conversation) parley.Code
 	switch {
 	case who == nil && !conv.follows(b.Actor) && (t.personal || !b.Actor.IsZero()):
 		return parley.NotMember
-	case b.Seq == 0 || b.Seq > conv.last() || !b.Kind.BySender() || who != nil && !removesListing && !m.mayHaveSeen(conv, who, b.Seq):
+	case b.Seq == 0 || b.Seq > conv.last() || !b.Kind.BySender() || (who != nil && !removesListing && !m.mayHaveSeen(conv, who, b.Seq)):
 		return parley.BadRequest
 	case conv.IsGone(b.Seq) || b.Seq <= conv.floor():
 		return parley.TooLate
@@ -186,13 +186,13 @@ func (b *annotate) refusal(m *Model, c *Command, conv *Conversation) parley.Code
 
 // mayHaveSeen is Member.sees, except for a stored command of a direct conversation, whose blocks are not stored.
 func (m *Model) mayHaveSeen(conv *Conversation, who *Member, s parley.Seq) bool {
-	return who.sees(s) || m.past && conv.Kind == parley.Direct
+	return who.sees(s) || (m.past && conv.Kind == parley.Direct)
 }
 
 // conflict returns OK if the state of the conversation admits a changed value.
 func (b *annotate) conflict(c *Command, conv *Conversation, had string) parley.Code {
 	t, set := annotationTypes[b.kind], conv.annotations(b.key())
-	mustEncrypt := conv.Encryption != nil && (b.encrypted || t.personal && t.secret)
+	mustEncrypt := conv.Encryption != nil && (b.encrypted || (t.personal && t.secret))
 	switch {
 	case conv.annotations(annotationKey{b.Seq, t.endedBy}).count > 0,
 		b.terms.closes != 0 && int64(b.terms.closes) <= c.Time,

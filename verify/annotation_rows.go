@@ -113,7 +113,7 @@ func (j *judge) validSet(s parley.Seq, set *storedSet) bool {
 	case t.personal:
 		return set.encrypted == (t.secret && j.conv.isEncrypted(s))
 	}
-	return len(set.values) == 1 || len(set.values) == 0 && !t.permanent
+	return len(set.values) == 1 || (len(set.values) == 0 && !t.permanent)
 }
 
 // encryptedValues checks that each value is its user's newest entry of that type in the group log.
@@ -149,7 +149,7 @@ func (j *judge) annotationTotals() {
 		set, personal := j.conv.annotations(k), annotationTypes[k.kind].personal
 		tallies := make([]int, set.options)
 		for _, value := range all {
-			if !set.encrypted && (personal && !validChoice(value, set.options, set.options) || !personal && value != "\x01") {
+			if !set.encrypted && ((personal && !validChoice(value, set.options, set.options)) || (!personal && value != "\x01")) {
 				j.flaw("message %d has the invalid value %x of annotation %d", k.seq, value, k.kind)
 			}
 			for option := range tallies {

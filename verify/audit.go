@@ -38,7 +38,8 @@ func (f *folder) foldAudit(n int, m *segment.Placed, e *auditEntry) {
 	binary.LittleEndian.PutUint64(records[:], uint64(m.Partition)<<32|uint64(m.Tenant))
 	binary.LittleEndian.PutUint64(index[:], 1<<48|uint64(m.Partition)<<32)
 	var none parley.ConversationID
-	if e.row != m.Conversation || e.row != companionID(isAudit, none, records) && e.row != companionID(isAudit, none, index) {
+	otherRow := e.row != companionID(isAudit, none, records) && e.row != companionID(isAudit, none, index)
+	if e.row != m.Conversation || otherRow {
 		f.report.flaw("%v/%d: %s stores an audit entry of tenant %d in the wrong place", m.Conversation, m.Seq, f.name(n), m.Tenant)
 	}
 	if int(m.Seq) != len(x.edits) || m.Ordinal != 0 || m.Erased != (e.size == 0) || e.size > auditEntryMax {

@@ -39,7 +39,7 @@ func (b *Ban) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		}
 	}
 	ends := withEnd(conv.banEnds, b.User, b.Until, c.Time)
-	if len(ends) > timedBansMax || len(conv.Banned)-len(lapsed) == bansMax && !conv.isBanned(b.User, c.Time) {
+	if len(ends) > timedBansMax || (len(conv.Banned)-len(lapsed) == bansMax && !conv.isBanned(b.User, c.Time)) {
 		return 0, parley.TooLarge
 	}
 	for _, u := range append(lapsed, b.User) {

@@ -36,7 +36,7 @@ func (m *Model) controller(
 	switch {
 	case !m.allows(c, rules6):
 		return nil, nil, parley.Unsupported
-	case !m.backendReaches(id, conv) || conv.Dormant && by.isBackend():
+	case !m.backendReaches(id, conv) || (conv.Dormant && by.isBackend()):
 		return nil, nil, parley.NotMember
 	}
 	return conv, by, m.refusal(c, conv, u, p)

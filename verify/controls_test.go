@@ -50,7 +50,7 @@ func (x *lockstep) apply(kind uint8, parts ...[]byte) bool {
 	got := results[0]
 	c.Partition, c.Time = p, got.Time
 	seq, code := x.model.Apply(c)
-	if code != got.Code || seq != got.Seq && !got.Repeat {
+	if code != got.Code || (seq != got.Seq && !got.Repeat) {
 		x.t.Fatalf("%s %+v: the store gives %+v, the model sequence %d and %v", rules.CommandName(kind), c.Body, got, seq, code)
 	}
 	return seq != 0

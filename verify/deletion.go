@@ -73,7 +73,7 @@ func (b *DeleteConversation) apply(m *Model, c *Command) (parley.Seq, parley.Cod
 	case !m.allows(c, rules5):
 		return 0, parley.Unsupported
 	case gone && t.tenant == c.Tenant:
-	case conv == nil || conv.Tenant != c.Tenant || id[6]>>4 == 5 || conv.Dormant && conv.deletion == nil:
+	case conv == nil || conv.Tenant != c.Tenant || id[6]>>4 == 5 || (conv.Dormant && conv.deletion == nil):
 		return 0, parley.NotMember
 	case conv.Dormant || conv.created > b.Created:
 	case len(m.purges[c.Partition]) == purgesMax && m.purges[c.Partition][id] == 0:

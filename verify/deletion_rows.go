@@ -76,7 +76,7 @@ func (f *folder) foldDeleted(at *placement, m *segment.Placed, c *Command) bool 
 	if b, ok := c.Body.(*Send); ok && b.reply.root != 0 {
 		header += replySize
 	}
-	if hasText := m.Kind == 3 || m.Kind == 10 || m.Kind == 16 || m.Kind == 7 && len(m.Body) > header; hasText && !m.Erased {
+	if hasText := m.Kind == 3 || m.Kind == 10 || m.Kind == 16 || (m.Kind == 7 && len(m.Body) > header); hasText && !m.Erased {
 		d.bodies = append(d.bodies, m.Seq)
 	}
 	switch c.Body.(type) {

@@ -42,7 +42,8 @@ func (f *folder) foldDeviceList(n int, m *segment.Placed, l *setDeviceList) {
 	if m.Conversation != id || l.row != id || m.Partition != home {
 		f.report.flaw("%v/%d: %s stores a device list of user %v in the wrong place", m.Conversation, m.Seq, f.name(n), l.user)
 	}
-	if int(m.Seq) != len(x.edits) || m.Ordinal != 0 || l.replaces != 0 && l.replaces+1 != uint64(m.Seq) {
+	replacesOther := l.replaces != 0 && l.replaces+1 != uint64(m.Seq)
+	if int(m.Seq) != len(x.edits) || m.Ordinal != 0 || replacesOther {
 		f.report.flaw("%v: device list %d in %s has sequence %d and ordinal %d, and replaces version %d",
 			m.Conversation, len(x.edits), f.name(n), m.Seq, m.Ordinal, l.replaces)
 	}

@@ -210,7 +210,7 @@ func (h *handshake) change(before []leaf) ([]leaf, parley.Code) {
 func (e *Encryption) begin(h *handshake, roster []leaf) {
 	e.Epoch, e.Epochs, e.roster, e.incarnation = h.epoch, append(e.Epochs, h.epoch), roster, h.incarnation
 	e.Version, e.end.handshakes = h.version+1, h.count
-	e.Stale = h.stale == setsStale || e.Stale && h.stale != clearsStale
+	e.Stale = h.stale == setsStale || (e.Stale && h.stale != clearsStale)
 	if h.kind == createsGroup {
 		e.resetDue = h.count > 1
 	}

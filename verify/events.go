@@ -87,7 +87,7 @@ func decodeEventBlock(block []byte) (events []event, err error) {
 		position, time = position+wal.LSN(step), time+(int64(zigzag>>1)^-int64(zigzag&1))
 		e := event{position: position, time: time, partition: f.varint()}
 		body := f.next(int(f.num(1)))
-		if f.short || len(events) == 0 && step|zigzag != 0 {
+		if f.short || (len(events) == 0 && step|zigzag != 0) {
 			return nil, fmt.Errorf("cannot decode event %d of the block", len(events)+1)
 		}
 		if err := e.change(body); err != nil {

@@ -122,7 +122,7 @@ func (j *judge) groupLog() map[parley.Seq][]entry {
 	amendments := make(map[parley.Seq][]entry)
 	for _, x := range entries {
 		all, n := j.conv.Messages, int(x.after)
-		if x.after < e.Since || n > len(all) || all[n-1].Index >= x.Index || n < len(all) && all[n].Index <= x.Index {
+		if x.after < e.Since || n > len(all) || all[n-1].Index >= x.Index || (n < len(all) && all[n].Index <= x.Index) {
 			j.flaw("group log entry %d does not follow message %d", x.number, x.after)
 		}
 		r.messagesThrough(x.after)
@@ -195,7 +195,7 @@ func (r *groupReplay) handshake(x entry, h *handshake) {
 		r.Stale, r.epochUnknown, r.rosterUnknown = false, true, true
 		return
 	}
-	if int(h.count) != len(r.index) || h.version < r.Version || !r.epochUnknown && !h.follows(r.Epoch) {
+	if int(h.count) != len(r.index) || h.version < r.Version || (!r.epochUnknown && !h.follows(r.Epoch)) {
 		r.j.flaw("handshake %d (count %d, version %d, epoch %d) does not follow version %d and epoch %d",
 			len(r.index), h.count, h.version, h.epoch.Number, r.Version, r.Epoch.Number)
 	}
@@ -220,13 +220,13 @@ func (r *groupReplay) compareState(row *Encryption) {
 	if !r.rosterUnknown {
 		j.same("reset due", row.resetDue, r.resetDue)
 	}
-	if row.Version < r.Version || r.Stale && !row.Stale {
+	if row.Version < r.Version || (r.Stale && !row.Stale) {
 		j.flaw("row has group version %d and stale=%v, but the group log gives at least version %d and stale=%v",
 			row.Version, row.Stale, r.Version, r.Stale)
 	}
 	for _, end := range row.frozen {
 		handshakes, _ := slices.BinarySearch(r.index, end.entries+1)
-		if end.entries > r.end.entries || end.handshakes != uint64(handshakes) || end.entries > 0 && j.conv.Kind != parley.Direct {
+		if end.entries > r.end.entries || end.handshakes != uint64(handshakes) || (end.entries > 0 && j.conv.Kind != parley.Direct) {
 			j.flaw("row has an invalid frozen end of the group log (%d entries, %d handshakes)", end.entries, end.handshakes)
 		}
 	}
@@ -256,7 +256,7 @@ func (r *groupReplay) compareRoster(e *Encryption, entries []entry) {
 		j.flaw("group log entry %d is erased, but is one of the last %d handshakes", kept[i], handshakesKept)
 	}
 	sorted := slices.IsSortedFunc(row.leaves, func(a, b leaf) int { return bytes.Compare(a.key[:], b.key[:]) })
-	if !sorted || digestOf(row.leaves) != r.newest.digest || !r.rosterUnknown && !slices.Equal(row.leaves, r.roster) {
+	if !sorted || digestOf(row.leaves) != r.newest.digest || (!r.rosterUnknown && !slices.Equal(row.leaves, r.roster)) {
 		j.flaw("the roster's %d devices are not those of the newest handshake", len(row.leaves))
 	}
 	if !e.Stale && j.conv.hasStranger(row.leaves) {
@@ -285,7 +285,8 @@ func (j *judge) encryptedReactions(s parley.Seq, a *rowAmendment, entries []entr
 	}
 	for u, emoji := range a.reactions {
 		x, encrypted := newest[u]
-		if a.entries[u] != x.number || encrypted && (x.erased || x.Body.(*React).Emoji != emoji) || !encrypted && j.conv.isEncrypted(s) {
+		unexpectedPlaintext := !encrypted && j.conv.isEncrypted(s)
+		if a.entries[u] != x.number || (encrypted && (x.erased || x.Body.(*React).Emoji != emoji)) || unexpectedPlaintext {
 			j.flaw("the reaction of %v to message %d does not match the group log (entry %d, expected %d)", u, s, a.entries[u], x.number)
 		}
 	}

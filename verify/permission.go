@@ -42,7 +42,7 @@ func defaultRole(kind parley.ConversationKind, policy parley.Policy, p parley.Pe
 }
 
 func canOverride(kind parley.ConversationKind, p parley.Permission, role parley.Role) bool {
-	return (p >= parley.MaySend && p <= parley.MayLeave || p == parley.MayPin) && role <= parley.RoleNobody &&
+	return ((p >= parley.MaySend && p <= parley.MayLeave) || p == parley.MayPin) && role <= parley.RoleNobody &&
 		(role == 0 || kind == parley.Group || role >= defaultRole(kind, 0, p))
 }
 
@@ -84,7 +84,7 @@ func (m *Model) refusal(c *Command, conv *Conversation, u parley.UserID, p parle
 		role = who.Role
 	}
 	code := m.restriction(c, conv, u, p)
-	if code == parley.OK && (role < m.least(c, conv, p) || p == parley.MayEdit && role < m.least(c, conv, parley.MaySend)) {
+	if code == parley.OK && (role < m.least(c, conv, p) || (p == parley.MayEdit && role < m.least(c, conv, parley.MaySend))) {
 		return parley.NotAllowed
 	}
 	return code
@@ -107,7 +107,7 @@ func (m *Model) authorized(
 // sendRefusal returns OK if the sender may add a new message.
 func (m *Model) sendRefusal(c *Command, conv *Conversation, from *Member, b *Send) parley.Code {
 	lacks := func(p parley.Permission) bool { return from.Role != 0 && from.Role < m.least(c, conv, p) }
-	attaches := b.media || b.Kind != parley.KindText && b.Kind != parley.KindCiphertext
+	attaches := b.media || (b.Kind != parley.KindText && b.Kind != parley.KindCiphertext)
 	switch code := m.restriction(c, conv, b.From, parley.MaySend); {
 	case b.tagged.notice:
 		return conv.noticeRefusal(b)

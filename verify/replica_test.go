@@ -137,7 +137,7 @@ func TestShards(t *testing.T) {
 				must(errors.Join(e.Settle(t.Context()), e.Close()))
 			}
 			r, err := verify.Folder(disk, half, nil)
-			if err != nil || len(r.Flaws) > 0 || r.Replica.From != at && r.Replica.To != at {
+			if err != nil || len(r.Flaws) > 0 || (r.Replica.From != at && r.Replica.To != at) {
 				t.Fatalf("%s: %+v, %v", half, r, err)
 			}
 			conversations, users, foreign = conversations+len(r.Model.Conversations), users+len(r.Model.Users), foreign+r.Replica.Foreign

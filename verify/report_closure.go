@@ -58,7 +58,8 @@ func (f *folder) checkClosedReports() {
 			continue
 		}
 		closed, err := decodeHidden(x.row) // the layout is the same
-		if err != nil || len(closed) > closedRangesMax || len(closed) > 0 && closed[len(closed)-1].To > last {
+		pastEnd := len(closed) > 0 && closed[len(closed)-1].To > last
+		if err != nil || len(closed) > closedRangesMax || pastEnd {
 			f.report.flaw("tenant %d has %d reports, but an invalid list of closed ones %v: %v", tenant, last, closed, err)
 		}
 		for _, r := range closed {

@@ -127,7 +127,7 @@ func (f *folder) readRules() error {
 		return nil
 	}
 	// The first release knows no rules versions. Format 4 is what keeps it out.
-	if format := binary.LittleEndian.Uint32(store); v != nil && version < rules2 || (v != nil) != (format == 4) {
+	if format := binary.LittleEndian.Uint32(store); (v != nil && version < rules2) || (v != nil) != (format == 4) {
 		f.report.flaw("catalogue: invalid rules version %q for store format %d", v, format)
 	}
 	f.report.Model.recorded = version

@@ -60,7 +60,7 @@ func (f *folder) takeDirect(id parley.ConversationID, r *row, conv *Conversation
 			who.Role = parley.RoleMember
 		}
 	}
-	if r.closed != (erased > 0) || r.deletion == nil && (strangers > 1 || r.dormant && r.ordinal > 0) {
+	if r.closed != (erased > 0) || (r.deletion == nil && (strangers > 1 || (r.dormant && r.ordinal > 0))) {
 		f.report.flaw("%v: invalid direct conversation (closed=%v with %d erased users, dormant=%v with %d strangers and %d messages)",
 			id, r.closed, erased, r.dormant, strangers, r.ordinal)
 	}

@@ -52,8 +52,8 @@ func (f *folder) readSplits(v []byte) {
 		parent, at = [2]parley.PartitionID{partition(), partition()}, partition()
 		lsn, next := n.num(8), n.num(8)
 		n.num(8) // term
-		if parent != lower && parent != upper || at <= parent[0] || at >= parent[1] ||
-			next <= index || next > f.report.Replica.Index || lsn > uint64(f.report.Cut) {
+		otherParent := parent != lower && parent != upper
+		if otherParent || at <= parent[0] || at >= parent[1] || next <= index || next > f.report.Replica.Index || lsn > uint64(f.report.Cut) {
 			f.report.flaw("catalogue: invalid split of the partitions %v at %d, in entry %d and record %d", parent, at, next, lsn)
 		}
 		lower, upper, index = [2]parley.PartitionID{parent[0], at}, [2]parley.PartitionID{at, parent[1]}, next
@@ -69,7 +69,7 @@ func (f *folder) readSplits(v []byte) {
 }
 
 func (f *folder) owns(p parley.PartitionID) bool {
-	return f.from <= p && p < f.to || int(p) >= f.report.Partitions // which other checks report
+	return (f.from <= p && p < f.to) || int(p) >= f.report.Partitions // which other checks report
 }
 
 // skips reports whether an entry of the catalogue is foreign. The purge must not have passed it.

@@ -176,7 +176,7 @@ func (j *judge) openReplies() {
 		m, s := &j.conv.Messages[i], parley.Seq(i+1)
 		a := j.conv.Amendments[s]
 		open := m.placeholder && s > j.conv.floor() && !j.conv.IsGone(s) && (a == nil || a.Edit == 0)
-		if r, ok := listed[s]; ok != open || ok && (r.author != m.From || r.at != m.At) {
+		if r, ok := listed[s]; ok != open || (ok && (r.author != m.From || r.at != m.At)) {
 			j.flaw("message %d does not match the row of open replies (open=%v, listed=%v)", s, open, ok)
 		}
 	}

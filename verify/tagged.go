@@ -70,7 +70,7 @@ func (f *fields) sendFields(x *sendFields) {
 	v := f.tagged(4)
 	x.markdown = f.marker(v[4])
 	x.silent, x.everyone, x.card = f.marker(v[1]), f.marker(v[2]), len(v[3])
-	f.require(v[3] == nil || x.card > 0 && x.card <= cardMax)
+	f.require(v[3] == nil || (x.card > 0 && x.card <= cardMax))
 }
 
 // hashOf hashes the bytes of a valid send, from its kind on.
@@ -103,11 +103,22 @@ func withoutMarkdown(send []byte) []byte {
 }
 
 func (f *fields) changeFields(e *event) {
-	v := f.tagged(4)
-	f.require(v[4] == nil || e.kind == 31 && !e.actor.IsZero())                 // a vote that is not anonymous
-	f.require(v[3] == nil || e.kind == 22 && len(v[3]) > 0 && len(v[3]) <= 128) // the external ID of a deleted conversation
-	e.silent, e.last = f.marker(v[1]), (&fields{b: v[2]}).num(5)
-	f.require(v[2] == nil || len(v[2]) == 5)
+	const (
+		tagSilent, tagLast, tagExternalID, tagVote = 1, 2, 3, 4
+
+		conversationDeleted, pollVoted = 22, 31 // types of change
+
+		seqSize = 5
+	)
+	v := f.tagged(tagVote)
+	if v[tagVote] != nil {
+		f.require(e.kind == pollVoted && !e.actor.IsZero()) // an anonymous vote has no value
+	}
+	if id := v[tagExternalID]; id != nil {
+		f.require(e.kind == conversationDeleted && len(id) > 0 && len(id) <= externalIDMax)
+	}
+	e.silent, e.last = f.marker(v[tagSilent]), (&fields{b: v[tagLast]}).num(seqSize)
+	f.require(v[tagLast] == nil || len(v[tagLast]) == seqSize)
 }
 
 // rowFields are those of a conversation's row.
@@ -126,7 +137,7 @@ type rowFields struct {
 func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
 	v := f.tagged(8)
 	x.listings, x.threaded, x.unreadEntries = f.listings(v[7]), v[8] != nil, int((&fields{b: v[8]}).num(2))
-	f.require(v[8] == nil || len(v[8]) == 2 && x.unreadEntries <= unreadEntriesMax)
+	f.require(v[8] == nil || (len(v[8]) == 2 && x.unreadEntries <= unreadEntriesMax))
 	x.backendSilences = f.userValues(v[6], silencesMax)
 	x.backendOwned, x.silences, x.reminded = f.marker(v[1]), f.userValues(v[4], silencesMax), f.userValues(v[5], remindedBelow)
 	if v[2] != nil {
@@ -167,9 +178,9 @@ const (
 
 func (f *fields) controlChange() controlChange {
 	v := f.tagged(tagPermissions)
-	f.require(v[tagLocked] == nil || len(v[tagLocked]) == 1 && v[tagLocked][0] <= 1)
-	f.require(v[tagSlowMode] == nil || len(v[tagSlowMode]) == 2 && seconds(v[tagSlowMode]) <= slowModeMax)
-	f.require(v[tagPermissions] == nil || len(v[tagPermissions]) > 0 && len(v[tagPermissions])%2 == 0)
+	f.require(v[tagLocked] == nil || (len(v[tagLocked]) == 1 && v[tagLocked][0] <= 1))
+	f.require(v[tagSlowMode] == nil || (len(v[tagSlowMode]) == 2 && seconds(v[tagSlowMode]) <= slowModeMax))
+	f.require(v[tagPermissions] == nil || (len(v[tagPermissions]) > 0 && len(v[tagPermissions])%2 == 0))
 	return v
 }
 

@@ -135,10 +135,11 @@ func (m *Model) addReply(conv *Conversation, b *Send) {
 		}
 		_, decided := t.follows[u]
 		named := u == b.From || b.tagged.everyone || slices.Contains(b.Mentions, u)
-		if named || !decided && (u == b.reply.rootAuthor || conv.Kind == parley.Direct) {
+		followsByDefault := !decided && (u == b.reply.rootAuthor || conv.Kind == parley.Direct)
+		if named || followsByDefault {
 			put(&t.follows, u, true)
 		}
-		if b.reply.threadOnly && t.follows[u] && u != b.From && (who.unreadReplies[b.reply.root] != nil || !b.Quiet && conv.admitEntry(who)) {
+		if b.reply.threadOnly && t.follows[u] && u != b.From && (who.unreadReplies[b.reply.root] != nil || (!b.Quiet && conv.admitEntry(who))) {
 			put(&who.unreadReplies, b.reply.root, append(who.unreadReplies[b.reply.root], conv.last()))
 		}
 	}

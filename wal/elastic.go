@@ -61,7 +61,7 @@ func (l *Log) plan(old *file) (size int, sparse bool) {
 
 // wasteful reports whether a file for new records takes too much disk space or memory. The lock is held.
 func (l *Log) wasteful(f *file) bool {
-	return l.elastic() && (l.sizer.TooLarge(f.size, l.wantedSize()) || !f.sparse && l.sizer.Cold())
+	return l.elastic() && (l.sizer.TooLarge(f.size, l.wantedSize()) || (!f.sparse && l.sizer.Cold()))
 }
 
 // surplus reports whether a trimmed file is not worth keeping. The lock is held.
@@ -76,8 +76,8 @@ func (l *Log) noteWrite(f *frame) {
 	if l.opts.Manual {
 		second = int64(l.stats.Frames / 64) //nolint:gosec // a clock that depends only on the calls
 	}
-	large := l.current.size > l.sizer.Min || l.next != nil && l.next.size > l.sizer.Min
-	if l.sizer.Wrote(second, alignUp(f.end)-f.start) && large || f.file != l.current {
+	large := l.current.size > l.sizer.Min || (l.next != nil && l.next.size > l.sizer.Min)
+	if (l.sizer.Wrote(second, alignUp(f.end)-f.start) && large) || f.file != l.current {
 		l.wantFile()
 	}
 }
@@ -98,8 +98,9 @@ func (l *Log) tidy() {
 		_ = l.rotate() // it fails only without a next file
 	}
 	for _, f := range slices.Concat(l.full, l.free) {
-		pending := l.writing != nil && l.writing.file == f || slices.ContainsFunc(l.sealed, func(x *frame) bool { return x.file == f })
-		if pending || f.handle == nil && f.buffer == nil {
+		beingWritten := l.writing != nil && l.writing.file == f
+		pending := beingWritten || slices.ContainsFunc(l.sealed, func(x *frame) bool { return x.file == f })
+		if pending || (f.handle == nil && f.buffer == nil) {
 			continue
 		}
 		done = append(done, file{handle: f.handle})

@@ -47,7 +47,7 @@ func (s *sealer) wait() error {
 		return nil
 	}
 	l.asleep = false
-	if s.written || l.open.end > l.current.limit && (l.next == nil || l.rotate() != nil) {
+	if s.written || (l.open.end > l.current.limit && (l.next == nil || l.rotate() != nil)) {
 		l.mu.Unlock()
 		return nil
 	}

@@ -206,7 +206,7 @@ func (s *session) changeList(f func(mls.Account) *listChange) (mls.Account, erro
 		if err == nil {
 			account, err = s.pinOwn(list)
 		}
-		if !errors.Is(err, parley.StaleEpoch) && (err != nil || final || f == nil && account.Listed) {
+		if !errors.Is(err, parley.StaleEpoch) && (err != nil || final || (f == nil && account.Listed)) {
 			return account, err
 		}
 	}

@@ -45,8 +45,8 @@ func (c *change) answer(key []byte, r *request) (answer, error) {
 			return a, err
 		}
 		size += record.SizeVT()
-		if scanned == answerScan || len(a.declined) == noteSpansMax || len(audiences) == answerAudiencesMax ||
-			record != nil && len(a.records) > 0 && size > resendPartSize-ageOverhead-4*len(a.records) {
+		overflows := record != nil && len(a.records) > 0 && size > resendPartSize-ageOverhead-4*len(a.records)
+		if scanned == answerScan || len(a.declined) == noteSpansMax || len(audiences) == answerAudiencesMax || overflows {
 			a.covered = r.Todo.within(1, seq-1)
 			break
 		}
@@ -120,7 +120,7 @@ func (t *txn) pinnedLate(p *plaintext, user []byte) bool {
 // allows decides about one message, with the user's approvals applied.
 func (c *change) allows(seq uint64, p *plaintext, key []byte, r *request) (mls.Decision, error) {
 	s := c.w.s
-	if !bytes.Equal(p.Sender, s.hash[:]) || len(p.Content) == 0 || s.tooOld(p.At) || p.Expires > 0 && p.Expires <= s.e.clock().UnixMicro() {
+	if !bytes.Equal(p.Sender, s.hash[:]) || len(p.Content) == 0 || s.tooOld(p.At) || (p.Expires > 0 && p.Expires <= s.e.clock().UnixMicro()) {
 		return mls.Decline, nil
 	}
 	if bytes.Equal(r.User, s.hash[:]) {

@@ -108,7 +108,7 @@ func (s *session) checkBackup() (backupState, backupFiles, error) {
 		return b, nil, errors.Join(fmt.Errorf("%w: it was disabled or replaced on another device", ErrNoBackup), err)
 	}
 	b.Unread = b.Unread && !vanished
-	b.Repairing = b.Repairing || !b.Unread && b.sourceLost(files)
+	b.Repairing = b.Repairing || (!b.Unread && b.sourceLost(files))
 	incomplete := b.Number > 0 && !(files.has(s.ownBackupDir(b.Recipient)+indexName) && whole(b.Parts, files))
 	if vanished || incomplete || b.Repairing {
 		b.Stale, b.At = true, 0
@@ -188,7 +188,8 @@ func (s *session) updateBackup(ctx context.Context, b backupState, files backupF
 			return err
 		}
 	}
-	all := b.Repairing || !b.Unread && len(b.Parts) > max(partsMax, 2*b.Base)
+	tooManyParts := !b.Unread && len(b.Parts) > max(partsMax, 2*b.Base)
+	all := b.Repairing || tooManyParts
 	b, err := s.uploadBackup(ctx, b, all, files, progress)
 	if err != nil {
 		return err
@@ -216,7 +217,7 @@ func (s *session) updateBackup(ctx context.Context, b backupState, files backupF
 func (s *session) uploadBackup(ctx context.Context, b backupState, all bool, files backupFiles, progress reporter) (backupState, error) {
 	x := s.export(exportChanges, b.Keys, s.ownBackupDir(b.Recipient))
 	err := s.e.vault.write(mls.DeviceScope, func(t *txn) error {
-		all = all || t.getBytes(rewriteKey) != nil || x.resume(t) && !whole(x.Parts, files)
+		all = all || t.getBytes(rewriteKey) != nil || (x.resume(t) && !whole(x.Parts, files))
 		if !all {
 			t.takeDirty()
 			return nil

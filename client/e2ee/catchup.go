@@ -48,7 +48,7 @@ func (w *worker) fetchMessage(seq uint64) (*wire.Message, error) {
 		return nil, err
 	}
 	for m := range messagesOf(&wire.ServerMessage{Page: page}) {
-		if err := w.fetchOriginal(m); err != nil || m.Seq == seq && !m.Deleted {
+		if err := w.fetchOriginal(m); err != nil || (m.Seq == seq && !m.Deleted) {
 			return m, err
 		}
 	}
@@ -321,8 +321,8 @@ func (c *change) readAmendments(entries []*wire.Entry) error {
 			}
 		}
 		message, original := c.plaintext(e.Seq, nil)
-		if content == nil || e.Seq > c.state.Seq || message != nil && !bytes.Equal(content.Target, message.Digest) ||
-			e.Seq <= c.state.Since && len(content.Target) > 0 {
+		if content == nil || e.Seq > c.state.Seq || (message != nil && !bytes.Equal(content.Target, message.Digest)) ||
+			(e.Seq <= c.state.Since && len(content.Target) > 0) {
 			continue
 		}
 		switch {

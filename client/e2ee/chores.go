@@ -30,7 +30,7 @@ type progress struct {
 }
 
 func (s *session) Marks(id parley.ConversationID, seq parley.Seq) parley.Seq {
-	if s.e.since(id) == 0 || closed(s.bound) && !s.notes.Load() {
+	if s.e.since(id) == 0 || (closed(s.bound) && !s.notes.Load()) {
 		return seq
 	}
 	w := s.worker(id)
@@ -75,7 +75,7 @@ func (w *worker) mark(f func(*state)) {
 func (st *state) unfinished(now time.Time) bool {
 	mayAskAgain := (len(st.Lost) > 0 || st.EditDeclined) && st.AskedAs == nil && !st.Out
 	return st.Untold || st.Recount || st.Answer || st.remind(now) || mayAskAgain ||
-		st.Asking != nil || len(st.Former) > 0 || st.Imported && !st.Out ||
+		st.Asking != nil || len(st.Former) > 0 || (st.Imported && !st.Out) ||
 		len(st.Unknown)+len(st.Stale)+len(st.Unswept)+len(st.Arrived) > 0
 }
 
@@ -102,7 +102,7 @@ func (w *worker) large() bool { return w.state.Members >= largeGroup }
 // holdsMarks reports whether a note must come before the client acknowledges more.
 func (w *worker) holdsMarks() bool {
 	st := &w.state
-	return w.s.notes.Load() && (st.Urgent || len(st.Unknown) > 0 || st.Untold && !w.large() && w.choreFailures < marksPatience)
+	return w.s.notes.Load() && (st.Urgent || len(st.Unknown) > 0 || (st.Untold && !w.large() && w.choreFailures < marksPatience))
 }
 
 // clearMarks lets the client acknowledge up to a sequence, if it may.
@@ -131,8 +131,10 @@ func (w *worker) planChores() {
 	w.clearMarks(w.state.Seq)
 	st, p, notes := &w.state, w.shared(), w.s.notes.Load()
 	var due []time.Time
-	if st.Recount || p.reached != w.ticked || p.marked > max(p.cleared, st.Seq) && !w.holdsMarks() || len(st.Unswept) > 0 ||
-		len(st.Stale) > 0 && !w.s.importing.Load() || len(st.Unknown) > 0 && notes ||
+	staleDue := len(st.Stale) > 0 && !w.s.importing.Load()
+	unknownDue := len(st.Unknown) > 0 && notes
+	if st.Recount || p.reached != w.ticked || (p.marked > max(p.cleared, st.Seq) && !w.holdsMarks()) || len(st.Unswept) > 0 ||
+		staleDue || unknownDue ||
 		w.editsDue() || w.unseenDue() || w.readDue() || w.formerDue() {
 		due = append(due, time.Now())
 	}
@@ -189,7 +191,7 @@ func (w *worker) chores() error {
 		return err
 	}
 	p := w.shared() // before the catch-up, which then has every note that preceded these marks
-	if p.marked > w.state.Seq || p.reached != w.ticked && w.s.notes.Load() {
+	if p.marked > w.state.Seq || (p.reached != w.ticked && w.s.notes.Load()) {
 		if err := w.catchUp(); err != nil && !permanent(err) {
 			return err
 		}
@@ -239,7 +241,7 @@ func (w *worker) refresh() error {
 func (w *worker) refreshRange(from, to uint64, stale spans) error {
 	for from <= to {
 		page, err := w.fetchPage(from, to, false)
-		if permanent(err) || err == nil && page.To < from {
+		if permanent(err) || (err == nil && page.To < from) {
 			return nil
 		} else if err != nil {
 			return err

@@ -171,7 +171,7 @@ func (e *Encryption) announce() {
 func (e *Encryption) pin(id parley.ConversationID, since uint64) uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if old := e.pins[id]; since == 0 || old > 0 && old <= since {
+	if old := e.pins[id]; since == 0 || (old > 0 && old <= since) {
 		return old
 	}
 	e.pins[id] = since

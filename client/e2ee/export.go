@@ -232,7 +232,7 @@ func (t *txn) record(seq uint64) *wire.ArchiveMessage {
 	p, content := t.plaintext(seq, nil)
 	var latest []*wire.ArchiveAmendment
 	if p != nil {
-		if sender, _ := t.member(p.Sender); content == nil || content.Timer > 0 || sender.Stranger && seq >= sender.Unlisted {
+		if sender, _ := t.member(p.Sender); content == nil || content.Timer > 0 || (sender.Stranger && seq >= sender.Unlisted) {
 			return nil
 		}
 		m.At, m.Sender, m.Digest, m.Content, m.Audience = p.At, p.Sender, p.Digest, content, p.Audience

@@ -75,7 +75,7 @@ func (h hook) Upload(
 }
 
 func (h hook) Download(id parley.ConversationID, seq parley.Seq, media parley.MediaID, r io.ReadCloser) (io.ReadCloser, error) {
-	if since := h.since(id); since == 0 || seq > 0 && uint64(seq) < since {
+	if since := h.since(id); since == 0 || (seq > 0 && uint64(seq) < since) {
 		return r, nil
 	}
 	defer func() { _ = r.Close() }() // it was only read

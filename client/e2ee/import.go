@@ -103,7 +103,8 @@ func (im *importer) readPart(ctx context.Context, p *wire.ArchivePart) (stretche
 	}
 	for _, r := range records {
 		if c := r.Conversation; c != nil {
-			if _, ok := encryptable(c.Conversation); !ok || c.EncryptedSince == 0 || len(c.Peer) != 0 && len(c.Peer) != len(mls.UserHash{}) {
+			badPeer := len(c.Peer) != 0 && len(c.Peer) != len(mls.UserHash{})
+			if _, ok := encryptable(c.Conversation); !ok || c.EncryptedSince == 0 || badPeer {
 				return nil, damaged(p.Name, "a conversation is malformed")
 			}
 			stretches = append(stretches, stretch{ArchiveConversation: c})
@@ -131,7 +132,8 @@ func checkRecord(m *wire.ArchiveMessage) error {
 		}
 		return checkContent(c)
 	}
-	if m.Seq == 0 || m.Seq > math.MaxInt64 || len(m.Audience) != 0 && len(m.Audience) != len(mls.Audience{}) {
+	badAudience := len(m.Audience) != 0 && len(m.Audience) != len(mls.Audience{})
+	if m.Seq == 0 || m.Seq > math.MaxInt64 || badAudience {
 		return errors.New("its sequence or audience is malformed")
 	}
 	for _, a := range m.Amendments {
@@ -392,8 +394,8 @@ func (c *change) fill(m *wire.ArchiveMessage) (filled bool) {
 	p, content := c.plaintext(m.Seq, nil)
 	x, isWanted := c.wanted(m.Seq)
 	switch {
-	case p != nil && (p.Expires > 0 && content == nil || m.Content != nil && !bytes.Equal(p.Digest, m.Digest)),
-		m.Content != nil && (m.Seq <= c.state.Since || isWanted && !bytes.Equal(x.Digest, m.Digest)):
+	case p != nil && ((p.Expires > 0 && content == nil) || (m.Content != nil && !bytes.Equal(p.Digest, m.Digest))),
+		m.Content != nil && (m.Seq <= c.state.Since || (isWanted && !bytes.Equal(x.Digest, m.Digest))):
 		return false
 	case m.Content != nil && content == nil:
 		plain, err := m.Content.MarshalVT()

@@ -190,7 +190,7 @@ func (s *session) resume() error {
 		for id, st := range t.states() {
 			t.id = id
 			settled := !st.Review && !t.any(t.key(tablePending)) && (st.Tracked || !s.notes.Load())
-			if !st.unfinished(s.now()) && (st.Out || st.Epoch.Incarnation == s.login.Welcome.Incarnation && settled) {
+			if !st.unfinished(s.now()) && (st.Out || (st.Epoch.Incarnation == s.login.Welcome.Incarnation && settled)) {
 				delete(due, id)
 			}
 		}
@@ -237,7 +237,7 @@ func (s *session) publish() error {
 		}
 		return err
 	})
-	if err != nil || count == 0 && q.LastResort == nil {
+	if err != nil || (count == 0 && q.LastResort == nil) {
 		return err
 	}
 	status, err = call(s, &wire.Request{PublishKeys: q}, (*wire.ServerMessage).GetKeyStatus)

@@ -168,7 +168,7 @@ func (s *session) checkLink(l archive.Link) (client.DeviceState, *export, error)
 		_, complete := files[x.Dir+indexName]
 		_, marked := files[usedName(l)]
 		x.resumed = x.resume(t) && whole(x.Parts, files)
-		if slices.ContainsFunc(used, func(u []byte) bool { return slices.Equal(u, usedCode(l)) }) || marked || complete && !x.resumed {
+		if slices.ContainsFunc(used, func(u []byte) bool { return slices.Equal(u, usedCode(l)) }) || marked || (complete && !x.resumed) {
 			return ErrCodeUsed
 		}
 		return nil

@@ -191,7 +191,7 @@ func (s *session) checkLinkSender(p pendingLink, x *index) error {
 			return err
 		})
 	})
-	if rejected(err) || err == nil && !trusted {
+	if rejected(err) || (err == nil && !trusted) {
 		return ErrUntrustedLink
 	}
 	return err

@@ -45,7 +45,7 @@ func (c *change) keepAnnotations(seq uint64, fresh ...*wire.ArchiveAmendment) {
 	}
 	for _, a := range fresh {
 		known, _ := c.plaintext(seq, a.Digest)
-		if !isAnnotation(a.Content) || checkContent(a.Content) != nil || known != nil && known.At != 0 {
+		if !isAnnotation(a.Content) || checkContent(a.Content) != nil || (known != nil && known.At != 0) {
 			continue
 		}
 		plain, err := (&wire.Content{Type: a.Content.Type, Data: a.Content.Data, Target: a.Content.Target}).MarshalVT()

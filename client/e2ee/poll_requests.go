@@ -76,7 +76,7 @@ func (w *worker) closingOf(seq uint64) (*wire.Content, error) {
 
 // voters answers from this device's count, in one page.
 func (w *worker) voters(q *wire.GetVoters) (*wire.ServerMessage, error) {
-	if err := w.open(); errors.Is(err, ErrNotEncrypted) || err == nil && q.Seq < w.since() {
+	if err := w.open(); errors.Is(err, ErrNotEncrypted) || (err == nil && q.Seq < w.since()) {
 		voters, err := call(w.s, &wire.Request{Voters: q}, (*wire.ServerMessage).GetVoters)
 		return &wire.ServerMessage{Voters: voters}, err
 	} else if err != nil {

@@ -57,7 +57,7 @@ func (r reader) message(m *wire.Message, preview bool) {
 	case p != nil && p.Expires > 0 && (p.Expires <= r.now || c == nil):
 		m.Deleted, m.EditedAt, m.Reactions = true, 0, nil
 		return
-	case kind != wire.Kind_KIND_CIPHERTEXT || c == nil || !preview && m.EditedAt == 0 && !bytes.Equal(d[:], p.Digest):
+	case kind != wire.Kind_KIND_CIPHERTEXT || c == nil || (!preview && m.EditedAt == 0 && !bytes.Equal(d[:], p.Digest)):
 		m.Text = string(client.UnreadableInvalid)
 		return
 	}
@@ -92,14 +92,14 @@ func (r reader) inThread(m *wire.Message, c *wire.Content) bool {
 	}
 	// The author or this device may be unable to read the root.
 	root := r.digestAt(c.Thread)
-	return len(c.ThreadDigest) == 0 || bytes.Equal(root, c.ThreadDigest) || root == nil && c.Thread > r.since
+	return len(c.ThreadDigest) == 0 || bytes.Equal(root, c.ThreadDigest) || (root == nil && c.Thread > r.since)
 }
 
 // whyMissing says whether a message without a record may still be resent. The user's own show as
 // history, because nothing would end the wait if none of their devices has them.
 func (r reader) whyMissing(m *wire.Message) client.Unreadable {
 	_, wanted := r.wanted(m.Seq)
-	wanted = wanted || r.w.state.Unknown.has(m.Seq) && m.From != ""
+	wanted = wanted || (r.w.state.Unknown.has(m.Seq) && m.From != "")
 	if wanted && m.From != r.user && r.w.s.notes.Load() && !r.w.s.tooOld(m.At) {
 		return client.UnreadableWaiting
 	}
@@ -148,8 +148,9 @@ func (r reader) amended(seq uint64, d []byte, t wire.ContentType) (*plaintext, *
 		return nil, nil
 	}
 	message, original := r.plaintext(seq, nil)
-	if message != nil && !bytes.Equal(c.Target, message.Digest) ||
-		t == wire.ContentType_CONTENT_EDIT && (original == nil || c.Kind != original.Kind || !bytes.Equal(p.Sender, message.Sender)) {
+	otherTarget := message != nil && !bytes.Equal(c.Target, message.Digest)
+	if otherTarget ||
+		(t == wire.ContentType_CONTENT_EDIT && (original == nil || c.Kind != original.Kind || !bytes.Equal(p.Sender, message.Sender))) {
 		return nil, nil
 	}
 	if t == wire.ContentType_CONTENT_EDIT && changesPoll(original.Card, c.Card) {

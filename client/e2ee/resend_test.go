@@ -38,7 +38,7 @@ func (d *device) asked(id parley.ConversationID, user string, seqs ...parley.Seq
 	d.t.Helper()
 	eventually(d.t, func() string {
 		all, err := d.enc.ResendRequests(id)
-		ok := len(seqs) == 0 && len(all) == 0 || len(all) == 1 && all[0].User == user && slices.Equal(all[0].Seqs, seqs)
+		ok := (len(seqs) == 0 && len(all) == 0) || (len(all) == 1 && all[0].User == user && slices.Equal(all[0].Seqs, seqs))
 		return unless(ok && err == nil, "%s is asked %v, %v; want %v", d.user, all, err, seqs)
 	})
 }

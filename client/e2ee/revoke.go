@@ -278,7 +278,7 @@ func (s *session) dropRevoked(ctx context.Context, asked bool) error {
 	switch {
 	case len(revoked) > 0 && (account.Holder || asked || len(named) > 0 || gone.has(signer) || bytes.Equal(signer, s.key)):
 		err = s.replaceExposed(ctx, func(a mls.Account) *listChange {
-			if !a.Listed || !slices.ContainsFunc(a.Devices, revoked.has) && !slices.ContainsFunc(named, everListed(a).has) {
+			if !a.Listed || (!slices.ContainsFunc(a.Devices, revoked.has) && !slices.ContainsFunc(named, everListed(a).has)) {
 				return nil // another device has removed them
 			}
 			return &listChange{newKey: true, remove: slices.Concat(gone, keySet(a.Unvouched).without(o.linked.with(s.key)))}

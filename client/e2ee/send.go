@@ -159,7 +159,7 @@ func (w *worker) transmit(attempts []*attempt) error {
 		case a.reply.Sent != nil:
 			w.failures = 0
 		}
-		repeated = repeated || a.reply.Sent != nil && a.reply.Sent.Version == 0
+		repeated = repeated || (a.reply.Sent != nil && a.reply.Sent.Version == 0)
 	}
 	if stale {
 		w.fresh = false

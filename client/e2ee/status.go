@@ -241,7 +241,7 @@ func (e *Encryption) online(ctx context.Context, f func(*session) error) error {
 		var again <-chan time.Time
 		if s != nil {
 			err := f(s)
-			if ctx.Err() == nil && !temporary(err) || err == nil {
+			if (ctx.Err() == nil && !temporary(err)) || err == nil {
 				return err
 			}
 			again = time.After(s.pause(err, attempt))

@@ -187,7 +187,7 @@ func TestTamperedFields(t *testing.T) {
 			field := descriptor.Fields().Get(i)
 			for how, tamper := range tamperings {
 				central := slices.Contains([]string{"from", "data", "seq", "users"}, string(field.Name()))
-				if field.Name() == "handshake" || how != "alter" && !central && !testenv.Long() { // TestAddedLeaf has handshakes
+				if field.Name() == "handshake" || (how != "alter" && !central && !testenv.Long()) { // TestAddedLeaf has handshakes
 					continue
 				}
 				shown := view(func(_ *wire.Request, m *wire.ServerMessage) { tamper(carriers(m, descriptor), field) })

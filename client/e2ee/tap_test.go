@@ -34,7 +34,7 @@ func (t *tap) succeeded(b []byte) (found bool) {
 	for _, payload := range t.down.payloads(b) {
 		messages, _ := new(wire.ServerMessageDecoder).Decode(wire.Binary, payload) // the device reports a bad one
 		for _, m := range messages {
-			found = found || m.Error == nil && slices.Contains(t.selected, m.ReplyTo)
+			found = found || (m.Error == nil && slices.Contains(t.selected, m.ReplyTo))
 		}
 	}
 	return found

@@ -77,7 +77,7 @@ func (c *change) readPushes(pushes []*wire.ServerMessage) error {
 			return nil // an edit or reaction must be decrypted before its sender's next message
 		case m.Seq <= c.state.Seq:
 			continue
-		case m.Seq > c.state.Seq+1 || m.EditedAt != 0 || m.Kind == wire.Kind_KIND_CIPHERTEXT && !c.w.inEpoch(m.Data):
+		case m.Seq > c.state.Seq+1 || m.EditedAt != 0 || (m.Kind == wire.Kind_KIND_CIPHERTEXT && !c.w.inEpoch(m.Data)):
 			return nil
 		case c.w.s.notes.Load() && !c.w.membership.covers(m.Seq) && c.relayed(m, c.w.s.login.Welcome.User):
 			return nil
@@ -114,7 +114,8 @@ func (w *worker) behind(m *wire.ServerMessage) bool {
 func nameless(m *wire.ServerMessage) bool {
 	erased := func(r *wire.Reaction) bool { return slices.Contains(r.Users, "") }
 	for message := range messagesOf(m) {
-		if message.From == "" && message.Kind == wire.Kind_KIND_CIPHERTEXT || slices.ContainsFunc(message.Reactions, erased) {
+		erasedSender := message.From == "" && message.Kind == wire.Kind_KIND_CIPHERTEXT
+		if erasedSender || slices.ContainsFunc(message.Reactions, erased) {
 			return true
 		}
 	}

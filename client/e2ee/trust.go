@@ -126,7 +126,7 @@ func (w *worker) fetchLists(names map[mls.UserHash]string) error {
 	maps.DeleteFunc(w.rechecks, func(user mls.UserHash, _ recheck) bool { return names[user] == "" })
 	var users []mls.UserHash
 	for user := range names {
-		if r, known := w.rechecks[user]; !known || r.due && !time.Now().Before(r.at) {
+		if r, known := w.rechecks[user]; !known || (r.due && !time.Now().Before(r.at)) {
 			users = append(users, user)
 		}
 	}
@@ -384,7 +384,7 @@ func (c *change) compareLeaves(e *wire.Entry) error {
 			c.state.Review = true
 		}
 		rejoined := e.Handshake.Type != wire.HandshakeType_HANDSHAKE_COMMIT && bytes.Equal(leaf.Key, e.Handshake.SignatureKey)
-		gained = gained || !bytes.Equal(leaf.Key, c.w.s.key) && (rejoined || !known[string(leaf.Key)])
+		gained = gained || (!bytes.Equal(leaf.Key, c.w.s.key) && (rejoined || !known[string(leaf.Key)]))
 	}
 	if gained { // that device has seen none of this one's notes
 		c.state.Urgent = c.state.Urgent || c.any(c.key(tableWanted))

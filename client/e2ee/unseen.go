@@ -94,7 +94,7 @@ func (w *worker) replace(messages []*wire.Message, in spans) error {
 // unseenDue reports whether the client may count other messages than the worker expects.
 func (w *worker) unseenDue() bool {
 	st := &w.state
-	return len(st.Arrived) > 0 && !w.unseenCompared || len(st.Arrived.without(st.Unseen)) > 0
+	return (len(st.Arrived) > 0 && !w.unseenCompared) || len(st.Arrived.without(st.Unseen)) > 0
 }
 
 // settleUnseen makes the client and the worker agree: a message that either has dropped is not unseen.

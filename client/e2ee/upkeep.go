@@ -125,7 +125,7 @@ func (w *worker) upkeep(latest seen) error {
 			return err
 		}
 	}
-	if latest.away || !w.outside() && !w.info.Pending {
+	if latest.away || (!w.outside() && !w.info.Pending) {
 		return nil
 	}
 	err := w.reconcile(joinSoon)

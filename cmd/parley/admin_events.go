@@ -64,7 +64,7 @@ with status 0 on SIGINT or SIGTERM, or when its output is closed.`,
 }
 
 func (p *eventPrinter) run(cmd *cobra.Command, _ []string) error {
-	if u, err := url.Parse(p.url); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if u, err := url.Parse(p.url); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return usagef("invalid value %q for --url: expected an http or https URL", p.url)
 	}
 	if err := rejectEmptyFlags(cmd, "cursor", "cursor-file", "types"); err != nil {
@@ -89,7 +89,8 @@ func (p *eventPrinter) run(cmd *cobra.Command, _ []string) error {
 		})
 	}
 	err = p.print(ctx)
-	if errors.Is(err, errOutputClosed) || p.follow && ctx.Err() != nil && errors.Is(err, context.Canceled) {
+	interrupted := p.follow && ctx.Err() != nil && errors.Is(err, context.Canceled)
+	if errors.Is(err, errOutputClosed) || interrupted {
 		return nil
 	}
 	return err

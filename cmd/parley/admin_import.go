@@ -57,7 +57,7 @@ after an interruption or after fixing the file. See docs/backend/import.md.`,
 				defer func() { _ = file.Close() }()
 				in = file
 			}
-			display := &importDisplay{out: cmd.ErrOrStderr(), enabled: f.progress || !cmd.Flags().Changed("progress") && terminalOnly() != nil}
+			display := &importDisplay{out: cmd.ErrOrStderr(), enabled: f.progress || (!cmd.Flags().Changed("progress") && terminalOnly() != nil)}
 			return o.runImport(cmd.Context(), args[0], in, options, display)
 		},
 	}
@@ -143,7 +143,7 @@ func (d *importDisplay) clear() {
 }
 
 func (d *importDisplay) progress(phase string, done, total uint64) {
-	if !d.enabled || phase == d.phase && time.Since(d.drawn) < 100*time.Millisecond {
+	if !d.enabled || (phase == d.phase && time.Since(d.drawn) < 100*time.Millisecond) {
 		return
 	}
 	if phase != d.phase {

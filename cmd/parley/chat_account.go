@@ -146,7 +146,7 @@ func (s *chatSession) showAccountChange() {
 
 // awaitKeys keeps a short script running until others can write to its device.
 func (s *chatSession) awaitKeys() {
-	if s.keys == nil || s.tty || !s.newKeys && !s.online {
+	if s.keys == nil || s.tty || (!s.newKeys && !s.online) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, s.wait)

@@ -85,7 +85,8 @@ func chatPoll(p *client.Poll) string {
 	if p.Anonymous {
 		notes = append(notes, "names are hidden")
 	}
-	if p.Closed || !p.Closes.IsZero() && time.Now().After(p.Closes) {
+	pastDeadline := !p.Closes.IsZero() && time.Now().After(p.Closes)
+	if p.Closed || pastDeadline {
 		notes = append(notes, "closed")
 	}
 	if p.Incomplete {

@@ -133,7 +133,8 @@ func (s *chatSession) progress() func(e2ee.Progress) {
 	var last e2ee.Progress
 	var at time.Time
 	return func(p e2ee.Progress) {
-		if p.Done == 0 || p == last || p.Step == last.Step && p.Done < p.Total && time.Since(at) < time.Second {
+		tooSoon := p.Step == last.Step && p.Done < p.Total && time.Since(at) < time.Second
+		if p.Done == 0 || p == last || tooSoon {
 			return
 		}
 		last, at = p, time.Now()

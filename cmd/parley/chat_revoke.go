@@ -28,7 +28,7 @@ func (s *chatSession) revoke(ctx context.Context, prefix string) error {
 		if !slices.Contains(ids, d.ID) {
 			ids = append(ids, d.ID)
 		}
-		current = current || d.Current && chatNamesDevice(prefix, d.ID)
+		current = current || (d.Current && chatNamesDevice(prefix, d.ID))
 	}
 	ids = slices.DeleteFunc(ids, func(id parley.DeviceID) bool { return !chatNamesDevice(prefix, id) })
 	switch {
@@ -112,7 +112,7 @@ func (s *chatSession) saveAccountKey() {
 	a, err := s.keys.Account()
 	s.say(err)
 	switch {
-	case !a.CanLink || !a.RenewBackup && !s.resetting && len(s.revoking) == 0:
+	case !a.CanLink || (!a.RenewBackup && !s.resetting && len(s.revoking) == 0):
 	case a.Backup && !s.tryBackUp():
 		s.print("* your backup may lack your new account key; start this device again, and use /backup")
 	case !a.Backup && a.RenewBackup:

@@ -173,7 +173,8 @@ func (t *clusterTool) print(value any, format string, args ...any) error {
 func progress(to io.Writer) func(step, detail string) {
 	last, lastStep, lastDetail := time.Time{}, "", ""
 	return func(step, detail string) {
-		if step != lastStep || detail != lastDetail && time.Since(last) >= 2*time.Second {
+		detailDue := detail != lastDetail && time.Since(last) >= 2*time.Second
+		if step != lastStep || detailDue {
 			last, lastStep, lastDetail = time.Now(), step, detail
 			if detail != "" {
 				step += ": " + detail

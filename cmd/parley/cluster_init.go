@@ -130,7 +130,7 @@ func (t *clusterTool) convert(ctx context.Context, c node.InitConfig, report fun
 
 // foundingAddresses returns the peers with this node's address first.
 func foundingAddresses(listen, self string, peers []string) (addresses []string, err error) {
-	if len(peers) == 0 || listen == "" && self == "" {
+	if len(peers) == 0 || (listen == "" && self == "") {
 		return nil, errors.New("set --cluster-listen and --peers as this node will use them")
 	}
 	for i, address := range peers {

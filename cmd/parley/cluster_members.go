@@ -108,7 +108,7 @@ func (t *clusterTool) awaitVoter(
 			continue
 		}
 		switch n := s.Node(address); {
-		case s.Leader == s.Self && (n == nil || n.Role == peer.RoleNone && !slices.Contains(s.Invited, address)):
+		case s.Leader == s.Self && (n == nil || (n.Role == peer.RoleNone && !slices.Contains(s.Invited, address))):
 			return nil, nil, fmt.Errorf("%s was removed while it was being added", address)
 		case n == nil:
 		case n.Votes() && n.Reachable && n.State == peer.StateRunning:
@@ -139,7 +139,7 @@ func findMember(s *peer.Status, name string) (*peer.Node, error) {
 			continue
 		}
 		known = append(known, n.Address)
-		if n.Address == name || n.ID != 0 && n.ID.String() == name {
+		if n.Address == name || (n.ID != 0 && n.ID.String() == name) {
 			return n, nil
 		}
 	}
@@ -165,7 +165,7 @@ If the cluster has several shards, drain the node first, and stop it yourself.`,
 			return err
 		}
 		n, err := findMember(s, args[0])
-		if t.shards(ctx, s) != nil || err != nil && t.isSpare(ctx, s, args[0]) {
+		if t.shards(ctx, s) != nil || (err != nil && t.isSpare(ctx, s, args[0])) {
 			return t.removeSpare(ctx, args[0])
 		} else if err != nil {
 			return err

@@ -66,7 +66,7 @@ func probeFor(cmd *cobra.Command, address string) (probe, error) {
 		return configuredProbe(cmd)
 	}
 	u, err := url.Parse(address)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return probe{}, usagef("--url (%q) must be a URL such as http://127.0.0.1:8080", address)
 	}
 	u.Path = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), "/readyz") + "/readyz"

@@ -25,7 +25,7 @@ func TestServeHelpFitsOneScreen(t *testing.T) {
 		if m == nil {
 			continue
 		}
-		if f := flags.Lookup(m[1]); f == nil || m[2] != "" && !strings.EqualFold(m[2], f.DefValue) {
+		if f := flags.Lookup(m[1]); f == nil || (m[2] != "" && !strings.EqualFold(m[2], f.DefValue)) {
 			t.Errorf("no such flag, or another default: %s", line)
 		}
 	}

@@ -52,7 +52,7 @@ func TestRemindAfterFlag(t *testing.T) {
 		if err := f.Set("remind-after", after.String()); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.apply(f, &c); (err == nil) != valid || valid && c.Events.RemindAfter != after {
+		if err := s.apply(f, &c); (err == nil) != valid || (valid && c.Events.RemindAfter != after) {
 			t.Errorf("--remind-after=%v gives %v, %v", after, c.Events.RemindAfter, err)
 		}
 	}

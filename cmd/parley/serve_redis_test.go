@@ -50,7 +50,7 @@ func TestRedisTLSFlags(t *testing.T) {
 		testenv.Eventually(t, "a handshake within the dial timeout", func() bool {
 			log.Reset()
 			connected = connectsToRedis(t, c.Presence, test.failure == "")
-			return connected || !strings.Contains(log.String(), "deadline exceeded") && !strings.Contains(log.String(), "timeout")
+			return connected || (!strings.Contains(log.String(), "deadline exceeded") && !strings.Contains(log.String(), "timeout"))
 		})
 		if connected != (test.failure == "") || !strings.Contains(log.String(), test.failure) {
 			t.Errorf("%v: connected is %v, and the log has %q; want %q", test.flags, connected, &log, test.failure)

@@ -87,7 +87,7 @@ func LiteralPaths(flags *pflag.FlagSet) (found []*pflag.Flag) {
 func LiteralValues(flags *pflag.FlagSet) (names []string) {
 	flags.Visit(func(f *pflag.Flag) {
 		value := f.Value.String()
-		if !isPath(f) && (braced.MatchString(value) || slices.Contains(sharedNames, f.Name) && quoted.MatchString(value)) {
+		if !isPath(f) && (braced.MatchString(value) || (slices.Contains(sharedNames, f.Name) && quoted.MatchString(value))) {
 			names = append(names, f.Name)
 		}
 	})

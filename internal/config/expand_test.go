@@ -40,7 +40,7 @@ func TestExpansion(t *testing.T) {
 				t.Setenv(c.variable, c.value)
 			}
 			got, _, err := load(t, c.file)
-			if got != c.want || (err != nil) != (c.failure != "") || err != nil && !strings.Contains(err.Error(), c.failure) {
+			if got != c.want || (err != nil) != (c.failure != "") || (err != nil && !strings.Contains(err.Error(), c.failure)) {
 				t.Errorf("%+v: got %q, %v", c, got, err)
 			}
 		})

@@ -24,12 +24,12 @@ func TestShorthands(t *testing.T) {
 			commandLine, environment := testFlags(), testFlags()
 			commandLine.VisitAll(AcceptShorthands)
 			err := commandLine.Parse([]string{"--" + c.flag + "=" + c.value})
-			if got := commandLine.Lookup(c.flag).Value.String(); (err != nil) != (c.want == "") || err == nil && got != c.want {
+			if got := commandLine.Lookup(c.flag).Value.String(); (err != nil) != (c.want == "") || (err == nil && got != c.want) {
 				t.Errorf("flag: got %q, %v; want %q", got, err, c.want)
 			}
 			t.Setenv(Variable(c.flag), c.value)
 			_, err = Load(environment, testFlags())
-			if got := environment.Lookup(c.flag).Value.String(); (err != nil) != (c.want == "") || err == nil && got != c.want {
+			if got := environment.Lookup(c.flag).Value.String(); (err != nil) != (c.want == "") || (err == nil && got != c.want) {
 				t.Errorf("variable: got %q, %v; want %q", got, err, c.want)
 			}
 		})

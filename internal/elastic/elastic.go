@@ -61,7 +61,7 @@ func (s *Sizer) Cold() bool { return 4*s.recent*slack < s.Max }
 
 // TooLarge reports whether a file should be replaced by one of the wanted size.
 func (s *Sizer) TooLarge(size, wanted int) bool {
-	return size > slack*wanted || size > wanted && !s.busy
+	return size > slack*wanted || (size > wanted && !s.busy)
 }
 
 // Busy reports whether anything was written since Idle.

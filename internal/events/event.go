@@ -97,7 +97,7 @@ func ParseTypes(names []string) (set Types, err error) {
 		prefix, wild := strings.CutSuffix(strings.TrimPrefix(strings.TrimSpace(name), "parley."), "*")
 		var found Types
 		for t := chat.MessageCreated; int(t) < len(typeNames); t++ {
-			if wild && strings.HasPrefix(typeNames[t], prefix) || typeNames[t] == strings.TrimSuffix(prefix, ".v1") {
+			if (wild && strings.HasPrefix(typeNames[t], prefix)) || typeNames[t] == strings.TrimSuffix(prefix, ".v1") {
 				found |= TypesOf(t)
 			}
 		}
@@ -116,6 +116,6 @@ type Filter struct {
 }
 
 func (f *Filter) passes(c *chat.Change) bool {
-	return c.Type == Gap || (f.Types == 0 || f.Types&TypesOf(c.Type) != 0) &&
-		(len(f.Tenants) == 0 || slices.Contains(f.Tenants, c.Tenant))
+	return c.Type == Gap || ((f.Types == 0 || f.Types&TypesOf(c.Type) != 0) &&
+		(len(f.Tenants) == 0 || slices.Contains(f.Tenants, c.Tenant)))
 }

@@ -109,7 +109,7 @@ func (h *Hub) await(ctx context.Context, r *reader, sel *selection, wait time.Du
 			return err
 		}
 		sel.after = r.through
-		if !r.full && (!h.awaitChange(ctx, sel.after) || !sleep(ctx, linger)) || ctx.Err() != nil {
+		if (!r.full && (!h.awaitChange(ctx, sel.after) || !sleep(ctx, linger))) || ctx.Err() != nil {
 			return nil
 		}
 	}

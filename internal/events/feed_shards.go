@@ -31,7 +31,7 @@ func parseComposite(text string, partitions int) (composite, error) {
 	for entry := range strings.SplitSeq(text, "~") {
 		from, cursor, _ := strings.Cut(entry, ".")
 		p, err := strconv.ParseUint(from, 10, 16)
-		if err != nil || int(p) >= partitions || cursor == "" || len(c) == 0 && p != 0 {
+		if err != nil || int(p) >= partitions || cursor == "" || (len(c) == 0 && p != 0) {
 			return nil, errCursor
 		}
 		c[parley.PartitionID(p)] = cursor
@@ -192,5 +192,5 @@ func merge(parts []*part, limit int) (page Page) {
 
 // before keeps the events from before a split in the order of their common log.
 func (m mark) before(o mark) bool {
-	return m.Time < o.Time || m.Time == o.Time && m.Position < o.Position
+	return m.Time < o.Time || (m.Time == o.Time && m.Position < o.Position)
 }

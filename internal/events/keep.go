@@ -119,7 +119,7 @@ func (h *Hub) trim(ctx context.Context) error {
 	for i, s := range spans {
 		age := now.Sub(time.UnixMicro(s.Time))
 		expired := i < old && chat.Position(s.Last) <= consumed
-		if !s.OnDisk || !expired && (size <= limit || age.Abs() < trimAgeMin) {
+		if !s.OnDisk || (!expired && (size <= limit || age.Abs() < trimAgeMin)) {
 			break
 		}
 		through, size = max(through, chat.Position(s.Last)), size-s.Bytes

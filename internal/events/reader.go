@@ -73,7 +73,9 @@ func (r *reader) scan(sel *selection) error {
 		if r.oldest == 0 {
 			r.oldest = c.Time
 		}
-		if sel.until != 0 && c.Position > sel.until || c.Time > sel.heldFrom && c.Time < sel.heldTo {
+		pastEnd := sel.until != 0 && c.Position > sel.until
+		heldBack := c.Time > sel.heldFrom && c.Time < sel.heldTo
+		if pastEnd || heldBack {
 			return false
 		}
 		r.through, seen = c.Position, seen+1
@@ -104,7 +106,7 @@ func (r *reader) scanForSink(sel selection) error {
 	epochs := r.outbox.State().Epochs
 	epochs = epochs[min(len(epochs), 1):] // the first began when the outbox was turned on
 	i := slices.IndexFunc(epochs, func(e chat.Epoch) bool { return e.From > sel.after })
-	if i < 0 || sel.until != 0 && sel.until < epochs[i].From {
+	if i < 0 || (sel.until != 0 && sel.until < epochs[i].From) {
 		return r.scan(&sel)
 	}
 	return r.scanToEpoch(sel, epochs[i].From)

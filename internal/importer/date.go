@@ -101,7 +101,7 @@ func (d Dates) parseWritten(text string) (time.Time, error) {
 	switch {
 	case err != nil:
 		return day, err
-	case hour > 23 || minute > 59 || second > 59 || half != "" && (hour < 1 || hour > 12):
+	case hour > 23 || minute > 59 || second > 59 || (half != "" && (hour < 1 || hour > 12)):
 		return day, errDate
 	case half == "AM":
 		hour %= 12

@@ -150,7 +150,7 @@ func (m *message) set(field string, value json.RawMessage, dates Dates) (known b
 // scalar returns a JSON string, or a number as it is written. It drops the ".0" that tools
 // such as pandas add to whole numbers.
 func scalar(value json.RawMessage) (text string, err error) {
-	if value[0] == '-' || value[0] >= '0' && value[0] <= '9' {
+	if value[0] == '-' || (value[0] >= '0' && value[0] <= '9') {
 		return strings.TrimSuffix(string(value), ".0"), nil
 	}
 	err = decode(value, &text, "a string or a number")

@@ -102,7 +102,7 @@ func (s *sender) add(ctx context.Context, position uint64, e *entry) error {
 	values := 2 + bytes.Count(e.JSON, []byte(",")) + bytes.Count(e.JSON, []byte("{")) + bytes.Count(e.JSON, []byte("["))
 	full := len(s.batch) == batchMax || s.bytes+len(e.JSON) > batchBytesMax || s.values+values > batchValuesMax
 	// A message's sequence is known only once it is stored, because others may write meanwhile.
-	if full || len(s.pending) > 0 && target >= s.pending[0].position {
+	if full || (len(s.pending) > 0 && target >= s.pending[0].position) {
 		if err := s.flush(ctx); err != nil {
 			return err
 		}

@@ -96,7 +96,7 @@ func isSeparator(r rune) bool {
 
 // count counts LF, CRLF and CR as one line ending each.
 func (s *splitter) count(r rune) {
-	if r == '\r' || r == '\n' && !s.afterCR {
+	if r == '\r' || (r == '\n' && !s.afterCR) {
 		s.line++
 	}
 	s.afterCR = r == '\r'

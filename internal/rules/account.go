@@ -170,7 +170,9 @@ func (a *Account) find(id parley.DeviceID) int {
 func (a *Account) Barred(id parley.DeviceID, token [16]byte, now int64) bool {
 	for i := range a.Revoked {
 		r := &a.Revoked[i]
-		if r.ID == id && !id.IsZero() || r.Token == token && token != [16]byte{} && now < r.Expires {
+		byDevice := r.ID == id && !id.IsZero()
+		byToken := r.Token == token && token != [16]byte{} && now < r.Expires
+		if byDevice || byToken {
 			return true
 		}
 	}
@@ -188,7 +190,7 @@ func (a *Account) makeRoom(tx *engine.Tx, u parley.UserID, epoch uint64) {
 			continue
 		}
 		named++
-		if rank := evictionRank(tx, u, d); oldest < 0 || rank < lowest || rank == lowest && d.before(&a.Devices[oldest], epoch) {
+		if rank := evictionRank(tx, u, d); oldest < 0 || rank < lowest || (rank == lowest && d.before(&a.Devices[oldest], epoch)) {
 			oldest, lowest = i, rank
 		}
 	}
@@ -244,7 +246,7 @@ func (m *Machine) connect(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	if !d.Whole() || epoch == 0 || len(name) > DeviceNameMax || len(platform) > PlatformNameMax || !known(tx, c, u) {
 		return refuse(parley.BadRequest)
 	}
-	if slot := tx.Find(accountKey(u)); retired(tx, u) || slot != nil && slot.Row().(*Account).Barred(id, token, tx.Time()) {
+	if slot := tx.Find(accountKey(u)); retired(tx, u) || (slot != nil && slot.Row().(*Account).Barred(id, token, tx.Time())) {
 		return refuse(parley.Revoked)
 	}
 	a := changeAccount(tx, u)
@@ -348,8 +350,11 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		return refuse(parley.Revoked)
 	}
 	a := changeAccount(tx, u)
-	if what&ChangeName != 0 && a.Name != name || what&ChangePicture != 0 && a.Picture != picture ||
-		what&ChangeMetadata != 0 && a.Metadata != metadata || what&ChangeService != 0 && a.Service != (bits&serviceBit != 0) {
+	newName := what&ChangeName != 0 && a.Name != name
+	newPicture := what&ChangePicture != 0 && a.Picture != picture
+	newMetadata := what&ChangeMetadata != 0 && a.Metadata != metadata
+	newService := what&ChangeService != 0 && a.Service != (bits&serviceBit != 0)
+	if newName || newPicture || newMetadata || newService {
 		emitUser(tx, UserUpdated, c.Tenant, u)
 	}
 	hadPicture := a.Picture != "" || a.PictureRemoved()

@@ -196,13 +196,14 @@ func DecodeAmendments(b []byte) (list AmendedBlock, err error) {
 			a.annotations = d.annotations()
 			a.Flags, a.annotationsSize = a.Flags&^flagAnnotated, before-len(d.Rest)
 		}
-		d.Bad = d.Bad || a.Place >= AmendedTogether || len(list) > 0 && list[len(list)-1].Place >= a.Place
+		unsorted := len(list) > 0 && list[len(list)-1].Place >= a.Place
+		d.Bad = d.Bad || a.Place >= AmendedTogether || unsorted
 		list = append(list, a)
 	}
 	for len(d.Rest) > 0 && !d.Bad {
 		a := AmendedMessage{Place: d.U8(), Author: d.User(), expired: d.U64()}
-		d.Bad = d.Bad || a.Place != PlaceExpired || a.expired&list.Expired() != 0 || a.expired == 0 ||
-			len(list) > 0 && list[len(list)-1].Place == PlaceExpired && CompareUsers(list[len(list)-1].Author, a.Author) >= 0
+		unsorted := len(list) > 0 && list[len(list)-1].Place == PlaceExpired && CompareUsers(list[len(list)-1].Author, a.Author) >= 0
+		d.Bad = d.Bad || a.Place != PlaceExpired || a.expired&list.Expired() != 0 || a.expired == 0 || unsorted
 		list = append(list, a)
 	}
 	if what != rowAmendments || d.Bad {
@@ -373,7 +374,7 @@ func (m *Machine) edit(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 		return refuse(parley.BadRequest)
 	}
 	r, ok := RevisionOf(c)
-	if !ok || r.Quiet && !t.Actor.IsZero() {
+	if !ok || (r.Quiet && !t.Actor.IsZero()) {
 		return refuse(parley.BadRequest)
 	}
 	if t.Actor.IsZero() && c.Kind != KindEncryptedEdit && enabled(tx, Version5) {
@@ -425,7 +426,7 @@ func over(tx *engine.Tx, at int64, seconds uint32) bool {
 func (m *Machine) delete(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	t, root := d.Target(), d.root()
 	switch {
-	case !d.Whole() || root != 0 && !enabled(tx, Version6):
+	case !d.Whole() || (root != 0 && !enabled(tx, Version6)):
 		return refuse(parley.BadRequest)
 	case t.Actor.IsZero():
 		return m.deleteAny(tx, c, &t)
@@ -534,7 +535,7 @@ func uncount(tx *engine.Tx, at *engine.Conversation, t *Target, counted bool) {
 // it back.
 func (m *Machine) react(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	t, emoji := d.Target(), d.Text()
-	if !d.Whole() || len(emoji) > EmojiMax || len(emoji) > EmojiMax1 && !enabled(tx, Version2) {
+	if !d.Whole() || len(emoji) > EmojiMax || (len(emoji) > EmojiMax1 && !enabled(tx, Version2)) {
 		return refuse(parley.BadRequest)
 	}
 	if t.Conversation.IsChannel() {
@@ -555,7 +556,8 @@ func (m *Machine) setReaction(tx *engine.Tx, c *engine.Command, t *Target, emoji
 		return refuse(parley.TooLarge)
 	}
 	i := slices.IndexFunc(x.Reactions, func(r Reaction) bool { return r.User == t.Actor })
-	if i < 0 && emoji == "" || i >= 0 && x.Reactions[i].emoji == emoji {
+	unchanged := (i < 0 && emoji == "") || (i >= 0 && x.Reactions[i].emoji == emoji)
+	if unchanged {
 		return engine.Result{Repeat: true, Version: by.Row.Version()}
 	}
 	if code := by.Row.checkAmendment(c.Kind, t, c.Body[TargetSize:]); code != parley.OK {

@@ -71,7 +71,7 @@ func (m *Machine) annotate(tx *engine.Tx, c *engine.Command, _ Decoder) engine.R
 		}
 		before.value = w.follower.valueOf(w.Seq, w.Type)
 	}
-	if before.value == now.value || before.value != "" && w.rule.permanent {
+	if before.value == now.value || (before.value != "" && w.rule.permanent) {
 		return engine.Result{Repeat: true, Version: row.Version()}
 	}
 	if code := w.checkChange(tx, set, before.value == ""); code != parley.OK {
@@ -125,7 +125,7 @@ func (w *annotating) authorize(tx *engine.Tx, c *engine.Command, s *Settings) pa
 	switch {
 	case by.None() && (!w.Actor.IsZero() || w.rule.personal):
 		return parley.NotMember
-	case w.Seq == 0 || w.Seq > at.Last() || !w.Kind.BySender() || !by.None() && !by.BelongsAt(w.Seq) && !w.unlists():
+	case w.Seq == 0 || w.Seq > at.Last() || !w.Kind.BySender() || (!by.None() && !by.BelongsAt(w.Seq) && !w.unlists()):
 		return parley.BadRequest
 	case w.message.gone(w.Seq) || w.Seq <= row.Floor():
 		return parley.TooLate
@@ -154,7 +154,7 @@ func (w *annotating) storedValue() annotationValue {
 
 // anonymous reports whether nobody may learn who the actor is.
 func (a *Annotate) anonymous() bool {
-	return a.Terms.Anonymous || a.Conversation.IsChannel() && annotationTypes[a.Type].personal
+	return a.Terms.Anonymous || (a.Conversation.IsChannel() && annotationTypes[a.Type].personal)
 }
 
 func (w *annotating) flags() uint8 {

@@ -33,8 +33,8 @@ func TestAnnotationTypesAreConsistent(t *testing.T) {
 	for typ, rule := range annotationTypes {
 		listings += rule.listed
 		announced := rule.set.system != 0 || rule.removed.system != 0
-		if rule.personal && (announced || rule.listed > 0 || rule.permanent) || rule.secret && announced ||
-			(rule.accepts == nil) != (rule.refusal == nil) || rule.survives && rule.accepts != nil {
+		if (rule.personal && (announced || rule.listed > 0 || rule.permanent)) || (rule.secret && announced) ||
+			(rule.accepts == nil) != (rule.refusal == nil) || (rule.survives && rule.accepts != nil) {
 			t.Errorf("type %d combines properties that apply does not support", typ)
 		}
 	}

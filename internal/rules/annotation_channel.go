@@ -40,7 +40,7 @@ func (f *Follower) appendAnnotated(b []byte) []byte {
 // readAnnotated reads what follows the 0.
 func (f *Follower) readAnnotated(d *Decoder) {
 	f.annotationsSettled = parley.Seq(d.u40())
-	d.Bad = d.Bad || len(d.Rest) == 0 && f.annotationsSettled == 0
+	d.Bad = d.Bad || (len(d.Rest) == 0 && f.annotationsSettled == 0)
 	var last OwnAnnotation
 	for len(d.Rest) > 0 && !d.Bad {
 		own := OwnAnnotation{parley.Seq(d.u40()), parley.AnnotationType(d.U8()), d.Text()}

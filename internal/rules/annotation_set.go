@@ -74,7 +74,8 @@ func (d *Decoder) annotations() []annotationSet {
 			s.tallies = append(s.tallies, d.U32())
 		}
 		s.values = listOf(d, 16+1, func() annotationValue { return d.annotationValue(s.flags) })
-		d.Bad = d.Bad || annotationTypes[s.typ] == nil || s.flags >= 2*setEncrypted || i > 0 && sets[i-1].typ >= s.typ
+		unsorted := i > 0 && sets[i-1].typ >= s.typ
+		d.Bad = d.Bad || annotationTypes[s.typ] == nil || s.flags >= 2*setEncrypted || unsorted
 	}
 	return sets
 }

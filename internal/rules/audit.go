@@ -52,7 +52,8 @@ func AuditEntries(at *engine.Conversation) parley.SeqRange {
 
 func (*Machine) audit(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id := d.Conversation()
-	if d.Bad || len(d.Rest) == 0 || len(d.Rest) > auditEntryMax || id != AuditOf(c.Tenant, c.Partition) && id != AuditIndexOf(c.Partition) {
+	otherRow := id != AuditOf(c.Tenant, c.Partition) && id != AuditIndexOf(c.Partition)
+	if d.Bad || len(d.Rest) == 0 || len(d.Rest) > auditEntryMax || otherRow {
 		return refuse(parley.BadRequest)
 	}
 	at := tx.Conversation(id)

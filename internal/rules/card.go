@@ -30,7 +30,8 @@ func (r *Revision) AppendTo(b []byte) []byte {
 func RevisionOf(c *engine.Command) (r Revision, ok bool) {
 	d := Decoder{Rest: c.Body[TargetSize:]}
 	if c.Kind != KindRevise {
-		return Revision{Body: d.Rest, Failed: c.Kind == KindFail || c.Kind == KindFinish && len(d.Rest) == 0}, true
+		endsEmpty := c.Kind == KindFinish && len(d.Rest) == 0
+		return Revision{Body: d.Rest, Failed: c.Kind == KindFail || endsEmpty}, true
 	}
 	after, quiet, card := d.u40(), d.U8(), d.LongText()
 	if d.Bad || quiet > 1 || len(card) > parley.CardMax {

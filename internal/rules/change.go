@@ -111,7 +111,7 @@ func validChangeField(tag uint8, value []byte) bool {
 	if tag == changeExternalID {
 		return len(value) > 0 && len(value) <= KeyMax
 	}
-	return tag == changeSilent && len(value) == 0 || tag == changeLast && len(value) == 5 || tag == changeAnnotation
+	return (tag == changeSilent && len(value) == 0) || (tag == changeLast && len(value) == 5) || tag == changeAnnotation
 }
 
 // IsSilent reports whether a change is the creation of a message that causes no notification.

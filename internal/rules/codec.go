@@ -44,7 +44,7 @@ func (d *Decoder) u40() uint64 { return u40(d.take(5)) }
 // is one.
 func (d *Decoder) Varint() uint64 {
 	v, n := binary.Uvarint(d.Rest)
-	if d.Bad || n <= 0 || n > 1 && d.Rest[n-1] == 0 {
+	if d.Bad || n <= 0 || (n > 1 && d.Rest[n-1] == 0) {
 		d.Bad = true
 		return 0
 	}

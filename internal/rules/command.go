@@ -224,7 +224,7 @@ func (d *Decoder) mark() Mark {
 	}
 	if len(d.Rest) == 1 {
 		k.Scope = parley.ReadScope(d.U8())
-		d.Bad = d.Bad || k.Scope != parley.ReadTimeline && k.Scope != parley.ReadAll
+		d.Bad = d.Bad || (k.Scope != parley.ReadTimeline && k.Scope != parley.ReadAll)
 	}
 	return k
 }

@@ -203,7 +203,7 @@ func controller(
 ) (*engine.Conversation, Member, parley.Code) {
 	at, by, ok := actorIn(tx, c, id, actor)
 	switch {
-	case !ok || by.Row.Dormant() && by.None() || HoldsCopies(id):
+	case !ok || (by.Row.Dormant() && by.None()) || HoldsCopies(id):
 		return nil, Member{}, parley.NotMember
 	case by.Row.Full():
 		return nil, Member{}, parley.NotAllowed

@@ -36,7 +36,8 @@ func (d *Decoder) CreateExtras() (x CreateExtras) {
 		if x.Flags&CreateWithControls != 0 && x.Flags&CreateByBackend != 0 {
 			x.Flags, x.controls = x.Flags&^CreateWithControls, string(d.fields(validControlChange))
 		}
-		d.Bad = d.Bad || x == CreateExtras{} || x.Flags > CreateDormant && x.Flags&^CreateByBackend != CreateOpenHistory
+		badFlags := x.Flags > CreateDormant && x.Flags&^CreateByBackend != CreateOpenHistory
+		d.Bad = d.Bad || x == CreateExtras{} || badFlags
 	}
 	return x
 }
@@ -48,14 +49,15 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	texts := Info{Title: title, Metadata: x.Metadata, ExternalID: x.ExternalID}
 	direct, current := kind == parley.Direct, enabled(tx, Version2)
 	open := x.Flags&CreateOpenHistory != 0
-	if !d.Whole() || open && (kind != parley.Group || !enabled(tx, Version5)) ||
-		!texts.fits(textLimit(tx, 1)) || !creatable(c, id, actor, kind, users) ||
-		x != (CreateExtras{}) && !current || direct && x.ExternalID != "" || !direct && x.Flags == CreateDormant {
+	badHistory := open && (kind != parley.Group || !enabled(tx, Version5))
+	badExtras := (x != (CreateExtras{}) && !current) || (direct && x.ExternalID != "") || (!direct && x.Flags == CreateDormant)
+	if !d.Whole() || badHistory || !texts.fits(textLimit(tx, 1)) || !creatable(c, id, actor, kind, users) || badExtras {
 		return refuse(parley.BadRequest)
 	}
 	controls, valid := ControlChange(x.controls).applyTo(parley.Controls{}, kind)
 	owned := actor.IsZero() && enabled(tx, Version6) // by the backend
-	if !valid || x.controls != "" && !enabled(tx, Version6) || owned && (direct || x.Flags&CreateByBackend == 0) {
+	badOwner := owned && (direct || x.Flags&CreateByBackend == 0)
+	if !valid || (x.controls != "" && !enabled(tx, Version6)) || badOwner {
 		return refuse(parley.BadRequest)
 	}
 	if at := tx.Conversation(id); at != nil {

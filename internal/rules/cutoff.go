@@ -29,7 +29,7 @@ func (m Member) withCutoff(tx *engine.Tx, at *engine.Conversation, v parley.Vers
 
 // keepCutoff must precede every change of a blocker's frozen version.
 func (m Member) keepCutoff(tx *engine.Tx, at *engine.Conversation) Member {
-	if v := m.Cutoff(); v != 0 && v != cutoffLifted || !enabled(tx, Version2) {
+	if v := m.Cutoff(); (v != 0 && v != cutoffLifted) || !enabled(tx, Version2) {
 		return m
 	}
 	return m.withCutoff(tx, at, m.Left())

@@ -76,7 +76,7 @@ func (m *Machine) deleteConversation(tx *engine.Tx, c *engine.Command, d Decoder
 	at := tx.Conversation(id)
 	old, ok := StoredRow(at, c.Tenant)
 	switch {
-	case !ok || HoldsCopies(id) || old.Dormant() && !old.Cleared():
+	case !ok || HoldsCopies(id) || (old.Dormant() && !old.Cleared()):
 		return refuse(parley.NotMember)
 	case old.Cleared() || old.Created() > created:
 		return engine.Result{Repeat: true, Version: old.Version()}
@@ -184,7 +184,7 @@ func (m *Machine) restart(tx *engine.Tx, c *engine.Command, at *engine.Conversat
 	cleared, dormant := Conversation(at.Row()).Cleared(), Conversation(at.Row()).Dormant()
 	r := m.reopen(tx, c, at, actor, x.Flags)
 	row, current := Conversation(at.Row()), enabled(tx, Version6)
-	if woke := dormant && !row.Dormant(); !woke || x.Metadata == "" || !cleared && !current {
+	if woke := dormant && !row.Dormant(); !woke || x.Metadata == "" || (!cleared && !current) {
 		return r
 	}
 	texts := row.Info()

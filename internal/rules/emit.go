@@ -64,7 +64,7 @@ func (m *Machine) applyAndEmit(tx *engine.Tx, c *engine.Command) engine.Result {
 		}
 	}
 	r := m.apply(tx, c)
-	if r.Code != parley.OK && !mutant.On(mutant.EventForRefusal) || r.Repeat {
+	if (r.Code != parley.OK && !mutant.On(mutant.EventForRefusal)) || r.Repeat {
 		return r
 	}
 	x := Change{Tenant: c.Tenant, Conversation: id, Seq: r.Seq}

@@ -60,8 +60,8 @@ func (c Conversation) Group() GroupState {
 
 // hasGroupState reports whether the GroupState is valid, if the row needs one.
 func (c Conversation) hasGroupState() bool {
-	return !c.Encrypted() || conversationSize+c.texts() >= c.timersAt() && c.Kind() != parley.Channel &&
-		c.Group().since() != 0 && c.Group()[atGroupFlags]&^(GroupStale|groupResetDue) == 0
+	return !c.Encrypted() || (conversationSize+c.texts() >= c.timersAt() && c.Kind() != parley.Channel &&
+		c.Group().since() != 0 && c.Group()[atGroupFlags]&^(GroupStale|groupResetDue) == 0)
 }
 
 // withGroupState returns the row of a conversation that is encrypted after the message since.

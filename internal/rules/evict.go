@@ -43,7 +43,7 @@ func (m *Machine) evict(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 	switch {
 	case !ok || who.Flag(FlagErased):
 		return engine.Result{Repeat: true, Version: row.Version()}
-	case row.Full() || who.Role() != 0 && row.Kind() != parley.Direct:
+	case row.Full() || (who.Role() != 0 && row.Kind() != parley.Direct):
 		return refuse(parley.NotAllowed)
 	}
 	who = who.in(tx.Alter(at)).clearThreads(tx, at, CountMax)

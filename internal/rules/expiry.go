@@ -98,7 +98,7 @@ func (x *Expiry) valid() bool {
 // their sequences, and count as unread no longer.
 func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	x := d.expiry()
-	if !d.Whole() || !x.valid() || x.Thread != 0 && !enabled(tx, Version6) {
+	if !d.Whole() || !x.valid() || (x.Thread != 0 && !enabled(tx, Version6)) {
 		return refuse(parley.BadRequest)
 	}
 	at, row := conversationIn(tx, c, x.Conversation)

@@ -148,7 +148,7 @@ func (d *Decoder) extras() (x parley.Extras) {
 		x.Imported = TimeOf(int64(d.U64()))
 	}
 	x.Quiet, x.Streaming = what&extraQuiet != 0, what&extraStreaming != 0
-	d.Bad = d.Bad || x.Quiet && what&extraImported == 0
+	d.Bad = d.Bad || (x.Quiet && what&extraImported == 0)
 	if what&extraMetadata != 0 {
 		x.Metadata = d.LongText()
 		d.Bad = d.Bad || x.Metadata == "" || len(x.Metadata) > parley.MetadataMax

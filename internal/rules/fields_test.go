@@ -148,7 +148,7 @@ func FuzzFields(f *testing.F) {
 			for tag := uint8(255); tag > 0; tag-- {
 				again = again.with(tag, list.get(tag))
 			}
-			if d.Bad != (list == nil) || !d.Bad && !bytes.Equal(append(again.appendTo(nil), d.Rest...), b) {
+			if d.Bad != (list == nil) || (!d.Bad && !bytes.Equal(append(again.appendTo(nil), d.Rest...), b)) {
 				t.Fatalf("%x reads as %x, and is written as %x", b, list, again)
 			}
 		}

@@ -36,7 +36,8 @@ func DecodeHidden(b []byte) (h Hidden, err error) {
 	what := d.U8()
 	for len(d.Rest) > 0 && !d.Bad {
 		r := parley.SeqRange{From: parley.Seq(d.u40()), To: parley.Seq(d.u40())}
-		d.Bad = d.Bad || r.From == 0 || r.Empty() || len(h) > 0 && h[len(h)-1].To+1 >= r.From
+		touchesPrevious := len(h) > 0 && h[len(h)-1].To+1 >= r.From
+		d.Bad = d.Bad || r.From == 0 || r.Empty() || touchesPrevious
 		h = append(h, r)
 	}
 	if what != rowHidden || d.Bad {

@@ -143,7 +143,8 @@ func (m *Machine) rename(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 // describe gives a group or channel another description, or another picture.
 func (m *Machine) describe(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, what, text := d.Conversation(), d.User(), d.U8(), d.LongText()
-	if !d.Whole() || what != DescribeText && what != DescribePicture && (what != DescribeMetadata || !enabled(tx, Version2)) {
+	unknownField := what != DescribeText && what != DescribePicture && (what != DescribeMetadata || !enabled(tx, Version2))
+	if !d.Whole() || unknownField {
 		return refuse(parley.BadRequest)
 	}
 	needs := parley.MayDescribe

@@ -77,7 +77,8 @@ func (c Conversation) without(n int) Conversation {
 // letIn makes a code by which strangers join.
 func (m *Machine) letIn(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, code, expires, uses := d.Conversation(), d.User(), d.digest(), int64(d.U64()), d.U32()
-	if !d.Whole() || expires < 0 || expires != 0 && expires <= tx.Time() || code == [16]byte{} {
+	inThePast := expires != 0 && expires <= tx.Time()
+	if !d.Whole() || expires < 0 || inThePast || code == [16]byte{} {
 		return refuse(parley.BadRequest)
 	}
 	at, by, refused := authorized(tx, c, id, actor, parley.MayInvite)
@@ -118,7 +119,7 @@ func (m *Machine) shut(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 // join makes a stranger who has a code a member.
 func (m *Machine) join(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, user, code, dated := d.Conversation(), d.User(), d.digest(), d.dated()
-	if !d.Whole() || dated && !enabled(tx, Version5) {
+	if !d.Whole() || (dated && !enabled(tx, Version5)) {
 		return refuse(parley.BadRequest)
 	}
 	at, row := conversationIn(tx, c, id)

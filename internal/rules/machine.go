@@ -201,7 +201,7 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 	}
 	extras, content, ok := ContentOf(c.Body)
 	if !kind.BySender() || number == 0 || !ok || extras.ReplyTo > at.Last() ||
-		(extras.Quiet || extras.Metadata != "") && !enabled(tx, Version2) {
+		((extras.Quiet || extras.Metadata != "") && !enabled(tx, Version2)) {
 		return refuse(parley.BadRequest)
 	}
 	if (extras.Notice || extras.Thread != 0 || hasFields(&extras)) && !enabled(tx, Version6) {

@@ -11,7 +11,7 @@ import (
 // mark raises a member's watermarks.
 func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	k := d.mark()
-	if !d.Whole() || k.Scope != parley.ReadFlat && !enabled(tx, Version6) {
+	if !d.Whole() || (k.Scope != parley.ReadFlat && !enabled(tx, Version6)) {
 		return refuse(parley.BadRequest)
 	}
 	at, who := conversationOf(tx, c, k.Conversation, k.User)
@@ -32,7 +32,7 @@ func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	}
 	rose := k.Read > who.Read()
 	raises, threads := rose || delivered > who.Delivered(), row.HasThreads()
-	clears := threads && (k.Scope == parley.ReadAll || k.Scope == parley.ReadFlat && rose) && who.UnreadThreadsUpTo(k.Read)
+	clears := threads && (k.Scope == parley.ReadAll || (k.Scope == parley.ReadFlat && rose)) && who.UnreadThreadsUpTo(k.Read)
 	switch {
 	case !raises && !clears, who.Flag(FlagBlocks):
 		return engine.Result{Repeat: true, Version: row.Version()}

@@ -28,7 +28,7 @@ func replace(tx *engine.Tx, at *engine.Conversation, with Conversation) Conversa
 func (m *Machine) add(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, users, shared := d.Conversation(), d.User(), d.Users(), d.Shared()
 	dated := shared || d.dated()
-	if !d.Whole() || len(users) == 0 || dated && !enabled(tx, Version5) {
+	if !d.Whole() || len(users) == 0 || (dated && !enabled(tx, Version5)) {
 		return refuse(parley.BadRequest)
 	}
 	at, by, code := authorized(tx, c, id, actor, parley.MayAddMembers)
@@ -127,7 +127,7 @@ func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if code := by.Refusal(needs, tx.Time()); code != parley.OK {
 		return refuse(code)
 	}
-	if actor != who && gone.Role() >= by.rank() || by.Row.needs(who) && enabled(tx, Version2) {
+	if (actor != who && gone.Role() >= by.rank()) || (by.Row.needs(who) && enabled(tx, Version2)) {
 		return refuse(parley.NotAllowed)
 	}
 	seq := tx.Link(at, by.Row.Ordinal())
@@ -157,7 +157,7 @@ func (c Conversation) handOver() {
 		case m.Role() == 0:
 		case m.Role() == parley.RoleOwner:
 			return
-		case heir.None() || m.Role() > heir.Role() || m.Role() == heir.Role() && m.Newest().From < heir.Newest().From:
+		case heir.None() || m.Role() > heir.Role() || (m.Role() == heir.Role() && m.Newest().From < heir.Newest().From):
 			heir = m
 		}
 	}
@@ -170,7 +170,7 @@ func (c Conversation) handOver() {
 func (m *Machine) role(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, who, role := d.Conversation(), d.User(), d.User(), parley.Role(d.U8())
 	dated := d.dated()
-	if !d.Whole() || role < parley.RoleMember || role > parley.RoleOwner || dated && !enabled(tx, Version5) {
+	if !d.Whole() || role < parley.RoleMember || role > parley.RoleOwner || (dated && !enabled(tx, Version5)) {
 		return refuse(parley.BadRequest)
 	}
 	at, by, ok := actorIn(tx, c, id, actor)
@@ -327,5 +327,5 @@ func (m Member) TookPart() bool {
 	}
 	// Sends under rules version 1 set no flag. Open history hides when a membership began.
 	from := m.Newest().From
-	return m.Own() > 0 && (m.Row.Kind() == parley.Direct || m.LastOwn() >= from && (from > 1 || m.Left() == 0))
+	return m.Own() > 0 && (m.Row.Kind() == parley.Direct || (m.LastOwn() >= from && (from > 1 || m.Left() == 0)))
 }

@@ -30,7 +30,7 @@ func (c Conversation) refusal(u parley.UserID, role parley.Role, p parley.Permis
 	if code := c.restriction(u, p, now); code != parley.OK {
 		return code
 	}
-	if role < c.least(p) || needSend.Has(p) && role < c.least(parley.MaySend) {
+	if role < c.least(p) || (needSend.Has(p) && role < c.least(parley.MaySend)) {
 		return parley.NotAllowed
 	}
 	return parley.OK
@@ -57,12 +57,12 @@ func (m Member) SendRefusal(kind parley.Kind, x *parley.Extras, now int64) parle
 		if code := m.Row.restriction(m.User(), parley.MaySend, now); code != parley.OK && x.Imported.IsZero() {
 			return code
 		}
-		attaches := len(x.Media) > 0 || kind != parley.KindText && kind != parley.KindCiphertext
+		attaches := len(x.Media) > 0 || (kind != parley.KindText && kind != parley.KindCiphertext)
 		if attaches && !m.May(parley.MayAttach) {
 			return parley.NotAllowed
 		}
 	}
-	if !m.Sends() || x.MentionsEveryone && !m.May(parley.MayMentionEveryone) {
+	if !m.Sends() || (x.MentionsEveryone && !m.May(parley.MayMentionEveryone)) {
 		return parley.NotAllowed
 	}
 	return parley.OK

@@ -45,7 +45,7 @@ func checkReports(row []byte) error {
 func (m *Machine) report(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id := d.Conversation()
 	if r, ok := d.Report(); !ok || len(r.Reason) > textLimit(tx, ReasonMax) ||
-		r.Refs != nil && !enabled(tx, Version2) || id != ReportsOf(c.Tenant) {
+		(r.Refs != nil && !enabled(tx, Version2)) || id != ReportsOf(c.Tenant) {
 		return refuse(parley.BadRequest)
 	}
 	at := tx.Conversation(id)

@@ -23,7 +23,8 @@ func DecodeClosedReports(row []byte) (c ClosedReports, err error) {
 	what := d.U8()
 	for len(d.Rest) > 0 && !d.Bad {
 		r := parley.SeqRange{From: parley.Seq(d.u40()), To: parley.Seq(d.u40())}
-		d.Bad = d.Bad || r.From == 0 || r.Empty() || len(c) > 0 && c[len(c)-1].To+1 >= r.From
+		touchesPrevious := len(c) > 0 && c[len(c)-1].To+1 >= r.From
+		d.Bad = d.Bad || r.From == 0 || r.Empty() || touchesPrevious
 		c = append(c, r)
 	}
 	if what != rowReports || d.Bad {

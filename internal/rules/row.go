@@ -722,7 +722,7 @@ func (m Member) check(part int) error {
 	streams := int(m.Row[m.At+atStreams])
 	size := m.intervals()*IntervalSize + engine.StreamsSize(min(streams, engine.StreamsMax)) + m.Mentions()*mentionSize
 	switch {
-	case m.Role() > parley.RoleOwner || m.Role() != 0 && m.Flag(FlagErased):
+	case m.Role() > parley.RoleOwner || (m.Role() != 0 && m.Flag(FlagErased)):
 		return fmt.Errorf("%w: invalid member (role %d, flags %x)", engine.ErrCorrupt, m.Role(), m.Row[m.At+atFlags])
 	case m.intervals() < 1 || m.intervals() > IntervalsMax || streams > engine.StreamsMax || m.Mentions() > MentionsMax:
 		return fmt.Errorf("%w: invalid member (%d intervals, %d streams)", engine.ErrCorrupt, m.intervals(), streams)

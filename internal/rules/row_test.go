@@ -92,7 +92,7 @@ func TestRowHoldsEachMember(t *testing.T) {
 		if len(got) != len(want) || got[0] != want[0] || m.Newest() != want[len(want)-1] {
 			t.Fatalf("%v belongs %v, want %v", u, got, want)
 		}
-		if n := min(int(streams[u]), 3); m.Streams().Len() != n || n > 0 && m.Streams().At(n-1).Last != streams[u] {
+		if n := min(int(streams[u]), 3); m.Streams().Len() != n || (n > 0 && m.Streams().At(n-1).Last != streams[u]) {
 			t.Fatalf("%v has %d streams of %d sends", u, m.Streams().Len(), streams[u])
 		}
 		if (m.Role() != 0) != (want[len(want)-1].To == 0) || (m.Role() != 0) == row.Member(u).None() {

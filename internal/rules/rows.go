@@ -112,7 +112,7 @@ type Settings struct {
 
 // IsSurveyed reports whether no conversation is planned for later than the retention wants it.
 func (s *Settings) IsSurveyed() bool {
-	return s.Retention == 0 || s.Surveyed != 0 && s.Surveyed <= s.Retention
+	return s.Retention == 0 || (s.Surveyed != 0 && s.Surveyed <= s.Retention)
 }
 
 // DefaultSettings hold until a command says otherwise. They never change: an
@@ -154,7 +154,7 @@ func (d *Decoder) settings() *Settings {
 	d.Bad = d.Bad || refuse > 1
 	if len(d.Rest) > 0 {
 		s.Retention, s.Surveyed = d.U32(), d.U32()
-		d.Bad = d.Bad || s.Retention == 0 && s.Surveyed == 0
+		d.Bad = d.Bad || (s.Retention == 0 && s.Surveyed == 0)
 	}
 	return s
 }

@@ -22,7 +22,8 @@ func (c Conversation) SilencedUntil(u parley.UserID, now int64) int64 {
 // An end of 0 lifts it, also for a user who has left. Only the backend can change a silence that it has set.
 func (m *Machine) silence(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, user, until := d.Conversation(), d.User(), d.User(), int64(d.U64())
-	if !d.Whole() || until != 0 && until <= tx.Time() {
+	inThePast := until != 0 && until <= tx.Time()
+	if !d.Whole() || inThePast {
 		return refuse(parley.BadRequest)
 	}
 	at, by, code := controller(tx, c, id, actor, parley.MaySilence)

@@ -145,7 +145,7 @@ func (m *Machine) finish(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	t := d.Target()
 	r, open := findReply(tx.Singleton(tableOpenReplies), c.Tenant, t.Conversation, t.Seq)
 	switch {
-	case d.Bad || open && t != r.Target(t.Actor):
+	case d.Bad || (open && t != r.Target(t.Actor)):
 		return refuse(parley.BadRequest)
 	case !open:
 		return refuse(parley.TooLate)

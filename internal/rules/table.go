@@ -297,7 +297,8 @@ func (*Machine) WideCompanions(c *engine.Command, ids *[engine.WideCompanionsMax
 	if c.Kind == KindSend && isReply(c.Body) {
 		load |= loadThread
 	}
-	if load <= loadInternal || len(c.Body) < 32 || load&loadTarget != 0 && len(c.Body) < TargetSize {
+	lacksTarget := load&loadTarget != 0 && len(c.Body) < TargetSize
+	if load <= loadInternal || len(c.Body) < 32 || lacksTarget {
 		return 0 // nearly always
 	}
 	id, actor := parley.ConversationID(c.Body), parley.UserID(c.Body[16:])
@@ -354,7 +355,7 @@ func (m *Machine) apply(tx *engine.Tx, c *engine.Command) engine.Result {
 		return noteRewind(tx, c, from)
 	}
 	cmd := &commands[c.Kind]
-	if c.Version != CommandVersion || cmd.apply == nil || cmd.since != 0 && !enabled(tx, cmd.since) {
+	if c.Version != CommandVersion || cmd.apply == nil || (cmd.since != 0 && !enabled(tx, cmd.since)) {
 		return refuse(parley.Unsupported)
 	}
 	return cmd.apply(m, tx, c, Decoder{Rest: c.Body})

@@ -108,7 +108,7 @@ func (c Conversation) hasTimers() bool {
 	}
 	t, next := c.Timers(), parley.Seq(1)
 	for i, m := range t.Terms {
-		if m.From < next || (m.To == 0) != (i == len(t.Terms)-1) || m.To != 0 && m.Empty() {
+		if m.From < next || (m.To == 0) != (i == len(t.Terms)-1) || (m.To != 0 && m.Empty()) {
 			return false
 		}
 		next = m.To + 1
@@ -169,7 +169,7 @@ func (t *Timers) Over(s parley.Seq, at, now int64, retention uint32) bool {
 
 // ShorterLife is the shorter one of two times, of which 0 is for ever.
 func ShorterLife(a, b uint32) uint32 {
-	if a == 0 || b != 0 && b < a {
+	if a == 0 || (b != 0 && b < a) {
 		return b
 	}
 	return a
@@ -208,7 +208,8 @@ func schedule(tx *engine.Tx, at *engine.Conversation, row Conversation, retentio
 // setTimer has messages that are sent from now on stay for a time, or for ever.
 func (m *Machine) setTimer(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, seconds := d.Conversation(), d.User(), d.U32()
-	if !d.Whole() || seconds != 0 && (seconds < uint32(TimerMin/time.Second) || seconds > uint32(TimerMax/time.Second)) {
+	outOfRange := seconds != 0 && (seconds < uint32(TimerMin/time.Second) || seconds > uint32(TimerMax/time.Second))
+	if !d.Whole() || outOfRange {
 		return refuse(parley.BadRequest)
 	}
 	at, by, code := authorized(tx, c, id, actor, parley.MaySetTimer)

@@ -52,7 +52,8 @@ func (v userValues) with(u parley.UserID, value int64, keep func(parley.UserID, 
 func (v userValues) valid(limit int) bool {
 	for i := range v.len() {
 		u, value := v.at(i)
-		if value <= 0 || i > 0 && CompareUsers(parley.UserID(v[(i-1)*userValueSize:]), u) >= 0 {
+		unsorted := i > 0 && CompareUsers(parley.UserID(v[(i-1)*userValueSize:]), u) >= 0
+		if value <= 0 || unsorted {
 			return false
 		}
 	}

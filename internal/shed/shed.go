@@ -48,7 +48,7 @@ func Refusal() wire.Error {
 }
 
 func tooSlow(delay time.Duration, sends int) bool {
-	return delay > maxDelay || delay > bulkDelay && sends > bulkSends
+	return delay > maxDelay || (delay > bulkDelay && sends > bulkSends)
 }
 
 // Input watches the requests that wait in the kernel for a gateway to read them. The poller's

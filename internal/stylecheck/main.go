@@ -1,6 +1,7 @@
-// Stylecheck reports two kinds of compressed code in the Go files that it is given:
+// Stylecheck reports three kinds of compressed code in the Go files that it is given:
 //
 //   - An assignment to a field or an outer variable in the header of an if or a switch. Declarations are fine.
+//   - A condition that mixes && and || without brackets.
 //   - A line above 140 columns. A tab counts as one column. A struct tag does not count, because it cannot be split.
 //
 // It reads syntax only, so it is fast and sees the files of every system and build tag. It skips generated files.
@@ -57,7 +58,7 @@ func check(name, source string) ([]finding, error) {
 	if ast.IsGenerated(file) {
 		return nil, nil
 	}
-	findings := append(headerAssignments(positions, file), longLines(positions, file, source)...)
+	findings := slices.Concat(headerAssignments(positions, file), mixedConditions(positions, file), longLines(positions, file, source))
 	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Compare(a.line, b.line) })
 	return findings, nil
 }
@@ -91,6 +92,22 @@ func assigns(statement ast.Stmt) bool {
 		return true
 	}
 	return false
+}
+
+func mixedConditions(positions *token.FileSet, file *ast.File) []finding {
+	var findings []finding
+	for node := range ast.Preorder(file) {
+		if or, ok := node.(*ast.BinaryExpr); ok && or.Op == token.LOR && (isAnd(or.X) || isAnd(or.Y)) {
+			line := positions.Position(or.OpPos).Line
+			findings = append(findings, finding{line, "&& and || without brackets; name a part of the condition, or add brackets"})
+		}
+	}
+	return slices.Compact(findings)
+}
+
+func isAnd(e ast.Expr) bool {
+	binary, ok := e.(*ast.BinaryExpr)
+	return ok && binary.Op == token.LAND
 }
 
 func longLines(positions *token.FileSet, file *ast.File, source string) []finding {

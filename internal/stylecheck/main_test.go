@@ -45,6 +45,27 @@ func TestHeaderAssignments(t *testing.T) {
 	}
 }
 
+func TestMixedConditions(t *testing.T) {
+	for condition, want := range map[string][]int{
+		"a && b || c":                {2},
+		"a || b && c":                {2},
+		"a && b || c && d || e && f": {2},
+		"a && (b || c && d)":         {2},
+		"a ||\nf(b || c && d)":       {3},
+
+		"a || b || c":    nil,
+		"(a && b) || c":  nil,
+		"a && (b || c)":  nil,
+		"a || f(b && c)": nil,
+		"a || b&c != 0":  nil,
+	} {
+		got := reportedLines(t, "package p\nvar _ = "+condition+"\n")
+		if !slices.Equal(got, want) {
+			t.Errorf("%q: reported lines %v, want %v", condition, got, want)
+		}
+	}
+}
+
 func TestLongLines(t *testing.T) {
 	fill := func(columns int) string { return strings.Repeat("x", columns) }
 	for name, c := range map[string]struct {

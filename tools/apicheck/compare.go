@@ -198,8 +198,9 @@ func (c *comparison) implementations() {
 		}
 		for _, old := range plain {
 			now := c.successors[old]
-			if types.Implements(old, was) && !types.Implements(now, is) ||
-				types.Implements(types.NewPointer(old), was) && !types.Implements(types.NewPointer(now), is) {
+			lostByValue := types.Implements(old, was) && !types.Implements(now, is)
+			lostByPointer := types.Implements(types.NewPointer(old), was) && !types.Implements(types.NewPointer(now), is)
+			if lostByValue || lostByPointer {
 				c.reportf(old.String(), "no longer implements %s", i)
 			}
 		}

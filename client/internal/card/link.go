@@ -51,7 +51,7 @@ func parseLink(card string) (*Preview, error) {
 		return nil, bad("a link needs an http or https URL of up to %d bytes", urlMax)
 	case utf8.RuneCountInString(p.Title) > titleMax || utf8.RuneCountInString(p.Description) > descriptionMax:
 		return nil, bad("a link's title can have up to %d characters, and its description up to %d", titleMax, descriptionMax)
-	case len(p.Image) > imageMax || len(p.Image) > 0 && !bytes.HasPrefix(p.Image, []byte(jpegStart)):
+	case len(p.Image) > imageMax || (len(p.Image) > 0 && !bytes.HasPrefix(p.Image, []byte(jpegStart))):
 		return nil, bad("a link's image must be a JPEG of up to %d bytes", imageMax)
 	}
 	return p, nil

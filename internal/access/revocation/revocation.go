@@ -119,7 +119,7 @@ func Expired(text string, before int64) bool {
 		return false
 	}
 	e, ok := Parse(text)
-	return ok && (e.OfSetting() || e.Kind == Rejoin || e.Kind == Role || e.Kind == Removal && e.Value == Left)
+	return ok && (e.OfSetting() || e.Kind == Rejoin || e.Kind == Role || (e.Kind == Removal && e.Value == Left))
 }
 
 // OfUser reports whether Of is a user, and not a conversation.

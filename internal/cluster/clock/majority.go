@@ -152,7 +152,8 @@ func (m *Monitor) majority(own timeline, uptime time.Duration) (median timeline,
 			best = clocks[from : to+1]
 		}
 	}
-	ok = len(m.voters) > 0 && len(best) > voters/2 || len(best) > 1 && m.carriesShards(best[0], best[len(best)-1], own, uptime)
+	mostAgree := len(m.voters) > 0 && len(best) > voters/2
+	ok = mostAgree || (len(best) > 1 && m.carriesShards(best[0], best[len(best)-1], own, uptime))
 	return best[(len(best)-1)/2], voters, ok
 }
 

@@ -111,7 +111,7 @@ func (m *Monitor) Now() time.Time {
 	}
 	wall, uptime := m.opts.Read()
 	stamps := timeline(m.stamps.Load())
-	if !m.opts.Cluster && timelineOf(wall, uptime) > stamps || mutant.On(mutant.ClockStampsAlone) {
+	if (!m.opts.Cluster && timelineOf(wall, uptime) > stamps) || mutant.On(mutant.ClockStampsAlone) {
 		return wall
 	}
 	return stamps.correct(wall, uptime)

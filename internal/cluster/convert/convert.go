@@ -74,7 +74,7 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	if datadir.HasRestoredShards(c.Data) && len(c.Addresses) > 0 {
 		return c.refound(ctx)
 	}
-	if n := len(c.Addresses); n == 0 || n > replica.MembersMax && !datadir.HasShards(c.Data) {
+	if n := len(c.Addresses); n == 0 || (n > replica.MembersMax && !datadir.HasShards(c.Data)) {
 		return nil, fmt.Errorf("a cluster has 1 to %d nodes, not %d", replica.MembersMax, n)
 	}
 	if _, err := os.Stat(filepath.Join(c.Data, "catalogue")); err != nil {

@@ -144,7 +144,7 @@ func (s *site[E]) due(q *renewal, since time.Time) (claims []claim[E], over []sh
 		s.mu.Lock()
 		h := s.homes[at.Shard]
 		s.mu.Unlock()
-		if h == nil || h.id != at.Home && !mutant.On(mutant.ShardRenewalIgnoresTerm) {
+		if h == nil || (h.id != at.Home && !mutant.On(mutant.ShardRenewalIgnoresTerm)) {
 			over = append(over, at.Shard)
 			continue
 		}

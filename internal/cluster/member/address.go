@@ -60,7 +60,7 @@ func (m machine) address(listen string, peers []string) (string, error) {
 		found = matching(func(h string) bool {
 			ips, lookupErr := m.resolve(h)
 			err = errors.Join(err, lookupErr)
-			return slices.ContainsFunc(ips, func(ip netip.Addr) bool { return slices.Contains(own, ip) || wildcard && ip.IsLoopback() })
+			return slices.ContainsFunc(ips, func(ip netip.Addr) bool { return slices.Contains(own, ip) || (wildcard && ip.IsLoopback()) })
 		})
 	}
 	switch len(found) {

@@ -39,7 +39,7 @@ func TestAddress(t *testing.T) {
 		{"7", "a:7", "", "expected HOST:PORT"},
 	} {
 		got, err := m.address(c.listen, strings.Split(c.peers, ","))
-		if got != c.want || c.fails != "" && (err == nil || !strings.Contains(err.Error(), c.fails)) {
+		if got != c.want || (c.fails != "" && (err == nil || !strings.Contains(err.Error(), c.fails))) {
 			t.Errorf("%+v: got %q, %v", c, got, err)
 		}
 	}

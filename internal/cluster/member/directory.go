@@ -126,7 +126,7 @@ func (d *directory) releaseStore() error {
 func (d *directory) hasFiles(dirs ...string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
 		files, err := os.ReadDir(d.join(dir))
-		return len(files) > 0 || err != nil && !errors.Is(err, os.ErrNotExist)
+		return len(files) > 0 || (err != nil && !errors.Is(err, os.ErrNotExist))
 	})
 }
 
@@ -165,7 +165,7 @@ func (d *directory) openStore(marker marker, open func() (Store, error)) (Store,
 func isDamage(err error) bool {
 	says := func(text string) bool { return strings.Contains(err.Error(), text) }
 	return engine.IsDamage(err) ||
-		says("catalogue: ") && (errors.Is(err, os.ErrNotExist) || says("object size mismatch") || says("name from file"))
+		(says("catalogue: ") && (errors.Is(err, os.ErrNotExist) || says("object size mismatch") || says("name from file")))
 }
 
 func needsSnapshot(err error) bool {

@@ -61,7 +61,7 @@ func (m *Member) keptAt(d divergence) string {
 
 // unlessForked returns why a replica has closed, but keeps one with lost entries from being replaced or deleted.
 func (m *Member) unlessForked(cause error) error {
-	deletes := errors.Is(cause, replica.ErrReleased) || errors.Is(cause, replica.ErrNotMember) && !m.alone()
+	deletes := errors.Is(cause, replica.ErrReleased) || (errors.Is(cause, replica.ErrNotMember) && !m.alone())
 	switch _, marked := m.divergence(); {
 	case marked && errors.Is(cause, replica.ErrForked):
 		return cause
@@ -95,7 +95,7 @@ func (m *Member) contradicted(limit time.Duration, insist bool) bool {
 			insist = insist && a.Inventory == nil // which is how release 0.3.0 answers
 		}
 		overdue := time.Since(began) >= limit
-		if answered || overdue && !insist || !peer.Sleep(h.ctx, formInterval) {
+		if answered || (overdue && !insist) || !peer.Sleep(h.ctx, formInterval) {
 			break
 		}
 		if overdue {

@@ -213,7 +213,7 @@ func (h *Host) listedIn(id shard.ID) bool {
 // covers reports whether a member has the shard, or may yet make it by applying a split.
 func (h *Host) covers(id shard.ID) bool {
 	return slices.ContainsFunc(h.Members(), func(m *Member) bool {
-		return m.id == id || m.id < id && id < m.end() && !mutant.On(mutant.ShardJoinedBeforeSplit)
+		return m.id == id || (m.id < id && id < m.end() && !mutant.On(mutant.ShardJoinedBeforeSplit))
 	})
 }
 

@@ -218,7 +218,7 @@ func (h *Host) checkVoters(nodes copies, waiting map[shard.ID]time.Time) (doubt,
 	complete = true
 	for _, m := range h.Members() {
 		g := m.Group()
-		if _, trusted := h.losses.trusted.Load(m.id); trusted || g == nil && m.currentPhase().state == peer.StateStopped {
+		if _, trusted := h.losses.trusted.Load(m.id); trusted || (g == nil && m.currentPhase().state == peer.StateStopped) {
 			continue
 		}
 		if g == nil || g.Status().Leader == 0 {

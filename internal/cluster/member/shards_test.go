@@ -23,7 +23,7 @@ func (c *cluster) awaitReplicas(r shard.Range, nodes ...*testNode) {
 		return err == nil && s.Range == r && s.Leader != "" && len(s.Nodes) == len(nodes) && !slices.ContainsFunc(nodes, func(n *testNode) bool {
 			seen, own := s.Node(n.Address()), n.Host.Status(r.From)
 			return seen == nil || own.Range != r || own.Leader == "" || !seen.Reachable ||
-				seen.Role != peer.RoleLeader && seen.Role != peer.RoleFollower
+				(seen.Role != peer.RoleLeader && seen.Role != peer.RoleFollower)
 		})
 	})
 }
@@ -73,7 +73,7 @@ func TestMoveEverythingToASpare(t *testing.T) {
 		if s, err := lone.Shard(1).Status(c.ctx()); err != nil || s.Range != upper {
 			t.Errorf("the status through the spare: %+v, %v", s, err)
 		}
-		if l, ok := lone.Shard(1).Leader(); !slices.Equal(lone.Map(), shard.Map{lower, upper}) || ok && l.Region != "here" {
+		if l, ok := lone.Shard(1).Leader(); !slices.Equal(lone.Map(), shard.Map{lower, upper}) || (ok && l.Region != "here") {
 			t.Errorf("map %v, leader %+v", lone.Map(), l)
 		}
 

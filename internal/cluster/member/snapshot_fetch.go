@@ -56,7 +56,8 @@ func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
 		}
 		_, local := errors.AsType[*os.PathError](err)
 		_, link := errors.AsType[*os.LinkError](err)
-		if err == nil || errors.Is(err, peer.ErrDuplicateID) || errors.Is(err, errNewID) || (local || link) && !errors.Is(err, syscall.ENOSPC) {
+		diskFault := (local || link) && !errors.Is(err, syscall.ENOSPC)
+		if err == nil || errors.Is(err, peer.ErrDuplicateID) || errors.Is(err, errNewID) || diskFault {
 			return err
 		}
 		report(state, err.Error())

@@ -95,7 +95,7 @@ func List[T any](ctx context.Context, s Shards, cursor []byte, limits Limits, su
 	}
 	for ; n < len(rest) && (end == nil || rest[n].compare(*end) >= 0); n++ {
 		size += rest[n].bytes
-		if n == limits.States || n > 0 && !limits.fits(size) {
+		if n == limits.States || (n > 0 && !limits.fits(size)) {
 			// A conversation that got a message while the shard read it is above the cursor.
 			end = &rest[n-1].place
 			if end.compare(from) > 0 {

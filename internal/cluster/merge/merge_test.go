@@ -160,7 +160,7 @@ func (w *world) sync(_ context.Context, r shard.Range, cursor []byte, limit int)
 	}
 	moved := began && slices.ContainsFunc(own, func(s state) bool { return s.Changed >= c.Until })
 	own = slices.DeleteFunc(own, func(s state) bool {
-		return s.Changed >= c.Before || s.Changed < c.Since && !s.vague || s.left && c.Since == 0
+		return s.Changed >= c.Before || (s.Changed < c.Since && !s.vague) || (s.left && c.Since == 0)
 	})
 	slices.SortFunc(own, func(a, b state) int { return int(b.Changed - a.Changed) })
 	page.States = own[:fit(own, limit)]
@@ -216,7 +216,7 @@ func (d *device) sync(w *world, limits Limits, between func(page int)) (complete
 		d.cursor = cursor
 		if page.Authoritative {
 			for _, s := range w.states {
-				if partial || !s.left && !seen[s.Conversation] {
+				if partial || (!s.left && !seen[s.Conversation]) {
 					return false, fmt.Errorf("an authoritative listing omits %+v (partial: %v)", s, partial)
 				}
 			}
@@ -266,7 +266,7 @@ func TestSyncAgainstModel(t *testing.T) {
 			}
 			complete++
 			for _, s := range w.states {
-				if got, has := d.states[s.Conversation]; s.left && has && !got.left || !s.left && got != s {
+				if got, has := d.states[s.Conversation]; (s.left && has && !got.left) || (!s.left && got != s) {
 					t.Fatalf("seed %d, round %d: the device has %+v, want %+v", seed, round, got, s)
 				}
 			}
@@ -453,7 +453,7 @@ func TestListAgainstModel(t *testing.T) {
 			limits := Limits{States: 1 + w.IntN(20), Bytes: pageBytes}
 			page, err := List(t.Context(), w.cluster(), cursor, limits, summarize, w.list)
 			n := len(page.States)
-			if err != nil || fit(page.States, limits.States) < n || n == 0 && page.Cursor != nil || !first && len(page.Pinned) > 0 {
+			if err != nil || fit(page.States, limits.States) < n || (n == 0 && page.Cursor != nil) || (!first && len(page.Pinned) > 0) {
 				t.Fatalf("seed %d: %+v, %v", seed, page, err)
 			}
 			cursor, pinned, rest = page.Cursor, append(pinned, page.Pinned...), append(rest, page.States...)

@@ -47,7 +47,7 @@ func Sync[T any](ctx context.Context, s Shards, cursor []byte, limits Limits, su
 				page, err = y.page(ctx)
 			}
 		}
-		if err == nil && !page.Unavailable || slices.Equal(m, s.Map()) {
+		if (err == nil && !page.Unavailable) || slices.Equal(m, s.Map()) {
 			return page, err
 		}
 	}

@@ -123,7 +123,7 @@ func (c *Client) tryLeader(ctx context.Context, r request, try func(context.Cont
 			err := try(attempt, l)
 			stop()
 			cancel()
-			if err == nil || errors.Is(err, parley.NotAllowed) || refusal(err) != nil && r.Purpose != forLeader {
+			if err == nil || errors.Is(err, parley.NotAllowed) || (refusal(err) != nil && r.Purpose != forLeader) {
 				return l, err
 			}
 			retry = time.After(max(retryInterval, backoff(0, err)))

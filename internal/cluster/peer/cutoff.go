@@ -18,7 +18,7 @@ func (c *Client) CutOff(local func(shard.ID) bool) bool {
 	defer t.mu.Unlock()
 	silent := false
 	for _, w := range t.watches {
-		silent = silent || !w.silent.IsZero() && time.Since(w.silent) >= cutOffGrace
+		silent = silent || (!w.silent.IsZero() && time.Since(w.silent) >= cutOffGrace)
 	}
 	if !silent {
 		return false
@@ -30,7 +30,7 @@ func (c *Client) CutOff(local func(shard.ID) bool) bool {
 			}
 		}
 		// The members include learners, so half of four may be a majority of the voters.
-		if n, all := len(g.views), len(g.newest.Members); n > 0 && (2*n > all || 2*n == all && n > 1) {
+		if n, all := len(g.views), len(g.newest.Members); n > 0 && (2*n > all || (2*n == all && n > 1)) {
 			return false
 		}
 	}

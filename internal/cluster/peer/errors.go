@@ -31,7 +31,7 @@ var ErrSilent = errors.New("no answer to the handshake")
 func Unanswered(err error) bool {
 	_, unresolved := errors.AsType[*net.DNSError](err)
 	failure, ok := errors.AsType[net.Error](err)
-	return unresolved || ok && failure.Timeout() || errors.Is(err, ErrWrongNode)
+	return unresolved || (ok && failure.Timeout()) || errors.Is(err, ErrWrongNode)
 }
 
 var (

@@ -57,7 +57,7 @@ func (s Shard) Split(ctx context.Context, at parley.PartitionID) (err error) {
 		if m := s.client.Map(); m != nil && int(at) < m.Partitions() && m.Owner(at).From == at {
 			return nil
 		}
-		if last := s.split(ctx, at); errors.Is(last, parley.NotAllowed) || errors.Is(last, net.ErrClosed) && s.client.tracker.ctx.Err() != nil {
+		if last := s.split(ctx, at); errors.Is(last, parley.NotAllowed) || (errors.Is(last, net.ErrClosed) && s.client.tracker.ctx.Err() != nil) {
 			return last
 		} else if ctx.Err() == nil || err == nil {
 			err = last

@@ -224,7 +224,7 @@ func newest(answers []Answer) (best *Status) {
 			cmp.Compare(s.Term, best.Term),
 			cmp.Compare(min(s.Range.To, 1), min(best.Range.To, 1)),
 		)
-		if order > 0 || s.Cluster == best.Cluster && s.Term == best.Term && s.Leader == s.Self {
+		if order > 0 || (s.Cluster == best.Cluster && s.Term == best.Term && s.Leader == s.Self) {
 			best = s
 		}
 	}

@@ -8,7 +8,7 @@ func TestStartingVoterIsNotTakenForWiped(t *testing.T) {
 		s := &Status{Self: "a", Nodes: []Node{{Address: "b", ID: 7, Role: RoleFollower}}}
 		own := Node{Address: "b", Role: RoleNone, Reachable: true, State: state}
 		s.merge(Answer{Address: "b", Status: &Status{Self: "b", Nodes: []Node{own}}})
-		if n := s.Node("b"); n.Votes() != votes || n.Replaces == votes || votes && n.Reachable {
+		if n := s.Node("b"); n.Votes() != votes || n.Replaces == votes || (votes && n.Reachable) {
 			t.Errorf("a voter that is %s and reports no ID: %+v", state, n)
 		}
 	}

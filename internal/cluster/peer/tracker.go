@@ -157,7 +157,7 @@ func (t *tracker) explain(id shard.ID) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	err := errors.New("the cluster has no reachable leader")
-	if m := t.shardMap.Load(); id != shard.Meta || m != nil && len(*m) > 1 {
+	if m := t.shardMap.Load(); id != shard.Meta || (m != nil && len(*m) > 1) {
 		err = fmt.Errorf("shard %d has no reachable leader", id)
 	}
 	for _, address := range slices.Sorted(maps.Keys(t.watches)) {

@@ -29,7 +29,8 @@ func (t *tracker) update(w *watch, v view, err error) bool {
 		t.shardMap.Store(nil)
 		t.dropOtherClusters()
 	}
-	if v.Cluster != 0 && v.Cluster != t.cluster || v.Delta && !w.connected { // the latter after dropOtherClusters
+	otherCluster := v.Cluster != 0 && v.Cluster != t.cluster
+	if otherCluster || (v.Delta && !w.connected) { // the latter after dropOtherClusters
 		return false
 	}
 	relinked, refused := w.connected != (err == nil), (refusal(w.err) == nil) != (refusal(err) == nil)

@@ -29,7 +29,7 @@ func stillFresh(l *Layout, old *plan, seen *Observation) []shard.ID {
 // isFresh assumes the worst of a pending plan of release 0.2.0, which has no list.
 func (p *plan) isFresh(id shard.ID) bool {
 	_, listed := slices.BinarySearch(p.Fresh, id)
-	return listed || p.Fresh == nil && p.Pending
+	return listed || (p.Fresh == nil && p.Pending)
 }
 
 // obstacle says why a step must not remove a voter yet, or returns "".
@@ -39,7 +39,7 @@ func (w *work) obstacle(ctx context.Context, s State, step Step) string {
 	}
 	for _, later := range w.plan.Shards {
 		next, stays := later.From == s.To, slices.Contains(later.Replicas, step.Node)
-		if later.From < s.To || !w.plan.isFresh(later.From) || !next && !stays {
+		if later.From < s.To || !w.plan.isFresh(later.From) || (!next && !stays) {
 			continue
 		}
 		if _, complete := w.complete.Load(later.From); complete {

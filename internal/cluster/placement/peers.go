@@ -36,7 +36,8 @@ func stateOf(status *peer.Status, err error) (State, error) {
 		case peer.RoleLeader:
 		case peer.RoleFollower:
 			s.Replicas = append(s.Replicas, n.Address)
-			if !n.Reachable || n.Unfit || n.State != "" && n.State != peer.StateRunning {
+			notRunning := n.State != "" && n.State != peer.StateRunning
+			if !n.Reachable || n.Unfit || notRunning {
 				s.Down = append(s.Down, n.Address)
 			}
 		default:

@@ -68,7 +68,7 @@ func (f *fake) index(id shard.ID) int {
 func (f *fake) State(_ context.Context, id shard.ID) (State, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if id != 0 && id == f.unled || f.index(id) < 0 { // a planned shard may not exist yet
+	if (id != 0 && id == f.unled) || f.index(id) < 0 { // a planned shard may not exist yet
 		return State{}, errors.New("no leader")
 	}
 	s := f.shards[f.index(id)]

@@ -127,7 +127,7 @@ func (r *round) decide() {
 	r.advanceJobs()
 	r.layout, _ = r.Planned.current(r.Observation, r.next.Jobs) // it has not failed above
 	r.next.Layout = r.layout
-	if r.Mode == RepairOff || r.Mode == RepairPaused && !mutant.On(mutant.RepairIgnoresPause) {
+	if r.Mode == RepairOff || (r.Mode == RepairPaused && !mutant.On(mutant.RepairIgnoresPause)) {
 		r.uneven = time.Time{}
 		return
 	}
@@ -189,7 +189,7 @@ func (r *round) rebuild() (healthy bool) {
 			continue
 		}
 		for _, address := range slices.Clone(planned.Replicas) {
-			if _, out := r.due(s.From, address); s.hears(address) && !out || r.hasJob(s.From) {
+			if _, out := r.due(s.From, address); (s.hears(address) && !out) || r.hasJob(s.From) {
 				continue
 			}
 			healthy = false
@@ -256,7 +256,7 @@ func (r *round) excludeNodes(avoided bool) {
 	for i := range r.layout.Nodes {
 		n := &r.layout.Nodes[i]
 		m, answered := r.Machines[n.Address]
-		n.Down = !answered || m.Rules < rules || avoided && r.recent(r.avoided[n.Address])
+		n.Down = !answered || m.Rules < rules || (avoided && r.recent(r.avoided[n.Address]))
 	}
 }
 
@@ -266,6 +266,6 @@ func (r *round) recent(t time.Time) bool { return !t.IsZero() && r.now.Sub(t) < 
 func (r *round) needsParent(s *State, address string) bool {
 	return !mutant.On(mutant.RepairParentFirst) && slices.ContainsFunc(r.Fresh, func(id shard.ID) bool {
 		child := r.state(id)
-		return id == s.To && child == nil || id >= s.To && child != nil && slices.Contains(child.Down, address)
+		return (id == s.To && child == nil) || (id >= s.To && child != nil && slices.Contains(child.Down, address))
 	})
 }

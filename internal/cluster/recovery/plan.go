@@ -120,7 +120,7 @@ func (p *Plan) addLost(ctx context.Context, g *group, wanted bool) error {
 				continue
 			}
 			l.Voters = append(l.Voters, m.Address)
-			owns := func(x held) bool { return x.ID == m.ID || x.ID == 0 && x.node == m.Address } // a restored replica has no ID
+			owns := func(x held) bool { return x.ID == m.ID || (x.ID == 0 && x.node == m.Address) } // a restored replica has no ID
 			if !slices.ContainsFunc(g.copies, func(x held) bool { return owns(x) && x.Members != nil }) {
 				l.Missing = append(l.Missing, m.Address)
 			}

@@ -60,7 +60,7 @@ func (p *Plan) compareSources(ctx context.Context, order orderFunc, g *group, l 
 		case err != nil:
 			l.Sources = append(l.Sources, Source{Location: location, Detail: "not compared, and may be newer: " + err.Error()})
 			continue
-		case len(r.Survivors) == 0 || r.Survivors[0].To == 0 && len(p.seen.shards) > 1: // the latter is from before the first split
+		case len(r.Survivors) == 0 || (r.Survivors[0].To == 0 && len(p.seen.shards) > 1): // the latter is from before the first split
 			l.Sources = append(l.Sources, Source{Location: location, Detail: "it has no backup of this shard"})
 			continue
 		}

@@ -46,7 +46,7 @@ func TestWhatCountsAsLost(t *testing.T) {
 	} {
 		p := Plan{seen: &survey{}}
 		err := p.addLost(t.Context(), &group{own, c.copies}, true)
-		if err != nil && (len(c.want) == 1 || !strings.Contains(err.Error(), c.want)) || err == nil && p.Shards[0].Node != c.want {
+		if (err != nil && (len(c.want) == 1 || !strings.Contains(err.Error(), c.want))) || (err == nil && p.Shards[0].Node != c.want) {
 			t.Errorf("%s: got %+v and %v, want %q", c.name, p.Shards, err, c.want)
 		}
 	}

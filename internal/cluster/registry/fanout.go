@@ -115,7 +115,7 @@ func (f *Fanout) Retain(needed func(parley.UserID) bool) { f.retains = needed }
 
 // Retains reports whether a user's idle sessions must stay attached.
 func (f *Fanout) Retains(u parley.UserID) bool {
-	return f.isHome(u) || f.retains != nil && f.retains(u)
+	return f.isHome(u) || (f.retains != nil && f.retains(u))
 }
 
 // Covers reports whether a user may have sessions that are not attached. It is false if f is nil.

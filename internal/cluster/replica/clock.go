@@ -56,7 +56,7 @@ func (g *Group) hearClock(from ID, r *Report) {
 // beats reports whether a member's node and this one are known to exchange their clocks in beats.
 func (g *Group) beats(id ID) bool {
 	r := g.peer(id).report
-	return g.opts.Node != nil && (id == g.id || r != nil && r.Epoch != epoch{})
+	return g.opts.Node != nil && (id == g.id || (r != nil && r.Epoch != epoch{}))
 }
 
 func (g *Group) reportClock(r *Report) *Report {
@@ -80,7 +80,8 @@ func (g *Group) waitsForClocks(t *Term) bool {
 	}
 	unheard := false
 	for _, m := range g.members.Members {
-		unheard = unheard || m.ID != g.id && !m.Learner && (g.alive(m.ID) == nil || g.beats(m.ID) && g.opts.Node.epochOf(m.Address) == epoch{})
+		otherVoter := m.ID != g.id && !m.Learner
+		unheard = unheard || (otherVoter && (g.alive(m.ID) == nil || (g.beats(m.ID) && g.opts.Node.epochOf(m.Address) == epoch{})))
 	}
 	return g.clock.NoMajority && unheard && g.now-t.began < clocksWaitTicks
 }

@@ -52,7 +52,7 @@ func (n *Node) confirm(t *Term, f func(error)) bool {
 	if t.calls >= confirmsMax {
 		return false
 	}
-	if k := len(t.rounds); k == 0 || t.rounds[k-1].sent && !mutant.On(mutant.ReplicaConfirmJoinsLate) {
+	if k := len(t.rounds); k == 0 || (t.rounds[k-1].sent && !mutant.On(mutant.ReplicaConfirmJoinsLate)) {
 		if !n.begin(t) {
 			return false
 		}
@@ -125,7 +125,7 @@ func (n *Node) Poll() {
 // ask sends a request unless one is in flight, so a slow node gets fewer and delays no other.
 func (n *Node) ask(l *link) {
 	l.queued = slices.DeleteFunc(l.queued, func(q question) bool { return q.round.over || q.round.needed <= 0 })
-	if len(l.queued) == 0 || l.asked != nil && n.now-l.askedAt < requestBeats {
+	if len(l.queued) == 0 || (l.asked != nil && n.now-l.askedAt < requestBeats) {
 		return
 	}
 	k := min(len(l.queued), questionsMax)
@@ -154,7 +154,8 @@ func (n *Node) answer(m *Message) {
 }
 
 func (n *Node) answered(l *link, m *Message) {
-	if len(m.answers) != len(l.asked) || (m.From != n.epoch.Boot || uint64(m.To) != l.serial) && !mutant.On(mutant.ReplicaConfirmOldAnswer) {
+	outdated := (m.From != n.epoch.Boot || uint64(m.To) != l.serial) && !mutant.On(mutant.ReplicaConfirmOldAnswer)
+	if len(m.answers) != len(l.asked) || outdated {
 		return
 	}
 	for i, q := range l.asked {

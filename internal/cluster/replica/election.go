@@ -76,7 +76,7 @@ func (g *Group) tickElection() {
 	wait := uint64(min(4<<min(e.failures, 4), electionTicks))
 	e.at, e.failures = g.now+wait+g.random.Uint64N(wait), e.failures+1
 	// A member that is unfit gives the others time to win.
-	if g.mayLead() && (e.failures > 3 || !g.unfit() && g.feeder.waiting() < 1024) && !g.leaving.Load() {
+	if g.mayLead() && (e.failures > 3 || (!g.unfit() && g.feeder.waiting() < 1024)) && !g.leaving.Load() {
 		_ = g.raft.Campaign() // it never fails
 	}
 }

@@ -57,7 +57,7 @@ const (
 // reportForks takes the place of the usual report for the peers on the other side of a fork.
 func (g *Group) reportForks() {
 	for id, p := range g.peers {
-		if p.fork == nil || g.now-p.heard >= electionTicks && g.members.Find(id) == nil {
+		if p.fork == nil || (g.now-p.heard >= electionTicks && g.members.Find(id) == nil) {
 			continue
 		}
 		r := g.ownReport()
@@ -124,5 +124,5 @@ func (g *Group) lacksCommitted() bool {
 // forgotAcknowledged reports whether a current leader's heartbeat names entries that this member does
 // not remember having acknowledged. Its log may have others at their indexes.
 func (g *Group) forgotAcknowledged(heartbeat *pb.Message) bool {
-	return heartbeat.GetCommit() > g.storage.lastIndex() || heartbeat.GetCommit() > 0 && heartbeat.GetTerm() > g.matched
+	return heartbeat.GetCommit() > g.storage.lastIndex() || (heartbeat.GetCommit() > 0 && heartbeat.GetTerm() > g.matched)
 }

@@ -341,7 +341,8 @@ func (g *Group) run() {
 // ones, so that elections do not coincide, and a starved process does not time out sooner.
 func (g *Group) stride() int {
 	s, e := g.raft.BasicStatus(), &g.election
-	if s.RaftState == raft.StateLeader || s.Lead != raft.None && g.now-e.heard < 2*heartbeatTicks && e.at > g.now+heartbeatTicks {
+	hearsLeader := s.Lead != raft.None && g.now-e.heard < 2*heartbeatTicks && e.at > g.now+heartbeatTicks
+	if s.RaftState == raft.StateLeader || hearsLeader {
 		return heartbeatTicks
 	}
 	return 1

@@ -33,7 +33,9 @@ func (a Span) contradicts(b Span) bool {
 	case a.Term > b.Term:
 		return b.Last >= a.First
 	}
-	return a.Whole && b.First < a.First || b.Whole && a.First < b.First || a.Sum != 0 && b.Sum != 0 && a.Sum != b.Sum
+	startsDiffer := (a.Whole && b.First < a.First) || (b.Whole && a.First < b.First)
+	sumsDiffer := a.Sum != 0 && b.Sum != 0 && a.Sum != b.Sum
+	return startsDiffer || sumsDiffer
 }
 
 func spanOf(e entryID) Span { return Span{Term: e.Term, First: e.Index, Last: e.Index} }

@@ -47,5 +47,5 @@ func (g *Group) mayWait(m *pb.Message) bool {
 		g.raft.BasicStatus().LeadTransferee != raft.None {
 		return false
 	}
-	return len(m.GetEntries()) == 0 || g.peer(ID(m.GetTo())).spare && m.GetIndex() <= m.GetCommit()
+	return len(m.GetEntries()) == 0 || (g.peer(ID(m.GetTo())).spare && m.GetIndex() <= m.GetCommit())
 }

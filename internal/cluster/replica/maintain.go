@@ -87,7 +87,7 @@ func (g *Group) trimmable() uint64 {
 	}
 	index := uint64(0)
 	for i, cut := range g.cuts {
-		if cut.Index <= needed || i == 0 && len(g.cuts) == cutsKept {
+		if cut.Index <= needed || (i == 0 && len(g.cuts) == cutsKept) {
 			index = cut.Index
 		}
 	}
@@ -104,7 +104,7 @@ func (g *Group) cutForMembers() {
 	wanted := g.wantsCut()
 	for _, m := range g.members.Members {
 		r := g.alive(m.ID)
-		wanted = wanted || r != nil && r.WantsCut && !r.Unfit
+		wanted = wanted || (r != nil && r.WantsCut && !r.Unfit)
 	}
 	if wanted && g.now >= g.term.cutAt {
 		g.term.cutAt = g.now + cutTicks

@@ -20,7 +20,7 @@ func (g *Group) Receive(m *Message) {
 }
 
 func (g *Group) receive(m *Message) {
-	if g.misplaced(m) || m.report != nil && g.compareHistory(m) {
+	if g.misplaced(m) || (m.report != nil && g.compareHistory(m)) {
 		return
 	}
 	p := g.peer(m.From)

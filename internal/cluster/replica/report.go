@@ -33,7 +33,7 @@ func (g *Group) peer(id ID) *peer {
 // alive returns the report of a member that was heard recently, or else nil. Followers seldom hear
 // each other, so they also rely on their nodes.
 func (g *Group) alive(id ID) *Report {
-	if p := g.peer(id); g.now-p.heard < electionTicks || g.term == nil && p.current {
+	if p := g.peer(id); g.now-p.heard < electionTicks || (g.term == nil && p.current) {
 		return p.report
 	}
 	return nil
@@ -121,7 +121,7 @@ func (g *Group) compareDigests() error {
 			}
 		}
 		switch {
-		case agree >= g.members.quorum() && len(others) < g.members.quorum() || mutant.On(mutant.ReplicaDigestIgnored):
+		case (agree >= g.members.quorum() && len(others) < g.members.quorum()) || mutant.On(mutant.ReplicaDigestIgnored):
 			g.disputed = 0
 			return nil
 		case len(others) == 0:

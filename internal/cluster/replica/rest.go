@@ -59,7 +59,7 @@ func (g *Group) hasWork(b *raft.BasicStatus) bool {
 }
 
 func (g *Group) mayRest() bool {
-	if !g.rest.calm || g.term != nil && len(g.term.asked) > 0 {
+	if !g.rest.calm || (g.term != nil && len(g.term.asked) > 0) {
 		return false
 	}
 	leader, voters := ID(g.rest.state.leader), 0
@@ -88,11 +88,11 @@ func (g *Group) agrees(m Member) bool {
 // first beat, or a new replica's first report. Release 0.2.0 has no epoch, and sends no beats.
 func (g *Group) isGone(m Member) bool {
 	p := g.peer(m.ID)
-	if m.ID == g.id || g.alive(m.ID) != nil || p.report != nil && p.report.Epoch == (epoch{}) {
+	if m.ID == g.id || g.alive(m.ID) != nil || (p.report != nil && p.report.Epoch == (epoch{})) {
 		return false
 	}
-	return g.opts.Node.epochOf(m.Address) == epoch{} || p.refused != 0 && g.now-p.refused < electionTicks/2 ||
-		mutant.On(mutant.ReplicaRestsWithoutMember)
+	refusedRecently := p.refused != 0 && g.now-p.refused < electionTicks/2
+	return g.opts.Node.epochOf(m.Address) == epoch{} || refusedRecently || mutant.On(mutant.ReplicaRestsWithoutMember)
 }
 
 // wakeIfDue follows everything that a resting member does.

@@ -16,7 +16,7 @@ func (h *host) has(path string, text []byte) (found bool) {
 		names, err := h.disk.List(path)
 		h.c.must(err)
 		for _, name := range names {
-			found = found || name != "shards" && h.has(h.disk.PathJoin(path, name), text)
+			found = found || (name != "shards" && h.has(h.disk.PathJoin(path, name), text))
 		}
 		return found
 	}

@@ -50,7 +50,7 @@ func reserveID(fs vfs.FS, marker string, heir ID) (bool, error) {
 	if err == nil {
 		named, err := io.ReadAll(io.LimitReader(f, 64))
 		err = errors.Join(err, f.Close(), durable.SyncDir(fs, fs.PathDir(marker)))
-		return string(named) == heir.String() && !mutant.On(mutant.SplitIDLostInCrash) || mutant.On(mutant.SplitIDPassedTwice), err
+		return (string(named) == heir.String() && !mutant.On(mutant.SplitIDLostInCrash)) || mutant.On(mutant.SplitIDPassedTwice), err
 	} else if !errors.Is(err, os.ErrNotExist) {
 		return false, err
 	}

@@ -189,7 +189,7 @@ func (c *stepped) all() (all []*hosted) {
 }
 
 func (s *hosted) step() bool {
-	return s.group.Poll() || !s.host.logHangs && s.group.StepLog() || !s.host.stateHangs && s.group.StepState() || s.group.StepFeed() ||
+	return s.group.Poll() || (!s.host.logHangs && s.group.StepLog()) || (!s.host.stateHangs && s.group.StepState()) || s.group.StepFeed() ||
 		s.engine.Step(engine.PieceApply) || s.engine.Step(engine.PieceLoad) || s.engine.Step(engine.PieceFlush)
 }
 
@@ -354,7 +354,7 @@ func (c *stepped) check() {
 					got++
 				}
 			}
-			if owns := engine.Owned(s.engine).Has(p); owns && (got != want || failed != nil) || !owns && !errors.Is(failed, engine.ErrForeign) {
+			if owns := engine.Owned(s.engine).Has(p); (owns && (got != want || failed != nil)) || (!owns && !errors.Is(failed, engine.ErrForeign)) {
 				c.Fatalf("%s, shard %d: read %d of %d messages in partition %d: %v", s.host.address, s.id, got, want, p, failed)
 			}
 		}

@@ -312,7 +312,7 @@ func (s *storage) advance() (responses []*pb.Message, err error) {
 }
 
 func (s *storage) isDurable(w *write, synced wal.LSN) bool {
-	return (w.lsn <= synced && s.writer.has(s.reached) || mutant.On(mutant.ReplicaAckBeforeSync)) &&
+	return ((w.lsn <= synced && s.writer.has(s.reached)) || mutant.On(mutant.ReplicaAckBeforeSync)) &&
 		(s.writer.has(w.voted) || mutant.On(mutant.ReplicaVotesBeforeSync))
 }
 
@@ -355,5 +355,5 @@ func (s *storage) trim(index uint64) error {
 type entryID struct{ Term, Index uint64 }
 
 func (a entryID) before(b entryID) bool {
-	return a.Term < b.Term || a.Term == b.Term && a.Index < b.Index
+	return a.Term < b.Term || (a.Term == b.Term && a.Index < b.Index)
 }

@@ -34,7 +34,7 @@ func (g *Group) mayVoteFor(last entryID) bool {
 	voters, others, asked, intact := g.members.voters(), 0, 0, 0
 	for _, m := range g.members.Members {
 		// A wiped member never answers. If it is the minority with damage, a torn write here lost nothing.
-		if m.Learner || m.ID == g.id || g.peer(m.ID).fork != nil || g.peer(m.ID).wiped && !g.storage.state.Damaged {
+		if m.Learner || m.ID == g.id || g.peer(m.ID).fork != nil || (g.peer(m.ID).wiped && !g.storage.state.Damaged) {
 			continue
 		}
 		others++

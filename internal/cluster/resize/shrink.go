@@ -150,7 +150,7 @@ func (s shrinker) leaving(r report) (addresses []string) {
 	}
 	slices.SortFunc(addresses, func(a, b string) int { return cmp.Or(rank(a)-rank(b), strings.Compare(a, b)) })
 	return slices.DeleteFunc(slices.Compact(addresses), func(address string) bool {
-		return !s.mayRetire(address) || r.retired(address) && !r.holds(address)
+		return !s.mayRetire(address) || (r.retired(address) && !r.holds(address))
 	})
 }
 

@@ -160,7 +160,7 @@ func run(ctx context.Context, r *clusterRestore) (done *Result, err error) {
 	}
 	err = r.meet(ctx)
 	switch {
-	case r.unattended && err != nil && (errors.Is(err, errOtherPlan) || ctx.Err() == nil && r.superseded(ctx)):
+	case r.unattended && err != nil && (errors.Is(err, errOtherPlan) || (ctx.Err() == nil && r.superseded(ctx))):
 		err = errors.Join(err, r.reset())
 	case r.state.Unattended && err == nil:
 		err = r.change(func(s *restoreState) { s.Finished = true })

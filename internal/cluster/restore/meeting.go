@@ -272,7 +272,7 @@ func (r *clusterRestore) reach(ctx context.Context, stage restoreStage) error {
 	r.stage.Store(int32(stage))
 	for began := time.Now(); ; {
 		a := r.latest.Load()
-		if s := r.saved(); a != nil && a.Stage >= stage && s.Plan != nil || s.Committed && stage <= stageFlushed {
+		if s := r.saved(); (a != nil && a.Stage >= stage && s.Plan != nil) || (s.Committed && stage <= stageFlushed) {
 			return nil
 		}
 		if a != nil && time.Since(began) > time.Second {

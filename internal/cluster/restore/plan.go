@@ -93,7 +93,7 @@ func (c *Config) choose(ctx context.Context) (*restorePlan, error) {
 	}
 	p := &restorePlan{Backup: b.ID}
 	var targets []shardlog.Target
-	if c.AllowIncomplete || c.To.IsZero() && !slices.ContainsFunc(bases, func(b shardlog.Base) bool { return b.Index != 0 }) {
+	if c.AllowIncomplete || (c.To.IsZero() && !slices.ContainsFunc(bases, func(b shardlog.Base) bool { return b.Index != 0 })) {
 		targets, err = log.Plan(ctx, bases, c.To)
 	} else {
 		targets, err = log.Cut(ctx, bases, c.To)

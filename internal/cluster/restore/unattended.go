@@ -142,8 +142,8 @@ func Attempt(ctx context.Context, c Config, location string) (*Result, error) {
 // committed, so the others keep theirs until it objects.
 func (r *clusterRestore) resume() error {
 	s := r.saved()
-	changed := s.Arguments != r.arguments() || s.Unattended && s.Location != r.location
-	if s.Plan == nil || !s.Committed && changed && r.self() == r.coordinator() {
+	changed := s.Arguments != r.arguments() || (s.Unattended && s.Location != r.location)
+	if s.Plan == nil || (!s.Committed && changed && r.self() == r.coordinator()) {
 		if err := r.reset(); err != nil {
 			return err
 		}

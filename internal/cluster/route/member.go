@@ -72,7 +72,7 @@ func (m *member) dial(ctx context.Context) (net.Conn, error) {
 // handshake implements link.UplinkOptions.Handshake.
 func (m *member) handshake(own shard.Range, partitions int) error {
 	known, ok := m.router.table.Load().rangeOf(m)
-	if !ok || own.From != m.id || own.To > known.To && known != m.dialed {
+	if !ok || own.From != m.id || (own.To > known.To && known != m.dialed) {
 		return fmt.Errorf("the leader of shard %d owns the partitions %s, expected %s", m.id, own, known)
 	}
 	m.setDown(nil) // so that the new leader's first report counts as a change
@@ -123,10 +123,10 @@ func (r *Router) pause(busy bool, wake <-chan struct{}, d time.Duration) bool {
 func (m *member) narrow() {
 	t, shards := m.router.table.Load(), m.router.options.Cluster.Map()
 	known, ok := t.rangeOf(m)
-	if !ok || len(shards) == 0 || !t.guessed && shards.Partitions() != len(t.owners) {
+	if !ok || len(shards) == 0 || (!t.guessed && shards.Partitions() != len(t.owners)) {
 		return
 	}
-	if own := shards.Owner(m.id); t.guessed || own.From == m.id && own.To < known.To {
+	if own := shards.Owner(m.id); t.guessed || (own.From == m.id && own.To < known.To) {
 		_ = m.router.adopt(m, own, shards.Partitions()) // it fails only when the router is closed
 	}
 }

@@ -217,8 +217,9 @@ func (r *Router) auditEntries() {
 		passed := func(at time.Duration) bool { return s.checked < at && at <= now }
 		since := r.readableSince(s)
 		outage := since == 0 || !readable.Has(registry.BucketOf(s.who.User))
-		if since != 0 && (passed(since+invalidatedAfter) || passed(since+r.options.Registry.Idle)) ||
-			outage && passed(s.checked+outageAuditEvery) {
+		entryDue := since != 0 && (passed(since+invalidatedAfter) || passed(since+r.options.Registry.Idle))
+		outageDue := outage && passed(s.checked+outageAuditEvery)
+		if entryDue || outageDue {
 			s.checked = now
 			r.audits.add(s)
 		}

@@ -193,8 +193,8 @@ func (r *Router) watch(t *table, within shard.Range, s *session, from link.Origi
 		part := &wire.Request{Id: q.Id, Watch: &wire.Watch{Conversations: t.partOf(m, s.who, q.Watch.Conversations)}}
 		empty := len(part.Watch.Conversations) == 0
 		switch {
-		case !within.Has(m.id) || empty && len(m.uplink.Watched(s.link)) == 0:
-		case j == nil || empty && !m.uplink.Linked():
+		case !within.Has(m.id) || (empty && len(m.uplink.Watched(s.link)) == 0):
+		case j == nil || (empty && !m.uplink.Linked()):
 			part.Id = 1
 			m.uplink.Forward(s.link, link.Origin{Receiver: discard{}}, part)
 		default:

@@ -118,7 +118,7 @@ func (l *Leader) follow(ctx context.Context) error {
 	err = to.parse(values)
 	switch {
 	case err != nil:
-	case to.Settings != now.Settings || now.events && !to.events:
+	case to.Settings != now.Settings || (now.events && !to.events):
 		_, err = Change(ctx, l.term, values)
 	case to.events != now.events:
 		err = s.Layers.EnableEvents(ctx)

@@ -142,7 +142,7 @@ func (p *planner) follow(ctx context.Context, t Target, term uint64, to int64) (
 	// What was committed before the time counts, even if a wrong clock has put its timestamps in the future.
 	committed := uint64(0)
 	for _, x := range pieces {
-		if x.until != 0 && x.until <= to || to == math.MaxInt64 {
+		if (x.until != 0 && x.until <= to) || to == math.MaxInt64 {
 			committed = x.last
 		}
 	}
@@ -180,9 +180,9 @@ func (p *planner) follow(ctx context.Context, t Target, term uint64, to int64) (
 	}
 	termShipped := false
 	for _, c := range p.claims[t.From] {
-		if c.Index <= step.Last && !recovered(term, c.Term) || mutant.On(trustsAnyClaim) {
+		if (c.Index <= step.Last && !recovered(term, c.Term)) || mutant.On(trustsAnyClaim) {
 			until = max(until, c.Until)
-			termShipped = termShipped || c.Stopped && c.Index == step.Last
+			termShipped = termShipped || (c.Stopped && c.Index == step.Last)
 		}
 	}
 	t.Last, t.Term, t.Until = step.Last, term, time.UnixMicro(min(until, to)).UTC()
@@ -197,7 +197,7 @@ func (p *planner) lastBefore(ctx context.Context, x *piece, after uint64, to int
 		return 0, err
 	}
 	for i := range entries {
-		if f, err := factsOf(&entries[i]); err != nil || entries[i].Index > after && f.newest > to {
+		if f, err := factsOf(&entries[i]); err != nil || (entries[i].Index > after && f.newest > to) {
 			return entries[i].Index - 1, err
 		}
 	}

@@ -198,7 +198,9 @@ func (s *Shipper) locate(ctx context.Context, l *Leader, c *cursor, target claim
 		return err
 	}
 	start, _ := l.ReadCommitted(0, 0, 0)
-	if c.index != 0 && recovered(c.term, l.Term) || c.index == 0 && c.expected && l.Born != 0 && start.Index > l.Born {
+	afterRecovery := c.index != 0 && recovered(c.term, l.Term)
+	lacksStart := c.index == 0 && c.expected && l.Born != 0 && start.Index > l.Born
+	if afterRecovery || lacksStart {
 		if err := s.skip(ctx, l, c); err != nil {
 			return err
 		}
@@ -249,7 +251,7 @@ func (s *Shipper) resume(ctx context.Context, id shard.ID, c *cursor) error {
 		return err
 	}
 	for _, x := range claims[id] {
-		if x.Term > c.term || x.Term == c.term && x.Index > c.index {
+		if x.Term > c.term || (x.Term == c.term && x.Index > c.index) {
 			c.index, c.term, c.until = x.Index, x.Term, x.Until
 		}
 	}

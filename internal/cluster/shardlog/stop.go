@@ -80,7 +80,7 @@ func endsWithStop(t *Target, termShipped bool, stopped []StoppedReplica) bool {
 	}
 	count, recent := 0, false
 	for _, r := range stopped {
-		covered := r.LastTerm < t.Term || r.LastTerm == t.Term && (termShipped || r.LastIndex <= t.Last)
+		covered := r.LastTerm < t.Term || (r.LastTerm == t.Term && (termShipped || r.LastIndex <= t.Last))
 		if covered && slices.Contains(newest.Voters, r.Address) {
 			count++
 			recent = recent || t.Until.Sub(r.At) <= lagMax // otherwise they have run again, and could not say so
@@ -109,7 +109,7 @@ func (l Log) CheckReaches(ctx context.Context, bases []Base, leaders []Leader) e
 	}
 	for _, x := range leaders {
 		if !slices.ContainsFunc(targets, func(t Target) bool {
-			short := t.From == x.Shard && (t.Term <= x.Term && t.Last < x.Last || recovered(t.Term, x.Term))
+			short := t.From == x.Shard && ((t.Term <= x.Term && t.Last < x.Last) || recovered(t.Term, x.Term))
 			return t.Has(x.Shard) && !t.Gap && !short
 		}) {
 			return fmt.Errorf("shard %d: %w", x.Shard, ErrGap)

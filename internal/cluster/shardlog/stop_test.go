@@ -99,7 +99,7 @@ func TestWhetherTheLogEndsWithAStop(t *testing.T) {
 			w.stop(100, w.b) // long after the other shard
 			w.note(100, w.b, "x", "y")
 			targets, err := w.Cut(t.Context(), w.bases, latest)
-			if _, incomplete := errors.AsType[*IncompleteError](err); incomplete == c.stopped || err == nil && !Stopped(targets) {
+			if _, incomplete := errors.AsType[*IncompleteError](err); incomplete == c.stopped || (err == nil && !Stopped(targets)) {
 				t.Errorf("the targets %+v, %v; want the log to end with a stop: %t", targets, err, c.stopped)
 			}
 			if c.stopped {

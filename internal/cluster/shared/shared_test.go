@@ -178,7 +178,7 @@ func TestSharedIdempotencyKeys(t *testing.T) {
 		t.Helper()
 		var sent struct{ Messages []struct{ Seq uint64 } }
 		status := call("POST /v1/admin/messages", name, `{"from":"ann","users":["bob"],"text":"`+name+`"}`, &sent)
-		if status != wantStatus || wantSeq != 0 && (len(sent.Messages) != 1 || sent.Messages[0].Seq != wantSeq) {
+		if status != wantStatus || (wantSeq != 0 && (len(sent.Messages) != 1 || sent.Messages[0].Seq != wantSeq)) {
 			t.Fatalf("send %q: status %d, %+v; want status %d, sequence %d", name, status, sent, wantStatus, wantSeq)
 		}
 	}

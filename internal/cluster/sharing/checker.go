@@ -114,7 +114,7 @@ func (d *directory) probe(ctx context.Context, nodes Nodes, addresses []string) 
 		asking.Go(func() {
 			dial := func(ctx context.Context) (net.Conn, error) { return nodes.DialNode(ctx, address) }
 			var seen, answered bool
-			for i := 0; i == 0 || i < attempts && !seen && peer.Sleep(ctx, attemptPause); i++ {
+			for i := 0; i == 0 || (i < attempts && !seen && peer.Sleep(ctx, attemptPause)); i++ {
 				answered = controlapi.AskLeader(ctx, dial, http.MethodGet, path, &seen) == nil || answered
 			}
 			mu.Lock()
@@ -144,7 +144,7 @@ func (c *Checker) Require(ctx context.Context, nodes Nodes, self string, peers [
 		return nil
 	}
 	var others []string
-	for i := 0; i == 0 || i < attempts && len(others) < len(peers)-1 && peer.Sleep(ctx, attemptPause); i++ {
+	for i := 0; i == 0 || (i < attempts && len(others) < len(peers)-1 && peer.Sleep(ctx, attemptPause)); i++ {
 		others = slices.DeleteFunc(nodes.CallableNodes(), func(a string) bool { return a == self || !slices.Contains(peers, a) })
 	}
 	for _, d := range c.directories {
@@ -170,7 +170,7 @@ func (d *directory) watch(ctx context.Context, nodes Nodes, self string, logger 
 		changed := nodes.Changed()
 		others := slices.DeleteFunc(nodes.CallableNodes(), func(address string) bool { return address == self })
 		maps.DeleteFunc(asked, func(address string, at time.Time) bool {
-			return !slices.Contains(others, address) || !d.shares[address] && time.Since(at) >= repeatEvery
+			return !slices.Contains(others, address) || (!d.shares[address] && time.Since(at) >= repeatEvery)
 		})
 		due := slices.DeleteFunc(slices.Clone(others), func(address string) bool { return !asked[address].IsZero() })
 		maps.Copy(d.shares, d.probe(ctx, nodes, due))

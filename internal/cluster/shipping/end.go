@@ -33,7 +33,7 @@ const (
 func (l *Log) NoteRunning(stop context.Context, address string) {
 	finishAfter(stop, func(context.Context) {
 		for pause := endRetryAfter; ; pause = min(2*pause, shipEvery) {
-			if log, ok := l.shardLog(); ok && log.Note(stop, address, nil) == nil || !peer.Sleep(stop, pause) {
+			if log, ok := l.shardLog(); (ok && log.Note(stop, address, nil) == nil) || !peer.Sleep(stop, pause) {
 				return
 			}
 		}
@@ -148,7 +148,7 @@ func (l *Log) noteStop(log shardlog.Log, address string, groups map[shard.ID]*re
 // A log begins with the first upload of a backup, but cannot be restored until that has its manifest.
 func readOwnBackup(ctx context.Context, log shardlog.Log) (*backup.Backup, error) {
 	b, err := backup.Read(ctx, log.Store, "")
-	if errors.Is(err, backup.ErrNone) || err == nil && b.Incarnation != log.Incarnation {
+	if errors.Is(err, backup.ErrNone) || (err == nil && b.Incarnation != log.Incarnation) {
 		return nil, shardlog.ErrNotBegun
 	}
 	return b, err

@@ -78,7 +78,7 @@ func (l *Log) Run(stop context.Context, every time.Duration) {
 			case <-tick.C:
 			}
 			err := l.shipOnce(ctx)
-			if err == nil || time.Since(warned) < shipWarnEvery && !last {
+			if err == nil || (time.Since(warned) < shipWarnEvery && !last) {
 				continue
 			}
 			warned = time.Now()

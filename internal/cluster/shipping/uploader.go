@@ -91,7 +91,8 @@ type revocationUploader struct {
 func (u *revocationUploader) upload(ctx context.Context, last bool) (complete bool, err error) {
 	u.follow(member.ReadBackupLocation(u.data))
 	now, since := time.Now(), u.location.Since
-	if u.location.URL == "" || !last && now.Sub(u.failed) < uploadRetryAfter {
+	backingOff := !last && now.Sub(u.failed) < uploadRetryAfter
+	if u.location.URL == "" || backingOff {
 		return u.location.URL == "", nil
 	}
 	all := last || now.Sub(u.readAll) >= uploadAllEvery

@@ -73,7 +73,7 @@ func announce(ctx context.Context, client *peer.Client, a member.Announcement) e
 			}
 		}
 		var to parley.Incarnation
-		if err := post(ctx, client, shard.Meta, lossPath, a, &to); err != nil || to == given && slices.Equal(known, shards) {
+		if err := post(ctx, client, shard.Meta, lossPath, a, &to); err != nil || (to == given && slices.Equal(known, shards)) {
 			return err
 		}
 		given, shards = to, known

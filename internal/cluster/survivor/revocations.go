@@ -98,7 +98,7 @@ func (s Leader) lastBlocks(entries []revocation.Entry, recovered []shard.Range) 
 	seen := make(map[[2][16]byte]bool)
 	for _, e := range slices.Backward(entries) {
 		pair := [2][16]byte{e.Of, e.Target}
-		if e.Kind != revocation.Block && e.Kind != revocation.Unblock || seen[pair] {
+		if (e.Kind != revocation.Block && e.Kind != revocation.Unblock) || seen[pair] {
 			continue
 		}
 		p := s.Service.Engine().Partition(e.Tenant, parley.DirectConversation(e.Tenant, e.Of, e.Target))

@@ -106,7 +106,7 @@ func (r Store) Revocations(ctx context.Context, o *peer.Revocations) (names []st
 func (r Store) Restorable(ctx context.Context, o *peer.Restore) (found []peer.Survivor, err error) {
 	err = r.withLocation(ctx, o.Location, o.Store, func(s object.Store) error {
 		b, err := backup.Read(ctx, s, "")
-		if errors.Is(err, backup.ErrNone) || err == nil && b.Incarnation != o.Store { // the cluster has made no backup there yet
+		if errors.Is(err, backup.ErrNone) || (err == nil && b.Incarnation != o.Store) { // the cluster has made no backup there yet
 			return nil
 		} else if err != nil {
 			return err

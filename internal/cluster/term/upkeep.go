@@ -70,7 +70,7 @@ func (s *Stores) Tend(ctx context.Context) {
 }
 
 func (s *Serving) needsUpkeep() bool {
-	return int64(s.Term.Rules()) > s.raised.Load() || !s.eventsTried.Load() && s.Layers.NeedsEvents()
+	return int64(s.Term.Rules()) > s.raised.Load() || (!s.eventsTried.Load() && s.Layers.NeedsEvents())
 }
 
 // PrepareHandOver has each leader log what only it knows, before the node gives up its leadership.

@@ -57,7 +57,7 @@ func combinerOf(name string) func(a, b float64) float64 {
 		return func(a, b float64) float64 { return min(a, b) }
 	case "engine_erase_oldest_seconds", "engine_scrub_began_seconds", "engine_scrub_passed_seconds":
 		return func(a, b float64) float64 {
-			if a == 0 || b != 0 && b < a {
+			if a == 0 || (b != 0 && b < a) {
 				return b
 			}
 			return a

@@ -93,7 +93,7 @@ func awaitForkCheck(ctx context.Context, s object.Store, from *backup.Source) er
 
 // recordLocation notes where a cluster node is to upload the erasures and revocations after a backup.
 func (o *CreateOptions) recordLocation(b *backup.Backup) (err error) {
-	if !o.UploadRevocations || !member.IsNode(o.Data) || len(b.Shards) > 0 && Shipping(b) == len(b.Shards) {
+	if !o.UploadRevocations || !member.IsNode(o.Data) || (len(b.Shards) > 0 && Shipping(b) == len(b.Shards)) {
 		return member.SetBackupLocation(o.Data, member.BackupLocation{})
 	}
 	at := o.Location

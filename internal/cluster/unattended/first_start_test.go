@@ -26,7 +26,7 @@ func wantStart(t *testing.T, c Config, want string) {
 	t.Helper()
 	restores, err := c.firstStart(t.Context(), func(context.Context, object.Store) error { return nil })
 	got := map[bool]string{false: "new", true: "restore"}[restores]
-	if err != nil && (len(want) <= len("restore") || !strings.Contains(err.Error(), want)) || err == nil && got != want {
+	if (err != nil && (len(want) <= len("restore") || !strings.Contains(err.Error(), want))) || (err == nil && got != want) {
 		t.Errorf("%+v: got %s, %v; want %q", c, got, err, want)
 	}
 }

@@ -239,12 +239,12 @@ func (k *Keeper) keep(ctx context.Context) error {
 
 // due reports whether this server should make a backup, by what it has last read.
 func (k *Keeper) due() bool {
-	return k.led && k.Every > 0 && (k.old() || k.gapOpen() && k.gapBackups.over())
+	return k.led && k.Every > 0 && (k.old() || (k.gapOpen() && k.gapBackups.over()))
 }
 
 // gapOpen reports whether a gap follows the latest backup, which must exist.
 func (k *Keeper) gapOpen() bool {
-	return k.gap.After(k.latest.Time) && k.gap.After(k.gapClosed) || k.precedesGap(k.latest)
+	return (k.gap.After(k.latest.Time) && k.gap.After(k.gapClosed)) || k.precedesGap(k.latest)
 }
 
 // old reports whether the schedule calls for a backup.
@@ -266,7 +266,7 @@ func (k *Keeper) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(ids) == 0 || latest != nil && latest.ID == ids[0] {
+	if len(ids) == 0 || (latest != nil && latest.ID == ids[0]) {
 		k.corrupt = ""
 	} else if k.corrupt != ids[0] {
 		k.corrupt = ids[0]

@@ -46,7 +46,7 @@ func (k *Keeper) checkLog(ctx context.Context) {
 	until, gap, err := k.latest.Shipped(ctx, k.Store)
 	if err != nil {
 		k.Logger.Warn("cannot check that the shipped log continues the latest backup", "err", err)
-	} else if gap || began.Sub(until) > lagMax && began.Sub(k.followed) > lagMax && began.Sub(k.leading) > lagMax {
+	} else if gap || (began.Sub(until) > lagMax && began.Sub(k.followed) > lagMax && began.Sub(k.leading) > lagMax) {
 		k.Logger.Info("the shipped log does not continue the latest backup; making the next one early", "until", until)
 		k.gap = began
 	}

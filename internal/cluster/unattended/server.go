@@ -145,7 +145,7 @@ func (s *Server) ensureBackup() error {
 	go func() {
 		b, err := findBackup(ctx, k.Store, nil, anyBackup)
 		switch own := b != nil && b.Incarnation == k.Incarnation(); {
-		case err != nil || own && !k.precedesGap(b):
+		case err != nil || (own && !k.precedesGap(b)):
 		case k.Every == 0 && own:
 			err = shardlog.ErrGap
 		case k.Every == 0:

@@ -150,7 +150,7 @@ func outcome(status int, text []byte, unread error) (refusal, err error) {
 		return errLongRequest, nil
 	case class == 2 && len(text) > responseMax:
 		return nil, errLongResponse
-	case v.denied && (class == 2 || class == 4 && status != http.StatusUnauthorized && status != http.StatusRequestTimeout):
+	case v.denied && (class == 2 || (class == 4 && status != http.StatusUnauthorized && status != http.StatusRequestTimeout)):
 		return v.refusal(), nil
 	case v.denied, class == 4:
 		return nil, fmt.Errorf("%w with status %d", errBadRequest, status)

@@ -78,7 +78,7 @@ func TestResponses(t *testing.T) {
 				w.WriteHeader(c.status)
 				_, _ = io.WriteString(w, c.body)
 			})
-			if err := e.ask(t.Context(), time.Now(), "id", nil); !errors.Is(err, want) || c.reason != "" && err.Error() != c.reason {
+			if err := e.ask(t.Context(), time.Now(), "id", nil); !errors.Is(err, want) || (c.reason != "" && err.Error() != c.reason) {
 				t.Errorf("%d %.40s, fail open %v: got %v, want %v %q", c.status, c.body, open, err, want, c.reason)
 			}
 		}

@@ -118,7 +118,7 @@ func (g *Gate) enter(t *Turn) error {
 	switch {
 	case g.draining:
 		return parley.Stopping
-	case g.queued >= queueMax/4*quarters || len(own) >= userQueueMax || t.blocking && g.blocking >= blockingMax/4*quarters:
+	case g.queued >= queueMax/4*quarters || len(own) >= userQueueMax || (t.blocking && g.blocking >= blockingMax/4*quarters):
 		g.overloaded.Add(1)
 		return fmt.Errorf("%w: too many messages are waiting for the moderation hook; retry later", parley.Overloaded)
 	}

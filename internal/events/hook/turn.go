@@ -185,7 +185,7 @@ func (t *Turn) checkAttachment(id parley.MediaID) error {
 		return fmt.Errorf("%w: attachments are disabled on this server", parley.Unsupported)
 	}
 	r, err := t.gate.files.Find(id)
-	if err == nil && (r.Tenant != t.who.Tenant || r.Conversation != t.conversation || r.IsPicture() && r.By != t.who.User) {
+	if err == nil && (r.Tenant != t.who.Tenant || r.Conversation != t.conversation || (r.IsPicture() && r.By != t.who.User)) {
 		return parley.NoMedia
 	}
 	return err

@@ -36,7 +36,7 @@ func parseVerdict(text []byte) (v verdict) {
 		switch name, _ := key.(string); strings.ToLower(name) {
 		case "allow":
 			allow, ok := value.(bool)
-			v.allowed, v.denied = allow, v.denied || ok && !allow
+			v.allowed, v.denied = allow, v.denied || (ok && !allow)
 		case "reason":
 			v.reason, _ = value.(string)
 		}

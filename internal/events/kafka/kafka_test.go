@@ -163,7 +163,7 @@ func testPartitions(t *testing.T, b *kafkatest.Broker) {
 			gaps[r.Partition]++
 			continue
 		}
-		if p, seen := partitions[r.Key]; seen && p != r.Partition || (r.Value == "before") != (gaps[r.Partition] == 0) {
+		if p, seen := partitions[r.Key]; (seen && p != r.Partition) || (r.Value == "before") != (gaps[r.Partition] == 0) {
 			t.Errorf("%+v is misplaced", r)
 		}
 		partitions[r.Key] = r.Partition
@@ -235,7 +235,8 @@ func testOffsets(t *testing.T, b *kafkatest.Broker) {
 		defer c.Close()
 		testenv.Eventually(t, "notifications", func() bool { return c.Stats().Records >= 2*uint64(len(want)) })
 		for _, seq := range want {
-			if got := <-local.received; got.Content.Seq != seq || got.Content.Body == "hi" && !reflect.DeepEqual(got, notification(seq, time.Hour)) {
+			got := <-local.received
+			if got.Content.Seq != seq || (got.Content.Body == "hi" && !reflect.DeepEqual(got, notification(seq, time.Hour))) {
 				t.Fatalf("got %+v, want notification %d", got, seq)
 			}
 		}

@@ -57,7 +57,7 @@ func (n *notifier) handle(ctx context.Context, records []*kgo.Record) (skipped d
 	for _, record := range records {
 		var r notificationRecord
 		switch {
-		case json.Unmarshal(record.Value, &r) != nil || r.Version != version || r.Address == "" && r.Retain == nil:
+		case json.Unmarshal(record.Value, &r) != nil || r.Version != version || (r.Address == "" && r.Retain == nil):
 			skipped.malformed++
 		case n.ahead.cancels(record, &r):
 		case r.Retain != nil:

@@ -90,5 +90,5 @@ func secureURL(text string) bool {
 		return false
 	}
 	ip, _ := netip.ParseAddr(u.Hostname()) // a name gives the zero value
-	return u.Scheme == "https" || u.Scheme == "http" && (ip.IsLoopback() || u.Hostname() == "localhost")
+	return u.Scheme == "https" || (u.Scheme == "http" && (ip.IsLoopback() || u.Hostname() == "localhost"))
 }

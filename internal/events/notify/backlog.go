@@ -180,7 +180,7 @@ func (p *Planner) step(ctx context.Context, hurry bool) (time.Duration, error) {
 	}
 	wait, err := p.retry(ctx)
 	switch {
-	case len(b.ready) > 0 || len(b.paging) > 0 && !p.crowded():
+	case len(b.ready) > 0 || (len(b.paging) > 0 && !p.crowded()):
 		return 0, err
 	case len(b.paging) > 0:
 		return min(wait, crowdedPoll), err

@@ -70,13 +70,13 @@ func (p *Planner) obsolete(ctx context.Context, r review) (parley.Seq, error) {
 		return 0, nil
 	}
 	to, member, err := p.recipients.Find(ctx, r.who, r.conversation)
-	silenced := !member || to.Muted && !d.muted && r.cause&causeSettings != 0 // not by a read: a mention notifies in spite of a mute
+	silenced := !member || (to.Muted && !d.muted && r.cause&causeSettings != 0) // not by a read: a mention notifies in spite of a mute
 	switch {
 	case err != nil:
 		return 0, err
 	case d.visible && (silenced || !isUnread(&to, d.thread, d.seq)):
 		return max(d.seq, to.Read), nil
-	case p.forgotten(d, &to) && (silenced || to.Unread == 0 && to.Threads == 0):
+	case p.forgotten(d, &to) && (silenced || (to.Unread == 0 && to.Threads == 0)):
 		return to.Last, nil
 	}
 	return 0, nil
@@ -91,11 +91,11 @@ func (g *page) recheck(ctx context.Context, who parley.Identity) error {
 	}
 	to, member, err := g.recipients.Find(ctx, who, c)
 	d := g.showing(slot{who.User, c})
-	if !member || to.Read >= g.job.gone && d.thread == 0 {
+	if !member || (to.Read >= g.job.gone && d.thread == 0) {
 		return err
 	}
 	g.badgeChanged(who.User)
-	if g.forgotten(d, &to) && (to.Unread == 0 && to.Threads == 0 || g.job.gone >= to.Last) {
+	if g.forgotten(d, &to) && ((to.Unread == 0 && to.Threads == 0) || g.job.gone >= to.Last) {
 		return g.addClear(ctx, &r, c, g.job.gone)
 	}
 	if !d.visible {

@@ -40,7 +40,8 @@ func (b *newsBox) add(u parley.UserID, n news) {
 		*b = newsBox{}
 	}
 	if merges {
-		n.Unknown = n.Unknown || before.Unknown || n.Sent && before.Sent && n.From != before.From
+		sourcesDiffer := n.Sent && before.Sent && n.From != before.From
+		n.Unknown = n.Unknown || before.Unknown || sourcesDiffer
 		n.late = n.late || before.late
 		n.Lost = n.Lost && before.Lost
 		if !n.Sent {
@@ -107,7 +108,7 @@ func (p *Planner) reportNews(ctx context.Context) bool {
 	var homes shard.Set
 	for u, n := range box {
 		homes.Add(s.users.Home(u))
-		n.Unknown = n.Unknown || n.Sent && late // the home could not tell the order of the badges
+		n.Unknown = n.Unknown || (n.Sent && late) // the home could not tell the order of the badges
 		box[u] = n
 	}
 	in := func(r shard.Range) map[parley.UserID]news {

@@ -327,7 +327,7 @@ func (p *Planner) begin(ctx context.Context, j *job) error {
 func (p *Planner) candidates(ctx context.Context, list []parley.UserID, j *job) []parley.UserID {
 	var err error
 	switch fresh := j.messages.To != 0 || j.recount; {
-	case j.updated || fresh && j.gone != 0:
+	case j.updated || (fresh && j.gone != 0):
 		list, err = p.recipients.Members(ctx, list, j.tenant, j.conversation, 0)
 	case fresh: // all who have something unread, because their badges change even if they are not notified
 		list, err = p.recipients.Members(ctx, list, j.tenant, j.conversation, math.MaxInt64)

@@ -117,7 +117,7 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err
 		seen = to.Read
 	}
 	after := max(seen, g.showing(slot{r.info.ID, c}).seq)
-	if after >= g.job.messages.To || g.overdue && to.Received < g.job.messages.From {
+	if after >= g.job.messages.To || (g.overdue && to.Received < g.job.messages.From) {
 		return nil
 	}
 	if !g.read {
@@ -239,7 +239,7 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 // isFailedReply reports whether a streamed reply has failed, or was finished without text. Its
 // amendment tells it from a message that was sent empty, such as one that has only metadata.
 func isFailedReply(m *parley.Message) bool {
-	return m.Failed || m.Kind == parley.KindText && len(m.Body) == 0 && len(m.Media) == 0 && m.Amended.Version != 0
+	return m.Failed || (m.Kind == parley.KindText && len(m.Body) == 0 && len(m.Media) == 0 && m.Amended.Version != 0)
 }
 
 func exists(it *chat.Item) bool { return it.Withheld == 0 && !it.Message.Deleted }

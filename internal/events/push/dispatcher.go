@@ -229,7 +229,7 @@ func (d *Dispatcher) start(e *entry) {
 		if !ended {
 			o = d.attempt(&n, late)
 		}
-		if o.result == Expired || o.result == Sent && late {
+		if o.result == Expired || (o.result == Sent && late) {
 			d.missed(e.key, o.result == Expired)
 		}
 		d.log(e.key.provider, e.gates[levelPool].key.pool, e.host, o)

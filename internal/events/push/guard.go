@@ -53,7 +53,7 @@ func (g guard) control(tls bool) func(string, string, syscall.RawConn) error {
 func (g guard) endpoint(address string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	switch {
-	case err != nil || !printable(address) || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || !printable(address) || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http"):
 		return nil, errors.New("a Web Push endpoint must be an https:// URL")
 	case u.User != nil:
 		return nil, errors.New("a Web Push endpoint must not contain a user name or password")
@@ -61,7 +61,7 @@ func (g guard) endpoint(address string) (*url.URL, error) {
 	tls := u.Scheme == "https"
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
 		return nil, errors.New("the port of a Web Push endpoint must be between 1 and 65535")
-	} else if u.Port() == "" || tls && port == 443 || !tls && port == 80 {
+	} else if u.Port() == "" || (tls && port == 443) || (!tls && port == 80) {
 		u.Host = strings.TrimSuffix(u.Host, ":"+u.Port())
 	}
 	u.Host = strings.ToLower(u.Host)

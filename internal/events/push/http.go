@@ -47,7 +47,7 @@ func serviceURL(what, address string) (string, error) {
 	u, err := url.Parse(address)
 	if err == nil && u.Host != "" && u.User == nil && u.RawQuery == "" {
 		ip, _ := netip.ParseAddr(u.Hostname()) // the zero Addr for a name
-		if u.Scheme == "https" || u.Scheme == "http" && (ip.IsLoopback() || u.Hostname() == "localhost") {
+		if u.Scheme == "https" || (u.Scheme == "http" && (ip.IsLoopback() || u.Hostname() == "localhost")) {
 			return strings.TrimSuffix(address, "/"), nil
 		}
 	}

@@ -23,7 +23,7 @@ func CheckURL(text string) error {
 		return errors.New("the URL is longer than 2048 bytes")
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
 		return errors.New("expected an http:// or https:// URL, such as https://example.com/parley")
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {

@@ -126,7 +126,8 @@ func TestStatuses(t *testing.T) {
 		retry, waits := errors.AsType[*events.RetryAfterError](err)
 		if (err == nil) != (status < 300) || errors.Is(err, events.ErrGone) != (status == 410) ||
 			errors.Is(err, events.ErrTooLarge) != (status == 413) ||
-			waits != (status == 429) || waits && retry.After != 7*time.Second || err != nil && !strings.Contains(err.Error(), fmt.Sprint(status)) {
+			waits != (status == 429) || (waits && retry.After != 7*time.Second) ||
+			(err != nil && !strings.Contains(err.Error(), fmt.Sprint(status))) {
 			t.Errorf("%d: got %v", status, err)
 		}
 	}

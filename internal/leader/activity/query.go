@@ -67,7 +67,8 @@ func listed(row rules.Conversation) bool {
 }
 
 func (q *Query) matches(f *facts) bool {
-	if f.tenant != q.Tenant || q.Kind != 0 && f.kind != q.Kind || slices.Contains(q.NotFrom, f.sender) || !containsAll(f.members, q.Members) {
+	otherKind := q.Kind != 0 && f.kind != q.Kind
+	if f.tenant != q.Tenant || otherKind || slices.Contains(q.NotFrom, f.sender) || !containsAll(f.members, q.Members) {
 		return false
 	}
 	return len(q.Metadata) == 0 || containsAll(values(f.metadata), q.Metadata)

@@ -51,7 +51,7 @@ func (f *Files) Referenced(ctx context.Context, r *media.Record) (bool, error) {
 			continue
 		}
 		all, visible, err := f.service.Media(ctx, r.Tenant, r.Conversation, seq)
-		if err != nil || visible && slices.Contains(all, r.Media) {
+		if err != nil || (visible && slices.Contains(all, r.Media)) {
 			return true, err
 		}
 	}

@@ -67,7 +67,7 @@ func (g guard) refusesName(name string) bool {
 // parse checks what can be checked without DNS. It returns the URL with the host in the form that it has checked.
 func (g guard) parse(link string) (*url.URL, error) {
 	u, err := url.Parse(link)
-	if err != nil || len(link) > urlMax || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || len(link) > urlMax || u.User != nil || (u.Scheme != "http" && u.Scheme != "https") {
 		return nil, errRefused
 	}
 	port := u.Port()

@@ -148,7 +148,7 @@ func (h head) addMeta(tokens *html.Tokenizer) {
 // displayText returns one line of at most limit code points, without control characters or bidirectional controls.
 func displayText(text string, limit int) string {
 	text = strings.Map(func(r rune) rune {
-		if unicode.Is(unicode.Bidi_Control, r) || unicode.IsControl(r) && !unicode.IsSpace(r) {
+		if unicode.Is(unicode.Bidi_Control, r) || (unicode.IsControl(r) && !unicode.IsSpace(r)) {
 			return -1
 		}
 		return r

@@ -142,7 +142,8 @@ func (p *Presence) notifyProfile(u parley.UserID, before, now chat.Profile) {
 	}
 	var to []wire.SessionID
 	for _, v := range viewers {
-		if v.Who.User == u || len(to) > 0 && to[len(to)-1] == v.Session || p.Service.Apart(v.Who.User, u) {
+		repeated := len(to) > 0 && to[len(to)-1] == v.Session
+		if v.Who.User == u || repeated || p.Service.Apart(v.Who.User, u) {
 			continue
 		}
 		if ok, err := p.isMember(p.Pool.Context(), v.Who, v.Conversation); err != nil {

@@ -86,8 +86,8 @@ func start(e *engine.Engine, q *Query) (p position, err error) {
 		parley.ConversationID(b[5:21]),
 		parley.Seq(binary.LittleEndian.Uint64(b[21:])),
 	}
-	if int(p.Partition) >= e.Partitions() || one && (p.Conversation != q.Conversation || p.Seq == 0) ||
-		p.Seq != 0 && p.Partition != e.Partition(q.By.Tenant, p.Conversation) {
+	otherScope := one && (p.Conversation != q.Conversation || p.Seq == 0)
+	if int(p.Partition) >= e.Partitions() || otherScope || (p.Seq != 0 && p.Partition != e.Partition(q.By.Tenant, p.Conversation)) {
 		return p, errCursor
 	}
 	return p, nil

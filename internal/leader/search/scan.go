@@ -81,7 +81,7 @@ func scan(ctx context.Context, s *chat.Service, m *match.Matcher, p part) (resul
 // spent reports whether the part must end. It is false before anything was read, unless the page is full.
 func (x *scanner) spent() bool {
 	return x.full() || x.messages >= messagesMax || x.conversations >= conversationsMax ||
-		x.conversations > 0 && !time.Now().Before(x.deadline)
+		(x.conversations > 0 && !time.Now().Before(x.deadline))
 }
 
 func (x *scanner) full() bool { return len(x.Page.Hits) >= x.query.Limit || x.Bytes <= 0 }
@@ -171,7 +171,7 @@ func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.Seq
 	if err != nil || !x.addFound(ctx) {
 		return false, err
 	}
-	x.At.Seq, x.Page.Archived = want.From-1, x.Page.Archived || from > want.From && !last
+	x.At.Seq, x.Page.Archived = want.From-1, x.Page.Archived || (from > want.From && !last)
 	return last || from > want.From, nil
 }
 
@@ -188,7 +188,7 @@ func (x *scanner) addFound(ctx context.Context) bool {
 		if !matches || x.add(ctx, &m) {
 			x.At.Seq--
 		}
-		if x.full() || m.Markdown && !time.Now().Before(x.deadline) {
+		if x.full() || (m.Markdown && !time.Now().Before(x.deadline)) {
 			return false
 		}
 	}

@@ -50,7 +50,8 @@ func (h *heldSends) add(session wire.SessionID, q *wire.Request) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	l := h.queues[session]
-	if h.count >= h.path.opts.QueueMax || l != nil && len(l.requests) >= heldMax {
+	sessionFull := l != nil && len(l.requests) >= heldMax
+	if h.count >= h.path.opts.QueueMax || sessionFull {
 		h.path.opts.Pool.Overloaded.Add(1)
 		return parley.Overloaded
 	}

@@ -102,7 +102,7 @@ func TestLargeSubmissionsAreNotReused(t *testing.T) {
 		}
 		reusable := s.reusable()
 		s.release()
-		if reusable != (n <= reuseCommandsMax) || !reusable && p.free.Get() == s {
+		if reusable != (n <= reuseCommandsMax) || (!reusable && p.free.Get() == s) {
 			t.Errorf("with %d marks: reusable %v", n, reusable)
 		}
 	}

@@ -297,7 +297,7 @@ func (s *subscriber) store(h *home, added []parley.UserID, fetched Fetched) (cha
 	for u, status := range fetched {
 		if e := h.entries[u]; e != nil {
 			// An offline user's time may be refined without their having been back.
-			if e.missed || e.known && e.Online != status.Online {
+			if e.missed || (e.known && e.Online != status.Online) {
 				changed = append(changed, u)
 			}
 			e.Status, e.known, e.missed, e.pending = status, true, false, false

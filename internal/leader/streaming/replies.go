@@ -188,7 +188,7 @@ func (x *Replies) add(author parley.UserID, r *reply, backend bool, offset int, 
 		return fmt.Errorf("%w: too much streamed text is in memory; retry later, or finish the reply", parley.Overloaded)
 	}
 	r.text = append(r.text, text[len(text)-grows:]...)
-	r.unchecked = r.unchecked || !backend && x.opts.Hook != nil
+	r.unchecked = r.unchecked || (!backend && x.opts.Hook != nil)
 	x.authors[author] += grows
 	x.bytes += grows
 	return nil

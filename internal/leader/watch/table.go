@@ -129,7 +129,7 @@ func (w *Table) Set(session wire.SessionID, turn uint32, keys []Key) error {
 	if s == nil || turn < s.applied {
 		return nil
 	}
-	if w.pairs-len(s.open)+len(keys) > w.pairsMax || len(keys) > 0 && w.members >= w.membersMax {
+	if w.pairs-len(s.open)+len(keys) > w.pairsMax || (len(keys) > 0 && w.members >= w.membersMax) {
 		w.Overloaded.Add(1)
 		return fmt.Errorf("%w: the server's watch limit is reached; retry later", parley.Overloaded)
 	}

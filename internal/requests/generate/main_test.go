@@ -34,7 +34,7 @@ func TestARequestNeedsAValidDeclaration(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := generate(p); valid != (err == nil) || !valid && !strings.Contains(err.Error(), "Request.poke") {
+		if err := generate(p); valid != (err == nil) || (!valid && !strings.Contains(err.Error(), "Request.poke")) {
 			t.Errorf("with the comment %q: %v", comment, err)
 		}
 	}

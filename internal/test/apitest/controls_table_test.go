@@ -73,7 +73,7 @@ func restrictions() []restriction {
 					w.must("PATCH "+w.group.admin("controls"), object{"permissions": object{name: "nobody"}})
 				},
 				func(other string) bool {
-					return other == name || name == "send" && (other == "attach" || other == "edit") || name == "describe" && other == "pin"
+					return other == name || (name == "send" && (other == "attach" || other == "edit")) || (name == "describe" && other == "pin")
 				},
 			})
 		}

@@ -87,7 +87,7 @@ func TestNoMessageWithinAFreeze(t *testing.T) {
 	for _, u := range []user{bob, cem} {
 		senders.Go(func() {
 			for range 40 {
-				if r, err := u.try("POST "+c.path("messages"), object{"text": "x"}); err != nil || r.code() != "" && r.code() != "frozen" {
+				if r, err := u.try("POST "+c.path("messages"), object{"text": "x"}); err != nil || (r.code() != "" && r.code() != "frozen") {
 					t.Error(r, err)
 				}
 			}

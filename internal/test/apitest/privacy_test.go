@@ -48,7 +48,7 @@ func TestHiddenReadsStayHidden(t *testing.T) {
 	bob.must("PUT "+c.path("marks"), object{"delivered": second})
 	s.await("the delivery", func(m *wire.ServerMessage) bool { return m.GetMarks().GetDelivered() == second })
 	s.never("a hidden read", func(m *wire.ServerMessage) bool {
-		return m.GetMarks().GetRead() > 0 && m.Marks.User == "bob" || m.GetState().GetPeer().GetRead() > 0
+		return (m.GetMarks().GetRead() > 0 && m.Marks.User == "bob") || m.GetState().GetPeer().GetRead() > 0
 	})
 	bob.must("PUT "+c.path("marks"), object{"delivered": second, "read": second})
 	equal(t, "the mark after the next read", s.state(c).Peer.Read, second)

@@ -56,8 +56,8 @@ func TestAPIKeyStaysInItsTenant(t *testing.T) {
 		got := r.send(r.request(w), other, other.user(w.ann.name))
 		foreign := regexp.MustCompile(`\{(conversation|code|media|external_id|consumer)\}`).MatchString(r.path) || r.OperationID == "send-as"
 		refused := got.status == http.StatusNotFound || strings.Contains(string(got.body), `"not_member"`)
-		if got.status >= 500 || revealsSecret(got.body) || foreign && !refused ||
-			!foreign && strings.Contains(string(got.body), string(w.group)) {
+		if got.status >= 500 || revealsSecret(got.body) || (foreign && !refused) ||
+			(!foreign && strings.Contains(string(got.body), string(w.group))) {
 			t.Errorf("from another tenant: %v", got)
 		}
 		if r.admin() {

@@ -306,8 +306,8 @@ func (p *socketProber) try(what, field string, value any, must bool, change func
 	m, err := s.try(q)
 	closed, _ := errors.AsType[*client.CloseError](err)
 	id, isBytes := value.([]byte)
-	malformed := !utf8.ValidString(text) || len(elements) > 1024 || isBytes && field != "data" && len(id) != 16 ||
-		field == "external_id" && text == ""
+	malformed := !utf8.ValidString(text) || len(elements) > 1024 || (isBytes && field != "data" && len(id) != 16) ||
+		(field == "external_id" && text == "")
 	switch {
 	case errors.Is(err, parley.TooLarge) && p.turn%2 == 1: // for one WebSocket message of JSON
 		p.try(what, field, value, must, change)

@@ -102,7 +102,7 @@ func emoji(t *testing.T) []string {
 	}
 	for line := range strings.Lines(string(file)) {
 		points, status, _ := strings.Cut(line, "; ")
-		if strings.HasPrefix(line, "#") || !strings.HasPrefix(status, "fully-qualified") && !strings.HasPrefix(status, "component") {
+		if strings.HasPrefix(line, "#") || (!strings.HasPrefix(status, "fully-qualified") && !strings.HasPrefix(status, "component")) {
 			continue
 		}
 		var runes []rune

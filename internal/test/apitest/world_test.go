@@ -134,7 +134,7 @@ func (p *prober) accepted(what, field string, value any, created conversation) {
 	text, _ := value.(string)
 	seen := p.readAll(what, p.effect == removes, created)
 	// A report is not part of the world, and a name without a visible character is stored as no name.
-	dropped := field == "reason" || field == "name" && plain.Blank(text)
+	dropped := field == "reason" || (field == "name" && plain.Blank(text))
 	if mustAccept(field, text) && !dropped && !seen[text] {
 		p.t.Errorf("%s was accepted, but no route returns it", what)
 	}
@@ -165,7 +165,7 @@ func (w *world) readAll(after string, mayRefuse bool, created conversation) map[
 	seen := map[string]bool{}
 	read := func(c caller, route string) {
 		r, err := c.try(route, nil)
-		if err == nil && (r.status >= 500 || r.code() != "" && !mayRefuse) {
+		if err == nil && (r.status >= 500 || (r.code() != "" && !mayRefuse)) {
 			err = errors.New(r.String())
 		}
 		if err == nil {
@@ -209,7 +209,7 @@ func (w *world) readAll(after string, mayRefuse bool, created conversation) map[
 				break
 			}
 			// A deleted conversation has no sends to find, like one that never existed.
-			if err != nil || m.Error != nil && (!mayRefuse || m.Error.Code < 2000 && m.Error.Name != "resend_unknown") {
+			if err != nil || (m.Error != nil && (!mayRefuse || (m.Error.Code < 2000 && m.Error.Name != "resend_unknown"))) {
 				w.t.Fatalf("after %s: %v: %v %v", after, e.request, m, err)
 			}
 			seen[m.TextPart.GetText()] = true // no route returns it

@@ -167,7 +167,7 @@ func (w *world) callShards() {
 	c := &w.clients
 	u, group := pick(w, c.newcomers), pick(w, c.rooms[4:])
 	switch {
-	case u == nil || len(c.newcomers) < 2 && w.chance(20):
+	case u == nil || (len(c.newcomers) < 2 && w.chance(20)):
 		subject := fmt.Sprint("newcomer-", w.now)
 		home := chat.HomePartition(parley.DefaultTenant, subject, partitions)
 		u = &user{home: home, shards: shard.NewMap(partitions)}

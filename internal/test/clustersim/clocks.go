@@ -23,7 +23,7 @@ func (w *world) uptime() time.Duration { return time.Duration(w.now)*stepTime + 
 // startClock gives a new process its monitor.
 func (n *node) startClock() {
 	if n.w.timed {
-		n.w.misled = n.w.misled || n.skew != 0 && n.w.voters(0) == 1
+		n.w.misled = n.w.misled || (n.skew != 0 && n.w.voters(0) == 1)
 		n.clock = clock.New(clock.Options{Cluster: true, Read: func() (time.Time, time.Duration) { return n.now(), n.w.uptime() }})
 	}
 }

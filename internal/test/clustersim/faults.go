@@ -254,7 +254,7 @@ func (n *node) damage(suffix string) {
 	n.disk.Walk("", func(name string, f *simdisk.Inode) {
 		// A file of the log without records has only a header at each end.
 		if strings.HasPrefix(name, dir) && strings.HasSuffix(name, kind) && len(f.Data) > 0 &&
-			(kind != ".wal" || len(f.Data) > 8192 && used(f.Data[:len(f.Data)-4096]) > 512) {
+			(kind != ".wal" || (len(f.Data) > 8192 && used(f.Data[:len(f.Data)-4096]) > 512)) {
 			files = append(files, f)
 		}
 	})

@@ -193,7 +193,7 @@ func (w *world) settled() bool {
 			return false
 		}
 		if slices.ContainsFunc(w.nodes, func(n *node) bool {
-			return n.wanted && !n.leaving && (!n.alive() || n.members[r.From] != nil && !h.lists(n))
+			return n.wanted && !n.leaving && (!n.alive() || (n.members[r.From] != nil && !h.lists(n)))
 		}) {
 			return false
 		}

@@ -127,7 +127,7 @@ func (p *member) check(doing string, err error) {
 	case errors.Is(err, replica.ErrDamaged) && n.impaired():
 		w.event(p, "needs a snapshot: damaged", err)
 		_ = p.close() // likewise
-	case doing != "run" && errors.Is(err, syscall.ENOSPC) || doing == "stop" && (n.impaired() || p.mount.Full):
+	case (doing != "run" && errors.Is(err, syscall.ENOSPC)) || (doing == "stop" && (n.impaired() || p.mount.Full)):
 		w.event(p, "cannot start, stop or install: full or damaged disk", doing, err)
 		n.kill(false)
 	default:

@@ -49,7 +49,7 @@ func (n *node) Send(address string, m *replica.Message) {
 
 func (w *world) transmit(from *node, address string, id shard.ID, m *replica.Message) {
 	to := w.nodes[address[0]-'a']
-	if w.now < w.network.cutUntil[from.number][to.number] || !m.ForNode() && (from == w.network.beatsOnly || to == w.network.beatsOnly) {
+	if w.now < w.network.cutUntil[from.number][to.number] || (!m.ForNode() && (from == w.network.beatsOnly || to == w.network.beatsOnly)) {
 		return
 	}
 	if to == w.network.victim || w.chance(2) {

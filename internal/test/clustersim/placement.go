@@ -31,7 +31,7 @@ func (w *world) planPlacement(ticks int) {
 func (p *member) splitIfDue() {
 	w, term := p.w, p.term
 	i := slices.IndexFunc(w.splitsDue, func(at shard.ID) bool { return p.serves.Has(at) && at != p.shard })
-	if i < 0 || !w.chance(30) || p.history().stableVoters() == 0 && w.chance(80) { // that is often refused
+	if i < 0 || !w.chance(30) || (p.history().stableVoters() == 0 && w.chance(80)) { // that is often refused
 		return
 	}
 	at := w.splitsDue[i]
@@ -58,7 +58,7 @@ func (p *member) splitIfDue() {
 // beforeSplit may take a follower away for the time of the split.
 func (w *world) beforeSplit(leader *member) {
 	sleeper := pick(w, w.members(leader.shard, func(p *member) bool { return p != leader }))
-	if sleeper == nil || !w.faulty && w.repairs || !w.chance(30) {
+	if sleeper == nil || (!w.faulty && w.repairs) || !w.chance(30) {
 		return
 	}
 	ticks := pick(w, []int{20, 80, 150})

@@ -92,7 +92,7 @@ func TestCluster(t *testing.T) {
 		"users erased", "users erased from several shards", "erasures of a user interrupted", "sends during the erasure of their author",
 	}
 	for s, name := range stepNames {
-		if seeds >= 20000 || seeds >= 2000 && step(s) < stepReleasing { // about one seed in 2,000 reaches the last two
+		if seeds >= 20000 || (seeds >= 2000 && step(s) < stepReleasing) { // about one seed in 2,000 reaches the last two
 			expected = append(expected, "ambush: disk lost after "+name)
 			if step(s) != stepDeleted { // the move is over by then
 				expected = append(expected, "ambush: restart after "+name)

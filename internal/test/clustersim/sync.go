@@ -85,7 +85,7 @@ func (w *world) requestPage(d *device, limit int) {
 // stepSync continues a request that has its answers, or has waited long enough.
 func (w *world) stepSync(d *device) {
 	q := d.request
-	if q == nil || w.now < q.deadline && (q.needMissing || slices.Contains(q.missing[:], true)) {
+	if q == nil || (w.now < q.deadline && (q.needMissing || slices.Contains(q.missing[:], true))) {
 		return
 	}
 	if !slices.Equal(q.shards, d.user.shards) {

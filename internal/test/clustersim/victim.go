@@ -73,7 +73,7 @@ func (w *world) planErasure(ticks int) {
 // stepVictim writes now and then, and often during an erasure.
 func (w *world) stepVictim() {
 	v := &w.victim
-	if v.User.IsZero() || !w.clients.active || !w.chance(1) && (!v.erasing || !w.chance(15)) {
+	if v.User.IsZero() || !w.clients.active || (!w.chance(1) && (!v.erasing || !w.chance(15))) {
 		return
 	}
 	c := pick(w, v.rooms)

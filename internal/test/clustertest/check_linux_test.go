@@ -108,7 +108,7 @@ func (c *cluster) checkStored(l *load, total int) {
 		for _, s := range u.sends {
 			m, name := stored[s.place], summary(u.name, s.text)
 			if text := m.Text(); m.From != u.name || !slices.Equal(m.Media, s.media) ||
-				(text != s.text || s.edited) && (text != s.text+editMark || !s.editing) {
+				((text != s.text || s.edited) && (text != s.text+editMark || !s.editing)) {
 				c.t.Fatalf("%s was acknowledged as %+v, but the cluster has %+v", name, *s, m)
 			}
 			if s.seq <= last[s.room] {

@@ -74,7 +74,7 @@ func grow(t *testing.T, kills int) {
 		}))
 		for _, n := range c.nodes {
 			holds := slices.DeleteFunc(slices.Clone(shards), func(s placement.State) bool { return !slices.Contains(s.Replicas, n.Peer) })
-			if len(shards) != 4 || args[0] == "rebalance" && len(holds) != 2 || args[0] == "drain" && n == drained && len(holds) != 0 {
+			if len(shards) != 4 || (args[0] == "rebalance" && len(holds) != 2) || (args[0] == "drain" && n == drained && len(holds) != 0) {
 				t.Fatalf("after %v, %s holds %d of the shards %+v", args, n.Name, len(holds), shards)
 			}
 		}
@@ -111,7 +111,7 @@ func (c *cluster) interrupt(l *load, kills int, args []string) {
 			_, _ = c.Run(ctx, args...) // the last run must succeed
 		})
 		var r *placement.Report
-		c.await("the plan to be stored", func() bool { r = c.plan(); return r != nil && r.Pending || ctx.Err() != nil })
+		c.await("the plan to be stored", func() bool { r = c.plan(); return (r != nil && r.Pending) || ctx.Err() != nil })
 		time.Sleep(rand.N(200 * time.Millisecond))
 		victim := anyNode(c)
 		r = c.plan()
@@ -148,7 +148,7 @@ func (u caller) erase(name string) {
 	for cursor := ""; ; {
 		var reply struct{ Cursor string }
 		err := u.call(u.c.t.Context(), "DELETE /admin/users/"+name+"?messages=true&cursor="+url.QueryEscape(cursor), "", &reply)
-		if status, ok := errors.AsType[*server.StatusError](err); ok && status.Code == 404 || err == nil && reply.Cursor == "" {
+		if status, ok := errors.AsType[*server.StatusError](err); (ok && status.Code == 404) || (err == nil && reply.Cursor == "") {
 			return // a 404 follows an attempt whose reply was lost
 		} else if isFinal(err) {
 			u.c.t.Fatalf("erasing %s: %v", name, err)

@@ -45,7 +45,7 @@ func TestEveryLossOfDisks(t *testing.T) {
 		for _, startEmpty := range []bool{false, true} {
 			for shards := 1; shards <= 2; shards++ {
 				// A cluster of one shard has no placement plan, so its lost nodes return in another way.
-				if shards == 1 && (!startEmpty || len(loss.lost) != 2) || len(loss.lost) == 3 && !startEmpty {
+				if (shards == 1 && (!startEmpty || len(loss.lost) != 2)) || (len(loss.lost) == 3 && !startEmpty) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%s/empty=%t/shards=%d", loss.name, startEmpty, shards), func(t *testing.T) {

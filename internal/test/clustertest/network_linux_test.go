@@ -103,7 +103,7 @@ func forward(conn net.Conn, address string, wait func()) bool {
 // separates reports whether a connection to a node's proxy crosses the partition.
 func (p *partition) separates(conn net.Conn, to *node) bool {
 	if p.only != nil {
-		return to == p.only.node && p.opened(conn) || to == p.node && p.only.opened(conn)
+		return (to == p.only.node && p.opened(conn)) || (to == p.node && p.only.opened(conn))
 	}
 	return p.opened(conn) != (to == p.node)
 }

@@ -133,7 +133,7 @@ func TestRestoreCluster(t *testing.T) {
 	c = d.restore(4, chosen)
 	stored = d.converge(c)
 	for _, s := range sends {
-		if has := stored[s.place] == s.text; s.seq != 0 && (s.returned.Before(chosen) && !has || s.called.After(chosen) && has) {
+		if has := stored[s.place] == s.text; s.seq != 0 && ((s.returned.Before(chosen) && !has) || (s.called.After(chosen) && has)) {
 			t.Fatalf("after a restore to %v, the cluster has %q in the place of %+v", chosen, stored[s.place], s)
 		}
 	}

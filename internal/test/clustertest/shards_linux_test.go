@@ -160,7 +160,7 @@ func (c *cluster) reportLatency(l *load, p period, counts func(*user) bool) (fas
 	var acks, deliveries []time.Duration
 	var slowest sent
 	for _, s := range l.acknowledged(p.from, p.to) {
-		if !counts(s.by) || p.rooms != nil && !slices.Contains(p.rooms, s.room) {
+		if !counts(s.by) || (p.rooms != nil && !slices.Contains(p.rooms, s.room)) {
 			continue
 		}
 		acks = append(acks, s.returned.Sub(s.called))

@@ -246,7 +246,7 @@ func TestScheduleFollowsTheLeader(t *testing.T) {
 	for _, n := range c.nodes {
 		c.await(n.Name+" to report later backups", func() bool {
 			newest, err := n.Metric("parley_backup_newest_seconds")
-			return n == leader || err == nil && int64(newest) > killed.Unix()+6
+			return n == leader || (err == nil && int64(newest) > killed.Unix()+6)
 		})
 	}
 	c.await("the older backups to be pruned", func() bool { return len(d.backups(c)) == 2 })

@@ -145,7 +145,8 @@ func (w *watch) failing() map[shard.ID]time.Time {
 		return m.Owner(shard.Partition(parley.DefaultTenant, room, m.Partitions())).From
 	}
 	for _, u := range w.users {
-		cut := u.node != nil && u.node.broken.Load() || slices.ContainsFunc(runs, func(r *run) bool { return r.address == u.address && r.over() })
+		nodeBroken := u.node != nil && u.node.broken.Load()
+		cut := nodeBroken || slices.ContainsFunc(runs, func(r *run) bool { return r.address == u.address && r.over() })
 		u.mu.Lock()
 		for room, at := range u.answered {
 			if id := owner(room); at.After(acknowledged[id]) {
@@ -177,7 +178,7 @@ func (w *watch) status(ctx context.Context) (v verdict, failure, err error) {
 		return v, failure, errors.Join(err, failure)
 	}
 	problem, _, _ := strings.Cut(v.Problem, "\n")
-	if v.Available != (failure == nil) || failure != nil && !strings.Contains(failure.Error(), problem) {
+	if v.Available != (failure == nil) || (failure != nil && !strings.Contains(failure.Error(), problem)) {
 		return v, failure, errors.Join(fmt.Errorf("the status ended otherwise than its output says: %s", out), failure)
 	}
 	return v, failure, nil

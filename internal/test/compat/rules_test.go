@@ -194,7 +194,7 @@ func alteredCopies(log []engine.Command) (copies []engine.Command) {
 				add(slices.Concat(c.Body, tail))
 			}
 			for bit := range 8 * len(c.Body) {
-				if i := bit / 8; i >= idSize && i < headSize || i >= len(c.Body)-tailSize {
+				if i := bit / 8; (i >= idSize && i < headSize) || i >= len(c.Body)-tailSize {
 					body := slices.Clone(c.Body)
 					body[i] ^= 1 << (bit % 8)
 					add(body)

@@ -71,7 +71,7 @@ type history struct {
 
 func (h *history) judge(events []event) error {
 	for i, e := range events {
-		if (i == 0) != (e.Type == "parley.conversation.created.v1") || e.Data.Version <= h.version || i > 0 && !h.accepts(&e) {
+		if (i == 0) != (e.Type == "parley.conversation.created.v1") || e.Data.Version <= h.version || (i > 0 && !h.accepts(&e)) {
 			return fmt.Errorf("after version %d and message %d, this event is out of order or was never stored: %+v", h.version, h.last, e)
 		}
 		h.version = e.Data.Version
@@ -80,7 +80,7 @@ func (h *history) judge(events []event) error {
 		return fmt.Errorf("%d of %d messages have an event", h.last, len(h.conv.Messages))
 	}
 	for seq, a := range h.conv.Amendments {
-		if a.Deleted != h.deleted[seq] || a.Edit != 0 && h.edits[seq] != a.Earlier+1 {
+		if a.Deleted != h.deleted[seq] || (a.Edit != 0 && h.edits[seq] != a.Earlier+1) {
 			return fmt.Errorf("message %d has %d edit events, a deletion event: %v, and is stored as %+v", seq, h.edits[seq], h.deleted[seq], a)
 		}
 	}
@@ -110,8 +110,8 @@ func (h *history) accepts(e *event) bool {
 	case "parley.message.edited.v1":
 		h.edits[seq]++
 		return seq <= h.last && !h.deleted[seq] && a != nil &&
-			(a.Deleted || a.Edit != 0 && (h.edits[seq] <= a.Earlier ||
-				crc32.Checksum([]byte(e.Data.Text), crc32.MakeTable(crc32.Castagnoli)) == a.Hash))
+			(a.Deleted || (a.Edit != 0 && (h.edits[seq] <= a.Earlier ||
+				crc32.Checksum([]byte(e.Data.Text), crc32.MakeTable(crc32.Castagnoli)) == a.Hash)))
 	case "parley.message.deleted.v1":
 		again := h.deleted[seq]
 		h.deleted[seq] = true

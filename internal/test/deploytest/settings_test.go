@@ -103,7 +103,7 @@ func TestAudiencesAndSubjectClaim(t *testing.T) {
 	} {
 		c.claims["sub"], c.claims["exp"] = "pairwise", time.Now().Add(time.Hour).Unix()
 		token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, c.claims).SignedString(secret)
-		if got := user(token); err != nil || got != c.want && (c.want != "bad_token" || !strings.Contains(got, c.want)) {
+		if got := user(token); err != nil || (got != c.want && (c.want != "bad_token" || !strings.Contains(got, c.want))) {
 			t.Errorf("%v: got %s, %v", c.claims, got, err)
 		}
 	}

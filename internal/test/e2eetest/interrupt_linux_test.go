@@ -64,7 +64,7 @@ func (w *tripwire) filter(calendar *calendar) *filter {
 // isOfStep reports whether a request can be part of a step, and not only of the traffic around it.
 func isOfStep(q *wire.Request) bool {
 	files := q.PutUserFile != nil || q.GetUserFile != nil || q.ListUserFiles != nil || q.DeleteUserFiles != nil
-	lists := q.SetDeviceList != nil || q.GetDeviceLists != nil && len(q.GetDeviceLists.Users) == 0
+	lists := q.SetDeviceList != nil || (q.GetDeviceLists != nil && len(q.GetDeviceLists.Users) == 0)
 	devices := q.Devices != nil || q.RevokeDevice != nil || q.WithdrawDevice != nil || q.PublishKeys != nil
 	return files || lists || devices || q.ChangeMembers != nil || q.Join != nil || q.Commit != nil
 }

@@ -88,7 +88,7 @@ func newOracle(s *scenario) *oracle {
 		}
 		for _, p := range s.players {
 			allowed := members[p.user] && (p.revokedAt == 0 || m.Seq <= p.revokedAt)
-			if current[p] && !allowed || !current[p] && allowed && due[p] && p.revokedAt == 0 {
+			if (current[p] && !allowed) || (!current[p] && allowed && due[p] && p.revokedAt == 0) {
 				s.t.Errorf("message %d is encrypted to %v, which is wrong about %s", m.Seq, current, p.name)
 			}
 			due[p] = due[p] || current[p]
@@ -226,7 +226,7 @@ func (o *oracle) checkMessage(p *player, m *wire.Message, got message) error {
 		deleted := o.changes[change{"delete", m.From, m.Seq}] != nil
 		return unless(got.Text+got.Metadata+got.File == "" && deleted, "want no content, and a deletion")
 	}
-	if !o.rosters[m.Seq][p] || m.Seq < o.erased[p] && got.Unreadable != "" {
+	if !o.rosters[m.Seq][p] || (m.Seq < o.erased[p] && got.Unreadable != "") {
 		return unless(missing(got) && got.Text+got.Metadata == "", "it is not meant for the device")
 	}
 	resent := m.Seq < o.erased[p]
@@ -245,7 +245,7 @@ func (o *oracle) checkMessage(p *player, m *wire.Message, got message) error {
 		o.stored[m.Seq] = d
 	}
 	text := d.Text
-	if edit := (change{"edit", m.From, m.Seq}); o.amended[edit][p] || resent && got.Edited && o.amended[edit] != nil {
+	if edit := (change{"edit", m.From, m.Seq}); o.amended[edit][p] || (resent && got.Edited && o.amended[edit] != nil) {
 		text = o.changes[edit].Text
 	}
 	same := got.Unreadable == "" && got.Text == text && got.File == d.File && maps.Equal(got.Reactions, reactions)

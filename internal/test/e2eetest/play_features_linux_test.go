@@ -102,7 +102,7 @@ func (p *play) checkFeaturesComplete(s *performance) error {
 
 // checkThread allows a reply to be moved to the timeline, and nowhere else.
 func (x *truth) checkThread(m message) error {
-	ok := m.Thread == 0 && !m.ThreadOnly || m.Thread == x.Thread && m.ThreadOnly == x.ThreadOnly
+	ok := (m.Thread == 0 && !m.ThreadOnly) || (m.Thread == x.Thread && m.ThreadOnly == x.ThreadOnly)
 	return unless(ok, "the author chose thread %d, thread-only %t", x.Thread, x.ThreadOnly)
 }
 

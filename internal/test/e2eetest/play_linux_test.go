@@ -321,7 +321,7 @@ func (p *play) checkMessage(m message, preview bool) (*truth, error) {
 	}
 	ok := m.Conversation == x.Conversation && m.From == x.From && m.Own == (x.From == "vic") && m.Kind == x.Kind &&
 		(m.OwnReaction == "" || m.OwnReaction == x.Reactions["vic"]) && (m.File == "" || m.File == x.File) &&
-		(m.ReplyTo == 0 || x.answers != nil) && (m.Metadata == x.Metadata || preview && m.Metadata == "") &&
+		(m.ReplyTo == 0 || x.answers != nil) && (m.Metadata == x.Metadata || (preview && m.Metadata == "")) &&
 		m.Forwarded == x.Forwarded && slices.Equal(m.Mentions, x.Mentions) && len(m.Media) == len(x.Media)
 	for user, emoji := range m.Reactions {
 		ok = ok && x.Reactions[user] == emoji

@@ -277,7 +277,7 @@ func (s *scenario) act(p *player) {
 	op := pick(s, []string{"send", "send", "send", "file", "edit", "edit", "react", "react", "delete", "read"})
 	recent = slices.DeleteFunc(recent, func(m message) bool {
 		return m.System || s.changes[change{op, p.user, m.Seq}] != nil ||
-			(op == "edit" || op == "delete") && m.From != p.user || op == "edit" && (m.Text == "" || m.Text[0] == 'f')
+			((op == "edit" || op == "delete") && m.From != p.user) || (op == "edit" && (m.Text == "" || m.Text[0] == 'f'))
 	})
 	if op == "send" || op == "file" || len(recent) == 0 || p.offline {
 		for range 1 + s.random.IntN(2) {

@@ -43,7 +43,7 @@ func (v *voter) round(ctx context.Context, room parley.ConversationID, poll parl
 	}
 	// The next round would overwrite a change that was lost.
 	page, err := v.Thread(ctx, room, poll, 0)
-	if err == nil && (!page.Root.Poll().Options[choice].Mine || v.owner && page.Root.Pinned() != pinned) {
+	if err == nil && (!page.Root.Poll().Options[choice].Mine || (v.owner && page.Root.Pinned() != pinned)) {
 		return fmt.Errorf("after round %d the server has %+v", n, page.Root)
 	}
 	return err

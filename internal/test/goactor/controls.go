@@ -53,7 +53,7 @@ func (d *device) control(ctx context.Context, id parley.ConversationID, to contr
 	for name, roleName := range to.Permissions {
 		p, known := parley.ParsePermission(name)
 		role, err := named(roleName, parley.RoleMember, parley.RoleNobody)
-		if !known || err != nil && roleName != "default" {
+		if !known || (err != nil && roleName != "default") {
 			return fmt.Errorf("the permission %q or the role %q is unknown: %w", name, roleName, parley.BadRequest)
 		}
 		change.Permissions[p] = role

@@ -70,7 +70,7 @@ func (w *world) annotate(by string, q *wire.Annotate) (no reasons) {
 	}
 	x := c.messages[q.Seq-1]
 	poll := pollOf(x.card)
-	no.when(!x.counts() || by != backend && !m.maySee(q.Seq) || q.Type != typePin && poll == nil, parley.BadRequest)
+	no.when(!x.counts() || (by != backend && !m.maySee(q.Seq)) || (q.Type != typePin && poll == nil), parley.BadRequest)
 	no.when(x.isGone(), parley.TooLate)
 	no.when(w.blocks(by, c), parley.NotAllowed)
 	no.when(w.refused(by, c), parley.Blocked)
@@ -84,7 +84,7 @@ func (w *world) annotate(by string, q *wire.Annotate) (no reasons) {
 	}
 	mask := maskOf(q.Value)
 	no.when(mask>>len(poll.Options) != 0 || bits.OnesCount16(mask) > cmp.Or(poll.Choices, 1), parley.BadRequest)
-	over := x.closed > 0 || !poll.Closes.IsZero() && poll.Closes.Before(w.now())
+	over := x.closed > 0 || (!poll.Closes.IsZero() && poll.Closes.Before(w.now()))
 	no.when(over && x.votes[by] != mask, parley.TooLate)
 	no = append(no, c.against(by, "react")...)
 	if len(no) == 0 {
@@ -163,7 +163,7 @@ func (c *conversation) annotationsFor(by string, seq uint64) (all []*wire.Annota
 	if sees(x.closed) {
 		all = append(all, &wire.Annotation{Type: typeClosed, Value: []byte{1}})
 	}
-	if s := c.summary(by, seq); s.Replies > 0 || s.Following && m.isCurrent() {
+	if s := c.summary(by, seq); s.Replies > 0 || (s.Following && m.isCurrent()) {
 		all = append(all, &wire.Annotation{Type: typeThread, Value: []byte{1}, Thread: s})
 	}
 	return all
@@ -208,7 +208,7 @@ func (h *held) checkAnonymous(a *wire.Amendment) error {
 	if poll == nil || !poll.Anonymous || vote == nil {
 		return nil
 	}
-	if a.Own != typeVote && len(vote.Mine) > 0 || slices.ContainsFunc(vote.Tallies, func(t *wire.Tally) bool { return len(t.Users) > 0 }) {
+	if (a.Own != typeVote && len(vote.Mine) > 0) || slices.ContainsFunc(vote.Tallies, func(t *wire.Tally) bool { return len(t.Users) > 0 }) {
 		return fmt.Errorf("a push reveals an anonymous vote: %s", text(a))
 	}
 	return nil
@@ -224,7 +224,7 @@ func (h *held) dropPin(seq uint64) {
 // lastingAnnotations leaves out what is not pushed: summaries, the votes of a channel, and all for a blocker.
 func lastingAnnotations(s *wire.State, m *wire.Message) {
 	m.Annotations = slices.DeleteFunc(m.Annotations, func(a *wire.Annotation) bool {
-		return s.Blocked || a.Type == typeThread || a.Type == typeVote && s.Kind == wire.ConversationKind_CONVERSATION_CHANNEL
+		return s.Blocked || a.Type == typeThread || (a.Type == typeVote && s.Kind == wire.ConversationKind_CONVERSATION_CHANNEL)
 	})
 }
 

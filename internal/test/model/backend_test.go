@@ -25,7 +25,7 @@ func (w *world) ban(c *conversation, name string, on bool) reasons {
 	}
 	var no reasons
 	no.when(!w.known(name), parley.UnknownUser)
-	no.when(c.isDirect() || on && c.needs(name), parley.NotAllowed)
+	no.when(c.isDirect() || (on && c.needs(name)), parley.NotAllowed)
 	if len(no) > 0 {
 		return no
 	}

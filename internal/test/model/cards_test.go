@@ -27,7 +27,7 @@ func (p *play) card(n int) string {
 func (w *world) cardFaults(card string, kind wire.Kind, body string) (no reasons) {
 	if card != "" {
 		poll := pollOf(card)
-		no.when(poll == nil && !strings.Contains(card, ".") || poll != nil && len(poll.Options) > 12 || body == "", parley.BadCard)
+		no.when((poll == nil && !strings.Contains(card, ".")) || (poll != nil && len(poll.Options) > 12) || body == "", parley.BadCard)
 		no.when(len(card)+len(body) > w.limits.BodyMax, parley.TooLarge)
 		no.when(kind == wire.Kind_KIND_CIPHERTEXT, parley.Encrypted)
 	}

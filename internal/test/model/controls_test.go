@@ -45,7 +45,7 @@ func (c *conversation) defaultRole(to string) wire.Role {
 		return roleNobody
 	case among(to, "set_roles set_permissions"):
 		return wire.Role_ROLE_OWNER
-	case to == "leave", !c.isChannel() && (among(to, "attach edit delete") || to == "send" && !c.policy.GetAdminsSend()),
+	case to == "leave", !c.isChannel() && (among(to, "attach edit delete") || (to == "send" && !c.policy.GetAdminsSend())),
 		c.policy.GetMembersAdd() && among(to, "add_members invite"),
 		c.policy.GetMembersEdit() && among(to, "describe set_metadata set_timer pin"):
 		return wire.Role_ROLE_MEMBER
@@ -71,15 +71,15 @@ func (c *conversation) against(by, to string) reasons {
 
 func (c *conversation) againstIf(silenced bool, by, to string) (no reasons) {
 	m := c.members[by]
-	if by == backend || to == "delete" && c.allows(m, "delete_any") {
+	if by == backend || (to == "delete" && c.allows(m, "delete_any")) {
 		return nil
 	}
 	if !among(to, "read leave delete_any") {
-		no.when(c.frozenByBackend || c.frozen && among(to, "send attach react edit delete mention_everyone pin"), parley.Frozen)
+		no.when(c.frozenByBackend || (c.frozen && among(to, "send attach react edit delete mention_everyone pin")), parley.Frozen)
 		no.when(silenced, parley.Silenced)
 	}
 	no.when(c.locked && among(to, "set_policy set_slow_mode set_permissions"), parley.NotAllowed)
-	no.when(!c.allows(m, to) || among(to, "attach edit mention_everyone") && !c.allows(m, "send"), parley.NotAllowed)
+	no.when(!c.allows(m, to) || (among(to, "attach edit mention_everyone") && !c.allows(m, "send")), parley.NotAllowed)
 	return no
 }
 
@@ -132,7 +132,7 @@ func (w *world) lastingControls(s *wire.State) {
 		s.May, s.SilencedUntil, s.MayAfterSilence = s.MayAfterSilence, 0, 0
 	}
 	channel := s.Kind == wire.ConversationKind_CONVERSATION_CHANNEL
-	if s.Blocked || channel && s.Role == wire.Role_ROLE_MEMBER {
+	if s.Blocked || (channel && s.Role == wire.Role_ROLE_MEMBER) {
 		s.Controls, s.May, s.MayAfterSilence = nil, 0, 0
 	}
 	if channel { // whether its only admin can leave depends on the number of followers
@@ -152,7 +152,7 @@ func (w *world) endSilences(c *conversation) {
 
 // controlledBy returns why somebody cannot use a control.
 func (c *conversation) controlledBy(by, to string) reasons {
-	if by == backend && c.dormant || by != backend && (!c.has(by) || c.isFollower(by)) {
+	if (by == backend && c.dormant) || (by != backend && (!c.has(by) || c.isFollower(by))) {
 		return reasons{parley.NotMember}
 	}
 	return c.against(by, to)
@@ -187,7 +187,7 @@ func (w *world) control(by string, q *wire.Control) reasons {
 
 func (w *world) freeze(by string, c *conversation, on bool) reasons {
 	byBackend, e := on && by == backend, &wire.Event{Type: wire.EventType_EVENT_UNFROZEN}
-	if no := c.controlledBy(by, "freeze"); len(no) > 0 || c.frozen == on && c.frozenByBackend == byBackend {
+	if no := c.controlledBy(by, "freeze"); len(no) > 0 || (c.frozen == on && c.frozenByBackend == byBackend) {
 		return no
 	}
 	if on {
@@ -218,7 +218,7 @@ func (p *play) aControl(d *device) *wire.Request { return p.controlling(p.somewh
 func (p *play) controlling(c *conversation, name string) *wire.Request {
 	switch n := p.rng.IntN(5); {
 	case slices.ContainsFunc(c.messages, (*message).isOpen): // the server would end the reply at a time of its choice
-	case n == 0 || c.frozen && p.oneIn(2):
+	case n == 0 || (c.frozen && p.oneIn(2)):
 		return &wire.Request{Control: &wire.Control{Conversation: c.id, Frozen: new(c.frozen == p.oneIn(5))}}
 	case n < 3:
 		soon := time.Now().Add(p.server.later + time.Hour).UnixMicro()

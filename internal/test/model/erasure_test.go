@@ -59,7 +59,7 @@ func (w *world) handOver(c *conversation, name, heir string) error {
 
 func (c *conversation) deleteAllBy(name string) {
 	for _, x := range c.messages {
-		x.deleted = x.deleted || x.counts() && x.from == name
+		x.deleted = x.deleted || (x.counts() && x.from == name)
 		c.vote(name, x, 0)
 		if x.reactions[name] != "" {
 			delete(x.reactions, name)
@@ -293,7 +293,7 @@ func (p *play) followSends(c *conversation, sends []*asked, heir string) error {
 		if i < stored {
 			want = p.world.send(a.by.user, a.request.Send).Sent
 		}
-		if got := a.answer.GetSent(); i < stored && want == nil || got != nil && got.Seq != want.GetSeq() {
+		if got := a.answer.GetSent(); (i < stored && want == nil) || (got != nil && got.Seq != want.GetSeq()) {
 			return fmt.Errorf("%s has stored %d sends; number %d got %s, want %s", c.name, stored, i+1, text(a.answer), text(want))
 		}
 	}

@@ -68,7 +68,7 @@ func (w *world) watch(by string, q *wire.Watch) *wire.ServerMessage {
 	}
 	var names []string
 	for name := range c.members {
-		if c.isDirect() || c.has(name) && !c.isChannel() {
+		if c.isDirect() || (c.has(name) && !c.isChannel()) {
 			names = append(names, name)
 		}
 	}

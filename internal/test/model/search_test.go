@@ -149,7 +149,7 @@ func searchPage(d *device, q *wire.SearchMessages) (*wire.SearchPage, error) {
 		if page != nil && !page.Unavailable && len(page.Hits) <= int(q.Limit) {
 			return page, nil
 		}
-		if !page.GetUnavailable() && !parley.Code(all[0].Error.GetCode()).Retry() || time.Now().After(end) {
+		if (!page.GetUnavailable() && !parley.Code(all[0].Error.GetCode()).Retry()) || time.Now().After(end) {
 			return nil, fmt.Errorf("%s searches %s: %s", d.user, text(q), text(all[0]))
 		}
 	}

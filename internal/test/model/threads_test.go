@@ -60,7 +60,7 @@ func (w *world) addReply(c *conversation, x *message, q *wire.Send) {
 			continue
 		}
 		_, decided := root.follows[name]
-		if name == x.from || x.everyone || slices.Contains(x.mentions, name) || !decided && (name == root.from || c.isDirect()) {
+		if name == x.from || x.everyone || slices.Contains(x.mentions, name) || (!decided && (name == root.from || c.isDirect())) {
 			root.setFollows(name, true)
 		}
 		x.unreadBy = put(x.unreadBy, name, x.threadOnly && root.follows[name] && name != x.from)

@@ -184,7 +184,7 @@ func (p *pod) repeat(ctx context.Context, r *probe, result func(passed bool) boo
 			failures = 0
 		}
 		decided := failures == 0 || failures >= cmp.Or(r.Threshold, 3)
-		if ctx.Err() != nil || decided && !result(err == nil) || !sleep(ctx, time.Duration(cmp.Or(r.Period, 10))*time.Second) {
+		if ctx.Err() != nil || (decided && !result(err == nil)) || !sleep(ctx, time.Duration(cmp.Or(r.Period, 10))*time.Second) {
 			return
 		}
 	}

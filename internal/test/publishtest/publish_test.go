@@ -103,7 +103,7 @@ func TestNPMContinuesAfterAFailure(t *testing.T) {
 			_, _ = w.Write(stored)
 		case r.Method == http.MethodGet:
 			http.NotFound(w, r)
-		case exists || len(packages) == 1 && !refused:
+		case exists || (len(packages) == 1 && !refused):
 			refused = true
 			http.Error(w, "{}", http.StatusForbidden)
 		default:

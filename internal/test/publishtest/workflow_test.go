@@ -45,7 +45,7 @@ func TestTagMustMatchTheTree(t *testing.T) {
 		"v1.2":               "usage",
 	} {
 		_, err := server.Output(exec.Command("../../../scripts/version.sh", "check", tag))
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", tag, err, want)
 		}
 	}

@@ -47,7 +47,7 @@ func main() {
 }
 
 func (o options) run() (err error) {
-	if o.nodes != 1 && o.nodes != 3 || o.users < 2 || o.users%2 != 0 || o.rate <= 0 || o.duration <= 0 {
+	if (o.nodes != 1 && o.nodes != 3) || o.users < 2 || o.users%2 != 0 || o.rate <= 0 || o.duration <= 0 {
 		return errors.New("--nodes must be 1 or 3, --users even and at least 2, and --rate and --duration positive")
 	}
 	if o.lone {

@@ -72,7 +72,7 @@ func (x *erasure) check(m *verify.Model) error {
 	}
 	for _, id := range m.Sorted() {
 		conv := m.Conversations[id]
-		if who, w := conv.Members[u], conv.Followers[u]; who != nil && (who.Role != 0 || !who.Erased) || w != nil && w.Follows() {
+		if who, w := conv.Members[u], conv.Followers[u]; (who != nil && (who.Role != 0 || !who.Erased)) || (w != nil && w.Follows()) {
 			return fmt.Errorf("%v: erased user %v still has a place, or follows", id, u)
 		}
 		for i := 0; x.messages && i < len(conv.Messages); i++ {

@@ -58,7 +58,7 @@ func (f *feed) checkState(o *oracle, stored *verify.Model) error {
 	}
 	for p := range parley.PartitionID(partitions) {
 		// After a fault, an earlier switch with an unknown outcome can be applied late.
-		if f.switched && !f.s.excuses() && state.On[p] != f.wanted || state.On[p] != stored.Outbox.On[p] {
+		if (f.switched && !f.s.excuses() && state.On[p] != f.wanted) || state.On[p] != stored.Outbox.On[p] {
 			return fmt.Errorf("outbox: partition %d has on=%v in the log and %v in the rows; %v was asked for",
 				p, state.On[p], stored.Outbox.On[p], f.wanted)
 		}
@@ -102,7 +102,7 @@ func (f *feed) checkReading(o *oracle, r *reading) error {
 	}
 	rest := want[len(r.deliveries):]
 	if i := slices.IndexFunc(rest, func(x expected) bool {
-		return r.ended && (x.Position <= r.applied || x.Type == chat.MessageCreated && x.Seq <= r.acknowledged[x.Conversation])
+		return r.ended && (x.Position <= r.applied || (x.Type == chat.MessageCreated && x.Seq <= r.acknowledged[x.Conversation]))
 	}); i >= 0 {
 		return fmt.Errorf("%+v is missing, without a gap", rest[i].Change)
 	}
@@ -159,13 +159,13 @@ func (f *feed) checkContent(o *oracle, r *reading, want *expected, got *chat.Con
 	m := o.messages[messageID{want.Conversation, want.Seq}]
 	over := func(now int64) bool { return m.expires != 0 && m.expires <= now }
 	switch {
-	case got.Redacted == 0 && (m.gone != 0 && m.gone <= r.applied || over(r.from)):
+	case got.Redacted == 0 && ((m.gone != 0 && m.gone <= r.applied) || over(r.from)):
 		return fmt.Errorf("%q is published at position %d and time %d, but the message has %+v", got.Body, r.applied, r.from, *m)
 	case got.Redacted == 0 && !bytes.Equal(got.Body, want.text):
 		return fmt.Errorf("found %q, expected %q", got.Body, want.text)
 	case got.Redacted == 0:
 		f.count("texts", 1)
-	case got.Redacted == chat.RedactedDamaged || len(got.Body) > 0 || got.Metadata != "" || m.gone == 0 && !over(r.to):
+	case got.Redacted == chat.RedactedDamaged || len(got.Body) > 0 || got.Metadata != "" || (m.gone == 0 && !over(r.to)):
 		return fmt.Errorf("found %+v at time %d, but the message has %+v", *got, r.to, *m)
 	case got.Redacted == chat.RedactedExpired:
 		f.count("texts withheld as expired", 1)

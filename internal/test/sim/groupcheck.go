@@ -115,7 +115,7 @@ func (g *groups) compare(ctx context.Context, s *chat.Service, m *verify.Model) 
 		}
 		h := group.Latest.Handshake
 		q := g.commitOf(h)
-		if acknowledged := g.epochs[q.id()]; acknowledged != nil && acknowledged != q ||
+		if acknowledged := g.epochs[q.id()]; (acknowledged != nil && acknowledged != q) ||
 			int(h.Count) != len(e.Epochs) || h.Epoch != e.Epoch.Number || h.Roster != e.RosterDigest() {
 			return fmt.Errorf("%v: the newest handshake is %+v, which is not the acknowledged one, or not that of the model's %+v",
 				c, *h, e.GroupState)

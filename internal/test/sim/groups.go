@@ -66,7 +66,7 @@ func (g *groups) count(what string) { g.w.figures.countEncryption(what, 1) }
 
 func (g *groups) act(ctx context.Context, s *chat.Service) error {
 	g.devices = slices.DeleteFunc(g.devices, func(d *device) bool {
-		return !slices.Contains(g.users[:], d.Identity) || g.erasure != nil && g.erasure.user == d.Identity
+		return !slices.Contains(g.users[:], d.Identity) || (g.erasure != nil && g.erasure.user == d.Identity)
 	})
 	for len(g.devices) < 4 {
 		if err := g.addDevice(ctx, s); !g.heard(err) {

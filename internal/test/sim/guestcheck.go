@@ -29,7 +29,7 @@ func (g *guests) check(m *verify.Model) error {
 		}
 		for _, u := range g.users {
 			_, reads := marksOf(conv, u.User)
-			if want, ok := g.bans[membership{id, u.User}]; ok && (conv.Banned[u.User] != want || want && reads) {
+			if want, ok := g.bans[membership{id, u.User}]; ok && (conv.Banned[u.User] != want || (want && reads)) {
 				return fmt.Errorf("%v: user %v has banned=%v and reads=%v, but banned=%v was acknowledged",
 					id, u.User, conv.Banned[u.User], reads, want)
 			}
@@ -73,7 +73,7 @@ func (g *guests) compare(ctx context.Context, s *chat.Service, m *verify.Model) 
 			return fmt.Errorf("%v: the node has %s, the model %s", id, got, want)
 		}
 		for _, who := range c.Members {
-			if place := conv.Members[who.User]; place == nil || place.Role != who.Role && !id.IsDirect() {
+			if place := conv.Members[who.User]; place == nil || (place.Role != who.Role && !id.IsDirect()) {
 				return fmt.Errorf("%v: the node has %v as %v, the model has %+v", id, who.User, who.Role, place)
 			}
 		}

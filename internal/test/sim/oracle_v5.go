@@ -31,7 +31,7 @@ func (o *oracle) changeProfile(c *verify.Command, record []byte, x *expected) {
 	for _, id := range o.model.Users {
 		known = known || id == u
 	}
-	if c.Version != 1 || !known || o.model.Retired[u] && texts != (profile{}) {
+	if c.Version != 1 || !known || (o.model.Retired[u] && texts != (profile{})) {
 		return
 	}
 	now := o.profiles[u]
@@ -64,7 +64,7 @@ func (o *oracle) addVersion5(formerOwners []parley.UserID) {
 		for u, m := range conv.Members {
 			has := func(r parley.SeqRange) bool { return r.From <= x.Seq && (r.To == 0 || x.Seq <= r.To) }
 			sees := !m.Blocked && slices.ContainsFunc(m.Belongs, has)
-			x.Blocked = x.Blocked || conv.Kind == parley.Direct && u != x.Actor && !sees
+			x.Blocked = x.Blocked || (conv.Kind == parley.Direct && u != x.Actor && !sees)
 		}
 	case chat.MemberAdded, chat.MemberRemoved, chat.MemberRoleChanged:
 		for _, u := range o.owners(x.Conversation) {

@@ -161,6 +161,6 @@ func position(s suite) int {
 func matches(patterns []string, dir string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
 		parent, isTree := strings.CutSuffix(pattern, "/...")
-		return dir == parent || isTree && strings.HasPrefix(dir, parent+"/")
+		return dir == parent || (isTree && strings.HasPrefix(dir, parent+"/"))
 	})
 }

@@ -58,7 +58,7 @@ func decompose(r rune) string {
 
 // simplify folds one character of a decomposition.
 func simplify(r rune) string {
-	if r == arabicTatweel || unicode.Is(unicode.Cf, r) || unicode.Is(omitted, r) && unicode.IsMark(r) {
+	if r == arabicTatweel || unicode.Is(unicode.Cf, r) || (unicode.Is(omitted, r) && unicode.IsMark(r)) {
 		return ""
 	}
 	r = unicode.ToLower(unicode.ToUpper(r))

@@ -84,7 +84,7 @@ func parseDelimiter(block text.Reader, minimum int, processor parser.DelimiterPr
 	if size < len(line) {
 		after, _ = utf8.DecodeRune(line[size:])
 	}
-	if line[0] == '_' || size < minimum || !unicode.Is(unspaced, before) && !unicode.Is(unspaced, after) {
+	if line[0] == '_' || size < minimum || (!unicode.Is(unspaced, before) && !unicode.Is(unspaced, after)) {
 		return parser.ParseDelimiter(block, minimum, processor, pc)
 	}
 	delimiter := parser.NewDelimiter(!unicode.IsSpace(after), !unicode.IsSpace(before), size, line[0], processor)

@@ -65,7 +65,7 @@ func fitted(row string, columns int) string {
 func hidePipes(cells string, keep int) string {
 	out := []byte(cells)
 	for i, c := range out {
-		if c != '|' || i > 0 && out[i-1] == '\\' {
+		if c != '|' || (i > 0 && out[i-1] == '\\') {
 			continue
 		}
 		if keep <= 0 {

@@ -61,7 +61,8 @@ func withoutBidiControls(text string) string {
 		return text
 	}
 	return strings.Map(func(r rune) rune {
-		if r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 {
+		setsDirection := (r >= 0x202a && r <= 0x202e) || (r >= 0x2066 && r <= 0x2069)
+		if setsDirection {
 			return -1
 		}
 		return r

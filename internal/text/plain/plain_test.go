@@ -76,7 +76,7 @@ func FuzzText(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string, markdown bool) {
 		got := Text(text, markdown)
-		if utf8.ValidString(text) && !utf8.ValidString(got) || len(got) > 5*len(text) {
+		if (utf8.ValidString(text) && !utf8.ValidString(got)) || len(got) > 5*len(text) {
 			t.Errorf("Text(%q, %v) = %q", text, markdown, got)
 		}
 		if !markdown && !HasMarkers([]byte(text)) && got != withoutBidiControls(text) {

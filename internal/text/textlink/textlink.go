@@ -23,7 +23,7 @@ func Contains(text []byte, url string) bool {
 	prefix, endsWithHost := []byte(url), onlyHost.MatchString(url)
 	for _, match := range codeOrLink.FindAllIndex(text, -1) {
 		rest, found := bytes.CutPrefix(text[match[0]:], prefix)
-		if found && (!continuation.Match(rest) || endsWithHost && unspaced.Match(rest)) {
+		if found && (!continuation.Match(rest) || (endsWithHost && unspaced.Match(rest))) {
 			return true
 		}
 	}

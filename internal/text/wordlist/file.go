@@ -75,7 +75,7 @@ func (f *File) load() (changed bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("%s: %w", f.path, err)
 	}
-	if all := strings.TrimSpace(string(text)); all == "" || strings.ContainsAny(all, ",;") && !strings.ContainsAny(all, "\r\n") {
+	if all := strings.TrimSpace(string(text)); all == "" || (strings.ContainsAny(all, ",;") && !strings.ContainsAny(all, "\r\n")) {
 		f.logger.Warn("the list of blocked words is empty, or a single line with separators; put each entry on its own line", "file", f.path)
 	}
 	f.list.Store(list)

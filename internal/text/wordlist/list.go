@@ -143,8 +143,8 @@ func symbols(text string) []rune {
 
 // dropInvisible removes the invisible characters that match.Fold keeps.
 func dropInvisible(r rune) rune {
-	if unicode.IsControl(r) && !unicode.IsSpace(r) ||
-		r >= utf8.RuneSelf && unicode.In(r, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point) {
+	if (unicode.IsControl(r) && !unicode.IsSpace(r)) ||
+		(r >= utf8.RuneSelf && unicode.In(r, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point)) {
 		return -1
 	}
 	return r
@@ -157,5 +157,5 @@ var unspaced = []*unicode.RangeTable{
 
 func formsWords(r rune) bool {
 	const longVowel = 'ー' // Japanese, but of no script in Unicode
-	return (unicode.IsLetter(r) || unicode.IsDigit(r)) && (r < utf8.RuneSelf || r != longVowel && !unicode.In(r, unspaced...))
+	return (unicode.IsLetter(r) || unicode.IsDigit(r)) && (r < utf8.RuneSelf || (r != longVowel && !unicode.In(r, unspaced...)))
 }

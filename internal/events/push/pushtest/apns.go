@@ -107,8 +107,9 @@ func (s *APNs) reply(w http.ResponseWriter, r *http.Request) Reply {
 	}
 	_, err = strconv.ParseUint(h.Get("apns-expiration"), 10, 63)
 	priority := h.Get("apns-priority")
+	badPriority := priority != "10" && priority != "5"
 	if err != nil || r.ProtoMajor != 2 || r.Method != http.MethodPost || len(body) > 4096 || json.Unmarshal(body, &payload) != nil ||
-		len(h.Get("apns-collapse-id")) > 64 || priority != "10" && priority != "5" || h.Get("apns-push-type") != pushType(payload.APS) {
+		len(h.Get("apns-collapse-id")) > 64 || badPriority || h.Get("apns-push-type") != pushType(payload.APS) {
 		s.t.Errorf("APNs mock: bad %s %s request with the headers %v and %d bytes: %s", r.Proto, r.Method, h, len(body), body)
 		return Reply{Status: 400, Reason: "BadRequest"}
 	}
