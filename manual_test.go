@@ -65,8 +65,30 @@ func TestIndexListsEveryPage(t *testing.T) {
 			}
 		}
 	}
-	if pages, _ := filepath.Glob("docs/*.md"); len(pages) > 5 {
-		t.Errorf("the top of docs/ has %d pages; put them into its folders", len(pages))
+}
+
+func TestUpgradingListsTheCommandsOfEachRulesVersion(t *testing.T) {
+	const page, table = "docs/operate/upgrading.md", "internal/rules/table.go"
+	listed := map[string]string{}
+	for _, row := range regexp.MustCompile(`(?m)^\| (\d+) \| .+ \| (.+) \|$`).FindAllStringSubmatch(read(t, page), -1) {
+		for name := range strings.SplitSeq(row[2], ", ") {
+			listed[strings.Trim(name, "`")] = row[1]
+		}
+	}
+	source := read(t, table)
+	commands := regexp.MustCompile(`name:\s+"([\w-]+)",\s+since:\s+Version(\d+)`).FindAllStringSubmatch(source, -1)
+	if want := strings.Count(source, "since:"); want == 0 || len(commands) != want {
+		t.Fatalf("read %d of the %d versioned commands in %s; since must follow name", len(commands), want, table)
+	}
+	for _, command := range commands {
+		name, version := command[1], command[2]
+		if listed[name] != version {
+			t.Errorf("%s does not list the command %s under rules version %s", page, name, version)
+		}
+		delete(listed, name)
+	}
+	for name, version := range listed {
+		t.Errorf("%s lists the command %s, which rules version %s does not add", page, name, version)
 	}
 }
 

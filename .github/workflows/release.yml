@@ -1,4 +1,4 @@
-# Publishes a release for a tag. CONTRIBUTING.md lists the steps and the secrets.
+# Publishes a release for a tag. docs/internals/releasing.md lists the steps and the secrets.
 # To add a package: build it in scripts/dist.sh, write scripts/publish/NAME.sh, add a job, and list the job in "needs" of github.
 name: Release
 

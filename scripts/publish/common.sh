@@ -11,7 +11,7 @@ fail() {
 # require VARIABLE... fails for a secret that is not set.
 require() {
 	local name
-	for name; do [ -n "${!name-}" ] || fail "$name is not set; see \"Releasing\" in CONTRIBUTING.md"; done
+	for name; do [ -n "${!name-}" ] || fail "$name is not set; see docs/internals/releasing.md"; done
 }
 
 already_published() {
