@@ -48,16 +48,16 @@ func (c *KafkaConfig) Check() error {
 	return err
 }
 
-func (c *KafkaConfig) parse(logger *slog.Logger) (*kafka.Cluster, events.Types, error) {
-	types, err := events.ParseTypes(c.Types)
+func (c *KafkaConfig) parse(logger *slog.Logger) (*kafka.Cluster, events.Filter, error) {
+	filter, err := events.ParseFilter(c.Types)
 	if err != nil {
-		return nil, 0, fmt.Errorf("kafka: %w", err)
+		return nil, filter, fmt.Errorf("kafka: %w", err)
 	}
 	cluster, err := kafka.New(kafka.Config{
 		Brokers: c.Brokers, Topic: c.Topic, TLS: c.TLS, Compression: c.Compression,
 		SASL: c.SASL, User: c.User, Password: c.Password, TokenURL: c.TokenURL, Scopes: c.Scopes,
 	}, logger)
-	return cluster, types, err
+	return cluster, filter, err
 }
 
 // sharedKafka is a node's producers, and its membership of the consumer groups. That belongs to one
@@ -65,7 +65,7 @@ func (c *KafkaConfig) parse(logger *slog.Logger) (*kafka.Cluster, events.Types, 
 type sharedKafka struct {
 	cluster  *kafka.Cluster
 	external bool
-	types    events.Types
+	filter   events.Filter
 	sink     *kafka.Sink
 	queue    *kafka.Queue
 	member   chan struct{} // held by the leader that consumes
@@ -77,12 +77,12 @@ func openSharedKafka(c *Config) (*sharedKafka, error) {
 	if len(c.Kafka.Brokers) == 0 {
 		return nil, nil
 	}
-	cluster, types, err := c.Kafka.parse(c.Logger)
+	cluster, filter, err := c.Kafka.parse(c.Logger)
 	if err != nil {
 		return nil, err
 	}
 	return &sharedKafka{
-		cluster: cluster, external: c.Kafka.ExternalNotifiers, types: types,
+		cluster: cluster, external: c.Kafka.ExternalNotifiers, filter: filter,
 		sink: cluster.NewSink(), queue: cluster.NewQueue(), member: make(chan struct{}, 1),
 	}, nil
 }
@@ -104,7 +104,7 @@ func (s *sharedKafka) join(hub *events.Hub) (*kafkaClient, error) {
 		return nil, nil
 	}
 	s.users.Add(1)
-	return &kafkaClient{sharedKafka: s, resigned: make(chan struct{})}, hub.Add(s.sink.Consumer(s.types))
+	return &kafkaClient{sharedKafka: s, resigned: make(chan struct{})}, hub.Add(s.sink.Consumer(s.filter))
 }
 
 // routeNotifications returns the queue that notifications go to. Without Kafka that is local.

@@ -70,14 +70,15 @@ func (f feedRoutes) list(ctx context.Context, tenant parley.TenantID, in *feedIn
 	if hub == nil {
 		return nil, events.ErrOff
 	}
-	types, err := events.ParseTypes(strings.FieldsFunc(strings.Join(in.Types, ","), func(r rune) bool { return r == ',' }))
+	filter, err := events.ParseFilter(strings.FieldsFunc(strings.Join(in.Types, ","), func(r rune) bool { return r == ',' }))
 	if err != nil {
 		return nil, err
 	}
 	if len(in.Types) > 0 && strings.Trim(strings.Join(in.Types, ""), ",") == "" {
 		return nil, fmt.Errorf("%w: types is empty; give it a value or omit it", parley.BadRequest)
 	}
-	q := events.Query{Filter: events.Filter{Types: types, Tenants: []parley.TenantID{tenant}}, Limit: in.Limit}
+	filter.Tenants = []parley.TenantID{tenant}
+	q := events.Query{Filter: filter, Limit: in.Limit}
 	q.Cursor, err = hub.Expand(ctx, tenant, in.Cursor)
 	if err != nil {
 		return nil, err

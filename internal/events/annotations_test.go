@@ -32,14 +32,14 @@ func TestEventsOfAPoll(t *testing.T) {
 	s.check(s.Vote(t.Context(), ann, g, seq, []int{0, 9}))
 	s.check(s.Vote(t.Context(), ann, g, seq, nil))
 	s.check(s.ClosePoll(t.Context(), ann, g, seq))
-	got, _ := s.feed(Query{Filter: Filter{Types: must(ParseTypes([]string{"poll.*"}))}})
+	got, _ := s.feed(Query{Filter: must(ParseFilter([]string{"poll.*"}))})
 	wantShown(t, got,
 		"poll.voted {actor:@ann,options:[0,9],seq:2}", "poll.voted {actor:@ann,options:[],seq:2}", "poll.closed {actor:@ann,seq:2}")
 }
 
 func TestAFilterPassesOnlyItsOwnType(t *testing.T) {
 	for wanted := chat.MessageCreated; wanted <= TypeMax; wanted++ {
-		f := Filter{Types: must(ParseTypes([]string{TypeName(wanted)}))}
+		f := must(ParseFilter([]string{TypeName(wanted)}))
 		for other := chat.MessageCreated; other <= TypeMax; other++ {
 			if f.passes(&chat.Change{Type: other}) != (other == wanted || other == Gap) {
 				t.Errorf("the filter for %s is wrong about %s", TypeName(wanted), TypeName(other))

@@ -64,7 +64,7 @@ func TestExternalIDIsReadFromMemoryAndFromDisk(t *testing.T) {
 	s.read(bob, g, s.send(ann, g, "hello"))
 	for range 2 {
 		for _, of := range []chat.ChangeType{chat.ConversationRead, chat.MessageCreated} {
-			if got, _ := s.feed(Query{Filter: Filter{Types: TypesOf(of)}}); len(got) != 1 || got[0].Data["external_id"] != "order-1" {
+			if got, _ := s.feed(Query{Filter: FilterOf(of)}); len(got) != 1 || got[0].Data["external_id"] != "order-1" {
 				t.Errorf("got %v, want one event with the external ID", got)
 			}
 		}
@@ -84,7 +84,7 @@ func TestGroupWithoutExternalIDAllocatesNothingPerEvent(t *testing.T) {
 		s.read(bob, g, s.send(ann, g, "hello"))
 	}
 	r := newReader(s.Service, s.hub.opts.Logger)
-	s.check(r.scan(&selection{Filter: Filter{Types: TypesOf(chat.MessageCreated, chat.ConversationRead)}, count: 1000, bytes: 1 << 30}))
+	s.check(r.scan(&selection{Filter: FilterOf(chat.MessageCreated, chat.ConversationRead), count: 1000, bytes: 1 << 30}))
 	if n := testing.AllocsPerRun(20, func() { must(r.render(t.Context(), complete)) }); n >= count || len(r.events) != 2*count {
 		t.Errorf("%v allocations for %d events", n, len(r.events))
 	}
@@ -96,7 +96,7 @@ func TestDeletionEventHasTheExternalID(t *testing.T) {
 	n := chat.Creation{Kind: parley.Group, Title: "G", Backend: true, ExternalID: longest}
 	g := must(chat.Create(t.Context(), s.Service, s.user(0, "ann"), n))
 	s.check(chat.Admin{Service: s.Service}.Delete(t.Context(), g))
-	got, _ := s.feed(Query{Filter: Filter{Types: TypesOf(chat.ConversationDeleted)}})
+	got, _ := s.feed(Query{Filter: FilterOf(chat.ConversationDeleted)})
 	if len(got) != 1 || got[0].Data["external_id"] != longest {
 		t.Errorf("got %v, want one event with the external ID", got)
 	}

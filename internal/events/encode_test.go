@@ -142,13 +142,13 @@ func FuzzAppendString(f *testing.F) {
 	})
 }
 
-func TestParseTypes(t *testing.T) {
-	for text, want := range map[string]Types{
-		"message.created": TypesOf(chat.MessageCreated), "parley.user.erased.v1, gap": TypesOf(chat.UserErased, Gap),
-		"reaction.*": TypesOf(chat.ReactionAdded, chat.ReactionRemoved), "message": 0, "": 0, "parley.message.created.v2": 0,
+func TestParseFilter(t *testing.T) {
+	for text, want := range map[string]Filter{
+		"message.created": FilterOf(chat.MessageCreated), "parley.user.erased.v1, gap": FilterOf(chat.UserErased, Gap),
+		"reaction.*": FilterOf(chat.ReactionAdded, chat.ReactionRemoved), "message": {}, "": {}, "parley.message.created.v2": {},
 	} {
-		if got, err := ParseTypes(strings.Split(text, ",")); got != want || (err == nil) != (want != 0) {
-			t.Errorf("%q: %b, %v", text, got, err)
+		if got, err := ParseFilter(strings.Split(text, ",")); !got.equal(want) || (err == nil) != (want.Types != 0) {
+			t.Errorf("%q: %+v, %v", text, got, err)
 		}
 	}
 }

@@ -3,14 +3,7 @@
 // docs/reference/events.md has the schema.
 package events
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-
-	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-)
+import "github.com/parleychat/parley/chat"
 
 // Event is a change that is ready to be published. Its slices are valid as long as its batch.
 type Event struct {
@@ -73,49 +66,3 @@ var fullTypeNames = func() (names [len(typeNames)]string) {
 
 // TypeName returns the CloudEvents type, such as parley.message.created.v1.
 func TypeName(t chat.ChangeType) string { return fullTypeNames[t] }
-
-// Types is a set of event types. The zero value has all of them.
-type Types uint32
-
-// typeBits is the width of Types, which the released Go API fixes. There is no type 0, so type 32 has its bit.
-const typeBits = 32
-
-const _ = typeBits - TypeMax // does not compile with more types; Filter then needs a second set
-
-// TypesOf returns the set of the given types.
-func TypesOf(types ...chat.ChangeType) (set Types) {
-	for _, t := range types {
-		set |= 1 << (t % typeBits)
-	}
-	return set
-}
-
-// ParseTypes reads types in full (parley.message.created.v1), in short (message.created) or
-// by prefix (message.*). No names means all types.
-func ParseTypes(names []string) (set Types, err error) {
-	for _, name := range names {
-		prefix, wild := strings.CutSuffix(strings.TrimPrefix(strings.TrimSpace(name), "parley."), "*")
-		var found Types
-		for t := chat.MessageCreated; int(t) < len(typeNames); t++ {
-			if (wild && strings.HasPrefix(typeNames[t], prefix)) || typeNames[t] == strings.TrimSuffix(prefix, ".v1") {
-				found |= TypesOf(t)
-			}
-		}
-		if found == 0 {
-			return 0, fmt.Errorf("%w: unknown event type %.60q; the types are %s", parley.BadRequest, name, strings.Join(typeNames[1:], ", "))
-		}
-		set |= found
-	}
-	return set, nil
-}
-
-// Filter selects events. The zero value selects all.
-type Filter struct {
-	Types   Types
-	Tenants []parley.TenantID // none means all
-}
-
-func (f *Filter) passes(c *chat.Change) bool {
-	return c.Type == Gap || ((f.Types == 0 || f.Types&TypesOf(c.Type) != 0) &&
-		(len(f.Tenants) == 0 || slices.Contains(f.Tenants, c.Tenant)))
-}

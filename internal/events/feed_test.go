@@ -29,7 +29,7 @@ func TestFeedCursors(t *testing.T) {
 		s.send(ann, c, text)
 		s.send(other, elsewhere, "of another tenant")
 	}
-	q := Query{Filter: Filter{messages.Types, []parley.TenantID{1}}, Limit: 2}
+	q := Query{Filter: Filter{Types: messages.Types, Tenants: []parley.TenantID{1}}, Limit: 2}
 	all, end := s.feed(q)
 	expectSummaries(t, all, "a", "b", "c")
 	q.Cursor = all[0].ID

@@ -193,4 +193,4 @@ func (s *store) await(ok func(c ConsumerStats) bool) {
 	})
 }
 
-var messages = Filter{Types: TypesOf(chat.MessageCreated)}
+var messages = FilterOf(chat.MessageCreated)

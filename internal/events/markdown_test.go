@@ -16,7 +16,7 @@ func TestEventOfAFailedMarkdownReply(t *testing.T) {
 	d := parley.Draft{Conversation: g, Stream: 1, Number: 1, Kind: parley.KindText, Extras: parley.Extras{Streaming: true, Markdown: true}}
 	seq := must(s.Send(t.Context(), bot, d)).Seq
 	s.check(chat.Streamed{Service: s.Service}.End(t.Context(), bot, g, seq, chat.Ending{Text: []byte("# Half"), Failed: true}))
-	got, _ := s.feed(Query{Filter: Filter{Types: TypesOf(chat.MessageCreated)}})
+	got, _ := s.feed(Query{Filter: FilterOf(chat.MessageCreated)})
 	if len(got) != 1 || got[0].Data["text"] != "# Half" || got[0].Data["markdown"] != true || got[0].Data["failed"] != true {
 		t.Errorf("got %v, want one failed Markdown message", got)
 	}

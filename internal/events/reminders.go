@@ -11,7 +11,7 @@ import (
 // unread for a time. It keeps no state besides its position: the conversation's row records who was reminded.
 func Reminders(s *chat.Service, after time.Duration) Consumer {
 	return Consumer{
-		Name: "reminders", Sink: reminderSink{s, after}, Filter: Filter{Types: TypesOf(chat.MessageCreated)}, Raw: true, Delay: after,
+		Name: "reminders", Sink: reminderSink{s, after}, Filter: FilterOf(chat.MessageCreated), Raw: true, Delay: after,
 		BatchMax: 1024, BatchBytes: 1 << 30, BackoffMax: 10 * time.Second, // raw events have no content
 	}
 }

@@ -21,7 +21,7 @@ func (s *store) remind() []cloudEvent {
 		return true
 	}))
 	s.check(Reminders(s.Service, time.Minute).Sink.Publish(s.t.Context(), &b))
-	all, _ := s.feed(Query{Filter: Filter{Types: TypesOf(chat.ConversationUnread)}})
+	all, _ := s.feed(Query{Filter: FilterOf(chat.ConversationUnread)})
 	return all
 }
 

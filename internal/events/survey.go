@@ -77,7 +77,7 @@ func (h *Hub) peek(f Filter, cursor string) (x head, ok bool) {
 	if h.closed || h.opts.Term.Err() != nil {
 		return x, false
 	}
-	if p := h.peeked.Load(); p != nil && p.Cursor == cursor && p.filter.Types == f.Types && slices.Equal(p.filter.Tenants, f.Tenants) {
+	if p := h.peeked.Load(); p != nil && p.Cursor == cursor && p.filter.equal(f) {
 		return p.head, true
 	}
 	x.Range = h.peers.Own()

@@ -72,7 +72,7 @@ func TestFeedAsksEachNodeOnce(t *testing.T) {
 	t.Parallel()
 	const shards = readShardsMax + 8
 	f := newFleet(t, shards)
-	q := Query{Filter: Filter{Types: TypesOf(chat.ConversationCreated)}, Limit: 7}
+	q := Query{Filter: FilterOf(chat.ConversationCreated), Limit: 7}
 	f.create(100)
 	var got []string
 	for len(got) < len(f.made) {

@@ -39,7 +39,7 @@ func TestBroker(t *testing.T) {
 }
 
 func startBroker(t testing.TB) *kafkatest.Broker {
-	testenv.SkipIfShort(t, "a Kafka broker")
+	testenv.Require(t, "bin/kafka", "java", "kcat")
 	b, err := kafkatest.StartSecure(t.TempDir())
 	check(t, err)
 	t.Cleanup(func() { check(t, b.Close()) })
@@ -356,7 +356,7 @@ func BenchmarkPublish(b *testing.B) {
 	s := openSink(b, plainConfig(startBroker(b), "bench"))
 	text, err := os.ReadFile("../../../README.md")
 	check(b, err)
-	batch := make([]events.Event, s.Consumer(0).BatchMax)
+	batch := make([]events.Event, s.Consumer(events.Filter{}).BatchMax)
 	for i := range batch {
 		key := parley.ConversationID{0: byte(i), 1: byte(i >> 8 & 3)}.String()
 		batch[i] = event(key, key+string(text[i%1000:][:480]))

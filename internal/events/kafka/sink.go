@@ -42,11 +42,11 @@ func (k *Cluster) NewSink() *Sink { return &Sink{producer: k.newProducer(k.event
 
 // Consumer describes the sink to an events.Hub. Batches are large because each one waits for
 // a round trip to the brokers.
-func (s *Sink) Consumer(types events.Types) events.Consumer {
+func (s *Sink) Consumer(filter events.Filter) events.Consumer {
 	return events.Consumer{
 		Name:       "kafka",
 		Sink:       s,
-		Filter:     events.Filter{Types: types},
+		Filter:     filter,
 		BatchMax:   16384,
 		BatchBytes: 8 << 20,
 		BackoffMax: 5 * time.Second,

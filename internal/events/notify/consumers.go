@@ -42,7 +42,7 @@ func (p *Planner) Consumers() []events.Consumer {
 	}
 	consumer := func(l lane, name string, delay time.Duration, types ...chat.ChangeType) events.Consumer {
 		return events.Consumer{
-			Name: name, Sink: laneSink{p, l}, Filter: events.Filter{Types: events.TypesOf(types...)}, Raw: true, Delay: delay,
+			Name: name, Sink: laneSink{p, l}, Filter: events.FilterOf(types...), Raw: true, Delay: delay,
 			Redo: p.opts.Interval + redoMargin, Finish: finish,
 			Unfinished: func() chat.Position { return chat.Position(p.unfinished[l].Load()) },
 			BatchMax:   batchMax, BatchBytes: 1 << 30, BackoffMax: 10 * time.Second, // raw events have no content

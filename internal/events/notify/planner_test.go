@@ -154,10 +154,10 @@ func (w *world) read(u chat.Login, c parley.ConversationID, seq parley.Seq) {
 func (w *world) batch() *events.Batch {
 	w.t.Helper()
 	var b events.Batch
-	types := w.planner.Consumers()[laneMain].Types
+	filter := w.planner.Consumers()[laneMain].Filter
 	w.check(chat.Outbox{Service: w.Service}.Read(w.position, func(c *chat.Change) bool {
 		w.position = c.Position
-		if types&events.TypesOf(c.Type) != 0 {
+		if filter.HasType(c.Type) {
 			b.Events = append(b.Events, events.Event{Change: *c})
 		}
 		return true
@@ -171,7 +171,7 @@ func (w *world) publish() {
 	b := w.batch()
 	w.check(w.planner.publish(w.t.Context(), laneMain, b))
 	b.Events = slices.DeleteFunc(b.Events, func(e events.Event) bool {
-		return w.planner.Consumers()[laneChannels].Types&events.TypesOf(e.Type) == 0
+		return !w.planner.Consumers()[laneChannels].HasType(e.Type)
 	})
 	w.check(w.planner.publish(w.t.Context(), laneChannels, b))
 }

@@ -58,7 +58,7 @@ func (e *Endpoint) Check() (key string, err error) {
 	if err := CheckURL(e.URL); err != nil {
 		return "url", err
 	}
-	if _, err := events.ParseTypes(e.Types); err != nil {
+	if _, err := events.ParseFilter(e.Types); err != nil {
 		return "types", err
 	}
 	return "", nil
@@ -68,7 +68,7 @@ func (e *Endpoint) Check() (key string, err error) {
 // means the default. Several hubs may share it.
 func NewConsumer(e Endpoint) (events.Consumer, error) {
 	e.BatchSize, e.Timeout = cmp.Or(e.BatchSize, DefaultBatchSize), cmp.Or(e.Timeout, DefaultTimeout)
-	c := events.Consumer{Name: "webhook", Filter: events.Filter{Tenants: e.Tenants}, BatchMax: e.BatchSize}
+	c := events.Consumer{Name: "webhook", BatchMax: e.BatchSize}
 	if e.Name != "" {
 		c.Name += ":" + e.Name
 	}
@@ -83,6 +83,7 @@ func NewConsumer(e Endpoint) (events.Consumer, error) {
 		c.BatchMax = 1
 	}
 	c.Sink = &sink{url: e.URL, structured: e.Structured, signer: signer, client: NewClient(e.Timeout, connsMax)}
-	c.Types, err = events.ParseTypes(e.Types)
+	c.Filter, err = events.ParseFilter(e.Types)
+	c.Tenants = e.Tenants
 	return c, err
 }
