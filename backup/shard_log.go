@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 	"github.com/parleychat/parley/tiering/object"
 )
 

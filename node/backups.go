@@ -11,10 +11,10 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
+	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/restore"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/unattended"
 	"github.com/parleychat/parley/tiering/object"
 )
 

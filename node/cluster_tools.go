@@ -7,10 +7,10 @@ import (
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/convert"
-	"github.com/parleychat/parley/internal/cluster/restore"
-	"github.com/parleychat/parley/internal/cluster/shipping"
-	"github.com/parleychat/parley/internal/cluster/snapshot"
 	"github.com/parleychat/parley/tiering/object"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/gateway"
-	"github.com/parleychat/parley/internal/cluster/unattended"
+	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/internal/text/wordlist"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"

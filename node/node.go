@@ -16,9 +16,9 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/unattended"
 	"github.com/parleychat/parley/link"
 )
 

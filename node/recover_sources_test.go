@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/recovery"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )

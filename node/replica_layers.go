@@ -10,6 +10,8 @@ import (
 
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/placement"
@@ -17,8 +19,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/secrets"
 	"github.com/parleychat/parley/internal/cluster/settings"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shipping"
-	"github.com/parleychat/parley/internal/cluster/snapshot"
 	"github.com/parleychat/parley/internal/cluster/survivor"
 	"github.com/parleychat/parley/internal/cluster/term"
 )

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/shipping"
-	"github.com/parleychat/parley/internal/cluster/snapshot"
 	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/link"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/access/revocation"
-	"github.com/parleychat/parley/internal/cluster/restore"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
 )
 
 // RestoreShards implements backup.ShardRules. It runs the leaders of all shards in this process,

@@ -1,6 +1,6 @@
 package node
 
-import "github.com/parleychat/parley/internal/cluster/shipping"
+import "github.com/parleychat/parley/internal/cluster/backups/shipping"
 
 var exportedOfRevocationUploads = []metric[shipping.RevocationUpload]{
 	level("parley_backup_revocations_failing_seconds",

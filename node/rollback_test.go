@@ -15,9 +15,9 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/lost"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/snapshot"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/link"
 )
 

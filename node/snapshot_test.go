@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/cluster/snapshot"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 )
 
 // A snapshot goes with whoever asked for it, also if he is killed: it keeps room on the disk.

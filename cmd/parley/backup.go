@@ -22,7 +22,7 @@ import (
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/unattended"
+	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/tiering/object"
 )

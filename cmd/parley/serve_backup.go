@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/cluster/unattended"
+	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/node"
 )
 

@@ -11,11 +11,11 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/recovery"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/cluster/shipping"
 )
 
 // repeatRevocations serves recovery.RepeatPath. Every shard repeats the erasures and blocks of its

@@ -16,13 +16,13 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/restore"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/cluster/shipping"
 	"github.com/parleychat/parley/tiering/object"
 )
 

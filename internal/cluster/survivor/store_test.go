@@ -10,9 +10,9 @@ import (
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 	"github.com/parleychat/parley/tiering/object"
 )
 

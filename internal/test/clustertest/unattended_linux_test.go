@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/restore"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"

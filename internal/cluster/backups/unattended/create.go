@@ -13,10 +13,10 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
-	"github.com/parleychat/parley/internal/cluster/snapshot"
 	"github.com/parleychat/parley/tiering/object"
 )
 

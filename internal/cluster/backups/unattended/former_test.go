@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/tiering/object"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 	"github.com/parleychat/parley/internal/cluster/values"
 )
 

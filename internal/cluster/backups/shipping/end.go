@@ -11,12 +11,12 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/restore"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 )
 
 // A node that stops cannot leave the end of a log to the next leader, which may be stopping too, or

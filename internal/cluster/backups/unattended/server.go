@@ -15,8 +15,8 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 )
 
 const (

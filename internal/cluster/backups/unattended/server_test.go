@@ -15,7 +15,7 @@ import (
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wal"
 )

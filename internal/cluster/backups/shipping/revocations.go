@@ -18,10 +18,10 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/cluster/snapshot"
 	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/tiering/object"
 )

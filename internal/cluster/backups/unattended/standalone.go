@@ -16,10 +16,10 @@ import (
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/restore"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/tiering/object"
 )

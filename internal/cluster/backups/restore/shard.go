@@ -15,9 +15,9 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/tiering/object"
 )

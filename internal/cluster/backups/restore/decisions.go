@@ -12,9 +12,9 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shardlog"
 )
 
 // repeatDecisions runs the leaders of this node's shards beside those of the other nodes, and repeats
