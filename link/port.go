@@ -339,13 +339,17 @@ func (p *port) seat(session wire.SessionID) *seat {
 
 func (p *port) submit(f *fields) error {
 	session := p.global(wire.SessionID(f.u64()))
-	requests, err := p.decoder.Decode(wire.Binary, f.rest())
-	if err != nil {
-		return fmt.Errorf("%w: %w", errFrame, err)
+	if f.torn {
+		return f.err(kindSubmit)
 	}
+	requests, err := p.decoder.Decode(wire.Binary, f.rest())
 	s := p.seat(session)
 	if s == nil {
 		return nil // it was not let in, and is being closed
+	}
+	if err != nil { // a gateway cannot check the requests and fields that are newer than its release
+		p.end(s, wire.CloseBadMessage, "malformed request")
+		return nil
 	}
 	claim := &p.hub.people.claims[shardOf(s.who.User)]
 	claim.Lock()
