@@ -12,6 +12,7 @@
 //   - deliver: pushes, and the followers of channels
 //   - send: sends and acknowledgements
 //   - search: message search
+//   - forward: requests that an older gateway has sent to the wrong shard
 //   - request: all other requests
 package leader
 
@@ -30,6 +31,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/directnotes"
 	"github.com/parleychat/parley/internal/leader/encryption"
 	"github.com/parleychat/parley/internal/leader/expiry"
+	"github.com/parleychat/parley/internal/leader/forward"
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/people"
 	"github.com/parleychat/parley/internal/leader/purge"
@@ -48,6 +50,18 @@ type Sockets interface {
 	work.Sockets
 	deliver.Sockets
 	people.Sockets
+}
+
+// clusterSockets are Sockets that also have the sessions of forwarded requests.
+type clusterSockets struct {
+	Sockets
+	sessions *forward.Sessions
+}
+
+func (s *clusterSockets) Reply(id wire.SessionID, m *wire.ServerMessage) { s.sessions.Reply(id, m) }
+
+func (s *clusterSockets) Device(id wire.SessionID) (parley.DeviceID, bool) {
+	return s.sessions.Device(id)
 }
 
 // Registry has the methods of cluster.Presence.
@@ -104,13 +118,23 @@ type Leader struct {
 	Sends     *send.Path
 	Hints     atomic.Uint64 // of presence, typing and profiles
 
-	hook *hook.Gate
+	hook      *hook.Gate
+	forwarder *forward.Forwarder
 }
 
 // Start builds the parts. Call Pool.Applied once it has returned, and after every batch of commands.
 func Start(o Options) *Leader {
 	s, directory := o.Service, chat.DirectoryOf(o.Service)
-	l := &Leader{hook: o.Hook, Replies: work.NewReplier(o.Sockets, o.Leadership, o.Logger)}
+	// A part that asks for the device behind a request about a conversation needs these sockets, and not o.Sockets.
+	sockets, sessions := o.Sockets, forward.NewSessions(o.Sockets)
+	if chat.PeersOf(s) != nil {
+		sockets = &clusterSockets{o.Sockets, sessions}
+	}
+	l := &Leader{hook: o.Hook, Replies: work.NewReplier(sockets, o.Leadership, o.Logger)}
+	l.forwarder = forward.New(forward.Options{
+		Peers: chat.PeersOf(s), Partitions: s.Engine().Partitions(), Sessions: sessions, Replies: l.Replies,
+		QueueMax: o.Pool.QueueMax, UserQueueMax: o.Pool.UserQueueMax,
+	})
 	l.Pool = work.NewPool(l.Replies, o.Pool)
 	l.Searches = work.NewPool(l.Replies, request.SearchPool)
 	search.Serve(l.Searches.Context(), s)
@@ -125,8 +149,8 @@ func Start(o Options) *Leader {
 	l.Badges = badge.NewCache(s, o.Sockets, o.BadgesMax)
 	l.Files = attach.Start(o.Media, s, l.Pool, o.Logger)
 	l.Expirer = &expiry.Expirer{Service: s, Pool: l.Pool, Release: l.Files.Release, Every: o.ExpireEvery, Logger: o.Logger}
-	l.Keys = encryption.StartKeys(s, o.Sockets, l.Pool, o.Logger)
-	l.Groups = encryption.NewGroups(s, o.Sockets, l.Files)
+	l.Keys = encryption.StartKeys(s, sockets, l.Pool, o.Logger)
+	l.Groups = encryption.NewGroups(s, sockets, l.Files)
 
 	common := people.Options{
 		Service: s,
@@ -157,12 +181,12 @@ func Start(o Options) *Leader {
 	})
 	l.Requests = request.NewDispatcher(request.Options{
 		Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
-		Searches: l.Searches, DirectNotes: directnotes.Start(s, l.Files.DirectNotes(), o.Sockets, l.Pool, o.Logger),
+		Searches: l.Searches, DirectNotes: directnotes.Start(s, l.Files.DirectNotes(), sockets, l.Pool, o.Logger),
 		Presence: l.Presence, Typing: l.Typing, Profiles: l.Profiles, Devices: l.Devices, Streams: l.Streaming,
 	})
 	l.Sends = send.NewPath(send.Options{
 		Service: s, Pool: l.Pool, Replies: l.Replies, Hook: o.Hook, Claim: l.Files.Claim,
-		Finish: l.Streaming.EndInTurn, Other: l.Requests.Submit,
+		Finish: l.Streaming.EndInTurn, Other: l.Requests.Submit, Divert: l.forwarder.Divert,
 		SubmissionsMax: o.SubmissionsMax, QueueMax: o.Pool.QueueMax, ConversationRate: o.ConversationRate,
 	})
 
@@ -180,6 +204,7 @@ func Start(o Options) *Leader {
 	})
 	l.Expirer.Start()
 	(&purge.Purger{Service: s, Files: l.Files, Logger: o.Logger}).Start(l.Pool, o.ExpireEvery)
+	l.forwarder.Serve(l.Sends.Dispatch)
 	return l
 }
 
@@ -200,11 +225,13 @@ func (l *Leader) Ended(session wire.SessionID, u parley.UserID, device parley.De
 // Close stops all goroutines; see cluster.Router.Close.
 func (l *Leader) Close() {
 	l.Sends.Close()
-	l.Searches.Close(func() { // nested, so that both pools finish their queues at once
-		l.Pool.Close(func() {
-			if l.hook != nil {
-				l.hook.Drain()
-			}
+	l.forwarder.Close(func() { // nested, so that all pools finish their queues at once
+		l.Searches.Close(func() {
+			l.Pool.Close(func() {
+				if l.hook != nil {
+					l.hook.Drain()
+				}
+			})
 		})
 	})
 	l.Seen.Close()

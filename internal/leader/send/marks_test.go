@@ -38,6 +38,7 @@ func TestWaitingMarksAreReleased(t *testing.T) {
 	send := &wire.Request{Id: 1, Send: &wire.Send{Conversation: make([]byte, 16), Stream: 1, Number: 1, Kind: wire.Kind_KIND_TEXT, Text: "x"}}
 	synctest.Test(t, func(t *testing.T) {
 		p, out := newPath(t, 8)
+		p.opts.Divert = func(wire.SessionID, parley.Identity, *wire.Request) (bool, error) { return false, nil }
 		p.opts.Other = func(wire.SessionID, parley.Identity, *wire.Request) error {
 			if len(out) == 0 {
 				t.Error("a later request has passed the marks")

@@ -34,6 +34,8 @@ type Options struct {
 	Finish func(ctx context.Context, t *hook.Turn, who parley.Identity, c parley.ConversationID, seq parley.Seq, end chat.Ending) error
 	// Other dispatches every other request without waiting. An error is the reply.
 	Other func(session wire.SessionID, who parley.Identity, q *wire.Request) error
+	// Divert sees those requests first, and takes the ones that another shard must serve. An error is the reply.
+	Divert func(session wire.SessionID, who parley.Identity, q *wire.Request) (bool, error)
 
 	SubmissionsMax, QueueMax, ConversationRate int
 }
@@ -118,16 +120,11 @@ func (p *Path) Submit(session wire.SessionID, who parley.Identity, requests []*w
 
 // route dispatches one request. An error is its reply.
 func (p *Path) route(s *submission, session wire.SessionID, who parley.Identity, q *wire.Request) error {
-	switch {
-	case q.Send != nil || q.Acknowledge != nil:
-	case q.Edit != nil && p.opts.Hook != nil: // first, or a request with a second field would avoid the hook
-		return moderated{p, session, who, q.Id}.edit(q.Edit)
-	case q.FinishText != nil && p.opts.Hook != nil:
-		return moderated{p, session, who, q.Id}.finish(q.FinishText)
-	case p.opts.Hook.ChecksAllText() && mayShowText(q):
-		return moderated{p, session, who, q.Id}.other(q)
-	default:
-		return p.opts.Other(session, who, q)
+	if q.Send == nil && q.Acknowledge == nil {
+		if diverted, err := p.opts.Divert(session, who, q); diverted {
+			return err
+		}
+		return p.Dispatch(session, who, q)
 	}
 	switch {
 	case s == nil:
@@ -148,6 +145,21 @@ func (p *Path) route(s *submission, session wire.SessionID, who parley.Identity,
 		return err
 	}
 	return s.addSend(q, mentions)
+}
+
+// Dispatch starts a request other than a send or an acknowledgement on this shard, through the hook
+// if that checks it. It does not wait. An error is its reply.
+func (p *Path) Dispatch(session wire.SessionID, who parley.Identity, q *wire.Request) error {
+	switch {
+	case q.Edit != nil && p.opts.Hook != nil: // first, or a request with a second field would avoid the hook
+		return moderated{p, session, who, q.Id}.edit(q.Edit)
+	case q.FinishText != nil && p.opts.Hook != nil:
+		return moderated{p, session, who, q.Id}.finish(q.FinishText)
+	case p.opts.Hook.ChecksAllText() && mayShowText(q):
+		return moderated{p, session, who, q.Id}.other(q)
+	default:
+		return p.opts.Other(session, who, q)
+	}
 }
 
 // mentionsNow finds the mentioned users, unless that would wait for another shard.

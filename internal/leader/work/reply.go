@@ -123,9 +123,17 @@ var retryAfter = map[parley.Code]time.Duration{
 	parley.DiskFull:    5 * time.Second,
 }
 
+// RelayedError is the error reply of another shard. The client gets it unchanged.
+type RelayedError struct{ Reply *wire.Error }
+
+func (e RelayedError) Error() string { return e.Reply.Name }
+
 // wireError converts an error for clients. One without a code means that the engine has
 // stopped or that there is a bug; clients learn only that they may retry.
 func (r *Replier) wireError(err error) *wire.Error {
+	if relayed, ok := errors.AsType[RelayedError](err); ok {
+		return relayed.Reply
+	}
 	code, ok := errors.AsType[parley.Code](err)
 	if !ok {
 		code = parley.Unavailable
