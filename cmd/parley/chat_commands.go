@@ -51,7 +51,7 @@ func (s *chatSession) do(line string) error {
 		return s.toOnceKnown(strings.Join(rest, " "))
 	case "/group":
 		if len(rest) == 0 {
-			return errors.New("usage: /group TITLE USER...")
+			return errors.New("usage: /group TITLE USER...") //nolint:staticcheck // the dots mean more users
 		}
 		v, err := s.c.CreateGroup(ctx, rest[0], rest[1:]...)
 		if err != nil {
