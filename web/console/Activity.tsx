@@ -3,7 +3,7 @@ import { Chart } from "./Chart.tsx";
 import { Heading } from "./Heading.tsx";
 import { sampleOf, type Sample } from "./rates.ts";
 import { Result } from "./Result.tsx";
-import type { Stats } from "./types.ts";
+import type { ServerStats } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 
 const interval = 2000;
@@ -19,9 +19,9 @@ const charts = {
 } as const;
 
 export function Activity() {
-  const stats = useLoad<Stats>("/stats", interval);
+  const stats = useLoad<ServerStats>("/stats", interval);
   const [samples, setSamples] = useState<Sample[]>([]);
-  const previous = useRef<Stats | undefined>(undefined);
+  const previous = useRef<ServerStats | undefined>(undefined);
   useEffect(() => {
     if (previous.current && stats.data) {
       const sample = sampleOf(previous.current, stats.data);

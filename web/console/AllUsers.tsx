@@ -3,12 +3,12 @@ import { date } from "./format.ts";
 import { Pager } from "./Pager.tsx";
 import { Result } from "./Result.tsx";
 import { Table } from "./Table.tsx";
-import type { ListedUser } from "./types.ts";
+import type { UserList } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
 
 export function AllUsers({ params }: { params: URLSearchParams }) {
-  const list = useLoad<{ users: ListedUser[]; cursor?: string }>(`/users${query({ cursor: params.get("cursor") ?? "", limit: 50 })}`);
+  const list = useLoad<UserList>(`/users${query({ cursor: params.get("cursor") ?? "", limit: 50 })}`);
   return (
     <Result of={list}>
       {({ users, cursor }) => (

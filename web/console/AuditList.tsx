@@ -8,7 +8,7 @@ import { Pager } from "./Pager.tsx";
 import { PersonField } from "./PersonField.tsx";
 import { Result } from "./Result.tsx";
 import { Table } from "./Table.tsx";
-import type { AuditRecord } from "./types.ts";
+import type { AuditPage } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
 
@@ -22,7 +22,7 @@ const instant = (local?: string): string | undefined => local && (new Date(local
 export function AuditList({ params }: { params: URLSearchParams }) {
   const { key, moderator, reads, user, conversation, since, until, cursor } = Object.fromEntries(params);
   const changes = reads ? "" : "true";
-  const list = useLoad<{ records: AuditRecord[]; cursor?: string }>(
+  const list = useLoad<AuditPage>(
     `/audit${query({ key, moderator, changes, user, conversation, since: instant(since), until: instant(until), cursor, limit: 50 })}`,
   );
   const [titles] = useState(() => new Map<string, Promise<string>>());

@@ -2,12 +2,12 @@ import { ActionButton } from "./ActionButton.tsx";
 import { path } from "./api.ts";
 import { ban, liftBan, reinstate, suspend } from "./changes.tsx";
 import { Name } from "./Name.tsx";
-import type { User } from "./types.ts";
+import type { Bans, User } from "./types.ts";
 import { useLoad, type Loaded } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
 
 /** The author of a reported message. `conversation` is absent where nobody can be banned. */
-export function Author({ name, conversation, bans }: { name: string; conversation?: string; bans: Loaded<{ users: string[] }> }) {
+export function Author({ name, conversation, bans }: { name: string; conversation?: string; bans: Loaded<Bans> }) {
   const user = useLoad<User>(path`/users/${name}`);
   const banned = bans.data?.users.includes(name),
     suspended = user.data?.suspended;

@@ -2,10 +2,10 @@ import { number } from "./format.ts";
 import { Heading } from "./Heading.tsx";
 import { Result } from "./Result.tsx";
 import { Table } from "./Table.tsx";
-import type { Cluster, Shard } from "./types.ts";
+import type { ClusterStatus, ShardStatus } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 
-function state({ problem, degraded, replicas }: Shard) {
+function state({ problem, degraded, replicas }: ShardStatus) {
   if (problem)
     return (
       <>
@@ -22,22 +22,22 @@ function state({ problem, degraded, replicas }: Shard) {
   );
 }
 
-function replicaState({ reachable, stuck, role, lag }: Shard["replicas"][number]) {
+function replicaState({ reachable, stuck, role, lag }: ShardStatus["replicas"][number]) {
   if (!reachable) return "unreachable";
   return stuck ? `${role}, stuck` : `${role}, lag ${number(lag)}`;
 }
 
-const replicasOf = ({ replicas }: Shard) =>
+const replicasOf = ({ replicas }: ShardStatus) =>
   replicas.map((r) => (
     <p key={r.address}>
       {r.address} <span class="soft whole">{replicaState(r)}</span>
     </p>
   ));
 
-const ids = (shards: Shard[]) => shards.map((s) => s.id).join(", ") || "–";
+const ids = (shards: ShardStatus[]) => shards.map((s) => s.id).join(", ") || "–";
 
 export function ClusterScreen() {
-  const cluster = useLoad<Cluster>("/cluster", 5000);
+  const cluster = useLoad<ClusterStatus>("/cluster", 5000);
   return (
     <>
       <Heading title="Cluster" />

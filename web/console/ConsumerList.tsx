@@ -3,10 +3,10 @@ import { bytes, duration, number } from "./format.ts";
 import { Heading } from "./Heading.tsx";
 import { Result } from "./Result.tsx";
 import { Table } from "./Table.tsx";
-import type { Consumer } from "./types.ts";
+import type { ConsumerList as Consumers, EventConsumer } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 
-function state({ suspended, error }: Consumer) {
+function state({ suspended, error }: EventConsumer) {
   if (!suspended && !error) return <span class="tag good">Running</span>;
   return (
     <>
@@ -17,7 +17,7 @@ function state({ suspended, error }: Consumer) {
 }
 
 export function ConsumerList() {
-  const list = useLoad<{ consumers: Consumer[] }>("/events/consumers", 2000);
+  const list = useLoad<Consumers>("/events/consumers", 2000);
   return (
     <>
       <Heading title="Event consumers" />

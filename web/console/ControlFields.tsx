@@ -1,4 +1,4 @@
-import type { Controls, Conversation } from "./types.ts";
+import type { Controls, ControlsPermissions, Conversation } from "./types.ts";
 
 /** The permissions that a conversation can override. */
 export const permissions: Record<string, string> = {
@@ -15,7 +15,9 @@ export const permissions: Record<string, string> = {
   set_metadata: "Change metadata",
   set_timer: "Set the timer",
   leave: "Leave",
-};
+} satisfies Record<keyof ControlsPermissions, string>;
+
+const leastRole = (controls: Controls, permission: string) => controls.permissions?.[permission as keyof ControlsPermissions] ?? "default";
 
 /** Returns the least roles that make sense. Only a group can allow more than its default. */
 function rolesFor(kind: Conversation["kind"], permission: string): string[] {
@@ -42,7 +44,7 @@ export function ControlFields({ conversation: { kind, controls = {} } }: { conve
         </select>
       </label>
       {Object.entries(permissions).map(([name, label]) => {
-        const current = controls.permissions?.[name] ?? "default";
+        const current = leastRole(controls, name);
         const roles = [...new Set(["default", ...rolesFor(kind, name), current])];
         return (
           roles.length > 1 && (
@@ -67,9 +69,7 @@ export function ControlFields({ conversation: { kind, controls = {} } }: { conve
 export function changedControls(values: FormData, before: Controls = {}): Controls {
   const slowMode = Number(values.get("slow_mode"));
   const locked = !!values.get("locked");
-  const changed = Object.keys(permissions).filter(
-    (name) => values.has(name) && values.get(name) !== (before.permissions?.[name] ?? "default"),
-  );
+  const changed = Object.keys(permissions).filter((name) => values.has(name) && values.get(name) !== leastRole(before, name));
   return {
     ...(slowMode !== (before.slow_mode ?? 0) && { slow_mode: slowMode }),
     ...(locked !== !!before.locked && { locked }),

@@ -6,7 +6,7 @@ import { Pager } from "./Pager.tsx";
 import { Result } from "./Result.tsx";
 import { link } from "./route.ts";
 import { Table } from "./Table.tsx";
-import type { Conversation } from "./types.ts";
+import type { ConversationList as Conversations } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 
 /** A list names at most this many members of a conversation. */
@@ -14,7 +14,7 @@ const listedMembers = 100;
 
 export function ConversationList({ params }: { params: URLSearchParams }) {
   const value = (name: string) => params.get(name) ?? "";
-  const list = useLoad<{ conversations: Conversation[]; cursor?: string }>(
+  const list = useLoad<Conversations>(
     `/conversations${query({
       kind: value("kind"),
       member: value("member"),

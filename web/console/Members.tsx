@@ -4,7 +4,7 @@ import { path } from "./api.ts";
 import { ban, liftBan, liftSilence, silence } from "./changes.tsx";
 import { count, date } from "./format.ts";
 import { Name } from "./Name.tsx";
-import type { Conversation } from "./types.ts";
+import type { Bans, Conversation } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
 
@@ -12,7 +12,7 @@ const shownAtFirst = 20;
 
 /** The members of a conversation, and the users who are banned from it. */
 export function Members({ conversation: { id, kind, members }, onChanged }: { conversation: Conversation; onChanged: () => void }) {
-  const bans = useLoad<{ users: string[]; until?: Record<string, string> }>(path`/conversations/${id}/bans`);
+  const bans = useLoad<Bans>(path`/conversations/${id}/bans`);
   const [all, setAll] = useState(false);
   const ends = new Map(Object.entries(bans.data?.until ?? {}));
   const services = members.filter((m) => m.service).length;

@@ -6,14 +6,14 @@ import { History } from "./History.tsx";
 import { MessageText } from "./MessageText.tsx";
 import { ReportedAttachments } from "./ReportedAttachments.tsx";
 import { link } from "./route.ts";
-import type { Conversation, Report } from "./types.ts";
+import type { Bans, Conversation, Report } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
 
 export function ReportDetails({ report }: { report: Report }) {
   const { conversation: id, messages, copies = [] } = report;
   const conversation = useLoad<Conversation>(path`/conversations/${id}`).data; // without its scope, the link has no title
-  const bans = useLoad<{ users: string[] }>(path`/conversations/${id}/bans`);
+  const bans = useLoad<Bans>(path`/conversations/${id}/bans`);
   const [around, setAround] = useState(messages[0]);
   const [deletions, setDeletions] = useState(0);
   const authors = [...new Set(copies.map((copy) => copy.from).filter(Boolean))];

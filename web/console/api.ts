@@ -1,7 +1,7 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import { explainNotModerator } from "./not-moderator.ts";
-import type { Scope } from "./types.ts";
+import type { Scope, Ticket } from "./types.ts";
 
 /** The REST API, relative to the page, because a proxy may add a prefix. */
 const root = new URL("../v1/", location.href).href;
@@ -92,7 +92,7 @@ export class Api {
 
   /** Returns the address of an attachment or a picture. */
   async signedUrl(target: string): Promise<URL> {
-    const ticket = await this.get<{ url: string }>(target);
+    const ticket = await this.get<Ticket>(target);
     return new URL(`..${ticket.url}`, location.href); // a proxy may add a prefix
   }
 

@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, query, useApi, type Api } from "./api.ts";
-import type { Profile } from "./types.ts";
+import type { Profile, Profiles as ProfileList } from "./types.ts";
 
 /** So many IDs fit into a request's headers beside a token, even if they are long. */
 const usersTogether = 10;
@@ -35,7 +35,7 @@ class Profiles {
       const users = batch.map(({ user }) => user);
       let profiles: Profile[] = [];
       try {
-        profiles = (await this.api.get<{ profiles: Profile[] }>(`/profiles${query({ user: users })}`)).profiles;
+        profiles = (await this.api.get<ProfileList>(`/profiles${query({ user: users })}`)).profiles;
       } catch (e) {
         const lacksScope = e instanceof ApiError && e.code === "not_allowed";
         if (!lacksScope) users.forEach((user) => this.#known.delete(user)); // the next screen tries again
@@ -72,7 +72,7 @@ export async function findPeople(api: Api, text: string): Promise<Profile[]> {
   const q = [...text.trim()].slice(0, 100).join("");
   const [exact, { profiles }] = await Promise.all([
     api.get<Profile>(`/users/${encodeURIComponent(text)}`).catch(() => undefined),
-    api.get<{ profiles: Profile[] }>(`/search/users${query({ q, limit: foundMax })}`),
+    api.get<ProfileList>(`/search/users${query({ q, limit: foundMax })}`),
   ]);
   return exact ? [exact, ...profiles.filter(({ user }) => user !== exact.user)] : profiles;
 }

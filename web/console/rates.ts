@@ -1,9 +1,9 @@
-import type { Counter, Stats } from "./types.ts";
+import type { Counter, ServerStats } from "./types.ts";
 
 export type Sample = { at: number; connections: number } & Record<Counter, number>;
 
 /** Returns the rates per second between two readings. A shard that has restarted or has a new leader is left out. */
-export function sampleOf(before: Stats, now: Stats): Sample {
+export function sampleOf(before: ServerStats, now: ServerStats): Sample {
   const at = Date.parse(now.at);
   const seconds = Math.max((at - Date.parse(before.at)) / 1000, 0.1);
   const rate = (counter: Counter) =>
