@@ -11,7 +11,7 @@ import { portableAge } from "./portable.mjs";
 // modules and all that they import in initializers, which no later bundler can drop. So the package imports them statically.
 const inline = {
   name: "inline",
-  setup: (b) => b.onLoad({ filter: /src[\\/](client|core[\\/]calls)\.ts$/ }, ({ path }) => {
+  setup: (b) => b.onLoad({ filter: /src[\\/](client|core[\\/]history-calls)\.ts$/ }, ({ path }) => {
     let imports = "";
     const code = readFileSync(path, "utf8").replace(/\(await import\("\.\/(search|forward)\.js"\)\)/g, (_, name) => {
       imports += `import * as ${name}Module from "./${name}.js";\n`;

@@ -10,10 +10,11 @@ import { encodeCard, linkCard } from "./card.js";
 import { overridesOf } from "./controls.js";
 import type { CallName, Calls, Link } from "./core/calls.js";
 import { fetchToken } from "./core/connect.js";
-import { stoppedPatch, type CoreOptions, type Patch } from "./core/core.js";
+import type { CoreOptions } from "./core/core.js";
 import { providerOf } from "./core/gate.js";
 import type { Hooks } from "./core/hooks.js";
 import type { LayerCalls } from "./core/layer.js";
+import { stoppedPatch, type Patch } from "./core/patch.js";
 import { AccountCalls } from "./devices-api.js";
 import { Emitter } from "./emitter.js";
 import type { DevicesApi } from "./encryption-api.js";
@@ -158,7 +159,7 @@ export class Client implements ClientApi {
     return this.#link.durable;
   }
 
-  /** Whether the server offered a feature in the last session. Without it, the feature's calls reject with `unsupported`. */
+  /** Whether the server offered a feature in the last session. Without it, the feature's calls fail with `unsupported`. */
   supports(feature: Feature): boolean {
     if (feature === "link_previews" && this.#fetchLink) return this.supports("cards");
     return this.#mirror.features.includes(feature);
@@ -203,8 +204,8 @@ export class Client implements ClientApi {
   }
 
   /**
-   * Copies a file into the outbox, and resolves when it is durable there, connected or not. It is uploaded and sent in order with
-   * the conversation's other messages. After `no_media`, `too_large`, `store_full` or `outbox_full`, nothing was stored.
+   * Copies a file into the outbox, and returns when it is stored on this device, also while offline. It is sent in order with the
+   * conversation's other messages. After `no_media`, `too_large`, `store_full` or `outbox_full`, nothing was stored.
    */
   async sendFile(id: ConversationId, file: FileContent, options: FileDetails & SendFileOptions = {}): Promise<Draft> {
     return this.sendFiles(id, [{ ...options, file }], options);
@@ -319,7 +320,7 @@ export class Client implements ClientApi {
     return this.#call("react", id, seq, emoji);
   }
 
-  /** Pins a message for all members, or removes its pin. It needs a connection. It rejects with `too_large` if there is no room. */
+  /** Pins a message for all members, or removes its pin. It needs a connection. It fails with `too_large` if there is no room. */
   async pinMessage(id: ConversationId, seq: number, pinned: boolean): Promise<void> {
     if (typeof pinned !== "boolean") throw new ParleyError("bad_request", "pinned must be true or false");
     return this.#call("pinMessage", id, seq, pinned);
@@ -330,7 +331,7 @@ export class Client implements ClientApi {
     return this.#call("pinnedMessages", id);
   }
 
-  /** Puts a poll into the outbox: a question of up to 300 characters, and 2 to 12 options of up to 100. Rejects with `bad_card`. */
+  /** Puts a poll into the outbox: a question of up to 300 characters, and 2 to 12 options of up to 100. Fails with `bad_card`. */
   async sendPoll(id: ConversationId, question: string, options: readonly string[], settings: SendPollOptions = {}): Promise<Draft> {
     const { text, card } = pollMessage(question, options, settings);
     return this.send(id, text, { ...settings, card });
@@ -341,12 +342,12 @@ export class Client implements ClientApi {
     return this.#call("annotate", id, seq, wire.ANNOTATION_VOTE, voteValue(options));
   }
 
-  /** Closes a poll permanently, as its author or an admin. Later votes reject with `too_late`. */
+  /** Closes a poll permanently, as its author or an admin. Later votes fail with `too_late`. */
   async closePoll(id: ConversationId, seq: number): Promise<void> {
     return this.#call("annotate", id, seq, wire.ANNOTATION_CLOSED, Uint8Array.of(1));
   }
 
-  /** Returns a page of the users who chose an option. Rejects with `not_allowed` for an anonymous poll, and in a channel. */
+  /** Returns a page of the users who chose an option. Fails with `not_allowed` for an anonymous poll, and in a channel. */
   async voters(id: ConversationId, seq: number, option: number, after = ""): Promise<VoterPage> {
     return this.#call("voters", id, seq, option, after);
   }
@@ -378,8 +379,8 @@ export class Client implements ClientApi {
     return "media:" + uuidOf(await this.#upload("", file, options));
   }
 
-  /** Uploads the picture of a group or channel, and resolves with the `media:` reference to pass to `describe`.
-   * Only members can download it. The server can read it, so an encrypted conversation rejects it with "encrypted". */
+  /** Uploads the picture of a group or channel, and returns the `media:` reference to pass to `describe`.
+   * Only members can download it. The server can read it, so in an encrypted conversation the call fails with `encrypted`. */
   async uploadGroupPicture(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions = {}): Promise<string> {
     const blob = file instanceof Blob ? file : new Blob([file.slice()]);
     id = await this.#ids.resolve(id);
@@ -530,7 +531,14 @@ export class Client implements ClientApi {
     return this.#call("description", id);
   }
 
-  async describe(id: ConversationId, { encrypted, ...change }: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null; readonly encrypted?: true }): Promise<void> {
+  async describe(id: ConversationId, { encrypted, ...change }: {
+    readonly description?: string;
+    /** A reference from `uploadGroupPicture`, or a URL. */
+    readonly picture?: string;
+    readonly metadata?: Metadata | null;
+    /** Turns on end-to-end encryption permanently, in a direct conversation or a group. */
+    readonly encrypted?: true;
+  }): Promise<void> {
     const { metadata } = change;
     if (encrypted) await this.#call("encrypt", id);
     if (encrypted && Object.keys(change).length === 0) return;
@@ -541,7 +549,7 @@ export class Client implements ClientApi {
     return this.#call("govern", id, { ...policy });
   }
 
-  /** Freezes a group or channel, or changes its slow mode or permissions. `Conversation.may` says whether the user can. */
+  /** Freezes a group or channel, or changes its slow mode or permissions, if `Conversation.may` allows. Absent values stay. */
   async control(id: ConversationId, { frozen, slowMode, permissions }: ControlChange): Promise<void> {
     return this.#call("control", id, { frozen, slowMode, permissions: overridesOf(permissions) });
   }
@@ -555,7 +563,10 @@ export class Client implements ClientApi {
     return this.#call("setTimer", id, seconds);
   }
 
-  async addMembers(id: ConversationId, users: readonly UserId[], options: { readonly shareHistory?: boolean } = {}): Promise<void> {
+  async addMembers(id: ConversationId, users: readonly UserId[], options: {
+    /** Lets the new members read earlier messages, except encrypted ones. It needs an admin who can read all of them. */
+    readonly shareHistory?: boolean;
+  } = {}): Promise<void> {
     return this.#call("changeMembers", id, [...users], [], options.shareHistory);
   }
 
@@ -656,7 +667,7 @@ export class Client implements ClientApi {
 
   /**
    * Sends the outbox, backs up, removes this device from the account and from the server, and then erases it.
-   * Without `force`, it rejects and erases nothing if a draft is unsent or one of these steps fails.
+   * Without `force`, it fails and erases nothing if a draft is unsent or one of these steps fails.
    */
   async logOut(options: { readonly force?: boolean } = {}): Promise<void> {
     await this.#link.call("logOut", !!options.force).catch((e: unknown) => (options.force ? undefined : Promise.reject(e)));

@@ -1,6 +1,6 @@
 // The tab's side of `Client.encryption`. The leader tab does the work.
 import type { Link } from "./core/calls.js";
-import type { Patch } from "./core/core.js";
+import type { Patch } from "./core/patch.js";
 import type { DeviceCalls } from "./core/layer.js";
 import type { DevicesApi, LinkOptions, Progress, TransferOptions } from "./encryption-api.js";
 import { plainId } from "./ids.js";

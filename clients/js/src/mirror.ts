@@ -1,6 +1,6 @@
 import type { AnyEvent, Connection, Conversation, Draft } from "./api.js";
 import type { ConversationData } from "./core/conversation.js";
-import type { Patch } from "./core/core.js";
+import type { Patch } from "./core/patch.js";
 import { ConversationView, sameData } from "./views.js";
 
 interface Placed {

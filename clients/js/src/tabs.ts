@@ -1,7 +1,8 @@
 import type { AnyEvent, Failure } from "./api.js";
 import { once, type CallName, type Calls, type Link } from "./core/calls.js";
 import { now } from "./core/clock.js";
-import { Core, stoppedPatch, type CoreOptions, type Patch } from "./core/core.js";
+import { Core, type CoreOptions } from "./core/core.js";
+import { stoppedPatch, type Patch } from "./core/patch.js";
 import { closedError, erasedError, ParleyError, reasonOf, StoreError } from "./errors.js";
 import { NoDatabase } from "./indexeddb-store.js";
 import { MemoryStore } from "./memory-store.js";

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { DEVICE_SCOPE, Mls, type MlsRecord } from "../src/encryption/mls.js";
+import type { MlsRecord } from "../src/encryption/mls-types.js";
+import { DEVICE_SCOPE, Mls } from "../src/encryption/mls.js";
 import { textOf, utf8 } from "../src/wire/bytes.js";
 
 const wasm = await WebAssembly.compile(readFileSync(`${process.env.PARLEY_JS}../../internal/mls/mls.wasm`));

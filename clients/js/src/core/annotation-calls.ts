@@ -1,24 +1,34 @@
 import type { VoterPage } from "../poll-api.js";
 import { fromHex, toHex } from "../wire/bytes.js";
-import { ReplyCalls } from "./reply-calls.js";
+import { ANNOTATION_PIN } from "../wire/schema.js";
+import type { Asker } from "./ask.js";
+import type { Lookup } from "./lookup.js";
 
-/** What a tab asks for to write and read annotations. */
-export class AnnotationCalls extends ReplyCalls {
+/** The calls that write and read annotations. */
+export function annotationCalls(asker: Asker, lookup: Lookup) {
   /** Sets an annotation, or with an empty value removes it. */
-  async annotate(id: string, seq: number, type: number, value: Uint8Array): Promise<void> {
-    await this.inTurn("annotate " + id, async () => {
-      await this.ask({ annotate: { conversation: fromHex(id), seq, type, value } }, true);
-      await this.refresh(id, seq);
+  async function annotate(id: string, seq: number, type: number, value: Uint8Array): Promise<void> {
+    await asker.inTurn("annotate " + id, async () => {
+      await asker.ask({ annotate: { conversation: fromHex(id), seq, type, value } }, true);
+      await asker.refresh(id, seq);
     });
   }
 
-  async voters(id: string, seq: number, option: number, after: string): Promise<VoterPage> {
-    const { voters } = await this.ask({ voters: { conversation: fromHex(id), seq, option, cursor: fromHex(after) } }, true);
-    return { users: voters?.users ?? [], ...(voters?.cursor.length && { next: toHex(voters.cursor) }) };
-  }
+  return {
+    annotate,
 
-  /** Brings a message up to date, because its push may come later, or in a channel never. After a failure it stays as it is. */
-  async refresh(id: string, seq: number): Promise<void> {
-    await this.readAmendments(id, seq).catch(() => {});
-  }
+    async voters(id: string, seq: number, option: number, after: string): Promise<VoterPage> {
+      const { voters } = await asker.ask({ voters: { conversation: fromHex(id), seq, option, cursor: fromHex(after) } }, true);
+      return { users: voters?.users ?? [], ...(voters?.cursor.length && { next: toHex(voters.cursor) }) };
+    },
+
+    refresh(id: string, seq: number): Promise<void> {
+      return asker.refresh(id, seq);
+    },
+
+    async pinMessage(id: string, seq: number, pinned: boolean): Promise<void> {
+      await annotate(id, seq, ANNOTATION_PIN, new Uint8Array(pinned ? [1] : []));
+      await lookup.load(id).catch(() => {}); // the list is in the state, whose push may come later
+    },
+  };
 }

@@ -26,7 +26,7 @@ export class Asker {
   }
 
   /** Runs a call once the earlier ones with its key have ended. Otherwise a retry could undo a later call. */
-  protected async inTurn(key: string, call: () => Promise<unknown>): Promise<void> {
+  async inTurn(key: string, call: () => Promise<unknown>): Promise<void> {
     if (this.#inTurn >= callsMax) throw new ParleyError("overloaded", "too many pending calls");
     this.#inTurn++;
     const turn = this.#turns.get(key)?.then(call, call) ?? call();
@@ -40,7 +40,7 @@ export class Asker {
   }
 
   /** Waits for the attempt to connect that is in progress, and returns whether a call should use stored data instead. */
-  protected async unreachable(): Promise<boolean> {
+  async unreachable(): Promise<boolean> {
     const session = await this.core.online(onlineWait, false).catch(() => undefined);
     this.core.usable();
     return !session;
@@ -62,12 +62,17 @@ export class Asker {
     await core.committed();
   }
 
+  /** Brings a message up to date, because its push may come later, or in a channel never. After a failure it stays as it is. */
+  async refresh(id: string, seq: number): Promise<void> {
+    await this.readAmendments(id, seq).catch(() => {});
+  }
+
   /**
    * Asks the server and waits for the answer, for a while also for a connection. What
    * is refused for now is asked again. `repeat` says that asking twice does no harm:
    * then a lost answer is asked for again, and is else "interrupted".
    */
-  protected async ask(request: Init<wire.Request>, repeat: boolean): Promise<wire.ServerMessage> {
+  async ask(request: Init<wire.Request>, repeat: boolean): Promise<wire.ServerMessage> {
     if (this.#running >= callsMax) throw new ParleyError("overloaded", "too many pending calls");
     this.#running++;
     try {

@@ -58,7 +58,7 @@ export class DraftFiles {
   async enter(message: FileMessage, entered: (d: Entry) => void): Promise<void> {
     const { id, conversation, files, caption, extras, failure } = message;
     if (failure && files.length === 0) {
-      return entered(this.#core.outbox.enter(id, conversation, KIND_TEXT, caption, undefined, extras, undefined, failure));
+      return entered(this.#core.outbox.drafts.enter(id, conversation, KIND_TEXT, caption, undefined, extras, undefined, failure));
     }
     if (files.length === 0 || files.length > attachmentsMax) {
       throw new ParleyError("bad_request", `a message has 1 to ${attachmentsMax} files, not ${files.length}`);
@@ -93,7 +93,7 @@ export class DraftFiles {
         }
       }
       const body = attachmentBody(caption, described);
-      entered(outbox.enter(id, conversation, kindNumber(described[0]!.kind), undefined, body, extras, records, failure));
+      entered(outbox.drafts.enter(id, conversation, kindNumber(described[0]!.kind), undefined, body, extras, records, failure));
     } catch (e) {
       await Promise.allSettled(records.map((record) => this.copies.release(record)));
       throw e;

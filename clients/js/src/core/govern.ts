@@ -1,46 +1,18 @@
 import type { Invitation, Invited, Member, Policy, Role } from "../api.js";
-import { noEncryption, ParleyError, reasonOf } from "../errors.js";
+import { noEncryption, ParleyError } from "../errors.js";
 import { invitationView, invitedView, memberView, noPolicy, roleNumber } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
-import { Asker, onlineWait } from "./ask.js";
-import { now, pause } from "./clock.js";
-import type { DeviceCalls, Layer, LayerCalls } from "./layer.js";
+import type { Asker } from "./ask.js";
+import type { Core } from "./core.js";
 
-/** How long a logout waits until the marks are confirmed. */
-const logOutMarksWait = 3_000;
+type Needs = Pick<Core, "committed" | "conversations" | "gate" | "inbox" | "meta" | "names" | "o" | "outbox" | "pulls" | "session" | "store">;
 
 /** What a tab may ask for to make conversations, and to change who belongs and what they are. */
-export class GovernCalls extends Asker {
-  async createDirect(peer: string, metadata?: string): Promise<string> {
-    return this.#made(await this.ask({ create: { peer, metadata } }, true));
-  }
-
-  /** The key makes a retry safe. A tab that runs an older SDK sends none. */
-  async createGroup(title: string, members: readonly string[], key?: string, metadata?: string, openHistory?: boolean): Promise<string> {
-    return this.#made(await this.ask({ create: { title, members, key, metadata, openHistory } }, !!key));
-  }
-
-  async createChannel(title: string, key?: string, metadata?: string): Promise<string> {
-    return this.#made(await this.ask({ create: { title, channel: true, key, metadata } }, !!key));
-  }
-
-  async findConversation(externalId: string): Promise<string> {
-    return this.#made(await this.ask({ state: { externalId } }, true));
-  }
-
-  async join(code: string): Promise<string> {
-    return this.#made(await this.ask({ join: { code } }, true));
-  }
-
-  async block(user: string, blocked: boolean): Promise<string> {
-    return this.#made(await this.ask({ block: { user, off: !blocked } }, true));
-  }
-
+export function governCalls(core: Needs, asker: Asker) {
   /** Takes over the conversation that an answer brings, and returns its id. */
-  async #made(m: wire.ServerMessage): Promise<string> {
-    const { core } = this;
+  async function made(m: wire.ServerMessage): Promise<string> {
     const s = core.session;
     if (!m.state || !s) throw new ParleyError("unavailable", "invalid server message");
     const id = toHex(m.state.conversation);
@@ -50,192 +22,148 @@ export class GovernCalls extends Asker {
     return id;
   }
 
-  async rename(id: string, title: string): Promise<void> {
-    await this.ask({ rename: { conversation: fromHex(id), title } }, true);
+  async function sendDescribe(id: string, change: Init<wire.Describe>): Promise<void> {
+    await asker.ask({ describe: { conversation: fromHex(id), ...change } }, true);
   }
 
-  async description(id: string): Promise<string> {
-    const m = await this.ask({ state: { conversation: fromHex(id) } }, true);
-    return m.state?.description ?? "";
+  async function changeMembers(id: string, add: readonly string[], remove: readonly string[], shareHistory?: boolean): Promise<void> {
+    await asker.ask({ changeMembers: { conversation: fromHex(id), add, remove, shareHistory } }, false);
   }
 
-  async describe(id: string, change: { readonly description?: string; readonly picture?: string; readonly metadata?: string | undefined }): Promise<void> {
-    await this.#describe(id, change);
-  }
+  return {
+    changeMembers,
 
-  /** Turns encryption on. Content waits until the outcome is known. */
-  async encrypt(id: string): Promise<void> {
-    const { gate, o, outbox } = this.core;
-    if (!o.encryption) throw noEncryption();
-    let done!: () => void;
-    gate.turning.set(id, new Promise((resolve) => (done = resolve)));
-    try {
-      await this.#describe(id, { encrypt: true });
-      gate.pins.add(id);
-      await this.#made(await this.ask({ state: { conversation: fromHex(id) } }, true));
-      if (!this.core.conversations.get(id)?.r.encryptedSince) throw new ParleyError("unavailable", "invalid server message");
-      // This device creates the group without delay. If the layer fails to load, it does so later.
-      gate.load().then((layer) => this.core.session && layer.ready(this.core.session, id), () => {});
-    } finally {
-      gate.turning.delete(id);
-      done();
-      outbox.pump();
-    }
-  }
+    async createDirect(peer: string, metadata?: string): Promise<string> {
+      return made(await asker.ask({ create: { peer, metadata } }, true));
+    },
 
-  async encryption(name: keyof LayerCalls, id: string, ...args: unknown[]): Promise<unknown> {
-    if ((name === "openFile" || name === "fileKeys") && !this.core.gate.pins.has(id)) return undefined;
-    return this.#layer((layer) => (layer.calls[name] as (...args: unknown[]) => Promise<unknown>)(id, ...args), id);
-  }
+    /** The key makes a retry safe. A tab that runs an older SDK sends none. */
+    async createGroup(title: string, members: readonly string[], key?: string, metadata?: string, openHistory?: boolean): Promise<string> {
+      return made(await asker.ask({ create: { title, members, key, metadata, openHistory } }, !!key));
+    },
 
-  async account(name: keyof DeviceCalls, call: string, argument: string): Promise<unknown> {
-    return this.#layer((layer) => layer.devices[name](call, argument));
-  }
+    async createChannel(title: string, key?: string, metadata?: string): Promise<string> {
+      return made(await asker.ask({ create: { title, channel: true, key, metadata } }, !!key));
+    },
 
-  /** Calls the encryption layer. Its errors are of its own bundle's classes. */
-  async #layer(call: (layer: Layer) => Promise<unknown>, id?: string): Promise<unknown> {
-    const { gate, o } = this.core;
-    this.core.usable();
-    if (!o.encryption) throw noEncryption();
-    if (id && !gate.pins.has(id)) throw new ParleyError("bad_request", `conversation ${id} is not encrypted`);
-    try {
-      return await call(await gate.load());
-    } catch (e) {
-      const { code, retryAfter, reason, group } = e as ParleyError;
-      throw new ParleyError(retryAfter === undefined ? "unavailable" : code, reasonOf(e), { cause: e, reason, group });
-    }
-  }
+    async findConversation(externalId: string): Promise<string> {
+      return made(await asker.ask({ state: { externalId } }, true));
+    },
 
-  /** Does everything of a logout that needs the server. */
-  async logOut(force: boolean): Promise<void> {
-    const { core } = this;
-    const unsent = (...statuses: string[]) => [...core.outbox.drafts.values()].filter((d) => statuses.includes(d.r.status)).length +
-      core.changes.size + Number(core.files.busy);
-    if (force && !core.session) return;
-    for (const end = now() + onlineWait; now() < end && (unsent("queued") > 0 || core.gate.layer?.reporting); ) {
-      core.usable();
-      await pause(20, () => {});
-    }
-    const count = unsent("queued", "failed");
-    if (count > 0 && !force) {
-      throw new ParleyError(
-        "unavailable", `drafts that are not sent: ${count}; send or discard them, or force the logout`, { reason: "unsent" },
-      );
-    }
-    await this.#confirmMarks(force);
-    // A server of 0.2.0 has nothing to withdraw from.
-    const tolerate = (e: ParleyError) =>
-      (force || e.code === "unsupported" || e.code === "bad_request" && !e.reason ? undefined : Promise.reject(e));
-    try {
-      if (core.o.encryption) await this.account("leave", "logout", force ? "force" : "").catch(tolerate);
-      await this.ask({ withdrawDevice: {} }, true).catch(tolerate);
-    } catch (e) {
-      await this.account("stay", "logout", "").catch(() => {});
-      throw e;
-    }
-  }
+    async join(code: string): Promise<string> {
+      return made(await asker.ask({ join: { code } }, true));
+    },
 
-  /**
-   * Waits for a moment until the server has confirmed all marks, because no later session will resend them. The moment starts
-   * once there is a session. Without one it fails as the withdrawal would.
-   */
-  async #confirmMarks(force: boolean): Promise<void> {
-    const { core } = this;
-    for (let end = Infinity; now() < end; ) {
-      const offline = !core.session?.open;
-      if (offline) core.marks.reset();
-      for (const v of core.conversations.values()) core.marks.due(v);
-      if (offline && (force || !core.marks.waiting)) return;
-      const s = await core.online(onlineWait);
-      end = Math.min(end, now() + logOutMarksWait);
-      core.marks.send(s, true);
-      if (!core.marks.waiting && s.acknowledging === 0) return;
-      await pause(20, () => {});
-    }
-  }
+    async block(user: string, blocked: boolean): Promise<string> {
+      return made(await asker.ask({ block: { user, off: !blocked } }, true));
+    },
 
-  /** The protocol replaces a whole policy. Calls therefore take turns, and each starts from the server's copy, not the device's. */
-  async govern(id: string, change: Partial<Policy>): Promise<void> {
-    await this.inTurn("govern " + id, async () => {
-      await this.#made(await this.ask({ state: { conversation: fromHex(id) } }, true));
-      await this.#describe(id, { policy: { ...noPolicy, ...this.core.conversations.get(id)?.r.policy, ...change } });
-    });
-  }
+    async rename(id: string, title: string): Promise<void> {
+      await asker.ask({ rename: { conversation: fromHex(id), title } }, true);
+    },
 
-  /** It is not repeated after a lost reply, because that could undo another admin's change. Neither is `silence`. */
-  async control(id: string, change: Init<wire.Control>): Promise<void> {
-    await this.inTurn("control " + id, () => this.ask({ control: { ...change, conversation: fromHex(id) } }, false));
-  }
+    async description(id: string): Promise<string> {
+      const m = await asker.ask({ state: { conversation: fromHex(id) } }, true);
+      return m.state?.description ?? "";
+    },
 
-  async silence(id: string, user: string, until: number): Promise<void> {
-    await this.inTurn("control " + id, () => this.ask({ silence: { conversation: fromHex(id), user, until } }, false));
-    const v = this.core.conversations.get(id);
-    if (!v?.r.membersKnown) return;
-    v.membersStale = true;
-    this.core.pulls.want(v);
-  }
+    async describe(id: string, change: { readonly description?: string; readonly picture?: string; readonly metadata?: string | undefined }): Promise<void> {
+      await sendDescribe(id, change);
+    },
 
-  async setTimer(id: string, timer: number): Promise<void> {
-    await this.#describe(id, { timer });
-  }
+    /** Turns encryption on. Content waits until the outcome is known. */
+    async encrypt(id: string): Promise<void> {
+      const { gate, o, outbox } = core;
+      if (!o.encryption) throw noEncryption();
+      let done!: () => void;
+      gate.turning.set(id, new Promise((resolve) => (done = resolve)));
+      try {
+        await sendDescribe(id, { encrypt: true });
+        gate.pins.add(id);
+        await made(await asker.ask({ state: { conversation: fromHex(id) } }, true));
+        if (!core.conversations.get(id)?.r.encryptedSince) throw new ParleyError("unavailable", "invalid server message");
+        // This device creates the group without delay. If the layer fails to load, it does so later.
+        gate.load().then((layer) => core.session && layer.ready(core.session, id), () => {});
+      } finally {
+        gate.turning.delete(id);
+        done();
+        outbox.pump();
+      }
+    },
 
-  async #describe(id: string, change: Init<wire.Describe>): Promise<void> {
-    await this.ask({ describe: { conversation: fromHex(id), ...change } }, true);
-  }
+    /** The protocol replaces a whole policy. Calls therefore take turns, and each starts from the server's copy, not the device's. */
+    async govern(id: string, change: Partial<Policy>): Promise<void> {
+      await asker.inTurn("govern " + id, async () => {
+        await made(await asker.ask({ state: { conversation: fromHex(id) } }, true));
+        await sendDescribe(id, { policy: { ...noPolicy, ...core.conversations.get(id)?.r.policy, ...change } });
+      });
+    },
 
-  async changeMembers(id: string, add: readonly string[], remove: readonly string[], shareHistory?: boolean): Promise<void> {
-    await this.ask({ changeMembers: { conversation: fromHex(id), add, remove, shareHistory } }, false);
-  }
+    /** It is not repeated after a lost reply, because that could undo another admin's change. Neither is `silence`. */
+    async control(id: string, change: Init<wire.Control>): Promise<void> {
+      await asker.inTurn("control " + id, () => asker.ask({ control: { ...change, conversation: fromHex(id) } }, false));
+    },
 
-  async leave(id: string): Promise<void> {
-    await this.changeMembers(id, [], [this.core.meta.user]);
-  }
+    async silence(id: string, user: string, until: number): Promise<void> {
+      await asker.inTurn("control " + id, () => asker.ask({ silence: { conversation: fromHex(id), user, until } }, false));
+      const v = core.conversations.get(id);
+      if (!v?.r.membersKnown) return;
+      v.membersStale = true;
+      core.pulls.want(v);
+    },
 
-  async setRole(id: string, user: string, role: Role): Promise<void> {
-    await this.ask({ setRole: { conversation: fromHex(id), user, role: roleNumber(role) } }, true);
-  }
+    async setTimer(id: string, timer: number): Promise<void> {
+      await sendDescribe(id, { timer });
+    },
 
-  async members(id: string): Promise<Member[]> {
-    const { session, store, conversations, meta: { user } } = this.core;
-    const r = conversations.get(id)?.r;
-    const stored = store.sideRecords && r && !r.left && (r.membersKnown || r.kind === wire.CONVERSATION_DIRECT);
-    if (!session && stored && (await this.unreachable())) {
-      const [profile] = await this.core.names.known([user]);
-      const own = { user, name: "", picture: "", ...profile, role: r.role, delivered: r.delivered, read: r.read };
-      return [own, ...r.members].filter((member) => member.role).map(memberView);
-    }
-    const m = await this.ask({ members: { conversation: fromHex(id) } }, true);
-    if (!m.members) return [];
-    const v = this.core.conversations.get(id);
-    if (v) {
-      this.core.inbox.takeMembers(v, m.members);
-      await this.core.committed();
-    }
-    return m.members.members.map(memberView);
-  }
+    async leave(id: string): Promise<void> {
+      await changeMembers(id, [], [core.meta.user]);
+    },
 
-  // Invitations
+    async setRole(id: string, user: string, role: Role): Promise<void> {
+      await asker.ask({ setRole: { conversation: fromHex(id), user, role: roleNumber(role) } }, true);
+    },
 
-  /** After "interrupted" there may be a code that nobody knows. */
-  async invite(id: string, expires: number, uses: number): Promise<Invitation> {
-    const m = await this.ask({ invite: { conversation: fromHex(id), expires, uses } }, false);
-    const made = m.invites?.invites[0];
-    if (!made) throw new ParleyError("unavailable", "invalid server message");
-    return invitationView(made);
-  }
+    async members(id: string): Promise<Member[]> {
+      const { session, store, conversations, meta: { user } } = core;
+      const r = conversations.get(id)?.r;
+      const stored = store.sideRecords && r && !r.left && (r.membersKnown || r.kind === wire.CONVERSATION_DIRECT);
+      if (!session && stored && (await asker.unreachable())) {
+        const [profile] = await core.names.known([user]);
+        const own = { user, name: "", picture: "", ...profile, role: r.role, delivered: r.delivered, read: r.read };
+        return [own, ...r.members].filter((member) => member.role).map(memberView);
+      }
+      const m = await asker.ask({ members: { conversation: fromHex(id) } }, true);
+      if (!m.members) return [];
+      const v = core.conversations.get(id);
+      if (v) {
+        core.inbox.takeMembers(v, m.members);
+        await core.committed();
+      }
+      return m.members.members.map(memberView);
+    },
 
-  async invitations(id: string): Promise<Invitation[]> {
-    const m = await this.ask({ invites: { conversation: fromHex(id) } }, true);
-    return (m.invites?.invites ?? []).map(invitationView);
-  }
+    /** After "interrupted" there may be a code that nobody knows. */
+    async invite(id: string, expires: number, uses: number): Promise<Invitation> {
+      const m = await asker.ask({ invite: { conversation: fromHex(id), expires, uses } }, false);
+      const made = m.invites?.invites[0];
+      if (!made) throw new ParleyError("unavailable", "invalid server message");
+      return invitationView(made);
+    },
 
-  async takeBackInvitation(code: string): Promise<void> {
-    await this.ask({ takeBackInvite: { code } }, true);
-  }
+    async invitations(id: string): Promise<Invitation[]> {
+      const m = await asker.ask({ invites: { conversation: fromHex(id) } }, true);
+      return (m.invites?.invites ?? []).map(invitationView);
+    },
 
-  async lookAtInvitation(code: string): Promise<Invited> {
-    const m = await this.ask({ lookAtInvite: { code } }, true);
-    if (!m.invited) throw new ParleyError("unavailable", "invalid server message");
-    return invitedView(m.invited);
-  }
+    async takeBackInvitation(code: string): Promise<void> {
+      await asker.ask({ takeBackInvite: { code } }, true);
+    },
+
+    async lookAtInvitation(code: string): Promise<Invited> {
+      const m = await asker.ask({ lookAtInvite: { code } }, true);
+      if (!m.invited) throw new ParleyError("unavailable", "invalid server message");
+      return invitedView(m.invited);
+    },
+  };
 }

@@ -115,7 +115,7 @@ export class Inbox {
     }
     if (v.r.kind === wire.CONVERSATION_GROUP && (m.event || m.from === this.#core.meta.user && !v.r.membersKnown)) v.membersStale = true;
     if (this.#core.store.sideRecords) this.#core.names.want(m.from, false);
-    this.#core.keepMessage(v, m);
+    this.#core.cache.add(v, m);
     this.#core.amender.summarize(v, m);
   }
 

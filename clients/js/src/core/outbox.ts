@@ -1,15 +1,11 @@
-import type { Failure } from "../api.js";
-import { ParleyError } from "../errors.js";
-import { pollOf } from "../poll.js";
-import type { DraftRecord, ExtrasRecord, FileRecord, LaneRecord, MessageRecord } from "../store.js";
-import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, refusal, RESEND_UNKNOWN, RETRY_IN_ORDER, SLOW_MODE } from "../views.js";
-import { fromHex, sameBytes, utf8 } from "../wire/bytes.js";
+import type { DraftRecord, LaneRecord, MessageRecord } from "../store.js";
+import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, RESEND_UNKNOWN, RETRY_IN_ORDER, SLOW_MODE } from "../views.js";
+import { fromHex, sameBytes } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
-import * as wire from "../wire/schema.js";
+import type * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Core } from "./core.js";
-import { unsupported } from "./features.js";
-import { encryptedRefusal } from "./gate.js";
+import { Drafts, extrasOf } from "./drafts.js";
 import type { Entry } from "./pending.js";
 import type { Session } from "./session.js";
 
@@ -59,27 +55,16 @@ interface Lane {
   queued: boolean;
 }
 
-const draftsMax = 10_000;
-const bytesMax = 64 * 1024 * 1024;
-/** How many drafts that were sent are kept, so that a repeated call finds them. */
-const sentMax = 1000;
 /** How often retry_in_order is followed without a pause. */
 const roundsAtOnce = 4;
 /** How long bytes of an earlier connection may take to be handled at the server. */
 const lateWait = 1000;
 /** How many streams a device remembers to have used. */
 const streamsMax = 64;
-/** How many bytes encryption adds at most to a message, and for each of its files. */
-const sealingMax = 256;
 
 export class Outbox {
   readonly #lanes = new Map<string, Lane>();
-  readonly drafts = new Map<string, Entry>();
-  /** Drafts that were sent and are still kept, the oldest first. */
-  readonly #sent: string[] = [];
-  /** Drafts that are queued or failed, and their bytes. */
-  #waiting = 0;
-  #waitingBytes = 0;
+  readonly drafts: Drafts;
   /** Lanes with drafts to send, in the order of their turns. */
   #busy: Lane[] = [];
 
@@ -87,20 +72,13 @@ export class Outbox {
 
   constructor(core: Core) {
     this.#core = core;
+    this.drafts = new Drafts(core, (d) => this.number(d));
   }
 
   load(lanes: readonly LaneRecord[], drafts: readonly DraftRecord[]): void {
     for (const r of lanes) this.#lanes.set(r.conversation, newLane(r));
     for (const r of [...drafts].sort((a, b) => a.order - b.order)) {
-      const d: Entry = { r, generation: 0, written: false, earlier: false, stored: true };
-      this.drafts.set(r.id, d);
-      if (r.status === "sent") {
-        this.#sent.push(r.id);
-        continue;
-      }
-      this.#waiting++;
-      this.#waitingBytes += sizeOf(r);
-      if (r.waiting) Object.assign(r, { status: "queued", code: 0, name: "" }); // see storedDraft
+      const d = this.drafts.load(r);
       if (r.status !== "queued") continue;
       if (r.waiting || r.files) this.#core.uploads.add(d);
       if (r.waiting) continue;
@@ -138,41 +116,6 @@ export class Outbox {
     }
   }
 
-  /** Gives a draft the next number of its lane. A draft whose id is known is that one. */
-  enter(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord, files?: readonly FileRecord[], failure?: Failure): Entry {
-    this.#core.usable();
-    const known = this.drafts.get(id);
-    if (known) return known;
-    const size = sizeOf({ text, data, card: extras.card });
-    if (this.#waiting >= draftsMax || this.#waitingBytes + size > bytesMax) throw new ParleyError("outbox_full", `outbox is full (${this.#waiting} drafts)`);
-    if (!failure) this.#fits(size, conversation, files ? { ...extras, media: files.map((file) => file.id) } : extras);
-    return this.#add(id, conversation, kind, text, data, extras, files, failure);
-  }
-
-  #add(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord, files?: readonly FileRecord[], failure?: Failure): Entry {
-    const r: DraftRecord = {
-      id, conversation, stream: 0n, number: 0, order: this.#core.meta.nextOrder++, kind, text, data,
-      status: "queued", seq: 0, code: 0, name: "", reason: "", createdAt: Date.now(),
-      ...extrasOf(files ? { ...extras, media: [] } : extras), ...(files && { files }),
-    };
-    this.#core.putMeta();
-    const d: Entry = { r, generation: 0, written: false, earlier: false, stored: false };
-    this.drafts.set(id, d);
-    this.#waiting++;
-    this.#waitingBytes += sizeOf(r);
-    if (failure) {
-      Object.assign(r, { status: "failed", code: -1, name: failure.code, reason: failure.message });
-      this.#core.change().drafts.add(d);
-    } else if (files || this.#core.uploads.holds(conversation)) {
-      r.waiting = true;
-      this.#core.uploads.add(d);
-      this.#core.change().drafts.add(d);
-    } else {
-      this.number(d);
-    }
-    return d;
-  }
-
   /** Puts a draft at the end of its lane. From now on its body must not change. */
   number(d: Entry): void {
     const l = this.#lane(d.r.conversation);
@@ -181,54 +124,6 @@ export class Outbox {
     l.drafts.push(d);
     this.#store(l, d);
     this.#enqueue(l);
-  }
-
-  /** Puts a failed draft into the outbox anew, behind what is there. It takes the room that it
-   * had: a restore can leave more failed drafts than may be entered. */
-  again(oldId: string, id: string): Entry {
-    const known = this.drafts.get(id);
-    if (known) return known;
-    const old = this.#failed(oldId);
-    this.#fits(sizeOf(old.r), old.r.conversation, old.r);
-    this.#drop(old);
-    const d = this.#add(id, old.r.conversation, old.r.kind, old.r.text, old.r.data, old.r, old.r.files);
-    d.instead = old;
-    return d;
-  }
-
-  #fits(size: number, conversation: string, { card, ...extras }: ExtrasRecord): void {
-    const { features } = this.#core.meta;
-    const error = features && unsupported({ send: { card, mentionsEveryone: extras.mentionsEveryone, thread: extras.thread } }, features);
-    if (error) throw refusal(error);
-    if (this.#core.gate.pins.has(conversation)) {
-      if (!this.#core.o.encryption) throw refusal(encryptedRefusal().error!);
-      if (pollOf(card)?.anonymous) throw new ParleyError("encrypted", "a poll in an encrypted conversation cannot be anonymous");
-      // The ciphertext also holds the other fields, and a key for each file.
-      size += utf8(JSON.stringify(extrasOf(extras))).length + sealingMax * (1 + (extras.media?.length ?? 0));
-    }
-    if (this.#core.meta.bodyMax > 0 && size > this.#core.meta.bodyMax) throw new ParleyError("too_large", `message too large (${size} bytes)`);
-  }
-
-  /** Forgets a failed or waiting draft; one that is not there is forgotten already. */
-  discard(id: string): void {
-    const d = this.drafts.get(id);
-    if (d) this.#drop(d.r.waiting ? d : this.#failed(id));
-  }
-
-  #failed(id: string): Entry {
-    this.#core.usable();
-    const d = this.drafts.get(id);
-    if (!d) throw new ParleyError("unknown", `unknown draft ${id}`);
-    if (d.r.status !== "failed") throw new ParleyError("bad_request", `draft ${id} has not failed`);
-    return d;
-  }
-
-  #drop(d: Entry): void {
-    if (d.r.waiting) this.#core.uploads.remove(d);
-    this.drafts.delete(d.r.id);
-    this.#waiting--;
-    this.#waitingBytes -= sizeOf(d.r);
-    this.#core.change().drop(d);
   }
 
   /**
@@ -244,20 +139,8 @@ export class Outbox {
         back.push(d);
       }
     }
-    for (const d of back) {
-      this.#drop(d);
-      if (d.instead) this.#putBack(d.instead);
-      d.takenBack?.();
-    }
+    for (const d of back) this.drafts.rollBack(d);
     return back;
-  }
-
-  /** Puts back a failed draft that was dropped, of which the store does not know yet. */
-  #putBack(d: Entry): void {
-    this.drafts.set(d.r.id, d);
-    this.#waiting++;
-    this.#waitingBytes += sizeOf(d.r);
-    this.#core.change().keep(d);
   }
 
   #enqueue(l: Lane): void {
@@ -316,7 +199,7 @@ export class Outbox {
       this.#assign(l, this.#core.meta.stream, 1);
       return true;
     }
-    if (d.generation > this.#core.applied || !this.#core.gate.ready(s, d.r.conversation)) return false;
+    if (d.generation > this.#core.writer.applied || !this.#core.gate.ready(s, d.r.conversation)) return false;
     if ((d.r.replyTo ?? d.r.thread) && this.#core.conversations.get(d.r.conversation)?.r.doubt.length) return false; // see detachReplies
     d.earlier = d.earlier || d.written;
     d.written = true;
@@ -443,27 +326,8 @@ export class Outbox {
   /** Takes a draft out of its lane: it is the message seq now. */
   #sentAs(l: Lane, d: Entry, seq: number): void {
     this.#leave(l, d);
-    if (d.r.status !== "sent") {
-      this.#waitingBytes -= sizeOf(d.r);
-      this.#waiting--;
-    }
-    d.r.status = "sent";
-    d.r.seq = seq;
-    d.r.code = 0;
-    d.r.reason = "";
     this.#store(l, d);
-    this.#core.known(d.r.conversation).untoldDrafts.set(d.r.id, seq);
-    this.#sent.push(d.r.id);
-    if (this.#sent.length > sentMax) this.#forget(this.#sent.shift()!);
-  }
-
-  #forget(id: string): void {
-    const d = this.drafts.get(id);
-    if (!d) return;
-    this.drafts.delete(id);
-    const p = this.#core.change();
-    p.drafts.delete(d);
-    p.changes.dropped.push(id);
+    this.drafts.markSent(d, seq);
   }
 
   /** Takes a draft out of its lane with the server's reason. */
@@ -596,7 +460,7 @@ export class Outbox {
       this.#sentAs(l, queued, m.seq);
       return;
     }
-    if (this.#waiting === 0) return;
+    if (this.drafts.unsent === 0) return;
     for (const d of this.drafts.values()) {
       if (d.r.status !== "failed" || d.r.code === 0 || d.r.conversation !== m.conversation || !is(d)) continue;
       this.#sentAs(l, d, m.seq);
@@ -607,48 +471,10 @@ export class Outbox {
   isOurs(stream: bigint): boolean {
     return this.#core.meta.streams.includes(stream);
   }
-
-  /** Makes a message of this device, which a restore took, a failed draft. */
-  unsend(m: MessageRecord): void {
-    let d: Entry | undefined;
-    const i = this.#sent.findIndex((id) => {
-      const r = this.drafts.get(id)?.r;
-      return r?.conversation === m.conversation && r.stream === m.stream && r.number === m.number;
-    });
-    if (i >= 0) d = this.drafts.get(this.#sent.splice(i, 1)[0]!);
-    if (!d) {
-      const r: DraftRecord = {
-        // Numbers begin anew in each conversation.
-        id: `${m.conversation}-${m.stream.toString(16)}-${m.number}`, order: this.#core.meta.nextOrder++, conversation: m.conversation, stream: m.stream,
-        number: m.number, kind: m.kind, status: "failed", seq: 0, code: 0, name: "", reason: "", createdAt: Math.floor(m.at / 1000),
-        ...extrasOf(m),
-      };
-      d = { r, generation: 0, written: false, earlier: false, stored: true };
-      this.#core.putMeta();
-    }
-    Object.assign(d.r, { status: "failed", seq: 0, code: 0, reason: "", text: m.text, data: m.data, metadata: m.metadata, card: m.card });
-    this.drafts.set(d.r.id, d);
-    this.#waiting++;
-    this.#waitingBytes += sizeOf(d.r);
-    this.#core.change().drafts.add(d);
-  }
 }
 
 function newLane(r: LaneRecord): Lane {
   return { r, drafts: [], sent: 0, inFlight: 0, plan: Plan.none, freed: 0, until: 0, attempts: 0, queued: false };
-}
-
-function sizeOf(d: Pick<DraftRecord, "text" | "data" | "card">): number {
-  return (d.text === undefined ? d.data?.length ?? 0 : utf8(d.text).length) + (d.card ? utf8(d.card).length : 0);
-}
-
-/** What a message has besides its body, without the rest. */
-function extrasOf({ replyTo, forwarded, mentions, media, metadata, streaming, card, mentionsEveryone, markdown, thread, threadOnly }: ExtrasRecord): ExtrasRecord {
-  return {
-    ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }),
-    ...(metadata && { metadata }), ...(streaming && { streaming }), ...(card && { card }), ...(mentionsEveryone && { mentionsEveryone }),
-    ...(markdown && { markdown }), ...(thread && { thread }), ...(threadOnly && { threadOnly }),
-  };
 }
 
 function sendOf(d: DraftRecord): Init<wire.Request> {

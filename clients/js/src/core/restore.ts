@@ -59,7 +59,7 @@ export class Restorer {
     const to = ranges.top(held);
     const lost = ranges.size(ranges.within(held, from, to));
     if (lost === 0) return;
-    this.#core.dropped(lost);
+    this.#core.cache.dropped(lost);
     const { id } = v.r;
     const p = this.#core.change();
     p.lost.push({ conversation: id, from, to });
@@ -110,7 +110,7 @@ export class Restorer {
     for (const [a, b] of ranges.within(r.doubt, 1, to)) {
       for (const [x, y] of ranges.missing(r.held, a, b)) {
         this.#core.change().cut(r.id, x, y);
-        this.#core.dropped(y - x + 1);
+        this.#core.cache.dropped(y - x + 1);
       }
     }
     const there = page.items.flatMap(({ message }) => (message && message.seq <= to ? messageOf(r.id, message) : []));

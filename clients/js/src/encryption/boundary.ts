@@ -31,7 +31,7 @@ export function screen(core: Core, v: Conv, since: number): void {
   r.encryptedSince = Math.min(r.encryptedSince || since, since);
   const to = Math.max(ranges.top(r.held), ranges.top(r.doubt));
   if (from <= to) {
-    core.dropped(ranges.size(ranges.within(r.held, from, to)));
+    core.cache.dropped(ranges.size(ranges.within(r.held, from, to)));
     core.change().cut(r.id, from, to);
     r.held = ranges.within(r.held, 1, from - 1);
     r.doubt = ranges.within(r.doubt, 1, from - 1);

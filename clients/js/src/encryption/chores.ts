@@ -6,7 +6,7 @@ import type { Context } from "./context.js";
 import { askFormerAuthors, isAskingDue } from "./former-ask.js";
 import { reportMarked } from "./marked.js";
 import { askForEdits } from "./missed-edits.js";
-import { MlsError } from "./mls.js";
+import { MlsError } from "./mls-errors.js";
 import { NOT_OWED, URGENT } from "./progress.js";
 import { refresh } from "./refresh.js";
 import { answerRequests, reconsider } from "./resender.js";

@@ -6,7 +6,7 @@ import * as wire from "../wire/schema.js";
 import type { Context } from "./context.js";
 import { DAY } from "./keys.js";
 import { isBadInput } from "./mls-errors.js";
-import type { Add, Handshake } from "./mls.js";
+import type { Add, Handshake } from "./mls-types.js";
 import type { Room } from "./room.js";
 import { ignorePermanent, isPermanent, Refused, STALE_EPOCH } from "./server.js";
 

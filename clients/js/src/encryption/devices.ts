@@ -9,7 +9,7 @@ import type { AccountState } from "./account.js";
 import { backUp, backupMissing, disableBackup, enableBackup, isBackupDue, keepBackup } from "./backup.js";
 import type { Context } from "./context.js";
 import { declineLink, describeLink, findOffer, link, linkCode, linkNumber, takeLink } from "./link.js";
-import { MlsError } from "./mls.js";
+import { MlsError } from "./mls-errors.js";
 import { restore } from "./restore.js";
 import { leave, resetIdentity, revokeDevice, stay } from "./revoke.js";
 import { isPermanent, Refused } from "./server.js";

@@ -5,257 +5,40 @@
 // it, and stores what flush returns before it acts on any result. An operation that fails changes
 // nothing. Conversation IDs, device IDs, user hashes and digests are 32 lower-case hex digits.
 // Times are the server's, in milliseconds since 1970.
-import { fromHex, toHex } from "../wire/bytes.js";
+import { fromHex } from "../wire/bytes.js";
+import { bind, EMPTY, type Call, type Exports } from "./mls-abi.js";
+import type {
+  Account,
+  Bytes,
+  Decrypted,
+  Handshake,
+  Info,
+  Leaf,
+  MlsRecord,
+  Note,
+  Processed,
+  Proposal,
+  ResendQuery,
+  Span,
+  Trust,
+} from "./mls-types.js";
 
 /** The scope of the records that belong to no conversation. Load it first. */
 export const DEVICE_SCOPE = "00000000000000000000000000000000";
-
-// In the order of the status bytes in mls/src/error.rs.
-const CODES = ["invalid", "no_group", "wrong_epoch", "replay", "no_user", "state", "corrupt"] as const;
-
-/**
- * - `invalid`: the input is malformed, forged or already decrypted.
- * - `no_group`: this device is not in the conversation's group.
- * - `wrong_epoch`: the ciphertext is of another group or epoch.
- * - `replay`: the welcome or join is for an epoch that this device has already reached.
- * - `no_user`: the user has no device in the group.
- * - `state`: the call is out of order, for example on a scope that is not loaded.
- * - `corrupt`: stored records cannot be read.
- * - `trap`: the module crashed. Discard the instance and load a new one.
- */
-export type MlsErrorCode = (typeof CODES)[number] | "trap";
-
-/** The error that every method of {@link Mls} throws. */
-export class MlsError extends Error {
-  override readonly name = "MlsError";
-  readonly code: MlsErrorCode;
-
-  constructor(code: MlsErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.code = code;
-  }
-}
-
-type Bytes = Uint8Array<ArrayBuffer>;
-
-/** A piece of stored state. It contains secrets. */
-export interface MlsRecord {
-  scope: string;
-  key: string;
-  /** Undefined if the record is deleted. */
-  value: Bytes | undefined;
-}
-
-/** A device and its public signature key. */
-export interface Leaf {
-  userHash: string;
-  device: string;
-  key: Bytes;
-}
-
-/** This device's view of a conversation's group. */
-export interface Info {
-  /** Whether a commit awaits `confirm` or `abandon`. */
-  pending: boolean;
-  /** The group ID. Undefined if the device is in no group; the fields below are then zero or empty. */
-  group: Bytes | undefined;
-  epoch: number;
-  /** Equal on all devices in the same epoch. */
-  authenticator: Bytes;
-  /** The roster digest. */
-  roster: Bytes;
-  /** Own encryptions in this epoch. */
-  sent: number;
-  /** When this epoch began. */
-  since: number;
-}
-
-/** A key package and the device that it must belong to. */
-export interface Add {
-  user: string;
-  device: string;
-  key: Uint8Array;
-  keyPackage: Uint8Array;
-}
-
-/** A commit to make. Keys in `remove` that are not in the group are ignored. */
-export type Proposal =
-  | { type: "create"; add?: readonly Add[] }
-  | { type: "commit"; add?: readonly Add[]; remove?: readonly Uint8Array[] }
-  | { type: "join"; groupInfo: Uint8Array; tree: Uint8Array; roster: Uint8Array };
-
-/** A pending commit, in the parts that the server stores. */
-export interface Handshake {
-  group: Bytes;
-  /** The epoch that it starts. */
-  epoch: number;
-  /** Empty for `create`. */
-  commit: Bytes;
-  /** Empty if it adds nobody. */
-  welcome: Bytes;
-  tree: Bytes;
-  groupInfo: Bytes;
-  roster: Bytes;
-  /** Signature keys. */
-  added: Bytes[];
-  removed: Bytes[];
-  /** Keys whose package is invalid or mismatched, or that are already in the group. */
-  skipped: Bytes[];
-}
-
-/** The result of processing a commit. */
-export interface Processed {
-  /** After `removed` the group is dropped. After `invalid` nothing has changed. */
-  outcome: "applied" | "removed" | "invalid";
-  /** Why it is invalid. */
-  reason: string;
-  /** The hashes of the users whose set of keys changed. */
-  changed: string[];
-}
-
-/** A decrypted message and its authenticated sender. */
-export interface Decrypted {
-  userHash: string;
-  device: string;
-  plaintext: Bytes;
-  /** The sender's signature key. */
-  key: Bytes;
-}
-
-/** `changed` means that the safety number differs from the one that was verified. */
-export type Trust = "unverified" | "verified" | "changed";
-
-/** The pinned account of this device's user. */
-export interface Account {
-  /** The public account key. */
-  key: Bytes;
-  /** The signed device list. */
-  list: Bytes;
-  /** Whether this device has the secret key, and so can sign lists. */
-  holder: boolean;
-  /** Whether the list names this device. */
-  listed: boolean;
-  /** The signature keys in the list. */
-  devices: Bytes[];
-  /** The keys that were in a list of this account key, or have made one, as far as this device has seen. */
-  signed: Bytes[];
-  /** Those of them whose devices were given its secret. */
-  holders: Bytes[];
-  /** If this device has the secret from a backup, the listed keys that the backup does not have. */
-  unvouched: Bytes[];
-}
 
 // In the order of the module's numbers.
 const PINNED = ["unchanged", "first", "updated", "replaced", "older"] as const;
 const STANDINGS = ["unpinned", "unlisted", "listed"] as const;
 const DECISIONS = ["decline", "ask", "resend"] as const;
 
-/** The sequences `from` to `to`, both included. */
-export interface Span {
-  readonly from: number;
-  readonly to: number;
-}
-
-/** A decrypted status note. */
-export interface Note {
-  readonly have: readonly Span[];
-  readonly want: readonly Span[];
-  readonly unseen: readonly Span[];
-  /** Its sender's delivered watermark when it was stored. */
-  readonly delivered: number;
-  /** Up to where the app has marked messages as read on that device. */
-  readonly read?: number;
-}
-
-/** A device's request for an own message. */
-export interface ResendQuery {
-  readonly audience: string;
-  readonly seq: number;
-  /** The device's signature key, and its user if it is not in the group with this device. */
-  readonly key: Uint8Array;
-  readonly userHash?: string;
-  /**
-   * In milliseconds. It is set if the audience was recorded after the message was sent, and so may have a thief's key.
-   * The key, or one that was handed over to it, must then have been pinned by this time.
-   */
-  readonly sentAt?: number;
-}
-
-/** The module's exports, or what a host provides in their place. */
-export interface Exports {
-  memory: { readonly buffer: ArrayBuffer };
-  reserve(size: number): number;
-  run(): number;
-  close?(): void;
-}
-
-type Field = Uint8Array | string | number;
-
-const EMPTY = new Uint8Array();
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
-
-/** The encoded names of the operations. */
-const ops: Record<string, Uint8Array> = {};
-
-const sizeOf = (field: Uint8Array | number): number => (typeof field === "number" ? 8 : field.length);
-
-/** Reads a response in the module's memory. After its end, every field is zero or empty. */
-class Fields {
-  readonly #view: DataView;
-  #at = 0;
-
-  constructor(view: DataView) {
-    this.#view = view;
-  }
-
-  get more(): boolean {
-    return this.#at < this.#view.byteLength;
-  }
-
-  bytes(): Bytes {
-    if (!this.more) return EMPTY;
-    const size = this.#view.getUint32(this.#at, true);
-    this.#at += 4 + size;
-    return new Uint8Array(this.#view.buffer, this.#view.byteOffset + this.#at - size, size).slice();
-  }
-
-  optional(): Bytes | undefined {
-    const bytes = this.bytes();
-    return bytes.length > 0 ? bytes : undefined;
-  }
-
-  number(): number {
-    if (!this.more) return 0;
-    const size = this.#view.getUint32(this.#at, true);
-    this.#at += 4 + size;
-    return size > 0 ? Number(this.#view.getBigUint64(this.#at - size, true)) : 0;
-  }
-
-  hex(): string {
-    return toHex(this.bytes());
-  }
-
-  text(): string {
-    return decoder.decode(this.bytes());
-  }
-
-  leaf(): Leaf {
-    return { userHash: this.hex(), device: this.hex(), key: this.bytes() };
-  }
-
-  list<T>(item: () => T): T[] {
-    return Array.from({ length: this.number() }, item);
-  }
-}
-
 /** The MLS state of one device. */
 export class Mls {
   readonly #exports: Exports;
-  #trap: MlsError | undefined;
+  readonly #call: Call;
 
   constructor(exports: Exports) {
     this.#exports = exports;
+    this.#call = bind(exports);
   }
 
   /** Returns an empty instance, given the bytes of mls.wasm or the compiled module. */
@@ -617,37 +400,5 @@ export class Mls {
    */
   importLedger(conversation: string, exported: Uint8Array, last = 0): void {
     this.#call("import_ledger", conversation, 0, [exported, last]);
-  }
-
-  // mls/src/abi.rs describes requests and responses. The result is valid until the next call.
-  #call(op: string, scope: string, now = 0, args: readonly Field[] = []): Fields {
-    if (this.#trap) throw this.#trap;
-    const fields = [
-      (ops[op] ??= encoder.encode(op)),
-      fromHex(scope),
-      Math.max(now, 0),
-      ...args.map((a) => (typeof a === "string" ? encoder.encode(a) : a)),
-    ];
-    const { memory } = this.#exports;
-    let at: number;
-    try {
-      at = this.#exports.reserve(fields.reduce<number>((size, field) => size + 4 + sizeOf(field), 0)) >>> 0;
-      const view = new DataView(memory.buffer);
-      const bytes = new Uint8Array(memory.buffer);
-      for (const field of fields) {
-        view.setUint32(at, sizeOf(field), true);
-        if (typeof field === "number") view.setBigUint64(at + 4, BigInt(Math.trunc(field)), true);
-        else bytes.set(field, at + 4);
-        at += 4 + sizeOf(field);
-      }
-      at = this.#exports.run() >>> 0;
-    } catch (cause) {
-      throw (this.#trap = new MlsError("trap", `the MLS module trapped in ${op}`, { cause }));
-    }
-    const head = new DataView(memory.buffer, at, 5);
-    const body = new DataView(memory.buffer, at + 5, head.getUint32(0, true) - 1);
-    const code = CODES[head.getUint8(4) - 1];
-    if (code) throw new MlsError(code, decoder.decode(new Uint8Array(memory.buffer, at + 5, body.byteLength)));
-    return new Fields(body);
   }
 }

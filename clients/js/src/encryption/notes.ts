@@ -10,7 +10,7 @@ import { belongs } from "./authors.js";
 import type { Lists } from "./lists.js";
 import { dispute } from "./marked.js";
 import { isBadInput } from "./mls-errors.js";
-import type { Decrypted } from "./mls.js";
+import type { Decrypted } from "./mls-types.js";
 import { mark } from "./progress.js";
 import { reopened, type Live, type Request, type Room } from "./room.js";
 import { fromWire, intersect, subtract, toWire, union } from "./spans.js";

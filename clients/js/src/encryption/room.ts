@@ -3,7 +3,7 @@ import type { Span } from "../store.js";
 import type { Init } from "../wire/codec.js";
 import { fromHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
-import { MlsError } from "./mls.js";
+import { MlsError } from "./mls-errors.js";
 import { BATCHED, blankProgress, mark, owe, URGENT, type Progress } from "./progress.js";
 import { Refused, type Server } from "./server.js";
 import { intersect, subtract, union } from "./spans.js";

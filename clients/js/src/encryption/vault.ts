@@ -2,7 +2,8 @@ import { StoreError } from "../errors.js";
 import type { Owner } from "../owner.js";
 import type { MetaRecord } from "../store.js";
 import { fromBase64, textOf, toBase64, utf8 } from "../wire/bytes.js";
-import { DEVICE_SCOPE, MlsError, type Mls } from "./mls.js";
+import { MlsError } from "./mls-errors.js";
+import { DEVICE_SCOPE, type Mls } from "./mls.js";
 import type { EncryptionStore } from "./store.js";
 
 // The keys of the store. Values are JSON, except the module's records.

@@ -1,7 +1,8 @@
 // The encryption layer on a host's instance of the MLS module.
 import type { Provider } from "../core/gate.js";
 import type { Choices } from "../encryption/context.js";
-import { Mls, type Exports } from "../encryption/mls.js";
+import type { Exports } from "../encryption/mls-abi.js";
+import { Mls } from "../encryption/mls.js";
 import { openLayer } from "../encryption/open.js";
 import type { EncryptionStore } from "../encryption/store.js";
 import { recall } from "../encryption/vault.js";

@@ -1,0 +1,290 @@
+import type { Failure } from "../api.js";
+import { ParleyError } from "../errors.js";
+import { pollOf } from "../poll.js";
+import type { DraftRecord, ExtrasRecord, FileRecord, MessageRecord } from "../store.js";
+import { refusal } from "../views.js";
+import { utf8 } from "../wire/bytes.js";
+import type { Core } from "./core.js";
+import { unsupported } from "./features.js";
+import { encryptedRefusal } from "./gate.js";
+import type { Entry } from "./pending.js";
+
+const draftsMax = 10_000;
+const bytesMax = 64 * 1024 * 1024;
+/** How many drafts that were sent are kept, so that a repeated call finds them. */
+const sentMax = 1000;
+/** How many bytes encryption adds at most to a message, and for each of its files. */
+const sealingMax = 256;
+
+type Needs = Pick<Core, "change" | "gate" | "known" | "meta" | "o" | "putMeta" | "uploads" | "usable">;
+
+/** The drafts of all conversations, and the limits on their number and size. `Outbox` sends them. */
+export class Drafts {
+  readonly #core: Needs;
+  readonly #enqueue: (d: Entry) => void;
+  readonly #byId = new Map<string, Entry>();
+  /** Drafts that were sent and are still kept, the oldest first. */
+  readonly #sent: string[] = [];
+  /** Drafts that are queued or failed, and their bytes. */
+  #waiting = 0;
+  #waitingBytes = 0;
+
+  /** `enqueue` receives each new draft that does not wait for an upload. */
+  constructor(core: Needs, enqueue: (d: Entry) => void) {
+    this.#core = core;
+    this.#enqueue = enqueue;
+  }
+
+  get(id: string): Entry | undefined {
+    return this.#byId.get(id);
+  }
+
+  has(id: string): boolean {
+    return this.#byId.has(id);
+  }
+
+  values(): Iterable<Entry> {
+    return this.#byId.values();
+  }
+
+  /** How many drafts are queued or failed. */
+  get unsent(): number {
+    return this.#waiting;
+  }
+
+  /** Adds a draft from the store. */
+  load(r: DraftRecord): Entry {
+    const d: Entry = { r, generation: 0, written: false, earlier: false, stored: true };
+    this.#byId.set(r.id, d);
+    if (r.status === "sent") {
+      this.#sent.push(r.id);
+      return d;
+    }
+    this.#waiting++;
+    this.#waitingBytes += sizeOf(r);
+    if (r.waiting) Object.assign(r, { status: "queued", code: 0, name: "" }); // see storedDraft
+    return d;
+  }
+
+  /** Adds a draft, or returns the existing one with this ID. */
+  enter(
+    id: string,
+    conversation: string,
+    kind: number,
+    text: string | undefined,
+    data: Uint8Array | undefined,
+    extras: ExtrasRecord,
+    files?: readonly FileRecord[],
+    failure?: Failure,
+  ): Entry {
+    this.#core.usable();
+    const known = this.#byId.get(id);
+    if (known) return known;
+    const size = sizeOf({ text, data, card: extras.card });
+    if (this.#waiting >= draftsMax || this.#waitingBytes + size > bytesMax)
+      throw new ParleyError("outbox_full", `outbox is full (${this.#waiting} drafts)`);
+    if (!failure) this.#fits(size, conversation, files ? { ...extras, media: files.map((file) => file.id) } : extras);
+    return this.#add(id, conversation, kind, text, data, extras, files, failure);
+  }
+
+  #add(
+    id: string,
+    conversation: string,
+    kind: number,
+    text: string | undefined,
+    data: Uint8Array | undefined,
+    extras: ExtrasRecord,
+    files?: readonly FileRecord[],
+    failure?: Failure,
+  ): Entry {
+    const r: DraftRecord = {
+      id,
+      conversation,
+      stream: 0n,
+      number: 0,
+      order: this.#core.meta.nextOrder++,
+      kind,
+      text,
+      data,
+      status: "queued",
+      seq: 0,
+      code: 0,
+      name: "",
+      reason: "",
+      createdAt: Date.now(),
+      ...extrasOf(files ? { ...extras, media: [] } : extras),
+      ...(files && { files }),
+    };
+    this.#core.putMeta();
+    const d: Entry = { r, generation: 0, written: false, earlier: false, stored: false };
+    this.#byId.set(id, d);
+    this.#waiting++;
+    this.#waitingBytes += sizeOf(r);
+    if (failure) {
+      Object.assign(r, { status: "failed", code: -1, name: failure.code, reason: failure.message });
+      this.#core.change().drafts.add(d);
+    } else if (files || this.#core.uploads.holds(conversation)) {
+      r.waiting = true;
+      this.#core.uploads.add(d);
+      this.#core.change().drafts.add(d);
+    } else {
+      this.#enqueue(d);
+    }
+    return d;
+  }
+
+  /** Queues a failed draft again, last. The limits on all drafts do not apply, because a restore can leave more than they allow. */
+  again(oldId: string, id: string): Entry {
+    const known = this.#byId.get(id);
+    if (known) return known;
+    const old = this.#failed(oldId);
+    this.#fits(sizeOf(old.r), old.r.conversation, old.r);
+    this.#drop(old);
+    const d = this.#add(id, old.r.conversation, old.r.kind, old.r.text, old.r.data, old.r, old.r.files);
+    d.instead = old;
+    return d;
+  }
+
+  #fits(size: number, conversation: string, { card, ...extras }: ExtrasRecord): void {
+    const { features } = this.#core.meta;
+    const error = features && unsupported({ send: { card, mentionsEveryone: extras.mentionsEveryone, thread: extras.thread } }, features);
+    if (error) throw refusal(error);
+    if (this.#core.gate.pins.has(conversation)) {
+      if (!this.#core.o.encryption) throw refusal(encryptedRefusal().error!);
+      if (pollOf(card)?.anonymous) throw new ParleyError("encrypted", "a poll in an encrypted conversation cannot be anonymous");
+      // The ciphertext also holds the other fields, and a key for each file.
+      size += utf8(JSON.stringify(extrasOf(extras))).length + sealingMax * (1 + (extras.media?.length ?? 0));
+    }
+    if (this.#core.meta.bodyMax > 0 && size > this.#core.meta.bodyMax)
+      throw new ParleyError("too_large", `message too large (${size} bytes)`);
+  }
+
+  /** Removes a failed or waiting draft. An unknown ID is ignored. */
+  discard(id: string): void {
+    const d = this.#byId.get(id);
+    if (d) this.#drop(d.r.waiting ? d : this.#failed(id));
+  }
+
+  #failed(id: string): Entry {
+    this.#core.usable();
+    const d = this.#byId.get(id);
+    if (!d) throw new ParleyError("unknown", `unknown draft ${id}`);
+    if (d.r.status !== "failed") throw new ParleyError("bad_request", `draft ${id} has not failed`);
+    return d;
+  }
+
+  #drop(d: Entry): void {
+    if (d.r.waiting) this.#core.uploads.remove(d);
+    this.#byId.delete(d.r.id);
+    this.#waiting--;
+    this.#waitingBytes -= sizeOf(d.r);
+    this.#core.change().drop(d);
+  }
+
+  /** Removes a new draft that did not fit into the store. */
+  rollBack(d: Entry): void {
+    this.#drop(d);
+    if (d.instead) this.#putBack(d.instead);
+    d.takenBack?.();
+  }
+
+  /** Undoes the removal of a failed draft, before the store has applied it. */
+  #putBack(d: Entry): void {
+    this.#byId.set(d.r.id, d);
+    this.#waiting++;
+    this.#waitingBytes += sizeOf(d.r);
+    this.#core.change().keep(d);
+  }
+
+  /** Records that a draft is now the message `seq`. */
+  markSent(d: Entry, seq: number): void {
+    if (d.r.status !== "sent") {
+      this.#waitingBytes -= sizeOf(d.r);
+      this.#waiting--;
+    }
+    d.r.status = "sent";
+    d.r.seq = seq;
+    d.r.code = 0;
+    d.r.reason = "";
+    this.#core.known(d.r.conversation).untoldDrafts.set(d.r.id, seq);
+    this.#sent.push(d.r.id);
+    if (this.#sent.length > sentMax) this.#forget(this.#sent.shift()!);
+  }
+
+  #forget(id: string): void {
+    const d = this.#byId.get(id);
+    if (!d) return;
+    this.#byId.delete(id);
+    const p = this.#core.change();
+    p.drafts.delete(d);
+    p.changes.dropped.push(id);
+  }
+
+  /** Turns one of this device's messages, which a restore lost, into a failed draft. */
+  unsend(m: MessageRecord): void {
+    let d: Entry | undefined;
+    const i = this.#sent.findIndex((id) => {
+      const r = this.#byId.get(id)?.r;
+      return r?.conversation === m.conversation && r.stream === m.stream && r.number === m.number;
+    });
+    if (i >= 0) d = this.#byId.get(this.#sent.splice(i, 1)[0]!);
+    if (!d) {
+      const r: DraftRecord = {
+        // Numbers are unique only within a conversation.
+        id: `${m.conversation}-${m.stream.toString(16)}-${m.number}`,
+        order: this.#core.meta.nextOrder++,
+        conversation: m.conversation,
+        stream: m.stream,
+        number: m.number,
+        kind: m.kind,
+        status: "failed",
+        seq: 0,
+        code: 0,
+        name: "",
+        reason: "",
+        createdAt: Math.floor(m.at / 1000),
+        ...extrasOf(m),
+      };
+      d = { r, generation: 0, written: false, earlier: false, stored: true };
+      this.#core.putMeta();
+    }
+    Object.assign(d.r, { status: "failed", seq: 0, code: 0, reason: "", text: m.text, data: m.data, metadata: m.metadata, card: m.card });
+    this.#byId.set(d.r.id, d);
+    this.#waiting++;
+    this.#waitingBytes += sizeOf(d.r);
+    this.#core.change().drafts.add(d);
+  }
+}
+
+function sizeOf(d: Pick<DraftRecord, "text" | "data" | "card">): number {
+  return (d.text === undefined ? (d.data?.length ?? 0) : utf8(d.text).length) + (d.card ? utf8(d.card).length : 0);
+}
+
+/** Returns only the optional fields of a message that are set. */
+export function extrasOf({
+  replyTo,
+  forwarded,
+  mentions,
+  media,
+  metadata,
+  streaming,
+  card,
+  mentionsEveryone,
+  markdown,
+  thread,
+  threadOnly,
+}: ExtrasRecord): ExtrasRecord {
+  return {
+    ...(replyTo && { replyTo }),
+    ...(forwarded && { forwarded }),
+    ...(mentions?.length && { mentions }),
+    ...(media?.length && { media }),
+    ...(metadata && { metadata }),
+    ...(streaming && { streaming }),
+    ...(card && { card }),
+    ...(mentionsEveryone && { mentionsEveryone }),
+    ...(markdown && { markdown }),
+    ...(thread && { thread }),
+    ...(threadOnly && { threadOnly }),
+  };
+}

@@ -1,0 +1,65 @@
+import * as ranges from "../ranges.js";
+import type { MessageRecord } from "../store.js";
+import type { Conv } from "./conversation.js";
+import type { Core } from "./core.js";
+
+/** How many messages of a conversation are kept when others are dropped. */
+const keepMin = 100;
+
+type Needs = Pick<Core, "change" | "conversations" | "live" | "o" | "put">;
+
+/** Counts the messages on the device, and evicts old ones above `messagesMax`. */
+export class MessageCache {
+  readonly #core: Needs;
+  #held = 0;
+  #clock = 0;
+
+  constructor(core: Needs) {
+    this.#core = core;
+  }
+
+  /** Counts messages that the store had when it was opened. */
+  loaded(n: number): void {
+    this.#held += n;
+  }
+
+  /** Records that the store has lost all messages. */
+  emptied(): void {
+    this.#held = 0;
+  }
+
+  /** Stores a message. */
+  add(v: Conv, m: MessageRecord): void {
+    this.#held++;
+    v.touched = ++this.#clock;
+    this.#core.change().changes.messages.push(m);
+  }
+
+  /** Records that messages were removed from the store. */
+  dropped(n: number): void {
+    this.#held = Math.max(this.#held - n, 0);
+  }
+
+  /** Marks a conversation as recently used. */
+  touch(v: Conv): void {
+    v.touched = ++this.#clock;
+  }
+
+  /** Evicts old messages of the least recently used conversations, if there are more than `max`. */
+  trim(max = this.#core.o.messagesMax): void {
+    if (this.#held <= max) return;
+    const target = max * 0.9;
+    for (const v of [...this.#core.conversations.values()].sort((a, b) => a.touched - b.touched)) {
+      if (this.#held <= target) return;
+      // Messages stay until they are reported and acknowledged.
+      const to = Math.min(v.r.last - keepMin, v.r.tail, v.told, v.r.confirmedDelivered, v.r.counted, v.r.read);
+      const unused = ranges.missing(this.#core.live.onScreen(v.r.id), 1, to);
+      const dropped = ranges.size(unused.flatMap((span) => ranges.within(v.r.held, ...span)));
+      if (dropped === 0 || v.reading > 0 || v.r.doubt.length > 0) continue;
+      v.r.held = v.r.held.flatMap((span) => ranges.missing(unused, ...span));
+      for (const span of unused) this.#core.change().cut(v.r.id, ...span);
+      this.dropped(dropped);
+      this.#core.put(v);
+    }
+  }
+}
