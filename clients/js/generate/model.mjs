@@ -19,16 +19,14 @@
 //     manual    each SDK wraps it by hand
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
-import { docOf } from "./docs.mjs";
 import { durations, fallbacks, internal, ints, manual, names, unspread } from "./names.mjs";
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 // The product builds with TypeScript 7, which has no compiler API.
 const ts = createRequire(at("../../../tools/js/package.json"))("typescript");
 
-const files = ["embedded/native-api.ts", "embedded/native-types.ts", "api.ts", "attachment-api.ts", "encryption-api.ts"].map((name) =>
-  at("../src/" + name),
-);
+const modules = ["embedded/native-api", "embedded/native-types", "api", "attachment-api", "encryption-api", "host/host"];
+const files = modules.map((name) => at(`../src/${name}.ts`));
 const program = ts.createProgram(files, {
   target: ts.ScriptTarget.ES2022,
   module: ts.ModuleKind.NodeNext,
@@ -39,8 +37,31 @@ const program = ts.createProgram(files, {
 const checker = program.getTypeChecker();
 const symbols = files.flatMap((file) => checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))));
 const declared = (name) => checker.getDeclaredTypeOfSymbol(symbols.find((s) => s.name === name));
-const ours = (symbol) => symbol?.declarations.every((d) => !program.isSourceFileDefaultLibrary(d.getSourceFile()));
+const ours = (symbol) => symbol?.declarations?.every((d) => !program.isSourceFileDefaultLibrary(d.getSourceFile()));
 const comment = (symbol) => (ours(symbol) ? ts.displayPartsToString(symbol.getDocumentationComment(checker)) : "");
+
+const javaScriptOnly =
+  /\b(undefined|Promise|resolves|rejects|Uint8Array|Blob|AbortSignal|ParleyError|IndexedDB|JavaScript|tabs?)\b|Date\.now|\*\/|\/\*/;
+
+/** Returns a comment as the documentation of `path`, on one line. */
+function docOf(path, text) {
+  const doc = text.replace(/\s+/g, " ").replaceAll("`Client.", "`").trim();
+  if (javaScriptOnly.test(doc))
+    throw new Error(`${path}: "${doc}" does not suit Kotlin and Swift; reword it, or move that part to @remarks`);
+  return doc;
+}
+
+/** Returns the comments of the literals in a union's declaration, by value. The compiler attaches them to no symbol. */
+function valueComments(symbol) {
+  const source = symbol?.declarations[0].getText() ?? "";
+  return new Map([...source.matchAll(/\/\*\*([^]*?)\*\/\s*\| "(\w+)"/g)].map(([, text, value]) => [value, text.replace(/^\s*\*/gm, "")]));
+}
+
+/** Returns the comment of a method of NativeApi, or else that of the TypeScript method with its name. */
+function methodComment(symbol, name, group = "client") {
+  const owner = { client: "HostClient", encryption: "DevicesApi", push: "PushApi" }[group];
+  return comment(symbol) || comment(declared(owner).getProperty(name));
+}
 
 const members = (type) => (type.isUnion() ? type.types : [type]);
 const nullable = (type) => members(type).some((t) => t.flags & (ts.TypeFlags.Undefined | ts.TypeFlags.Null));
@@ -97,11 +118,18 @@ function enumOf(type, path, flow) {
   const name = names[source] ?? source;
   return define("enum", name, symbol, flow, () => {
     const values = new Set(symbol ? literals(checker.getDeclaredTypeOfSymbol(symbol)) : wanted);
-    if (name === "FailureCode") values.add("internal");
+    const comments = valueComments(symbol);
+    if (name === "FailureCode") {
+      values.add("internal");
+      comments.set("internal", "A fault in the SDK. The log has the details.");
+    }
     const fallback = types.get(name).output || flow === "output" ? (fallbacks[name] ?? "unknown") : undefined;
     // The compiler's order depends on what it has seen before.
     const sorted = [...new Set([...values, ...(fallback ? [fallback] : [])])].sort();
-    return { values: sorted.map((value) => ({ value, name: camel(value), doc: docOf(`${name}.${value}`, "") })), fallback };
+    return {
+      values: sorted.map((value) => ({ value, name: camel(value), doc: docOf(`${name}.${value}`, comments.get(value) ?? "") })),
+      fallback,
+    };
   });
 }
 
@@ -119,6 +147,7 @@ function structOf(type, name, flow, union) {
     const fields = properties.map((p) => {
       const [path, source] = [`${name}.${p.name}`, checker.getTypeOfSymbol(p)];
       const field = { name: p.name, doc: docOf(path, comment(p)), type: typeOf(source, path, flow), optional: nullable(source) };
+      if (names[path] && field.type.name) types.get(field.type.name).doc ||= field.doc; // an anonymous type has no comment of its own
       return flow === "output" && field.optional && field.type.kind === "bool" && path !== "Profile.hideReads"
         ? { ...field, default: false }
         : field;
@@ -136,6 +165,7 @@ function unionOf(type, name, flow) {
         const struct = variant.symbol.name.startsWith("__") ? capital(camel(value)) + name : variant.symbol.name;
         const reference = structOf(variant, struct, flow, name);
         types.get(struct).union = name;
+        if (name === "Event") types.get(struct).doc = docOf(struct, comment(declared("Events").getProperty(value)));
         return { value, name: camel(value), type: reference };
       })
       .sort((a, b) => (a.value < b.value ? -1 : 1)),
@@ -156,8 +186,8 @@ function methodOf(symbol) {
   const stream = returned.symbol?.name === "AsyncIterable";
   const result = stream ? checker.getTypeArguments(returned)[0] : checker.getAwaitedType(returned);
   const progress = signature.thisParameter && checker.getTypeArguments(checker.getTypeOfSymbol(signature.thisParameter))[0];
-  const doc = docOf(wire + "()", "");
-  if (!doc) throw new Error(`${wire}: document the method in generate/docs.mjs`);
+  const doc = docOf(wire, methodComment(symbol, name, group));
+  if (!doc) throw new Error(`${wire}: give the method a comment`);
   return {
     name,
     wire,

@@ -1,5 +1,6 @@
 // What an app sees of this package: the options that it gives, the values that it
 // gets, and the events that it hears. docs/sdk/javascript.md says how to use them.
+// The comments, without their @remarks, also document the Kotlin and Swift SDKs.
 import type { Attachment, UploadProgress } from "./attachment-api.js";
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
 import type { LinkFetcher, LinkPreview } from "./link-api.js";
@@ -53,7 +54,10 @@ export interface Controls {
   readonly frozenByBackend: boolean;
   /** Only the backend can change `permissions` and `slowMode`. */
   readonly locked: boolean;
-  /** Seconds between two messages of a member; 0 for no limit. Admins are exempt. */
+  /**
+   * The time between two messages of a member, or zero. Admins are exempt.
+   * @remarks In seconds.
+   */
   readonly slowMode: number;
   /** The least role for each permission that is overridden. */
   readonly permissions: Partial<Record<Permission, Role | "nobody">>;
@@ -63,7 +67,10 @@ export interface Controls {
 export interface ControlChange {
   /** Makes the conversation read-only, or lifts that. */
   readonly frozen?: boolean;
-  /** Seconds between two messages of a member, up to 3,600; 0 ends slow mode. */
+  /**
+   * The time between two messages of a member, up to an hour. Zero ends slow mode.
+   * @remarks In seconds.
+   */
   readonly slowMode?: number;
   /** The least role for each permission to change. `default` removes the override. */
   readonly permissions?: Partial<Record<Permission, Role | "nobody" | "default">>;
@@ -86,14 +93,18 @@ export type Role = "none" | "member" | "admin" | "owner";
 /** How far one of the user's own messages has come. */
 export type Tick = "sent" | "delivered" | "read";
 
+/** `stopped` is final: open a new client. */
 export type ConnectionStatus = "offline" | "connecting" | "syncing" | "online" | "stopped";
 
-/** Whether the client is connected, and in step with the server. */
+/** The state of the connection to the server. */
 export interface Connection {
   readonly status: ConnectionStatus;
-  /** While offline: when the next attempt is due, as `Date.now()` counts. */
+  /**
+   * While offline: when the next attempt is due.
+   * @remarks In milliseconds, as `Date.now()` counts.
+   */
   readonly retryAt?: number;
-  /** Why there is no connection. Unless stopped, the client goes on trying. */
+  /** Why there is no connection. Unless it has stopped, the client keeps trying. */
   readonly error?: Failure;
   /** While offline: `pause` has disconnected a client on a host, and no attempt is made until `resume`. */
   readonly paused?: true;
@@ -103,15 +114,18 @@ export interface Connection {
   readonly cannotSetName?: true;
   /** With `online`: only the app's backend creates conversations. */
   readonly cannotCreate?: true;
-  /** While online: for how many milliseconds after sending an author can edit a message. Absent without a limit. */
+  /**
+   * While online: for how long after sending an author can edit a message. Absent without a limit.
+   * @remarks In milliseconds.
+   */
   readonly editWindow?: number;
   /** While online: the same for deleting a message for everyone. */
   readonly deleteWindow?: number;
 }
 
 /**
- * Why something failed. The names of the server's codes are those of
- * docs/reference/protocol.md; the others are this package's own.
+ * Why something failed. Most codes are the server's.
+ * @remarks docs/reference/protocol.md lists the server's.
  */
 export type FailureCode =
   // The server's refusals.
@@ -119,9 +133,9 @@ export type FailureCode =
   | "not_member" | "not_allowed" | "too_large" | "bad_request" | "number_reused" | "already_exists"
   | "group_full" | "unknown_user" | "unsupported" | "too_late" | "bad_invite" | "blocked" | "no_media" | "over_quota"
   | "bad_token" | "revoked" | "suspended"
-  /** The server's moderation hook refused a send or an edit. The message has its reason, as plain text for the user. */
+  /** The server's moderation hook refused a send or an edit. The message has the reason, as plain text for the user. */
   | "rejected"
-  /** The conversation is encrypted, and this client has no `Options.encryption`. */
+  /** The call is not possible in an encrypted conversation, or this client has no encryption. */
   | "encrypted"
   /** The server lacks the start of a streamed reply. `ReplyWriter` handles it. */
   | "wrong_offset"
@@ -135,51 +149,53 @@ export type FailureCode =
   | "frozen"
   /** The user cannot write until `Conversation.silencedUntil`. */
   | "silenced"
-  /** A refusal whose code this package does not know; the message names it. */
+  /** A refusal whose code this SDK does not know. The message names it. */
   | "refused"
   // The connection's.
-  /** There is no connection, or it ended before it was one. */
+  /** There is no connection. */
   | "network"
-  /** The answer was lost, with the connection or behind the server: it was done, or not. */
+  /** The response was lost. The server may or may not have carried out the request. */
   | "interrupted"
-  /** `token` failed, or gave something that is no token. */
+  /** The token function failed, or returned something that is not a token. */
   | "token"
-  /** The server says that this client is broken or too old. */
+  /** The server reports that this client is broken or too old. */
   | "protocol"
-  /** A newer client goes on with this one's outbox. */
+  /** A newer client has taken over this outbox. */
   | "replaced"
   // The device's.
-  /** The outbox holds 10,000 drafts or 64 MiB: nothing was stored. */
+  /** The outbox holds 10,000 drafts or 64 MiB. */
   | "outbox_full"
-  /** The browser gives no more room: nothing was stored. */
+  /** Storage is full. Nothing was stored. */
   | "store_full"
-  /** The store can not be read or written. */
+  /** The store cannot be read or written. */
   | "store_broken"
-  /** The store is of another user than the token. */
+  /** The store belongs to another user than the token. */
   | "other_user"
-  /** The store was erased, here or in another tab. */
+  /** The store was erased. */
   | "erased"
-  /** The conversation or the draft is not held here. */
+  /** This device does not have the conversation, message or draft. */
   | "unknown"
-  /** The draft was sent, and is gone since the server was restored from a backup or
-   * recovered from a power failure. */
+  /** The draft was sent, and was lost when the server was restored from a backup or recovered from a power failure. */
   | "restored"
   /** The client was closed. */
   | "closed";
 
-/** A failure as a value; `ParleyError` is the same, thrown. */
+/**
+ * Why a connection, a draft or the store failed.
+ * @remarks `ParleyError` is the same, thrown.
+ */
 export interface Failure {
   readonly code: FailureCode;
   /** For a developer to read, not for users. */
   readonly message: string;
 }
 
-/** What a user shows of himself in a conversation, and how far he has read. */
+/** A member of a conversation, and how far they have received and read. */
 export interface Member {
   readonly user: UserId;
-  /** His profile's name; empty if he has none. */
+  /** The display name, or empty. */
   readonly name: string;
-  /** A reference to his picture; empty if he has none. */
+  /** A reference to the profile picture, or empty. */
   readonly picture: string;
   readonly role: Role;
   readonly delivered: number;
@@ -208,25 +224,28 @@ export type ConversationKind = "direct" | "group" | "channel";
 export interface Conversation {
   readonly id: ConversationId;
   readonly kind: ConversationKind;
-  /** Of a group or channel; a direct conversation has none, but a `peer`. */
+  /** Empty for a direct conversation, which has a `peer`. */
   readonly title: string;
   /** A reference to the picture of a group or channel; empty if it has none. */
   readonly picture: string;
   readonly metadata?: Metadata;
-  /** The ID that the app's backend gave it; see `Client.findConversation`. */
+  /** The ID that the app's backend gave it; see `findConversation`. */
   readonly externalId?: string;
   readonly policy: Policy;
-  /** Seconds after which messages disappear for everybody that are sent now; 0 for never. */
+  /**
+   * The time after which new messages disappear; zero for never.
+   * @remarks In seconds.
+   */
   readonly timer: number;
   /** Whether it is end-to-end encrypted. Once true, it stays true. */
   readonly encrypted: boolean;
   /** The sequence at which encryption was turned on. Earlier polls take no more votes. */
   readonly encryptedSince?: number;
-  /** How many belong to it; of a channel also those who follow it. */
+  /** The number of members, including a channel's followers. */
   readonly size: number;
-  /** The other one of a direct conversation. Its `user` is empty once that user is erased. */
+  /** The other user of a direct conversation. Its `user` is empty once that user is erased. */
   readonly peer?: Member;
-  /** The last sequence that the device has heard of. */
+  /** The highest sequence that this device knows of. */
   readonly last: number;
   readonly version: number;
   readonly changed: Date;
@@ -234,8 +253,9 @@ export interface Conversation {
   readonly active: Date;
   /** The user's own role. */
   readonly role: Role;
-  /** The user's own watermarks. */
+  /** The sequence up to which the user has received messages. */
   readonly delivered: number;
+  /** The sequence up to which the user has read. */
   readonly read: number;
   /** It includes encrypted messages that were resent after `read` had passed them, until the next `markRead`. */
   readonly unread: number;
@@ -244,16 +264,18 @@ export interface Conversation {
   readonly markedUnread: boolean;
   readonly pinned: boolean;
   readonly archived: boolean;
-  /** The user takes nothing of the other one. */
+  /** Whether the user has blocked the peer. */
   readonly blocked: boolean;
-  /** Set while it is muted; a time in the far future is "for ever". */
+  /** Set while it is muted. A time in the far future means indefinitely. */
   readonly mutedUntil?: Date;
-  /** The newest message that the user can see, if the device holds it; see `Client.previews`. */
+  /** The newest message, if this device holds it; see `previews`. */
   readonly preview?: Message;
-  /** The others, when the device knows all of them: always in a direct
-   * conversation, in a group after `Client.members` or a message of one's own. */
+  /**
+   * The other members, if this device knows all of them: always in a direct conversation, and in a group after `members` or an own
+   * message.
+   */
   readonly members?: readonly Member[];
-  /** The user belongs no longer; what is held stays readable. */
+  /** The user is no longer a member. Stored messages stay readable. */
   readonly left: boolean;
   /** How far one of the user's own messages has come: what all the others have.
    * An encrypted one is `sent` while a member lacks it, and can fall back to that. Any other never falls.
@@ -275,7 +297,7 @@ export interface Conversation {
   readonly unreadThreads?: readonly UnreadThread[];
 }
 
-/** What a message of kind `system` tells. */
+/** The change that a message of kind `system` reports. */
 export interface SystemEvent {
   readonly type: "created" | "added" | "removed" | "left" | "role" | "renamed" | "described" | "policy" | "joined" | "timer"
     | "encrypted" | "encryption_reset" | "unknown" | "frozen" | "unfrozen" | "pinned" | "unpinned";
@@ -292,11 +314,11 @@ export interface SystemEvent {
   readonly seq?: number;
 }
 
-/** One emoji, and who answered a message with it. */
+/** An emoji, and the users who reacted with it. */
 export interface Reaction {
   readonly emoji: string;
   readonly count: number;
-  /** The user himself is among them. */
+  /** Whether the user is among them. */
   readonly mine: boolean;
   /** The first 20; in a channel none. */
   readonly users: readonly UserId[];
@@ -309,9 +331,9 @@ export interface Message {
   readonly seq: number;
   /** A globally unique UUID for apps to store: `message_id` in the REST API. */
   readonly messageId: string;
-  /** Who sent it; empty for a user who was erased. */
+  /** The sender. Empty for a user who was erased. */
   readonly from: UserId;
-  /** By the server's clock. For showing, never for order: that is `seq`. */
+  /** By the server's clock. Order messages by `seq`, not by this. */
   readonly at: Date;
   readonly kind: Kind;
   /** Of kind `text`. */
@@ -328,24 +350,24 @@ export interface Message {
   /** The sequence of the message that this one answers. */
   readonly replyTo?: number;
   readonly forwarded: boolean;
-  /** Members who are told of it though they muted the conversation. */
+  /** Up to 50 members, who are notified even if they muted the conversation. */
   readonly mentions: readonly UserId[];
-  /** The files that it shows; `Client.url` says where they are. */
+  /** The IDs of up to 10 attachments; see `url` and `download`. */
   readonly media: readonly MediaId[];
   readonly metadata?: Metadata;
-  /** When it was sent elsewhere, if it was brought here. */
+  /** The original time of an imported message. */
   readonly importedAt?: Date;
-  /** Set when its body is not the first one; `Client.edits` has all. */
+  /** Set if it was edited. `edits` returns all versions. */
   readonly editedAt?: Date;
   /** True for a streamed reply that is not finished. While the conversation is watched, `text` grows with each `amended` event. */
   readonly streaming?: boolean;
-  /** For everyone: only its place is left, without text, data or media. */
+  /** Whether it was deleted for everyone. It then has no text, data or media. */
   readonly deleted: boolean;
   readonly reactions: readonly Reaction[];
-  /** With `number`, what the sender's device named it. */
+  /** With `number`, the idempotency key that the sender's device gave it. */
   readonly stream: bigint;
   readonly number: number;
-  /** Whether the user himself sent it, from whatever device. */
+  /** Whether the user sent it, from any device. */
   readonly own: boolean;
   /** Structured content with a `type`. Show the text if you do not know the type. The backend can replace it without `editedAt`. */
   readonly card?: Card;
@@ -379,7 +401,7 @@ export interface Message {
   readonly replies?: ThreadSummary;
 }
 
-/** Sequences that are there, and have nothing to show to this user. */
+/** Sequences that have nothing to show to this user. */
 export interface Withheld {
   readonly type: "withheld";
   readonly conversation: ConversationId;
@@ -389,9 +411,10 @@ export interface Withheld {
   readonly unavailable?: boolean;
 }
 
+/** A message, or sequences with nothing to show. */
 export type Item = Message | Withheld;
 
-/** Sequences from..to, both among them. */
+/** The sequences `from` to `to`, both included. */
 export interface Range {
   readonly from: number;
   readonly to: number;
@@ -402,9 +425,9 @@ export interface Extras {
   /** The sequence of the message that it answers. */
   readonly replyTo?: number;
   readonly forwarded?: boolean;
-  /** Up to 50 members, who are told though they muted it. */
+  /** Up to 50 members, who are notified even if they muted the conversation. */
   readonly mentions?: readonly UserId[];
-  /** Up to 10 files that `Client.upload` has put there. */
+  /** The IDs of up to 10 attachments, from `upload`. */
   readonly media?: readonly MediaId[];
   /** Every member can read it. Edits keep it, and deletion removes it. */
   readonly metadata?: Metadata;
@@ -454,27 +477,31 @@ export interface CreateOptions {
   readonly key?: string;
   /** Ignored if the conversation exists. */
   readonly metadata?: Metadata;
-  /** Turns on end-to-end encryption, also if the conversation exists. Needs `Options.encryption`. */
+  /**
+   * Turns on end-to-end encryption, also if the conversation exists.
+   * @remarks It needs `Options.encryption`.
+   */
   readonly encrypted?: boolean;
   /** Lets members who join a group later read its earlier messages. */
   readonly openHistory?: boolean;
 }
 
-/** A message on its way. */
+/** A message in the outbox. */
 export interface Draft extends Extras {
-  /** Names it for ever, in all tabs. */
+  /**
+   * Identifies the draft, also after a restart.
+   * @remarks It is the same in all tabs.
+   */
   readonly id: string;
   readonly conversation: ConversationId;
   readonly kind: Kind;
   readonly text?: string;
   readonly data?: Uint8Array;
-  /**
-   * - `queued`: durable on this device;
-   * - `sent`: durable at the server, as message `seq`;
-   * - `failed`: refused for good, see `error`; `resend` and `discard` end that.
-   */
+  /** `queued`: stored on this device. `sent`: stored by the server. `failed`: refused permanently; call `resend` or `discard`. */
   readonly status: "queued" | "sent" | "failed";
+  /** Set once it is sent. */
   readonly seq?: number;
+  /** Set if it has failed. */
   readonly error?: Failure;
   /** By this device's clock. */
   readonly createdAt: Date;
@@ -503,23 +530,23 @@ export interface Draft extends Extras {
 /** What to send: a text, or bytes of another kind. */
 export type Body = string | { readonly kind: DataKind; readonly data: Uint8Array };
 
-/** A body that a message has had. */
+/** One version of a message. */
 export interface Edit {
   readonly at: Date;
   readonly text?: string;
   readonly data?: Uint8Array;
 }
 
-/** A code by which strangers join a group, or follow a channel. */
+/** A code with which others can join a group or follow a channel. */
 export interface Invitation {
   readonly code: string;
   readonly expires?: Date;
-  /** How many may still come by it; not set for any number. */
+  /** How many more users can join with it. Absent if there is no limit. */
   readonly left?: number;
   readonly by: UserId;
 }
 
-/** What a code leads to. */
+/** The conversation that an invitation leads to. */
 export interface Invited {
   readonly conversation: ConversationId;
   readonly kind: ConversationKind;
@@ -531,30 +558,29 @@ export interface Invited {
 
 /** Which part of the list `Client.list` reads. */
 export interface ListQuery {
-  /** The archived ones, and no others. */
+  /** Lists only the archived conversations. */
   readonly archived?: boolean;
-  /** `next` of the page before. */
+  /** `next` of the previous page. */
   readonly after?: string;
   /** How many, without the pinned ones; at most 100, which is the default. */
   readonly limit?: number;
 }
 
-/** A page of the list, the newest messages first. Of a long text `preview` has the beginning,
- * and of other kinds no data. */
+/** A page of the list, by newest message. A `preview` has only the start of a long text, and no data. */
 export interface ListPage {
   /** On the first page. */
   readonly pinned: readonly Conversation[];
   readonly conversations: readonly Conversation[];
-  /** There is another page. */
+  /** Pass it as `after` for the next page. Absent on the last page. */
   readonly next?: string;
 }
 
-/** What waits in all conversations but those that are muted or archived. */
+/** Unread counts over the conversations that are neither muted nor archived. */
 export interface Badge {
   readonly unread: number;
   /** With unread messages, or marked as unread. */
   readonly conversations: number;
-  /** Those count in any conversation. */
+  /** Unread mentions, which also count in muted and archived conversations. */
   readonly mentions: number;
   /** Followed threads with unread replies. Absent if there are none. */
   readonly threads?: number;
@@ -570,9 +596,10 @@ export interface UploadOptions {
   readonly signal?: AbortSignal;
 }
 
-/** What the device holds of a range. */
+/** What this device holds of a range. */
 export interface Held {
   readonly items: readonly Item[];
+  /** The sequences that it lacks. */
   readonly holes: readonly Range[];
 }
 
@@ -586,41 +613,43 @@ export interface HistoryQuery {
   readonly limit?: number;
 }
 
-/** A stretch of a conversation without a gap. */
+/** Consecutive messages of a conversation. */
 export interface Page {
   readonly items: readonly Item[];
   /** Every sequence of from..to is in `items`; `to` below `from` means none is. */
   readonly from: number;
   readonly to: number;
-  /** There is more in front of it, or behind it. */
+  /** Whether there are earlier messages. */
   readonly before: boolean;
+  /** Whether there are later messages. */
   readonly after: boolean;
-  /** The server could not be asked, so this is only what the device holds next to
-   * the place asked for. Ask again when the connection is back. */
+  /** The server was unreachable, so this is only what the device holds. Ask again when the connection is back. */
   readonly partial: boolean;
 }
 
+/** Whether a user is online. */
 export interface Presence {
   readonly user: UserId;
   readonly online: boolean;
-  /** While he is not online, where it is known. */
+  /** Set while the user is offline, if it is known. */
   readonly lastSeen?: Date;
-  /** He does not show it. */
+  /** The user hides their presence. */
   readonly hidden: boolean;
 }
 
-/** Who may see whether a user is online: those who share a conversation with him, all, or nobody. */
+/** Who may see whether a user is online. `shared` means users who share a conversation with them. */
 export type Audience = "shared" | "everybody" | "nobody";
 
+/** A user's profile. */
 export interface Profile {
   readonly user: UserId;
   readonly name: string;
   readonly picture: string;
-  /** In the user's own. */
+  /** Only in the user's own profile. */
   readonly lastSeenTo?: Audience;
-  /** In the user's own: in direct conversations nobody sees what he has read, nor he what they have. */
+  /** Only in the user's own profile: direct conversations have no read receipts, in either direction. */
   readonly hideReads?: boolean;
-  /** In the user's own: what the application's backend has set. */
+  /** Only in the user's own profile: what the app's backend has set. */
   readonly metadata?: Metadata;
   /** A service account, not a person. */
   readonly service?: boolean;
@@ -634,7 +663,7 @@ export interface Device {
   readonly created: Date;
   readonly lastSeen?: Date;
   readonly online: boolean;
-  /** It is this one. */
+  /** Whether it is this device. */
   readonly current: boolean;
   /** How it receives notifications, if it has registered a push address. */
   readonly push?: PushProvider;
@@ -665,6 +694,7 @@ export interface PushSettings {
   readonly fcm: boolean;
   /** The VAPID public key to subscribe with; empty without Web Push. */
   readonly webKey: Uint8Array;
+  /** This device's registered push address. */
   readonly registered?: { readonly provider: PushProvider; readonly address: string; readonly hidePreview: boolean; readonly dataOnly?: true };
 }
 
@@ -695,49 +725,61 @@ export interface PushContent {
 
 /** This device's push address. In a browser, `@parleychat/client/web-push` manages it. */
 export interface PushApi {
-  /** Registers an address in place of the previous one. Call it at every start. Rejects with
-   * `unsupported` if the server is not configured for the provider. */
+  /**
+   * Registers this device's push address in place of the previous one. Call it at every start. It fails with `unsupported` if the
+   * server is not configured for the provider.
+   */
   set(address: PushAddress): Promise<void>;
   /** Stops notifications to this device. Call it before `erase` when the user signs out. */
   remove(): Promise<void>;
+  /** Returns the push services that the server supports, and this device's address. */
   settings(): Promise<PushSettings>;
 }
 
 /** The events of a client, and what each says. */
 export interface Events {
-  /** The connection changed; see `Client.connection`. */
+  /** The connection changed. */
   connection: { readonly type: "connection"; readonly connection: Connection };
-  /** The list shows something new of a conversation: `Client.conversation` has it. */
+  /** A conversation is new or has changed. */
   conversation: { readonly type: "conversation"; readonly id: ConversationId };
-  /** The next messages of a conversation, in order. They follow those of the last
-   * event of this conversation without a gap, but for `hole`, which `history` reads. */
-  messages: { readonly type: "messages"; readonly id: ConversationId; readonly items: readonly Item[]; readonly hole?: Range };
-  /** Messages that were told before are different now: edited, deleted, reacted to; or
-   * `withheld`, since the user deleted them for himself or they have disappeared. Where `again` is set, more of that
-   * range may be different: read again what you show of it. */
-  amended: { readonly type: "amended"; readonly id: ConversationId; readonly items: readonly Item[]; readonly again?: Range };
-  /** A draft is new, was sent, has failed, or was discarded (`draft.status` is the
-   * last one then). */
+  /** The next messages of a conversation, in order. */
+  messages: {
+    readonly type: "messages";
+    readonly id: ConversationId;
+    readonly items: readonly Item[];
+    /** Sequences between the previous event and these items, which `history` fetches. */
+    readonly hole?: Range;
+  };
+  /** Earlier messages were edited, deleted or reacted to, or have disappeared. Those that the user can no longer see are `withheld`. */
+  amended: {
+    readonly type: "amended";
+    readonly id: ConversationId;
+    readonly items: readonly Item[];
+    /** More of this range may have changed: read again what you show of it. */
+    readonly again?: Range;
+  };
+  /** A draft was queued, sent or discarded, or has failed. A discarded draft keeps its last status. */
   draft: { readonly type: "draft"; readonly id: ConversationId; readonly draft: Draft; readonly discarded: boolean };
+  /** A user came online or went offline. */
   presence: { readonly type: "presence"; readonly presence: Presence };
-  /** Somebody writes, or has stopped. It ends by itself 6 seconds after the last. */
+  /** A user is typing, or has stopped. It ends by itself after 6 seconds. */
   typing: { readonly type: "typing"; readonly id: ConversationId; readonly user: UserId; readonly active: boolean };
+  /** A profile changed. */
   profile: { readonly type: "profile"; readonly profile: Profile };
-  /** The status or a safety number of an encrypted conversation changed: read it again from `Client.encryption`. */
+  /** The status or a safety number of an encrypted conversation changed. */
   encryption: { readonly type: "encryption"; readonly id: ConversationId };
-  /** A conversation is no longer there for this user. */
+  /** A conversation no longer exists for this user. */
   gone: { readonly type: "gone"; readonly id: ConversationId };
-  /** The server was restored from a backup: messages from a sequence on are not
-   * what was shown. What stands there now comes as `messages`; what this device had
-   * sent and is lost comes back as failed drafts. */
+  /**
+   * The server was restored from a backup. Drop the messages from this sequence on; their replacements follow. Lost messages that this
+   * device sent return as failed drafts.
+   */
   restored: { readonly type: "restored"; readonly id: ConversationId; readonly from: number };
-  /** Something that the user should know, and the client goes on: the store was
-   * cleared by somebody and is written anew (`store_broken`), or is full
-   * (`store_full`), so that what was to be sent was not taken; or a queued edit or reaction was refused. */
+  /** The store is full (`store_full`) or was cleared (`store_broken`), or a queued edit or reaction was refused. The client continues. */
   trouble: { readonly type: "trouble"; readonly error: Failure };
   /** This tab leads, or another does now. */
   leader: { readonly type: "leader"; readonly leader: boolean };
-  /** The client gave up, and says why; it is of no further use. */
+  /** The client has stopped permanently. */
   stopped: { readonly type: "stopped"; readonly error: Failure };
 }
 
@@ -777,10 +819,9 @@ export interface Options {
   device?: { readonly name?: string; readonly platform?: string };
   /** The token claim that holds the user ID, if the server runs with `--subject-claim`. Default "sub". */
   subjectClaim?: string;
-  /** Makes another device of this one, which keeps the outbox. It is for a user who has
-   * logged in again after `revoked`: the device that was shut out stays out. */
+  /** Continues as a new device, and keeps the outbox. Set it when the user signs in again after `revoked`. */
   newDevice?: boolean;
-  /** Default `proto`; `json` is for looking at. */
+  /** Default `proto`. `json` is for debugging. */
   subprotocol?: "proto" | "json";
   /** Keeps the outbox and what the device holds. Default: IndexedDB in a browser,
    * shared by its tabs; memory elsewhere, and where a browser has no IndexedDB or
@@ -788,12 +829,9 @@ export interface Options {
   store?: import("./store.js").Store;
   /** Default `globalThis.WebSocket`. Node 20 has none: give it that of `ws`. */
   webSocket?: WebSocketConstructor;
-  /** How many messages the device keeps; past them the oldest of the conversations
-   * looked at longest ago are dropped, and read again when they are wanted.
-   * Default 100,000. */
+  /** How many messages the device keeps. Beyond that, it drops the oldest of the least recently used conversations. Default 100,000. */
   messagesMax?: number;
-  /** How many messages of a conversation are read after an absence so that events go on
-   * without a hole. After more, the newest page comes, and a hole. Default 1,000. */
+  /** How many missed messages of a conversation are fetched after an absence. After more, events report a hole. Default 1,000. */
   catchUpMax?: number;
   /** Adds end-to-end encryption: `encryption()` of `@parleychat/client/encryption`. A function that
    * imports and returns it is called after the first sync, or earlier if a conversation is encrypted. */
@@ -805,12 +843,12 @@ export interface Options {
 /** One user's device: an outbox that survives, a copy of the conversations, and a
  * connection that comes back by itself. Made by `Client.open`. */
 export interface ClientApi {
-  /** The user, as the token names him. */
+  /** The user that the token names. */
   readonly user: UserId;
   /** This device's id. */
   readonly device: DeviceId;
   readonly connection: Connection;
-  /** How many bytes of UTF-8 a text may have, as the server said last; its default before. */
+  /** The server's limit for a message, in bytes of UTF-8. Before the first connection, it is the default. */
   readonly bodyMax: number;
   /** Whether this tab holds the session that all tabs of the browser share. */
   readonly leader: boolean;
@@ -821,32 +859,41 @@ export interface ClientApi {
   /** The status and safety numbers of encrypted conversations. */
   readonly encryption: EncryptionApi;
 
-  /** All conversations: the pinned ones, then the others, the newest messages first; the
-   * archived ones are among them. The array is the same one until something changes. */
+  /**
+   * Returns all conversations on this device, including archived ones: pinned ones first, then by their newest message.
+   * @remarks The array is the same one until something changes.
+   */
   conversations(): readonly Conversation[];
+  /** Returns a conversation if this device has it. */
   conversation(id: ConversationId): Conversation | undefined;
-  /** Has the device hold the last message of each of these, so that `preview` is
-   * set; `conversation` events follow. For rows that come into view; the newest 50
-   * are read unasked. Nothing is thrown. */
+  /**
+   * Fetches the last message of each conversation, for rows that come into view. The newest 50 are fetched automatically.
+   * `conversation` events follow.
+   * @remarks It never throws.
+   */
   previews(ids: readonly ConversationId[]): void;
 
   /** Puts a message into the outbox; resolves when it is durable there, connected or
    * not. Rejects with `outbox_full`, `too_large` or `store_full`: then nothing was
    * stored. */
   send(id: ConversationId, body: Body, extras?: SendOptions): Promise<Draft>;
-  /** The drafts of a conversation that are queued, failed, or just sent and not yet
-   * among its messages; the oldest first. */
+  /** Returns the drafts of a conversation that are queued, failed, or sent and not yet among its messages, oldest first. */
   drafts(id: ConversationId): readonly Draft[];
-  /** Puts a failed draft into the outbox anew, and resolves with what took its place. */
+  /** Queues a failed draft again, and returns the draft that replaces it. */
   resend(draft: Draft | string): Promise<Draft>;
-  /** Forgets a failed draft, or cancels one whose files are not uploaded yet. */
+  /** Deletes a failed draft, or cancels one whose files are not uploaded yet. */
   discard(draft: Draft | string): Promise<void>;
 
-  /** What the device holds of a range, without asking the server. `to` is by default the
-   * last, `from` 1; of more than 1,000 sequences it looks at the last. */
+  /**
+   * Returns what this device holds of a range, without asking the server. By default the range is the whole conversation. It covers at
+   * most the last 1,000 sequences of the range.
+   */
   messages(id: ConversationId, range?: Partial<Range>): Promise<Held>;
-  /** Returns a page of messages, and fetches those that the device lacks. It can be called right after `open`.
-   * Rejects with "unknown" if the user is not a member, or if the device has never seen the conversation and is offline. */
+  /**
+   * Returns a page of messages, and fetches those that this device lacks. Set at most one of `before`, `after` and `around`; without
+   * them, it returns the newest. It can be called right after `open`. It fails with `unknown` if the user is not a member, or if the
+   * device has never seen the conversation and is offline.
+   */
   history(id: ConversationId, query?: HistoryQuery): Promise<Page>;
 
   // What changes messages resolves when the server has stored it; `amended` follows, here
@@ -856,106 +903,136 @@ export interface ClientApi {
 
   /** Gives one of the user's own messages another body: a text, or the data of another kind. */
   edit(id: ConversationId, seq: number, body: string | Uint8Array, options?: EditOptions): Promise<void>;
-  /** All bodies that a message has had, the first one first. */
+  /** Returns all versions of a message, oldest first. */
   edits(id: ConversationId, seq: number): Promise<readonly Edit[]>;
-  /** Deletes messages for everyone: one's own, or as an admin those of others. */
+  /** Deletes messages for all members: the user's own, or as an admin those of others. */
   deleteForEveryone(id: ConversationId, seqs: readonly number[]): Promise<void>;
   /** Deletes messages for the user alone, on all his devices: some, or a range. He must have
    * read them. */
   deleteForMe(id: ConversationId, which: readonly number[] | Range): Promise<void>;
-  /** Answers a message with an emoji, in place of the one before; an empty one takes it back. */
+  /**
+   * Sets the user's reaction to a message. An empty `emoji` removes it. Without a connection, the reaction is queued.
+   * @remarks Queuing needs IndexedDB or SQLite.
+   */
   react(id: ConversationId, seq: number, emoji: string): Promise<void>;
-  /** Tells the operator of up to 20 messages. `quotes` discloses the text of encrypted ones: one for each sequence, empty for none. */
+  /** Reports up to 20 messages to the operator. `quotes` discloses the text of encrypted ones: one for each sequence, empty for none. */
   report(id: ConversationId, seqs: readonly number[], reason: string, quotes?: readonly string[]): Promise<void>;
 
   /** Puts a file where members of the conversation can get it, and resolves with what names
    * it in `Extras.media`. It needs a connection, and is not tried again by itself. */
   upload(id: ConversationId, file: Blob | Uint8Array, options?: UploadOptions): Promise<MediaId>;
-  /** Where a file is that a message of the conversation shows: for `src` and `href`. It is
-   * good for a while; ask again when you show it again. With `name`, a download is saved under that name.
-   * An encrypted file is downloaded and decrypted, and gets a `blob:` URL: name it with a link's `download` attribute. */
+  /**
+   * Returns a temporary URL of an attachment: ask again each time you show it. An encrypted one is downloaded and decrypted, and gets
+   * a local URL. With `name`, a browser saves the download under that name.
+   * @remarks In a browser, an encrypted file gets a `blob:` URL: name it with a link's `download` attribute.
+   */
   url(id: ConversationId, media: MediaId, name?: string): Promise<string>;
-  /** Uploads a profile picture, and resolves with the `media:` reference to pass to `setProfile`. */
+  /** Uploads a profile picture, and returns the reference to pass to `setProfile`. */
   uploadPicture(file: Blob | Uint8Array, options?: UploadOptions): Promise<string>;
-  /** Resolves a `media:` reference to a temporary URL. Any other `picture` is returned unchanged and unchecked. */
+  /** Returns a temporary URL for an uploaded picture's `media:` reference. Any other `picture` is returned unchanged and unchecked. */
   pictureUrl(picture: string): Promise<string>;
 
-  /** Says that the user has seen everything up to `seq` (default: all). Works offline. */
+  /** Marks the messages up to `seq` as read, by default all. It works offline. */
   markRead(id: ConversationId, seq?: number): Promise<void>;
   /** Mutes on all devices of the user; `null` ends it. */
   mute(id: ConversationId, until: Date | null): Promise<void>;
-  /** Calls of this and `markRead` take effect in order. Overlapping calls for one conversation resolve or reject together. */
+  /** Sets or clears a conversation's unread mark on all of the user's devices. */
   markUnread(id: ConversationId, unread: boolean): Promise<void>;
+  /** Archives a conversation, or moves it back to the list. */
   archive(id: ConversationId, archived: boolean): Promise<void>;
+  /** Pins or unpins a conversation. */
   pin(id: ConversationId, pinned: boolean): Promise<void>;
-  /** Takes nothing of a user any more, in the direct conversation with him, or again. He does
-   * not learn of it. What he sent meanwhile stays away. */
+  /**
+   * Blocks or unblocks a user, and returns the direct conversation with them. Messages sent while they were blocked are never
+   * delivered. They are not notified.
+   */
   block(user: UserId, blocked: boolean): Promise<Conversation>;
 
-  /** A page of the list as the server has it, with previews: also of conversations of which
-   * the device holds no message. */
+  /** Returns a page of the server's list of conversations, with previews. */
   list(query?: ListQuery): Promise<ListPage>;
+  /** Returns the unread counts from the server. */
   badge(): Promise<Badge>;
 
+  /** Returns the direct conversation with a user, and creates it if needed. */
   createDirect(user: UserId, options?: Pick<CreateOptions, "metadata" | "encrypted">): Promise<Conversation>;
+  /** Creates a group that the user owns. */
   createGroup(title: string, users: readonly UserId[], options?: CreateOptions): Promise<Conversation>;
-  /** Makes a channel: its staff sends, and whoever follows it reads. */
+  /** Creates a channel, in which admins send and followers read. */
   createChannel(title: string, options?: Omit<CreateOptions, "encrypted">): Promise<Conversation>;
-  /** Finds the user's conversation with this external ID, on the device or else on the server. */
+  /** Finds the user's conversation with an external ID, on the device or else on the server. */
   findConversation(externalId: string): Promise<Conversation | undefined>;
+  /** Sets the title of a group or channel. */
   rename(id: ConversationId, title: string): Promise<void>;
-  /** What a group or channel says of itself. */
+  /** Returns the description of a group or channel. */
   description(id: ConversationId): Promise<string>;
   /** `metadata` replaces the whole object, and `null` removes it. `encrypted` turns on end-to-end
    * encryption permanently, in a direct conversation or a group. */
   describe(id: ConversationId, change: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null; readonly encrypted?: true }): Promise<void>;
-  /** Sets what a group allows; what is not named stays. */
+  /** Changes what a group allows. Absent values stay as they are. */
   govern(id: ConversationId, policy: Partial<Policy>): Promise<void>;
-  /** Has messages that are sent from now on disappear for everybody after so many seconds: an
-   * hour at least and a year at most, or 0 for never. */
+  /** Makes new messages disappear after a time from an hour to a year. Zero turns that off. */
   setTimer(id: ConversationId, seconds: number): Promise<void>;
-  /** With `shareHistory`, the new members can read the earlier messages, except encrypted ones.
-   * That needs an admin who can read all of them. */
+  /** Adds users to a group. With `shareHistory`, they can read its earlier messages. */
   addMembers(id: ConversationId, users: readonly UserId[], options?: { readonly shareHistory?: boolean }): Promise<void>;
+  /** Removes users from a group. */
   removeMembers(id: ConversationId, users: readonly UserId[]): Promise<void>;
+  /** Leaves a group or channel. */
   leave(id: ConversationId): Promise<void>;
+  /** Makes a member an owner, an admin or an ordinary member. */
   setRole(id: ConversationId, user: UserId, role: Exclude<Role, "none">): Promise<void>;
-  /** Asks who belongs, the user himself among them. */
+  /** Fetches the members, including the user. */
   members(id: ConversationId): Promise<readonly Member[]>;
 
-  /** Makes a code by which strangers join: for a while, for so many, or without a limit. */
+  /** Creates a code with which others can join, optionally limited in time or in uses. */
   invite(id: ConversationId, limits?: { readonly expires?: Date; readonly uses?: number }): Promise<Invitation>;
+  /** Returns a conversation's invitation codes. */
   invitations(id: ConversationId): Promise<readonly Invitation[]>;
+  /** Revokes an invitation code. */
   takeBackInvitation(code: string): Promise<void>;
-  /** Where a code leads to, before the user joins. */
+  /** Returns the conversation that a code leads to, without joining it. */
   lookAtInvitation(code: string): Promise<Invited>;
+  /** Joins the conversation that a code leads to. */
   join(code: string): Promise<Conversation>;
 
+  /** Returns whether users are online. */
   presence(users: readonly UserId[]): Promise<readonly Presence[]>;
-  /** Names the conversations open in this tab, in place of those before; presence and
-   * typing of their members follow as events. The tabs' sets are joined, at most 8. */
+  /**
+   * Sets the conversations that are on the screen, at most 8. Presence, typing and streamed text arrive only for these.
+   * @remarks The tabs' sets are joined.
+   */
   watch(ids: readonly ConversationId[]): void;
-  /** Says that the user writes (call it at each key), or has stopped. */
+  /** Reports that the user is typing, or has stopped. Call it at each key. */
   typing(id: ConversationId, active: boolean): void;
 
+  /** Returns the user's devices. */
   devices(): Promise<readonly Device[]>;
+  /** Signs one of the user's devices out permanently. */
   revoke(device: DeviceId): Promise<void>;
-  /** Profiles of users, from memory where they are known. */
+  /** Returns the profiles of users, from memory where they are known. */
   profiles(users: readonly UserId[]): Promise<readonly Profile[]>;
-  /** Finds users by display name, best match first: 20 by default and at most 50. Rejects with
-   * `unsupported` unless the server runs with `--user-search`. */
+  /**
+   * Finds users by display name, best match first: 20 by default and at most 50. It fails with `unsupported` unless the server runs
+   * with `--user-search`.
+   */
   searchUsers(query: string, limit?: number): Promise<readonly Profile[]>;
+  /** Changes the user's profile. Absent values stay as they are. */
   setProfile(change: { readonly name?: string; readonly picture?: string; readonly lastSeenTo?: Audience; readonly hideReads?: boolean }): Promise<Profile>;
 
   /** Calls `listener` at each event of a name; returns what ends that. */
   on<N extends EventName>(name: N, listener: (event: Events[N]) => void): () => void;
-  /** All events from now on. One that is slow loses nothing: what it has not taken is merged. */
+  /** All events from now on. A slow consumer loses nothing: waiting events are merged. */
   events(): AsyncIterableIterator<AnyEvent>;
 
-  /** Tries to connect at once, while it waits for `retryAt`; for a "try now" button. */
+  /** Tries to connect at once, without waiting for `retryAt`. Call it when the network changes. */
   reconnect(): void;
-  /** Ends the session in this tab; what was not sent is sent after the next `open`. */
+  /**
+   * Disconnects and closes the stores. Queued messages are sent after the client is opened again.
+   * @remarks It ends the session only in this tab.
+   */
   close(): Promise<void>;
-  /** Closes in all tabs, and deletes what the device holds: for logging out. */
+  /**
+   * Closes the client and deletes everything that it stores on this device.
+   * @remarks It closes the clients of all tabs.
+   */
   erase(): Promise<void>;
 }

@@ -19,7 +19,10 @@ export interface Attachment {
   readonly width?: number;
   /** The display height of an image or a video, in pixels. */
   readonly height?: number;
-  /** The length of a video or a recording, in seconds. */
+  /**
+   * The length of a video or a recording.
+   * @remarks In seconds.
+   */
   readonly duration?: number;
   /** Up to 64 levels of loudness, each from 0 to 255. */
   readonly waveform?: readonly number[];
@@ -39,7 +42,10 @@ export interface FileDetails {
   readonly width?: number;
   /** The display height of an image or a video, in pixels. */
   readonly height?: number;
-  /** The length of a video or a recording, in seconds. */
+  /**
+   * The length of a video or a recording.
+   * @remarks In seconds.
+   */
   readonly duration?: number;
   /** Up to 64 levels of loudness, each from 0 to 255. */
   readonly waveform?: readonly number[];

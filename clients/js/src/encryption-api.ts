@@ -56,14 +56,16 @@ export interface SafetyNumber {
  * without `Options.encryption`, and with `bad_request` if the conversation is not encrypted.
  */
 export interface EncryptionApi {
-  /** Works offline, with what the device knew last. */
+  /** Returns the state of a conversation's encryption. It works offline. */
   status(id: ConversationId): Promise<EncryptionStatus>;
-  /** Resolves with undefined while the user or this device is not in the group. */
+  /** Returns the safety number with a user, or nothing while they or this device are not in the group. */
   safetyNumber(id: ConversationId, user: UserId): Promise<SafetyNumber | undefined>;
-  /** Marks the current safety number as verified. Pass the `number` that the users compared:
-   * the call rejects with `too_late` if it has changed since, and with `not_allowed` while the user has an unlinked device. */
+  /**
+   * Marks the safety number as verified. Pass the `number` that the users compared: the call fails with `too_late` if it has changed
+   * since. It fails with `not_allowed` while the user has an unlinked device.
+   */
   verify(id: ConversationId, user: UserId, number?: string): Promise<void>;
-  /** Removes the mark. */
+  /** Removes the mark that `verify` set. */
   unverify(id: ConversationId, user: UserId): Promise<void>;
 }
 
@@ -111,7 +113,10 @@ export interface ResendRequest {
   readonly seqs: readonly number[];
 }
 
-/** The cause of a failure about codes, archives or logging out, as `ParleyError.reason`. The README explains each. */
+/**
+ * The cause of a failure about codes, archives or logging out.
+ * @remarks It is `ParleyError.reason`. The README explains each.
+ */
 export type FailureReason =
   | "mistyped_code"
   | "wrong_code_kind"
@@ -133,7 +138,7 @@ export type FailureReason =
 
 /** `Client.encryption`, with the calls about the user's devices. See docs/features/devices.md. */
 export interface DevicesApi extends EncryptionApi {
-  /** Works offline, with what the device knew last. */
+  /** Returns this device's place in the user's account. It works offline. */
   account(): Promise<Account>;
   /** Calls `listener` when `account` may have changed, and returns a function that ends that. */
   onAccount(listener: () => void): () => void;
@@ -142,32 +147,38 @@ export interface DevicesApi extends EncryptionApi {
 
   /** On a new device: returns the code to show. It is the same until it is used, or is a day old. */
   linkCode(): Promise<string>;
-  /** On a new device: resolves once another has linked it and the history is imported. It also waits while offline. */
+  /** On a new device: returns once another has linked it and the history is imported. It also waits while offline. */
   awaitLink(options?: LinkOptions): Promise<void>;
   /** On an old device: checks a link code, and returns the device for the user to confirm. */
   describeLink(code: string): Promise<Device>;
-  /** On either device: returns six digits for a link code. If both show the same, the new one takes the history only from a linked one. */
+  /**
+   * On either device: returns six digits for a link code. Have the user compare them before the new device calls `awaitLink`. If both
+   * show the same, the new one takes the history only from a linked one.
+   */
   linkNumber(code: string): Promise<string>;
-  /** On an old device: signs the new one, and uploads the account key and the history for it. */
+  /** On an old device: signs the new one, and uploads the account key and the history for it. After a failure, the same call resumes. */
   link(code: string, options?: TransferOptions): Promise<void>;
 
-  /** Writes a backup, which replaces the one that this device has read, and resolves with its recovery code. No device keeps the code. */
+  /** Writes a backup, which replaces the one that this device has read, and returns its recovery code. No device keeps the code. */
   enableBackup(options?: TransferOptions): Promise<string>;
-  /** Appends the changes now. This also happens automatically. */
+  /** Appends the changes to the backup now. This also happens automatically. */
   backUp(options?: TransferOptions): Promise<void>;
   /** Deletes the backup from the server. */
   disableBackup(): Promise<void>;
-  /** Imports the history and the account key from the backup. */
+  /** Imports the history and the account key from the backup. After a failure, the same call resumes. */
   restore(code: string, options?: TransferOptions): Promise<void>;
-  /** Revokes a device. If it was linked, this replaces the account key and any backup, and resolves with the new recovery code. */
+  /** Revokes a device. If it was linked, this replaces the account key and any backup, and returns the new recovery code. */
   revokeDevice(device: DeviceId, options?: TransferOptions): Promise<string | undefined>;
 
-  /** The resends that need the user's approval. */
+  /** Returns the requests for resent messages that need the user's approval. */
   resendRequests(id: ConversationId): Promise<readonly ResendRequest[]>;
-  /** Approves what one device has requested so far. Without `device`, it rejects with `bad_request` if several of the user's ask. */
+  /** Approves what one device has requested so far. Without `device`, it fails with `bad_request` if several of the user's ask. */
   approveResend(id: ConversationId, user: UserId, device?: DeviceId): Promise<void>;
-  /** The members who have not confirmed an own message, or have not been shown it. Their watermarks do not count for it. */
+  /**
+   * Returns the members who have not confirmed one of the user's messages, or have not been shown it. Their watermarks do not count
+   * for it.
+   */
   lacking(id: ConversationId, seq: number): Promise<readonly UserId[]>;
-  /** The members who joined after an own message, and so cannot read it. They do not count for its tick. */
+  /** Returns the members who joined after one of the user's messages, and so cannot read it. They do not count for its tick. */
   excluded(id: ConversationId, seq: number): Promise<readonly UserId[]>;
 }

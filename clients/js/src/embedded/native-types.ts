@@ -98,7 +98,7 @@ export interface Controls extends Omit<api.Controls, "permissions"> {
 
 /** Changes to a conversation's controls. Absent values stay as they are. */
 export interface ControlChange extends Omit<api.ControlChange, "permissions"> {
-  /** The least role for each permission to change. */
+  /** The least role for each permission to change. Absent values stay as they are. */
   readonly permissions?: Partial<PermissionOverrides>;
 }
 

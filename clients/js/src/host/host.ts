@@ -116,9 +116,9 @@ export interface HostClient extends Client {
   /** Returns an attachment of a message or a draft as a decrypted file. One that is cached needs no connection. */
   download(id: ConversationId, media: MediaId, options?: DownloadOptions): Promise<LocalFile>;
   /**
-   * For an app that goes to the background. The client stops confirming deliveries at once, so that notifications are sent.
-   * It sends the outbox for up to `timeout` milliseconds (default 5,000), and resolves once it has disconnected or is resumed.
-   * Later sends are queued.
+   * Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, sends the outbox for up
+   * to `timeout` (5 seconds by default), and disconnects. It returns once it has disconnected or is resumed. Later sends are queued.
+   * @remarks `timeout` is in milliseconds.
    */
   pause(timeout?: number): Promise<void>;
   /** Ends a pause: connects at once, and syncs. */
@@ -130,12 +130,11 @@ export interface HostClient extends Client {
   readNotification(payload: unknown, texts?: NotificationTexts): Promise<PushNotification | undefined>;
 }
 
-/** What `notificationOf(payload: unknown, texts?: NotificationTexts): PushNotification | undefined` returns. */
+/** What to display for a push payload, as `notificationOf` returns it. */
 export interface PushNotification {
   /**
-   * - `show`: show it in place of the notification with the same `tag`.
-   * - `remove`: remove the notification with this `tag`, unless its `seq` is higher.
-   * - `badge`: only set the badge.
+   * `show`: show it in place of the notification with the same tag. `remove`: remove the notification with the tag, unless its
+   * sequence is higher. `badge`: only set the badge.
    */
   readonly action: "show" | "remove" | "badge";
   /** The recipient. */

@@ -4,7 +4,7 @@
 import Foundation
 
 extension ParleyClient {
-  /// Adds users to a group.
+  /// Adds users to a group. With `shareHistory`, they can read its earlier messages.
   ///
   /// - Parameter shareHistory: Lets the new members read earlier messages, except encrypted ones. It needs an admin
   /// who can read all of them.
@@ -36,7 +36,7 @@ extension ParleyClient {
   }
 
   /// Blocks or unblocks a user, and returns the direct conversation with them. Messages sent while they were
-  /// blocked are never delivered.
+  /// blocked are never delivered. They are not notified.
   @discardableResult
   public func setBlocked(
     _ blocked: Bool,
@@ -47,7 +47,7 @@ extension ParleyClient {
     return try await engine.call("block", arguments, isolation: isolation, as: Conversation.self)
   }
 
-  /// Closes a poll permanently, as its author or an admin.
+  /// Closes a poll permanently, as its author or an admin. Later votes fail with `tooLate`.
   public func closePoll(
     _ seq: Int,
     in conversation: String,
@@ -57,11 +57,12 @@ extension ParleyClient {
     _ = try await engine.call("closePoll", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Freezes a group or channel, or changes its slow mode or permissions. Absent values stay as they are.
+  /// Freezes a group or channel, or changes its slow mode or permissions, if `Conversation.may` allows. Absent
+  /// values stay.
   ///
   /// - Parameter frozen: Makes the conversation read-only, or lifts that.
   /// - Parameter slowMode: The time between two messages of a member, up to an hour. Zero ends slow mode.
-  /// - Parameter permissions: The least role for each permission to change.
+  /// - Parameter permissions: The least role for each permission to change. Absent values stay as they are.
   public func control(
     _ conversation: String,
     frozen: Bool? = nil,
@@ -283,7 +284,7 @@ extension ParleyClient {
     _ = try await engine.call("edit", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Replaces the caption of one of the user's own messages with files.
+  /// Replaces the caption of one of the user's own messages with files, as `edit` replaces a text.
   public func edit(
     _ seq: Int,
     in conversation: String,
@@ -351,7 +352,8 @@ extension ParleyClient {
     return try await engine.call("findConversation", arguments, isolation: isolation, as: Conversation?.self)
   }
 
-  /// Makes a thread's later replies unread and notified for the user, or ends that.
+  /// Makes a thread's later replies unread and notified for the user, or ends that until they reply or are
+  /// mentioned there.
   public func setFollowing(
     _ following: Bool,
     thread root: Int,
@@ -362,8 +364,8 @@ extension ParleyClient {
     _ = try await engine.call("followThread", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Adds a copy of a message to the outbox of another conversation. Attachments need a connection. The server can
-  /// read what is forwarded from an encrypted conversation to a plain one.
+  /// Puts a copy of a message, marked as forwarded, into the outbox of another conversation. Files need a
+  /// connection. The server can read what is forwarded from an encrypted conversation to a plain one.
   @discardableResult
   public func forward(
     _ seq: Int,
@@ -401,7 +403,8 @@ extension ParleyClient {
   }
 
   /// Returns a page of messages, and fetches those that this device lacks. Set at most one of `before`, `after` and
-  /// `around`; without them, it returns the newest.
+  /// `around`; without them, it returns the newest. It can be called right after `open`. It fails with `unknown` if
+  /// the user is not a member, or if the device has never seen the conversation and is offline.
   ///
   /// - Parameter limit: How many sequences, at most 500. Default 50.
   public func history(
@@ -431,7 +434,7 @@ extension ParleyClient {
     return try await engine.call("invitations", arguments, isolation: isolation, as: [Invitation].self)
   }
 
-  /// Creates a code with which others can join.
+  /// Creates a code with which others can join, optionally limited in time or in uses.
   public func invite(
     to conversation: String,
     expires: Date? = nil,
@@ -589,13 +592,15 @@ extension ParleyClient {
   }
 
   /// Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, sends
-  /// the outbox for up to `timeout` (5 seconds by default), and disconnects.
+  /// the outbox for up to `timeout` (5 seconds by default), and disconnects. It returns once it has disconnected or
+  /// is resumed. Later sends are queued.
   public func pause(timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [Wire.milliseconds(timeout)]
     _ = try await engine.call("pause", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Returns a temporary URL for an uploaded picture. Any other `picture` is returned unchanged and unchecked.
+  /// Returns a temporary URL for an uploaded picture's `media:` reference. Any other `picture` is returned
+  /// unchanged and unchecked.
   public func pictureURL(
     of picture: String,
     isolation: isolated (any Actor)? = #isolation
@@ -614,7 +619,8 @@ extension ParleyClient {
     _ = try await engine.call("pin", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Pins a message for all members, or removes its pin. It needs a connection.
+  /// Pins a message for all members, or removes its pin. It needs a connection. It fails with `tooLarge` if there
+  /// is no room.
   public func setPinned(
     _ pinned: Bool,
     message seq: Int,
@@ -625,7 +631,8 @@ extension ParleyClient {
     _ = try await engine.call("pinMessage", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// The pinned messages that this device can show, the latest pin first.
+  /// Returns the pinned messages that this device can show, the latest pin first. Offline, it returns those that it
+  /// holds.
   public func pinnedMessages(
     in conversation: String,
     isolation: isolated (any Actor)? = #isolation
@@ -656,7 +663,7 @@ extension ParleyClient {
   }
 
   /// Fetches the last message of each conversation, for rows that come into view. The newest 50 are fetched
-  /// automatically.
+  /// automatically. `conversation` events follow.
   public func fetchPreviews(
     of conversations: [String],
     isolation: isolated (any Actor)? = #isolation
@@ -686,7 +693,7 @@ extension ParleyClient {
     _ = try await engine.call("react", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Tries to connect at once. Call it when the network changes.
+  /// Tries to connect at once, without waiting for `retryAt`. Call it when the network changes.
   public func reconnect(isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = []
     _ = try await engine.call("reconnect", arguments, isolation: isolation, as: Wire.self)
@@ -753,13 +760,14 @@ extension ParleyClient {
     return try await engine.call("resend", arguments, cancellable: false, isolation: isolation, as: Draft.self)
   }
 
-  /// Reconnects and syncs after `pause`.
+  /// Ends a pause: connects at once, and syncs.
   public func resume(isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = []
     _ = try await engine.call("resume", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Sends the user's question to a failed reply again, as a new message.
+  /// Sends the user's question to a failed reply again, as a new message. The question is the reply's `replyTo`, or
+  /// else the user's last message before it. Calling it twice for one reply sends one message.
   public func retryReply(
     _ seq: Int,
     in conversation: String,
@@ -830,7 +838,7 @@ extension ParleyClient {
   ///
   /// - Parameter replyTo: The sequence of the message that it answers.
   /// - Parameter mentions: Up to 50 members, who are notified even if they muted the conversation.
-  /// - Parameter media: The IDs of up to 10 attachments; see `upload` and `download`.
+  /// - Parameter media: The IDs of up to 10 attachments, from `upload`.
   /// - Parameter metadata: Every member can read it. Edits keep it, and deletion removes it.
   /// - Parameter key: An idempotency key, for apps with a queue of their own. A send with the same conversation and
   /// key returns the first draft, while that is in the outbox or among this device's last 1,000 sent.
@@ -880,7 +888,7 @@ extension ParleyClient {
   ///
   /// - Parameter replyTo: The sequence of the message that it answers.
   /// - Parameter mentions: Up to 50 members, who are notified even if they muted the conversation.
-  /// - Parameter media: The IDs of up to 10 attachments; see `upload` and `download`.
+  /// - Parameter media: The IDs of up to 10 attachments, from `upload`.
   /// - Parameter metadata: Every member can read it. Edits keep it, and deletion removes it.
   /// - Parameter key: An idempotency key, for apps with a queue of their own. A send with the same conversation and
   /// key returns the first draft, while that is in the outbox or among this device's last 1,000 sent.
@@ -1091,7 +1099,7 @@ extension ParleyClient {
     )
   }
 
-  /// Adds one message with up to 10 files to the outbox, as `sendFile` does.
+  /// Like `sendFile`, for up to 10 files in one message.
   ///
   /// - Parameter replyTo: The sequence of the message that it answers.
   /// - Parameter mentions: Up to 50 members, who are notified even if they muted the conversation.
@@ -1141,7 +1149,8 @@ extension ParleyClient {
     return try await engine.call("sendFiles", arguments, cancellable: false, isolation: isolation, as: Draft.self)
   }
 
-  /// Adds a poll to the outbox: a question of up to 300 characters, and 2 to 12 options of up to 100.
+  /// Puts a poll into the outbox: a question of up to 300 characters, and 2 to 12 options of up to 100. Fails with
+  /// `badCard`.
   ///
   /// - Parameter maxChoices: How many options a voter can choose. Default 1.
   /// - Parameter anonymous: Hides who chose what from the other members, but not from the server. Not in an
@@ -1256,7 +1265,8 @@ extension ParleyClient {
     engine.stream("subscribe", [conversation.wire])
   }
 
-  /// Whether the server offered a feature in the last session.
+  /// Whether the server offered a feature in the last session. Without it, the feature's calls fail with
+  /// `unsupported`.
   public func supports(_ feature: Feature, isolation: isolated (any Actor)? = #isolation) async throws -> Bool {
     let arguments: [Wire] = [feature.wire]
     return try await engine.call("supports", arguments, isolation: isolation, as: Bool.self)
@@ -1268,7 +1278,7 @@ extension ParleyClient {
     _ = try await engine.call("takeBackInvitation", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// A thread's summary from the server, also if the user cannot see its root.
+  /// Returns a thread's summary from the server, also if the user cannot see its root.
   public func threadSummary(
     _ root: Int,
     in conversation: String,
@@ -1278,7 +1288,7 @@ extension ParleyClient {
     return try await engine.call("threadSummary", arguments, isolation: isolation, as: ThreadSummary.self)
   }
 
-  /// A page of the conversation's threads, from the server.
+  /// Returns a page of the conversation's threads from the server.
   public func threads(
     in conversation: String,
     after: String? = nil,
@@ -1342,8 +1352,9 @@ extension ParleyClient {
     )
   }
 
-  /// Uploads the picture of a group or channel that is not encrypted, and returns the reference to pass to
-  /// `describe`.
+  /// Uploads the picture of a group or channel, and returns the `media:` reference to pass to `describe`. Only
+  /// members can download it. The server can read it, so in an encrypted conversation the call fails with
+  /// `encrypted`.
   public func uploadGroupPicture(
     _ file: URL,
     for conversation: String,
@@ -1378,8 +1389,8 @@ extension ParleyClient {
     )
   }
 
-  /// Returns a temporary URL of an attachment. An encrypted one is downloaded, and gets a file URL. With `name`, a
-  /// browser saves the download under that name.
+  /// Returns a temporary URL of an attachment: ask again each time you show it. An encrypted one is downloaded and
+  /// decrypted, and gets a local URL. With `name`, a browser saves the download under that name.
   public func url(
     of media: String,
     in conversation: String,
@@ -1401,7 +1412,8 @@ extension ParleyClient {
     _ = try await engine.call("vote", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// A page of the users who chose an option. It fails for an anonymous poll, and in a channel.
+  /// Returns a page of the users who chose an option. Fails with `notAllowed` for an anonymous poll, and in a
+  /// channel.
   public func voters(
     of seq: Int,
     in conversation: String,
@@ -1503,7 +1515,8 @@ extension ParleyClient.Encryption {
     )
   }
 
-  /// Returns the members who joined after one of the user's messages, and so cannot read it.
+  /// Returns the members who joined after one of the user's messages, and so cannot read it. They do not count for
+  /// its tick.
   public func excluded(
     from seq: Int,
     in conversation: String,
@@ -1513,7 +1526,8 @@ extension ParleyClient.Encryption {
     return try await engine.call("encryption.excluded", arguments, isolation: isolation, as: [String].self)
   }
 
-  /// Returns the members who have not confirmed one of the user's messages, or have not been shown it.
+  /// Returns the members who have not confirmed one of the user's messages, or have not been shown it. Their
+  /// watermarks do not count for it.
   public func lacking(
     _ seq: Int,
     in conversation: String,
@@ -1547,7 +1561,7 @@ extension ParleyClient.Encryption {
   }
 
   /// On either device: returns six digits for a link code. Have the user compare them before the new device calls
-  /// `awaitLink`.
+  /// `awaitLink`. If both show the same, the new one takes the history only from a linked one.
   public func linkNumber(code: String, isolation: isolated (any Actor)? = #isolation) async throws -> String {
     let arguments: [Wire] = [code.wire]
     return try await engine.call("encryption.linkNumber", arguments, isolation: isolation, as: String.self)
@@ -1654,7 +1668,7 @@ extension ParleyClient.Encryption {
 }
 
 extension ParleyClient.Push {
-  /// Stops notifications to this device.
+  /// Stops notifications to this device. Call it before `erase` when the user signs out.
   public func remove(isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = []
     _ = try await engine.call("push.remove", arguments, isolation: isolation, as: Wire.self)
@@ -1663,8 +1677,8 @@ extension ParleyClient.Push {
   /// Registers this device's push address in place of the previous one. Call it at every start. It fails with
   /// `unsupported` if the server is not configured for the provider.
   ///
-  /// - Parameter address: An APNs device token in hexadecimal, an FCM registration token or a Firebase installation
-  /// ID.
+  /// - Parameter address: Up to 2,048 bytes: a Web Push endpoint URL, an APNs device token in hexadecimal, an FCM
+  /// registration token or a Firebase installation ID.
   /// - Parameter hidePreview: Keeps message text out of this device's notifications.
   /// - Parameter dataOnly: FCM only: sends data messages, which the Android app must show itself.
   public func set(

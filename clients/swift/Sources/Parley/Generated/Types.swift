@@ -30,7 +30,8 @@ extension Account: WireReadable {
   }
 }
 
-/// Whether the user's account key has signed this device.
+/// Whether the user's account key has signed this device. `none` before the first connection, and on a server of
+/// 0.2.0.
 public enum AccountState: String, Sendable {
   case linked
   case none
@@ -45,7 +46,8 @@ extension AccountState: WireReadable, WireWritable {
   package var wire: Wire { .string(rawValue) }
 }
 
-/// Earlier messages were edited, deleted or reacted to, or have disappeared.
+/// Earlier messages were edited, deleted or reacted to, or have disappeared. Those that the user can no longer
+/// see are `withheld`.
 public struct AmendedEvent: Sendable, Hashable {
   public let id: String
   public let items: [Item]
@@ -157,7 +159,7 @@ struct ClientState: Sendable {
   /// This device's id.
   let device: String
   let connection: Connection
-  /// The server's limit for a message, in bytes of UTF-8.
+  /// The server's limit for a message, in bytes of UTF-8. Before the first connection, it is the default.
   let bodyMax: Int
   /// Whether the stores were found to be restored or copied. This is then a new device, and its queued drafts have
   /// failed.
@@ -269,7 +271,7 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   /// A reference to the picture of a group or channel; empty if it has none.
   public let picture: String
   public let metadata: Metadata?
-  /// The ID that the app's backend gave it.
+  /// The ID that the app's backend gave it; see `findConversation`.
   public let externalID: String?
   public let policy: Policy
   /// The time after which new messages disappear; zero for never.
@@ -301,7 +303,7 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let archived: Bool
   /// Whether the user has blocked the peer.
   public let blocked: Bool
-  /// Set while it is muted.
+  /// Set while it is muted. A time in the far future means indefinitely.
   public let mutedUntil: Date?
   /// The newest message, if this device holds it; see `previews`.
   public let preview: Message?
@@ -487,7 +489,7 @@ public struct Draft: Sendable, Hashable, Identifiable {
   public let forwarded: Bool
   /// Up to 50 members, who are notified even if they muted the conversation.
   public let mentions: [String]
-  /// The IDs of up to 10 attachments; see `upload` and `download`.
+  /// The IDs of up to 10 attachments, from `upload`.
   public let media: [String]
   /// Every member can read it. Edits keep it, and deletion removes it.
   public let metadata: Metadata?
@@ -497,6 +499,8 @@ public struct Draft: Sendable, Hashable, Identifiable {
   public let kind: MessageKind
   public let text: String?
   public let data: Data?
+  /// `queued`: stored on this device. `sent`: stored by the server. `failed`: refused permanently; call `resend` or
+  /// `discard`.
   public let status: DraftStatus
   /// Set once it is sent.
   public let seq: Int?
@@ -555,7 +559,7 @@ extension Draft: WireReadable {
   }
 }
 
-/// A draft was queued, sent or discarded, or has failed.
+/// A draft was queued, sent or discarded, or has failed. A discarded draft keeps its last status.
 public struct DraftEvent: Sendable, Hashable {
   public let id: String
   public let draft: Draft
@@ -643,13 +647,14 @@ extension EncryptionStatus: WireReadable {
 
 /// Something that happened in a client.
 public enum Event: Sendable, Hashable {
-  /// Earlier messages were edited, deleted or reacted to, or have disappeared.
+  /// Earlier messages were edited, deleted or reacted to, or have disappeared. Those that the user can no longer
+  /// see are `withheld`.
   case amended(AmendedEvent)
   /// The connection changed.
   case connection(ConnectionEvent)
   /// A conversation is new or has changed.
   case conversation(ConversationEvent)
-  /// A draft was queued, sent or discarded, or has failed.
+  /// A draft was queued, sent or discarded, or has failed. A discarded draft keeps its last status.
   case draft(DraftEvent)
   /// The status or a safety number of an encrypted conversation changed.
   case encryption(EncryptionEvent)
@@ -662,10 +667,12 @@ public enum Event: Sendable, Hashable {
   /// A profile changed.
   case profile(ProfileEvent)
   /// The server was restored from a backup. Drop the messages from this sequence on; their replacements follow.
+  /// Lost messages that this device sent return as failed drafts.
   case restored(RestoredEvent)
   /// The client has stopped permanently.
   case stopped(StoppedEvent)
-  /// The store is full or was cleared, or a queued edit or reaction was refused. The client continues.
+  /// The store is full (`storeFull`) or was cleared (`storeBroken`), or a queued edit or reaction was refused. The
+  /// client continues.
   case trouble(TroubleEvent)
   /// A user is typing, or has stopped. It ends by itself after 6 seconds.
   case typing(TypingEvent)
@@ -695,6 +702,7 @@ extension Event: WireReadable {
 /// Why something failed. Most codes are the server's.
 public enum FailureCode: String, Sendable {
   case alreadyExists = "already_exists"
+  /// The card is malformed or too large.
   case badCard = "bad_card"
   case badInvite = "bad_invite"
   case badRequest = "bad_request"
@@ -707,6 +715,7 @@ public enum FailureCode: String, Sendable {
   case encrypted
   /// The store was erased.
   case erased
+  /// The conversation is read-only.
   case frozen
   case groupFull = "group_full"
   /// A fault in the SDK. The log has the details.
@@ -729,23 +738,26 @@ public enum FailureCode: String, Sendable {
   case `protocol`
   /// A refusal whose code this SDK does not know. The message names it.
   case refused
-  /// The server's moderation hook refused a message. The message has the reason, for the user.
+  /// The server's moderation hook refused a send or an edit. The message has the reason, as plain text for the
+  /// user.
   case rejected
   /// A newer client has taken over this outbox.
   case replaced
   case resendUnknown = "resend_unknown"
-  /// The draft was sent, and was lost when the server was restored from a backup.
+  /// The draft was sent, and was lost when the server was restored from a backup or recovered from a power failure.
   case restored
   case retryInOrder = "retry_in_order"
   case revoked
+  /// The user cannot write until `Conversation.silencedUntil`.
   case silenced
+  /// The member must wait before their next message. The outbox handles it.
   case slowMode = "slow_mode"
   /// The conversation's keys kept changing during the call. Try again.
   case staleEpoch = "stale_epoch"
   case stopping
   /// The store cannot be read or written.
   case storeBroken = "store_broken"
-  /// The disk is full. Nothing was stored.
+  /// Storage is full. Nothing was stored.
   case storeFull = "store_full"
   case suspended
   /// The token function failed, or returned something that is not a token.
@@ -757,6 +769,7 @@ public enum FailureCode: String, Sendable {
   case unknown
   case unknownUser = "unknown_user"
   case unsupported
+  /// The server lacks the start of a streamed reply. `ReplyWriter` handles it.
   case wrongOffset = "wrong_offset"
 }
 
@@ -1071,12 +1084,12 @@ public struct Message: Sendable, Hashable {
   public let forwarded: Bool
   /// Up to 50 members, who are notified even if they muted the conversation.
   public let mentions: [String]
-  /// The IDs of up to 10 attachments; see `upload` and `download`.
+  /// The IDs of up to 10 attachments; see `url` and `download`.
   public let media: [String]
   public let metadata: Metadata?
   /// The original time of an imported message.
   public let importedAt: Date?
-  /// Set if it was edited.
+  /// Set if it was edited. `edits` returns all versions.
   public let editedAt: Date?
   /// True for a streamed reply that is not finished. While the conversation is watched, `text` grows with each
   /// `amended` event.
@@ -1201,6 +1214,8 @@ extension MessagesEvent: WireReadable {
   }
 }
 
+/// `identity` if the user's account key was replaced. A `device` notice disappears once the device is linked.
+/// Always set.
 public enum NoticeKind: String, Sendable {
   case device
   case identity
@@ -1750,6 +1765,7 @@ public struct PushSettings: Sendable, Hashable {
   public let fcm: Bool
   /// The VAPID public key to subscribe with; empty without Web Push.
   public let webKey: Data
+  /// This device's registered push address.
   public let registered: PushRegistration?
 }
 
@@ -1798,6 +1814,7 @@ extension ResendRequest: WireReadable {
 }
 
 /// The server was restored from a backup. Drop the messages from this sequence on; their replacements follow.
+/// Lost messages that this device sent return as failed drafts.
 public struct RestoredEvent: Sendable, Hashable {
   public let id: String
   public let from: Int
@@ -2163,7 +2180,8 @@ extension TransferProgress: WireReadable {
   }
 }
 
-/// The store is full or was cleared, or a queued edit or reaction was refused. The client continues.
+/// The store is full (`storeFull`) or was cleared (`storeBroken`), or a queued edit or reaction was refused. The
+/// client continues.
 public struct TroubleEvent: Sendable, Hashable {
   public let error: ParleyError
 }
@@ -2209,6 +2227,8 @@ extension UnreadThread: WireReadable {
   }
 }
 
+/// Set on a message of kind `ciphertext`, without data, that this device cannot decrypt: `history` if it was sent
+/// while the device was not in the group, `invalid` if it is malformed, replayed or forged.
 public enum UnreadableReason: String, Sendable {
   case history
   case invalid
