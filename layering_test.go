@@ -29,7 +29,7 @@ var layers = [][]string{
 	// File formats, and adapters for other systems.
 	{
 		"auth", "presence", "spans", "tiering/*", "wal", "client/internal/*",
-		"internal/events/push", "internal/importer", "internal/requests", "internal/shed", "internal/text/match",
+		"internal/events/push", "internal/importer", "internal/kv", "internal/requests", "internal/shed", "internal/text/match",
 		"internal/cluster/bus", "internal/cluster/directory", "internal/cluster/merge", "internal/cluster/registry",
 	},
 	// Components that need no storage engine.
@@ -37,7 +37,7 @@ var layers = [][]string{
 
 	// Storage, replication and the chat rules.
 	{"engine", "client/*", "internal/cluster/route"},
-	{"internal/rules", "internal/cluster/replica", "internal/cluster/shardlog"},
+	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog"},
 	{"backup", "chat", "internal/cluster/peer"},
 
 	// What the leader's features share, events, and cluster membership.
@@ -57,9 +57,9 @@ var layers = [][]string{
 	// The parts of a cluster node, and the assembly of a process.
 	{"internal/cluster/controlapi", "internal/cluster/datadir"},
 	{"internal/cluster/shared"},
-	{"internal/cluster/restore", "internal/cluster/snapshot", "internal/cluster/term"},
-	{"internal/cluster/shipping"},
-	{"internal/cluster/*"},
+	{"internal/cluster/backups/restore", "internal/cluster/backups/snapshot", "internal/cluster/term"},
+	{"internal/cluster/backups/shipping"},
+	{"internal/cluster/*", "internal/cluster/backups/*"},
 	{"node"},
 
 	// Programs.
@@ -83,8 +83,11 @@ var neverLinks = []separation{
 	},
 	{
 		from: []string{"client", "client/*"},
-		to:   []string{"auth", "engine", "gateway", "media", "presence", "spans", "tiering/*", "wal", "internal/cluster/*", "internal/events/*"},
-		why:  "the client SDK contains no part of the server",
+		to: []string{
+			"auth", "engine", "gateway", "media", "presence", "spans", "tiering/*", "wal",
+			"internal/cluster/*", "internal/cluster/backups/*", "internal/events/*",
+		},
+		why: "the client SDK contains no part of the server",
 	},
 	{
 		from: []string{"client"},
@@ -93,8 +96,11 @@ var neverLinks = []separation{
 	},
 	{
 		from: []string{"gateway"},
-		to:   []string{"auth", "engine", "presence", "spans", "tiering/*", "wal", "internal/cluster/*", "internal/events/*"},
-		why:  "the gateway handles sockets and frames, and reaches the rest of the server through interfaces",
+		to: []string{
+			"auth", "engine", "presence", "spans", "tiering/*", "wal",
+			"internal/cluster/*", "internal/cluster/backups/*", "internal/events/*",
+		},
+		why: "the gateway handles sockets and frames, and reaches the rest of the server through interfaces",
 	},
 	{
 		from: []string{"link", "internal/cluster/route"},
@@ -151,7 +157,7 @@ var libraries = map[string]struct {
 		why: "other packages see only a registry",
 	},
 	"github.com/cockroachdb/pebble/v2": {
-		in:  []string{"bench", "engine", "verify", "internal/budget", "internal/importer", "internal/pebblecheck"},
+		in:  []string{"bench", "engine", "verify", "internal/importer", "internal/kv", "internal/pebblecheck"},
 		why: "the catalogue belongs to the engine; verify reads it independently, and bench compares the engine with Pebble",
 	},
 	"github.com/twmb/franz-go": {
@@ -182,7 +188,7 @@ var libraries = map[string]struct {
 		in: []string{
 			"backup", "bench", "chat", "cmd/parley", "demo", "engine", "examples/embedded", "media", "node", "tiering/segment", "verify", "wal",
 			"internal/budget", "internal/cluster/*", "internal/direct", "internal/durable", "internal/events/push", "internal/pebblecheck",
-			"internal/test/*",
+			"internal/kv", "internal/cluster/backups/*", "internal/test/*",
 		},
 		why: "only packages that store data use the file system whose power tests can cut",
 	},

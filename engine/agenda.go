@@ -11,9 +11,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/kv"
 )
 
 // Due is a line of the agenda: a conversation that is to be looked at, and from when on.
@@ -119,7 +118,7 @@ func appendDueKey(b []byte, d *Due) []byte {
 // agenda calls f for the lines up to a minute, in their order, until f returns false.
 func (c *catalogue) agenda(until uint32, f func(d Due) bool) error {
 	upper := binary.BigEndian.AppendUint32([]byte{keyDue}, until)
-	it, err := c.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyDue}, UpperBound: append(upper, bytes.Repeat([]byte{0xff}, 19)...)})
+	it, err := c.db.NewIter([]byte{keyDue}, append(upper, bytes.Repeat([]byte{0xff}, 19)...))
 	if err != nil {
 		return fmt.Errorf("catalogue: %w", err)
 	}
@@ -138,7 +137,7 @@ func (c *catalogue) agenda(until uint32, f func(d Due) bool) error {
 }
 
 // putPlans writes what has changed on the agenda while a head was open.
-func putPlans(b *pebble.Batch, h *head) error {
+func putPlans(b kv.Batch, h *head) error {
 	changed := make(map[Due]bool)
 	h.eachPlan(func(d Due, stands bool) { changed[d] = stands })
 	var key []byte
@@ -146,9 +145,9 @@ func putPlans(b *pebble.Batch, h *head) error {
 		key = appendDueKey(key[:0], &d)
 		err := error(nil)
 		if changed[d] {
-			err = b.Set(key, nil, nil)
+			err = b.Set(key, nil)
 		} else {
-			err = b.Delete(key, nil)
+			err = b.Delete(key)
 		}
 		if err != nil {
 			return err

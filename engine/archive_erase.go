@@ -10,8 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -104,8 +103,8 @@ func (s *stretches) ReadAt(ctx context.Context, b []byte, off int64) error {
 
 func objectKey(name string) []byte { return append([]byte{keyObject}, name...) }
 
-func putObject(b *pebble.Batch, name string, since int64) error {
-	return b.Set(objectKey(name), binary.LittleEndian.AppendUint64(nil, uint64(since)), nil)
+func putObject(b kv.Batch, name string, since int64) error {
+	return b.Set(objectKey(name), binary.LittleEndian.AppendUint64(nil, uint64(since)))
 }
 
 func (c *catalogue) noteObject(name string, since int64) error {
@@ -118,7 +117,7 @@ func (c *catalogue) noteObject(name string, since int64) error {
 }
 
 func (c *catalogue) forgetObject(name string) error {
-	return c.db.Delete(objectKey(name), pebble.Sync)
+	return c.db.Delete(objectKey(name), kv.Sync)
 }
 
 // Leaving tells of the objects that are to leave the archive, for nothing is read from them any more,

@@ -7,18 +7,15 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/budget"
-	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/pebblecheck"
 	"github.com/parleychat/parley/wal"
@@ -76,13 +73,8 @@ const (
 	replicaFormat = 5 // format 4, replicated; see Replicate
 )
 
-// catalogueMemory is Pebble's memtable, and what it allocates for its log ahead of
-// writing. A larger batch is sorted apart, and becomes a table of its own. Those of
-// a busy store are larger anyway, so more would only be memory that fills up for hours.
-const catalogueMemory = 4 << 20
-
 type catalogue struct {
-	db     *pebble.DB
+	db     kv.DB
 	fs     vfs.FS
 	dir    string
 	logger *slog.Logger
@@ -122,32 +114,6 @@ func (c *cut) time() (t int64) {
 	return t
 }
 
-// markerFS syncs a folder before Pebble makes a marker in it. A marker names the
-// manifest in force, and Pebble syncs the folder only behind it: on a file
-// system that does not keep the order of names, a power cut could leave the
-// marker and take the manifest.
-type markerFS struct{ vfs.FS }
-
-// Create implements vfs.FS.
-func (fs markerFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if strings.HasPrefix(fs.PathBase(name), "marker.") {
-		if err := durable.SyncDir(fs.FS, fs.PathDir(name)); err != nil {
-			return nil, err
-		}
-	}
-	return fs.FS.Create(name, category)
-}
-
-// deleter has Pebble delete the files of its log. Otherwise it uses them again, and they keep what was
-// erased until as much is written: for years, on a quiet server.
-type deleter struct {
-	pebble.DeleteCleaner
-	needsContents
-}
-
-// needsContents is the mark of a cleaner whose files are not used again. Pebble exports no other.
-type needsContents struct{ pebble.ArchiveCleaner }
-
 func (c *catalogue) close() error {
 	defer c.leaveBudget()
 	return c.db.Close()
@@ -156,8 +122,7 @@ func (c *catalogue) close() error {
 // works reports whether Pebble flushes or compacts. What it begins by itself it begins
 // when something is written or has ended.
 func (c *catalogue) works() bool {
-	m := c.db.Metrics()
-	return m.Flush.NumInProgress > 0 || m.Compact.NumInProgress > 0
+	return c.db.Busy()
 }
 
 // store returns the partitions of the store, 0 for a new one.
@@ -179,19 +144,15 @@ func (c *catalogue) makeStore(partitions int) error {
 	if err := c.makeWritable(); err != nil {
 		return err
 	}
-	return c.db.Set([]byte{keyStore}, storeRecord(storeFormat, partitions), pebble.Sync)
+	return c.db.Set([]byte{keyStore}, storeRecord(storeFormat, partitions), kv.Sync)
 }
 
 func (c *catalogue) get(key []byte) ([]byte, error) {
-	v, closer, err := c.db.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
-	}
+	v, err := c.db.Get(key)
 	if err != nil {
 		return nil, fmt.Errorf("catalogue: %w", err)
 	}
-	out := append([]byte{}, v...)
-	return out, closer.Close()
+	return v, nil
 }
 
 func (c *catalogue) cut(partitions int) (cut, error) {
@@ -301,7 +262,7 @@ func stampOf(v []byte) stamp {
 // each calls f for every key with the prefix. The slices are valid until f
 // returns.
 func (c *catalogue) each(prefix byte, f func(key, value []byte) error) error {
-	it, err := c.db.NewIter(&pebble.IterOptions{LowerBound: []byte{prefix}, UpperBound: []byte{prefix + 1}})
+	it, err := c.db.NewIter([]byte{prefix}, []byte{prefix + 1})
 	if err != nil {
 		return fmt.Errorf("catalogue: %w", err)
 	}
@@ -316,7 +277,7 @@ func (c *catalogue) each(prefix byte, f func(key, value []byte) error) error {
 func (c *catalogue) listed(u parley.UserID, f func(c parley.ConversationID, s stamp) bool) error {
 	lower, own := append([]byte{keyListed}, u[:]...), c.owned()
 	upper := append(slices.Clone(lower), bytes.Repeat([]byte{0xff}, 17)...)
-	it, err := c.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := c.db.NewIter(lower, upper)
 	if err != nil {
 		return fmt.Errorf("catalogue: %w", err)
 	}
@@ -384,7 +345,7 @@ func (c *catalogue) segments(key byte) (all []listed, err error) {
 func (c *catalogue) flush(h *head, s *listed, summaries map[parley.UserID][]byte) error {
 	b := c.db.NewBatch()
 	defer func() { _ = b.Close() }()
-	if err := b.Set([]byte{keyCut}, h.cut.appendTo(nil), nil); err != nil {
+	if err := b.Set([]byte{keyCut}, h.cut.appendTo(nil)); err != nil {
 		return err
 	}
 	if err := putPlans(b, h); err != nil {
@@ -400,7 +361,7 @@ func (c *catalogue) flush(h *head, s *listed, summaries map[parley.UserID][]byte
 		return err
 	}
 	if s != nil {
-		if err := b.Set(s.key(), s.appendTo(nil), nil); err != nil {
+		if err := b.Set(s.key(), s.appendTo(nil)); err != nil {
 			return err
 		}
 	}
@@ -410,7 +371,7 @@ func (c *catalogue) flush(h *head, s *listed, summaries map[parley.UserID][]byte
 		}
 	}
 	for _, u := range slices.SortedFunc(maps.Keys(summaries), func(a, b parley.UserID) int { return bytes.Compare(a[:], b[:]) }) {
-		if err := b.Set(append([]byte{keySummary}, u[:]...), summaries[u], nil); err != nil {
+		if err := b.Set(append([]byte{keySummary}, u[:]...), summaries[u]); err != nil {
 			return err
 		}
 	}
@@ -421,24 +382,24 @@ func (c *catalogue) flush(h *head, s *listed, summaries map[parley.UserID][]byte
 	return nil
 }
 
-func putTouches(b *pebble.Batch, t *touches) error {
+func putTouches(b kv.Batch, t *touches) error {
 	var key, value []byte
 	return t.sorted(func(l *touched) error {
 		key, value = appendListedKey(key[:0], l.touch), l.stamp.appendTo(value[:0])
-		return b.Set(key, value, nil)
+		return b.Set(key, value)
 	})
 }
 
-func putSlots(b *pebble.Batch, h *head) error {
+func putSlots(b kv.Batch, h *head) error {
 	var key []byte
 	for i := range h.slots {
 		s := &h.slots[i]
 		key = appendRowKey(key[:0], s.partition, s.slot.key)
 		err := error(nil)
 		if s.removed {
-			err = b.Delete(key, nil)
+			err = b.Delete(key)
 		} else {
-			err = b.Set(key, *s.image, nil)
+			err = b.Set(key, *s.image)
 		}
 		if err != nil {
 			return err
@@ -460,7 +421,7 @@ func (c *catalogue) merge(now int64, from []listed, erased []erasure, to ...list
 		return err
 	}
 	for _, l := range from {
-		if err := b.Delete(l.key(), nil); err != nil {
+		if err := b.Delete(l.key()); err != nil {
 			return err
 		}
 		if l.away != 0 {
@@ -470,11 +431,11 @@ func (c *catalogue) merge(now int64, from []listed, erased []erasure, to ...list
 		}
 	}
 	for _, l := range to {
-		if err := b.Set(l.key(), l.appendTo(nil), nil); err != nil {
+		if err := b.Set(l.key(), l.appendTo(nil)); err != nil {
 			return err
 		}
 		if l.away != 0 {
-			if err := b.Delete(objectKey(l.object()), nil); err != nil {
+			if err := b.Delete(objectKey(l.object())); err != nil {
 				return err
 			}
 		}
@@ -487,28 +448,9 @@ func (c *catalogue) merge(now int64, from []listed, erased []erasure, to ...list
 }
 
 // commitBatch makes a batch durable.
-func commitBatch(b *pebble.Batch) error {
+func commitBatch(b kv.Batch) error {
 	if mutant.On(mutant.CommitNotSynced) {
-		return b.Commit(pebble.NoSync)
+		return b.Commit(kv.NoSync)
 	}
-	return b.Commit(pebble.Sync)
-}
-
-// pebbleLogger passes on what Pebble says when it gives up; its daily business
-// is left out.
-type pebbleLogger struct{ to *slog.Logger }
-
-func (pebbleLogger) Infof(string, ...any) {}
-
-func (l pebbleLogger) Errorf(format string, args ...any) {
-	l.to.Error("catalogue error", "err", fmt.Sprintf(format, args...))
-}
-
-// Fatalf is called when Pebble cannot write its own log, and must not return.
-// Going on would tell senders of a state that no longer reaches the disk, so the
-// process ends: not by a panic, which a caller might recover from. What was
-// acknowledged is in our log.
-func (l pebbleLogger) Fatalf(format string, args ...any) {
-	l.to.Error("catalogue: disk write failed; exiting: " + fmt.Sprintf(format, args...))
-	os.Exit(1)
+	return b.Commit(kv.Sync)
 }

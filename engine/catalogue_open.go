@@ -5,27 +5,18 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync/atomic"
 	"syscall"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/internal/pebblecheck"
 	"github.com/parleychat/parley/wal"
 )
 
-// pebbleFormat is pinned: Pebble upgrades a store to the format that it is given, and earlier releases could
-// not open a newer one.
-const pebbleFormat = pebble.FormatValueSeparation
-
-const (
-	// openSpace is the disk space that Pebble needs at startup, in addition to a table for its logs.
-	openSpace = 256 << 10
-	// openFailuresMax is the number of failed background writes after which a start gives up.
-	openFailuresMax = 10
-)
+// openSpace is the disk space that Pebble needs at startup, in addition to a table for its logs.
+const openSpace = 256 << 10
 
 // openCatalogue opens an existing catalogue read-only, so that a start that is refused leaves it unchanged. See
 // makeWritable.
@@ -66,49 +57,23 @@ func (c *catalogue) makeWritable() error {
 	return old.Close()
 }
 
-func (c *catalogue) openPebble(readOnly bool) (*pebble.DB, error) {
-	var opened atomic.Bool
-	var failures atomic.Int32
-	defer opened.Store(true)
-	opts := &pebble.Options{
-		FS:                    markerFS{c.fs},
-		ReadOnly:              readOnly,
-		FormatMajorVersion:    pebbleFormat,
-		MemTableSize:          catalogueMemory,
-		L0CompactionThreshold: 4,
-		L0StopWritesThreshold: 40,
-		Logger:                pebbleLogger{c.logger},
-		Cleaner:               deleter{},
-		EventListener: &pebble.EventListener{
-			DataCorruption: func(info pebble.DataCorruptionInfo) {
-				if _, known := c.damaged.LoadOrStore(info.Path, true); !known {
-					c.logger.Error("catalogue file is corrupt; restore the data directory from a backup", "file", info.Path, "err", info.Details.Error())
-				}
-			},
-			BackgroundError: func(err error) {
-				switch {
-				case opened.Load():
-					c.logger.Error("catalogue: background work failed", "err", pebblecheck.Named(err).Error())
-				case failures.Add(1) == openFailuresMax: // pebble.Open retries its flush forever and cannot be cancelled
-					pebbleLogger{c.logger}.Fatalf("%v", err)
-				}
-			},
-		},
+func (c *catalogue) openPebble(readOnly bool) (kv.DB, error) {
+	if !readOnly {
+		if err := c.checkSpace(); err != nil {
+			return nil, err
+		}
 	}
-	opts.DisableAutomaticCompactions = c.brief
-	// Most of it are the lines of users' lists, which are read whole: large blocks make for
-	// few reads. And they are ids, which do not compress.
-	for i := range opts.Levels {
-		opts.Levels[i].BlockSize = 32 << 10
+	o := kv.Options{Logger: c.logger, OnCorruption: c.noteCorruption, ReadOnly: readOnly, NoCompactions: c.brief}
+	if c.memtable != 0 {
+		o.Caches, o.Memtable = c.budget.Catalogues.Caches(), c.memtable
 	}
-	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
-	c.share(opts)
-	if readOnly {
-		opts.FS = pebblecheck.Unlocked{FS: c.fs}
-	} else if err := c.checkSpace(); err != nil {
-		return nil, err
+	return kv.Open(c.fs, c.dir, o)
+}
+
+func (c *catalogue) noteCorruption(path string, cause error) {
+	if _, known := c.damaged.LoadOrStore(path, true); !known {
+		c.logger.Error("catalogue file is corrupt; restore the data directory from a backup", "file", path, "err", cause.Error())
 	}
-	return pebble.Open(c.dir, opts)
 }
 
 // checkSpace returns ENOSPC if Pebble could not flush its logs, as it does at startup.
@@ -143,7 +108,7 @@ func (c *catalogue) explain(err error, cut wal.LSN) error {
 	case errors.As(pebblecheck.Named(err), &cause):
 	case c.dropped == nil:
 		return err
-	case errors.Is(err, errMissing), pebble.IsCorruptionError(err), errors.As(err, &gap) && gap.Missing && gap.Next <= cut+1:
+	case errors.Is(err, errMissing), kv.IsCorruption(err), errors.As(err, &gap) && gap.Missing && gap.Next <= cut+1:
 		cause = c.dropped
 	default:
 		return err

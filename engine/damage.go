@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -20,14 +19,14 @@ import (
 // missing or unreadable file of the store.
 func IsDamage(err error) bool {
 	_, unreadable := errors.AsType[*segment.ReadError](err)
-	return unreadable || errors.Is(err, ErrCorrupt) || errors.Is(err, segment.ErrCorrupt) || pebble.IsCorruptionError(err)
+	return unreadable || errors.Is(err, ErrCorrupt) || errors.Is(err, segment.ErrCorrupt) || kv.IsCorruption(err)
 }
 
 // CheckCatalogue returns an ErrCorrupt if a data directory has no catalogue, so that Open would
 // create an empty store. It leaves other faults to Open.
 func CheckCatalogue(fs vfs.FS, dir string) error {
 	dir = fs.PathJoin(dir, catalogueDir)
-	if found, err := pebble.Peek(dir, fs); errors.Is(err, os.ErrNotExist) || err == nil && !found.Exists {
+	if kv.Missing(fs, dir) {
 		return fmt.Errorf("%w: %s is missing or incomplete", ErrCorrupt, dir)
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/kv"
 )
 
 // lookAtRoom reads the free disk space. Sends are refused before it is gone, because Pebble ends the
@@ -23,7 +25,7 @@ func (e *Engine) lookAtRoom() {
 // catalogueRoom is what Pebble may need at once: a log of its own, a table, and the
 // merge of some. It ends the process when a write of its own fails, so it is not
 // asked for one when there is less.
-const catalogueRoom = 8 * catalogueMemory
+const catalogueRoom = 8 * kv.MemtableSize
 
 // diskSpace tells background work whether there is enough disk space for it.
 type diskSpace struct {

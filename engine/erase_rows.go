@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -59,7 +58,7 @@ func parseRowErasure(k, v []byte) (rowErasure, error) {
 }
 
 // putRowErasures adds those of a head. One that replaces another keeps its deadline. The caller holds c.erasures.
-func (c *catalogue) putRowErasures(b *pebble.Batch, h *head) error {
+func (c *catalogue) putRowErasures(b kv.Batch, h *head) error {
 	for i := range h.shares {
 		for _, x := range slices.Backward(h.shares[i].rowErasures) { // the oldest is set last
 			key := x.key()
@@ -69,7 +68,7 @@ func (c *catalogue) putRowErasures(b *pebble.Batch, h *head) error {
 				earlier, err = parseRowErasure(key[1:], v)
 				x.since = older(x.since, earlier.since)
 			}
-			if err := errors.Join(err, b.Set(key, x.value(), nil)); err != nil {
+			if err := errors.Join(err, b.Set(key, x.value())); err != nil {
 				return err
 			}
 		}
@@ -99,7 +98,7 @@ func (c *catalogue) dropRowErasures(done []rowErasure) error {
 	for i := range done {
 		v, err := c.get(done[i].key())
 		if bytes.Equal(v, done[i].value()) {
-			err = b.Delete(done[i].key(), nil)
+			err = b.Delete(done[i].key())
 		}
 		if err != nil {
 			return err

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -105,9 +104,9 @@ func erasureKey(k segment.Key, from parley.Seq) []byte {
 // erasureSize is that of a line's value: to (8), since (8).
 const erasureSize = 8 + 8
 
-func (x *erasure) put(b *pebble.Batch) error {
+func (x *erasure) put(b kv.Batch) error {
 	v := binary.LittleEndian.AppendUint64(nil, uint64(x.messages.To))
-	return b.Set(erasureKey(x.Key, x.messages.From), binary.LittleEndian.AppendUint64(v, uint64(x.since)), nil)
+	return b.Set(erasureKey(x.Key, x.messages.From), binary.LittleEndian.AppendUint64(v, uint64(x.since)))
 }
 
 func parseErasure(k, v []byte) (x erasure, err error) {
@@ -124,7 +123,7 @@ func parseErasure(k, v []byte) (x erasure, err error) {
 // erasureLines reads the lines of erasures in their order.
 type erasureLines struct {
 	c      *catalogue
-	it     *pebble.Iterator
+	it     kv.Iterator
 	opened time.Time
 	begun  bool
 	more   bool
@@ -138,7 +137,7 @@ func (c *catalogue) erasureLines() (*erasureLines, error) {
 
 // open begins to read the lines as they are now.
 func (l *erasureLines) open() error {
-	it, err := l.c.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyErasure}, UpperBound: []byte{keyErasure + 1}})
+	it, err := l.c.db.NewIter([]byte{keyErasure}, []byte{keyErasure + 1})
 	if err != nil {
 		return fmt.Errorf("catalogue: %w", err)
 	}
@@ -221,7 +220,7 @@ func (c *catalogue) countErasures() error {
 
 // putErasures adds what of a head's is not in the catalogue yet, and returns how many
 // messages these are. The lines are locked.
-func (c *catalogue) putErasures(b *pebble.Batch, wanted []erasure) (fresh int64, err error) {
+func (c *catalogue) putErasures(b kv.Batch, wanted []erasure) (fresh int64, err error) {
 	err = c.changeErasures(wanted, func(wanted, standing []erasure) error {
 		left := without(wanted, standing)
 		fresh += messagesIn(left)
@@ -258,7 +257,7 @@ func appendErasure(all []erasure, k segment.Key, s parley.Seq, since int64) []er
 
 // takeErasures takes away what has been erased, and returns how many messages these are.
 // The lines are locked.
-func (c *catalogue) takeErasures(b *pebble.Batch, erased []erasure) (gone int64, err error) {
+func (c *catalogue) takeErasures(b kv.Batch, erased []erasure) (gone int64, err error) {
 	if mutant.On(mutant.ErasureForgotten) {
 		erased = slices.Clone(erased)
 		for i := range erased {
@@ -267,7 +266,7 @@ func (c *catalogue) takeErasures(b *pebble.Batch, erased []erasure) (gone int64,
 	}
 	err = c.changeErasures(erased, func(erased, standing []erasure) error {
 		for i := range standing {
-			if err := b.Delete(erasureKey(standing[i].Key, standing[i].messages.From), nil); err != nil {
+			if err := b.Delete(erasureKey(standing[i].Key, standing[i].messages.From)); err != nil {
 				return err
 			}
 		}
@@ -302,7 +301,7 @@ func (c *catalogue) changeErasures(all []erasure, f func(some, standing []erasur
 	return errors.Join(err, lines.close())
 }
 
-func putAll(b *pebble.Batch, all []erasure) error {
+func putAll(b kv.Batch, all []erasure) error {
 	for i := range all {
 		if err := all[i].put(b); err != nil {
 			return err

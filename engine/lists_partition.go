@@ -4,10 +4,9 @@ import (
 	"context"
 	"encoding/binary"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/kv"
 )
 
 // The key of a list entry does not give its partition, which depends on the tenant. So in a
@@ -50,7 +49,7 @@ func (e *Engine) placeLists(ctx context.Context) error {
 				places[row.Conversation] = row.Partition
 			}
 		}
-		err := e.changeEach(ctx, keyListed, func(b *pebble.Batch, key, value []byte) error {
+		err := e.changeEach(ctx, keyListed, func(b kv.Batch, key, value []byte) error {
 			if len(key) != listedKeySize || len(value) != stampSize {
 				return nil
 			}
@@ -61,7 +60,7 @@ func (e *Engine) placeLists(ctx context.Context) error {
 			if !ok {
 				return nil
 			}
-			return b.Set(key, binary.LittleEndian.AppendUint16(value[:stampSize:stampSize], uint16(p)), nil)
+			return b.Set(key, binary.LittleEndian.AppendUint16(value[:stampSize:stampSize], uint16(p)))
 		})
 		if err != nil {
 			return err
@@ -72,10 +71,10 @@ func (e *Engine) placeLists(ctx context.Context) error {
 
 // unplaceLists reverses placeLists.
 func (e *Engine) unplaceLists(ctx context.Context) error {
-	return e.changeEach(ctx, keyListed, func(b *pebble.Batch, key, value []byte) error {
+	return e.changeEach(ctx, keyListed, func(b kv.Batch, key, value []byte) error {
 		if len(value) != placedStampSize {
 			return nil
 		}
-		return b.Set(key, value[:stampSize], nil)
+		return b.Set(key, value[:stampSize])
 	})
 }

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/wal"
 )
@@ -44,12 +44,12 @@ func (o *Outbox) path(f *eventFile) string {
 	return o.engine.fs.PathJoin(o.engine.dir, eventsDir, f.name())
 }
 
-func putEventFile(b *pebble.Batch, f *eventFile) error {
+func putEventFile(b kv.Batch, f *eventFile) error {
 	if f == nil {
 		return nil
 	}
 	le := binary.LittleEndian
-	return b.Set(f.key(), le.AppendUint64(le.AppendUint64(le.AppendUint64(nil, uint64(f.time)), uint64(f.size)), f.head), nil)
+	return b.Set(f.key(), le.AppendUint64(le.AppendUint64(le.AppendUint64(nil, uint64(f.time)), uint64(f.size)), f.head))
 }
 
 // load reads the list of files from the catalogue.
@@ -218,9 +218,9 @@ func (o *Outbox) Trim(through wal.LSN) error {
 	}
 	through = old[len(old)-1].last
 	b := e.catalogue.db.NewBatch()
-	err := errors.Join(e.roomForCatalogue(), b.Set([]byte{keyOutbox}, binary.LittleEndian.AppendUint64(nil, uint64(through)), nil))
+	err := errors.Join(e.roomForCatalogue(), b.Set([]byte{keyOutbox}, binary.LittleEndian.AppendUint64(nil, uint64(through))))
 	for i := range old {
-		err = errors.Join(err, b.Delete(old[i].key(), nil))
+		err = errors.Join(err, b.Delete(old[i].key()))
 		if mutant.On(mutant.EventsDeletedEarly) {
 			err = errors.Join(err, e.fs.Remove(o.path(&old[i])))
 		}

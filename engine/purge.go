@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/internal/mutant"
 )
 
@@ -27,15 +26,15 @@ type purgeState struct {
 
 const purgeStateSize = 8 + 1
 
-func (s purgeState) put(b *pebble.Batch) error {
+func (s purgeState) put(b kv.Batch) error {
 	if s.since == 0 {
-		return b.Delete([]byte{keyPurge}, nil)
+		return b.Delete([]byte{keyPurge})
 	}
 	v := append(numberValue(uint64(s.since)), 0)
 	if s.catalogue {
 		v[8] = 1
 	}
-	return b.Set([]byte{keyPurge}, v, nil)
+	return b.Set([]byte{keyPurge}, v)
 }
 
 func (c *catalogue) loadPurge() error {
@@ -57,7 +56,7 @@ func (c *catalogue) purging() (purgeState, shard.Range) {
 }
 
 // advancePurge commits a change of the state, unless another split has restarted the purge.
-func (c *catalogue) advancePurge(own shard.Range, change func(*purgeState, *pebble.Batch) error) error {
+func (c *catalogue) advancePurge(own shard.Range, change func(*purgeState, kv.Batch) error) error {
 	c.erasures.Lock()
 	defer c.erasures.Unlock()
 	if own != c.owned() {
@@ -98,7 +97,7 @@ func (e *Engine) purge(ctx context.Context) (due []*openSegment, since int64) {
 		e.evictForeign()
 		err = e.purgeCatalogue(ctx, own)
 	case len(due) == 0:
-		err = c.advancePurge(own, func(s *purgeState, _ *pebble.Batch) error { *s = purgeState{}; return nil })
+		err = c.advancePurge(own, func(s *purgeState, _ kv.Batch) error { *s = purgeState{}; return nil })
 	}
 	if err != nil && ctx.Err() == nil {
 		e.opts.Logger.Warn("cannot purge another shard's data from the catalogue; retrying", "dir", e.dir, "err", err)
@@ -113,7 +112,7 @@ func (e *Engine) purge(ctx context.Context) (due []*openSegment, since int64) {
 // hasForeign reports whether a segment has foreign data, or may have and cannot be read.
 func (c *catalogue) hasForeign(o *openSegment) bool {
 	own := c.owned()
-	if known := o.within.Load(); !c.wasSplit() || known != nil && *known == own {
+	if known := o.within.Load(); !c.wasSplit() || (known != nil && *known == own) {
 		return false
 	}
 	var within bool
@@ -152,33 +151,33 @@ func (e *Engine) purgeCatalogue(ctx context.Context, own shard.Range) error {
 	if err := c.purgeErasures(own); err != nil {
 		return err
 	}
-	err := e.changeEach(ctx, keyListed, func(b *pebble.Batch, key, value []byte) error {
+	err := e.changeEach(ctx, keyListed, func(b kv.Batch, key, value []byte) error {
 		if validStamp(value) && stampOf(value).foreign(own) {
-			return b.Delete(key, nil)
+			return b.Delete(key)
 		}
 		return nil
 	})
 	if err == nil {
-		err = e.changeEach(ctx, keyDue, func(b *pebble.Batch, key, _ []byte) error {
+		err = e.changeEach(ctx, keyDue, func(b kv.Batch, key, _ []byte) error {
 			if len(key) == dueKeySize && !own.Has(parley.PartitionID(binary.BigEndian.Uint16(key[5:]))) {
-				return b.Delete(key, nil)
+				return b.Delete(key)
 			}
 			return nil
 		})
 	}
 	if err == nil {
-		err = c.db.Compact(ctx, []byte{0}, []byte{0xff}, false)
+		err = c.db.Compact(ctx, []byte{0}, []byte{0xff})
 	}
 	if err != nil {
 		return err
 	}
-	return c.advancePurge(own, func(s *purgeState, _ *pebble.Batch) error { s.catalogue = true; return nil })
+	return c.advancePurge(own, func(s *purgeState, _ kv.Batch) error { s.catalogue = true; return nil })
 }
 
 // purgeErasures deletes the foreign erasure entries. The purge inherits their deadline.
 func (c *catalogue) purgeErasures(own shard.Range) error {
 	var gone int64
-	err := c.advancePurge(own, func(s *purgeState, b *pebble.Batch) error {
+	err := c.advancePurge(own, func(s *purgeState, b kv.Batch) error {
 		lines, err := c.erasureLines()
 		if err != nil {
 			return err
@@ -202,14 +201,14 @@ const changeBatchSize = 1 << 20
 
 // changeEach lets f change the keys of a table of the catalogue. The changes are durable after
 // the next synced write.
-func (e *Engine) changeEach(ctx context.Context, table byte, f func(b *pebble.Batch, key, value []byte) error) error {
+func (e *Engine) changeEach(ctx context.Context, table byte, f func(b kv.Batch, key, value []byte) error) error {
 	b := e.catalogue.db.NewBatch()
 	defer func() { _ = b.Close() }()
 	commit := func() error {
 		if err := e.roomForCatalogue(); err != nil {
 			return err
 		}
-		err := b.Commit(pebble.NoSync)
+		err := b.Commit(kv.NoSync)
 		b.Reset()
 		return err
 	}

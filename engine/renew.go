@@ -9,9 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/wal"
 )
@@ -91,7 +90,7 @@ func (c *catalogue) setAside(at time.Time) {
 }
 
 // logged notes what a head has erased. The lines are locked.
-func (c *catalogue) logged(b *pebble.Batch, h *head) error {
+func (c *catalogue) logged(b kv.Batch, h *head) error {
 	if h.erased.Load() == 0 {
 		return nil
 	}
@@ -103,17 +102,17 @@ func (c *catalogue) logged(b *pebble.Batch, h *head) error {
 	return c.log.put(b)
 }
 
-func (r *renewal) put(b *pebble.Batch) error {
+func (r *renewal) put(b kv.Batch) error {
 	all := r.remains
 	if all.since = older(r.since, r.later.since); all.since == 0 {
-		return b.Delete([]byte{keyLogged}, nil)
+		return b.Delete([]byte{keyLogged})
 	}
 	all.addRows(r.later.from, r.later.to)
 	v := binary.LittleEndian.AppendUint64(nil, uint64(all.since))
 	if all.from != all.to {
 		v = binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(v, uint16(all.from)), uint16(all.to))
 	}
-	return b.Set([]byte{keyLogged}, v, nil)
+	return b.Set([]byte{keyLogged}, v)
 }
 
 func (c *catalogue) loggedSince() int64 {
@@ -156,7 +155,7 @@ func (c *catalogue) dropRows(ctx context.Context) error {
 		return nil
 	}
 	key := func(p parley.PartitionID) []byte { return binary.BigEndian.AppendUint16([]byte{keyRow}, uint16(p)) }
-	return c.db.Compact(ctx, key(r.from), key(r.to), false)
+	return c.db.Compact(ctx, key(r.from), key(r.to))
 }
 
 // renewLog takes the next step, if what was erased before a time may be in the log.

@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/wal"
 )
@@ -39,7 +38,7 @@ type ReplicaCut struct {
 
 const replicaCutSize = 6 * 8 // without Members
 
-func (c *ReplicaCut) put(b *pebble.Batch) error {
+func (c *ReplicaCut) put(b kv.Batch) error {
 	if c == nil {
 		return nil
 	}
@@ -48,11 +47,11 @@ func (c *ReplicaCut) put(b *pebble.Batch) error {
 		v = binary.LittleEndian.AppendUint64(v, n)
 	}
 	if len(c.Splits) > 0 {
-		if err := b.Set([]byte{keyRange}, c.encodeRange(), nil); err != nil {
+		if err := b.Set([]byte{keyRange}, c.encodeRange()); err != nil {
 			return err
 		}
 	}
-	return b.Set([]byte{keyReplica}, append(v, c.Members...), nil)
+	return b.Set([]byte{keyReplica}, append(v, c.Members...))
 }
 
 // replicaCut returns nil for a store that is not replicated. It leaves Range and Splits to readRange.
@@ -88,21 +87,21 @@ func Replicate(ctx context.Context, e *Engine, members []byte, values func(set f
 	}
 	db := e.catalogue.db
 	// An interrupted conversion may have left values.
-	if err := db.DeleteRange([]byte{keyValue}, []byte{keyValue + 1}, pebble.NoSync); err != nil {
+	if err := db.DeleteRange([]byte{keyValue}, []byte{keyValue + 1}, kv.NoSync); err != nil {
 		return err
 	}
 	if values != nil {
-		if err := values(func(key string, value []byte) error { return db.Set(valueKey(key), value, pebble.NoSync) }); err != nil {
+		if err := values(func(key string, value []byte) error { return db.Set(valueKey(key), value, kv.NoSync) }); err != nil {
 			return err
 		}
 	}
 	at := &ReplicaCut{Index: 1, Term: 1, Members: members, HeadSize: max(e.opts.HeadSize, 64<<10), incarnation: e.incarnation, tear: e.tear}
 	b := db.NewBatch()
 	defer func() { _ = b.Close() }()
-	if err := errors.Join(at.put(b), e.seedTiers(b), b.Set([]byte{keyStore}, storeRecord(replicaFormat, len(e.partitions)), nil)); err != nil {
+	if err := errors.Join(at.put(b), e.seedTiers(b), b.Set([]byte{keyStore}, storeRecord(replicaFormat, len(e.partitions)))); err != nil {
 		return err
 	}
-	return b.Commit(pebble.Sync)
+	return b.Commit(kv.Sync)
 }
 
 func storeRecord(format uint32, partitions int) []byte {
@@ -113,7 +112,7 @@ func storeRecord(format uint32, partitions int) []byte {
 func (e *Engine) loadReplica() error {
 	at, err := e.catalogue.replicaCut()
 	switch {
-	case err != nil || at == nil && !e.opts.Replicated:
+	case err != nil || (at == nil && !e.opts.Replicated):
 		return err
 	case at == nil:
 		return ErrNotReplicated

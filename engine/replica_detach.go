@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2"
+	"github.com/parleychat/parley/internal/kv"
 )
 
 // IsReplicated reports whether the store has the format of a replica, however it was opened.
@@ -44,13 +44,13 @@ func Detach(ctx context.Context, e *Engine) (err error) {
 	defer func() { _ = b.Close() }()
 	err = errors.Join(
 		e.catalogue.keepDeletions(b),
-		b.Delete([]byte{keyReplica}, nil),
-		b.Delete([]byte{keyRange}, nil),
-		b.DeleteRange(from, to, nil),
-		b.Set([]byte{keyStore}, storeRecord(format, len(e.partitions)), nil),
+		b.Delete([]byte{keyReplica}),
+		b.Delete([]byte{keyRange}),
+		b.DeleteRange(from, to),
+		b.Set([]byte{keyStore}, storeRecord(format, len(e.partitions))),
 	)
 	if err == nil {
-		err = b.Commit(pebble.Sync)
+		err = b.Commit(kv.Sync)
 	}
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func Detach(ctx context.Context, e *Engine) (err error) {
 
 // keepDeletions takes over the archive objects that the cluster was going to delete, except
 // those that this replica still reads.
-func (c *catalogue) keepDeletions(b *pebble.Batch) error {
+func (c *catalogue) keepDeletions(b kv.Batch) error {
 	pages, err := c.segments(keyPages)
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (c *catalogue) keepDeletions(b *pebble.Batch) error {
 	}
 	return c.each(keyValue, func(k, v []byte) error {
 		if name, ok := strings.CutPrefix(string(k), "tiers/delete/"); ok && !used[name] {
-			return b.Set(objectKey(name), v, nil)
+			return b.Set(objectKey(name), v)
 		}
 		return nil
 	})

@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -77,7 +76,7 @@ func hasSplit(x Entry) bool {
 // the first entry of a term with another configuration. One flush commits all of that entry.
 func (r *Replica) BeginHistory(ctx context.Context, term uint64, members []byte, dropped []string, cmds []Command) (err error) {
 	for _, prefix := range dropped {
-		err = errors.Join(err, r.e.catalogue.db.DeleteRange(valueKey(prefix), valueKey(prefix+"\xff"), pebble.Sync))
+		err = errors.Join(err, r.e.catalogue.db.DeleteRange(valueKey(prefix), valueKey(prefix+"\xff"), kv.Sync))
 	}
 	if err != nil {
 		return err

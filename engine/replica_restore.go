@@ -4,10 +4,10 @@ import (
 	"crypto/rand"
 	"errors"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/kv"
 )
 
 // BeginIncarnation draws the incarnation for the restored shards of a cluster, and records it in
@@ -24,25 +24,25 @@ func StoredIncarnation(e *Engine) parley.Incarnation { return e.incarnation }
 // prefixes. It also forgets a split that is not finished, and which archive objects were unused:
 // the copy of another shard may be older, and still use them.
 func Reincarnate(e *Engine, incarnation parley.Incarnation, dropped ...string) error {
-	return rewriteCut(e, func(b *pebble.Batch, at *ReplicaCut) (err error) {
+	return rewriteCut(e, func(b kv.Batch, at *ReplicaCut) (err error) {
 		at.incarnation, at.tear, at.Splits = incarnation, 0, at.ownership().splits
 		for _, prefix := range append([]string{deletePrefix}, dropped...) {
-			err = errors.Join(err, b.DeleteRange(valueKey(prefix), valueKey(prefix+"\xff"), nil))
+			err = errors.Join(err, b.DeleteRange(valueKey(prefix), valueKey(prefix+"\xff")))
 		}
-		return errors.Join(err, b.Delete([]byte{keyRange}, nil)) // put writes it again if there are splits
+		return errors.Join(err, b.Delete([]byte{keyRange})) // put writes it again if there are splits
 	})
 }
 
 // ReplaceMembers replaces the configuration (see Entry) of a store that no consensus protocol
 // uses, and closes the engine, which must never have been fed.
 func ReplaceMembers(e *Engine, members []byte) error {
-	return rewriteCut(e, func(_ *pebble.Batch, at *ReplicaCut) error {
+	return rewriteCut(e, func(_ kv.Batch, at *ReplicaCut) error {
 		at.Members = members
 		return nil
 	})
 }
 
-func rewriteCut(e *Engine, change func(*pebble.Batch, *ReplicaCut) error) (err error) {
+func rewriteCut(e *Engine, change func(kv.Batch, *ReplicaCut) error) (err error) {
 	defer func() { err = errors.Join(err, e.Close()) }()
 	if e.replica == nil {
 		return ErrNotReplicated
@@ -58,5 +58,5 @@ func rewriteCut(e *Engine, change func(*pebble.Batch, *ReplicaCut) error) (err e
 	if err := at.put(b); err != nil {
 		return err
 	}
-	return b.Commit(pebble.Sync)
+	return b.Commit(kv.Sync)
 }

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/kv"
 )
 
 // ErrNewerRules reports a store whose log needs rules that the machine does not have.
@@ -41,9 +40,9 @@ func RequireRules(e *Engine, version uint32) error {
 	}
 	store = storeRecord(max(binary.LittleEndian.Uint32(store), rulesFormat), len(e.partitions))
 	b := e.catalogue.db.NewBatch()
-	err = errors.Join(b.Set([]byte{keyStore}, store, nil), b.Set([]byte{keyRules}, binary.LittleEndian.AppendUint32(nil, version), nil))
+	err = errors.Join(b.Set([]byte{keyStore}, store), b.Set([]byte{keyRules}, binary.LittleEndian.AppendUint32(nil, version)))
 	if err == nil {
-		err = b.Commit(pebble.Sync)
+		err = b.Commit(kv.Sync)
 	}
 	return errors.Join(err, b.Close())
 }

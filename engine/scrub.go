@@ -8,9 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -254,7 +253,7 @@ func (s *scrub) save(set *segmentSet) {
 	for _, head := range damaged {
 		v = binary.LittleEndian.AppendUint64(v, head)
 	}
-	if err := s.e.catalogue.db.Set([]byte{keyHand}, v, pebble.NoSync); err != nil {
+	if err := s.e.catalogue.db.Set([]byte{keyHand}, v, kv.NoSync); err != nil {
 		s.e.fail(fmt.Errorf("scrub: %w", err))
 	}
 }

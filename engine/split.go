@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/internal/mutant"
 )
 
@@ -131,7 +130,7 @@ func (c *catalogue) narrow(at ReplicaCut, to shard.Range, now int64) (*ReplicaCu
 	next := purgeState{since: older(c.purge.since, now)}
 	b := c.db.NewBatch()
 	defer func() { _ = b.Close() }()
-	err := errors.Join(at.put(b), next.put(b), deleteOutside(b, keyRow, to), b.DeleteRange([]byte{keySummary}, []byte{keySummary + 1}, nil))
+	err := errors.Join(at.put(b), next.put(b), deleteOutside(b, keyRow, to), b.DeleteRange([]byte{keySummary}, []byte{keySummary + 1}))
 	if err == nil {
 		err = commitBatch(b)
 	}
@@ -144,7 +143,7 @@ func (c *catalogue) narrow(at ReplicaCut, to shard.Range, now int64) (*ReplicaCu
 }
 
 // deleteOutside deletes the foreign keys of a table whose keys begin with the partition.
-func deleteOutside(b *pebble.Batch, table byte, own shard.Range) error {
+func deleteOutside(b kv.Batch, table byte, own shard.Range) error {
 	key := func(p parley.PartitionID) []byte { return binary.BigEndian.AppendUint16([]byte{table}, uint16(p)) }
-	return errors.Join(b.DeleteRange([]byte{table}, key(own.From), nil), b.DeleteRange(key(own.To), []byte{table + 1}, nil))
+	return errors.Join(b.DeleteRange([]byte{table}, key(own.From)), b.DeleteRange(key(own.To), []byte{table + 1}))
 }

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
+	"github.com/parleychat/parley/internal/kv"
 )
 
 // The leader of a replicated store logs its decisions on seals and the archive as Values, with
@@ -110,7 +110,7 @@ func (l *tierLog) flushedAfter(prefix, after string) ([]Value, error) {
 
 // flushedValues returns the values whose keys have a prefix and follow the given key, in order.
 func (c *catalogue) flushedValues(prefix, after string) (list []Value, err error) {
-	it, err := c.db.NewIter(&pebble.IterOptions{LowerBound: valueKey(max(prefix, after+"\x00")), UpperBound: valueKey(prefix + "\xff")})
+	it, err := c.db.NewIter(valueKey(max(prefix, after+"\x00")), valueKey(prefix+"\xff"))
 	if err != nil {
 		return nil, fmt.Errorf("catalogue: %w", err)
 	}
@@ -122,14 +122,14 @@ func (c *catalogue) flushedValues(prefix, after string) (list []Value, err error
 
 // seedTiers is part of Replicate. All other replicas begin as snapshots of this store, so its
 // seals and objects need no entries.
-func (e *Engine) seedTiers(b *pebble.Batch) (err error) {
+func (e *Engine) seedTiers(b kv.Batch) (err error) {
 	e.archive.end()
 	e.stopUpkeep()
 	e.upkeep.running.Wait()
 	listErr := e.catalogue.eachObject(func(name string, since int64) {
-		err = errors.Join(err, b.Delete(objectKey(name), nil), b.Set(valueKey(deletePrefix+name), numberValue(uint64(since)), nil))
+		err = errors.Join(err, b.Delete(objectKey(name)), b.Set(valueKey(deletePrefix+name), numberValue(uint64(since))))
 	})
-	return errors.Join(err, listErr, b.Set(valueKey(periodKey), numberValue(uint64(e.opts.SealEvery)), nil))
+	return errors.Join(err, listErr, b.Set(valueKey(periodKey), numberValue(uint64(e.opts.SealEvery))))
 }
 
 // loadSealPeriod gives a replica the cluster's Options.SealEvery. No merge crosses the end of a

@@ -10,9 +10,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/kv"
 )
 
 // Values is a key-value table in a replicated store, for state that belongs to no partition.
@@ -132,16 +131,16 @@ func valueKey(key string) []byte { return append([]byte{keyValue}, key...) }
 
 // compactValues drops deleted and replaced values from the catalogue's files.
 func (c *catalogue) compactValues(ctx context.Context) error {
-	return c.db.Compact(ctx, []byte{keyValue}, []byte{keyValue + 1}, false)
+	return c.db.Compact(ctx, []byte{keyValue}, []byte{keyValue + 1})
 }
 
 // put adds the values of a closed head to its flush.
-func (h *headValues) put(b *pebble.Batch) (err error) {
+func (h *headValues) put(b kv.Batch) (err error) {
 	for _, key := range slices.Sorted(maps.Keys(h.changed)) {
 		if value := h.changed[key]; value == nil {
-			err = errors.Join(err, b.Delete(valueKey(key), nil))
+			err = errors.Join(err, b.Delete(valueKey(key)))
 		} else {
-			err = errors.Join(err, b.Set(valueKey(key), value, nil))
+			err = errors.Join(err, b.Set(valueKey(key), value))
 		}
 	}
 	return err
@@ -181,7 +180,7 @@ func (v Values) List(prefix, after string, limit int) ([]Value, error) {
 		}
 		h.values.mu.Unlock()
 	}
-	it, err := v.e.catalogue.db.NewIter(&pebble.IterOptions{LowerBound: valueKey(max(prefix, after)), UpperBound: []byte{keyValue + 1}})
+	it, err := v.e.catalogue.db.NewIter(valueKey(max(prefix, after)), []byte{keyValue + 1})
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,9 @@
 package budget
 
 import (
-	"runtime"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
+	"github.com/parleychat/parley/internal/kv"
 )
 
 const (
@@ -28,8 +27,7 @@ type Catalogues struct {
 	mu        sync.Mutex // guards below
 	open      int
 	memtables uint64 // twice the size of each, because Pebble keeps one for reuse
-	blocks    *pebble.Cache
-	tables    *pebble.FileCache
+	caches    kv.Caches
 	unreserve func()
 }
 
@@ -39,7 +37,7 @@ func (c *Catalogues) Join(bytes int64) (memtable uint64) {
 	defer c.mu.Unlock()
 	c.open++
 	if c.open == 1 {
-		c.blocks, c.tables, c.unreserve = pebble.NewCache(c.size+headroom), pebble.NewFileCache(runtime.GOMAXPROCS(0), tablesMax), func() {}
+		c.caches, c.unreserve = kv.NewCaches(c.size+headroom, tablesMax), func() {}
 	}
 	memtable = memtableMax
 	if c.open > largeMemtables {
@@ -50,10 +48,10 @@ func (c *Catalogues) Join(bytes int64) (memtable uint64) {
 }
 
 // Caches returns them to a catalogue that has joined.
-func (c *Catalogues) Caches() (*pebble.Cache, *pebble.FileCache) {
+func (c *Catalogues) Caches() kv.Caches {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.blocks, c.tables
+	return c.caches
 }
 
 // Leave removes a catalogue that is closed.
@@ -63,13 +61,12 @@ func (c *Catalogues) Leave(memtable uint64) {
 	c.reserve(c.memtables - 2*memtable)
 	c.open--
 	if c.open == 0 {
-		c.tables.Unref()
-		c.blocks.Unref()
-		c.blocks, c.tables, c.unreserve = nil, nil, nil
+		c.caches.Close()
+		c.caches, c.unreserve = nil, nil
 	}
 }
 
 func (c *Catalogues) reserve(memtables uint64) {
 	c.unreserve()
-	c.memtables, c.unreserve = memtables, c.blocks.Reserve(int(headroom-min(memtables, headroom))) //nolint:gosec // at most headroom
+	c.memtables, c.unreserve = memtables, c.caches.Reserve(int(headroom-min(memtables, headroom))) //nolint:gosec // at most headroom
 }
