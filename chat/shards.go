@@ -27,8 +27,8 @@ type shards struct {
 
 	maintenance chan struct{} // holds one while maintain has work
 
-	home     *directory.Home[userEntry]
-	cache    *directory.Cache[userEntry]
+	home     userHome
+	cache    userCache
 	failures atomic.Uint64
 	onChange atomic.Pointer[func(u parley.UserID, before, now Profile)]
 	onErase  atomic.Pointer[func(ctx context.Context, who parley.Identity, files ...parley.MediaID) error]
@@ -38,6 +38,25 @@ type shards struct {
 	carried   carried
 	unshown   unshownReads
 }
+
+// userHome and userCache are directory.Home and directory.Cache. If Service could reach those generic types, every
+// package that uses it would compile them again.
+type (
+	userHome interface {
+		Changed(parley.UserID)
+		Settle(context.Context) error
+	}
+	userCache interface {
+		Peek(parley.UserID) *userRecord
+		Get(parley.UserID) (r *userRecord, current bool)
+		Named(directory.Name) *userRecord
+		Pin(parley.UserID, directory.Name)
+		Unpin(parley.UserID)
+		Forget(parley.UserID)
+		Load(ctx context.Context, users []parley.UserID, lenient bool) error
+		Find(context.Context, []directory.Name) (map[directory.Name]*userRecord, error)
+	}
+)
 
 // leaseTime replaces the directory's default in tests.
 var leaseTime time.Duration
