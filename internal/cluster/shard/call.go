@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"reflect"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,78 +28,66 @@ const (
 	callMax = 30 * time.Second // for a caller without a deadline
 )
 
-// Method is a call from one shard's leader to another's. In and Out are encoded with gob, which
-// omits unexported fields, and turns a pointer to a zero value into nil. They must contain no
-// interface. An error keeps its text and its parley.Code; one without a code becomes parley.Unavailable.
-type Method[In, Out any] struct {
-	Name string
-	// Once says that the call must not be repeated if it may have been carried out.
-	Once bool
-	// Alone answers Scatter in a store that has no other shards.
-	Alone func(context.Context, In) (Out, error)
+// A procedure is a Method without type parameters, so that its code is compiled once and not for each pair of types.
+// Requests and results are pointers to the Method's In and Out.
+type procedure struct {
+	name    string
+	once    bool
+	in, out reflect.Type
 }
+
+// A serveFunc reads a request and fills in its result.
+type serveFunc func(ctx context.Context, in, out any) error
 
 type handler struct {
-	local  any // the func(context.Context, In) (Out, error)
-	remote func(ctx context.Context, in io.Reader) ([]byte, error)
+	procedure
+	serve serveFunc
 }
 
-// Handle makes f answer the method on this shard.
-func (m Method[In, Out]) Handle(p *Peers, f func(context.Context, In) (Out, error)) {
+func (m procedure) handle(p *Peers, f serveFunc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.handlers[m.Name] = handler{f, func(ctx context.Context, r io.Reader) ([]byte, error) {
-		var in In
-		body, err := io.ReadAll(r)
-		if err != nil {
-			return nil, err
-		}
-		if err := decode(body, &in); err != nil {
-			return nil, err
-		}
-		out, err := f(ctx, in)
-		if err != nil {
-			return nil, err
-		}
-		return encode(&out)
-	}}
+	p.handlers[m.name] = handler{m, f}
+}
+
+// remote serves an encoded request.
+func (h handler) remote(ctx context.Context, r io.Reader) ([]byte, error) {
+	body, err := io.ReadAll(r)
+	if err != nil {
+		return nil, err
+	}
+	in, out := reflect.New(h.in).Interface(), reflect.New(h.out).Interface()
+	if err := decode(body, in); err != nil {
+		return nil, err
+	}
+	if err := h.serve(ctx, in, out); err != nil {
+		return nil, err
+	}
+	return encode(out)
 }
 
 // ErrStopped says that a leader has stopped serving, and may have carried out the call.
 var ErrStopped = fmt.Errorf("%w: the shard's leader has stopped", parley.Unavailable)
 
-// HandleDuring is Handle for a function that is valid only during a term. The end of the term
-// cancels f and discards its result, because the store may have been split meanwhile. The
-// caller then asks the next leader, unless the method is Once.
-func (m Method[In, Out]) HandleDuring(term context.Context, p *Peers, f func(context.Context, In) (Out, error)) {
-	m.Handle(p, func(ctx context.Context, in In) (out Out, err error) {
+func (m procedure) handleDuring(term context.Context, p *Peers, f serveFunc) {
+	m.handle(p, func(ctx context.Context, in, out any) (err error) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(term, cancel)()
 		if term.Err() == nil {
-			out, err = f(ctx, in)
+			err = f(ctx, in, out)
 		}
 		switch {
 		case term.Err() == nil:
-			return out, err
-		case m.Once:
-			return out, ErrStopped
+			return err
+		case m.once:
+			return ErrStopped
 		}
-		return out, fmt.Errorf("%w: %w", parley.Stopping, ErrStopped)
+		return fmt.Errorf("%w: %w", parley.Stopping, ErrStopped)
 	})
 }
 
-// Call asks the owner of a partition.
-func (m Method[In, Out]) Call(ctx context.Context, p *Peers, partition parley.PartitionID, in In) (out Out, err error) {
-	err = m.Each(ctx, p, SetOf(partition), func(Range) In { return in }, func(_ Range, o Out) { out = o })
-	return out, err
-}
-
-// Each asks every shard that owns one of the partitions, this one included, concurrently. A shard
-// answers only if it owns exactly the range that ask was given, so the answers cover each wanted
-// partition once. ask and got are never called concurrently. Each waits for all shards, also
-// after one has failed, and returns their errors.
-func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(Range) In, got func(Range, Out)) error {
+func (m procedure) each(ctx context.Context, p *Peers, want Set, ask func(Range) any, got func(Range, any)) error {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, callMax)
@@ -116,7 +105,8 @@ func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(
 		mu.Lock()
 		in := ask(r)
 		mu.Unlock()
-		out, again, err := m.attempt(ctx, p, r, in)
+		out := reflect.New(m.out).Interface()
+		again, err := m.attempt(ctx, p, r, in, out)
 		if again && ctx.Err() == nil && time.Now().Before(giveUp) {
 			mu.Lock()
 			for p := r.From; p < r.To; p++ {
@@ -133,7 +123,7 @@ func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(
 			err = unavailable(r, "its leader has stopped answering")
 		}
 		failed = errors.Join(failed, err)
-		if err == nil && got != nil {
+		if err == nil {
 			got(r, out)
 		}
 	}
@@ -154,53 +144,51 @@ func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(
 }
 
 // attempt makes one call, and reports whether it may be repeated.
-func (m Method[In, Out]) attempt(ctx context.Context, p *Peers, r Range, in In) (out Out, again bool, err error) {
+func (m procedure) attempt(ctx context.Context, p *Peers, r Range, in, out any) (again bool, err error) {
 	if r == p.own {
-		f, ok := p.handler(m.Name).local.(func(context.Context, In) (Out, error))
-		if !ok {
-			return out, true, fmt.Errorf("%w: the shard does not serve %s yet", parley.Unavailable, m.Name)
+		h := p.handler(m.name)
+		if h.in != m.in || h.out != m.out {
+			return true, fmt.Errorf("%w: the shard does not serve %s yet", parley.Unavailable, m.name)
 		}
-		out, err = f(ctx, in)
-		return out, false, err
+		return false, h.serve(ctx, in, out)
 	}
 	began := time.Now()
-	out, again, err = m.post(ctx, p.node, Host(r.From), r, in)
+	again, err = m.post(ctx, p.node, Host(r.From), r, in, out)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(began) >= hold {
 		p.node.timedOut(r.From, began)
 	}
-	return out, again, err
+	return again, err
 }
 
 // post sends a call to a host of the node's transport, which must serve the range.
-func (m Method[In, Out]) post(ctx context.Context, n *Node, host string, r Range, in In) (out Out, again bool, err error) {
-	body, err := encode(&in)
+func (m procedure) post(ctx context.Context, n *Node, host string, r Range, in, out any) (again bool, err error) {
+	body, err := encode(in)
 	if err != nil {
-		return out, false, err
+		return false, err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+host+Path+m.Name, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+host+Path+m.name, bytes.NewReader(body))
 	if err != nil {
-		return out, false, err
+		return false, err
 	}
 	request.Header.Set(rangeHeader, r.String())
 	response, err := n.transport.RoundTrip(request)
 	if errors.Is(err, ErrUnreachable) {
-		return out, false, err
+		return false, err
 	} else if err != nil {
-		return out, !m.Once, unavailable(r, err.Error())
+		return !m.once, unavailable(r, err.Error())
 	}
 	defer func() { _ = response.Body.Close() }() // all that matters has been read
 	answer, err := io.ReadAll(io.LimitReader(response.Body, bodyMax))
 	code, notCoded := strconv.Atoi(response.Header.Get(codeHeader))
 	switch text := strings.TrimSpace(string(answer)); {
 	case err != nil:
-		return out, !m.Once, unavailable(r, err.Error())
+		return !m.once, unavailable(r, err.Error())
 	case response.StatusCode == http.StatusOK:
-		err = decode(answer, &out)
-		return out, false, err
+		return false, decode(answer, out)
 	case notCoded != nil: // it has another range, or no longer leads, and has not run the method
-		return out, true, unavailable(r, text)
+		return true, unavailable(r, text)
 	default:
-		return out, !m.Once && parley.Code(code) == parley.Stopping, &remoteError{parley.Code(code), text}
+		return !m.once && parley.Code(code) == parley.Stopping, &remoteError{parley.Code(code), text}
 	}
 }
 
@@ -229,7 +217,7 @@ func (p *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get(rangeHeader) != p.own.String() && !mutant.On(mutant.ShardCallRangeUnchecked) {
 		http.Error(w, "it owns the partitions "+p.own.String(), http.StatusMisdirectedRequest)
 		return
-	} else if h.remote == nil {
+	} else if h.serve == nil {
 		http.Error(w, "it does not serve "+name, http.StatusNotFound)
 		return
 	}

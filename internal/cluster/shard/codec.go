@@ -56,8 +56,8 @@ func poolOf(k codecKey) *sync.Pool {
 	return pools[k]
 }
 
-func encode[T any](v *T) ([]byte, error) {
-	pool := poolOf(codecKey{of: reflect.TypeFor[T]()})
+func encode(v any) ([]byte, error) {
+	pool := poolOf(codecKey{of: reflect.TypeOf(v)})
 	e, used := pool.Get().(*encoder)
 	var first []byte
 	if !used {
@@ -81,12 +81,12 @@ func encode[T any](v *T) ([]byte, error) {
 	return body, nil
 }
 
-func decode[T any](body []byte, v *T) error {
+func decode(body []byte, v any) error {
 	if len(body) < 4 || uint64(binary.LittleEndian.Uint32(body)) > uint64(min(len(body)-4, typesMax)) {
 		return errBody
 	}
 	n, body := binary.LittleEndian.Uint32(body), body[4:]
-	pool := poolOf(codecKey{reflect.TypeFor[T](), true, string(body[:n])})
+	pool := poolOf(codecKey{reflect.TypeOf(v), true, string(body[:n])})
 	d, used := pool.Get().(*decoder)
 	if used {
 		body = body[n:]

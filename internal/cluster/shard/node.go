@@ -78,15 +78,13 @@ func Shared[T any](n *Node, build func() *T) *T {
 	return get.(func() *T)()
 }
 
-// CallNode makes one attempt to call a node, which may be this one. Use only an address that the
-// node has announced, because release 0.2.0 takes no such calls.
-func (m Method[In, Out]) CallNode(ctx context.Context, n *Node, address string, in In) (out Out, err error) {
+func (m procedure) callNode(ctx context.Context, n *Node, address string, in, out any) (err error) {
 	if address == n.Address() {
-		out, _, err = m.attempt(ctx, n.peers, Range{}, in)
+		_, err = m.attempt(ctx, n.peers, Range{}, in, out)
 	} else {
-		out, _, err = m.post(ctx, n, nodeHostPrefix+hex.EncodeToString([]byte(address)), Range{}, in)
+		_, err = m.post(ctx, n, nodeHostPrefix+hex.EncodeToString([]byte(address)), Range{}, in, out)
 	}
-	return out, err
+	return err
 }
 
 // nodeHostPrefix and a node's address in hexadecimal make its host name in the transport.
