@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -133,7 +132,7 @@ type API struct {
 	activity    *activity.Index
 	*routeTable // nil until the first request
 	prepare     sync.Once
-	operations  map[string]any // the handler of each operation's ID
+	operations  map[string]operationFunc // the handler of each operation's ID
 	opened      time.Time
 
 	places  chan struct{}   // one for each request that may be carried out at once
@@ -361,70 +360,6 @@ func answer[T any](body T, err error) (*content[T], error) {
 type nothing struct{}
 
 func done(err error) (*nothing, error) { return &nothing{}, err }
-
-// forUsers registers what users do.
-func forUsers[I, O any](a *API, op huma.Operation, f func(ctx context.Context, who parley.Identity, in *I) (*O, error)) {
-	op.Security = []map[string][]string{{"user": {}}}
-	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) { apiOf(ctx.Context()).asUser(ctx, next) }}
-	register(a, op, func(ctx context.Context, in *I) (*O, error) {
-		return f(ctx, ctx.Value(identityKey{}).(parley.Identity), in)
-	})
-}
-
-// forOperators registers what API keys with a scope do.
-func forOperators[I, O any](a *API, op huma.Operation, scope auth.Scope, f func(ctx context.Context, tenant parley.TenantID, in *I) (*O, error)) {
-	op.Security = []map[string][]string{{"admin": {}}}
-	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) { apiOf(ctx.Context()).asOperator(scope)(ctx, next) }}
-	op.Middlewares = append(op.Middlewares, checkingQuery, selectingAudited)
-	op.Tags = []string{"admin"}
-	op.Description = "Requires an API key with the scope `" + string(scope) + "`. " + op.Description
-	register(a, op, func(ctx context.Context, in *I) (*O, error) {
-		tenant := ctx.Value(tenantKey{}).(parley.TenantID)
-		return audited(ctx, a, tenant, in, func() (*O, error) { return f(ctx, tenant, in) })
-	})
-}
-
-// forBoth registers an operation for users, and the same below /v1/admin for the backend, whose identity has no user.
-func forBoth[I, O any](a *API, op huma.Operation, scope auth.Scope, f func(context.Context, parley.Identity, *I) (*O, error)) {
-	forUsers(a, op, f)
-	op.Path, op.OperationID = "/v1/admin"+strings.TrimPrefix(op.Path, "/v1"), "admin-"+op.OperationID
-	forOperators(a, op, scope, func(ctx context.Context, tenant parley.TenantID, in *I) (*O, error) {
-		return f(ctx, a.admin(tenant).Identity(), in)
-	})
-}
-
-func register[I, O any](a *API, op huma.Operation, f func(ctx context.Context, in *I) (*O, error)) {
-	if a.operations != nil { // the routes exist
-		a.operations[op.OperationID] = f
-		return
-	}
-	op.Errors = append(op.Errors, refusals...)
-	if op.Method != http.MethodGet && op.Method != http.MethodDelete {
-		op.Errors = append(op.Errors, ofBodies...)
-	}
-	_, admin := op.Security[0]["admin"]
-	a.routing.Handle(op.Method+" "+op.Path, route(destinationOf(&op), admin))
-	huma.Register(a.huma, op, func(ctx context.Context, in *I) (*O, error) {
-		a := apiOf(ctx)
-		f := a.operations[op.OperationID].(func(context.Context, *I) (*O, error))
-		if path, ok := any(in).(interface{ check() error }); ok {
-			if err := path.check(); err != nil {
-				return nil, a.problemOf(err)
-			}
-		}
-		ctx, cancel := context.WithTimeout(chat.WithExplanations(ctx), timeout)
-		defer cancel()
-		failures := a.directory().Failures()
-		out, err := f(ctx, in)
-		if err == nil && (op.Method == http.MethodGet || lacksName(out)) {
-			err = a.named(failures)
-		}
-		if err != nil {
-			return nil, a.problemOf(err)
-		}
-		return out, nil
-	})
-}
 
 // failed logs an error without a code, one a second at most: where there is one there
 // are many.

@@ -45,7 +45,7 @@ func selectingAudited(ctx huma.Context, next func(huma.Context)) {
 }
 
 // audited runs an admin operation. If the request is marked, it does so only once its record is durable.
-func audited[O any](ctx context.Context, a *API, tenant parley.TenantID, in any, run func() (*O, error)) (*O, error) {
+func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run func() (any, error)) (any, error) {
 	request, marked := ctx.Value(auditKey{}).(huma.Context)
 	if !marked {
 		return run()
@@ -80,7 +80,7 @@ func audited[O any](ctx context.Context, a *API, tenant parley.TenantID, in any,
 	if err != nil {
 		p := a.problemOf(err)
 		err, outcome.Status = p, uint16(p.Status)
-	} else if c, ok := any(out).(*content[Inspected]); ok {
+	} else if c, ok := out.(*content[Inspected]); ok {
 		created.conversation = c.Body.ID
 	}
 	a.endAudit(tenant, seq, outcome, created)

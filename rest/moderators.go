@@ -105,7 +105,9 @@ func (a *API) registerModeratorSignIn() {
 	op.Hidden = true
 	op.Security = []map[string][]string{{"admin": {}}}
 	op.Middlewares = huma.Middlewares{selectingAudited}
-	register(a, op, a.signInModerator)
+	a.addOperation(op, declare[signInInput, content[map[string]any]], func(ctx context.Context, in any) (any, error) {
+		return a.signInModerator(ctx, in.(*signInInput))
+	})
 }
 
 type signInInput struct {
@@ -113,7 +115,7 @@ type signInInput struct {
 }
 
 // signInModerator creates the moderator's user if they are new, and fills their profile.
-func (a *API) signInModerator(ctx context.Context, in *signInInput) (*content[map[string]any], error) {
+func (a *API) signInModerator(ctx context.Context, in *signInInput) (any, error) {
 	token, err := bearerOf(in.Authorization)
 	if err != nil {
 		return nil, err
@@ -129,7 +131,7 @@ func (a *API) signInModerator(ctx context.Context, in *signInInput) (*content[ma
 	if err != nil {
 		return nil, err
 	}
-	return audited(context.WithValue(ctx, apiKeyKey{}, token), a, o.Tenant, in, func() (*content[map[string]any], error) {
+	return audited(context.WithValue(ctx, apiKeyKey{}, token), a, o.Tenant, in, func() (any, error) {
 		if change := people.ChangeFromToken(a.service, a.opts.Moderators, who.User, token); change != (chat.ProfileChange{}) {
 			_, _ = a.sessions.SetProfile(ctx, who, change) // the next sign-in tries again
 		}

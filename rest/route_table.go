@@ -27,7 +27,7 @@ func apiOf(ctx context.Context) *API { return ctx.Value(servingKey{}).(*API) }
 // bind returns a request that the shared routes pass to this API's handlers.
 func (a *API) bind(r *http.Request) *http.Request {
 	a.prepare.Do(func() {
-		a.routeTable, a.operations = sharedRoutes(), map[string]any{}
+		a.routeTable, a.operations = sharedRoutes(), map[string]operationFunc{}
 		a.registerAll()
 	})
 	return r.WithContext(context.WithValue(r.Context(), servingKey{}, a))

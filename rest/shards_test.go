@@ -116,8 +116,8 @@ func TestWriteFailsIfItsAnswerLacksAName(t *testing.T) {
 	for peer.User[0] = 1; a.directory().IsHome(peer.User); {
 		peer.User[0]++
 	}
-	a.prepare.Do(func() { a.routeTable = newAPI().routeTable }) // the shared one must not get these routes
-	for _, a.operations = range []map[string]any{nil, {}} {     // the routes, and then their handlers
+	a.prepare.Do(func() { a.routeTable = newAPI().routeTable })       // the shared one must not get these routes
+	for _, a.operations = range []map[string]operationFunc{nil, {}} { // the routes, and then their handlers
 		for path, show := range map[string]func(Member) Conversation{
 			"/direct": func(m Member) Conversation { return Conversation{Peer: &m} },
 			"/group":  func(Member) Conversation { return Conversation{} },
