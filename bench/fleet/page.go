@@ -1,34 +1,13 @@
 package fleet
 
 import (
-	_ "embed"
 	"encoding/json"
 	"io"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
-	"text/template"
 )
-
-//go:embed page.tmpl
-var pageText string
-
-// WritePage writes the estimate in Markdown, with its main inputs and its limits.
-func (p *Plan) WritePage(w io.Writer) error { return p.write(w, "page") }
-
-// WriteFormulas writes every input and formula in Markdown, and the possible savings.
-func (p *Plan) WriteFormulas(w io.Writer) error { return p.write(w, "formulas") }
-
-func (p *Plan) write(w io.Writer, name string) error {
-	t, err := template.New("page").Funcs(template.FuncMap{
-		"round": round, "say": p.say, "of": p.Figure, "measured": p.measured.value, "server": p.server,
-	}).Parse(pageText)
-	if err != nil {
-		return err
-	}
-	return t.ExecuteTemplate(w, name, p)
-}
 
 // server returns the plan for a standalone server. A small audience is more often
 // online at the same time than a large one, and has sharper peaks.

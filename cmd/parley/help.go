@@ -90,10 +90,26 @@ func flagHelp(flags *pflag.FlagSet) string {
 	return strings.Join(sections, "\n")
 }
 
+// printUsage prints Cobra's standard usage text, with the command's flags in groups.
+func printUsage(cmd *cobra.Command, standard func(*cobra.Command) error) error {
+	var text strings.Builder
+	out := cmd.OutOrStderr()
+	cmd.SetOut(&text)
+	defer cmd.SetOut(out)
+	if err := standard(cmd); err != nil {
+		return err
+	}
+	ungrouped := "\nFlags:\n" + strings.TrimRight(cmd.LocalFlags().FlagUsages(), " \n")
+	grouped := "\n" + strings.TrimSpace(flagHelp(cmd.LocalFlags()))
+	_, err := fmt.Fprint(out, strings.Replace(text.String(), ungrouped, grouped, 1))
+	return err
+}
+
 // setUpHelp makes root and its subcommands list flags in groups and explain flag errors.
 func setUpHelp(root *cobra.Command) {
-	cobra.AddTemplateFunc("flagHelp", flagHelp)
-	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "Flags:\n{{.LocalFlags.FlagUsages", "{{flagHelp .LocalFlags", 1))
+	// A usage template would link text/template, whose use of reflection stops the linker from dropping unused methods.
+	standard := root.UsageFunc()
+	root.SetUsageFunc(func(cmd *cobra.Command) error { return printUsage(cmd, standard) })
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 			return usagef("invalid value %q for --%s: %s", e.GetValue(), e.GetFlag().Name, config.Expected(e.GetFlag(), e.Unwrap()))

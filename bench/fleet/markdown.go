@@ -1,0 +1,147 @@
+package fleet
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+)
+
+// pageText has the placeholders of os.Expand. The server must not link text/template, whose use of reflection stops the
+// linker from dropping unused methods.
+//
+//go:embed page.tmpl
+var pageText string
+
+// WritePage writes the estimate in Markdown, with its main inputs and its limits.
+func (p *Plan) WritePage(w io.Writer) error {
+	values, err := p.pageValues()
+	if err != nil {
+		return err
+	}
+	text := os.Expand(pageText, func(key string) string {
+		if path, ok := strings.CutPrefix(key, "measured "); ok {
+			v, missing := p.measured.value(path)
+			err = errors.Join(err, missing)
+			return round(v)
+		}
+		value, ok := values[key]
+		if !ok {
+			err = errors.Join(err, fmt.Errorf("page.tmpl has the unknown placeholder %q", key))
+		}
+		return value
+	})
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(w, text)
+	return err
+}
+
+// pageValues returns the text of each placeholder.
+func (p *Plan) pageValues() (map[string]string, error) {
+	small, smallErr := p.server(10_000)
+	large, largeErr := p.server(100_000)
+	changes, changesErr := p.Sensitivity()
+	variants, variantsErr := p.Others()
+	if err := errors.Join(smallErr, largeErr, changesErr, variantsErr); err != nil {
+		return nil, err
+	}
+	values := map[string]string{
+		"machine rows":      p.machineRows(),
+		"sensitivity rows":  sensitivityRows(changes),
+		"variant rows":      variantRows(variants),
+		"source links":      sourceLinks(p.Sources()),
+		"partitions flag":   fmt.Sprintf("%.0f", p.Figure("partitions")),
+		"warning paragraph": "",
+	}
+	if warning := p.Warning(); warning != "" {
+		values["warning paragraph"] = "\n**Warning:** " + warning + "\n"
+	}
+	for name := range p.figures {
+		values[name] = p.say(name)
+		values["number "+name] = round(p.Figure(name))
+		values["small "+name] = round(small.Figure(name))
+		values["large "+name] = round(large.Figure(name))
+	}
+	return values, nil
+}
+
+func tableRow(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
+
+func (p *Plan) machineRows() string {
+	var rows strings.Builder
+	for _, k := range append(p.Kinds(), Kind{"[shards](../operate/sharding.md)", p.Figure("shards"), p.Limits("shards")}) {
+		var rest []string
+		for _, l := range k.Limits[1:] {
+			rest = append(rest, l.Resource+" "+round(l.Whole()))
+		}
+		rows.WriteString(tableRow(k.Name, round(k.Machines), k.Limits[0].Resource, strings.Join(rest, ", ")))
+	}
+	return rows.String()
+}
+
+func sensitivityRows(changes []Change) string {
+	const shown = 8
+	var rows strings.Builder
+	for _, c := range changes[:min(shown, len(changes))] {
+		rows.WriteString(tableRow("`"+c.Name+"`", c.Figure, round(c.Halved), round(c.Doubled)))
+	}
+	return rows.String()
+}
+
+func variantRows(variants []Row) string {
+	const shardsMax = 4096
+	var rows strings.Builder
+	footnote := ""
+	for _, v := range variants {
+		cells := []string{v.What}
+		if v.Warning() != "" {
+			cells[0] += " †"
+			footnote = "\n† Its shards have less than half or more than twice the measured rate, " +
+				"so its CPU is underestimated or overestimated, respectively.\n"
+		}
+		for _, name := range []string{"machines", "gateways", "stores", "redis", "shards", "cost"} {
+			cells = append(cells, round(v.Figure(name)))
+		}
+		if v.Figure("shards") > shardsMax {
+			cells[len(cells)-1] += " (above the limit of " + round(shardsMax) + " shards)"
+		}
+		rows.WriteString(tableRow(cells...))
+	}
+	return rows.String() + footnote
+}
+
+func sourceLinks(sources []Source) string {
+	var links []string
+	for _, s := range sources {
+		links = append(links, fmt.Sprintf("[%s](../bench/%[1]s)", s.File))
+	}
+	return strings.Join(links, ", ")
+}
+
+// WriteFormulas writes every input and formula in Markdown, and the possible savings.
+func (p *Plan) WriteFormulas(w io.Writer) error {
+	rows, err := p.Savings()
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	text.WriteString("# Inputs and formulas\n\n" +
+		"Each formula uses the names above it, and units are converted and checked. `gateway_50k.users` is the field `users` in\n" +
+		"the result file `gateway-50k.json`.\n")
+	for _, s := range p.Sections() {
+		fmt.Fprintf(&text, "\n## %s\n\n| Name | Value | Source | Meaning |\n|---|---|---|---|\n", s.Title)
+		for _, l := range s.Lines {
+			text.WriteString(tableRow("`"+l.Name+"`", l.Figure, l.How, l.What))
+		}
+	}
+	text.WriteString("\n## Savings\n\nEach row includes the changes above it.\n\n| Change | Machines | USD/month |\n|---|---|---|\n")
+	for _, r := range rows {
+		text.WriteString(tableRow(r.What, round(r.Figure("machines")), round(r.Figure("cost"))))
+	}
+	_, err = io.WriteString(w, text.String())
+	return err
+}
