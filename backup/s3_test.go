@@ -16,7 +16,7 @@ import (
 
 // A real server takes, shows, gives back and deletes backups.
 func TestS3(t *testing.T) {
-	testenv.SkipIfShort(t, "an S3 server")
+	testenv.Require(t, "versitygw")
 	server, err := s3test.Start(t.TempDir()+"/data", s3test.Versity)
 	if err != nil {
 		t.Fatal(err)

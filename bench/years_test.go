@@ -13,7 +13,7 @@ import (
 // TestYears plays three years with an archive on a real S3 server. PARLEY_YEARS is the number of
 // messages.
 func TestYears(t *testing.T) {
-	testenv.SkipIfShort(t, "an S3 server")
+	testenv.Require(t, "versitygw")
 	o, bytes := YearsOptions{Messages: 20_000, Conversations: 100, Years: 2, Reads: 300, Seed: 3}, 130.0 // of small files much is not messages
 	if text := os.Getenv("PARLEY_YEARS"); text != "" {
 		n, err := strconv.Atoi(text)

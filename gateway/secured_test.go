@@ -220,7 +220,7 @@ func (o *openssl) SetDeadline(t time.Time) error {
 // TestNewKeys has a client ask for new keys in the middle of a session, which
 // crypto/tls never does by itself.
 func TestNewKeys(t *testing.T) {
-	testenv.SkipIfShort(t, "openssl")
+	testenv.Require(t, "openssl")
 	path, err := exec.LookPath("openssl")
 	if err != nil {
 		t.Fatal(err, "; run: make tools")

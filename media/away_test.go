@@ -313,7 +313,7 @@ func TestReleaseInSweep(t *testing.T) {
 
 // TestDirect: clients fetch files from S3 itself.
 func TestDirect(t *testing.T) {
-	testenv.SkipIfShort(t, "an S3 server")
+	testenv.Require(t, "versitygw")
 	server, err := s3test.Start(t.TempDir()+"/data", s3test.Versity)
 	if err != nil {
 		t.Fatal(err)

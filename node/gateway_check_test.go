@@ -12,7 +12,7 @@ import (
 )
 
 func TestSyncAttachesOnlyWhereNeeded(t *testing.T) {
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	t.Parallel()
 	redis, err := redistest.StartStandalone(false)
 	if err != nil {

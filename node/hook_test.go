@@ -409,7 +409,7 @@ func TestHookFailsOpenAndStops(t *testing.T) {
 	m.setDown(true)
 	wantCode(t, ann.send(room, 7, 1, "bad"), parley.OK)
 
-	testenv.SkipIfShort(t, "a second to shut down")
+	testenv.SkipSlow(t)
 	slowSend := &wire.Send{Conversation: room, Stream: 7, Number: 2, Kind: wire.Kind_KIND_TEXT, Text: "slow"}
 	if err := ann.conn.Write(&wire.Request{Id: 99, Send: slowSend}); err != nil {
 		t.Fatal(err)
@@ -425,7 +425,7 @@ func TestHookFailsOpenAndStops(t *testing.T) {
 
 func TestHookEndpointOfTheManual(t *testing.T) {
 	t.Parallel()
-	testenv.SkipIfShort(t, "Node.js")
+	testenv.Require(t, "node")
 	page, err := os.ReadFile("../docs/backend/moderation.md")
 	if err != nil {
 		t.Fatal(err)

@@ -128,7 +128,7 @@ func TestFilesOfClients(t *testing.T) { showFile(t, start(t, t.TempDir(), nil)) 
 
 // It does so, too, where they are in S3, and through a gateway.
 func TestFilesInS3(t *testing.T) {
-	testenv.SkipIfShort(t, "an S3 server")
+	testenv.Require(t, "versitygw")
 	server, err := s3test.Start(t.TempDir()+"/data", s3test.Versity)
 	if err != nil {
 		t.Fatal(err)

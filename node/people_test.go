@@ -212,7 +212,7 @@ func TestTokenExpires(t *testing.T) {
 // Two nodes with one Redis; then Redis is killed. Messages do not notice, presence
 // says that it is degraded, and knows who is here.
 func TestRedisAway(t *testing.T) {
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	redis, err := redistest.Start()
 	if err != nil {
 		t.Fatal(err)

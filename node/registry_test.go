@@ -130,7 +130,7 @@ func registryStatsOf(g *Gateway) route.RegistryStats {
 
 // The long form keeps Redis down for 60 seconds, and logs how long the delivery took after that.
 func TestConnectionRegistry(t *testing.T) {
-	testenv.SkipIfShort(t, "a Redis Cluster")
+	testenv.Require(t, "redis-server", "redis-cli")
 	t.Parallel()
 	redis, err := redistest.Start()
 	if err != nil {

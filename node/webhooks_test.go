@@ -269,13 +269,10 @@ func TestInvalidWebhooksStopTheStart(t *testing.T) {
 // webhookModules returns the directory of the npm packages that check webhooks.
 func webhookModules(t *testing.T) string {
 	t.Helper()
-	testenv.SkipIfShort(t, "Node.js")
+	testenv.Require(t, "node", "tools/js/node_modules/standardwebhooks")
 	dir, err := filepath.Abs("../tools/js/node_modules")
-	if err == nil {
-		_, err = os.Stat(filepath.Join(dir, "standardwebhooks"))
-	}
 	if err != nil {
-		t.Fatalf("%v; run: npm ci --prefix tools/js", err)
+		t.Fatal(err)
 	}
 	return dir
 }
@@ -401,8 +398,8 @@ func TestWebhookManualListsEveryEventType(t *testing.T) {
 	for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)`").FindAllStringSubmatch(table, -1) {
 		got = append(got, "parley."+row[1]+".v1")
 	}
-	all, err := events.ParseTypes([]string{"*"})
-	for kind := chat.MessageCreated; kind <= events.TypeMax && all&events.TypesOf(kind) != 0; kind++ {
+	all, err := events.ParseFilter([]string{"*"})
+	for kind := chat.MessageCreated; kind <= events.TypeMax && all.HasType(kind); kind++ {
 		want = append(want, events.TypeName(kind))
 	}
 	slices.Sort(got)

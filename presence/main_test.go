@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 
 func startCluster(t testing.TB) *redistest.Cluster {
 	t.Helper()
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	shared.once.Do(func() { shared.cluster, shared.err = redistest.Start() })
 	if shared.err != nil {
 		t.Fatal(shared.err)

@@ -15,7 +15,7 @@ import (
 // ownRedis starts servers for one test, and returns options that connect to them.
 func ownRedis(t *testing.T, start func() (*redistest.Cluster, error)) (*redistest.Cluster, presence.RedisOptions) {
 	t.Helper()
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	t.Parallel()
 	servers, err := start()
 	if err != nil {

@@ -501,7 +501,7 @@ func TestCommandsAllowed(t *testing.T) {
 // place. The registries find it, and everything is written anew, for a replica may
 // lack what was written last.
 func TestReplicaTakesOver(t *testing.T) {
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	t.Parallel()
 	cluster, err := redistest.Start()
 	if err != nil {
@@ -543,7 +543,7 @@ func TestReplicaTakesOver(t *testing.T) {
 
 // TestTLS: a cluster that speaks TLS alone.
 func TestTLS(t *testing.T) {
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	t.Parallel()
 	cluster, err := redistest.StartTLS()
 	if err != nil {

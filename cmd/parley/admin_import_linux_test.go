@@ -27,7 +27,7 @@ func peakMiB(p *server.Process) (peak int) {
 
 // A large import resumes after the server was killed, and its memory does not depend on its size.
 func TestImportResumesAfterServerKill(t *testing.T) {
-	testenv.SkipIfShort(t, "the server binary")
+	testenv.SkipSlow(t)
 	const replyEvery, peakMiBMax = 500, 200
 	count, dir := testenv.Size(2500, 2500, 1_000_000), t.TempDir()
 	text := func(i int) string { return fmt.Sprint("message ", i, ", which is as long as a typical sentence") }

@@ -21,7 +21,7 @@ import (
 )
 
 func TestBackupCommandsWithShards(t *testing.T) {
-	testenv.SkipIfShort(t, "a cluster")
+	testenv.SkipSlow(t)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -65,7 +65,7 @@ func TestQuickStart(t *testing.T) {
 		}
 	})
 	t.Run("curl", func(t *testing.T) {
-		testenv.SkipIfShort(t, "curl and jq")
+		testenv.Require(t, "curl", "jq")
 		section := page["Send a message with curl"]
 		check(t, section["sh"], section["text"])
 	})

@@ -19,7 +19,7 @@ import (
 // What docs/backend/rest.md shows runs as it stands, but for the address, and prints what it
 // says.
 func TestRESTExamples(t *testing.T) {
-	testenv.SkipIfShort(t, "bash, curl and jq")
+	testenv.Require(t, "bash", "curl", "jq")
 	page, err := os.ReadFile("../../docs/backend/rest.md")
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +43,7 @@ func TestRESTExamples(t *testing.T) {
 // What docs/backend/authentication.md asks a server for runs as it stands, too: users are there who never
 // logged in, and one who is shut out hears it at once.
 func TestAuthExamples(t *testing.T) {
-	testenv.SkipIfShort(t, "bash, curl and jq")
+	testenv.Require(t, "bash", "curl", "jq")
 	page, err := os.ReadFile("../../docs/backend/authentication.md")
 	if err != nil {
 		t.Fatal(err)

@@ -22,7 +22,7 @@ func TestRedisAddresses(t *testing.T) {
 
 // The server has a certificate from a private CA, and requires one from its clients.
 func TestRedisTLSFlags(t *testing.T) {
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	server, err := redistest.StartStandalone(true)
 	if err != nil {
 		t.Fatal(err)

@@ -42,7 +42,7 @@ func denyingBucket(t *testing.T, deny func(*http.Request) bool) string {
 }
 
 func TestVerifySearchesOldVersions(t *testing.T) {
-	testenv.SkipIfShort(t, "an S3 server")
+	testenv.Require(t, "versitygw")
 	server, err := s3test.StartVersioned(t.TempDir()+"/data", s3test.Versity)
 	if err != nil {
 		t.Fatal(err)

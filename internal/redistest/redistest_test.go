@@ -12,7 +12,7 @@ func TestMain(m *testing.M) { leak.Main(m) }
 
 // TestCluster: three masters serve, and one that was killed comes back empty.
 func TestCluster(t *testing.T) {
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	c, err := Start()
 	if err != nil {
 		t.Fatal(err)

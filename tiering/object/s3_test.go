@@ -22,7 +22,7 @@ var s3Server = flag.String("s3", string(s3test.Versity), "the program that serve
 // startS3 starts a server, with the credentials for it in the environment.
 func startS3(t *testing.T) *s3test.Server {
 	t.Helper()
-	testenv.SkipIfShort(t, "an S3 server")
+	testenv.Require(t, "versitygw")
 	server, err := s3test.Start(t.TempDir()+"/data", s3test.Kind(*s3Server))
 	if err != nil {
 		t.Fatal(err)

@@ -29,6 +29,7 @@ var node = fmt.Sprint("127.0.0.1:", must(child.FreePort()))
 
 // start returns a bus in each region. The first serves an echo server as node, and under its own address.
 func start(t *testing.T, settings ...string) (regions *natstest.Regions, buses [2]*Bus, echo string) {
+	testenv.Require(t, "nats-server")
 	t.Parallel()
 	regions = must(natstest.Start(t.TempDir(), 4*time.Millisecond, settings...))
 	t.Cleanup(regions.Close)

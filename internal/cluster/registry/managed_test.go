@@ -10,7 +10,7 @@ import (
 )
 
 func startServer(t *testing.T) *redistest.Cluster {
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	server, err := standalone()
 	check(t, err)
 	t.Cleanup(func() { check(t, server.Close()) })

@@ -48,7 +48,7 @@ type world struct {
 func user(b int) parley.UserID { return parley.UserID{0: 1, 15: byte(b)} }
 
 func newWorld(t *testing.T, start func() (*redistest.Cluster, error), idle time.Duration) *world {
-	testenv.SkipIfShort(t, "a Redis server")
+	testenv.Require(t, "redis-server", "redis-cli")
 	t.Parallel()
 	redis, err := start()
 	check(t, err)

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -23,12 +22,7 @@ import (
 )
 
 func TestWebPushDecryptsWithHTTPECE(t *testing.T) {
-	testenv.SkipIfShort(t, "Node.js and the npm package http_ece")
-	if _, err := os.Stat("node_modules/http_ece"); err != nil {
-		if out, err := exec.CommandContext(t.Context(), "npm", "ci", "--loglevel", "error").CombinedOutput(); err != nil {
-			t.Fatalf("npm ci in internal/events/push: %v\n%s", err, out)
-		}
-	}
+	testenv.Require(t, "node", "internal/events/push/node_modules")
 	r := newRig(t)
 	a := r.web.Subscribe()
 	n := message(a, "Grüße <b>\"👋\"</b>")

@@ -46,12 +46,9 @@ func writeFile(t *testing.T, path, text string) string {
 
 func program(t *testing.T, name string) string {
 	t.Helper()
-	testenv.SkipIfShort(t, name)
+	testenv.Require(t, "bin/"+name)
 	path, err := filepath.Abs(filepath.Join("../../../bin", name))
 	check(t, err)
-	if _, err := os.Stat(path); err != nil {
-		t.Fatalf("%v; run: scripts/tools.sh helm", err)
-	}
 	return path
 }
 

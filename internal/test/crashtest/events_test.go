@@ -25,7 +25,7 @@ const webhookSecret = "whsec_c2VjcmV0IG9mIHRoZSBjcmFzaCB0ZXN0LCAzMiBieXRlcw==" /
 // PARLEY_EVENT_KILLS times in all, while users talk. Both sinks must then have an event for
 // everything that the data directory holds, and for nothing else.
 func TestEventsSurviveKills(t *testing.T) {
-	testenv.SkipIfShort(t, "a Kafka broker")
+	testenv.Require(t, "bin/kafka", "java", "kcat")
 	testenv.LongOnly(t)
 	kills := setting(t, "PARLEY_EVENT_KILLS", 100)
 	r := startEventRig(t)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -21,11 +20,8 @@ import (
 // returned, and so nothing from the failed one on. The server exits with 1, and
 // when it comes back on a sound disk, what it had acknowledged is there.
 func TestFailedWrites(t *testing.T) {
-	testenv.SkipIfShort(t, "strace")
+	testenv.Require(t, "strace")
 	t.Parallel()
-	if _, err := exec.LookPath("strace"); err != nil {
-		t.Fatal("strace is missing; run: make tools")
-	}
 	last, step := setting(t, "PARLEY_FAULTS", 50), setting(t, "PARLEY_FAULT_STEP", testenv.Size(16, 16, 5))
 	for _, f := range []fault{{call: "pwrite64"}, {call: "fdatasync", flags: []string{"--buffered-log"}}} {
 		t.Run(f.call, func(t *testing.T) {

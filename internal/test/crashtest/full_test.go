@@ -39,7 +39,7 @@ type disk struct{ *server.Disk }
 // newDisk mounts a disk until the test ends.
 func newDisk(t *testing.T, size int) *disk {
 	t.Helper()
-	testenv.SkipIfShort(t, "unshare and nsenter")
+	testenv.Require(t, "unshare", "nsenter")
 	d, err := server.MountDisk(t, size)
 	if err != nil {
 		t.Skipf("cannot mount in a user namespace: %v", err)

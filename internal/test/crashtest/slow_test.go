@@ -2,7 +2,6 @@ package crashtest
 
 import (
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,11 +15,8 @@ import (
 // Health says so while they do, no receipt comes before the write has returned, and
 // then all goes on, with the process in rotation again.
 func TestHangingDisk(t *testing.T) {
-	testenv.SkipIfShort(t, "strace")
+	testenv.Require(t, "strace")
 	t.Parallel()
-	if _, err := exec.LookPath("strace"); err != nil {
-		t.Fatal("strace is missing; run: make tools")
-	}
 	dir := filepath.Join(t.TempDir(), "data")
 	s := mustStart(t, launch{dir: dir, under: []string{
 		"strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=pwrite64", "-e", "inject=pwrite64:delay_enter=8000000:when=100+200",

@@ -35,7 +35,7 @@ type marker struct {
 // and searches everything that the server has or emits for both, also after resends, backups and links.
 func TestServerSeesNoPlaintext(t *testing.T) {
 	t.Parallel()
-	testenv.SkipIfShort(t, "an S3 server")
+	testenv.Require(t, "versitygw", "age")
 	bucket, backup, secret := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "secret")
 	s3, err := s3test.Start(bucket, s3test.Versity)
 	must(t, err)

@@ -23,7 +23,7 @@ type deployment struct {
 }
 
 func deploy(t *testing.T, size int, flags ...string) *deployment {
-	testenv.SkipIfShort(t, "Node.js")
+	testenv.Require(t, "node", "chromium", "clients/js/node_modules", "internal/test/e2eetest/node_modules")
 	t.Helper()
 	must(t, build())
 	flags = append([]string{"--origin", "*", "--partitions", "4", "--disk-reserve", "8MiB", "--media-reserve", "16MiB"}, flags...)

@@ -89,7 +89,7 @@ func checkPoll(ctx context.Context, device *client.Client, room parley.Conversat
 
 // The leader is killed while users reply, vote and pin. Each reply is stored and counted once, and all devices end with the same totals.
 func TestRepliesVotesAndPinsThroughAFailover(t *testing.T) {
-	testenv.SkipIfShort(t, "HAProxy")
+	testenv.Require(t, "haproxy")
 	d := deploy(t)
 	var voters []*voter
 	for _, name := range []string{"ann", "bob", "cem"} {

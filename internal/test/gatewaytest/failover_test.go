@@ -132,7 +132,7 @@ func (d *deployment) progress(users []*user) (pause time.Duration) {
 // The leader is lost while users talk through the load balancer. Their sockets stay open, and
 // everyone receives every message once and in order. With -v it prints the pauses.
 func TestFailoverBehindHAProxy(t *testing.T) {
-	testenv.SkipIfShort(t, "HAProxy")
+	testenv.Require(t, "haproxy")
 	d := deploy(t)
 	users := []*user{d.connect("ann"), d.connect("bob"), d.connect("cem"), d.connect("dee")}
 	room, err := users[0].CreateGroup(t.Context(), "failover", "bob", "cem", "dee")

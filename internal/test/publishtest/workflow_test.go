@@ -22,8 +22,9 @@ func check(t *testing.T, err error) {
 }
 
 func TestWorkflow(t *testing.T) {
-	testenv.SkipIfShort(t, "actionlint")
-	if out, err := exec.Command("../../../bin/actionlint", "-shellcheck=", "-pyflakes=", workflow).CombinedOutput(); err != nil {
+	testenv.Require(t, "bin/actionlint")
+	// Without a file name, actionlint checks every workflow of the repository.
+	if out, err := exec.Command("../../../bin/actionlint", "-shellcheck=", "-pyflakes=").CombinedOutput(); err != nil {
 		t.Errorf("actionlint (from scripts/tools.sh): %v\n%s", err, out)
 	}
 	text, err := os.ReadFile(workflow)
@@ -38,7 +39,7 @@ func TestWorkflow(t *testing.T) {
 }
 
 func TestTagMustMatchTheTree(t *testing.T) {
-	testenv.SkipIfShort(t, "bash")
+	testenv.Require(t, "bash")
 	for tag, want := range map[string]string{
 		"v" + release.Number: "",
 		"v99.0.0":            "deploy/helm/Chart.yaml has the version " + release.Number + ", not 99.0.0",

@@ -1,8 +1,7 @@
 // Package testenv tells tests which form of the suite is running.
 //
-// There are three forms. `go test -short` needs nothing but Go. Plain `go test` also
-// needs the programs that `make tools` installs. PARLEY_LONG=1, which `make test-long`
-// sets, adds the long forms.
+// There are three forms. `go test -short` needs nothing but Go. Plain `go test` also runs the tests whose tools are
+// installed; see Require. PARLEY_LONG=1, which `make test-long` sets, adds the long forms.
 package testenv
 
 import (
@@ -23,15 +22,6 @@ func Size[T any](short, normal, long T) T {
 		return short
 	}
 	return normal
-}
-
-// SkipIfShort skips a test under -short. The reason is what the test needs, such as
-// "a Redis server". Without -short, a missing program is a failure, never a skip.
-func SkipIfShort(t testing.TB, needs string) {
-	t.Helper()
-	if testing.Short() {
-		t.Skipf("-short: needs %s", needs)
-	}
 }
 
 // SkipSlow skips a test that is too slow for -short, which is also the form that runs
@@ -55,12 +45,8 @@ func LongOnly(t testing.TB) {
 // distributions and container runtimes do.
 func RequireUserNamespaces(t testing.TB) {
 	t.Helper()
-	SkipIfShort(t, "unshare")
-	path, err := exec.LookPath("unshare")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command(path, "--user", "--map-root-user", "--mount", "true").CombinedOutput(); err != nil {
+	Require(t, "unshare")
+	if out, err := exec.Command("unshare", "--user", "--map-root-user", "--mount", "true").CombinedOutput(); err != nil {
 		t.Skipf("user namespaces are not available: %v: %s", err, out)
 	}
 }

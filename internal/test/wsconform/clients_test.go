@@ -15,7 +15,7 @@ import (
 // compression and without: two users log in, one sends, gets his receipt, the other
 // gets the message, and both say goodbye. `make tools` installs what they need.
 func TestClients(t *testing.T) {
-	testenv.SkipIfShort(t, "Node.js and Python")
+	testenv.Require(t, "node", "python3", "internal/test/wsconform/clients/node_modules", "internal/test/wsconform/clients/python")
 	program := filepath.Join(t.TempDir(), "clients")
 	build := exec.Command("go", "build", "-o", program, ".")
 	build.Dir = "clients"
