@@ -6,6 +6,7 @@ if ! command -v apt-get >/dev/null; then
 	echo "please install: $*" >&2
 	exit 1
 fi
+echo "installing with apt-get: $*" >&2
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo)
 for pause in 5 10 20 40 80; do # another apt may be at work, as on a machine that has just started

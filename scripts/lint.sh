@@ -74,9 +74,10 @@ if go_files=$(grep '\.go$' <<<"$added"); then
 fi
 if $only_go_style; then exit $status; fi
 if [ -n "$go_files" ]; then
-	golangci_lint=$(go tool -modfile=tools/golangci-lint/go.mod -n golangci-lint)
+	scripts/tools.sh golangci-lint
+	golangci_lint=$root/bin/golangci-lint
 	export GOFLAGS="${GOFLAGS-} -trimpath" # so that checkouts share the build cache
-	export GOMEMLIMIT=${GOMEMLIMIT:-4GiB}   # make test raises GOGC, and the analysis has a large heap
+	export GOMEMLIMIT=${GOMEMLIMIT:-4GiB}   # make test-all raises GOGC, and the analysis has a large heap
 	patch=$(mktemp)
 	trap 'rm -f "$patch"' EXIT
 	lint_go linux <<<"$go_files" || status=1

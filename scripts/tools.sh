@@ -1,36 +1,60 @@
 #!/usr/bin/env bash
 # Installs the tools named, those that the machine lacks: tools.sh strace chromium.
-# Without a name, what the tests need.
+# Without a name, what `make test-all` needs.
+#
+# System packages come from apt-get. The other tools go into the user's cache directory, which all clones share,
+# and bin has a link to each.
 set -euo pipefail
 
 declare -A package=([strace]=strace [chromium]=chromium [chromium-headless-shell]=chromium-headless-shell [node]=nodejs [npm]=npm [protoc]=protobuf-compiler [redis-server]=redis-server [redis-cli]=redis-tools [cc]=build-essential [openssl]=openssl [python3]=python3 [pip3]=python3-pip [curl]=curl [jq]=jq [kcat]=kcat [haproxy]=haproxy [nats-server]=nats-server [age]=age [gpg]=gnupg [ip]=iproute2)
 all=
-[ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy nats-server age ip helm actionlint python-packages; }
+[ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy nats-server age ip helm actionlint golangci-lint protoc jdk python-packages; }
+
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/parley/tools
+
+# cached NAME VERSION COMMAND... sets $dir to a tool's directory. Unless that is complete, the command installs it there.
+cached() {
+	dir=$cache/$1-$2
+	mkdir -p "$cache"
+	(
+		! command -v flock >/dev/null || flock 9 # another clone may be installing it
+		[ ! -e "$dir/.complete" ] || exit 0
+		echo "installing $1" >&2
+		rm -rf "$dir"
+		"${@:3}" 9>&-
+		touch "$dir/.complete"
+	) 9>"$dir.lock"
+}
+
+# link NAME TARGET makes bin/NAME a link.
+link() {
+	[ "$(readlink "bin/$1")" != "$2" ] || return 0
+	mkdir -p bin
+	rm -rf "bin/${1:?}"
+	ln -sfn "$2" "bin/$1"
+}
+
+digest() { git hash-object --stdin | cut -c1-12; }
 
 # The clients in TypeScript are built and tested with Node 20.19 or later. Where the
 # system's is older, one comes from npm, into bin/node, where the Makefile looks first.
 current_node() {
 	node -e 'const [a, b] = process.versions.node.split("."); process.exit(a > 20 || a == 20 && b >= 19 ? 0 : 1)' 2>/dev/null
 }
+npm_install() { npm install --prefix "$dir" --no-save --silent "$1"; }
 node_of_npm() {
-	[[ " $* " != *" node "* ]] || current_node || npm install --prefix bin/node --no-save --silent node@22
+	if [[ " $* " == *" node "* ]] && ! current_node; then
+		cached node 22 npm_install node@22
+		link node "$dir"
+	fi
 }
 
-# Schemathesis asks the interface over HTTP, from a folder of its own.
-schemathesis() {
-	[ -n "$all" ] || return 0
-	[ bin/schemathesis -nt scripts/rest.txt ] && return
-	rm -rf bin/schemathesis
-	pip3 install --quiet --root-user-action ignore --target bin/schemathesis -r scripts/rest.txt && touch bin/schemathesis
-}
-
-# What builds, checks and runs the Python server SDK, into bin/python.
+# python_packages NAME REQUIREMENTS installs Python packages as bin/NAME. Some are built for one version of Python.
+pip_install() { pip3 install --quiet --disable-pip-version-check --root-user-action ignore --no-compile --target "$dir" -r "$1"; }
 python_packages() {
-	cmp -s scripts/python.txt bin/python/python.txt && return
 	command -v pip3 >/dev/null || scripts/apt.sh python3-pip
-	rm -rf bin/python
-	pip3 install --quiet --root-user-action ignore --no-compile --target bin/python -r scripts/python.txt
-	cp scripts/python.txt bin/python/
+	cached "$1" "$({ python3 --version && cat "$2"; } | digest)" pip_install "$2"
+	link "$1" "$dir"
 }
 
 # The libraries whose clients internal/test/wsconform has talk to the server.
@@ -43,13 +67,6 @@ libraries() {
 	)
 }
 
-# Servers that speak S3, into bin, where internal/s3test looks: versitygw for the tests, and
-# minio for who asks for it. Both are built from source, which takes minutes the first time.
-declare -A s3=([versitygw]=github.com/versity/versitygw/cmd/versitygw@v1.8.0 [minio]=github.com/minio/minio@v0.0.0-20260212201848-7aac2a2c5b7c)
-s3_server() {
-	go version -m "bin/$1" 2>/dev/null | grep -q "${s3[$1]#*@}" || GOBIN=$PWD/bin go install "${s3[$1]}"
-}
-
 # The Kafka broker's jars, into bin/kafka, where internal/test/kafkatest looks. The broker needs Java 17 or later.
 current_java() {
 	[[ $(java -version 2>&1) =~ version\ \"([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge 17 ]
@@ -57,12 +74,14 @@ current_java() {
 kafka() {
 	current_java || scripts/apt.sh default-jre-headless
 	current_java || { echo "Kafka needs Java 17 or later as \"java\" on the PATH" >&2; exit 1; }
-	cmp -s scripts/kafka/pom.xml bin/kafka/pom.xml && return
+	cached kafka "$(digest <scripts/kafka/pom.xml)" kafka_jars
+	link kafka "$dir"
+}
+kafka_jars() {
 	command -v mvn >/dev/null || scripts/apt.sh maven
-	rm -rf bin/kafka
-	mvn --batch-mode --quiet --file scripts/kafka/pom.xml -DoutputDirectory="$PWD/bin/kafka" \
+	mvn --batch-mode --quiet --file scripts/kafka/pom.xml -DoutputDirectory="$dir" \
 		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
-	cp scripts/kafka/pom.xml bin/kafka/
+	cp scripts/kafka/pom.xml "$dir/"
 }
 
 # The Kotlin SDK is built with Maven and a JDK of version 17 or later.
@@ -72,42 +91,48 @@ jdk() {
 	command -v mvn >/dev/null || scripts/apt.sh maven
 }
 
-# conda NAME PACKAGE... installs packages of conda-forge into bin/conda/NAME. It fails without micromamba.
+# conda PACKAGE... installs packages of conda-forge into $dir. It fails without micromamba.
 conda() {
 	command -v micromamba >/dev/null &&
-		micromamba create --quiet --yes --prefix "$PWD/bin/conda/$1" --override-channels --channel conda-forge "${@:2}" >/dev/null
+		micromamba create --quiet --yes --prefix "$dir" --override-channels --channel conda-forge "$@" >/dev/null
 }
 
-# Helm, actionlint and syft, into bin: from conda-forge, or without micromamba from source, which takes minutes.
-declare -A conda_package=([helm]=kubernetes-helm [actionlint]=actionlint [syft]=syft)
+# Programs in Go: built packages from conda-forge where possible, and otherwise from source. versitygw and minio are S3 servers.
+declare -A conda_package=([helm]=kubernetes-helm [actionlint]=actionlint [syft]=syft [golangci-lint]=golangci-lint)
 declare -A go_package=(
 	[helm]=helm.sh/helm/v4/cmd/helm@v4.2.0
 	[actionlint]=github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	[syft]=github.com/anchore/syft/cmd/syft@v1.44.0
+	[golangci-lint]=github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+	[versitygw]=github.com/versity/versitygw/cmd/versitygw@v1.8.0
+	[minio]=github.com/minio/minio@v0.0.0-20260212201848-7aac2a2c5b7c
 )
+go_install() {
+	if [ -n "${conda_package[$1]-}" ] && conda "${conda_package[$1]}=${go_package[$1]#*@v}"; then return; fi
+	echo "compiling $1 from source, which takes minutes" >&2
+	# Most of an S3 server's code is the generated SDKs of cloud providers, which the tests do not run.
+	GOGC=400 GOBIN=$dir/bin go install -ldflags='-s -w' -gcflags=github.com/{aws,Azure,hashicorp}/...='-N -l -dwarf=false' "${go_package[$1]}"
+}
 go_program() {
-	local version=${go_package[$1]#*@v}
-	[[ ! -x bin/$1 || $(cat "bin/$1.version" 2>/dev/null) != "$version" ]] || return 0
-	rm -f "bin/$1"
-	if conda "$1" "${conda_package[$1]}=$version"; then
-		ln -s "conda/$1/bin/$1" "bin/$1"
-	else
-		GOBIN=$PWD/bin go install "${go_package[$1]}"
-	fi
-	echo "$version" >"bin/$1.version"
+	cached "$1" "${go_package[$1]#*@v}" go_install "$1"
+	link "$1" "$dir/bin/$1"
 }
 
-# A Kubernetes control plane for the chart's long test, into bin: the programs on the PATH, or else those of conda-forge.
+# A Kubernetes control plane for the chart's long test: the programs on the PATH, or else those of conda-forge.
 kubernetes() {
-	local program programs=(etcd kube-apiserver kube-controller-manager kubectl) PATH=$PWD/bin/conda/kubernetes/bin:$PATH
-	mkdir -p bin
-	for program in "${programs[@]}"; do
-		[ ! -x "bin/$program" ] || continue
-		command -v "$program" >/dev/null || conda kubernetes etcd kubernetes-{server,client}=1.34.3 || {
-			echo "the chart's long test needs ${programs[*]} on the PATH, or micromamba to install them" >&2
+	local program version=1.34.3
+	for program in etcd kube-apiserver kube-controller-manager kubectl; do
+		if [ -x "bin/$program" ]; then
+			continue
+		elif command -v "$program" >/dev/null; then
+			link "$program" "$(command -v "$program")"
+		elif command -v micromamba >/dev/null; then
+			cached kubernetes $version conda etcd kubernetes-{server,client}=$version
+			link "$program" "$dir/bin/$program"
+		else
+			echo "the chart's long test needs $program on the PATH, or micromamba to install it" >&2
 			exit 1
-		}
-		ln -sf "$(command -v "$program")" bin/
+		fi
 	done
 }
 
@@ -131,12 +156,11 @@ cd "$(dirname "$0")/.."
 PATH=$PWD/bin/node/node_modules/.bin:$PATH:/usr/sbin
 missing=()
 for tool in "$@"; do
-	[ -z "${s3[$tool]-}" ] || { s3_server "$tool"; continue; }
 	[ "$tool" != kafka ] || { kafka; continue; }
 	[ -z "${go_package[$tool]-}" ] || { go_program "$tool"; continue; }
 	[ "$tool" != kubernetes ] || { kubernetes; continue; }
 	[ "$tool" != promtool ] || { prometheus_tool; continue; }
-	[ "$tool" != python-packages ] || { python_packages; continue; }
+	[ "$tool" != python-packages ] || { python_packages python scripts/python.txt; continue; }
 	[ "$tool" != jdk ] || { jdk; continue; }
 	command -v "$tool" >/dev/null || missing+=("${package[$tool]}")
 done
@@ -144,4 +168,4 @@ done
 [ ${#missing[@]} -eq 0 ] || scripts/apt.sh "${missing[@]}"
 node_of_npm "$@"
 libraries
-schemathesis
+[ -z "$all" ] || python_packages schemathesis scripts/rest.txt
