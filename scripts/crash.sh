@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # Runs the crash suite: N (200) kills, plus simulated power cuts and disk errors.
-# "long", "counts" or "tiers" instead of N selects another suite.
 # Writes the output, with commit and hardware, to bin/results/crash-N.txt.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -35,34 +34,11 @@ several() {
 		PARLEY_FAULTS=50 PARLEY_FAULT_STEP=1 go test ./internal/test/crashtest -count=1 -timeout 2h -v -run TestFailedWrites
 }
 
-long() {
-	suite "one workload under many option sets, with restarts and power cuts, checked against a model" \
-		PARLEY_SEEDS=3000 go test ./chat -count=1 -timeout 2h -v -run TestMetamorphic
-	suite "power cuts under changing options, checked against a model and a replay" \
-		PARLEY_SEEDS=3000 go test ./engine -count=1 -timeout 2h -v -run TestCrash
-	suite "EIO and ENOSPC at each of 2,000 operations, followed by a power cut" \
-		PARLEY_INJECT_STEP=1 go test ./engine -count=1 -timeout 2h -v -run TestInjectedErrors
-	suite "a flipped bit in every byte of a small store" \
-		PARLEY_FLIPS=1 go test ./verify -count=1 -timeout 2h -v -run TestEveryFlippedBit
-}
-
-counts() {
-	suite "a million messages, a quarter of them changed, 50 power cuts; lists and counts checked against a recount" \
-		PARLEY_MESSAGES=1000000 PARLEY_CRASHES=50 go test ./verify -count=1 -timeout 2h -v -run TestCounts
-}
-
-tiers() {
-	for seed in 1 2 3 4 5; do
-		suite "1,000 archive faults (errors, stalls, loss, truncation, corruption) and power cuts during sealing, archiving and erasure; seed $seed" \
-			PARLEY_TIER_FAULTS=1000 PARLEY_SEED=$seed go test ./verify -count=1 -timeout 2h -v -run TestTiersUnderFaults
-	done
-}
-
 {
-	case $n in long | counts | tiers) say "make crash-$n" ;; *) say "make crash N=$n" ;; esac
+	say "make crash N=$n"
 	say "$(date -u +%Y-%m-%dT%H:%MZ), commit $(git describe --always --dirty --exclude='*')"
 	say "$(nproc) cores, $(awk '/MemTotal/ {printf "%.0f GiB", $2/1048576}' /proc/meminfo), Linux $(uname -r), $(df --output=fstype . | tail -1)"
-	case $n in long | counts | tiers) "$n" ;; *) several ;; esac
+	several
 } | tee "$out.new"
 mv "$out.new" "$out"
 say "written to $out"

@@ -26,4 +26,5 @@ fuzz() {
 export -f fuzz
 export each
 
-targets | xargs -P 2 -L 1 bash -c 'fuzz "$0" "$1"'
+# With PARTS, only the share PART of the targets runs.
+targets | awk -v part="${PART:-1}" -v parts="${PARTS:-1}" 'NR % parts == part % parts' | xargs -P 2 -L 1 bash -c 'fuzz "$0" "$1"'

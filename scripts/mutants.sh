@@ -128,10 +128,10 @@ tests() {
 		shard-feed-skips-silent           node  TestRESTWhileAShardIsDown  PARLEY_LONG=1
 		shard-sync-order-unstable         chat  TestShardReturnsDuringSync
 		replica-trims-unshipped           internal/cluster/replica  TestUnshippedEntriesOutlastTheLeader
-		shard-log-skips-notices           internal/cluster/shardlog  TestErasuresPrecedeTheirEntries
-		shard-log-trusts-any-claim        internal/cluster/shardlog  TestIdleIsNotMissing
-		shard-log-trusts-its-start        internal/cluster/shardlog  TestGapAfterPruning
-		shard-log-ignores-forks           internal/cluster/shardlog  TestReplacedHistory
+		shard-log-skips-notices           internal/cluster/backups/shardlog  TestErasuresPrecedeTheirEntries
+		shard-log-trusts-any-claim        internal/cluster/backups/shardlog  TestIdleIsNotMissing
+		shard-log-trusts-its-start        internal/cluster/backups/shardlog  TestGapAfterPruning
+		shard-log-ignores-forks           internal/cluster/backups/shardlog  TestReplacedHistory
 		restore-serves-one-copy           node  TestRestoreByShard
 		restore-keeps-partition-sets      node  TestBackupOfShards
 		restore-skips-unknown-users       node  TestBackupOfShards
@@ -174,7 +174,13 @@ simulate() {
 
 names() { sed -n 's/^\t[A-Za-z]* *Name = "\([^"]*\)".*/\1/p' internal/mutant/*.go; }
 
-rows=$(faults)
+# part keeps the share PART of PARTS. Rows with the same test stay together, since each test also runs without a fault.
+part() {
+	sort -s -k2,4 | awk -v part="${PART:-1}" -v parts="${PARTS:-1}" '{row[NR - 1] = $0}
+		END {for (i = 0; i < NR; i++) if (int(i * parts / NR) + 1 == part) print row[i]}'
+}
+
+rows=$(faults | part)
 if [ $# -gt 0 ]; then
 	quick=
 	[ "$1" != --quick ] || { quick=1; shift; }
@@ -187,7 +193,7 @@ fi
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
 for package in $(awk '{print $2}' <<<"$rows" | sort -u); do
-	${GO:-go} test -c -tags mutants -o "$bin/${package//\//-}" "./$package"
+	${GO:-go} test -c -vet=off -ldflags='-s -w' -tags mutants -o "$bin/${package//\//-}" "./$package"
 done
 
 # needed tells how many seeds the simulator needed to fail.

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path"
@@ -21,6 +22,8 @@ const (
 
 	// lazyGC trades memory for CPU in the Go tools, the tests and the servers that they start.
 	lazyGC = "GOGC=400"
+	// requireTools makes a test fail where it would be skipped for lack of a tool.
+	requireTools = "PARLEY_REQUIRE_TOOLS=1"
 )
 
 // A result is the outcome of a suite, or of a step of the preparation.
@@ -41,23 +44,27 @@ func prepare(suites []suite) []result {
 		needs = append(needs, s.needs...)
 	}
 	slices.Sort(needs)
-	steps := []struct {
-		name     string
-		commands []*exec.Cmd
-	}{
-		{"(install)", []*exec.Cmd{makeCommand("tools"), makeCommand("--jobs=4", "npm-dependencies")}}, // tools installs npm
-		{"(build)", buildCommands(slices.Compact(needs))},
-		{"(compile tests)", slices.Concat(compileCommands(suites, false), compileCommands(suites, true))},
+	fmt.Printf("Preparing %d suites. With empty caches this takes many minutes; the output is in %s.\n", len(suites), logDir)
+
+	// Installing mostly waits for downloads, so the Go code compiles meanwhile.
+	installed := make(chan result)
+	go func() { installed <- measure("(install)", shown(makeCommand("tools"))) }()
+	compiled := measure("(compile tests)", compileCommands(suites, false)...)
+	results := []result{<-installed, compiled}
+	if len(failures(results)) == 0 {
+		results = append(results, measure("(build)", buildCommands(slices.Compact(needs))...))
 	}
-	var results []result
-	for _, step := range steps {
-		r := measure(step.name, step.commands...)
-		results = append(results, r)
-		if r.err != nil {
-			break
-		}
+	if len(failures(results)) == 0 {
+		results = append(results, measure("(compile race tests)", compileCommands(suites, true)...)) // needs the C compiler
 	}
 	return results
+}
+
+// shown makes measure print a command's output, besides logging it.
+func shown(cmd *exec.Cmd) *exec.Cmd {
+	cmd.Stdout = os.Stdout
+	cmd.WaitDelay = time.Minute // a process that the command leaves behind may keep the pipe open
+	return cmd
 }
 
 func makeCommand(args ...string) *exec.Cmd {
@@ -132,7 +139,7 @@ func execute(s suite, background bool) result {
 	}
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = filepath.Join(root, s.dir)
-	cmd.Env = append(cmd.Environ(), "PARLEY_TEST_BINARY="+filepath.Join(root, "bin", "parley"))
+	cmd.Env = append(cmd.Environ(), requireTools, "PARLEY_TEST_BINARY="+filepath.Join(root, "bin", "parley"))
 	if !matches(defaultGCPackages, s.dir) {
 		cmd.Env = append(cmd.Env, lazyGC)
 	}
@@ -149,7 +156,11 @@ func measure(name string, commands ...*exec.Cmd) result {
 		return r
 	}
 	for _, cmd := range commands {
-		cmd.Stdout, cmd.Stderr = log, log
+		var out io.Writer = log
+		if cmd.Stdout != nil {
+			out = io.MultiWriter(log, cmd.Stdout)
+		}
+		cmd.Stdout, cmd.Stderr = out, out
 		r.err = cmd.Run()
 		if cmd.ProcessState != nil {
 			r.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()

@@ -1,10 +1,13 @@
-// Command suites runs the test suites for `make test` and `make test-changed`, and prints the time that each took.
+// Command suites runs the tests for `make test-all`, `make test-changed` and `make test-long`, and prints the time that each took.
 //
 //	suites [--since COMMIT] [--list] [NAME...]
+//	suites --long [--for DURATION] [--list] [NAME...]
 //
 // A suite is the tests of one Go package, or a target of the Makefile. Everything that the suites need is installed
 // and compiled first. They then run in two lanes, so that the tests on the real clock are not starved of CPU.
 // The command runs in the root of the repository, and keeps each suite's output in bin/test/logs.
+//
+// With --long it runs the rows of the long table instead, one at a time, and remembers where each last passed.
 package main
 
 import (
@@ -21,8 +24,16 @@ import (
 func main() {
 	since := flag.String("since", "", "run only the suites whose inputs differ from this commit")
 	list := flag.Bool("list", false, "print the names of the suites instead of running them")
+	long := flag.Bool("long", false, "run rows of the long table, the stalest first")
+	limit := flag.String("for", "", "with --long, start only the rows that fit into this time, such as 30m")
 	flag.Parse()
-	if err := run(*since, *list, flag.Args()); err != nil {
+	var err error
+	if *long {
+		err = runLong(*limit, *list, flag.Args())
+	} else {
+		err = run(*since, *list, flag.Args())
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "suites:", err)
 		os.Exit(1)
 	}
@@ -51,7 +62,12 @@ func run(since string, list bool, names []string) error {
 	if len(failures(results)) == 0 {
 		results = append(results, runLanes(suites, runtime.GOMAXPROCS(0), execute)...)
 	}
-	report(os.Stdout, results, time.Since(start))
+	return conclude(results, time.Since(start))
+}
+
+// conclude prints the report, and returns an error that names the failures.
+func conclude(results []result, wall time.Duration) error {
+	report(os.Stdout, results, wall)
 	if failed := failures(results); len(failed) > 0 {
 		return fmt.Errorf("failed: %s", strings.Join(failed, " "))
 	}

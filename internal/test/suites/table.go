@@ -35,6 +35,7 @@ var targets = []target{
 	{"released-exports", compute, nil, []string{"clients", "internal/test/compat"}},
 	{"generate-check", compute, nil, []string{"wire", "clients/js", "internal/requests", "internal/leader/request"}},
 	{"swift-generate-check", compute, nil, []string{"clients/js", "clients/swift"}},
+	{"site", compute, nil, []string{"docs", "*.md"}},
 	{"web-check", compute, []string{"js"}, webInputs},
 }
 
@@ -67,7 +68,7 @@ var computePackages = []string{
 	".", "verify", "wire", "tiering/segment", "internal/rules", "internal/test/sim", "internal/test/clustersim",
 	"internal/cluster/clock", "internal/cluster/directory", "internal/cluster/member", "internal/cluster/merge", "internal/cluster/mux",
 	"internal/cluster/peer", "internal/cluster/placement", "internal/cluster/replica", "internal/cluster/resize",
-	"internal/cluster/route", "internal/cluster/shard", "internal/cluster/shardlog",
+	"internal/cluster/route", "internal/cluster/shard", "internal/cluster/backups/shardlog",
 }
 
 // defaultGCPackages test the server's process, which tunes its garbage collector only if GOGC is not set.

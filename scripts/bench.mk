@@ -1,0 +1,79 @@
+##@ More benchmarks
+.PHONY: bench-run bench-engine bench-gateway bench-50k bench-lists bench-moving bench-events bench-peers
+.PHONY: build-stamped bench-cluster bench-fleet bench-one-server count-links bench-encryption
+.PHONY: cluster-availability years capacity build-peers
+
+bench-run: ## run the load scenarios
+	scripts/bench-run.sh
+
+.PHONY: bench-phones
+bench-phones: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+bench-phones: export PARLEY_JAVA_OPTIONS :=
+bench-phones: build js react-native-actor kotlin-actor swift-actor ## the phone SDKs beside Node: opening a store, syncing and memory
+	node clients/conformance/run.mjs bench --host Hermes=clients/react-native/actor.sh --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh
+
+.PHONY: bench-mls
+bench-mls: kotlin-actor ## the MLS module in C and through JNI, beside Node
+	node clients/mls/test/bench.mjs
+
+bench-engine: build-peers ## the storage engine alone
+	scripts/bench-engine.sh
+
+bench-gateway: build-peers ## the gateway, compared with a bare relay
+	scripts/bench-gateway.sh
+
+bench-50k: ## 50,000 connections and 5,000 messages/s for LONG (5m)
+	ONLY=50k scripts/bench-gateway.sh
+
+bench-lists: ## long conversation lists and fan-out
+	scripts/bench-lists.sh
+
+bench-moving: ## the cost of sealing and archiving under load
+	scripts/bench-moving.sh
+
+bench-events: build ## the cost of events, with sinks up and down
+	scripts/tools.sh kafka
+	$(GO) run ./internal/test/eventbench
+
+bench-peers: ## compare with other servers, including crashes
+	scripts/bench-peers.sh
+
+bench-cluster: build ## three replicas, paired with a standalone server
+	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape pipelined --duration 8s
+	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape spread --users 198 --rate 500 --duration 6s
+
+count-links: ## connections and idle frames of 100 nodes, GATEWAYS (16) and 1,024 shards in one process; 160 need 16 GiB and more than two cores
+	PARLEY_LONG=1 PARLEY_GATEWAYS=$(or $(GATEWAYS),16) $(GO) test -count=1 -timeout 30m -v -run TestFleetCostsFollowProcesses ./internal/cluster/route
+
+build-stamped: ## build bin/parley with its commit, which reports record
+	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
+
+# The model takes a message's costs from 4x1, whose one shard has the RATE of each of the model's shards.
+bench-fleet: LAYOUTS ?= 4x1+redis,3x64+redis
+bench-fleet: build-stamped ## a message, a returning user and idling on 1 and 64 shards, with TLS, in four minutes; then run make capacity
+	bin/parley bench fleet --tls --layouts $(LAYOUTS) --pairs $(or $(PAIRS),2) --warmup 2s --idle 5s \
+		--rate $(or $(RATE),683) --json $(or $(JSON),$(or $(OUT),docs/bench)/fleet.json)
+
+bench-one-server: build-stamped ## the peak of 100,000 users on one server, in four minutes; needs jq; then run make capacity
+	jq --version && mkdir -p bin/results
+	bin/parley bench run $(or $(SCENARIO),one-server) --json bin/results/one-server.json
+	jq 'del(.course, .stacks, .vitals, .way)' bin/results/one-server.json >$(or $(OUT),docs/bench)/one-server.json
+
+bench-encryption: build $(JS_DEPS) ## client CPU in an encrypted group of 1,000 devices, with both SDKs; linking a device
+	$(GO) test ./client/e2ee -run '^$$' -bench LargeGroup -benchtime 1x
+	$(GO) test ./client/e2ee -run '^$$' -bench Link -benchtime 1x -timeout 30m
+	cd clients/js && PARLEY_TEST_BINARY=$(CURDIR)/bin/parley npm run --silent bench
+	cd clients/js && for n in 10000 100000; do PARLEY_TEST_BINARY=$(CURDIR)/bin/parley npm run --silent bench -- link $$n || exit; done
+
+cluster-availability: ## kill or restart a node every minute for 30 minutes; prints the share of sends acknowledged in 2 s
+	PARLEY_AVAILABILITY=30m $(GO) test -count=1 -timeout 1h -v -run TestAvailability ./internal/test/clustertest
+
+MESSAGES ?= 50000000
+years: ## three years of history with MESSAGES (50,000,000) messages and an S3 archive
+	scripts/years.sh $(MESSAGES)
+
+capacity: build ## regenerate docs/internals/capacity.md from the recorded results
+	bin/parley bench model --page docs/internals/capacity.md --svg docs/internals/capacity.svg
+
+build-peers: ## build bin/parley-peers; needs a C compiler
+	cd bench/peers && CGO_ENABLED=1 $(GO) build -o ../../bin/parley-peers .
