@@ -25,10 +25,8 @@ func TestReleasedCalls(t *testing.T) {
 	t.Parallel()
 	bodies := make(map[string]reflect.Type)
 	for _, peers := range peersOfTwoShards(t) {
-		// Each entry's field local holds a func(context.Context, In) (Out, error).
 		for name, handler := range reflect.ValueOf(peers).Elem().FieldByName("handlers").Seq2() {
-			f := handler.FieldByName("local").Elem().Type()
-			bodies[name.String()+" request"], bodies[name.String()+" response"] = f.In(1), f.Out(0)
+			bodies[name.String()+" request"], bodies[name.String()+" response"] = typeIn(handler, "in"), typeIn(handler, "out")
 		}
 	}
 	for _, name := range declaredCalls(t) {
@@ -39,6 +37,12 @@ func TestReleasedCalls(t *testing.T) {
 	if err := compat.CheckCalls(bodies); err != nil {
 		t.Error(err)
 	}
+}
+
+// typeIn returns the reflect.Type that an unexported field holds.
+func typeIn(v reflect.Value, field string) reflect.Type {
+	held := v.FieldByName(field).Elem()
+	return reflect.NewAt(held.Type().Elem(), held.UnsafePointer()).Interface().(reflect.Type)
 }
 
 // peersOfTwoShards returns the peers of the leaders of a node that has stopped, so they no longer change.
