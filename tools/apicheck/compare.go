@@ -173,12 +173,17 @@ func (c *comparison) literals(where string, old, now *types.Struct) {
 	}
 }
 
+// uncallable is a released method that no other module can call. The only way to its receiver is engine.Options.Budget,
+// for which no public package creates or returns a value. Its released results were types of Pebble, which every user
+// of the engine then compiled again.
+const uncallable = module + "/internal/budget.Catalogues.Caches"
+
 func (c *comparison) methods(where string, old, now types.Type) {
 	current := types.NewMethodSet(now)
 	for m := range types.NewMethodSet(old).Methods() {
 		name := m.Obj().Name()
 		switch found := current.Lookup(nil, name); {
-		case !token.IsExported(name):
+		case !token.IsExported(name), where+"."+name == uncallable:
 		case found == nil:
 			c.reportf(where+"."+name, "removed from the method set")
 		default:
