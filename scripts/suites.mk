@@ -55,6 +55,10 @@ kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance 
 web-test: build $(WEB_DEPS) ## the messenger in a browser; LONG=1 for the long form
 	cd web && node --test --test-timeout=3600000 $(if $(LONG),--test-concurrency=1 $(if $(PARTS),--test-shard=$(PART)/$(PARTS)) test/*.test.mjs,test/short.mjs)
 
+.PHONY: manual-examples
+manual-examples: build js ## run the examples with which the manual's feature pages open
+	node --test --test-reporter=spec docs/tools/examples.test.mjs
+
 rest-check: build ## fuzz the REST API against its OpenAPI specification; LONG=1 for longer
 	scripts/rest.sh $(if $(LONG),20,2 fuzzing)
 

@@ -36,6 +36,8 @@ const chosen = [
   "offline desktop light", "offline desktop dark", "offline phone light", "unread desktop dark", "revoked phone light",
   "safety-number desktop light", "console desktop light", "arabic desktop light", "arabic phone dark",
   "markdown desktop light", "markdown phone dark", "thread desktop light", "poll phone dark",
+  "poll desktop light", "photo desktop light", "message-menu desktop light",
+  "search desktop light", "slow-mode desktop light", "failed-reply desktop light",
 ];
 
 // What the page looks like depends on the system's font. Here it is Inter, if it is
@@ -123,13 +125,19 @@ const screens = {
     await page.locator(".thread-summary").click();
     await bubble(page, "a group ticket").waitFor();
   },
+  search: async (page) => {
+    await page.getByLabel("Search conversations").fill("train");
+    await page.locator(".hit").first().waitFor();
+  },
   channel: async (page) => {
+    await page.getByLabel("Search conversations").fill("");
     await open(page, "Harbour news");
     await page.locator(".bubble").first().waitFor();
     await page.locator(".chat-bar .who").click();
     await page.locator(".description").waitFor();
   },
   policy: async (page) => { await details(page, "Member permissions"); },
+  "slow-mode": async (page) => { await details(page, "Slow mode"); },
   invite: async (page) => {
     await details(page, "Invite via link");
     await page.getByRole("button", { name: "Create invite link" }).click();
@@ -331,6 +339,12 @@ async function markdown(browser, shape, options) {
     await reply.upTo(answer.indexOf(" attempts**"));
     await maya.page.locator(".markdown strong", { hasText: "five" }).waitFor();
     await maya.page.screenshot({ path: join(out, `markdown-${shape}-${options.colorScheme}.png`), animations: "disabled" });
+    await reply.finish();
+    await write(maya.page, "And a failed download?");
+    await bubble(maya.page, "And a failed download?").locator('[data-mark="sent"]').waitFor();
+    await reply.another("Ask for a **new URL** first, because", true);
+    await bubble(maya.page, "new URL").waitFor();
+    await maya.page.screenshot({ path: join(out, `failed-reply-${shape}-${options.colorScheme}.png`), animations: "disabled" });
     await maya.close();
   } finally {
     await server.stop();

@@ -27,6 +27,7 @@ var targets = []target{
 	{"react-native-test", realClock, []string{"build", "js", "react-native-actor"}, slices.Concat(scenarioInputs, reactNative)},
 	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, kotlin)},
 	{"server-sdks-test", realClock, []string{"build", "js"}, serverSDKInputs},
+	{"manual-examples", realClock, []string{"build", "js"}, slices.Concat(examples, []string{"docs", "clients/js"})},
 	{"rest-check", realClock, []string{"build"}, nil},
 	{"mutants-short", compute, []string{"build"}, []string{"internal/test/sim", "internal/test/simdisk"}},
 	{"vet", compute, nil, []string{"*.go"}},
