@@ -64,7 +64,11 @@ func (r *Router) Stats() Stats {
 	s.Requests, s.Repeats, s.Submissions = sends.Requests, sends.Repeats, sends.Submissions
 	s.OverloadedSubmissions, s.OverloadedRate = sends.Overloaded, sends.OverloadedRate
 	s.Refused, s.Failed = l.Replies.Refused.Load(), l.Replies.Failures.Load()
-	s.Queue, s.OverloadedQueue, s.OverloadedUsers = l.Pool.Len(), l.Pool.Overloaded.Load(), l.Pool.OverloadedUsers.Load()
+	for _, pool := range l.Pools() {
+		s.Queue += pool.Len()
+		s.OverloadedQueue += pool.Overloaded.Load()
+		s.OverloadedUsers += pool.OverloadedUsers.Load()
+	}
 	s.Delivered, s.Hints = l.Deliverer.Delivered.Load(), l.Hints.Load()
 	s.Watches, s.Watched = l.Watches.Len()
 	s.OverloadedWatches, s.TypingDropped = l.Watches.Overloaded.Load(), l.Watches.TypingDropped.Load()

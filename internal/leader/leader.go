@@ -238,3 +238,6 @@ func (l *Leader) Close() {
 	l.Deliverer.Close()
 	l.Status.Close()
 }
+
+// Pools returns the queues of requests: those that this shard serves, and those that it forwards.
+func (l *Leader) Pools() []*work.Pool { return []*work.Pool{l.Pool, l.forwarder.Pool()} }

@@ -31,9 +31,10 @@ const (
 // A procedure is a Method without type parameters, so that its code is compiled once and not for each pair of types.
 // Requests and results are pointers to the Method's In and Out.
 type procedure struct {
-	name    string
-	once    bool
-	in, out reflect.Type
+	name     string
+	once     bool
+	optional bool
+	in, out  reflect.Type
 }
 
 // A serveFunc reads a request and fills in its result.
@@ -148,7 +149,7 @@ func (m procedure) attempt(ctx context.Context, p *Peers, r Range, in, out any) 
 	if r == p.own {
 		h := p.handler(m.name)
 		if h.in != m.in || h.out != m.out {
-			return true, fmt.Errorf("%w: the shard does not serve %s yet", parley.Unavailable, m.name)
+			return !m.optional, fmt.Errorf("%w: the shard does not serve %s yet", parley.Unavailable, m.name)
 		}
 		return false, h.serve(ctx, in, out)
 	}
@@ -185,6 +186,8 @@ func (m procedure) post(ctx context.Context, n *Node, host string, r Range, in, 
 		return !m.once, unavailable(r, err.Error())
 	case response.StatusCode == http.StatusOK:
 		return false, decode(answer, out)
+	case response.StatusCode == http.StatusNotFound && m.optional:
+		return false, unavailable(r, text)
 	case notCoded != nil: // it has another range, or no longer leads, and has not run the method
 		return true, unavailable(r, text)
 	default:

@@ -14,12 +14,15 @@ type Method[In, Out any] struct {
 	Name string
 	// Once says that the call must not be repeated if it may have been carried out.
 	Once bool
+	// Optional says that the call fails at once if the leader does not serve it, as that of an earlier release may not.
+	// Other calls wait for the handler, since a new leader may still be starting.
+	Optional bool
 	// Alone answers Scatter in a store that has no other shards.
 	Alone func(context.Context, In) (Out, error)
 }
 
 func (m Method[In, Out]) untyped() procedure {
-	return procedure{m.Name, m.Once, reflect.TypeFor[In](), reflect.TypeFor[Out]()}
+	return procedure{m.Name, m.Once, m.Optional, reflect.TypeFor[In](), reflect.TypeFor[Out]()}
 }
 
 func serving[In, Out any](f func(context.Context, In) (Out, error)) serveFunc {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -56,6 +57,22 @@ func TestEndOfTermDiscardsTheResult(t *testing.T) {
 				if !errors.Is(err, shard.ErrStopped) || errors.Is(err, parley.Stopping) == once || runs != 1 {
 					t.Errorf("Once is %v: %v after %d runs", once, err, runs)
 				}
+			}
+		}
+	})
+}
+
+func TestOptionalCallDoesNotWaitForAHandler(t *testing.T) {
+	testenv.Simulate(t, func(t *testing.T) {
+		m := shard.NewMap(4, 2)
+		c := shardtest.New(t, m)
+		p := c.Lead(m[0])
+		c.Lead(m[1])
+		for _, optional := range []bool{true, false} {
+			start := time.Now()
+			_, err := shard.Method[bool, bool]{Name: "new", Optional: optional}.Call(t.Context(), p, 3, true)
+			if waited := time.Since(start) > time.Second; !errors.Is(err, parley.Unavailable) || waited == optional {
+				t.Errorf("Optional is %v: %v after %v", optional, err, time.Since(start))
 			}
 		}
 	})

@@ -31,7 +31,7 @@ type envelope struct {
 }
 
 // call returns an encoded wire.ServerMessage, which may be an error.
-var call = shard.Method[envelope, []byte]{Name: "leader.forward", Once: true}
+var call = shard.Method[envelope, []byte]{Name: "leader.forward", Once: true, Optional: true}
 
 // Options are the parts and limits of a Forwarder.
 type Options struct {
@@ -54,6 +54,9 @@ func New(o Options) *Forwarder {
 	limits := work.Options{Workers: workers, UserWorkers: userWorkers, QueueMax: o.QueueMax, UserQueueMax: o.UserQueueMax}
 	return &Forwarder{o, work.NewPool(o.Replies, limits)}
 }
+
+// Pool returns the queue of the requests to forward, for its statistics.
+func (f *Forwarder) Pool() *work.Pool { return f.pool }
 
 // Close is work.Pool.Close.
 func (f *Forwarder) Close(drain func()) { f.pool.Close(drain) }

@@ -126,6 +126,7 @@ var retryAfter = map[parley.Code]time.Duration{
 // RelayedError is the error reply of another shard. The client gets it unchanged.
 type RelayedError struct{ Reply *wire.Error }
 
+// Error implements error.
 func (e RelayedError) Error() string { return e.Reply.Name }
 
 // wireError converts an error for clients. One without a code means that the engine has
