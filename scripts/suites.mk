@@ -86,6 +86,13 @@ generate-check: ## fail if the Protobuf code is stale
 web-check: $(WEB_DEPS) ## type-check the messenger, and fail if web/dist is stale
 	cd web && node check.mjs
 
+.PHONY: soak chaos
+soak: ## steady load for LENGTH (2h), checking for leaks and loss
+	scripts/soak.sh soak
+
+chaos: ## kills, restarts, stalls and full disks for LENGTH (1h)
+	scripts/soak.sh chaos
+
 ##@ Swift SDK
 .PHONY: swift-generate swift-generate-check swift-actor swift-lint swift-test
 SWIFT := scripts/swift.sh swift

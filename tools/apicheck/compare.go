@@ -173,8 +173,8 @@ func (c *comparison) literals(where string, old, now *types.Struct) {
 	}
 }
 
-// uncallable is a released method that no other module can call. The only way to its receiver is engine.Options.Budget,
-// for which no public package creates or returns a value. Its released results were types of Pebble, which every user
+// uncallable is a released method whose receiver no public package provides. The only way to it is engine.Options.Budget,
+// which only a cluster node sets, in a private copy. Its released results were types of Pebble, which every user
 // of the engine then compiled again.
 const uncallable = module + "/internal/budget.Catalogues.Caches"
 

@@ -17,7 +17,9 @@ type record struct {
 	Time   time.Time
 	Wall   time.Duration
 
-	Failed bool // since then
+	// The last run, whatever its outcome.
+	Ended  time.Time
+	Failed bool
 }
 
 const dirtySuffix = "-dirty"

@@ -52,10 +52,21 @@ func runLong(limit string, list bool, names []string) error {
 	if err := os.MkdirAll(logDir, 0o755); err != nil {
 		return err
 	}
-	results := []result{measure("(prepare)", shown(makeCommand("tools")), shown(makeCommand("--silent", "build", "js")))}
+	needs := []string{"--silent", "--jobs=1", "build"}
+	if slices.ContainsFunc(rows, row.needsTools) {
+		needs = append(needs, "tools", "js")
+	}
+	results := []result{measure("(prepare)", shown(makeCommand(needs...)))}
 	if len(failures(results)) == 0 {
+		// Rows compile from the working tree, which may change during a run of hours.
+		tested := func() string {
+			if now, err := currentCommit(); err != nil || now != commit {
+				return strings.TrimSuffix(commit, dirtySuffix) + dirtySuffix
+			}
+			return commit
+		}
 		// The output of a named row often has measurements, so it is shown.
-		ran := runRows(rows, h, commit, deadline, func(r row) result { return executeRow(r, len(names) > 0) })
+		ran := runRows(rows, h, tested, deadline, func(r row) result { return executeRow(r, len(names) > 0) })
 		fmt.Printf("Ran %d of %d rows. make test-long LIST=1 shows where each last passed.\n", len(ran), len(rows))
 		results = append(results, ran...)
 	}
@@ -78,15 +89,13 @@ func chooseRows(names []string) ([]row, error) {
 	return chosen, nil
 }
 
-// sortStalestFirst starts with the rows that have failed or never run.
+// sortStalestFirst orders rows by their last run. A failure counts as a run, or one broken row could use up every time limit.
 func sortStalestFirst(rows []row, h history) {
-	passed := map[string]int64{}
+	ended := map[string]time.Time{}
 	for _, r := range rows {
-		if last := h.read(r.name); last.Commit != "" && !last.Failed {
-			passed[r.name] = last.Time.UnixNano()
-		}
+		ended[r.name] = h.read(r.name).Ended
 	}
-	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(passed[a.name], passed[b.name]) })
+	slices.SortStableFunc(rows, func(a, b row) int { return ended[a.name].Compare(ended[b.name]) })
 }
 
 func notPassedAt(commit string, rows []row, h history) []row {
@@ -114,7 +123,7 @@ func listRows(rows []row, h history) {
 
 // runRows runs rows in order, and records each outcome at once. If there is a deadline, it leaves out the rows
 // that would end after it, going by their last duration. It never interrupts a row.
-func runRows(rows []row, h history, commit string, deadline time.Time, run func(row) result) []result {
+func runRows(rows []row, h history, commit func() string, deadline time.Time, run func(row) result) []result {
 	var results []result
 	for _, r := range rows {
 		last := h.read(r.name)
@@ -131,10 +140,9 @@ func runRows(rows []row, h history, commit string, deadline time.Time, run func(
 			fmt.Printf("%s took more than %v. Unless this machine is slow, split it in long_table.go.\n", r.name, rowMax)
 		}
 		if outcome.err == nil {
-			last = record{Commit: commit, Time: time.Now(), Wall: outcome.wall}
-		} else {
-			last.Failed = true
+			last = record{Commit: commit(), Time: time.Now(), Wall: outcome.wall}
 		}
+		last.Ended, last.Failed = time.Now(), outcome.err != nil
 		outcome.err = cmp.Or(outcome.err, h.write(r.name, last))
 		results = append(results, outcome)
 	}

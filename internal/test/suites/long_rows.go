@@ -25,6 +25,11 @@ func selectRows(rows []row, name string) []row {
 	})
 }
 
+func (r row) needsTools() bool {
+	group, _, _ := strings.Cut(r.name, "/")
+	return !slices.Contains(goOnlyRows, group)
+}
+
 var sizeVariable = regexp.MustCompile(`\$\{(\w+):-`)
 
 // changedBy returns a variable of the environment that makes the row run something else than the table says, or "".
@@ -54,6 +59,9 @@ func allRows() ([]row, error) {
 	rows := commandRows()
 	for line := range strings.Lines(string(releases)) {
 		version, _, _ := strings.Cut(line, " ")
+		if only := strings.Fields(os.Getenv("RELEASES")); len(only) > 0 && !slices.Contains(only, version) {
+			continue
+		}
 		rows = append(rows, row{name: "released-clients/" + version, command: "RELEASES=" + version + " scripts/released-clients.sh"})
 	}
 	return append(rows, goRows(packages.withTests())...), nil

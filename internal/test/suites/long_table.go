@@ -3,7 +3,7 @@ package main
 // The tables of `make test-long`. A row should take at most rowMax on two cores; split one that takes longer.
 // A name such as "crash/kills" belongs to the group "crash". `make NAME` runs a row or a group.
 
-// longCommands run in Bash. ${NAME:-default} is a size that the caller can change, as in `make soak LENGTH=2h`.
+// longCommands run in Bash. ${NAME:-default} is a size that the caller can change, as in `make crash N=40`.
 var longCommands = []struct{ name, command string }{
 	// Crashes, simulators and load.
 	{"crash", "scripts/crash.sh ${N:-200}"},
@@ -17,8 +17,8 @@ var longCommands = []struct{ name, command string }{
 	{"cluster-sim", "scripts/cluster-sim.sh ${SEEDS:-2000}"},
 	{"model-long", "scripts/model-long.sh ${WORLDS:-1000}"},
 	{"lives", "PARLEY_LIVES=${LIVES:-60} go test ./internal/test/e2eetest -count=1 -timeout 2h -v -run '^TestLives$'"},
-	{"soak", "LENGTH=${LENGTH:-15m} scripts/soak.sh soak"},
-	{"chaos", "LENGTH=${LENGTH:-15m} scripts/soak.sh chaos"},
+	{"soak-short", "LENGTH=15m scripts/soak.sh soak"}, // too short to check memory growth, which `make soak` does
+	{"chaos-short", "LENGTH=15m scripts/soak.sh chaos"},
 	{"test-years", "PARLEY_YEARS=5000000 go test ./bench -count=1 -timeout 1h -run TestYears"},
 	{"cluster-fleet/processes",
 		"PARLEY_LONG=1 PARLEY_FLEET_SHARDS=${SHARDS_FLEET:-240} go test ./" + clusterTests + " -count=1 -timeout 1h -v -run TestFleet"},
@@ -54,6 +54,12 @@ var longCommands = []struct{ name, command string }{
 	{"mls-check", "scripts/mls.sh --check"},
 	{"test-peers-long", "scripts/peers.sh nats-server redis-server postgres && cd bench/peers && " +
 		"export CGO_ENABLED=1 && go vet ./... && PARLEY_LONG=1 go test -count=1 ./..."},
+}
+
+// goOnlyRows are the rows and groups that need none of the tools of `make tools`, and so no root.
+var goOnlyRows = []string{
+	"crash-long", "crash-counts", "crash-tiers", "sim-long", "cluster-sim", "model-long", "soak-short", "chaos-short",
+	"fuzz", "cross-compile", "idle-calls", "mls-check",
 }
 
 // longParts splits a command into so many rows, which get the variables PART (from 1) and PARTS.

@@ -12,6 +12,8 @@ import (
 	"time"
 )
 
+func at(commit string) func() string { return func() string { return commit } }
+
 func TestLongRunsInPieces(t *testing.T) {
 	for _, name := range []string{"PARLEY_SEED", "PARLEY_SEEDS", "PARLEY_SHARDS"} {
 		t.Setenv(name, "")
@@ -29,14 +31,14 @@ func TestLongRunsInPieces(t *testing.T) {
 			{"nothing is left", "1", time.Hour, "", ""},
 			{"a row that does not fit is left out", "2", 20 * time.Minute, "", "a c"},
 			{"the stalest comes first", "3", time.Hour, "c", "b/1 a c"},
-			{"a failure cancels an earlier pass", "2", time.Hour, "", "c b/1 a"},
-			{"uncommitted changes", "2-dirty", time.Hour, "", "c b/1 a"},
-			{"other uncommitted changes", "2-dirty", time.Hour, "", "c b/1 a"},
+			{"a failure cancels an earlier pass", "2", time.Hour, "", "b/1 a c"},
+			{"uncommitted changes", "2-dirty", time.Hour, "", "b/1 a c"},
+			{"other uncommitted changes", "2-dirty", time.Hour, "", "b/1 a c"},
 		} {
 			rows := []row{{name: "a"}, {name: "b/1"}, {name: "c"}}
 			sortStalestFirst(rows, h)
 			var ran []string
-			results := runRows(notPassedAt(step.commit, rows, h), h, step.commit, time.Now().Add(step.limit), func(r row) result {
+			results := runRows(notPassedAt(step.commit, rows, h), h, at(step.commit), time.Now().Add(step.limit), func(r row) result {
 				ran = append(ran, r.name)
 				time.Sleep(takes[r.name])
 				if r.name == step.fails {
@@ -54,7 +56,7 @@ func TestLongRunsInPieces(t *testing.T) {
 func TestResizedRowIsNotRecorded(t *testing.T) {
 	t.Setenv("SEEDS", "1")
 	h := history(t.TempDir())
-	runRows([]row{{name: "a", command: "sim ${SEEDS:-4000}"}}, h, "1", time.Time{}, func(row) result { return result{} })
+	runRows([]row{{name: "a", command: "sim ${SEEDS:-4000}"}}, h, at("1"), time.Time{}, func(row) result { return result{} })
 	if got := h.read("a"); got.Commit != "" {
 		t.Errorf("recorded %+v", got)
 	}
