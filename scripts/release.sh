@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 PATH=$PWD/bin/node/node_modules/.bin:$PATH
 . scripts/released.sh
 compat=internal/test/compat
-packages=(clients/js clients/react clients/react-native)
+packages=(clients/js clients/react clients/react-native clients/server/node)
 
 refuse() {
 	echo "$0: $*" >&2
@@ -36,6 +36,7 @@ check_arguments() {
 build() {
 	git archive "$commit" | tar -xC "$tree"
 	for dir in tools/js "${packages[@]}"; do
+		[ -e "$tree/$dir/package-lock.json" ] || continue
 		if [ -d "$dir/node_modules" ] && cmp -s {.,"$tree"}/"$dir/package-lock.json"; then
 			ln -s "$PWD/$dir/node_modules" "$tree/$dir/node_modules"
 		else
@@ -46,30 +47,35 @@ build() {
 		(cd "$tree/$dir" && npm run --silent build)
 	done
 	node "$tree/clients/kotlin/generate/main.mjs"
-	cp -r $compat/testdata/ahead "$tree/cmd/"
-	go build -C "$tree" -trimpath -buildvcs=false -ldflags "-X main.buildVersion=v$version" -o bin/ ./cmd/parley ./cmd/ahead
+	cp -r $compat/testdata/skewed "$tree/cmd/"
+	go build -C "$tree" -trimpath -buildvcs=false -ldflags "-X main.buildVersion=v$version" -o bin/ ./cmd/parley ./cmd/skewed
 }
 
 record_interfaces() {
 	git archive "$commit" -- . ':!bench/peers' ':!*test/*' | go run -C tools ./apistub | gzip -9n >"$recorded/go-api.txtar.gz"
 	gzip -9n <"$(find "$tree/docs" -name openapi.json)" >"$recorded/openapi.json.gz"
 	for dir in "${packages[@]}"; do
-		node tools/js/record-sdk.mjs "$tree/$dir" "$recorded/${dir#clients/}-sdk"
+		node tools/js/record-sdk.mjs "$tree/$dir" "$recorded/$(tr / - <<<"${dir#clients/}")-sdk"
 	done
+	PYTHONPATH=$tree/clients/server/python/src:bin/python python3 $compat/python_api.py --print >"$recorded/server-python.txt"
 	node tools/js/native-compat.mjs --record "$tree" "$recorded"
 	node tools/js/css-compat.mjs --record "$tree" "$recorded"
 }
 
+# The recorders mostly wait for reminders and expiry, so they run at the same time.
 record_fixtures() {
-	node $compat/record-data.mjs "$tree" "$recorded/data.tar.gz"
+	local status=0
+	node $compat/record-data.mjs "$tree" "$recorded/data.tar.gz" &
 	# Each release's cluster has three ports of its own, so that their tests can run at the same time.
-	node $compat/record-data.mjs "$tree" "$recorded/cluster.tar.gz" $((7478 + 3 * $(wc -l <<<"$releases")))
+	node $compat/record-data.mjs "$tree" "$recorded/cluster.tar.gz" $((7478 + 3 * $(wc -l <<<"$releases"))) || status=$?
+	wait $!
+	return $status
 }
 
 # record_with_tests runs the commit's guards, which write their baselines if PARLEY_RECORD is set.
 record_with_tests() {
 	local guards
-	[ -e "$tree/$compat/rules_test.go" ] || cp $compat/{rules,logs}_test.go "$tree/$compat/" # 0.3.0 lacks them
+	[ -e "$tree/$compat/features_test.go" ] || cp $compat/{features,rules}_test.go "$tree/$compat/" # 0.4.0 has no list of features
 	mapfile -t guards < <(git grep -l 'compat\.Check' "$commit" -- '*_test.go' | sed -E 's#^[^:]*:(.*)/.*#./\1#' | sort -u)
 	PARLEY_RECORD=$recorded PARLEY_TEST_BINARY=$tree/bin/parley go test -C "$tree" -trimpath -vet=off -count=1 -short -timeout 30m \
 		-run '^TestReleased' -skip '^TestReleased(Data|GoAPI)|^TestReleasedCluster$/./backup' ./$compat "${guards[@]}"
@@ -85,18 +91,7 @@ edit() {
 }
 
 stage_edits() {
-	local current
-	current=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/release/version.go)
 	edit $release_list "\$a $version $commit"
-	edit internal/release/version.go "s/^const Number = .*/const Number = \"$next-dev\"/"
-	edit clients/server/node/package.json -E "1,9s/(\"version\": \")[^\"]+/\1$next-dev/"
-	edit clients/server/python/pyproject.toml "s/^version = .*/version = \"$next-dev\"/"
-	edit deploy/helm/Chart.yaml -E "s/^(version|appVersion): .*/\1: $next-dev/"
-	for dir in "${packages[@]}"; do
-		for file in "$dir"/package{,-lock}.json; do
-			edit "$file" -E -e "1,9s/(\"version\": \")$current\"/\1$next-dev\"/" -e "s#(\"@parleychat/[a-z-]+\": \"\^?)$current\"#\1$next-dev\"#"
-		done
-	done
 	if ! grep -qxF "## $next (unreleased)" CHANGELOG.md; then
 		edit CHANGELOG.md "0,/^## .*/s//## $next (unreleased)\n\n## $version/"
 	fi
@@ -111,6 +106,7 @@ stage_edits() {
 apply() {
 	trap '' HUP INT TERM
 	cp -r "$staged/." .
+	scripts/version.sh set "$next-dev"
 	if [ -s "$work/unreleased" ]; then
 		cp "$work/unreleased" $compat/testdata/unreleased/calls.txt
 	else
@@ -122,6 +118,7 @@ apply() {
 version=$2
 check_arguments "$1"
 make --no-print-directory npm-dependencies
+scripts/tools.sh python-packages
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

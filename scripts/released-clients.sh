@@ -76,7 +76,7 @@ encryption() (
 		scripts/tools.sh versitygw || exit
 		# The skipped tests have other clients than the released SDKs.
 		PATH=$PWD/bin:$PATH go test -C "$(dirname "$(scenario_package)")/e2eetest" -vet=off -count=1 -timeout 30m \
-			-skip '^(TestChatCommand|TestDevicesOfAnEarlierRelease|TestIndependentImplementation|TestReleasedClients.*)$'
+			-skip '^(TestChatCommand|TestDevicesOfAnEarlierRelease|TestIndependentImplementation|TestPollsAcrossSDKs|TestReleasedClients.*)$'
 	fi
 )
 

@@ -1,6 +1,6 @@
 // Fails if a TypeScript package breaks a program written against the declarations of a release.
 //
-//   node tools/js/sdk-compat.mjs [PACKAGE...]    js, react or react-native; by default all
+//   node tools/js/sdk-compat.mjs [PACKAGE...]    js, react, react-native or server/node; by default all
 //
 // Plain assignability cannot decide this, because it rejects additions such as a new event
 // or error code. So the two sets of types are walked side by side.
@@ -9,7 +9,7 @@ import { join, relative } from "node:path";
 import ts from "typescript";
 import { baselinesOf, fromRoot, report } from "./baselines.mjs";
 
-const packages = ["js", "react", "react-native"];
+const packages = ["js", "react", "react-native", "server/node"];
 const selected = process.argv.length > 2 ? process.argv.slice(2) : packages;
 const manifestOf = (dir) => JSON.parse(readFileSync(join(dir, "package.json"), "utf8"));
 
@@ -27,7 +27,7 @@ const sources = Object.fromEntries(packages.flatMap(entryPoints));
 
 const entries = selected.flatMap((name) => {
   if (!packages.includes(name)) throw new Error(`unknown package "${name}"; the packages are ${packages.join(", ")}`);
-  return baselinesOf(`${name}-sdk`).flatMap(({ release, path }) =>
+  return baselinesOf(`${name.replace("/", "-")}-sdk`).flatMap(({ release, path }) =>
     Object.entries(manifestOf(path).exports).map(([subpath, { types }]) => {
       const imported = join(manifestOf(fromRoot(`clients/${name}`)).name, subpath);
       const title = `${imported} ${release}`;

@@ -42,6 +42,8 @@ async function serve(t, ...flags) {
   return { ...server, key, rest };
 }
 
+test("the Python package keeps the API of each release", () => run("python3", `${root}internal/test/compat/python_api.py`));
+
 const newSecret = () => `whsec_${randomBytes(32).toString("base64")}`;
 const secret = newSecret();
 const invoice = "%PDF-1.4\n%%EOF\n";

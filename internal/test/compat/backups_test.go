@@ -18,6 +18,7 @@ import (
 type backups struct {
 	Conversation string
 	Texts        []string          // of that conversation; the server has only their ciphertext
+	Poll         parley.Seq        // since 0.4.0
 	Codes        map[string]string // the recovery code of each user
 }
 
@@ -45,8 +46,21 @@ func checkEncryptedBackup(t *testing.T, want *backups, s *api) {
 		if got := textsOf(messages); err == nil && !containsAll(got, want.Texts) {
 			return fmt.Errorf("after the restore, lea reads %q, want %q", got, want.Texts)
 		}
+		if err == nil && want.Poll != 0 {
+			return checkPoll(messages, want.Poll)
+		}
 		return err
 	})
+}
+
+// checkPoll requires a poll with one vote for its second option, and a reply in its thread.
+func checkPoll(messages []client.Message, seq parley.Seq) error {
+	isPoll := func(m client.Message) bool { return m.Seq == seq && m.Poll() != nil && m.Poll().Options[1].Count == 1 }
+	isReply := func(m client.Message) bool { return m.Thread == seq && m.Text() == "in the thread" }
+	if !slices.ContainsFunc(messages, isPoll) || !slices.ContainsFunc(messages, isReply) {
+		return fmt.Errorf("poll %d, its vote or its reply is missing from %+v", seq, messages)
+	}
+	return nil
 }
 
 func textsOf(messages []client.Message) (texts []string) {

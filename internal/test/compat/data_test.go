@@ -30,6 +30,7 @@ type expected struct {
 	Attachments   []struct{ User, Path, SHA256 string }
 	Conversations []struct{ User, Path string } // each with a user who may send
 	Events        []map[string]any              // the whole outbox
+	Audit         []any                         // the whole audit log, since 0.4.0
 	Devices       *devices
 	Backups       *backups
 	Peers         []string // of a cluster
@@ -140,7 +141,10 @@ func reserve(t *testing.T, peers []string) {
 	})
 }
 
-func (e *expected) flags() []string { return []string{fmt.Sprint("--events=", e.Events != nil)} }
+// flags suit a standalone fixture, which since 0.4.0 has also been served without --dev.
+func (e *expected) flags() []string {
+	return []string{fmt.Sprint("--events=", e.Events != nil), "--dev-on-production-data"}
+}
 
 // checkData reads everything twice: from the released files, and after a restart
 // that has flushed the released log. Then it writes to the conversations, and restores a device.
@@ -191,9 +195,25 @@ func checkEvents(t *testing.T, s *api, want *expected) {
 	}
 }
 
+// checkAudit requires exactly the released records. Without --audit, a server neither adds nor expires any.
+func checkAudit(t *testing.T, s *api, want *expected, released *spec) {
+	var records []any
+	for query, more := "", want.Audit != nil; more; {
+		var page struct {
+			Records []any
+			Cursor  string
+		}
+		s.call(t, want.Key, "GET", "/v1/admin/audit?limit=200"+query, "", &page)
+		records = append(records, page.Records...)
+		query, more = "&cursor="+url.QueryEscape(page.Cursor), page.Cursor != ""
+	}
+	must(t, released.sameAnswer("the audit log", want.Audit, records))
+}
+
 func checkReads(t *testing.T, s *api, want *expected) {
 	checkEvents(t, s, want)
 	released := releasedSpec(t, want.release)
+	checkAudit(t, s, want, released)
 	for _, read := range want.Reads {
 		bearer := want.Key
 		if read.User != "" {

@@ -22,8 +22,12 @@ import (
 // devices describes the SDK stores that record-devices.mjs wrote.
 type devices struct {
 	Users         []string
-	Plain, Secret string   // the IDs of two groups of all users; the second is encrypted
-	Read, Unread  []string // the texts in Secret; the devices have not received the unread ones
+	Plain, Secret string     // the IDs of two groups of all users; the second is encrypted
+	Read, Unread  []string   // the texts in Secret; the devices have not received the unread ones
+	Work          []struct { // the groups of offline-work.mjs, since 0.4.0
+		ID   string
+		Poll parley.Seq
+	}
 }
 
 // checkDevices resumes the Go device here, and the JavaScript devices in resume-devices.mjs. Each one
@@ -34,7 +38,7 @@ func checkDevices(t *testing.T, dir string, want *devices, s *api) {
 		return // 0.1.0, and the clusters after 0.2.0
 	}
 	t.Run("devices", func(t *testing.T) {
-		testenv.SkipIfShort(t, "Node.js and Chromium")
+		testenv.Require(t, "node", "chromium", "clients/js/node_modules")
 		var log server.Log
 		js := exec.CommandContext(t.Context(), "node", "resume-devices.mjs", root, dir, s.URL())
 		js.Stdout, js.Stderr = &log, &log
@@ -97,6 +101,10 @@ func resumeGoDevice(t *testing.T, dir string, want *devices, s *api, othersFaile
 
 	if got := held(secret); !slices.Equal(got, want.Read) {
 		t.Fatalf("offline, gus reads %q, want %q", got, want.Read)
+	}
+	for _, group := range want.Work {
+		messages, _, err := c.Messages(conversationID(t, group.ID), parley.SeqRange{From: 1, To: 100})
+		must(t, cmp.Or(err, checkPoll(messages, group.Poll)))
 	}
 	connect()
 	sees(secret, slices.Concat(want.Read, want.Unread)...)

@@ -1,5 +1,6 @@
 // Devices with the JavaScript SDK of a checkout, for record-data.mjs and resume-devices.mjs. Each has
 // `run(f, ...args)`, which calls f(client, ...args) where the device lives, and `close()`.
+import { on, once } from "node:events";
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -51,7 +52,7 @@ export async function sees(device, id, texts) {
 export async function devices(checkout, dir, url) {
   const require = createRequire(join(checkout, "clients/js/package.json"));
   const sdk = join(dir, "sdk");
-  const entries = ["index", "encryption", "encryption-node", "sqlite-node"];
+  const entries = ["index", "encryption", "encryption-node", "sqlite-node", "host/index", "host/node"];
   await require("esbuild").build({
     entryPoints: entries.map((name) => join(checkout, `clients/js/src/${name}.ts`)),
     outdir: sdk,
@@ -73,7 +74,7 @@ export async function devices(checkout, dir, url) {
   }
 
   const modules = await Promise.all(entries.map((name) => import(pathToFileURL(join(sdk, `${name}.js`)))));
-  const { Client, encryption, FileEncryptionStore, nodeStore } = Object.assign({}, ...modules);
+  const { Client, encryption, FileEncryptionStore, nodeStore, nodeHost, openClient } = Object.assign({}, ...modules);
 
   async function connect(user, options) {
     const token = await tokenOf(user);
@@ -97,6 +98,19 @@ export async function devices(checkout, dir, url) {
     }
     await open(false);
     return { user, open, run: (f, ...args) => f(c, ...args), close: () => c.close() };
+  }
+
+  /** The core of the phone SDKs, which also keeps queued and downloaded files on disk. The device starts offline. */
+  async function phone(user) {
+    const [token, database] = [await tokenOf(user), require("@photostructure/sqlite").DatabaseSync];
+    const options = { url: `ws://${host}/ws`, token: () => token, directory: join(dir, "devices", user), installation: "fixture" };
+    let c;
+    async function open(online) {
+      await c?.close();
+      c = await openClient(nodeHost({ database, wasm: join(sdk, "mls.wasm"), webSocket: online ? require("ws") : Offline }), options);
+    }
+    await open(false);
+    return { user, isPhone: true, open, run: (f, ...args) => f(c, ...args), close: () => c.close() };
   }
 
   /** The browser's IndexedDB is kept as Playwright's dump of it, with HOST for the server's address. It starts offline. */
@@ -136,8 +150,23 @@ export async function devices(checkout, dir, url) {
     };
   }
 
+  /** Sends one request of the WebSocket protocol without the SDK, and returns the response. */
+  async function request(user, device, body) {
+    const socket = new (require("ws"))(`ws://${host}/ws?device=${device}`, ["parley.v1.json", `parley.token.${await tokenOf(user)}`]);
+    await once(socket, "open");
+    socket.send(`${JSON.stringify({ id: 1, ...body })}\n`);
+    for await (const [frame] of on(socket, "message", { signal: AbortSignal.timeout(patience) })) {
+      const lines = String(frame).trim().split("\n");
+      const response = lines.map((line) => JSON.parse(line)).find((item) => item.replyTo === 1);
+      if (!response) continue;
+      socket.close();
+      if (response.error) throw new Error(`${JSON.stringify(body)}: ${JSON.stringify(response)}`);
+      return response;
+    }
+  }
+
   const hasKeys = (device) =>
     until(`the keys of ${device.user}`, () => device.run(async (c) => (await c.encryption.account()).state === "linked"));
 
-  return { node, sqlite, browser, hasKeys };
+  return { node, sqlite, phone, browser, request, hasKeys };
 }

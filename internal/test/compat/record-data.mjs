@@ -7,13 +7,16 @@ import { createHash, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { devices, until } from "./js-devices.mjs";
+import { annotatedMessage, useAnnotations } from "./record-annotations.mjs";
 import { recordBackups } from "./record-backups.mjs";
+import { useControls } from "./record-controls.mjs";
 import { recordDevices } from "./record-devices.mjs";
-import { mockFcm, useFeatures } from "./record-features.mjs";
+import { admin, distantFuture, mockFcm, seq, useFeatures } from "./record-features.mjs";
+import { mockProvider } from "./record-moderator.mjs";
 
 if (process.argv.length < 4) throw new Error("usage: node record-data.mjs CHECKOUT FIXTURE.tar.gz [PORT]");
 const [checkout, fixture] = process.argv.slice(2, 4).map((path) => resolve(path));
@@ -53,12 +56,16 @@ function hasShards() {
   return report.shards?.length === 2 && !report.steps?.length;
 }
 
-function start() {
+function start(...flags) {
   const args = ["serve", "--dev", "--listen", "127.0.0.1:0", "--partitions", "4", "--head-size", "1MiB", "--events", ...pushFlags];
+  args.push("--audit=all", "--remind-after", "1m", ...flags);
   const shared = ["--shards", "2", "--media-store", "media", "--backup-location", "backup"];
   const member = (i) => (isCluster ? ["--cluster-listen", peers[i], "--peers", peers.join(), ...shared] : []);
   return launch(binary, (dir, i) => [...args, "--data", dir, ...member(i)]);
 }
+
+const startSkewed = (offset) =>
+  launch(join(checkout, "bin/skewed"), (dir, i) => [offset, dir, ...(isCluster ? [peers[i], peers.join()] : [])]);
 
 /** A graceful stop flushes and deletes the write-ahead log, so a copy is kept for TestReleasedRules. */
 function stop(signal) {
@@ -104,9 +111,17 @@ async function call(user, route, body) {
   return response.body;
 }
 
-const create = async (user, body) => `/v1/conversations/${(await call(user, "POST /v1/conversations", body)).id}`;
-const send = async (user, to, body) => `${to}/messages/${(await call(user, `POST ${to}/messages`, body)).seq}`;
-const seq = (message) => Number(message.split("/").at(-1));
+async function create(user, body) {
+  const { id } = await call(user, user ? "POST /v1/conversations" : "POST /v1/admin/conversations", body);
+  return `/v1/conversations/${id}`;
+}
+
+async function send(user, to, body) {
+  const sent = await call(user, user ? `POST ${to}/messages` : `POST ${admin(to)}/send`, body);
+  return `${to}/messages/${sent.seq}`;
+}
+
+const api = { call, create, send, signIn };
 
 /** Uses every kind of write. The name marks the texts, and so shows where a lost one was stored. */
 async function converse(name, { direct, group, channel }) {
@@ -160,9 +175,54 @@ async function outbox(cursor = "oldest") {
   return [...page.events, ...(page.more ? await outbox(page.cursor) : [])];
 }
 
+const emitted = (type, conversation) =>
+  until(`the event ${type}`, async () => {
+    await sleep(2000);
+    return (await outbox()).some((event) => event.type.includes(type) && event.data.conversation === basename(conversation));
+  });
+
+async function auditLog(query = "") {
+  const page = await call("", `GET /v1/admin/audit?limit=200${query}`);
+  return [...page.records, ...(page.cursor ? await auditLog(`&cursor=${encodeURIComponent(page.cursor)}`) : [])];
+}
+
+const audited = (operation, key) =>
+  until(`the record ${operation}`, async () => (await auditLog()).some((r) => r.operation === operation && r.key_name === key));
+
+/** Adds a moderator's audit records and a change of settings. Moderators rule out --dev, which a cluster without credentials needs. */
+async function moderate(conversation) {
+  const provider = await mockProvider();
+  tokens.mod = provider.token;
+  await start("--dev=false", "--edit-window", "24h", ...provider.flags);
+  await call("mod", "POST /v1/admin/sign-in");
+  await call("mod", `GET ${admin(conversation)}/messages`);
+  await stop("SIGTERM");
+}
+
+async function changeKeys() {
+  run(["key", "create", "temporary", "--scope", "read", ...data]);
+  await audited("create-key", "temporary");
+  run(["key", "revoke", /^(\S+).*temporary/m.exec(run(["key", "list", ...data]))[1], ...data]);
+  await audited("revoke-key", "temporary");
+}
+
+/** Stores events and audit records that are two hours old, and messages that expire in a minute or two. Returns their conversation. */
+async function writeBehind() {
+  await startSkewed("-2h");
+  expected.key = run(["key", "create", "fixture", "--scope", "tokens,users,conversations,messages,read,audit", ...data]);
+  await until("the API key", async () => (await request("", "GET /v1/admin/users")).status === 200);
+  await signIn("ann", "bob");
+  const group = await create("ann", { kind: "group", title: "From the past", members: ["bob"] });
+  await call("ann", `PATCH ${group}`, { timer: 2 * 3600 + 80 });
+  await annotatedMessage(group, api);
+  await call("ann", `PATCH ${group}`, { timer: 0 });
+  await stop("SIGTERM");
+  return group;
+}
+
 /** Stores timestamps that are in the future. Returns the conversation that has them. */
 async function writeAhead() {
-  await launch(join(checkout, "bin/ahead"), (dir, i) => (isCluster ? [dir, peers[i], peers.join()] : [dir]));
+  await startSkewed("15m");
   await signIn("ann", "bob");
   const group = await create("ann", { kind: "group", title: "From the future", members: ["bob"] });
   await send("bob", group, { text: "sent with a wrong clock" });
@@ -177,7 +237,7 @@ function shipped() {
   return until("the shipped log", () => Date.parse(reached()) > now);
 }
 
-async function recordReads(chats, others, encrypted) {
+async function recordReads(chats, others, reads, encrypted) {
   expected.reads = [];
   for (const user of users) {
     for (const path of ["profile", "devices", "badge", "conversations", "conversations?archived=true"]) await record(user, `/v1/${path}`);
@@ -187,9 +247,9 @@ async function recordReads(chats, others, encrypted) {
       await recordMessages(user, chat);
     }
   }
-  await record("pat", "/v1/devices");
+  for (const [user, path] of reads) await record(user, path);
   for (const path of ["reports", ...others.map((user) => `users/${user}`)]) await record("", `/v1/admin/${path}`);
-  for (const chat of Object.values(chats)) await recordMessages("", chat.replace("/v1", "/v1/admin"));
+  for (const chat of Object.values(chats)) await recordMessages("", admin(chat));
   for (const [user, id] of encrypted) {
     for (const path of ["", "/members"]) await record(user, `/v1/conversations/${id}${path}`);
     await recordMessages(user, `/v1/conversations/${id}`);
@@ -198,43 +258,52 @@ async function recordReads(chats, others, encrypted) {
 }
 
 async function write() {
+  const past = await writeBehind();
   const future = await writeAhead();
   await start();
   if (isCluster) run(["backup", "create", "backup", ...data]); // from here on the cluster ships its log
   run(["clock", "repair", ...data]);
-  expected.key = run(["key", "create", "fixture", "--scope", "tokens,users,conversations,messages,read", ...data]);
   await signIn(...users, "eve", "gus", "kim", "pat");
   await stop("SIGTERM");
-  await start();
+  await start("--audit-retention", "1h", "--events-retention", "1h");
   await call("", "POST /v1/admin/users", { users: [...users, "eve"].map((user) => ({ user, name: user.toUpperCase() })) });
   const chats = {
     direct: await create("ann", { kind: "direct", peer: "bob" }),
     group: await create("ann", { kind: "group", title: "Team", members: ["bob", "cat", "dan", "eve"] }),
     channel: await create("ann", { kind: "channel", title: "News" }),
     blocked: await create("cat", { kind: "direct", peer: "dan" }),
+    past,
     future,
   };
   const others = ["ann", "eve", "max"];
+  const reads = [];
   async function features(name) {
-    const used = await useFeatures(name, { call, create, send, signIn });
-    Object.assign(chats, used.chats);
-    others.push(...used.users);
+    for (const use of [useFeatures, useControls, useAnnotations]) {
+      const used = await use(name, api);
+      for (const [title, path] of Object.entries(used.chats)) chats[`${title} ${name}`] = path;
+      others.push(...used.users);
+      reads.push(...used.reads);
+    }
   }
   await call("bob", `POST /v1/invitations/${(await call("ann", `POST ${chats.channel}/invitations`, {})).code}/join`);
   run(["chat", "--as", "ann", "--url", `${url.replace("http", "ws")}/ws`, "--to", "bob"], "from a device\n");
   await send("eve", chats.group, { text: "by a user who is erased later" });
   const oldest = await converse("segment", chats);
+  await call("eve", `PUT ${await send("ann", chats.group, { text: "loses a reaction" })}/reaction`, { emoji: "👍" });
+  await call("eve", `POST ${chats.group}/reports`, { messages: [seq(await send("bob", chats.group, { text: "spam" }))], reason: "erased" });
   const history = Array.from({ length: 250 }, (_, i) => ({ from: "ann", at: "2024-05-01T12:00:00Z", text: `imported ${i}` }));
-  await call("", `POST ${chats.channel.replace("/v1", "/v1/admin")}/messages`, { messages: history });
+  await call("", `POST ${admin(chats.channel)}/messages`, { messages: history });
   await call("ann", `PUT ${chats.group}/members/bob/role`, { role: "admin" });
-  await call("ann", `PATCH ${chats.group}/preferences`, { pinned: true, muted_until: "2200-01-01T00:00:00Z" });
+  await call("ann", `PATCH ${chats.group}/preferences`, { pinned: true, muted_until: distantFuture });
   await call("cat", "PATCH /v1/profile", { hide_reads: true, last_seen_to: "nobody" });
   await send("dan", chats.blocked, { text: "before the block" });
   await call("cat", "PUT /v1/blocks/dan");
   await features("segment");
   await stop("SIGTERM"); // flushes the log into segments
 
-  await start();
+  if (!isCluster) await moderate(chats.group);
+  await start("--dev-on-production-data");
+  await changeKeys();
   await converse("backup", chats);
   await features("backup");
   const sdk = await devices(checkout, cwd, url);
@@ -242,7 +311,7 @@ async function write() {
   const encrypted = [["kim", expected.backups.conversation]];
   run(["backup", "create", "backup", ...data]);
   if (!isCluster) {
-    expected.devices = await recordDevices({ sdk, chat });
+    expected.devices = await recordDevices({ sdk, chat, call });
     encrypted.push(["gus", expected.devices.secret], ["gus", expected.devices.direct]);
   }
   await converse("log", chats);
@@ -255,12 +324,16 @@ async function write() {
   chats.late = await create("bob", { kind: "group", title: "Only in the log", members: ["cat"] });
   await send("cat", chats.late, { text: "last message" });
 
+  await sleep(60_000); // --remind-after
+  await emitted("conversation.unread", chats.late);
+  await emitted("expired", past); // reads hide the messages before the command that removes them
   await until("the end of erasures and purges", async () => {
     const before = JSON.stringify(expected);
     await sleep(5000);
-    await recordReads(chats, others, encrypted);
+    await recordReads(chats, others, reads, encrypted);
     return JSON.stringify(expected) === before;
   });
+  expected.audit = await auditLog();
   expected.peers = peers;
   expected.conversations = [chats.direct, chats.group, chats.channel, chats.future].map((path) => ({ user: "ann", path }));
   expected.conversations.push({ user: "bob", path: chats.late });
@@ -268,7 +341,7 @@ async function write() {
   await stop("SIGKILL"); // leaves the log unflushed
   if (!isCluster) {
     run(["backup", "log", "backup", "--once"]);
-    await chat("gus", "devices", ["/to plain", "draft of gus"], "1s");
+    await chat("gus", "devices", ["/to plain", "draft of gus", "/to work", "/poll Queued? | Yes | No"], "1s");
   }
 }
 

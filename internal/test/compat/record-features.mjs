@@ -5,7 +5,9 @@ import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 
-const admin = (path) => path.replace("/v1", "/v1/admin");
+export const admin = (path) => path.replace("/v1", "/v1/admin");
+export const seq = (message) => Number(message.split("/").at(-1));
+export const distantFuture = "2200-01-01T00:00:00Z";
 const hex = (text) => createHash("md5").update(text).digest("hex");
 
 /** A server accepts FCM addresses only if it can deliver to them. Returns the flags for a local stand-in that accepts everything. */
@@ -19,7 +21,7 @@ export async function mockFcm(dir) {
   return ["--fcm-credentials-file", join(dir, "fcm.json"), "--fcm-url", url];
 }
 
-/** The name marks this round's users and texts. Returns the conversations and the users whose state is to be recorded. */
+/** The name marks this round's users and texts. Returns what is to be recorded: conversations, users, and reads as [user, path]. */
 export async function useFeatures(name, { call, create, send, signIn }) {
   const [suspended, reinstated, banned] = ["suspended", "reinstated", "banned"].map((user) => `${user}-${name}`);
   const users = [suspended, reinstated, banned];
@@ -58,6 +60,8 @@ export async function useFeatures(name, { call, create, send, signIn }) {
   await call("bob", `PUT ${await send("ann", deleted, { text: `${name}: purged` })}/reaction`, { emoji: "👍" });
   await call("", `DELETE ${admin(deleted)}`);
 
+  // dan loses this address when pat registers it.
+  await call("dan", `PUT /v1/devices/${hex(name)}/push`, { provider: "fcm", address: hex(name + 0) });
   // The second round adds a 17th device, which evicts one without a push address.
   for (let i = 0; i < 9; i++) {
     await call("pat", `PUT /v1/devices/${hex(name + i)}/push`, { provider: "fcm", address: hex(name + i), data_only: i % 2 === 0 });
@@ -65,5 +69,5 @@ export async function useFeatures(name, { call, create, send, signIn }) {
   await call("pat", `DELETE /v1/devices/${hex(name + 7)}/push`);
   await call("pat", `DELETE /v1/devices/${hex(name + 8)}`);
   await signIn("pat"); // that has also revoked the token
-  return { chats: { [`open ${name}`]: open, [`shared ${name}`]: shared, [`deleted ${name}`]: deleted }, users };
+  return { chats: { open, shared, deleted }, users, reads: [["pat", "/v1/devices"]] };
 }

@@ -38,15 +38,17 @@ func TestReleasedRules(t *testing.T) {
 		log := standaloneLog(t, release)
 		newest := newestRulesIn(log)
 		var lines []string
+		var accepted []engine.Command
 		var earlier, kinds []uint8
 		for version := uint32(rules.Version1); version <= newest; version++ {
 			r := newReplay(t, version, log)
-			r.apply("results of", log)
+			accepted = r.apply("results of", log)
 			lines = append(lines, r.state("the log")...)
 			earlier, kinds = kinds, r.supportedKinds()
 			lines = append(lines, fmt.Sprintf("rules %d, kinds of command: %v", version, kinds))
 			if version == newest { // the older versions share the decoders
-				r.apply("results of altered", alteredCopies(log))
+				r.apply("results of altered features of", alteredCopies(featureSamples(log, newest)))
+				r.apply("results of altered", alteredCopies(kindSamples(log)))
 				lines = append(lines, r.state("the altered commands")...)
 			}
 			lines = append(lines, r.results()...)
@@ -64,9 +66,12 @@ func TestReleasedRules(t *testing.T) {
 			}
 		}
 
-		added := slices.DeleteFunc(kinds, func(kind uint8) bool { return slices.Contains(earlier, kind) })
-		checkUsesAll(t, "the standalone fixture of "+release, log, added)
-		checkUsesAll(t, "the cluster fixture of "+release, shippedLog(t, release), added)
+		added := slices.DeleteFunc(slices.Clone(kinds), func(kind uint8) bool { return slices.Contains(earlier, kind) })
+		if release == "0.3.0" { // it lacks some kinds of the earlier versions
+			kinds = added
+		}
+		checkUsesAll(t, "the standalone fixture of "+release, accepted, kinds, newest)
+		checkUsesAll(t, "the cluster fixture of "+release, shippedLog(t, release), added, newest)
 	}
 }
 
@@ -77,18 +82,6 @@ func newestRulesIn(log []engine.Command) (version uint32) {
 		}
 	}
 	return version
-}
-
-// checkUsesAll requires a log to have a command of each kind, and a rewind.
-func checkUsesAll(t *testing.T, fixture string, log []engine.Command, kinds []uint8) {
-	for _, kind := range kinds {
-		if !slices.ContainsFunc(log, func(c engine.Command) bool { return c.Kind == kind }) {
-			t.Errorf("%s has no command %q; extend record-features.mjs", fixture, rules.CommandName(kind))
-		}
-	}
-	if !slices.ContainsFunc(log, func(c engine.Command) bool { _, ok := engine.Rewinds(&c); return ok }) {
-		t.Errorf("%s has no rewind", fixture)
-	}
 }
 
 // replay is an empty store in memory that is held at one rules version.
@@ -110,8 +103,8 @@ func newReplay(t *testing.T, version uint32, log []engine.Command) *replay {
 	return &replay{t, e, version, last, make(map[string][]byte)}
 }
 
-// apply adds each command's result to the digest of its kind.
-func (r *replay) apply(title string, commands []engine.Command) {
+// apply adds each command's result to the digest of its kind, and returns the commands that were not rejected.
+func (r *replay) apply(title string, commands []engine.Command) (accepted []engine.Command) {
 	commands = slices.Clone(commands)
 	for i, c := range commands {
 		if c.Kind == rules.KindRules {
@@ -125,8 +118,12 @@ func (r *replay) apply(title string, commands []engine.Command) {
 			subject := fmt.Sprintf("rules %d, %s kind %d", r.version, title, batch[i].Kind)
 			sum := sha256.Sum256(fmt.Append(r.digests[subject], uint64(got.Code), got.Repeat, got.Seq, got.Version, got.Expected, got.Time))
 			r.digests[subject] = sum[:8]
+			if got.Code == parley.OK {
+				accepted = append(accepted, batch[i])
+			}
 		}
 	}
+	return accepted
 }
 
 func (r *replay) results() (lines []string) {
@@ -167,10 +164,8 @@ func (r *replay) supportedKinds() (kinds []uint8) {
 	return kinds
 }
 
-// alteredCopies returns the shortest and the longest command of each kind with a byte more, a byte less, or
-// a flipped bit. Most are rejected, and a decoder that has gained a field or a flag accepts some of those.
-func alteredCopies(log []engine.Command) (copies []engine.Command) {
-	const idSize, headSize, tailSize = 16, 72, 4
+// kindSamples returns the shortest and the longest command of each kind.
+func kindSamples(log []engine.Command) (samples []engine.Command) {
 	var byKind [256][]engine.Command
 	for _, c := range log {
 		if c.Version == rules.CommandVersion && c.Kind != rules.KindRules && len(c.Body) > 0 {
@@ -182,23 +177,33 @@ func alteredCopies(log []engine.Command) (copies []engine.Command) {
 		if len(all) == 0 {
 			continue
 		}
-		samples := []engine.Command{slices.MinFunc(all, bySize), slices.MaxFunc(all, bySize)}
-		for _, c := range slices.CompactFunc(samples, func(a, b engine.Command) bool { return bySize(a, b) == 0 }) {
-			add := func(body []byte) {
-				altered := c
-				altered.Body = body
-				copies = append(copies, altered)
-			}
-			add(c.Body[:len(c.Body)-1])
-			for _, tail := range [][]byte{{0}, {1}, {2}, {3}, {4}, {1, 'x'}, make([]byte, 4), make([]byte, 8), make([]byte, idSize)} {
-				add(slices.Concat(c.Body, tail))
-			}
-			for bit := range 8 * len(c.Body) {
-				if i := bit / 8; (i >= idSize && i < headSize) || i >= len(c.Body)-tailSize {
-					body := slices.Clone(c.Body)
-					body[i] ^= 1 << (bit % 8)
-					add(body)
-				}
+		both := []engine.Command{slices.MinFunc(all, bySize), slices.MaxFunc(all, bySize)}
+		samples = append(samples, slices.CompactFunc(both, func(a, b engine.Command) bool { return bySize(a, b) == 0 })...)
+	}
+	return samples
+}
+
+// alteredCopies returns each command with a byte more, a byte less, or a flipped bit. Most are rejected,
+// and a decoder that has gained a field or a flag accepts some of those.
+func alteredCopies(samples []engine.Command) (copies []engine.Command) {
+	const headSize, tailSize = 72, 4
+	for _, c := range samples {
+		add := func(body []byte) {
+			altered := c
+			altered.Body = body
+			copies = append(copies, altered)
+		}
+		add(c.Body[:len(c.Body)-1])
+		for _, tail := range [][]byte{{0}, {1}, {2}, {3}, {4}, {1, 'x'}, make([]byte, 4), make([]byte, 8), make([]byte, idSize)} {
+			add(slices.Concat(c.Body, tail))
+		}
+		for bit := range 8 * len(c.Body) {
+			i := bit / 8
+			inHead, inTail := i >= idSize && i < headSize, i >= len(c.Body)-tailSize
+			if inHead || inTail {
+				body := slices.Clone(c.Body)
+				body[i] ^= 1 << (bit % 8)
+				add(body)
 			}
 		}
 	}

@@ -1,7 +1,8 @@
-// Ahead serves the new data directories of record-data.mjs with a clock that is ahead, so that
-// "parley clock repair" has something to repair. scripts/release.sh builds it in a release's sources.
+// Skewed serves the data directories of record-data.mjs with a wrong clock. One that is behind leaves messages,
+// events and audit records to expire, and one that is ahead leaves timestamps for "parley clock repair".
+// scripts/release.sh builds it in a release's sources.
 //
-//	ahead DIR [ADDRESS PEERS]
+//	skewed OFFSET DIR [ADDRESS PEERS]
 package main
 
 import (
@@ -24,7 +25,11 @@ type server interface {
 }
 
 func main() {
-	s, err := open(os.Args[1], os.Args[2:])
+	offset, err := time.ParseDuration(os.Args[1])
+	if err != nil {
+		log.Fatal(err)
+	}
+	s, err := open(offset, os.Args[2], os.Args[3:])
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -37,10 +42,12 @@ func main() {
 	}
 }
 
-func open(dir string, cluster []string) (server, error) {
+func open(offset time.Duration, dir string, cluster []string) (server, error) {
 	c := node.Config{Data: dir, Listen: "127.0.0.1:0", Dev: true}
 	c.Chat.Engine.Partitions, c.Chat.Engine.HeadSize = 4, 1<<20
-	c.Chat.Engine.Now = func() time.Time { return time.Now().Add(15 * time.Minute) }
+	c.Chat.Engine.Now = func() time.Time { return time.Now().Add(offset) }
+	c.Audit.Enabled, c.Events.Feed = true, true
+	c.Cluster.ExpireEvery = time.Hour // leaves expiry to a later run, whose log is shipped
 	if len(cluster) == 0 {
 		return node.Open(c)
 	}

@@ -1,0 +1,120 @@
+package compat
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// feature recognises the commands that use a field, a flag or a type of annotation.
+type feature func(c engine.Command) bool
+
+// features lists what a rules version adds besides kinds of command. The list of a released version
+// is frozen with it, because its baseline has results for each entry.
+var features = map[uint32]map[string]feature{
+	rules.Version6: {
+		"notice":              sendWith(func(x parley.Extras) bool { return x.Notice }),
+		"silent message":      sendWith(func(x parley.Extras) bool { return x.Silent }),
+		"mention of everyone": sendWith(func(x parley.Extras) bool { return x.MentionsEveryone }),
+		"card":                sendWith(func(x parley.Extras) bool { return x.Card != "" }),
+		"Markdown":            sendWith(func(x parley.Extras) bool { return x.Markdown }),
+		"thread-only reply":   sendWith(func(x parley.Extras) bool { return x.ThreadOnly }),
+		"reply in a timeline": sendWith(func(x parley.Extras) bool { return x.Thread != 0 && !x.ThreadOnly }),
+
+		"pin":               annotation(rules.KindAnnotate, parley.AnnotationPin),
+		"vote":              annotation(rules.KindAnnotate, parley.AnnotationVote),
+		"closed poll":       annotation(rules.KindAnnotate, parley.AnnotationPollClosed),
+		"encrypted vote":    annotation(rules.KindEncryptedAnnotate, parley.AnnotationVote),
+		"encrypted closing": annotation(rules.KindEncryptedAnnotate, parley.AnnotationPollClosed),
+		"anonymous vote":    annotateWith(func(a rules.Annotate) bool { return a.Terms.Anonymous }),
+		"vote in a channel": annotateWith(func(a rules.Annotate) bool { return a.Type == parley.AnnotationVote && a.Conversation.IsChannel() }),
+		"removed value":     annotateWith(func(a rules.Annotate) bool { return len(a.Value) == 0 }),
+
+		"mark of the timeline": markWith(parley.ReadTimeline),
+		"mark of all threads":  markWith(parley.ReadAll),
+
+		"deleted reply": bodyOf(rules.KindDelete, func(b []byte) bool { return len(b) == rules.TargetSize+rootSize }),
+		"expired reply": bodyOf(rules.KindExpire, func(b []byte) bool { return (len(b)-expireHeaderSize)%expireAuthorSize == rootSize }),
+		"timed ban":     bodyOf(rules.KindBan, func(b []byte) bool { return len(b) > permanentBanSize }),
+
+		"service account":            bodyOf(rules.KindProfile, func(b []byte) bool { return b[idSize]&rules.ChangeService != 0 }),
+		"backend-owned conversation": bodyOf(rules.KindCreate, func(b []byte) bool { return parley.UserID(b[idSize:]).IsZero() }),
+		"creation with controls":     bodyOf(rules.KindCreate, createsWithControls),
+	},
+}
+
+// Sizes in the bodies of commands, from docs/internals/format.
+const (
+	idSize           = 16
+	rootSize         = 5
+	expireHeaderSize = idSize + 3*8 + 4
+	expireAuthorSize = idSize + 8
+	permanentBanSize = 2*idSize + 1
+)
+
+func bodyOf(kind uint8, matches func(body []byte) bool) feature {
+	return func(c engine.Command) bool { return c.Kind == kind && matches(c.Body) }
+}
+
+func sendWith(matches func(parley.Extras) bool) feature {
+	return bodyOf(rules.KindSend, func(body []byte) bool {
+		x, _, ok := rules.ContentOf(body)
+		return ok && matches(x)
+	})
+}
+
+func annotation(kind uint8, t parley.AnnotationType) feature {
+	return bodyOf(kind, func(body []byte) bool { return body[rules.TargetSize] == byte(t) })
+}
+
+func annotateWith(matches func(rules.Annotate) bool) feature {
+	return bodyOf(rules.KindAnnotate, func(body []byte) bool {
+		a, ok := rules.AnnotateOf(body)
+		return ok && matches(a)
+	})
+}
+
+func markWith(scope parley.ReadScope) feature {
+	return bodyOf(rules.KindMark, func(body []byte) bool {
+		d := rules.Decoder{Rest: body[2*idSize:]}
+		for len(d.Rest) > 1 && !d.Bad { // the scope follows pairs of numbers
+			_, _ = d.Varint(), d.Varint()
+		}
+		return slices.Equal(d.Rest, []byte{byte(scope)})
+	})
+}
+
+func createsWithControls(body []byte) bool {
+	d := rules.Decoder{Rest: body[2*idSize:]}
+	_, _, _ = d.U8(), d.Text(), d.Users()
+	return d.U8()&rules.CreateWithControls != 0
+}
+
+// featureSamples returns the first command with each feature of a version.
+func featureSamples(log []engine.Command, version uint32) (samples []engine.Command) {
+	for _, name := range slices.Sorted(maps.Keys(features[version])) {
+		if i := slices.IndexFunc(log, features[version][name]); i >= 0 {
+			samples = append(samples, log[i])
+		}
+	}
+	return samples
+}
+
+// checkUsesAll requires a log to have a command of each kind, each feature of a version, and a rewind.
+func checkUsesAll(t *testing.T, fixture string, log []engine.Command, kinds []uint8, version uint32) {
+	wanted := map[string]feature{"rewind": func(c engine.Command) bool { _, ok := engine.Rewinds(&c); return ok }}
+	maps.Copy(wanted, features[version])
+	for _, kind := range kinds {
+		wanted[fmt.Sprint("command ", rules.CommandName(kind))] = func(c engine.Command) bool { return c.Kind == kind }
+	}
+	for name, uses := range wanted {
+		if !slices.ContainsFunc(log, uses) {
+			t.Errorf("%s has no %s; extend record-data.mjs", fixture, name)
+		}
+	}
+}
