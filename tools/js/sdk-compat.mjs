@@ -52,6 +52,7 @@ const options = {
     ...sources,
     react: [fromRoot("clients/react/node_modules/@types/react/index.d.ts")],
     "react/*": [fromRoot("clients/react/node_modules/@types/react/*.d.ts")],
+    "react-native": [fromRoot("clients/react-native/node_modules/react-native/types/index.d.ts")],
     "expo-*": [fromRoot("clients/react-native/node_modules/expo-*")],
   },
 };

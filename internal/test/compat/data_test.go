@@ -256,6 +256,9 @@ func (s *spec) sameAnswer(where string, want, got any) error {
 			if name == "copies" && got[name] == nil {
 				continue // a report's copies of messages expire after 30 days
 			}
+			if list, _ := got[name].([]any); len(list) == 0 && awaitsErasure(want, name) {
+				continue
+			}
 			if err := s.sameAnswer(where+"."+name, value, got[name]); err != nil {
 				return err
 			}
@@ -281,6 +284,15 @@ func (s *spec) sameAnswer(where string, want, got any) error {
 		}
 	}
 	return nil
+}
+
+// awaitsErasure reports whether a field lists the messages of an erased user's report, in the report or in its
+// event. The list becomes empty whenever the background erasure reaches the report's segment.
+func awaitsErasure(object map[string]any, name string) bool {
+	actor, _ := object["actor"].(map[string]any)
+	inReport := name == "messages" && object["by"] == ""
+	inEvent := name == "seqs" && object["report"] != nil && actor["user"] == nil
+	return inReport || inEvent
 }
 
 // hasField reports whether a schema with all the fields of object also has the
