@@ -51,3 +51,4 @@ export const tokenError = (cause: unknown): ParleyError => new ParleyError("toke
 export const closedError = (): ParleyError => new ParleyError("closed", "the client was closed");
 export const noEncryption = (): ParleyError => new ParleyError("unsupported", "encryption needs the encryption option");
 export const erasedError = (): StoreError => new StoreError("erased", "the store was erased");
+export const invalidResponse = (): ParleyError => new ParleyError("unavailable", "invalid server message");

@@ -64,7 +64,7 @@ export class Writer implements StreamedReply {
         if (code === "wrong_offset") sent = offset = 0;
         else if (!["network", "interrupted", "overloaded", "unavailable", "stopping"].includes(code)) throw e;
       }
-      await pause(appendEvery, () => {});
+      await pause(appendEvery);
       if (this.text.length === length && sent >= length - 1 && !this.#finishing) await pause(keepAlive, (over) => (this.#wake = over));
     }
   }

@@ -121,7 +121,7 @@ export class Amender {
   /** No news were missing until now: what they brought is known for good. */
   checked(): void {
     for (const [v, version] of this.#news) {
-      if (v.sure < version || this.#core.conversations.get(v.r.id) !== v) continue;
+      if (v.sure < version || !this.#core.holds(v)) continue;
       v.r.known = Math.max(v.r.known, version);
       this.#core.put(v);
     }

@@ -5,10 +5,10 @@ export const now = (): number => performance.now();
 export const waitMax = 2 ** 31 - 1;
 
 /** Waits, or until somebody calls what is given to `wake`. */
-export function pause(ms: number, wake: (over: () => void) => void): Promise<void> {
+export function pause(ms: number, wake?: (over: () => void) => void): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, Math.min(ms, waitMax));
-    wake(() => {
+    wake?.(() => {
       clearTimeout(timer);
       resolve();
     });

@@ -118,7 +118,7 @@ export class Core {
       if (v.stated && !r.left && (r.metadata === undefined || r.groupEntries === undefined)) this.meta.cursor = new Uint8Array();
       if (r.encryptedSince) this.gate.pins.add(r.id);
       this.conversations.set(r.id, v);
-      this.cache.loaded(ranges.size(r.held));
+      this.cache.size += ranges.size(r.held);
       // Finds the messages again that were not folded into the counts.
       for (const [from, to] of ranges.within(r.held, r.counted + 1, r.last)) {
         for (const m of await this.store.messages(r.id, from, to, readMax)) v.count(m.seq, this.inbox.tallyOf(m, 0));
@@ -296,7 +296,7 @@ export class Core {
     if (!this.stopped) {
       const deadline = now() + closeWait;
       while (this.session && now() < deadline && !this.meta.restoring && this.#busy(this.session)) {
-        await new Promise((resolve) => setTimeout(resolve, 5));
+        await pause(5);
       }
       this.changes.defer();
       await atMost(closeWait, this.committed());

@@ -1,5 +1,5 @@
 import type { Device } from "../api.js";
-import { noEncryption, ParleyError, reasonOf } from "../errors.js";
+import { invalidResponse, noEncryption, ParleyError, reasonOf } from "../errors.js";
 import { deviceView } from "../views.js";
 import { fromHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
@@ -51,7 +51,7 @@ export function deviceCalls(core: Needs, asker: Asker) {
       end = Math.min(end, now() + logOutMarksWait);
       core.marks.send(s, true);
       if (!core.marks.waiting && s.acknowledging === 0) return;
-      await pause(20, () => {});
+      await pause(20);
     }
   }
 
@@ -73,7 +73,7 @@ export function deviceCalls(core: Needs, asker: Asker) {
 
     async pushSettings(): Promise<wire.PushSettings> {
       const { pushSettings } = await asker.ask({ push: {} }, true);
-      if (!pushSettings) throw new ParleyError("unavailable", "invalid server message");
+      if (!pushSettings) throw invalidResponse();
       return pushSettings;
     },
 
@@ -95,7 +95,7 @@ export function deviceCalls(core: Needs, asker: Asker) {
       if (force && !core.session) return;
       for (const end = now() + onlineWait; now() < end && (unsent("queued") > 0 || core.gate.layer?.reporting);) {
         core.usable();
-        await pause(20, () => {});
+        await pause(20);
       }
       const count = unsent("queued", "failed");
       if (count > 0 && !force) {

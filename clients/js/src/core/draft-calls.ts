@@ -57,7 +57,10 @@ export function draftCalls(core: Core) {
       return new StoredCopies(core).read(id, attachmentKindOf(type) === "document" ? OPAQUE : type);
     },
 
-    /** `send` with a card, a thread or a mention of everyone. A leading tab with an older SDK fails at this name, and would drop them from `send`. */
+    /**
+     * `send` with a card, a thread or a mention of everyone.
+     * A leading tab with an older SDK fails at this name, and would drop them from `send`.
+     */
     async sendExtended(...args: Parameters<typeof send>): Promise<Draft> {
       return send(...args);
     },

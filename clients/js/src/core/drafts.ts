@@ -26,8 +26,8 @@ export class Drafts {
   /** Drafts that were sent and are still kept, the oldest first. */
   readonly #sent: string[] = [];
   /** Drafts that are queued or failed, and their bytes. */
-  #waiting = 0;
-  #waitingBytes = 0;
+  unsent = 0;
+  #unsentBytes = 0;
 
   /** `enqueue` receives each new draft that does not wait for an upload. */
   constructor(core: Needs, enqueue: (d: Entry) => void) {
@@ -47,21 +47,15 @@ export class Drafts {
     return this.#byId.values();
   }
 
-  /** How many drafts are queued or failed. */
-  get unsent(): number {
-    return this.#waiting;
-  }
-
   /** Adds a draft from the store. */
   load(r: DraftRecord): Entry {
     const d: Entry = { r, generation: 0, written: false, earlier: false, stored: true };
-    this.#byId.set(r.id, d);
     if (r.status === "sent") {
+      this.#byId.set(r.id, d);
       this.#sent.push(r.id);
       return d;
     }
-    this.#waiting++;
-    this.#waitingBytes += sizeOf(r);
+    this.#insert(d);
     if (r.waiting) Object.assign(r, { status: "queued", code: 0, name: "" }); // see storedDraft
     return d;
   }
@@ -81,8 +75,8 @@ export class Drafts {
     const known = this.#byId.get(id);
     if (known) return known;
     const size = sizeOf({ text, data, card: extras.card });
-    if (this.#waiting >= draftsMax || this.#waitingBytes + size > bytesMax)
-      throw new ParleyError("outbox_full", `outbox is full (${this.#waiting} drafts)`);
+    if (this.unsent >= draftsMax || this.#unsentBytes + size > bytesMax)
+      throw new ParleyError("outbox_full", `outbox is full (${this.unsent} drafts)`);
     if (!failure) this.#fits(size, conversation, files ? { ...extras, media: files.map((file) => file.id) } : extras);
     return this.#add(id, conversation, kind, text, data, extras, files, failure);
   }
@@ -117,9 +111,7 @@ export class Drafts {
     };
     this.#core.putMeta();
     const d: Entry = { r, generation: 0, written: false, earlier: false, stored: false };
-    this.#byId.set(id, d);
-    this.#waiting++;
-    this.#waitingBytes += sizeOf(r);
+    this.#insert(d);
     if (failure) {
       Object.assign(r, { status: "failed", code: -1, name: failure.code, reason: failure.message });
       this.#core.change().drafts.add(d);
@@ -176,31 +168,33 @@ export class Drafts {
   #drop(d: Entry): void {
     if (d.r.waiting) this.#core.uploads.remove(d);
     this.#byId.delete(d.r.id);
-    this.#waiting--;
-    this.#waitingBytes -= sizeOf(d.r);
+    this.unsent--;
+    this.#unsentBytes -= sizeOf(d.r);
     this.#core.change().drop(d);
   }
 
   /** Removes a new draft that did not fit into the store. */
   rollBack(d: Entry): void {
     this.#drop(d);
-    if (d.instead) this.#putBack(d.instead);
+    if (d.instead) {
+      this.#insert(d.instead);
+      this.#core.change().keep(d.instead);
+    }
     d.takenBack?.();
   }
 
-  /** Undoes the removal of a failed draft, before the store has applied it. */
-  #putBack(d: Entry): void {
+  /** Adds a queued or failed draft, and counts it towards the limits. */
+  #insert(d: Entry): void {
     this.#byId.set(d.r.id, d);
-    this.#waiting++;
-    this.#waitingBytes += sizeOf(d.r);
-    this.#core.change().keep(d);
+    this.unsent++;
+    this.#unsentBytes += sizeOf(d.r);
   }
 
   /** Records that a draft is now the message `seq`. */
   markSent(d: Entry, seq: number): void {
     if (d.r.status !== "sent") {
-      this.#waitingBytes -= sizeOf(d.r);
-      this.#waiting--;
+      this.#unsentBytes -= sizeOf(d.r);
+      this.unsent--;
     }
     d.r.status = "sent";
     d.r.seq = seq;
@@ -249,9 +243,7 @@ export class Drafts {
       this.#core.putMeta();
     }
     Object.assign(d.r, { status: "failed", seq: 0, code: 0, reason: "", text: m.text, data: m.data, metadata: m.metadata, card: m.card });
-    this.#byId.set(d.r.id, d);
-    this.#waiting++;
-    this.#waitingBytes += sizeOf(d.r);
+    this.#insert(d);
     this.#core.change().drafts.add(d);
   }
 }

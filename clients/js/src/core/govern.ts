@@ -1,5 +1,5 @@
 import type { Invitation, Invited, Member, Policy, Role } from "../api.js";
-import { noEncryption, ParleyError } from "../errors.js";
+import { invalidResponse, noEncryption, ParleyError } from "../errors.js";
 import { invitationView, invitedView, memberView, noPolicy, roleNumber } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
@@ -14,7 +14,7 @@ export function governCalls(core: Needs, asker: Asker) {
   /** Takes over the conversation that an answer brings, and returns its id. */
   async function made(m: wire.ServerMessage): Promise<string> {
     const s = core.session;
-    if (!m.state || !s) throw new ParleyError("unavailable", "invalid server message");
+    if (!m.state || !s) throw invalidResponse();
     const id = toHex(m.state.conversation);
     core.inbox.state(s, m.state);
     await core.committed();
@@ -81,7 +81,7 @@ export function governCalls(core: Needs, asker: Asker) {
         await sendDescribe(id, { encrypt: true });
         gate.pins.add(id);
         await made(await asker.ask({ state: { conversation: fromHex(id) } }, true));
-        if (!core.conversations.get(id)?.r.encryptedSince) throw new ParleyError("unavailable", "invalid server message");
+        if (!core.conversations.get(id)?.r.encryptedSince) throw invalidResponse();
         // This device creates the group without delay. If the layer fails to load, it does so later.
         gate.load().then((layer) => core.session && layer.ready(core.session, id), () => {});
       } finally {
@@ -147,7 +147,7 @@ export function governCalls(core: Needs, asker: Asker) {
     async invite(id: string, expires: number, uses: number): Promise<Invitation> {
       const m = await asker.ask({ invite: { conversation: fromHex(id), expires, uses } }, false);
       const made = m.invites?.invites[0];
-      if (!made) throw new ParleyError("unavailable", "invalid server message");
+      if (!made) throw invalidResponse();
       return invitationView(made);
     },
 
@@ -162,7 +162,7 @@ export function governCalls(core: Needs, asker: Asker) {
 
     async lookAtInvitation(code: string): Promise<Invited> {
       const m = await asker.ask({ lookAtInvite: { code } }, true);
-      if (!m.invited) throw new ParleyError("unavailable", "invalid server message");
+      if (!m.invited) throw invalidResponse();
       return invitedView(m.invited);
     },
   };

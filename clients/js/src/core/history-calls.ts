@@ -58,7 +58,7 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
     const { amended } = v.r;
     try {
       const m = await asker.ask({ history: { conversation: fromHex(v.r.id), from, to, backward, limit: pageMax } }, true);
-      if (!m.page || core.conversations.get(v.r.id) !== v || core.meta.incarnation !== incarnation) return false;
+      if (!m.page || !core.holds(v) || core.meta.incarnation !== incarnation) return false;
       core.inbox.takePage(v, m.page, amended);
       return ranges.size(ranges.missing(v.r.held, from, to)) < to - from + 1;
     } catch (e) {

@@ -138,7 +138,7 @@ export class Marks {
     if (s.acknowledging > 0 || core.meta.restoring || this.#unmarked.size + (urgent ? this.#unconfirmed.size : 0) === 0) return;
     const at = Math.max(this.#retryAt, urgent ? 0 : this.#sentAt + marksWait);
     if (now() < at) return core.attend(at);
-    for (const v of this.#unconfirmed) if (v.r.left || core.conversations.get(v.r.id) !== v) this.#unconfirmed.delete(v);
+    for (const v of this.#unconfirmed) if (v.r.left || !core.holds(v)) this.#unconfirmed.delete(v);
     const fresh = this.#take();
     if (this.#unconfirmed.size === 0) return this.#forget();
     if (!urgent && fresh.length === 0) return;
@@ -154,7 +154,7 @@ export class Marks {
       if (this.#unconfirmed.size === marksMax) break;
       this.#unmarked.delete(v);
       const m = this.#markOf(v);
-      if (!m || this.#core.conversations.get(v.r.id) !== v) continue;
+      if (!m || !this.#core.holds(v)) continue;
       v.sentDelivered = m.delivered;
       v.sentRead = Math.max(v.sentRead, m.read);
       this.#unconfirmed.add(v);
@@ -190,7 +190,7 @@ export class Marks {
   /** Takes note of what the server knows now. */
   #confirmed(): void {
     for (const v of this.#unconfirmed) {
-      if (this.#core.conversations.get(v.r.id) !== v) continue;
+      if (!this.#core.holds(v)) continue;
       const { r } = v;
       r.confirmedDelivered = Math.max(r.confirmedDelivered, v.sentDelivered);
       r.confirmedRead = Math.max(r.confirmedRead, v.sentRead);

@@ -1,4 +1,4 @@
-import { ParleyError } from "../errors.js";
+import { invalidResponse } from "../errors.js";
 import type { LinkDetails } from "../link-api.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
@@ -37,6 +37,6 @@ export function mediaCalls(core: Core, asker: Asker) {
 }
 
 function ticketOf({ ticket }: wire.ServerMessage): Ticket {
-  if (!ticket) throw new ParleyError("unavailable", "invalid server message");
+  if (!ticket) throw invalidResponse();
   return { media: toHex(ticket.media), url: ticket.url };
 }

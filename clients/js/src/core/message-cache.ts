@@ -10,34 +10,26 @@ type Needs = Pick<Core, "change" | "conversations" | "live" | "o" | "put">;
 
 /** Counts the messages on the device, and evicts old ones above `messagesMax`. */
 export class MessageCache {
+  /** How many messages the store holds. */
+  size = 0;
+
   readonly #core: Needs;
-  #held = 0;
   #clock = 0;
 
   constructor(core: Needs) {
     this.#core = core;
   }
 
-  /** Counts messages that the store had when it was opened. */
-  loaded(n: number): void {
-    this.#held += n;
-  }
-
-  /** Records that the store has lost all messages. */
-  emptied(): void {
-    this.#held = 0;
-  }
-
   /** Stores a message. */
   add(v: Conv, m: MessageRecord): void {
-    this.#held++;
+    this.size++;
     v.touched = ++this.#clock;
     this.#core.change().changes.messages.push(m);
   }
 
   /** Records that messages were removed from the store. */
   dropped(n: number): void {
-    this.#held = Math.max(this.#held - n, 0);
+    this.size = Math.max(this.size - n, 0);
   }
 
   /** Marks a conversation as recently used. */
@@ -47,10 +39,10 @@ export class MessageCache {
 
   /** Evicts old messages of the least recently used conversations, if there are more than `max`. */
   trim(max = this.#core.o.messagesMax): void {
-    if (this.#held <= max) return;
+    if (this.size <= max) return;
     const target = max * 0.9;
     for (const v of [...this.#core.conversations.values()].sort((a, b) => a.touched - b.touched)) {
-      if (this.#held <= target) return;
+      if (this.size <= target) return;
       // Messages stay until they are reported and acknowledged.
       const to = Math.min(v.r.last - keepMin, v.r.tail, v.told, v.r.confirmedDelivered, v.r.counted, v.r.read);
       const unused = ranges.missing(this.#core.live.onScreen(v.r.id), 1, to);

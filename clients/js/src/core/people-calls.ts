@@ -1,5 +1,5 @@
 import type { Audience, Message, Presence, Profile } from "../api.js";
-import { ParleyError } from "../errors.js";
+import { invalidResponse } from "../errors.js";
 import type { Span } from "../store.js";
 import { audienceNumber, presenceView, profileView } from "../views.js";
 import type { Asker } from "./ask.js";
@@ -77,7 +77,7 @@ export function peopleCalls(core: Pick<Core, "live" | "names" | "session" | "sto
       const { name, picture, lastSeenTo, hideReads } = change;
       const m = await asker.ask({ setProfile: { name, picture, hideReads, lastSeenTo: lastSeenTo && audienceNumber(lastSeenTo) } }, true);
       const own = core.live.profiled(m.profiles ?? { profiles: [] })[0];
-      if (own === undefined) throw new ParleyError("unavailable", "invalid server message");
+      if (own === undefined) throw invalidResponse();
       return own;
     },
   };

@@ -55,7 +55,7 @@ export class Puller {
    * request on its way or waiting. */
   want(v: Conv): void {
     const s = this.#core.session;
-    if (!s || v.pulling || !v.stated || this.#core.conversations.get(v.r.id) !== v || !lacks(v)) return;
+    if (!s || v.pulling || !v.stated || !this.#core.holds(v) || !lacks(v)) return;
     v.pulling = true;
     this.#queue.push(v);
     this.more(s);
@@ -101,7 +101,7 @@ export class Puller {
 
   async #answered(s: Session, v: Conv, m: wire.ServerMessage | undefined, asked: Asked): Promise<void> {
     const { incarnation } = this.#core.meta;
-    const here = () => this.#core.session === s && this.#core.conversations.get(v.r.id) === v && this.#core.meta.incarnation === incarnation;
+    const here = () => this.#core.session === s && this.#core.holds(v) && this.#core.meta.incarnation === incarnation;
     let again = false;
     if (m && here()) {
       try {

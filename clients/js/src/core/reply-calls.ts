@@ -4,6 +4,7 @@ import { failureOf } from "../views.js";
 import { fromHex } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
 import { onlineWait, type Asker } from "./ask.js";
+import { pause } from "./clock.js";
 import type { Core } from "./core.js";
 
 type Needs = Pick<Core, "files" | "gate" | "live" | "online" | "outbox" | "uploads" | "usable">;
@@ -26,7 +27,7 @@ export function replyCalls(core: Needs, asker: Asker) {
       const d = outbox.drafts.enter(draft, id, wire.KIND_TEXT, "", undefined, { ...extras, streaming: true });
       core.live.sent(id);
       while (d.r.status === "queued" && outbox.drafts.has(draft)) {
-        await new Promise((resolve) => setTimeout(resolve, 20));
+        await pause(20);
         core.usable();
       }
       const error = failureOf(d.r);

@@ -129,7 +129,7 @@ export class StoreWriter {
     const p = this.change();
     p.changes.messages.length = p.changes.amendments.length = 0;
     p.meta = true;
-    this.#core.cache.emptied();
+    this.#core.cache.size = 0;
     for (const v of this.#core.conversations.values()) {
       v.r.held = [];
       v.r.known = v.sure = Infinity;

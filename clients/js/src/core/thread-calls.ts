@@ -1,5 +1,5 @@
 import type { Item, Range } from "../api.js";
-import { ParleyError } from "../errors.js";
+import { invalidResponse, ParleyError } from "../errors.js";
 import * as ranges from "../ranges.js";
 import type { MessageRecord } from "../store.js";
 import type { ThreadPage, ThreadSummary } from "../thread-api.js";
@@ -36,7 +36,7 @@ export function threadCalls(core: Needs, asker: Asker) {
     const { id } = v.r;
     v.repliesFrom = Math.min(v.repliesFrom, q.from);
     const { threadPage } = await asker.ask({ thread: { conversation: fromHex(id), ...q } }, true);
-    if (!threadPage) throw new ParleyError("unavailable", "invalid server message");
+    if (!threadPage) throw invalidResponse();
     return { replies: threadPage.replies.map((w) => messageOf(id, w)), more: threadPage.more, partial: false };
   }
 
@@ -67,7 +67,7 @@ export function threadCalls(core: Needs, asker: Asker) {
     async threadSummary(id: string, root: number): Promise<ThreadSummary> {
       checkRoot(root);
       const { threadPage } = await asker.ask({ thread: { conversation: fromHex(id), root, limit: 1 } }, true);
-      if (!threadPage?.summary) throw new ParleyError("unavailable", "invalid server message");
+      if (!threadPage?.summary) throw invalidResponse();
       return summaryView(threadPage.summary);
     },
 

@@ -50,7 +50,7 @@ export class Context implements BaseContext {
     const { session } = this.server;
     while (!session.synced) {
       if (!session.open) throw new Error("connection closed");
-      await pause(syncPoll, () => {});
+      await pause(syncPoll);
     }
   }
 

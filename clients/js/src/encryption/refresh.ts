@@ -31,7 +31,7 @@ export async function refresh(c: Context, room: Room): Promise<void> {
   const { r } = room;
   // What was translated before the change must have reached the core's store.
   await room.vault.flush();
-  await pause(0, () => {});
+  await pause(0);
   await core.settled();
   const v = core.conversations.get(room.id);
   r.refresh = intersect(r.refresh, v?.r.held ?? []);
