@@ -25,7 +25,7 @@ async function adminOf(s) {
 }
 
 before(async () => {
-  server = await startServer();
+  server = await startServer(["serve", "--dev", "--compression", "--stream-timeout", "10m"]); // a reply must outlast a slow reload
   admin = await adminOf(server);
   browser = await launch();
   ann = await logIn(browser, server, "ann");
@@ -61,7 +61,7 @@ test("a user is found by display name, and shown as deleted once erased", async 
   await admin("DELETE", "users/u55");
   await title(ann.page, "Deleted user");
   await shows(ann.page, "This account was deleted.");
-  assert.equal(await ann.page.getByText("Cemal").count(), 0);
+  await ann.page.getByText("Cemal").first().waitFor({ state: "detached" });
 });
 
 test("a streamed reply grows, survives a reload, and is stopped by its reader", async () => {

@@ -95,6 +95,12 @@ export const reconnect = (page) => page.waitForFunction(() => {
   return !document.querySelector(".banner, .skeleton-row");
 }, null, { polling: 200, timeout: late });
 
+/** installed waits for the service worker. A server that is killed earlier can fail its download, which the page reports as an error. */
+export const installed = (page) => until("the service worker is active", () => page.evaluate(async () => !!(await navigator.serviceWorker.getRegistration())?.active), Boolean);
+
+/** hasFocus waits until an element has the focus. Components take it a frame after they appear. */
+export const hasFocus = (locator) => locator.and(locator.page().locator(":focus")).waitFor();
+
 /** begin begins a direct conversation. */
 export async function begin(page, user) {
   await page.getByRole("button", { name: "New conversation" }).first().click();

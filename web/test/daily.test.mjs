@@ -1,6 +1,6 @@
 // What people do all day, in the small.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, long, longOnly, mark, menu, online, open, reconnect, row, texts, title, write } from "./browser.mjs";
+import { begin, bubble, hasFocus, launch, logIn, long, longOnly, mark, menu, online, open, reconnect, row, texts, title, write } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -132,6 +132,7 @@ test("Esc closes a dialog, and not what is below it", async () => {
   await page.getByRole("dialog").waitFor({ state: "detached" });
   assert.equal(await page.locator(".details").count(), 1);
   await page.getByRole("button", { name: "Rename group" }).click();
+  await hasFocus(page.getByRole("textbox", { name: "Group name" }));
   await page.keyboard.press("Escape");
   await until("the focus", () => focused(page), (f) => f === "Rename group");
   await page.keyboard.press("Escape");

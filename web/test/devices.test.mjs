@@ -80,6 +80,8 @@ test("the README's first step: two tabs log in as two users and chat", async () 
   const [fay, gus] = [device.page, await device.tab()];
   await gus.getByLabel("Name", { exact: true }).fill("gus");
   await gus.getByRole("button", { name: "Log in", exact: true }).click();
+  await gus.getByRole("heading", { name: "Chats" }).waitFor();
+  await online(gus);
   await begin(gus, "fay");
   await write(gus, "hello, fay");
   await fay.reload(); // each tab keeps its user

@@ -6,6 +6,7 @@ import {
   bubble,
   encrypt,
   expectToast,
+  hasFocus,
   launch,
   logIn,
   longOnly,
@@ -139,7 +140,7 @@ test("selected messages are copied, forwarded in their order and deleted", async
   await mark(page, "three", "delivered");
   const select = async () => {
     await message(page, "three", "Select");
-    await page.getByRole("checkbox", { name: "You: three", checked: true }).waitFor();
+    await hasFocus(page.getByRole("checkbox", { name: "You: three", checked: true }));
     for (const key of ["ArrowUp", "ArrowUp", "Space"]) await page.keyboard.press(key);
     await page.getByText("2 selected").waitFor();
   };

@@ -129,6 +129,7 @@ test("bob leaves, and ann is alone in it", async () => {
   await bob.page.getByRole("button", { name: "Leave group" }).click();
   await bob.page.getByRole("button", { name: "Leave", exact: true }).click();
   await until("bob's list", () => row(bob.page, "Hikers").count(), (n) => n === 0);
+  await bob.page.locator(".nothing-open").waitFor(); // the reply closes the chat, and can come after the list has changed
   await told(ann.page, "bob left");
   await ann.page.getByText("1 member", { exact: true }).waitFor();
 });

@@ -1,6 +1,6 @@
 // A list of very many conversations, and what keeps it in order.
 import assert from "node:assert/strict";
-import { launch, logIn, long, row, title } from "./browser.mjs";
+import { hasFocus, launch, logIn, long, row, title } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { timeout, until } from "./wait.mjs";
@@ -58,6 +58,7 @@ test("only the rows in sight are in the page, and all can be reached", { timeout
   assert.ok(await rows() < 40, `${await rows()} rows`);
   await page.keyboard.press("Enter");
   await title(page, last);
+  await hasFocus(page.getByLabel("Message", { exact: true }));
 });
 
 test("a search finds one of them at once", async () => {
@@ -66,6 +67,7 @@ test("a search finds one of them at once", async () => {
   await until("it is found", () => page.locator(".conversation .name").allInnerTexts(), (t) => t.length === 1 && t[0] === `Group ${count - 7}`);
   await page.keyboard.press("Enter");
   await title(page, `Group ${count - 7}`);
+  await hasFocus(page.getByLabel("Message", { exact: true }));
 });
 
 test("a message to one of them moves it to the top without a long task", async () => {

@@ -68,6 +68,7 @@ test("who is logged in at the app is logged in here, for as long as he is there"
   await page.getByRole("button", { name: "Log in", exact: true }).click();
   await link.click();
   await chats.waitFor();
+  await online(page);
 
   await page.getByRole("button", { name: "Menu", exact: true }).click();
   await page.getByRole("menuitem", { name: "Log out" }).click();

@@ -1,7 +1,7 @@
 // The connection goes, the server is killed: everything arrives, once and in order.
 // With LONG=1 the outage lasts a minute and the server is killed five times.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, long, longOnly, mark, open, photo, reconnect, row, texts, write } from "./browser.mjs";
+import { begin, bubble, installed, launch, logIn, long, longOnly, mark, open, photo, reconnect, row, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
@@ -16,6 +16,7 @@ before(async () => {
   await begin(ann.page, "bob");
   await write(ann.page, "start");
   await open(bob.page, "ann");
+  for (const d of [ann, bob]) await installed(d.page);
 });
 
 after(async () => {
@@ -57,6 +58,7 @@ async function attach(page, caption) {
   await page.locator("input[type=file]").setInputFiles(await photo(page, 60, 40));
   await page.getByLabel("Caption").fill(caption);
   await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" }); // it keeps the focus until the file is stored
 }
 
 /** stored waits until the page could be closed without losing an upload. */

@@ -16,6 +16,7 @@ before(async () => {
   execFileSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
     "-subj", "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key], { stdio: "pipe" });
   server = await startServer(["serve", "--dev", "--tls-cert", cert, "--tls-key", key], "https");
+  delete process.env.NODE_TLS_REJECT_UNAUTHORIZED; // other test files share the process
   browser = await launch();
 });
 

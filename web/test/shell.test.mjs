@@ -1,7 +1,7 @@
 // The offline copy of the app: what it holds, new releases, a path prefix, and --login.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { Device, launch, longOnly, online } from "./browser.mjs";
+import { Device, installed, launch, longOnly, online } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { late, until } from "./wait.mjs";
@@ -48,8 +48,6 @@ after(async () => {
   front?.closeAllConnections();
   front?.close();
 });
-
-const installed = (page) => page.evaluate(() => navigator.serviceWorker.ready.then(() => true));
 
 /** The paths in all caches. */
 const cached = (page) =>

@@ -5,10 +5,8 @@ import { after, before, describe } from "node:test";
 import { shareBrowser } from "./browser.mjs";
 import { load } from "./suite.mjs";
 
-// These run only in the long form. Any other file, and so any new one, runs in both.
-const longFiles = "backend daily devices features groups languages list login outage presence scroll search secure shell together trouble"
-  .split(" ")
-  .map((name) => `${name}.test.mjs`);
+// These run only in the long form. scroll.test.mjs measures movement per frame, which depends on the machine's speed.
+const longFiles = ["scroll.test.mjs"];
 
 const suites = new Map();
 for (const file of readdirSync(new URL(".", import.meta.url)).filter((f) => f.endsWith(".test.mjs") && !longFiles.includes(f))) {

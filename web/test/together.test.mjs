@@ -1,7 +1,7 @@
 // People who write into one group at once, while the server is killed under them: in the
 // end all screens show the same. Two in the short form, four with LONG=1.
 import assert from "node:assert/strict";
-import { launch, logIn, long, mark, menu, open, reconnect, row, texts, title, write } from "./browser.mjs";
+import { installed, launch, logIn, long, mark, menu, open, reconnect, row, texts, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
@@ -26,6 +26,7 @@ before(async () => {
   await page.getByRole("button", { name: "Create group" }).click();
   await title(page, "All of us");
   for (const p of people.slice(1)) await open(p.page, "All of us");
+  for (const p of people) await installed(p.page);
 });
 
 after(async () => {

@@ -9,7 +9,7 @@ import postcss from "postcss";
 import { chatToken } from "../../../examples/react-app/token.js";
 import { helpDesk } from "../../../examples/support-inbox/backend.js";
 import { violations } from "../../../web/test/axe.mjs";
-import { begin, bubble, launch, long, longOnly, mark, message, open, photo, row, texts, write } from "../../../web/test/browser.mjs";
+import { begin, bubble, launch, long, mark, message, open, photo, row, texts, write } from "../../../web/test/browser.mjs";
 import { backendOf } from "../../../web/test/console.mjs";
 import { binary } from "../../../web/test/server.mjs";
 import { Parley } from "../../server/node/dist/index.js";
@@ -110,8 +110,7 @@ async function renderOnServer(library, props) {
 }
 
 for (const library of ["React 19", "React 18", "Preact"]) {
-  // In the short form, the messenger's tests cover Preact.
-  describe(library, library === "React 19" ? {} : longOnly, () => {
+  describe(library, () => {
     before(() => serve(at("page.jsx"), library));
     afterEach(closeDevices);
 
