@@ -16,7 +16,7 @@ js-scenarios: build js ## clients/scenarios with the JavaScript SDK
 go-scenarios: build ## clients/scenarios with the Go SDK
 	node clients/js/scenario/run.mjs --sdk go
 
-react-test: build $(SERVER_JS) $(REACT_DEPS) ## the React package: types and tests; LONG=1 for the long form, with React 18 and Preact
+react-test: build $(SERVER_JS) $(REACT_DEPS) ## the React package: types and tests, also with React 18 and Preact; LONG=1 for the long form
 	cd clients/react && npm test
 	node tools/js/css-compat.mjs
 

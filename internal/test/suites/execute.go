@@ -134,9 +134,6 @@ func execute(s suite, background bool) result {
 		args = append(args, filepath.Join(root, s.binary()), "-test.v", "-test.paniconexit0",
 			fmt.Sprintf("-test.timeout=%v", testenv.Timeout(30*time.Minute)), fmt.Sprintf("-test.short=%t", s.race))
 	}
-	if s.race {
-		args = append(args, "-test.skip=^("+strings.Join(slowUnderRace, "|")+")$")
-	}
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = filepath.Join(root, s.dir)
 	cmd.Env = append(cmd.Environ(), requireTools, "PARLEY_TEST_BINARY="+filepath.Join(root, "bin", "parley"))

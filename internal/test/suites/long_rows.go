@@ -8,6 +8,8 @@ import (
 	"strings"
 )
 
+const goTest = "go test -vet=off -count=1 -timeout 2h ./"
+
 // A row is one piece of `make test-long`.
 type row struct {
 	name    string
@@ -63,6 +65,10 @@ func allRows() ([]row, error) {
 			continue
 		}
 		rows = append(rows, row{name: "released-clients/" + version, command: "RELEASES=" + version + " scripts/released-clients.sh"})
+		if version != "0.1.0" { // it has no clusters
+			command := fmt.Sprintf("PARLEY_LONG=1 %s%s -v -run '%s/^%s$'", goTest, clusterTests, upgradeTest, version)
+			rows = append(rows, row{name: "rolling-upgrade/" + version, command: command, group: goGroup})
+		}
 	}
 	return append(rows, goRows(packages.withTests())...), nil
 }
@@ -83,9 +89,8 @@ func commandRows() []row {
 }
 
 func goRows(dirs []string) []row {
-	const goTest = "go test -vet=off -count=1 -timeout 2h ./"
 	var rows []row
-	taken := map[string][]string{}
+	taken := map[string][]string{clusterTests: {upgradeTest}}
 	for _, t := range longGoTests {
 		command := fmt.Sprintf("PARLEY_LONG=1 %s%s -v -run '^(%s)'", goTest, t.dir, t.tests)
 		rows = append(rows, row{name: t.name, command: command, group: goGroup})

@@ -69,6 +69,7 @@ const (
 	scenarios    = "PARLEY_LONG=1 node clients/js/scenario/run.mjs"
 	fourShards   = "PARLEY_SHARDS=4 PARLEY_NODES=6 "
 	clusterTests = "internal/test/clustertest"
+	upgradeTest  = "TestRollingUpgrade" // in clusterTests; it has a row for each release
 
 	// Every Go package has a row in each of these groups: its long form, and its tests under the race detector.
 	goGroup   = "test-go-long"
@@ -94,5 +95,4 @@ var longGoTests = []struct{ name, dir, tests string }{
 	{"encryption/random", "internal/test/e2eetest", "TestRandom"},
 	{"encryption/tampering", "internal/test/e2eetest", "TestTamperedFields|TestAddedLeaves"},
 	{"idle-calls", "internal/test/idletest", "Test"},
-	{"rolling-upgrade", clusterTests, "TestRollingUpgrade"},
 }

@@ -42,7 +42,7 @@ var targets = []target{
 
 var (
 	scenarioInputs = []string{"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/test"}
-	webInputs      = []string{"web", "clients/js", "clients/react", "internal/mls"}
+	webInputs      = []string{"web", "clients/js", "clients/react", "clients/server/node/src", "internal/mls"}
 	reactNative    = slices.Concat(webInputs, []string{"clients/react-native", "clients/mls", "docs/sdk/react-native.md"})
 	kotlin         = []string{"clients/kotlin", "clients/mls"}
 	examples       = []string{"examples", "clients/server"}
@@ -56,13 +56,6 @@ var sharedInputs = []string{"Makefile", "go.mod", "go.sum", "scripts", "tools", 
 
 // racePackages are the message path, whose tests also run with -race and -short.
 var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/cluster/route", "gateway", "link"}
-
-// slowUnderRace are tests of those packages that mostly compute. They run with -race only in `make test-race-long`.
-var slowUnderRace = []string{
-	"TestErase", "TestCommitIntervalOfAStandaloneStore", "TestReplicatedTiersPowerCut", "TestSplitPurges", "TestPurgeWithPowerCuts",
-	"TestSplitForgets", "TestElasticLogSurvivesCrashes", "TestRandomDeletions", "TestEndlessResponsesCostLimitedMemory",
-	"TestManyConversationsAndRowMemory", "TestPassesFindEveryMessageOnce",
-}
 
 // computePackages have no test that a stall can fail: they use a simulated clock or none.
 var computePackages = []string{
