@@ -159,7 +159,12 @@ func (g *Group) Transfer(address string, done func(error)) {
 // Leave prepares a planned stop: this member hands over if it leads, and no longer campaigns.
 func (g *Group) Leave() {
 	g.leaving.Store(true)
-	g.do(g.handOver)
+	g.do(func() {
+		if g.term != nil {
+			g.report() // at once, or the successor could be asked to hand the leadership back, and would do so
+		}
+		g.handOver()
+	})
 }
 
 func (g *Group) fit(m *Member) bool {
