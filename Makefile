@@ -38,7 +38,7 @@ help-all: ## also list the single suites and the other benchmarks
 build: ## build bin/parley
 	@scripts/build.sh
 
-run: build ## start a development server and the messenger on 127.0.0.1:8080
+run: build ## start a development server and the messenger on PARLEY_LISTEN (127.0.0.1:8080), with its data in data/
 	bin/parley serve --dev
 
 demo: build ## the same with sample users and history, stored in demo-data/
@@ -96,7 +96,7 @@ fmt: $(LINT_DEPS) ## format the Go and Python code, and the TypeScript and JavaS
 
 ##@ Test
 .PHONY: test test-all test-changed test-long test-go test-race check tools npm-dependencies
-RUN_SUITES := $(GO) run ./internal/test/suites
+RUN_SUITES := $(GO) run ./internal/test/suites $(if $(filter-out 0,$(LIST)),--list) $(if $(FOR),--for '$(FOR)')
 
 test: ## test the message path, and kill a server under load; takes minutes and needs only Go
 	@scripts/test.sh
@@ -106,7 +106,7 @@ test-all: ## run every suite in its short form, as CI does; installs its tools
 
 SINCE ?= HEAD
 test-changed: ## the suites of test-all whose inputs differ from the commit SINCE (HEAD); LIST=1 prints their names instead
-	@$(RUN_SUITES) --since '$(or $(SINCE),HEAD)' $(if $(LIST),--list)
+	@$(RUN_SUITES) --since '$(or $(SINCE),HEAD)'
 
 test-go: ## the Go tests of test-all
 	@$(RUN_SUITES) go
@@ -116,13 +116,12 @@ test-race: ## the race detector's runs of test-all
 
 check: vet lint js-layering released-exports generate-check swift-generate-check web-check ## the static checks of test-all
 
-RUN_LONG = $(RUN_SUITES) --long $(if $(FOR),--for '$(FOR)') $(if $(LIST),--list)
 test-long: ## run the long tests, the stalest first; FOR=30m limits the time, LIST=1 lists the rows, and make ROW runs one
-	@$(RUN_LONG)
+	@$(RUN_SUITES) --long
 
 # Any other name is a row of internal/test/suites/long_table.go, or a group of rows.
 .DEFAULT:
-	@$(RUN_LONG) '$@'
+	@$(RUN_SUITES) --long '$@'
 
 tools: ## install the programs and packages that test-all needs
 	@scripts/tools.sh
@@ -131,7 +130,8 @@ tools: ## install the programs and packages that test-all needs
 npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
 
 ##@ Benchmarks (reports go to bin/results/)
-.PHONY: bench-target bench-short bench-compare
+.PHONY: bench bench-target bench-short bench-compare
+bench: bench-short
 
 bench-target: ## does it do 700,000 messages a second? About five minutes; DATA=DIR measures another disk
 	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley

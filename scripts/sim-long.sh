@@ -8,7 +8,7 @@ out=bin/results/sim-long.txt
 mkdir -p bin/results
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
-${GO:-go} test -c -o "$bin/sim" ./internal/test/sim
+${GO:-go} test -c -vet=off -o "$bin/sim" ./internal/test/sim
 
 say() { printf '%s\n' "$@"; }
 {

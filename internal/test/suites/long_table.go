@@ -13,7 +13,7 @@ var longCommands = []struct{ name, command string }{
 	{"crash-long/flipped-bits", "PARLEY_FLIPS=1 go test ./verify -count=1 -timeout 2h -v -run TestEveryFlippedBit"},
 	{"crash-counts", "PARLEY_MESSAGES=1000000 PARLEY_CRASHES=50 go test ./verify -count=1 -timeout 2h -v -run TestCounts"},
 	{"crash-tiers", "PARLEY_TIER_FAULTS=1000 PARLEY_SEED=$PART go test ./verify -count=1 -timeout 2h -v -run TestTiersUnderFaults"},
-	{"sim-long", "scripts/sim-long.sh ${SEEDS:-4000}"},
+	{"sim-long", "scripts/sim-long.sh ${SEEDS:-12000}"},
 	{"cluster-sim", "scripts/cluster-sim.sh ${SEEDS:-2000}"},
 	{"model-long", "scripts/model-long.sh ${WORLDS:-1000}"},
 	{"lives", "PARLEY_LIVES=${LIVES:-60} go test ./internal/test/e2eetest -count=1 -timeout 2h -v -run '^TestLives$'"},

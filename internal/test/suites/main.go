@@ -28,9 +28,12 @@ func main() {
 	limit := flag.String("for", "", "with --long, start only the rows that fit into this time, such as 30m")
 	flag.Parse()
 	var err error
-	if *long {
+	switch {
+	case *long:
 		err = runLong(*limit, *list, flag.Args())
-	} else {
+	case *limit != "":
+		err = errors.New("FOR applies only to the long tests")
+	default:
 		err = run(*since, *list, flag.Args())
 	}
 	if err != nil {
