@@ -38,7 +38,6 @@ with_modules() {
 # the module, and reports on those files only: the patch marks every line of them as new.
 lint_module() (
 	cd "$1"
-	[ "$1" != bench/peers ] || export CGO_ENABLED=1 # SQLite
 	# make vet runs go vet on every file of the main module, as built for Linux.
 	disable=
 	[ "$1/$GOOS" != ./linux ] || disable=--disable=govet
