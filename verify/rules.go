@@ -15,7 +15,8 @@ const (
 	rules4      = 4
 	rules5      = 5
 	rules6      = 6
-	newestRules = rules6
+	rules7      = 7
+	newestRules = rules7
 )
 
 // Limits of rules version 2, in bytes.

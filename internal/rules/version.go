@@ -17,7 +17,7 @@ import (
 //
 // A version is frozen once a release has it, which TestReleasedRules in internal/test/compat
 // checks. A new command or behaviour then needs the next number.
-const NewestRules = Version6
+const NewestRules = Version7
 
 // The rules versions.
 const (
@@ -27,6 +27,7 @@ const (
 	Version4 = 4
 	Version5 = 5
 	Version6 = 6
+	Version7 = 7
 )
 
 // NewestRules implements engine.Versioned.
