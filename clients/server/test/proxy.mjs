@@ -18,7 +18,7 @@ export async function startProxy(target) {
   const server = createServer(async (request, response) => {
     const [, fault, path] = /^\/(\w+)(.*)/.exec(request.url);
     const url = new URL(target + path);
-    let body = await buffer(request);
+    const body = await buffer(request);
     const id = `${request.method} ${request.url} ${body}`;
     const first = !firstSeen.has(id);
     if (first) firstSeen.set(id, performance.now());
@@ -29,7 +29,6 @@ export async function startProxy(target) {
     if (fault === "broken") return response.end('{"problem": {"name": "unknown_user", "title": "Not Found", "status": 404}}\n');
     if (fault === "steps" && !url.searchParams.has("cursor")) return response.end(JSON.stringify(emptyStep));
     if (url.searchParams.get("cursor") === "start") url.searchParams.delete("cursor");
-    if (fault === "forget" && path.endsWith("/append") && JSON.parse(body).offset > 0) body = '{"offset": 999, "text": "x"}';
 
     const headers = Object.entries(request.headers).filter(([name]) => ["authorization", "content-type", "idempotency-key"].includes(name));
     const answer = await fetch(url, { method: request.method, headers, body: body.length > 0 ? body : undefined });

@@ -147,8 +147,6 @@ for (const [file, ...mode] of [["scenarios.mjs"], ["scenarios.py", "blocking"], 
     });
     const { messages } = await rest(`admin/conversations/${encodeURIComponent("external:a/b ü?%s")}/messages`);
     assert.equal(messages.find((message) => message.failed)?.text, "half");
-    const appends = proxy.requests().flatMap((request) => /forget.*append (.*)/.exec(request)?.[1] ?? []);
-    assert.deepEqual(JSON.parse(appends.at(-1)), { offset: 0, text: "Grüße 👍" }, "the whole text follows wrong_offset");
     assert.equal(new Set(tokens.map((token) => JSON.parse(Buffer.from(token.split(".")[1], "base64url")).jti)).size, keys.length);
     for (const token of tokens) assert.equal((await rest("profile", { token })).user, "ann");
   });

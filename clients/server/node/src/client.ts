@@ -1,7 +1,7 @@
 import { describe, sha256, type Attachment } from "./attachment.js";
-import { ParleyError } from "./error.js";
 import { Operations } from "./operations.gen.js";
 import { byCursor, iterate } from "./pages.js";
+import { ReplyWriter } from "./reply.js";
 import type { CallOptions, KeyedOptions } from "./transport.js";
 import type * as t from "./types.gen.js";
 
@@ -27,33 +27,14 @@ export class Parley extends Operations {
     return this.postMessage(conversation, { ...message, ...body, media: [ticket.media] }, options);
   }
 
-  /** Sends a reply that readers see grow, until `parts` ends or a reader stops it. If `parts` throws, the reply ends as failed. */
+  /** Sends a reply that readers see grow, until `parts` ends or a reader stops it. An error or an abort ends it as failed. */
   async streamReply(
     conversation: string,
     parts: AsyncIterable<string> | Iterable<string>,
     message: t.StartReplyRequest,
     options?: KeyedOptions,
   ): Promise<t.Sent> {
-    const sent = await this.startReply(conversation, message, options);
-    const append = (offset: number, text: string) => this.appendReply(conversation, sent.seq, { offset, text }, options);
-    let text = "";
-    let state: t.Appended | undefined = { size: 0, stop: false }; // undefined once the server cannot take parts
-    try {
-      for await (const part of parts) {
-        const whole = text + part;
-        state &&= await append(state.size, part)
-          .catch((error) => (error instanceof ParleyError && error.code === "wrong_offset" ? append(0, whole) : Promise.reject(error)))
-          .catch((error) => (error instanceof ParleyError && error.temporary ? undefined : Promise.reject(error)));
-        text = whole; // not with a part that the server has refused
-        if (state?.stop) break;
-      }
-    } catch (error) {
-      // The first error is the cause. It may be the signal, so this request has none.
-      await this.finishReply(conversation, sent.seq, { text, failed: true }).catch(() => {});
-      throw error;
-    }
-    await this.finishReply(conversation, sent.seq, { text }, options);
-    return sent;
+    return new ReplyWriter(this, conversation).write(parts, message, options);
   }
 
   /** Yields the event feed. Store each page's cursor after its events. With `wait` it never ends, and otherwise at the newest event. */

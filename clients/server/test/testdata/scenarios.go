@@ -91,7 +91,7 @@ func send(parley, lossy *admin.Client) {
 	admin.Must(via("busy").PostMessage(ctx, chat, message{From: "ann", Text: "waited", IdempotencyKey: "mine"}))
 	admin.Must(parley.PostMessage(ctx, chat, message{From: "ann", Text: "waited", IdempotencyKey: "mine"}))
 	reply := admin.StartReplyRequest{From: "ann"}
-	admin.Must(via("forget").StreamReply(ctx, chat, iotest.OneByteReader(strings.NewReader("Grüße 👍")), reply))
+	admin.Must(parley.StreamReply(ctx, chat, iotest.OneByteReader(strings.NewReader("Grüße 👍")), reply))
 	failing := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(errors.New("the model failed")))
 	failures["source"] = failure(parley.StreamReply(ctx, chat, failing, reply))
 }

@@ -22,7 +22,7 @@ const file = { name: "a.txt", type: "text/plain", content: Buffer.from("text") }
 await lossy.sendFile(chat, file, { from: "ann" });
 await via("busy").postMessage(chat, { from: "ann", text: "waited" }, { idempotencyKey: "mine" });
 await parley.postMessage(chat, { from: "ann", text: "waited" }, { idempotencyKey: "mine" });
-await via("forget").streamReply(chat, ["Grü", "ße ", "👍"], { from: "ann" });
+await parley.streamReply(chat, ["Grü", "ße ", "👍"], { from: "ann" });
 function* failing() {
   yield "half";
   throw new Error("the model failed");

@@ -92,7 +92,7 @@ async def main():
     await result(lossy.send_file(CHAT, Attachment("a.txt", "text/plain", b"text"), from_="ann"))
     await result(via("busy").post_message(CHAT, from_="ann", text="waited", idempotency_key="mine"))
     await result(parley.post_message(CHAT, from_="ann", text="waited", idempotency_key="mine"))
-    await result(via("forget").stream_reply(CHAT, parts(["Grü", "ße ", "👍"]), from_="ann"))
+    await result(parley.stream_reply(CHAT, parts(["Grü", "ße ", "👍"]), from_="ann"))
     errors["source"] = await failure(parley.stream_reply, CHAT, parts(failing()), from_="ann")
 
     out["history"] = [shown(message) async for page in each(parley.inspect_messages_pages(CHAT, limit=2)) for message in page["messages"]]

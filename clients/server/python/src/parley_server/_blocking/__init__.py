@@ -3,14 +3,13 @@
 
 import hashlib
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from typing import Any
 
 from .. import types as t
 from .._attachment import Attachment, describe
 from .._call import Call
-from .._error import ParleyError
 from .._pages import FeedPage
+from .._reply import ReplyWriter
 from .operations import Operations
 
 
@@ -28,35 +27,9 @@ class Parley(Operations):
     def stream_reply(self, conversation: str, parts: Iterable[str], *, from_: str, **message: Any) -> t.Sent:
         """Send a reply that readers see grow, until `parts` ends or a reader stops it.
 
-        If `parts` raises, the reply ends as failed, with the text so far. Other arguments are those of start_reply.
+        An error or a cancellation ends the reply as failed, with the text so far. Other arguments are those of start_reply.
         """
-        sent = self.start_reply(conversation, from_=from_, **message)
-        text = ""
-        state: t.Appended | None = {"size": 0, "stop": False}
-        try:
-            for part in parts:
-                if state is not None:
-                    state = self._append(conversation, sent["seq"], state["size"], part, text + part)
-                text += part  # not a part that the server has refused
-                if state is not None and state["stop"]:
-                    break
-        except Exception:
-            with suppress(ParleyError):  # the first error is the cause
-                self.finish_reply(conversation, sent["seq"], text=text, failed=True)
-            raise
-        self.finish_reply(conversation, sent["seq"], text=text)
-        return sent
-
-    def _append(self, conversation: str, seq: int, offset: int, part: str, whole: str) -> t.Appended | None:
-        """Return None if the server cannot take parts now."""
-        try:
-            return self.append_reply(conversation, seq, offset=offset, text=part)
-        except ParleyError as error:
-            if error.code == "wrong_offset" and offset > 0:
-                return self._append(conversation, seq, 0, whole, whole)
-            if error.temporary:
-                return None
-            raise
+        return ReplyWriter(self, conversation).write(parts, from_=from_, **message)
 
     def events(self, *, cursor: str | None = None, wait: int | None = None, **query: Any) -> Iterator[FeedPage]:
         """Yield the event feed. Store each page's cursor after its events.

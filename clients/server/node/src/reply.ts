@@ -1,0 +1,134 @@
+import { ParleyError } from "./error.js";
+import type { Operations } from "./operations.gen.js";
+import type { KeyedOptions } from "./transport.js";
+import type { Sent, StartReplyRequest } from "./types.gen.js";
+
+/** The pause after each append. The parts of a request and its pause are joined. */
+const appendEveryMs = 50;
+/** How often an idle writer keeps its reply open, and learns of a stop. */
+const keepAliveMs = 2_000;
+/** How long an aborted call may take to end its reply. */
+const graceMs = 5_000;
+/** More than any server accepts. */
+const textMax = 512 << 10;
+
+type Source = AsyncIterable<string> | Iterable<string>;
+
+const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const hasCode = (error: unknown, code: string) => error instanceof ParleyError && error.code === code;
+
+/** Writes one streamed reply. It reads its source while its requests are in flight. */
+export class ReplyWriter {
+  readonly #api: Operations;
+  readonly #conversation: string;
+  readonly #parts: string[] = [];
+  /** How many parts the server has accepted. */
+  #accepted = 0;
+  readonly #ended = new AbortController();
+  #failure?: { cause: unknown };
+
+  constructor(api: Operations, conversation: string) {
+    this.#api = api;
+    this.#conversation = conversation;
+  }
+
+  /** Starts, writes and ends the reply. */
+  async write(source: Source, message: StartReplyRequest, { signal, ...options }: KeyedOptions = {}): Promise<Sent> {
+    signal?.throwIfAborted();
+    const grace = new AbortController();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let leaveSource = () => {};
+    const aborted = new Promise<void>((resolve) => (leaveSource = resolve));
+    const abort = () => {
+      this.#end({ cause: signal?.reason });
+      timer = setTimeout(() => grace.abort(signal?.reason), graceMs);
+      leaveSource();
+    };
+    signal?.addEventListener("abort", abort);
+    try {
+      const sent = await this.#api.startReply(this.#conversation, message, { ...options, signal: grace.signal });
+      const reading = this.#endAfter(this.#read(source));
+      await this.#endAfter(this.#append(sent.seq));
+      await this.#finish(sent.seq, grace.signal);
+      await Promise.race([reading, aborted]);
+      if (this.#failure) throw this.#failure.cause;
+      return sent;
+    } finally {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", abort);
+    }
+  }
+
+  /** Takes no more parts. The first call decides whether the reply has failed. */
+  #end(failure?: { cause: unknown }): void {
+    if (!this.#ended.signal.aborted) this.#failure = failure;
+    this.#ended.abort();
+  }
+
+  #endAfter(task: Promise<void>): Promise<void> {
+    return task.then(
+      () => this.#end(),
+      (cause: unknown) => this.#end({ cause }),
+    );
+  }
+
+  async #read(source: Source): Promise<void> {
+    let length = 0;
+    let pausedAt = performance.now();
+    for await (const part of source) {
+      if (this.#ended.signal.aborted) return;
+      if (typeof part !== "string") {
+        const type = Object.prototype.toString.call(part).slice("[object ".length, -1);
+        throw new ParleyError("bad_request", `a part of a reply must be a string, not ${type}`);
+      }
+      length += part.length;
+      if (length > textMax) throw new ParleyError("too_large", `the reply has more than ${textMax} bytes`);
+      if (part) this.#parts.push(part);
+      if (performance.now() - pausedAt > appendEveryMs) {
+        await pause(0); // a source that never waits would keep the requests from running
+        pausedAt = performance.now();
+      }
+    }
+  }
+
+  /** Sends what the server lacks, until the reply ends or a reader stops it. */
+  async #append(seq: number): Promise<void> {
+    const { signal } = this.#ended;
+    let offset = 0;
+    let unavailable = false;
+    let due = performance.now() + keepAliveMs;
+    for (; !signal.aborted; await pause(appendEveryMs)) {
+      const count = this.#parts.length;
+      if ((unavailable || count === this.#accepted) && performance.now() < due) continue;
+      try {
+        const text = this.#parts.slice(offset > 0 ? this.#accepted : 0).join("");
+        const { size, stop } = await this.#api.appendReply(this.#conversation, seq, { offset, text }, { signal });
+        [this.#accepted, offset, unavailable] = [count, size, false];
+        if (stop) return;
+        due = performance.now() + keepAliveMs;
+      } catch (error) {
+        if (hasCode(error, "wrong_offset") && offset > 0) {
+          offset = 0;
+        } else if (error instanceof ParleyError && error.temporary) {
+          unavailable = true;
+          due = performance.now() + Math.max(keepAliveMs, 1000 * error.retryAfter);
+        } else {
+          throw error;
+        }
+      }
+    }
+  }
+
+  /** Stores the text. While it is too large, the reply fails with half of the parts that the server has not accepted. */
+  async #finish(seq: number, signal: AbortSignal): Promise<void> {
+    for (let count = this.#parts.length; ; count = (count + this.#accepted) >> 1) {
+      const text = this.#parts.slice(0, count).join("");
+      try {
+        return await this.#api.finishReply(this.#conversation, seq, { text, ...(this.#failure && { failed: true }) }, { signal });
+      } catch (cause) {
+        this.#failure ??= { cause };
+        if (!hasCode(cause, "too_large") || count === this.#accepted) return;
+      }
+    }
+  }
+}
