@@ -53,6 +53,7 @@ type Options struct {
 	// ConversationRate bounds the sends to a conversation in a second. Past it they are
 	// refused with parley.Overloaded. Default: there is no bound but those of sessions and
 	// users.
+	// It also limits each user's other changes to a conversation, such as edits and reactions.
 	ConversationRate int
 
 	// FarewellsMax bounds the devices that have gone and are not yet written down,

@@ -303,7 +303,7 @@ var exported = []metric[Stats]{
 	counter("parley_cluster_overloaded_queue_total", "Requests rejected because the worker queue was full.", func(s *Stats) uint64 { return s.Cluster.OverloadedQueue }),
 	counter("parley_cluster_overloaded_users_total", "Requests rejected because the user had too many in the worker queue.", func(s *Stats) uint64 { return s.Cluster.OverloadedUsers }),
 	counter("parley_cluster_overloaded_watches_total", "Requests rejected at the limit on watched conversations or members.", func(s *Stats) uint64 { return s.Cluster.OverloadedWatches }),
-	counter("parley_cluster_overloaded_rate_total", "Sends rejected by the per-conversation rate limit (--conversation-rate).", func(s *Stats) uint64 { return s.Cluster.OverloadedRate }),
+	counter("parley_cluster_overloaded_rate_total", "WebSocket requests rejected by the per-conversation rate limit (--conversation-rate).", func(s *Stats) uint64 { return s.Cluster.OverloadedRate }),
 	counter("parley_cluster_followers_dropped_total", "Channel subscriptions that get no pushes because a follower limit was reached. Those users catch up by sync.", func(s *Stats) uint64 { return s.Cluster.FollowersDropped }),
 	counter("parley_cluster_key_uploads_total", "Accepted requests that publish MLS key packages.", func(s *Stats) uint64 { return s.Cluster.Keys.Uploads }),
 	counter("parley_cluster_key_claims_total", "One-time MLS key packages handed out.", func(s *Stats) uint64 { return s.Cluster.Keys.OneTime }),

@@ -23,6 +23,7 @@ import (
 	replicated "github.com/parleychat/parley/internal/cluster/values"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/leader/activity"
+	"github.com/parleychat/parley/internal/requests"
 	"github.com/parleychat/parley/media"
 )
 
@@ -78,6 +79,9 @@ type Options struct {
 	// Rate and Burst bound the requests of a user: so many each second, and so many in a
 	// row. An API key has ten times as many. Default 50 and 200.
 	Rate, Burst int
+
+	// ConversationRate limits each user's sends and other changes to one conversation in a second. Default: no limit.
+	ConversationRate int
 
 	// ListIndexMemory limits the index that serves the filters of the admin list of conversations,
 	// in bytes. It is built on first use. Default 512 MiB.
@@ -140,6 +144,7 @@ type API struct {
 	stop    context.CancelFunc
 	users   *rates
 	admins  *rates
+	changes *requests.Rate
 	polls   *longPolls
 	audit   auditor
 
@@ -192,6 +197,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.closing, a.stop = context.WithCancel(context.Background())
 	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1))
 	a.admins = newRates(10*o.Rate, 10*o.Burst, max(o.RequestsMax/2, 1))
+	a.changes = requests.NewRate(o.ConversationRate)
 	a.polls = newLongPolls(a.closing, o.RequestsMax)
 	a.previews = newPreviewLimits()
 	a.startAudit()

@@ -55,7 +55,11 @@ func (a *API) addForUsers(op huma.Operation, d declareFunc, f func(context.Conte
 	op.Security = []map[string][]string{{"user": {}}}
 	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) { apiOf(ctx.Context()).asUser(ctx, next) }}
 	a.addOperation(op, d, func(ctx context.Context, in any) (any, error) {
-		return f(ctx, ctx.Value(identityKey{}).(parley.Identity), in)
+		who := ctx.Value(identityKey{}).(parley.Identity)
+		if err := a.admitChange(op.OperationID, who.User, in); err != nil {
+			return nil, err
+		}
+		return f(ctx, who, in)
 	})
 }
 

@@ -64,7 +64,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&c.Chat.FreeTextReactions, "free-text-reactions", false, "accept any text as a reaction (default: an emoji or a short code)")
 	f.IntVar(&c.Chat.ReportRate, "report-rate", node.DefaultReportRate, "maximum reports per hour from one user; -1 for no limit")
 	f.DurationVar(&c.Cluster.StreamTimeout, "stream-timeout", time.Minute, "how long a streamed reply stays open without an append; the server then finishes it with the text so far")
-	f.IntVar(&c.Cluster.ConversationRate, "conversation-rate", 0, "maximum WebSocket sends per second to one conversation; clients retry the excess (default: only the per-user rate limit)")
+	f.IntVar(&c.Cluster.ConversationRate, "conversation-rate", 0, "maximum WebSocket sends per second to one conversation, and as many edits, reactions and other changes for each user; clients retry the excess (default: only the per-user rate limit)")
 	f.Var(choice{&c.Chat.BackendCreates, "anyone", "backend"}, "create-conversations", "`who` can create conversations: anyone, or only your backend, with an API key")
 	f.Var(choice{&c.Chat.BackendNames, "anyone", "backend"}, "set-names", "`who` can set display names: anyone, each their own, or only your backend, with an API key")
 	f.Var((*encryptPolicy)(&c.Chat.Encrypt), "encrypt-conversations",

@@ -1,4 +1,5 @@
 // Package requests says which shard serves each type of request, and whether a gateway may repeat it.
+// It also limits the rate of those that reach other users.
 // Its table is generated from the comments on the fields of Request in wire/parley.proto.
 package requests
 

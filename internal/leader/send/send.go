@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/internal/events/hook"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/requests"
 	"github.com/parleychat/parley/internal/shed"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
@@ -42,10 +43,11 @@ type Options struct {
 
 // Path is the entry point of a session's requests.
 type Path struct {
-	opts  Options
-	rate  *rateLimit // nil without a limit
-	held  heldSends
-	marks *waitingMarks
+	opts    Options
+	rate    *rateLimit // nil without a limit
+	changes *requests.Rate
+	held    heldSends
+	marks   *waitingMarks
 
 	free     sync.Pool    // of *submission; the demand swings by thousands under load
 	inFlight atomic.Int64 // submissions
@@ -64,7 +66,7 @@ type Stats struct {
 
 // NewPath returns a path.
 func NewPath(opts Options) *Path {
-	p := &Path{opts: opts, marks: newWaitingMarks(opts.Replies)}
+	p := &Path{opts: opts, marks: newWaitingMarks(opts.Replies), changes: requests.NewRate(opts.ConversationRate)}
 	p.held.path, p.held.queues = p, make(map[wire.SessionID]*heldQueue)
 	if opts.ConversationRate > 0 {
 		p.rate = newRateLimit(opts.ConversationRate)
@@ -82,7 +84,7 @@ func (p *Path) Stats() Stats {
 		Submissions: min(int(p.inFlight.Load()), p.opts.SubmissionsMax), Held: int(p.held.sessions.Load()),
 	}
 	if p.rate != nil {
-		s.OverloadedRate = p.rate.rejected.Load()
+		s.OverloadedRate = p.rate.rejected.Load() + p.changes.Rejected()
 	}
 	return s
 }
@@ -150,6 +152,9 @@ func (p *Path) route(s *submission, session wire.SessionID, who parley.Identity,
 // Dispatch starts a request other than a send or an acknowledgement on this shard, through the hook
 // if that checks it. It does not wait. An error is its reply.
 func (p *Path) Dispatch(session wire.SessionID, who parley.Identity, q *wire.Request) error {
+	if err := p.changes.AdmitRequest(who.User, q); err != nil {
+		return err
+	}
 	switch {
 	case q.Edit != nil && p.opts.Hook != nil: // first, or a request with a second field would avoid the hook
 		return moderated{p, session, who, q.Id}.edit(q.Edit)
