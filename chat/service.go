@@ -343,6 +343,13 @@ func (s *Service) apply(ctx context.Context, p parley.PartitionID, tenant parley
 	if !s.owns(p) {
 		return callAppend.Call(ctx, s.peers, p, commandRequest{p, tenant, kind, body})
 	}
+	if kind == rules.KindRemove {
+		var err error
+		body, err = s.completeLeave(ctx, tenant, body)
+		if err != nil {
+			return 0, err
+		}
+	}
 	if code, err := s.prepare(ctx, tenant, kind, body); code != parley.OK || err != nil {
 		return code, err
 	}

@@ -70,7 +70,7 @@ func (m *Model) unfollow(c *Command, conv *Conversation, b *Remove) parley.Code 
 	if !conv.follows(b.Member) {
 		return parley.NotMember
 	}
-	if b.Actor == b.Member && m.least(c, conv, parley.MayLeave) > parley.RoleMember {
+	if b.Actor == b.Member && m.least(c, conv, parley.MayLeave) > parley.RoleMember && !conv.waivesLeaveRule(c) {
 		return parley.NotAllowed
 	}
 	conv.Followers[b.Member].flags = 0

@@ -71,8 +71,25 @@ func (b *control) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	case !valid:
 		return 0, parley.BadRequest
 	}
+	before := conv.Controls.Permissions[parley.MayLeave]
+	if m.allows(c, rules7) && !by.isBackend() && changed.Permissions[parley.MayLeave] > max(before, parley.RoleMember) {
+		changed.Permissions[parley.MayLeave] = before
+	}
 	conv.Controls = changed
+	m.noteLeaveRule(c, conv, b.change, by.isBackend())
 	return 0, parley.OK
+}
+
+// noteLeaveRule records, after a change of the controls, whether the backend has restricted leaving.
+func (m *Model) noteLeaveRule(c *Command, conv *Conversation, change controlChange, byBackend bool) {
+	alone, _ := change.applyTo(parley.Controls{}, conv.Kind)
+	set := byBackend && m.allows(c, rules7) && alone.Permissions[parley.MayLeave] != 0
+	conv.leaveByBackend = (conv.leaveByBackend || set) && conv.Controls.Permissions[parley.MayLeave] > parley.RoleMember
+}
+
+// waivesLeaveRule reports whether a remove command needs no permission to leave.
+func (conv *Conversation) waivesLeaveRule(c *Command) bool {
+	return c.afterBlock && !conv.Controls.Locked && !conv.leaveByBackend
 }
 
 func (b *silence) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
@@ -159,4 +176,5 @@ func (f *folder) checkTagged(id parley.ConversationID, same func(string, any, an
 		same("end of the backend's silence", until, x.silences[u])
 	}
 	conv.Controls, conv.Silenced, conv.backendSilenced = x.controls, x.silences, x.backendSilences
+	conv.leaveByBackend = x.leaveByBackend
 }

@@ -24,6 +24,8 @@ type Command struct {
 	dated bool // an add, role or join that ends with the byte 1
 
 	shared bool // an add that ends with the byte 2; it is dated too
+
+	afterBlock bool // a remove that ends with the byte 1
 }
 
 // The bodies of commands.
@@ -333,6 +335,9 @@ func (c *Command) decodeBody(f *fields) {
 	c.Body = f.body(c.Kind)
 	if c.Kind == 4 && len(f.b) == 1 && f.b[0] == 2 {
 		c.shared, c.dated, f.b = true, true, nil
+	}
+	if c.Kind == 5 && len(f.b) == 1 && f.b[0] == 1 {
+		c.afterBlock, f.b = true, nil
 	}
 	if (c.Kind == 4 || c.Kind == 6 || c.Kind == 20) && len(f.b) == 1 && f.b[0] == 1 {
 		c.dated, f.b = true, nil

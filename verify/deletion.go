@@ -114,7 +114,7 @@ func (m *Model) deleteConversation(id parley.ConversationID, conv *Conversation)
 func (conv *Conversation) clear(d deletion) {
 	conv.deletion, conv.Dormant, conv.Metadata, conv.Timer, conv.deleted = &d, true, "", 0, nil
 	conv.withheldFrom = parley.UserID{}
-	conv.Controls, conv.Silenced, conv.backendSilenced = parley.Controls{}, nil, nil
+	conv.Controls, conv.Silenced, conv.backendSilenced, conv.leaveByBackend = parley.Controls{}, nil, nil, false
 	conv.listings, conv.threads, conv.threaded = nil, nil, false
 	clear(conv.Amendments)
 	clear(conv.mentions)

@@ -32,7 +32,7 @@ func (m *Model) takePart(c *Command, who *Member) {
 func (m *Model) restart(c *Command, conv *Conversation, b *Create) {
 	dormant, current := conv.Dormant, m.allows(c, rules6)
 	conv.reopen(b)
-	if !dormant || conv.Dormant || b.Metadata == "" || (conv.deletion == nil && !current) {
+	if !dormant || conv.Dormant || b.Metadata == "" || (conv.deletion == nil && !current) || (conv.Metadata != "" && m.allows(c, rules7)) {
 		return
 	}
 	conv.Metadata = b.Metadata

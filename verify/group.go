@@ -89,6 +89,7 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		conv.Policy = parley.OpenHistory
 	}
 	conv.Title = b.Title
+	m.noteLeaveRule(c, conv, b.controls, true)
 	seq := conv.system(c, b.Actor)
 	if !owned {
 		conv.join(b.Actor, parley.RoleOwner, seq)
@@ -190,6 +191,9 @@ func (conv *Conversation) size() int {
 }
 
 func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	if c.afterBlock && (b.Actor != b.Member || !m.allows(c, rules7)) {
+		return 0, parley.BadRequest
+	}
 	if conv := m.of(c, b.Conversation); conv != nil && conv.Kind == parley.Channel && conv.member(b.Member) == nil {
 		return 0, m.unfollow(c, conv, b)
 	}
@@ -208,10 +212,10 @@ func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.Actor == b.Member {
 		needed = parley.MayLeave
 	}
-	if code := m.refusal(c, conv, b.Actor, needed); code != parley.OK {
+	if code := m.refusal(c, conv, b.Actor, needed); code != parley.OK && !conv.waivesLeaveRule(c) {
 		return 0, code
 	}
-	if b.Actor != b.Member && gone.Role >= by.Role || m.enforces(c, rules2) && conv.needs(b.Member) {
+	if b.Actor != b.Member && gone.Role >= by.Role || m.enforces(c, rules2) && conv.needs(b.Member) && !c.afterBlock {
 		return 0, parley.NotAllowed
 	}
 	seq := conv.system(c, b.Actor)

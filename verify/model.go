@@ -60,6 +60,7 @@ type Conversation struct {
 	Silenced     map[parley.UserID]int64 // when each silence ends; some may have lapsed
 
 	backendSilenced map[parley.UserID]int64 // those of Silenced that the backend has set
+	leaveByBackend  bool                    // the backend has restricted leaving, under rules version 7
 
 	banEnds    map[parley.UserID]int64 // of those in Banned whose ban has one; it may have passed
 	notices    Member                  // has only the streams, which all notices share

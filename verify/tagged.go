@@ -125,6 +125,7 @@ func (f *fields) changeFields(e *event) {
 type rowFields struct {
 	present            bool
 	backendOwned       bool
+	leaveByBackend     bool
 	controls           parley.Controls
 	notices            rowMember // lastOwn and the streams
 	silences, reminded map[parley.UserID]int64
@@ -142,6 +143,8 @@ func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
 	x.backendOwned, x.silences, x.reminded = f.marker(v[1]), f.userValues(v[4], silencesMax), f.userValues(v[5], remindedBelow)
 	if v[2] != nil {
 		x.controls = f.controls(v[2], kind)
+		x.leaveByBackend = len(v[2]) > 0 && v[2][0]&8 != 0
+		f.require(!x.leaveByBackend || x.controls.Permissions[parley.MayLeave] > parley.RoleMember)
 	}
 	if v[3] != nil {
 		const streamSize = 8 + 4 + 5 + 4
@@ -161,7 +164,7 @@ func (f *fields) controls(value []byte, kind parley.ConversationKind) parley.Con
 		x.Permissions[p] = parley.Role(role)
 		f.require(role == 0 || canOverride(kind, parley.Permission(p), parley.Role(role)))
 	}
-	f.require(r.left(value) == nil && flags < 8 && x.SlowMode <= slowModeMax && x != parley.Controls{})
+	f.require(r.left(value) == nil && flags < 16 && x.SlowMode <= slowModeMax && x != parley.Controls{})
 	return x
 }
 

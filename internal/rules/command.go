@@ -333,7 +333,9 @@ func showAdd(d Decoder) (parley.Event, bool) {
 }
 
 func showRemove(d Decoder) (parley.Event, bool) {
-	return parley.Event{Type: parley.EventRemoved, Users: []parley.UserID{d.User()}}, d.Whole()
+	e := parley.Event{Type: parley.EventRemoved, Users: []parley.UserID{d.User()}}
+	d.afterBlock()
+	return e, d.Whole()
 }
 
 func showRole(d Decoder) (parley.Event, bool) {

@@ -24,10 +24,11 @@ const (
 	controlFrozen uint8 = 1 << iota
 	controlFrozenByBackend
 	controlLocked
+	controlLeaveByBackend // see leave.go
 )
 
 func validControls(b []byte) bool {
-	return len(b) == controlsSize && slices.Max(b) > 0 && b[0] < 2*controlLocked &&
+	return len(b) == controlsSize && slices.Max(b) > 0 && b[0] < 2*controlLeaveByBackend &&
 		binary.LittleEndian.Uint16(b[atSlowMode:]) <= slowModeMax && slices.Max(b[atOverrides:]) <= byte(nobody)
 }
 
@@ -64,6 +65,7 @@ func (c Conversation) withControls(x parley.Controls) Conversation {
 		return c.withField(fieldControls, nil)
 	}
 	flags := flagIf(controlFrozen, x.Frozen) | flagIf(controlFrozenByBackend, x.FrozenByBackend) | flagIf(controlLocked, x.Locked)
+	flags |= flagIf(controlLeaveByBackend, c.controlFlag(controlLeaveByBackend) && x.Permissions[parley.MayLeave] > parley.RoleMember)
 	b := AppendU16([]byte{flags}, uint16(x.SlowMode/time.Second))
 	for _, role := range x.Permissions {
 		b = append(b, byte(role))
@@ -188,10 +190,19 @@ func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		return refuse(parley.NotAllowed)
 	case !ok:
 		return refuse(parley.BadRequest)
-	case now == before:
+	}
+	current := enabled(tx, Version7)
+	if current && !by.None() && now.Permissions[parley.MayLeave] > by.Row.least(parley.MayLeave) { // only the backend can keep anyone
+		now.Permissions[parley.MayLeave] = before.Permissions[parley.MayLeave]
+	}
+	row := by.Row.withControls(now)
+	if current && by.None() {
+		row = row.withBackendLeave(ControlChange(change))
+	}
+	if slices.Equal(row.fields(), by.Row.fields()) {
 		return engine.Result{Repeat: true, Version: by.Row.Version()}
 	}
-	row := replace(tx, at, by.Row.withControls(now))
+	row = replace(tx, at, row)
 	m.changed(tx, id, row)
 	m.tell(tx, Told{Conversation: id, Version: row.Version(), command: c}, row)
 	return engine.Result{Version: row.Version()}

@@ -93,6 +93,9 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if x.controls != "" {
 		row = row.withControls(controls)
 	}
+	if !direct && enabled(tx, Version7) {
+		row = row.withBackendLeave(ControlChange(x.controls))
+	}
 	fresh, _, _ := newcomers(row, users)
 	row = row.joined(fresh, seq)
 	if owned {

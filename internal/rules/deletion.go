@@ -188,6 +188,9 @@ func (m *Machine) restart(tx *engine.Tx, c *engine.Command, at *engine.Conversat
 		return r
 	}
 	texts := row.Info()
+	if texts.Metadata != "" && enabled(tx, Version7) { // the backend has set it
+		return r
+	}
 	texts.Metadata = x.Metadata
 	if peer := row.Member(actor).Peer(); current && peer.Flag(FlagBlocks) {
 		texts.withheld = uint8(peer.index() + 1)

@@ -190,7 +190,7 @@ func (m *Machine) followed(
 // unfollow ends the following of a user: his own decision, or that of one of the staff.
 // It is not ok where who has a role.
 func (m *Machine) unfollow(
-	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor, who parley.UserID,
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor, who parley.UserID, afterBlock bool,
 ) (r engine.Result, ok bool) {
 	at, row := conversationIn(tx, c, id)
 	if at == nil {
@@ -212,7 +212,7 @@ func (m *Machine) unfollow(
 	if !f.Follows() {
 		return refuse(parley.NotMember), true
 	}
-	if actor == who && row.least(parley.MayLeave) > parley.RoleMember {
+	if actor == who && row.forbidsLeaving(who, afterBlock) {
 		return refuse(parley.NotAllowed), true
 	}
 	row = tx.Alter(at)

@@ -100,12 +100,12 @@ func newcomers(row Conversation, users []parley.UserID) (fresh []parley.UserID, 
 
 // remove ends a membership: an admin's decision, or the member's own.
 func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
-	id, actor, who := d.Conversation(), d.User(), d.User()
-	if !d.Whole() {
+	id, actor, who, afterBlock := d.Conversation(), d.User(), d.User(), d.afterBlock()
+	if !d.Whole() || (afterBlock && (actor != who || !enabled(tx, Version7))) {
 		return refuse(parley.BadRequest)
 	}
 	if id.IsChannel() {
-		if r, ok := m.unfollow(tx, c, id, actor, who); ok {
+		if r, ok := m.unfollow(tx, c, id, actor, who, afterBlock); ok {
 			return r
 		}
 	}
@@ -120,14 +120,13 @@ func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if gone.None() {
 		return refuse(parley.NotMember)
 	}
-	needs := parley.MayRemoveMembers
-	if actor == who {
-		needs = parley.MayLeave
+	if actor == who && by.Row.forbidsLeaving(who, afterBlock) {
+		return refuse(parley.NotAllowed)
 	}
-	if code := by.Refusal(needs, tx.Time()); code != parley.OK {
+	if code := by.Refusal(parley.MayRemoveMembers, tx.Time()); actor != who && code != parley.OK {
 		return refuse(code)
 	}
-	if (actor != who && gone.Role() >= by.rank()) || (by.Row.needs(who) && enabled(tx, Version2)) {
+	if (actor != who && gone.Role() >= by.rank()) || (by.Row.needs(who) && !afterBlock && enabled(tx, Version2)) {
 		return refuse(parley.NotAllowed)
 	}
 	seq := tx.Link(at, by.Row.Ordinal())

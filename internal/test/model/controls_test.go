@@ -87,12 +87,22 @@ func (w *world) may(c *conversation, by string, silenced bool) (set uint32) {
 	for n, to := range permissions {
 		switch {
 		case len(c.againstIf(silenced, by, to)) > 0, w.blocks(by, c) && to != "read":
-		case isErased(c.peer(by)) && among(to, "send attach"), to == "leave" && c.needs(by):
+		case isErased(c.peer(by)) && among(to, "send attach"), to == "leave" && c.needs(by) && !w.blocksStaff(by, c):
 		default:
 			set |= 1 << n
 		}
 	}
 	return set
+}
+
+// blocksStaff reports whether a channel's last admin has blocked a former one, and can therefore leave.
+func (w *world) blocksStaff(by string, c *conversation) bool {
+	for name, m := range c.members {
+		if m.wasStaff && w.users[by].blocks[name] {
+			return true
+		}
+	}
+	return false
 }
 
 func (w *world) showControls(s *wire.State, c *conversation, by string) {
@@ -179,7 +189,8 @@ func (w *world) control(by string, q *wire.Control) reasons {
 	to, least := permissions[o.Permission], leastOf(o)
 	no.when(int(o.Permission) > lastOverridable && to != "pin", parley.BadRequest)
 	no.when((c.isDirect() || c.isChannel()) && least != wire.Role_ROLE_NONE && least < c.defaultRole(to), parley.BadRequest)
-	if len(no) == 0 {
+	keeps := to == "leave" && least > max(c.overrides[to], wire.Role_ROLE_MEMBER)
+	if len(no) == 0 && (by == backend || !keeps) {
 		c.overrides = put(c.overrides, to, least)
 	}
 	return no

@@ -135,7 +135,7 @@ func (w *world) remove(by string, c *conversation, m *member, names []string) re
 		var no reasons
 		no.when(by != backend && !c.has(by) || !c.has(u) || c.isFollower(by) && u != by, parley.NotMember)
 		no.when(u != by && (m.role < wire.Role_ROLE_ADMIN || c.has(u) && c.members[u].role >= m.role), parley.NotAllowed)
-		no.when(c.needs(u), parley.NotAllowed)
+		no.when(c.needs(u) && (u != by || !w.blocksStaff(by, c)), parley.NotAllowed)
 		if u == by {
 			no = append(no, c.against(by, "leave")...)
 		} else {
@@ -237,6 +237,7 @@ func (w *world) setRole(by string, q *wire.SetRole) reasons {
 	w.tell(c, by, &wire.Event{Type: wire.EventType_EVENT_ROLE, Users: []string{q.User}, Role: q.Role})
 	w.regroup(c, func() {
 		x := c.members[q.User]
+		x.wasStaff = true
 		if c.isChannel() && (x.role == wire.Role_ROLE_MEMBER || q.Role == wire.Role_ROLE_MEMBER) { // into the staff, or out of it
 			x.read, x.delivered, x.markedUnread, x.tookPart = c.last(), c.last(), false, false
 			x.joined = c.last()

@@ -99,6 +99,7 @@ type member struct {
 	joined uint64 // the message with which this membership began; in a channel, this role above follower
 
 	tookPart  bool // in this membership; see privacy_test.go
+	wasStaff  bool // of a channel, once their role has changed
 	concealed bool // the read watermark dates from when the user hid it
 
 	markedUnread, archived, pinned bool
@@ -308,7 +309,7 @@ func (w *world) createDirect(by string, q *wire.Create, got *wire.ServerMessage)
 		return w.answer(no)
 	}
 	c := w.direct(by, q.Peer, got)
-	if c.dormant && !w.blocks(by, c) && q.Metadata != "" {
+	if c.dormant && !w.blocks(by, c) && q.Metadata != "" && c.metadata == "" {
 		c.metadata = q.Metadata
 		if w.blocks(q.Peer, c) {
 			c.withheldFrom = q.Peer

@@ -181,8 +181,9 @@ func (g *guests) create(ctx context.Context, s *chat.Service) error {
 	}
 	by := g.draw()
 	if n.Kind == parley.Direct && n.Metadata != "" {
-		// The creation sets the metadata if the conversation is dormant, which is not known here.
-		delete(g.metadata, parley.DirectConversation(by.Tenant, by.User, n.Users[0]))
+		if c := parley.DirectConversation(by.Tenant, by.User, n.Users[0]); g.metadata[c] == "" { // creation may fill only that
+			delete(g.metadata, c)
+		}
 	}
 	c, err := chat.Create(ctx, s, by, n)
 	if !g.heard(err) {
