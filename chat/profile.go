@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -37,6 +38,10 @@ type ProfileChange struct {
 	HideReads     *bool
 	Metadata      *string // only for the backend; an empty text or object removes it
 	Service       *bool   // only for the backend
+
+	// NameIssued is when the token that Name comes from was issued, or zero. From rules version 7 on,
+	// the whole change is ignored if a newer token has given the user a name.
+	NameIssued time.Time
 }
 
 // Check returns the error with which SetProfile would reject the change.
@@ -146,6 +151,9 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 	}
 	if what != 0 {
 		stored := rules.Account{Privacy: p.LastSeenTo, HideReads: p.HideReads, Name: p.Name, Picture: p.Picture, Metadata: p.Metadata, Service: p.Service}
+		if to.NameIssued.Unix() > 0 && s.has(rules.Version7) {
+			what, stored.NameIssued = what|rules.ChangeNameIssued, to.NameIssued.UnixMicro()
+		}
 		err := s.appendAccount(ctx, by, rules.KindProfile, rules.AppendProfile(nil, by.User, what, &stored))
 		if err != nil {
 			return Profile{}, err

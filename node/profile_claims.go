@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/parleychat/parley/chat"
@@ -33,7 +34,7 @@ func (c *Config) profileClaims() profileClaims {
 
 // Change implements cluster.Options.ProfileFromToken. A claim fills only an empty
 // field, so that it undoes nothing that the user or the backend has set. Where users cannot
-// set names, the name claim is the authority and always applies.
+// set names, the name claim is the authority, unless a newer token has had one.
 func (c profileClaims) Change(token string, now chat.Profile) (change chat.ProfileChange) {
 	wantsName := c.name != "" && (now.Name == "" || c.backendNames)
 	wantsPicture := c.picture != "" && now.Picture == ""
@@ -41,7 +42,12 @@ func (c profileClaims) Change(token string, now chat.Profile) (change chat.Profi
 		return change
 	}
 	claims := claimsOf(token)
-	if name := c.nameIn(claims, now.Name == ""); wantsName && name != "" && name != now.Name {
+	issued, _ := claims["iat"].(float64) // the verifier refuses one in the future
+	switch name := c.nameIn(claims, now.Name == ""); {
+	case !wantsName || name == "":
+	case issued >= 1: // even an unchanged name outdates older tokens
+		change.Name, change.NameIssued = &name, time.UnixMicro(int64(issued*1e6))
+	case name != now.Name:
 		change.Name = &name
 	}
 	// Only HTTPS: a "media:" reference would name a stored file, and the messenger shows no other scheme.

@@ -55,6 +55,7 @@ type accountRow struct {
 	devices   map[[16]byte]bool
 	metadata  bool
 	service   bool
+	dated     bool // it has the time of the token that gave the name
 }
 
 // decodeAccountRow holds an account to its bounds.
@@ -70,6 +71,11 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 		if n := len(f.longText()); n == 0 || n > metadataMax {
 			return accountRow{}, fmt.Errorf("invalid metadata length %d", n)
 		}
+	}
+	dated := privacy&0x08 != 0
+	privacy &^= 0x08
+	if dated && int64(f.num(8)) <= 0 {
+		return accountRow{}, errors.New("the time of the name's token is not positive")
 	}
 	named := 0
 	ids := make(map[[16]byte]bool)
@@ -104,7 +110,7 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	if err != nil {
 		return accountRow{}, err
 	}
-	return accountRow{pushes: pushes, devices: ids, metadata: metadata, service: service}, f.end(b, v)
+	return accountRow{pushes: pushes, devices: ids, metadata: metadata, service: service, dated: dated}, f.end(b, v)
 }
 
 // decodeBeatsRow holds the epochs of server processes to their order.

@@ -104,6 +104,9 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		if version := f.report.Model.recorded; a.service && version < rules6 {
 			return fmt.Errorf("is a service account under rules version %d", version)
 		}
+		if version := f.report.Model.recorded; a.dated && version < rules7 {
+			return fmt.Errorf("has the time of its name's token under rules version %d", version)
+		}
 		a.partition = p
 		f.accounts[id] = a
 	case 6:

@@ -28,6 +28,7 @@ const (
 //
 //	version (1) privacy (1) name (text) picture: length (2) and bytes
 //	[metadata: length (2) and bytes, if privacy has hasMetadataBit]
+//	[name issued (8), if privacy has nameIssuedBit]
 //	devices: count (1), each
 //	  device (16) name (text) platform (text) created (8) at (8) epoch (8)
 //	  token (16) token expires (8)
@@ -52,6 +53,8 @@ type Account struct {
 	Gone     int64           // when a device that is forgotten was there last, 0 if none is
 	Blocked  []parley.UserID // in ascending order
 
+	NameIssued int64 // when the newest token that gave the user a name was issued, or 0
+
 	pictureException bool // see PictureRemoved
 }
 
@@ -72,6 +75,9 @@ const serviceBit = 0x20
 
 // pictureExceptionBit is set in the same byte of a row, from Version6 on.
 const pictureExceptionBit = 0x10
+
+// nameIssuedBit is set in the same byte of a row, from Version7 on.
+const nameIssuedBit = 0x08
 
 func privacyBits(p parley.Privacy, hideReads bool) byte {
 	if hideReads {
@@ -106,12 +112,15 @@ func accountKey(u parley.UserID) engine.Key { return engine.Key{Table: TableAcco
 // AppendTo implements engine.Row.
 func (a *Account) AppendTo(b []byte) []byte {
 	flags := flagIf(hasMetadataBit, a.Metadata != "") | flagIf(serviceBit, a.Service) | flagIf(pictureExceptionBit, a.pictureException)
-	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads)|flags)
+	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads)|flags|flagIf(nameIssuedBit, a.NameIssued != 0))
 	b = AppendText(b, a.Name)
 	b = AppendU16(b, uint16(len(a.Picture)))
 	b = append(b, a.Picture...)
 	if a.Metadata != "" {
 		b = AppendLongText(b, a.Metadata)
+	}
+	if a.NameIssued != 0 {
+		b = AppendU64(b, uint64(a.NameIssued))
 	}
 	b = append(b, byte(len(a.Devices)))
 	for i := range a.Devices {
@@ -135,13 +144,17 @@ func decodeAccount(b []byte) (*Account, error) {
 	d := Decoder{Rest: b}
 	v, privacy := d.U8(), d.U8()
 	a := &Account{
-		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit | pictureExceptionBit)),
+		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit | pictureExceptionBit | nameIssuedBit)),
 		Name:    d.Text(), Picture: d.LongText(), HideReads: privacy&hideReadsBit != 0, Service: privacy&serviceBit != 0,
 		pictureException: privacy&pictureExceptionBit != 0,
 	}
 	if privacy&hasMetadataBit != 0 {
 		a.Metadata = d.LongText()
 		d.Bad = d.Bad || a.Metadata == ""
+	}
+	if privacy&nameIssuedBit != 0 {
+		a.NameIssued = int64(d.U64())
+		d.Bad = d.Bad || a.NameIssued <= 0
 	}
 	for range d.U8() {
 		a.Devices = append(a.Devices, AccountDevice{
@@ -326,8 +339,9 @@ const (
 	ChangePicture
 	ChangePrivacy
 	ChangeHideReads
-	ChangeMetadata // Version5
-	ChangeService  // Version6
+	ChangeMetadata   // Version5
+	ChangeService    // Version6
+	ChangeNameIssued // Version7
 )
 
 // profile changes what a user shows of himself.
@@ -341,6 +355,11 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	if what&ChangeService != 0 && enabled(tx, Version6) {
 		privacy, changes = privacy&^serviceBit, changes|ChangeService
 	}
+	var issued int64
+	if what&ChangeNameIssued != 0 && enabled(tx, Version7) {
+		issued, changes = int64(d.U64()), changes|ChangeNameIssued
+		d.Bad = d.Bad || issued <= 0
+	}
 	if !d.Whole() || len(metadata) > parley.MetadataMax || len(name) > textLimit(tx, NameMax) ||
 		len(picture) > PictureMax || privacy > parley.Nobody ||
 		what&^changes != 0 || !known(tx, c, u) {
@@ -350,6 +369,10 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		return refuse(parley.Revoked)
 	}
 	a := changeAccount(tx, u)
+	if issued != 0 && issued < a.NameIssued {
+		return engine.Result{Repeat: true}
+	}
+	a.NameIssued = max(a.NameIssued, issued)
 	newName := what&ChangeName != 0 && a.Name != name
 	newPicture := what&ChangePicture != 0 && a.Picture != picture
 	newMetadata := what&ChangeMetadata != 0 && a.Metadata != metadata
@@ -358,7 +381,7 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		emitUser(tx, UserUpdated, c.Tenant, u)
 	}
 	hadPicture := a.Picture != "" || a.PictureRemoved()
-	if what&ChangeName != 0 {
+	if newName {
 		a.Name = name
 		m.renamed.of(c.Partition).Add(1)
 	}

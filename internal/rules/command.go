@@ -156,6 +156,9 @@ func AppendProfile(b []byte, u parley.UserID, what uint8, a *Account) []byte {
 	if what&ChangeMetadata != 0 {
 		b = AppendLongText(b, a.Metadata)
 	}
+	if what&ChangeNameIssued != 0 {
+		b = AppendU64(b, uint64(a.NameIssued))
+	}
 	return b
 }
 

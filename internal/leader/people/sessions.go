@@ -1,15 +1,18 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -99,7 +102,27 @@ func ChangeFromToken(s *chat.Service, from TokenProfiles, u parley.UserID, token
 	if change.Picture != nil && s.PictureRemoved(u) {
 		change.Picture = nil
 	}
+	if change.NameIssued.IsZero() || change.Name == nil {
+		return change
+	}
+	// Apply decides between concurrent logins. This only spares a reconnect the log write.
+	switch order := compareIssued(s.Engine(), u, change.NameIssued); {
+	case order < 0:
+		return chat.ProfileChange{}
+	case order == 0 && *change.Name == now.Name:
+		change.Name, change.NameIssued = nil, time.Time{}
+	}
 	return change
+}
+
+// compareIssued compares a token's time with that of the newest one that named a user. It returns 0 under rules that store none.
+func compareIssued(e *engine.Engine, u parley.UserID, issued time.Time) (order int) {
+	e.View(e.Partition(parley.DefaultTenant, u), func(v *engine.View) {
+		if a := rules.AccountOf(v, u); a != nil && rules.VersionOf(v.Find(rules.VersionKey)) >= rules.Version7 {
+			order = cmp.Compare(issued.UnixMicro(), a.NameIssued)
+		}
+	})
+	return order
 }
 
 // adoptProfile applies the token's name and picture. A failure must not lock the user out.
