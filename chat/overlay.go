@@ -191,6 +191,9 @@ func (o *overlay) lay(ctx context.Context, m *parley.Message) (err error) {
 	} else if o.until == rules.CountMax { // nothing is kept from the reader, so there is no thread either
 		return nil
 	}
+	if all := o.stored(m.Seq); all != nil && all.Edit != 0 {
+		m.Card = "" // also for a reader who does not get the edit: they may never have seen the first card
+	}
 	if o.belongs != nil && o.hasThread(m.Seq) {
 		m.Summary, err = o.summary(ctx, m.Seq)
 	}

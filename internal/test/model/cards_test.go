@@ -105,7 +105,7 @@ func (p *play) backendNotifies(c *conversation) error {
 	text, card := "shipped "+p.signature(backend), p.card(2)
 	x := &message{
 		from: "shop", kind: wire.Kind_KIND_TEXT, bodies: []string{text}, reactions: map[string]string{},
-		card: card, firstCard: card, notice: true, silent: p.oneIn(3), everyone: p.oneIn(4),
+		card: card, notice: true, silent: p.oneIn(3), everyone: p.oneIn(4),
 	}
 	body := object{"from": x.from, "text": text, "notice": true, "silent": x.silent, "mentions_everyone": x.everyone}
 	if card != "" {

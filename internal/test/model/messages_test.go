@@ -25,7 +25,7 @@ type message struct {
 	ends      int  // the hour of the world after which it disappears, 0 for never
 	expired   bool // and it has
 
-	card, firstCard          string
+	card                     string
 	revised                  bool // it was edited, if only in its card
 	notice, silent, everyone bool
 	markdown, failed         bool
@@ -87,7 +87,7 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 	}
 	x := &message{streamed: q.Streaming, from: by, kind: q.Kind, bodies: []string{bodyOf(q)}, replyTo: q.ReplyTo,
 		forwarded: q.Forwarded, mentions: q.Mentions, media: q.Media, metadata: q.Metadata, reactions: map[string]string{}}
-	x.card, x.firstCard, x.everyone, x.markdown = q.Card, q.Card, q.MentionsEveryone, q.Markdown
+	x.card, x.everyone, x.markdown = q.Card, q.MentionsEveryone, q.Markdown
 	if c.timer > 0 {
 		x.ends = w.hour + int(c.timer)/3600
 	}

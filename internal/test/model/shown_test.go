@@ -234,7 +234,10 @@ func (c *conversation) shown(by string, seq uint64) *wire.Message {
 		return s
 	}
 	s.ReplyTo, s.Forwarded, s.Mentions, s.Media, s.Metadata = x.replyTo, x.forwarded, x.mentions, x.media, x.metadata
-	s.Card, s.Notice, s.Silent, s.MentionsEveryone = x.firstCard, x.notice, x.silent, x.everyone
+	s.Notice, s.Silent, s.MentionsEveryone = x.notice, x.silent, x.everyone
+	if !x.revised {
+		s.Card = x.card
+	}
 	s.Markdown = x.markdown
 	bodies := x.bodiesFor(c.members[by], seq)
 	if body := bodies[len(bodies)-1]; x.kind == wire.Kind_KIND_TEXT {
