@@ -39,7 +39,8 @@ type Eraser struct {
 	// could not delete because their conversation has reached its limit of changes.
 	Deleted, Kept int
 
-	todo []parley.ConversationID
+	todo    []parley.ConversationID
+	notices []parley.ConversationID // those that may have notices of the user, in erasureOrder
 }
 
 // eraseTogether is how many sequences one step covers.
@@ -70,20 +71,29 @@ func (e *Eraser) Begin(ctx context.Context) error {
 		}
 	}
 	var err error
-	e.todo = nil
-	if s.shards == nil {
-		e.todo, err = s.bar(ctx, e.User.User)
-	} else {
-		err = eraseEverywhere(ctx, s, callBar, e.User.User, func(ids []parley.ConversationID) { e.todo = append(e.todo, ids...) })
+	e.todo, err = s.barEverywhere(ctx, e.User.User)
+	if err == nil && e.Messages {
+		e.notices, err = s.barEverywhere(ctx, rules.NoticeListOf(e.User.User)) // only for its list
 	}
 	if err != nil {
 		return err
 	}
+	slices.SortFunc(e.notices, erasureOrder)
+	e.todo = append(e.todo, e.notices...)
 	e.todo = append(e.todo, rules.CopiesOf(e.User.User))
 	e.todo = slices.DeleteFunc(e.todo, func(c parley.ConversationID) bool { return erasureOrder(c, e.Conversation) < 0 })
 	slices.SortFunc(e.todo, erasureOrder)
 	e.todo = slices.Compact(e.todo)
 	return nil
+}
+
+// barEverywhere is bar on all shards.
+func (s *Service) barEverywhere(ctx context.Context, u parley.UserID) (all []parley.ConversationID, err error) {
+	if s.shards == nil {
+		return s.bar(ctx, u)
+	}
+	err = eraseEverywhere(ctx, s, callBar, u, func(ids []parley.ConversationID) { all = append(all, ids...) })
+	return all, err
 }
 
 // bar closes this shard's fence for a user, and returns their conversations here.
@@ -122,20 +132,34 @@ func (e *Eraser) Step(ctx context.Context) (done bool, err error) {
 	if e.Conversation != e.todo[0] {
 		e.Conversation, e.Seq = e.todo[0], 0
 	}
-	more, err := e.step(ctx)
+	_, notices := slices.BinarySearchFunc(e.notices, e.Conversation, erasureOrder)
+	more, err := e.step(ctx, notices)
 	if err == nil && !more {
 		e.todo = e.todo[1:]
 	}
 	return false, err
 }
 
+// Search deletes the user's messages in a part of any conversation, and returns where to continue, or 0 at its end. It
+// finds what Step does not: the notices that they wrote as a non-member before rules version 7. Call it after Begin.
+func (e *Eraser) Search(ctx context.Context, c parley.ConversationID, from parley.Seq) (next parley.Seq, err error) {
+	part := Eraser{Service: e.Service, User: e.User, Messages: true, Release: e.Release, Conversation: c, Seq: max(from, 1)}
+	more, err := part.step(ctx, true)
+	e.Deleted, e.Kept = e.Deleted+part.Deleted, e.Kept+part.Kept
+	if !more {
+		return 0, err
+	}
+	return part.Seq, err
+}
+
 // step works on the current conversation, and reports whether there is more to do in it.
-func (e *Eraser) step(ctx context.Context) (more bool, err error) {
+func (e *Eraser) step(ctx context.Context, notices bool) (more bool, err error) {
 	s := e.Service
 	if p, foreign := s.elsewhere(e.User.Tenant, e.Conversation); foreign {
 		done, err := callEraseStep.Call(ctx, s.peers, p, erasureStep{
 			User:         e.User,
 			Messages:     e.Messages,
+			Notices:      notices,
 			Conversation: e.Conversation,
 			Seq:          e.Seq,
 		})
@@ -151,7 +175,7 @@ func (e *Eraser) step(ctx context.Context) (more bool, err error) {
 		e.Seq = 1
 	}
 	if e.Messages {
-		more, err = e.deleteNext(ctx)
+		more, err = e.deleteNext(ctx, notices)
 		if err != nil && !errors.Is(err, parley.NotMember) {
 			return false, err
 		}
@@ -219,7 +243,7 @@ func (e *Eraser) handOver(ctx context.Context) error {
 
 // deleteNext deletes the user's messages and reactions in the next range of the current conversation,
 // and their notes in the same range of its group log.
-func (e *Eraser) deleteNext(ctx context.Context) (more bool, err error) {
+func (e *Eraser) deleteNext(ctx context.Context, notices bool) (more bool, err error) {
 	s, c, author := e.Service, e.Conversation, e.User.User
 	if rules.HoldsCopies(c) {
 		author = parley.UserID(c)
@@ -228,6 +252,9 @@ func (e *Eraser) deleteNext(ctx context.Context) (more bool, err error) {
 	err = s.lookRow(ctx, e.User.Tenant, c, func(row rules.Conversation, last parley.Seq) {
 		if m, _, ok := row.Find(author); ok {
 			lastOwn = m.LastOwn()
+		}
+		if lastNotice, _ := row.Notices(); notices {
+			lastOwn = max(lastOwn, lastNotice)
 		}
 		if row.Amends() && s.has(rules.Version2) {
 			lastReacted = last

@@ -41,6 +41,7 @@ const (
 type erasureStep struct {
 	User          parley.Identity
 	Messages      bool
+	Notices       bool // the user may have written notices there
 	Conversation  parley.ConversationID
 	Seq           parley.Seq
 	More          bool
@@ -69,7 +70,7 @@ func (x *shards) serveErasure() {
 	handle(x, callEraseStep, func(ctx context.Context, q erasureStep) (erasureStep, error) {
 		e := x.eraser(q.User, q.Messages)
 		e.Conversation, e.Seq = q.Conversation, q.Seq
-		more, err := e.step(ctx)
+		more, err := e.step(ctx, q.Notices)
 		return erasureStep{Seq: e.Seq, More: more, Deleted: e.Deleted, Kept: e.Kept}, err
 	})
 	perform(x, callRetract, func(ctx context.Context, who parley.Identity) error { return x.eraser(who, true).retractReports(ctx) })

@@ -30,3 +30,9 @@ func (s *Service) mayNotice(ctx context.Context, tenant parley.TenantID, c parle
 	err := s.lookRow(ctx, tenant, c, func(row rules.Conversation, _ parley.Seq) { code = row.NoticeRefusal() })
 	return cmp.Or(err, explain(ctx, rules.KindSend, code))
 }
+
+// UnlessErased runs send, which stores a notice, unless the erasure of its author has begun. An erasure that begins
+// meanwhile waits for send, and so finds the notice. It must run on the conversation's shard, and send must do nothing else.
+func (a Admin) UnlessErased(author parley.UserID, send func() error) error {
+	return a.Service.pass([]parley.UserID{author}, send)
+}

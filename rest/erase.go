@@ -20,8 +20,9 @@ func (a *API) registerErasure() {
 
 type eraseInput struct {
 	OfUser
-	Messages bool   `query:"messages" doc:"Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author."`
-	Cursor   string `query:"cursor" doc:"Cursor from the previous response."`
+	Messages   bool   `query:"messages" doc:"Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author."`
+	OldNotices bool   `query:"old_notices" doc:"Like messages, and also search all conversations for the notices that the user wrote as a non-member before rules version 7. This is slow."`
+	Cursor     string `query:"cursor" doc:"Cursor from the previous response."`
 }
 
 // Erased says how far the erasure of a user is.
@@ -46,7 +47,8 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 	} else if by.user == who.User {
 		return nil, fmt.Errorf("%w: moderators cannot erase themselves, which would remove their name from the audit log", parley.NotAllowed)
 	}
-	at, err := progressOf(in.Cursor)
+	in.Messages = in.Messages || in.OldNotices
+	search, at, err := erasureCursorOf(in)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +72,13 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 	if _, err := a.sessions.SetProfile(ctx, who, chat.ProfileChange{Name: new(""), Picture: new("")}); err != nil {
 		return nil, err
 	}
-	for until := time.Now().Add(patience); ; {
+	until := time.Now().Add(patience)
+	if search != nil {
+		if cursor, err := a.searchNotices(ctx, &e, search, until); err != nil || cursor != "" {
+			return answer(Erased{cursor, e.Deleted, e.Kept}, err)
+		}
+	}
+	for {
 		done, err := e.Step(ctx)
 		if err != nil {
 			return nil, err

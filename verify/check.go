@@ -92,7 +92,7 @@ func (conv *Conversation) line(u parley.UserID) (note uint8, ok bool) {
 func (f *folder) checkLists() {
 	f.checkListPlaces()
 	for line, note := range f.lists {
-		if f.isDormantEntry(line) && note == 0 || f.checkDeletedLine(line, note) {
+		if (f.isDormantEntry(line) || f.noticed[line]) && note == 0 || f.checkDeletedLine(line, note) {
 			continue
 		}
 		if f.report.Model.isChannel(parley.ConversationID(line.user)) {

@@ -163,6 +163,7 @@ func (f *folder) foldStored(n int, m *segment.Placed) {
 	case *setDeviceList:
 		f.foldDeviceList(n, m, b)
 	default:
+		f.noteNotice(c)
 		if !before.broken && !f.foldDeleted(&before, m, c) {
 			f.foldMessage(&before, n, m, c)
 		}

@@ -89,6 +89,8 @@ type folder struct {
 	agenda     map[parley.ConversationID]uint32    // the minute in which it is due
 	at         map[parley.ConversationID]placement // from segments
 
+	noticed map[listKey]bool // the list entries that the stored notices account for
+
 	deleted map[parley.ConversationID]*deleted
 	erasing map[parley.ConversationID][]parley.SeqRange // the pending erasures
 
@@ -128,7 +130,8 @@ const partitionsMax = 4096
 func Folder(fs vfs.FS, dir string, archive func(name string) segment.Source) (report *Report, err error) {
 	f := &folder{
 		fs: fs, dir: dir, archive: archive,
-		users: make(map[parley.UserID]userRow), accounts: make(map[parley.UserID]accountRow), subjects: make(map[[16]byte]subjectRow),
+		noticed: make(map[listKey]bool),
+		users:   make(map[parley.UserID]userRow), accounts: make(map[parley.UserID]accountRow), subjects: make(map[[16]byte]subjectRow),
 		lists: make(map[listKey]uint8), at: make(map[parley.ConversationID]placement),
 		companions: make(map[parley.ConversationID]*companion), agenda: make(map[parley.ConversationID]uint32),
 		deleted: make(map[parley.ConversationID]*deleted), erasing: make(map[parley.ConversationID][]parley.SeqRange),

@@ -67,3 +67,10 @@ func (conv *Conversation) outdates(b *Edit) bool {
 	}
 	return b.revision.after != newest
 }
+
+// noteNotice allows the entry that a notice puts into the list of its author's notices. It outlasts the conversation.
+func (f *folder) noteNotice(c *Command) {
+	if b, ok := c.Body.(*Send); ok && b.tagged.notice && f.report.Model.recorded >= rules7 {
+		f.noticed[listKey{parley.UserID(companionID('N', parley.ConversationID{}, b.From)), b.Conversation}] = true
+	}
+}

@@ -17,6 +17,11 @@ const (
 // IsNotice reports whether the body of a send command is that of a notice.
 func IsNotice(body []byte) bool { return body[SendHeaderSize-1]&noticeBit != 0 }
 
+// NoticeListOf names the list of the conversations in which a user has written a notice since Version7. Only erasure reads it.
+func NoticeListOf(u parley.UserID) parley.UserID {
+	return parley.UserID(CompanionID('N', parley.ConversationID{}, u))
+}
+
 // Notices returns the last notice, or 0, and the state that detects repeated ones.
 func (c Conversation) Notices() (last parley.Seq, streams engine.Streams) {
 	b := c.fields().get(fieldNotices)
@@ -81,6 +86,9 @@ func (m *Machine) notice(tx *engine.Tx, c *engine.Command) engine.Result {
 	row = replace(tx, at, Conversation(at.Row()).withField(fieldNotices, notices))
 	row.setOrdinal(ordinal)
 	row.setActive(tx.Time())
+	if enabled(tx, Version7) {
+		tx.Touch(NoticeListOf(from), id, 0)
+	}
 	if author := row.Member(from); !author.None() { // it is not unread for them
 		author.sent(seq, !x.ThreadOnly)
 	}
