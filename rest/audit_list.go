@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -28,7 +29,7 @@ type auditInput struct {
 	Moderator    string    `query:"moderator" maxLength:"128" doc:"Return only the records of this moderator."`
 	Changes      bool      `query:"changes" doc:"Omit the requests that only read."`
 	User         string    `query:"user" maxLength:"128" doc:"Return only the records that name this user."`
-	Conversation string    `query:"conversation" maxLength:"137" doc:"Return only the records that name this conversation."`
+	Conversation string    `query:"conversation" maxLength:"137" doc:"Return only the records that name this conversation or have returned it."`
 	Since        time.Time `query:"since" doc:"Return only the records from this time on."`
 	Until        time.Time `query:"until" doc:"Return only the records before this time."`
 	Cursor       string    `query:"cursor" doc:"Cursor from the previous page. Repeat the filters with it."`
@@ -53,6 +54,8 @@ type AuditRecord struct {
 	Users        []string  `json:"users,omitempty" doc:"The users whom the request names. An erased user is an empty string."`
 	Item         string    `json:"item,omitempty" doc:"Another target: seq, report, device, media or consumer, and its ID." example:"report 3"`
 	Status       int       `json:"status,omitempty" doc:"The HTTP status. Absent if it is unknown; the request may then have taken effect."`
+
+	Returned []string `json:"returned,omitempty" doc:"IDs of the conversations that a search, an export, a list or the event feed has returned."`
 }
 
 func (a *API) listAudit(ctx context.Context, tenant parley.TenantID, in *auditInput) (*content[AuditPage], error) {
@@ -130,6 +133,11 @@ func (a *API) auditRecord(r *audit.Record) AuditRecord {
 	if !r.Conversation.IsZero() {
 		out.Conversation = r.Conversation.String()
 	}
+	for _, c := range r.Returned {
+		out.Returned = append(out.Returned, c.String())
+	}
+	slices.Sort(out.Returned)
+	out.Returned = slices.Compact(out.Returned)
 	for _, u := range r.Users {
 		out.Users = append(out.Users, a.subject(u))
 	}

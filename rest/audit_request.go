@@ -45,24 +45,28 @@ func selectingAudited(ctx huma.Context, next func(huma.Context)) {
 }
 
 // audited runs an admin operation. If the request is marked, it does so only once its record is durable.
-func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run func() (any, error)) (any, error) {
+func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run func(context.Context) (any, error)) (any, error) {
 	request, marked := ctx.Value(auditKey{}).(huma.Context)
 	if !marked {
-		return run()
+		return run(ctx)
 	}
 	key, err := a.keyOf(ctx)
 	if err != nil {
 		return nil, err
 	}
 	op := request.Operation()
-	if last, ok := a.audit.feedRead.Load(key.ID); ok && op.OperationID == feedOperation && time.Since(last.(time.Time)) < auditFeedEvery {
-		return run()
+	if last, ok := a.audit.feedRead.Load(key.ID); ok && op.OperationID == feedOperation && last.(*openRecord).takesMore() {
+		return last.(*openRecord).run(ctx, run)
 	}
 	r := audit.Record{Moderator: key.user, Address: a.clientAddress(request), Operation: op.OperationID, Item: itemOf(request)}
 	if key.user.IsZero() {
 		r.KeyID, r.KeyName = key.ID, key.Name
 	}
-	unknown, err := a.findTargets(ctx, tenant, targetsOf(request, in), &r)
+	named := targetsOf(request, in)
+	if vote, ok := in.(*voteAsInput); ok && !a.namesVoters(ctx, tenant, &vote.OfMessage) {
+		named.users = nil
+	}
+	unknown, err := a.findTargets(ctx, tenant, named, &r)
 	if err != nil {
 		return nil, err
 	}
@@ -70,11 +74,12 @@ func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run fu
 	if err != nil {
 		return nil, err
 	}
+	record := &openRecord{log: a.audit.Log, tenant: tenant, seq: seq, begun: time.Now(), returned: map[parley.ConversationID]bool{}}
 	if op.OperationID == feedOperation {
-		a.audit.feedRead.Store(key.ID, time.Now())
+		a.audit.feedRead.Store(key.ID, record)
 	}
 
-	out, err := run()
+	out, err := record.run(ctx, run)
 
 	outcome, created := audit.Record{Status: uint16(cmp.Or(op.DefaultStatus, http.StatusOK))}, targets{users: unknown}
 	if err != nil {

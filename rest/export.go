@@ -120,6 +120,11 @@ func (a *API) export(ctx context.Context, tenant parley.TenantID, in *exportInpu
 	if err != nil {
 		return nil, err
 	}
+	by, err := a.keyOf(ctx)
+	if err != nil {
+		return nil, err
+	}
+	reader := exportReader{moderator: by.subject != "", record: openRecordOf(ctx)}
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		ctx.SetHeader("Content-Type", "application/x-ndjson")
 		out := bufio.NewWriterSize(ctx.BodyWriter(), 64<<10)
@@ -127,7 +132,7 @@ func (a *API) export(ctx context.Context, tenant parley.TenantID, in *exportInpu
 		within, cancel := context.WithTimeout(ctx.Context(), timeout)
 		defer cancel()
 		failures := a.directory().Failures()
-		last, err := a.exportLines(within, who, ids, at, lines)
+		last, err := a.exportLines(within, reader, who, ids, at, lines)
 		if err == nil {
 			err = a.named(failures)
 		}
@@ -139,9 +144,15 @@ func (a *API) export(ctx context.Context, tenant parley.TenantID, in *exportInpu
 	}}, nil
 }
 
+// exportReader is the caller of an export.
+type exportReader struct {
+	moderator bool        // a backend passes the export on to its user, but a moderator reads it
+	record    *openRecord // may be nil
+}
+
 // exportLines writes what a user sees from at on, as far as it comes, and returns the
 // last line.
-func (a *API) exportLines(ctx context.Context, who parley.Identity, ids []parley.ConversationID, at progress, lines *json.Encoder) (Exported, error) {
+func (a *API) exportLines(ctx context.Context, reader exportReader, who parley.Identity, ids []parley.ConversationID, at progress, lines *json.Encoder) (Exported, error) {
 	if at.conversation.IsZero() {
 		user := a.user(who)
 		pushRoutes{a}.addAddresses(who.User, user.Devices)
@@ -151,6 +162,9 @@ func (a *API) exportLines(ctx context.Context, who parley.Identity, ids []parley
 	}
 	until := time.Now().Add(patience)
 	for _, c := range at.rest(ids) {
+		if err := reader.record.add(ctx, c); err != nil {
+			return Exported{}, err
+		}
 		if at = at.in(c); at.seq == 0 {
 			if err := a.exportConversation(ctx, who, c, lines); err != nil {
 				return Exported{}, err
@@ -166,6 +180,9 @@ func (a *API) exportLines(ctx context.Context, who parley.Identity, ids []parley
 				return Exported{}, err
 			}
 			for i := range page.Messages {
+				if reader.moderator {
+					page.Messages[i].hideOwnVote(c)
+				}
 				if err := lines.Encode(Exported{Message: &ExportedMessage{c.String(), page.Messages[i]}}); err != nil {
 					return Exported{}, err
 				}

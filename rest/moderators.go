@@ -131,7 +131,7 @@ func (a *API) signInModerator(ctx context.Context, in *signInInput) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	return audited(context.WithValue(ctx, apiKeyKey{}, token), a, o.Tenant, in, func() (any, error) {
+	return audited(context.WithValue(ctx, apiKeyKey{}, token), a, o.Tenant, in, func(ctx context.Context) (any, error) {
 		if change := people.ChangeFromToken(a.service, a.opts.Moderators, who.User, token); change != (chat.ProfileChange{}) {
 			_, _ = a.sessions.SetProfile(ctx, who, change) // the next sign-in tries again
 		}

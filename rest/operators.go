@@ -131,14 +131,7 @@ func (a *API) inspectList(ctx context.Context, tenant parley.TenantID, in *inspe
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.list(ctx, who, &listInput{in.Cursor, in.Limit, in.Archived})
-	if err != nil {
-		return nil, err
-	}
-	for i := range page.Body.Conversations {
-		page.Body.Conversations[i].Preview.hideOwnVote()
-	}
-	return page, nil
+	return a.list(ctx, who, &listInput{in.Cursor, in.Limit, in.Archived}) // a preview has no votes
 }
 
 type createAsInput struct {

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"slices"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
@@ -51,13 +52,27 @@ func (a *API) pollResult(m *parley.Amended) *PollResult {
 }
 
 // hideOwnVote is for the routes on which the backend reads as a user. It must not learn an anonymous vote there.
-func (m *Message) hideOwnVote() {
-	if m == nil || m.Poll == nil {
+func (m *Message) hideOwnVote(c parley.ConversationID) {
+	if m.Poll == nil {
+		return
+	}
+	named := slices.ContainsFunc(m.Poll.Options, func(o PollOption) bool { return len(o.Users) > 0 })
+	if c.IsDirect() && !named { // the totals of a user who blocks the peer can be their own vote alone
+		m.Poll.Voters, m.Poll.Options = 0, nil
+		if !m.Poll.Closed {
+			m.Poll = nil
+		}
 		return
 	}
 	for i := range m.Poll.Options {
 		m.Poll.Options[i].Mine = false
 	}
+}
+
+// namesVoters reports whether a message is known to be a poll that is not anonymous.
+func (a *API) namesVoters(ctx context.Context, tenant parley.TenantID, poll *OfMessage) bool {
+	_, _, err := a.service.Voters(ctx, a.admin(tenant).Identity(), poll.id(), parley.Seq(poll.Seq), 0, parley.UserID{}, 1)
+	return err == nil
 }
 
 type voteBody = struct {

@@ -73,7 +73,7 @@ func (a *API) addForOperators(
 	op.Description = "Requires an API key with the scope `" + string(scope) + "`. " + op.Description
 	a.addOperation(op, d, func(ctx context.Context, in any) (any, error) {
 		tenant := ctx.Value(tenantKey{}).(parley.TenantID)
-		return audited(ctx, a, tenant, in, func() (any, error) { return f(ctx, tenant, in) })
+		return audited(ctx, a, tenant, in, func(ctx context.Context) (any, error) { return f(ctx, tenant, in) })
 	})
 }
 

@@ -101,8 +101,8 @@ func (a *API) search(ctx context.Context, q search.Query, in *SearchParameters) 
 	for i := range page.Hits {
 		hit := &page.Hits[i]
 		out.Messages[i] = FoundMessage{hit.Message.Conversation.String(), a.message(&hit.Message), SearchMatch{hit.Text, hit.Ranges}}
-		if q.Backend {
-			out.Messages[i].hideOwnVote()
+		if q.Backend && !q.By.User.IsZero() {
+			out.Messages[i].hideOwnVote(hit.Message.Conversation)
 		}
 	}
 	for _, c := range page.Encrypted {

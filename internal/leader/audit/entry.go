@@ -22,24 +22,29 @@ type Record struct {
 	Users          []parley.UserID
 	Item           string // another target, such as "report 3"
 	Status         uint16 // 0 if it is unknown
+
+	Returned []parley.ConversationID // set by a read; see Log.Returned
 }
 
-// The types of entry. The first two are in a tenant's row, and the others in an index.
+// The types of entry. Types 1, 2 and 6 are in a tenant's row, and the others in an index.
 const (
 	typeRecord     = 1
 	typeOutcome    = 2
 	typeTenant     = 3
 	typeKeyCreated = 4
 	typeKeyRevoked = 5
+	typeReturned   = 6
 )
 
 // entry is a message of an audit row:
 //
 //	type (1)  of (varint)  status (2)  key ID, key name, address, operation, item (text each)  conversation (16)  users  [moderator (16)]
+//
+// One of typeReturned ends with conversations (16 each) in place of the moderator.
 type entry struct {
 	Record
 	typ    uint8
-	of     parley.Seq      // the record of an outcome
+	of     parley.Seq      // the record that the entry adds to
 	tenant parley.TenantID // in the command's header
 }
 
@@ -56,6 +61,9 @@ func (e *entry) command(row parley.ConversationID) []byte {
 	if !e.Moderator.IsZero() {
 		b = append(b, e.Moderator[:]...)
 	}
+	for _, c := range e.Returned {
+		b = append(b, c[:]...)
+	}
 	return b
 }
 
@@ -70,6 +78,9 @@ func decode(m *engine.Message) (entry, error) {
 	e.typ, e.of, e.Status = d.U8(), parley.Seq(d.Varint()), d.U16()
 	e.KeyID, e.KeyName, e.Address, e.Operation, e.Item = d.Text(), d.Text(), d.Text(), d.Text(), d.Text()
 	e.Conversation, e.Users = d.Conversation(), d.Users()
+	for e.typ == typeReturned && len(d.Rest) > 0 && !d.Bad {
+		e.Returned = append(e.Returned, d.Conversation())
+	}
 	if len(d.Rest) >= len(e.Moderator) {
 		e.Moderator = d.User()
 	}

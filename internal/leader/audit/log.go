@@ -10,6 +10,7 @@ package audit
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,10 +52,22 @@ func (l *Log) Begin(ctx context.Context, tenant parley.TenantID, r Record) (parl
 }
 
 // End stores an outcome: the status, and the conversation and users that the request has created.
-// Readers look for it only in the minute after Begin.
+// Readers look for it only in the 90 seconds after Begin.
 func (l *Log) End(ctx context.Context, tenant parley.TenantID, seq parley.Seq, outcome Record) error {
 	_, err := l.records(tenant, l.own.From).add(ctx, entry{Record: outcome, typ: typeOutcome, of: seq, tenant: tenant})
 	return err
+}
+
+// Returned adds conversations that the response includes to a record. It can be called repeatedly, in the same time as End.
+func (l *Log) Returned(ctx context.Context, tenant parley.TenantID, seq parley.Seq, conversations []parley.ConversationID) error {
+	const perEntry = 2048
+	for some := range slices.Chunk(conversations, perEntry) {
+		e := entry{Record: Record{Returned: some}, typ: typeReturned, of: seq, tenant: tenant}
+		if _, err := l.records(tenant, l.own.From).add(ctx, e); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Expire erases the records that are older than the retention.

@@ -12,6 +12,9 @@ import (
 // pageUsersMax is the number of users at which a page ends, because each needs a lookup.
 const pageUsersMax = 2000
 
+// pageReturnedMax is the number of returned conversations at which a page, or a part of one, ends.
+const pageReturnedMax = 10_000
+
 // Position is the newest entry of a partition that no page has covered.
 type Position struct {
 	Partition parley.PartitionID
@@ -56,7 +59,7 @@ func (p *Part) head() (parley.Seq, time.Time) {
 // Merge takes the newest records from the parts of all shards. The page ends early where a part has
 // unexamined entries that may be newer than the next record.
 func Merge(parts []Part, limit int) (page []Record, next Cursor) {
-	for users := 0; len(page) < limit && users < pageUsersMax; {
+	for users, returned := 0, 0; len(page) < limit && users < pageUsersMax && returned < pageReturnedMax; {
 		var newest *Part
 		var newestAt time.Time
 		for i := range parts {
@@ -67,6 +70,7 @@ func Merge(parts []Part, limit int) (page []Record, next Cursor) {
 		if newest == nil || len(newest.Records) == 0 {
 			break
 		}
+		returned += len(newest.Records[0].Returned)
 		users += len(newest.Records[0].Users)
 		page, newest.Records = append(page, newest.Records[0]), newest.Records[1:]
 	}

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	scanMax       = 100_000     // entries of one row that a page examines
-	readTogether  = 512         // entries
-	outcomeWithin = time.Minute // longer than any request
+	scanMax       = 100_000          // entries of one row that a page examines
+	readTogether  = 512              // entries
+	outcomeWithin = 90 * time.Second // longer than the minute that a record of the feed covers, plus any request
 )
 
 // Query selects records. A zero filter selects all.
@@ -33,7 +33,7 @@ func (q *Query) matches(r *Record) bool {
 	return (q.Key == "" || q.Key == r.KeyID || q.Key == r.KeyName) &&
 		(q.Moderator.IsZero() || q.Moderator == r.Moderator) && !slices.Contains(q.Except, r.Operation) &&
 		(q.User.IsZero() || slices.Contains(r.Users, q.User)) &&
-		(q.Conversation.IsZero() || q.Conversation == r.Conversation) &&
+		(q.Conversation.IsZero() || q.Conversation == r.Conversation || slices.Contains(r.Returned, q.Conversation)) &&
 		(q.Until.IsZero() || r.At.Before(q.Until))
 }
 
@@ -86,13 +86,29 @@ func (r row) lastBefore(ctx context.Context, in parley.SeqRange, t time.Time) (_
 	return in.From + parley.Seq(older) - 1, err
 }
 
+// additions has what later entries add to records, by the record's sequence.
+type additions map[parley.Seq]Record
+
+func (all additions) add(e *entry) {
+	r := all[e.of]
+	switch e.typ {
+	case typeOutcome:
+		r.Status, r.Conversation, r.Users = e.Status, e.Conversation, e.Users
+	case typeReturned:
+		r.Returned = append(r.Returned, e.Returned...)
+	default:
+		return
+	}
+	all[e.of] = r
+}
+
 // laterOutcomes returns the outcomes of the requests that were running at an entry.
-func (r row) laterOutcomes(ctx context.Context, seq parley.Seq) (map[parley.Seq]Record, error) {
-	outcomes := map[parley.Seq]Record{}
+func (r row) laterOutcomes(ctx context.Context, seq parley.Seq) (additions, error) {
+	outcomes := additions{}
 	var first time.Time
 	return outcomes, r.each(ctx, parley.SeqRange{From: seq + 1, To: seq + scanMax}, func(e entry) bool {
-		if e.typ == typeOutcome && e.of <= seq {
-			outcomes[e.of] = e.Record
+		if e.of <= seq {
+			outcomes.add(&e)
 		}
 		first = cmp.Or(first, e.At)
 		return e.At.Sub(first) <= outcomeWithin
@@ -101,7 +117,7 @@ func (r row) laterOutcomes(ctx context.Context, seq parley.Seq) (map[parley.Seq]
 
 // scan reads a range backwards, so it meets each outcome before its record.
 func (r row) scan(ctx context.Context, q *Query, want parley.SeqRange, budget int) (Part, error) {
-	part := Part{Partition: r.partition}
+	part, returned := Part{Partition: r.partition}, 0
 	outcomes, err := r.laterOutcomes(ctx, want.To)
 	for entries := []entry(nil); err == nil && !want.Empty(); entries = entries[:0] {
 		some := parley.SeqRange{From: want.To - min(want.To-want.From, readTogether-1), To: want.To}
@@ -113,17 +129,19 @@ func (r row) scan(ctx context.Context, q *Query, want parley.SeqRange, budget in
 			switch {
 			case e.At.Before(q.Since):
 				return part, nil
-			case len(part.Records) == q.Limit || budget == 0:
+			case len(part.Records) == q.Limit || budget == 0 || returned >= pageReturnedMax:
 				part.Next, part.NextAt = e.Seq, e.At
 				return part, nil
-			case e.typ == typeOutcome:
-				outcomes[e.of] = e.Record
-			case e.typ == typeRecord:
+			case e.typ != typeRecord:
+				outcomes.add(&e)
+			default:
 				o := outcomes[e.Seq]
 				delete(outcomes, e.Seq)
 				e.Status, e.Conversation, e.Users = o.Status, cmp.Or(e.Conversation, o.Conversation), append(e.Users, o.Users...)
+				e.Returned = o.Returned
 				if q.matches(&e.Record) {
 					part.Records = append(part.Records, e.Record)
+					returned += len(e.Returned)
 				}
 			}
 			budget--
