@@ -33,12 +33,15 @@ const (
 	MaySetSlowMode     Permission = 19
 	MaySetPermissions  Permission = 20
 	MayPin             Permission = 21 // and unpin messages
+	MayThread          Permission = 22 // reply in threads
+	MayPoll            Permission = 23 // create polls
 )
 
 var permissionNames = []string{
 	"read", "send", "attach", "react", "edit", "delete", "mention_everyone",
 	"add_members", "invite", "describe", "set_metadata", "set_timer", "leave", "delete_any",
 	"remove_members", "set_roles", "set_policy", "freeze", "silence", "set_slow_mode", "set_permissions", "pin",
+	"thread", "poll",
 }
 
 // String returns the name that the REST API uses, such as add_members.
@@ -50,7 +53,9 @@ func (p Permission) String() string {
 }
 
 // Overridable reports whether a conversation can have its own least role for the permission.
-func (p Permission) Overridable() bool { return (p >= MaySend && p <= MayLeave) || p == MayPin }
+func (p Permission) Overridable() bool {
+	return (p >= MaySend && p <= MayLeave) || (p >= MayPin && p <= MayPoll)
+}
 
 // ParsePermission is the reverse of Permission.String.
 func ParsePermission(name string) (Permission, bool) {
@@ -89,4 +94,7 @@ type Controls struct {
 
 	// Permissions has the least role for each Permission, or 0 where the default applies.
 	Permissions [32]Role
+
+	// FollowThreads makes all members follow each thread, also in a group above SmallGroupMax. Only the backend sets it.
+	FollowThreads bool
 }

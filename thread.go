@@ -5,7 +5,8 @@ import "time"
 // The limits of threads.
 const (
 	ThreadRepliesMax = 10_000
-	UnreadThreadsMax = 100 // of a member in one conversation; the one with the oldest reply then counts as read
+	UnreadThreadsMax = 100 // of a member in one conversation; an older one then counts as read
+	SmallGroupMax    = 8   // members of a group in which everyone follows each thread
 )
 
 // ThreadSummary describes a thread for one reader. It leaves out replies that are deleted, expired,
@@ -24,6 +25,8 @@ type UnreadThread struct {
 	First  Seq // the first unread reply
 	Newest Seq // the newest unread reply
 	Count  int
+
+	Mentions int // the unread replies that mention the member
 }
 
 // ReadScope says what a read mark does to a member's unread threads.

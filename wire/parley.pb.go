@@ -544,7 +544,9 @@ const (
 	Permission_PERMISSION_SILENCE          Permission = 18 // members of a lower role
 	Permission_PERMISSION_SET_SLOW_MODE    Permission = 19
 	Permission_PERMISSION_SET_PERMISSIONS  Permission = 20
-	Permission_PERMISSION_PIN              Permission = 21 // pin and unpin messages; a conversation can override it
+	Permission_PERMISSION_PIN              Permission = 21 // pin and unpin messages; a conversation can override it and the next two
+	Permission_PERMISSION_THREAD           Permission = 22 // reply in threads; without the feature "waiting", PERMISSION_SEND decides
+	Permission_PERMISSION_POLL             Permission = 23 // create polls; without the feature "waiting", PERMISSION_SEND decides
 )
 
 // Enum value maps for Permission.
@@ -572,6 +574,8 @@ var (
 		19: "PERMISSION_SET_SLOW_MODE",
 		20: "PERMISSION_SET_PERMISSIONS",
 		21: "PERMISSION_PIN",
+		22: "PERMISSION_THREAD",
+		23: "PERMISSION_POLL",
 	}
 	Permission_value = map[string]int32{
 		"PERMISSION_READ":             0,
@@ -596,6 +600,8 @@ var (
 		"PERMISSION_SET_SLOW_MODE":    19,
 		"PERMISSION_SET_PERMISSIONS":  20,
 		"PERMISSION_PIN":              21,
+		"PERMISSION_THREAD":           22,
+		"PERMISSION_POLL":             23,
 	}
 )
 
@@ -5877,7 +5883,8 @@ type Badge struct {
 	Unread        uint64                 `protobuf:"varint,1,opt,name=unread,proto3" json:"unread,omitempty"`
 	Conversations uint32                 `protobuf:"varint,2,opt,name=conversations,proto3" json:"conversations,omitempty"` // with unread messages, or marked as unread
 	Mentions      uint32                 `protobuf:"varint,3,opt,name=mentions,proto3" json:"mentions,omitempty"`
-	Threads       uint32                 `protobuf:"varint,4,opt,name=threads,proto3" json:"threads,omitempty"` // followed threads with unread replies; the other fields do not count thread-only replies as unread
+	Threads       uint32                 `protobuf:"varint,4,opt,name=threads,proto3" json:"threads,omitempty"` // followed threads with unread replies; unread and conversations do not count thread-only replies
+	Total         uint64                 `protobuf:"varint,5,opt,name=total,proto3" json:"total,omitempty"`     // unread plus the unread replies of those threads: the number for an icon; 0 from servers before 0.5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5936,6 +5943,13 @@ func (x *Badge) GetMentions() uint32 {
 func (x *Badge) GetThreads() uint32 {
 	if x != nil {
 		return x.Threads
+	}
+	return 0
+}
+
+func (x *Badge) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
 	}
 	return 0
 }
@@ -7554,7 +7568,7 @@ type Welcome struct {
 	TokenExpiresInMs int64                  `protobuf:"varint,9,opt,name=token_expires_in_ms,json=tokenExpiresInMs,proto3" json:"token_expires_in_ms,omitempty"` // 0 is never
 	CannotEncrypt    bool                   `protobuf:"varint,10,opt,name=cannot_encrypt,json=cannotEncrypt,proto3" json:"cannot_encrypt,omitempty"`             // the operator does not let users turn on end-to-end encryption
 	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
-	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads" and "link_previews"
+	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews"
 	CannotCreate     bool                   `protobuf:"varint,13,opt,name=cannot_create,json=cannotCreate,proto3" json:"cannot_create,omitempty"`                // only the application's backend creates conversations
 	EditWindowMs     uint64                 `protobuf:"varint,14,opt,name=edit_window_ms,json=editWindowMs,proto3" json:"edit_window_ms,omitempty"`              // how long after sending an author can edit a message; 0 is no limit
 	DeleteWindowMs   uint64                 `protobuf:"varint,15,opt,name=delete_window_ms,json=deleteWindowMs,proto3" json:"delete_window_ms,omitempty"`        // the same for deleting it for everyone
@@ -11180,7 +11194,8 @@ type Controls struct {
 	FrozenByBackend bool                   `protobuf:"varint,2,opt,name=frozen_by_backend,json=frozenByBackend,proto3" json:"frozen_by_backend,omitempty"` // only the backend can lift it
 	SlowMode        uint32                 `protobuf:"varint,3,opt,name=slow_mode,json=slowMode,proto3" json:"slow_mode,omitempty"`                        // seconds
 	Permissions     []*Override            `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
-	Locked          bool                   `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"` // only the backend can change permissions and slow_mode
+	Locked          bool                   `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"`                                    // only the backend can change permissions and slow_mode
+	FollowThreads   bool                   `protobuf:"varint,6,opt,name=follow_threads,json=followThreads,proto3" json:"follow_threads,omitempty"` // all members follow each thread, as they do in a group of up to 8; only the backend sets it
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -11246,6 +11261,13 @@ func (x *Controls) GetPermissions() []*Override {
 func (x *Controls) GetLocked() bool {
 	if x != nil {
 		return x.Locked
+	}
+	return false
+}
+
+func (x *Controls) GetFollowThreads() bool {
+	if x != nil {
+		return x.FollowThreads
 	}
 	return false
 }
@@ -11933,6 +11955,7 @@ type UnreadThread struct {
 	First         uint64                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"` // no unread reply is before first or after last
 	Last          uint64                 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
 	Unread        uint32                 `protobuf:"varint,4,opt,name=unread,proto3" json:"unread,omitempty"`
+	Mentions      uint32                 `protobuf:"varint,5,opt,name=mentions,proto3" json:"mentions,omitempty"` // those of them that mention the user; State.mentions includes them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11991,6 +12014,13 @@ func (x *UnreadThread) GetLast() uint64 {
 func (x *UnreadThread) GetUnread() uint32 {
 	if x != nil {
 		return x.Unread
+	}
+	return 0
+}
+
+func (x *UnreadThread) GetMentions() uint32 {
+	if x != nil {
+		return x.Mentions
 	}
 	return 0
 }
@@ -12747,12 +12777,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bListPage\x12(\n" +
 	"\x06pinned\x18\x01 \x03(\v2\x10.parley.v1.StateR\x06pinned\x12(\n" +
 	"\x06states\x18\x02 \x03(\v2\x10.parley.v1.StateR\x06states\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\fR\x06cursor\"{\n" +
+	"\x06cursor\x18\x03 \x01(\fR\x06cursor\"\x91\x01\n" +
 	"\x05Badge\x12\x16\n" +
 	"\x06unread\x18\x01 \x01(\x04R\x06unread\x12$\n" +
 	"\rconversations\x18\x02 \x01(\rR\rconversations\x12\x1a\n" +
 	"\bmentions\x18\x03 \x01(\rR\bmentions\x12\x18\n" +
-	"\athreads\x18\x04 \x01(\rR\athreads\"J\n" +
+	"\athreads\x18\x04 \x01(\rR\athreads\x12\x14\n" +
+	"\x05total\x18\x05 \x01(\x04R\x05total\"J\n" +
 	"\x06Ticket\x12\x14\n" +
 	"\x05media\x18\x01 \x01(\fR\x05media\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
@@ -13189,13 +13220,14 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\aSilence\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x03R\x05until\"\xba\x01\n" +
+	"\x05until\x18\x03 \x01(\x03R\x05until\"\xe1\x01\n" +
 	"\bControls\x12\x16\n" +
 	"\x06frozen\x18\x01 \x01(\bR\x06frozen\x12*\n" +
 	"\x11frozen_by_backend\x18\x02 \x01(\bR\x0ffrozenByBackend\x12\x1b\n" +
 	"\tslow_mode\x18\x03 \x01(\rR\bslowMode\x125\n" +
 	"\vpermissions\x18\x04 \x03(\v2\x13.parley.v1.OverrideR\vpermissions\x12\x16\n" +
-	"\x06locked\x18\x05 \x01(\bR\x06locked\"~\n" +
+	"\x06locked\x18\x05 \x01(\bR\x06locked\x12%\n" +
+	"\x0efollow_threads\x18\x06 \x01(\bR\rfollowThreads\"~\n" +
 	"\bOverride\x125\n" +
 	"\n" +
 	"permission\x18\x01 \x01(\x0e2\x15.parley.v1.PermissionR\n" +
@@ -13248,12 +13280,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x17\n" +
 	"\alast_at\x18\x03 \x01(\x03R\x06lastAt\x12\x18\n" +
 	"\aauthors\x18\x04 \x03(\tR\aauthors\x12\x1c\n" +
-	"\tfollowing\x18\x05 \x01(\bR\tfollowing\"d\n" +
+	"\tfollowing\x18\x05 \x01(\bR\tfollowing\"\x80\x01\n" +
 	"\fUnreadThread\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\x12\x16\n" +
-	"\x06unread\x18\x04 \x01(\rR\x06unread\"\x99\x01\n" +
+	"\x06unread\x18\x04 \x01(\rR\x06unread\x12\x1a\n" +
+	"\bmentions\x18\x05 \x01(\rR\bmentions\"\x99\x01\n" +
 	"\tGetThread\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12\x12\n" +
@@ -13345,7 +13378,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x10CONTENT_REACTION\x10\x02\x12\x10\n" +
 	"\fCONTENT_NOTE\x10\x03\x12\x10\n" +
 	"\fCONTENT_VOTE\x10\x04\x12\x16\n" +
-	"\x12CONTENT_POLL_CLOSE\x10\x05*\xb9\x04\n" +
+	"\x12CONTENT_POLL_CLOSE\x10\x05*\xe5\x04\n" +
 	"\n" +
 	"Permission\x12\x13\n" +
 	"\x0fPERMISSION_READ\x10\x00\x12\x13\n" +
@@ -13370,7 +13403,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x12PERMISSION_SILENCE\x10\x12\x12\x1c\n" +
 	"\x18PERMISSION_SET_SLOW_MODE\x10\x13\x12\x1e\n" +
 	"\x1aPERMISSION_SET_PERMISSIONS\x10\x14\x12\x12\n" +
-	"\x0ePERMISSION_PIN\x10\x15*\x83\x01\n" +
+	"\x0ePERMISSION_PIN\x10\x15\x12\x15\n" +
+	"\x11PERMISSION_THREAD\x10\x16\x12\x13\n" +
+	"\x0fPERMISSION_POLL\x10\x17*\x83\x01\n" +
 	"\x0eAnnotationType\x12\x1a\n" +
 	"\x16ANNOTATION_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eANNOTATION_PIN\x10\x01\x12\x13\n" +

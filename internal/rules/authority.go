@@ -39,6 +39,8 @@ var authority = [...]struct {
 	parley.MaySetSlowMode:     {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
 	parley.MaySetPermissions:  {direct: nobody, group: parley.RoleOwner, channel: parley.RoleOwner},
 	parley.MayPin:             {direct: parley.RoleMember, channel: parley.RoleAdmin}, // see least
+	parley.MayThread:          {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleAdmin},
+	parley.MayPoll:            {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleAdmin},
 }
 
 // least is the least role for an operation.

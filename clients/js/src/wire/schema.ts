@@ -95,6 +95,8 @@ export const PERMISSION_SILENCE = 18;
 export const PERMISSION_SET_SLOW_MODE = 19;
 export const PERMISSION_SET_PERMISSIONS = 20;
 export const PERMISSION_PIN = 21;
+export const PERMISSION_THREAD = 22;
+export const PERMISSION_POLL = 23;
 
 /** AnnotationType says what an annotation means. A shared type has one value for a message, and the others one for each user. */
 export type AnnotationType = number;
@@ -928,8 +930,10 @@ export interface Badge {
   /** with unread messages, or marked as unread */
   conversations: number;
   mentions: number;
-  /** followed threads with unread replies; the other fields do not count thread-only replies as unread */
+  /** followed threads with unread replies; unread and conversations do not count thread-only replies */
   threads: number;
+  /** unread plus the unread replies of those threads: the number for an icon; 0 from servers before 0.5 */
+  total: number;
 }
 
 /** Ticket says where a file is put, or found, and until when. */
@@ -1198,7 +1202,7 @@ export interface Welcome {
   cannotEncrypt: boolean;
   /** only the application's backend sets display names */
   cannotSetName: boolean;
-  /** what the server offers: "cards", "controls", "pins", "polls", "threads" and "link_previews" */
+  /** what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews" */
   features: string[];
   /** only the application's backend creates conversations */
   cannotCreate: boolean;
@@ -1782,6 +1786,8 @@ export interface Controls {
   permissions: Override[];
   /** only the backend can change permissions and slow_mode */
   locked: boolean;
+  /** all members follow each thread, as they do in a group of up to 8; only the backend sets it */
+  followThreads: boolean;
 }
 
 /** Override sets the least role that has a permission. */
@@ -1897,6 +1903,8 @@ export interface UnreadThread {
   first: number;
   last: number;
   unread: number;
+  /** those of them that mention the user; State.mentions includes them */
+  mentions: number;
 }
 
 /** GetThread asks for the first replies within from..to, or with backward for the last. The reply is ThreadPage. */
@@ -1955,7 +1963,7 @@ export const enums: readonly string[] = [
   "CONVERSATION_UNSPECIFIED,CONVERSATION_DIRECT,CONVERSATION_GROUP,CONVERSATION_CHANNEL", // 5 ConversationKind
   "HANDSHAKE_UNSPECIFIED,HANDSHAKE_CREATE,HANDSHAKE_COMMIT,HANDSHAKE_JOIN", // 6 HandshakeType
   "CONTENT_MESSAGE,CONTENT_EDIT,CONTENT_REACTION,CONTENT_NOTE,CONTENT_VOTE,CONTENT_POLL_CLOSE", // 7 ContentType
-  "PERMISSION_READ,PERMISSION_SEND,PERMISSION_ATTACH,PERMISSION_REACT,PERMISSION_EDIT,PERMISSION_DELETE,PERMISSION_MENTION_EVERYONE,PERMISSION_ADD_MEMBERS,PERMISSION_INVITE,PERMISSION_DESCRIBE,PERMISSION_SET_METADATA,PERMISSION_SET_TIMER,PERMISSION_LEAVE,PERMISSION_DELETE_ANY,PERMISSION_REMOVE_MEMBERS,PERMISSION_SET_ROLES,PERMISSION_SET_POLICY,PERMISSION_FREEZE,PERMISSION_SILENCE,PERMISSION_SET_SLOW_MODE,PERMISSION_SET_PERMISSIONS,PERMISSION_PIN", // 8 Permission
+  "PERMISSION_READ,PERMISSION_SEND,PERMISSION_ATTACH,PERMISSION_REACT,PERMISSION_EDIT,PERMISSION_DELETE,PERMISSION_MENTION_EVERYONE,PERMISSION_ADD_MEMBERS,PERMISSION_INVITE,PERMISSION_DESCRIBE,PERMISSION_SET_METADATA,PERMISSION_SET_TIMER,PERMISSION_LEAVE,PERMISSION_DELETE_ANY,PERMISSION_REMOVE_MEMBERS,PERMISSION_SET_ROLES,PERMISSION_SET_POLICY,PERMISSION_FREEZE,PERMISSION_SILENCE,PERMISSION_SET_SLOW_MODE,PERMISSION_SET_PERMISSIONS,PERMISSION_PIN,PERMISSION_THREAD,PERMISSION_POLL", // 8 Permission
   "ANNOTATION_UNSPECIFIED,ANNOTATION_PIN,ANNOTATION_VOTE,ANNOTATION_CLOSED,ANNOTATION_THREAD", // 9 AnnotationType
   "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 10 WithheldReason
 ];
@@ -2037,7 +2045,7 @@ export const messages: readonly string[] = [
   "invites *m60", // 61 Invites
   "conversation y,kind e5,title s,description s,picture s,members u", // 62 Invited
   "pinned *m73,states *m73,cursor y", // 63 ListPage
-  "unread l,conversations u,mentions u,threads u", // 64 Badge
+  "unread l,conversations u,mentions u,threads u,total l", // 64 Badge
   "media y,url s,expires l", // 65 Ticket
   "files *m67,more b,used l,quota l", // 66 UserFiles
   "name s,size l,sha256 y,at l", // 67 UserFile
@@ -2106,7 +2114,7 @@ export const messages: readonly string[] = [
   "sender y,digest y,content ?m119,at l", // 130 ArchiveAmendment
   "conversation y,frozen ?b,slowMode ?u,permissions *m134", // 131 Control
   "conversation y,user s,until l", // 132 Silence
-  "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b", // 133 Controls
+  "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b,followThreads b", // 133 Controls
   "permission e8,role e1,nobody b", // 134 Override
   "conversation y,seq l,type e9,value y,data y", // 135 Annotate
   "type e9,value y,count u,tallies *m137,mine y,encrypted *m138,incomplete b,thread ?m143", // 136 Annotation
@@ -2117,7 +2125,7 @@ export const messages: readonly string[] = [
   "conversation y,seq l,option u,cursor y,limit u", // 141 GetVoters
   "users *s,cursor y", // 142 Voters
   "replies u,last l,lastAt l,authors *s,following b", // 143 ThreadSummary
-  "root l,first l,last l,unread u", // 144 UnreadThread
+  "root l,first l,last l,unread u,mentions u", // 144 UnreadThread
   "conversation y,root l,from l,to l,backward b,limit u", // 145 GetThread
   "conversation y,version l,root ?m53,summary ?m143,replies *m53,more b", // 146 ThreadPage
   "conversation y,cursor l,limit u", // 147 GetThreads
