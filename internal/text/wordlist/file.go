@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,13 +70,16 @@ func (f *File) load() (changed bool, err error) {
 		return false, err
 	}
 	f.loaded = info
-	list, err := Parse(string(text))
+	p, err := parse(string(text))
 	if err != nil {
 		return false, fmt.Errorf("%s: %w", f.path, err)
 	}
-	if all := strings.TrimSpace(string(text)); all == "" || (strings.ContainsAny(all, ",;") && !strings.ContainsAny(all, "\r\n")) {
-		f.logger.Warn("the list of blocked words is empty, or a single line with separators; put each entry on its own line", "file", f.path)
+	if !p.understood() && f.list.Load() != nil { // the first load only warns, because release 0.4.0 starts with such a file
+		return false, fmt.Errorf("%s: %s", f.path, p.warning)
 	}
-	f.list.Store(list)
+	if p.warning != "" {
+		f.logger.Warn("check the list of blocked words", "file", f.path, "problem", p.warning, "unclear", p.doubts, "entries", len(p.entries))
+	}
+	f.list.Store(newList(p.entries))
 	return true, nil
 }

@@ -20,9 +20,10 @@ func check(t *testing.T, err error) {
 	}
 }
 
+func listOf(lines string) *List { return newList(strings.Split(lines, "\n")) }
+
 func TestMatches(t *testing.T) {
-	l, err := Parse("thorp\nCasino\nfree  money\nvery free lunch\nscheiße\n赌场\nカジノ\nพนัน\nकम\n🖕\n")
-	check(t, err)
+	l := listOf("thorp\nCasino\nfree  money\nvery free lunch\nscheiße\n赌场\nカジノ\nพนัน\nकम\n🖕\n")
 	for _, text := range []string{
 		"casino", "a CASINO!", "_casino_", "cásíno", "ｃａｓｉｎｏ", "ca\u200bsi\u00adno", "ca\U000e0100sino", "very free\n money", "SCHEISSE",
 		"去赌场吧", "去casino吧", "スーパーcasino", "ｶｼﾞﾉへ", "เล่นพนันกัน", "कम है", "a🖕b", "free **money**", "casino™",
@@ -39,23 +40,58 @@ func TestMatches(t *testing.T) {
 	}
 }
 
+func TestOnlyTheListedWordsMatch(t *testing.T) {
+	for _, c := range []struct{ list, blocked, passed string }{
+		{"chó", "chó|CHÓ|cho\u0301", "cho|chờ|chớ|chò"},
+		{"ano", "ANO|áno|a\u0336n\u0336o\u0336|𝐚𝐧𝐨", "Feliz año nuevo|AÑO|an\u0303o"},
+		{"péter", "Péter", "Bonjour Peter"},
+		{"hora\nschwul\nhore\nlaska\nkuk", "HORA", "höra|schwül|høre|łaska|kůk"},
+		{"dit\ncu\nlon", "cu", "đit|củ|cụ|lớn"},
+		{"sik\ngöt\namcık", "SİK|GÖT|AMCIK", "sık sık|şık|I got it"},
+		{"ass\nmaße", "MASSE|Maße", "er aß|Masse"},
+		{"μαλάκα\nβλακας", "Μαλάκα|ΜΑΛΑΚΑ|ΜΑΛΆΚΑ|βλάκας|ΒΛΑΚΑΣ", "μαλακά"},
+		{"мои\nграти\nіх\nеж", "МОИ|ёж", "мой|ґрати|їх"},
+		{"バカ", "ﾊﾞｶ|おバカ", "来たばかり|ハカ"},
+		{"كَلْب\nאִמָּא", "كلب|کلب|كـلب|אמא", "قلب"},
+		{"큐", "큐", "ㅋㅠ"},
+		{"casino\nallow: Casino Royale", "casino|Casino Royale casino|casino royales", "CASINO ROYALE!|see *Casino* Royale"},
+		{"cu\nAllow:cú", "cu|cù|cú cu", "Cú"},
+		{"chó\nallow: cho", "chó", "cho"},
+		{"性\nallow: 性能\nallow: 可能性", "性|性能性", "性能的可能性"},
+		{"b c\nallow: a b\nallow: c d", "a b c d", "a b"},
+	} {
+		l := listOf(c.list)
+		for want, texts := range map[bool]string{true: c.blocked, false: c.passed} {
+			for text := range strings.SplitSeq(texts, "|") {
+				if l.Matches(text) != want {
+					t.Errorf("%q in %q: want %v", c.list, text, want)
+				}
+			}
+		}
+	}
+}
+
 func FuzzMatchesLikeASubstringSearch(f *testing.F) {
 	f.Add("a b c d\nb c", "a b c e")
 	f.Add("一一二\n一二三四\n三", "一二三五")
 	f.Add("一一二", "一一一二")
 	f.Add("a b\n\n", "a a c b")
 	f.Fuzz(func(t *testing.T, list, text string) {
-		l, err := Parse(list)
-		if err != nil {
-			return
+		l, want := &List{allowed: compile(nil)}, false
+		var entries [][]rune
+		for line := range strings.Lines(list) {
+			entries = append(entries, forms(line)...)
 		}
-		want, all := false, symbols(text)
-		for line := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == '\r' || r == '\n' }) {
-			entry := symbols(line)
-			for i := 0; len(entry) > 0 && i+len(entry) <= len(all); i++ {
-				want = want || slices.Equal(all[i:i+len(entry)], entry)
+		for _, spell := range []spelling{lowerCase, unaccented, asWritten} {
+			all := symbols(text)
+			for i := range all {
+				all[i] = spell(all[i])
+				for _, entry := range entries {
+					want = want || slices.Equal(all[max(0, i+1-len(entry)):i+1], entry)
+				}
 			}
 		}
+		l.blocked = compile(entries)
 		if l.contains(text) != want {
 			t.Errorf("%q in %q: want %v", list, text, want)
 		}
@@ -110,11 +146,12 @@ func TestReloadKeepsTheLastValidList(t *testing.T) {
 		}
 		after(write("three"), "three")
 		after(write("\xff"), "three")
+		after(write("# new\n\\bone\\b"), "three")
 		after(os.Remove(path), "three")
 		after(nil, "three")
 		after(write("four"), "four")
-		if strings.Count(log.String(), "WARN") != 2 {
-			t.Errorf("want two warnings:\n%s", &log)
+		if strings.Count(log.String(), "WARN") != 3 || !strings.Contains(log.String(), "line 2") {
+			t.Errorf("want three warnings:\n%s", &log)
 		}
 	})
 }
