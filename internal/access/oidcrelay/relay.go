@@ -6,10 +6,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"time"
@@ -20,7 +20,6 @@ import (
 const (
 	requestMax  = 32 << 10
 	responseMax = 128 << 10
-	inFlightMax = 32
 	timeout     = 10 * time.Second
 )
 
@@ -36,13 +35,16 @@ type Relay struct {
 	clientID, secret string
 	endpoints        func() auth.TokenEndpoints
 	transport        http.RoundTripper // unlike a client, it does not take the secret along a redirect
-	inFlight         chan struct{}
+	behindGateway    bool
+	inFlight         shares
 }
 
 // New returns a relay to the endpoints that discovery has found.
-func New(clientID, secret string, endpoints func() auth.TokenEndpoints) *Relay {
+// With behindGateway, all requests come from gateways, which put the client's address in X-Forwarded-For.
+func New(clientID, secret string, endpoints func() auth.TokenEndpoints, behindGateway bool) *Relay {
 	return &Relay{
-		clientID: clientID, secret: secret, endpoints: endpoints, inFlight: make(chan struct{}, inFlightMax),
+		clientID: clientID, secret: secret, endpoints: endpoints, behindGateway: behindGateway,
+		inFlight:  shares{taken: map[netip.Prefix]int{}},
 		transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: responseMax},
 	}
 }
@@ -92,6 +94,12 @@ func (r *Relay) forward(w http.ResponseWriter, q *http.Request, endpoint string,
 		refuse(w, http.StatusServiceUnavailable, "temporarily_unavailable", "OpenID discovery has not found this endpoint")
 		return
 	}
+	from := origin(q, r.behindGateway)
+	if !r.inFlight.take(from) {
+		refuse(w, http.StatusServiceUnavailable, "temporarily_unavailable", "too many requests are waiting for the identity provider")
+		return
+	}
+	defer r.inFlight.release(from)
 	status, body, err := r.post(q.Context(), endpoint, secretInBody, form)
 	if err != nil {
 		refuse(w, http.StatusServiceUnavailable, "temporarily_unavailable", "the identity provider is busy or unreachable")
@@ -101,12 +109,6 @@ func (r *Relay) forward(w http.ResponseWriter, q *http.Request, endpoint string,
 }
 
 func (r *Relay) post(ctx context.Context, endpoint string, secretInBody bool, form url.Values) (status int, body []byte, err error) {
-	select {
-	case r.inFlight <- struct{}{}:
-		defer func() { <-r.inFlight }()
-	default:
-		return 0, nil, errors.New("too many requests in flight")
-	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if secretInBody {

@@ -6,7 +6,9 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/parleychat/parley/auth"
@@ -30,7 +32,7 @@ func TestRelayPassesOnlyAPagesGrantsAndHidesTheSecret(t *testing.T) {
 	defer provider.Close()
 	relay := New("chat", "hidden+", func() auth.TokenEndpoints {
 		return auth.TokenEndpoints{Token: provider.URL, Revocation: provider.URL, SecretInBody: true}
-	})
+	}, false)
 	const client, refresh = "client_id=chat&client_secret=hidden%2B&", "grant_type=refresh_token&refresh_token="
 	const code = "code=c&code_verifier=v&grant_type=authorization_code&redirect_uri=r"
 	for _, c := range []struct {
@@ -57,6 +59,48 @@ func TestRelayPassesOnlyAPagesGrantsAndHidesTheSecret(t *testing.T) {
 		}
 		if w.Code != c.status || strings.Join(passed, " ") != c.passed || strings.Contains(w.Body.String(), "hidden") {
 			t.Errorf("%.80s: passed on %q, and responded %d %.200s", c.body, passed, w.Code, w.Body)
+		}
+	}
+}
+
+func TestOneAddressLeavesPlacesToOthers(t *testing.T) {
+	for _, c := range []struct {
+		peer, forwarded string // N stands for the number of the request
+		behindGateway   bool
+	}{
+		{"192.0.2.1:N", "192.0.2.N", false},
+		{"[2001:db8::N]:1", "", false},
+		{"198.51.100.1:1", "192.0.2.1", true},
+	} {
+		settled, end := make(chan bool, 2*inFlightMax), make(chan bool)
+		provider := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			if r.PostFormValue("token") == "slow" {
+				settled <- true
+				<-end
+			}
+		}))
+		relay := New("chat", "secret", func() auth.TokenEndpoints { return auth.TokenEndpoints{Revocation: provider.URL} }, c.behindGateway)
+		post := func(peer, forwarded, token string) int {
+			w, q := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader("token="+token))
+			q.RemoteAddr, q.Header = peer, http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "X-Forwarded-For": {forwarded}}
+			relay.Revoke(w, q)
+			return w.Code
+		}
+		var requests sync.WaitGroup
+		for i := range inFlightMax {
+			numbered := strings.NewReplacer("N", strconv.Itoa(i+1)).Replace
+			requests.Go(func() {
+				post(numbered(c.peer), numbered(c.forwarded), "slow")
+				settled <- true
+			})
+			<-settled
+		}
+		status := post("198.51.100.1:1", "198.51.100.1", "quick")
+		close(end)
+		requests.Wait()
+		provider.Close()
+		if status != http.StatusOK || len(relay.inFlight.taken) != 0 {
+			t.Errorf("%+v: another address got %d, and %v stays taken", c, status, relay.inFlight.taken)
 		}
 	}
 }
