@@ -3,7 +3,9 @@ package node
 import (
 	"context"
 	"fmt"
+	"os"
 
+	"github.com/parleychat/parley/internal/cgroup"
 	"github.com/parleychat/parley/internal/leader/linkpreview"
 	"github.com/parleychat/parley/rest"
 )
@@ -22,7 +24,9 @@ type LinkPreviewConfig struct {
 
 // prepareLinkPreviews makes the fetcher that the leaders of a node share.
 func (c *Config) prepareLinkPreviews() error {
-	fetcher, err := linkpreview.New(linkpreview.Options{Deny: c.LinkPreviews.Deny, Proxy: c.LinkPreviews.Proxy})
+	fetcher, err := linkpreview.New(linkpreview.Options{
+		Deny: c.LinkPreviews.Deny, Proxy: c.LinkPreviews.Proxy, MemoryLimit: cgroup.MemoryLimit(os.DirFS("/")),
+	})
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}

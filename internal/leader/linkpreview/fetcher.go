@@ -21,7 +21,7 @@ import (
 const (
 	fetchTimeout = 5 * time.Second // for the page, its redirects and its image together
 	fetchesMax   = 16
-	decodersMax  = 2
+	decodersMax  = 1
 	headersMax   = 64 << 10
 )
 
@@ -36,6 +36,8 @@ var (
 type Options struct {
 	Deny  []string // networks, addresses and domains that are refused although they are public
 	Proxy string   // the URL of a proxy, which resolves names and must filter addresses itself
+
+	MemoryLimit int64 // of the process in bytes, or 0
 }
 
 // Card is a link card. Its JSON is at most parley.CardMax bytes.
@@ -55,6 +57,7 @@ type Fetcher struct {
 	lookup    func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	dial      func(ctx context.Context, network, address string) (net.Conn, error)
 	timeout   time.Duration
+	decoding  int64 // bytes for one image
 
 	fetches  semaphore
 	decoders semaphore
@@ -69,7 +72,7 @@ func New(o Options) (*Fetcher, error) {
 	}
 	f := &Fetcher{
 		guard: g, lookup: net.DefaultResolver.LookupNetIP, dial: new(net.Dialer).DialContext, timeout: fetchTimeout,
-		fetches: make(semaphore, fetchesMax), decoders: make(semaphore, decodersMax),
+		fetches: make(semaphore, fetchesMax), decoders: make(semaphore, decodersMax), decoding: decodingBudget(o.MemoryLimit),
 	}
 	f.transport = &http.Transport{DialContext: f.connect, DisableKeepAlives: true, MaxResponseHeaderBytes: headersMax}
 	if o.Proxy != "" {

@@ -25,7 +25,7 @@ const (
 // fetchThumbnail returns an image as a small JPEG. It always encodes again, so that no byte of the site's reaches a reader.
 func (f *Fetcher) fetchThumbnail(ctx context.Context, link string) ([]byte, error) {
 	var file []byte
-	err := f.get(ctx, link, "image/jpeg, image/png, image/gif, image/webp", func(r *http.Response) (err error) {
+	err := f.get(ctx, link, "image/jpeg, image/png, image/gif, image/*;q=0.1", func(r *http.Response) (err error) {
 		if r.ContentLength > imageMax {
 			return errUnusable
 		}
@@ -39,12 +39,12 @@ func (f *Fetcher) fetchThumbnail(ctx context.Context, link string) ([]byte, erro
 		return nil, err
 	}
 	defer f.decoders.release()
-	return thumbnail(ctx, file)
+	return thumbnail(ctx, file, f.decoding)
 }
 
-func thumbnail(ctx context.Context, file []byte) ([]byte, error) {
-	size, _, err := image.DecodeConfig(bytes.NewReader(file))
-	if err != nil || size.Width < 1 || size.Height < 1 || size.Width > pixelsMax/size.Height {
+func thumbnail(ctx context.Context, file []byte, budget int64) ([]byte, error) {
+	size, format, err := image.DecodeConfig(bytes.NewReader(file))
+	if err != nil || size.Width < 1 || size.Height < 1 || size.Width > pixelsMax/size.Height || decodingMemory(file, format, size) > budget {
 		return nil, errUnusable
 	}
 	full, _, err := image.Decode(cancellable{ctx.Err, bytes.NewReader(file)})

@@ -8,6 +8,7 @@ import (
 	"image/gif"
 	"image/jpeg"
 	"image/png"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -74,6 +75,37 @@ func TestUnusableImagesAreLeftOut(t *testing.T) {
 	}
 }
 
+func TestDecodingStaysWithinItsShareOfTheMemoryLimit(t *testing.T) {
+	budget := decodingBudget(64 << 20)
+	asJPEG := func(w io.Writer, m image.Image) error { return jpeg.Encode(w, m, nil) }
+	for name, c := range map[string]struct {
+		encode  func(io.Writer, image.Image) error
+		picture image.Image
+		fits    bool
+	}{
+		"usual PNG":  {png.Encode, image.NewNRGBA(image.Rect(0, 0, 1200, 630)), true},
+		"16 bits":    {png.Encode, image.NewNRGBA64(image.Rect(0, 0, 1200, 630)), false},
+		"one row":    {png.Encode, image.NewNRGBA(image.Rect(0, 0, 500_000, 1)), false},
+		"usual JPEG": {asJPEG, image.NewRGBA(image.Rect(0, 0, 800, 420)), true},
+		"large JPEG": {asJPEG, image.NewRGBA(image.Rect(0, 0, 2000, 1500)), false},
+	} {
+		var encoded bytes.Buffer
+		err := c.encode(&encoded, c.picture)
+		file := encoded.Bytes()
+		size, format, errHeader := image.DecodeConfig(bytes.NewReader(file))
+		if err := errors.Join(err, errHeader); err != nil {
+			t.Fatal(err)
+		}
+		allocated := allocatedBy(func() { _, _, err = image.Decode(bytes.NewReader(file)) })
+		if estimate := decodingMemory(file, format, size); err != nil || int64(allocated) > estimate {
+			t.Errorf("%s: decoding took %d bytes, the estimate is %d: %v", name, allocated, estimate, err)
+		}
+		if _, err := thumbnail(t.Context(), file, budget); (err == nil) != c.fits {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
 func TestImageYieldsToTheLimitOfACard(t *testing.T) {
 	n := serveImage(t, `<meta name="description" content="`+strings.Repeat("😀", 400)+`">`, noise(t, 100, 100))
 	if card := n.card(t, siteURL+"?"+strings.Repeat("&", 1500)); card.Image != nil || !card.fits() {
@@ -84,7 +116,7 @@ func TestImageYieldsToTheLimitOfACard(t *testing.T) {
 func TestDecodingStopsWithItsRequest(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := thumbnail(ctx, noise(t, 20, 20)); err == nil {
+	if _, err := thumbnail(ctx, noise(t, 20, 20), decodingMax); err == nil {
 		t.Error("the image was decoded")
 	}
 }
