@@ -37,6 +37,7 @@ func (x Screen) FirstReceipt(ctx context.Context, from parley.Identity, d *parle
 	case mutant.On(mutant.RepeatRefusedAsInvalid):
 		return parley.Receipt{}, refusal
 	case code == parley.NumberReused && len(d.Mentions) > 0: // an erased user's name may have a new user
+	case code == parley.NumberReused && d.Card != "": // it may be stored without its link preview
 	case code == parley.Encrypted && d.Notice:
 	case !slices.Contains([]parley.Code{parley.UnknownUser, parley.NoMedia, parley.NotAllowed, parley.Blocked, parley.TooLarge,
 		parley.Unsupported, parley.Frozen, parley.Silenced}, code):

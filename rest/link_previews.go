@@ -7,6 +7,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/events/hook"
 )
 
 // LinkCard is the preview of a link, ready to be sent as a message's card.
@@ -44,7 +45,11 @@ func (a *API) registerLinkPreviews() {
 	admin := anyShard.post("/admin/link-previews", "admin-preview-link", "Build the preview of a link")
 	user.Description, admin.Description = description, description
 	forUsers(a, user, func(ctx context.Context, who parley.Identity, in *previewInput) (*content[LinkCard], error) {
-		return a.previewLink(ctx, a.previews.users, who.User, in.Body.URL)
+		card, err := a.previewLink(ctx, a.previews.users, who.User, in.Body.URL)
+		if err == nil && hook.RejectsPreview(a.opts.Hook, card.Body.Title, card.Body.Description) {
+			return nil, fmt.Errorf("%w: the preview contains a word that is not allowed; send the message without one", parley.BadRequest)
+		}
+		return card, err
 	})
 	forOperators(a, admin, auth.ScopeMessages, func(ctx context.Context, _ parley.TenantID, in *previewInput) (*content[LinkCard], error) {
 		key, err := a.keyOf(ctx)

@@ -31,6 +31,11 @@ func (m *message) setCard(card string) {
 	}
 }
 
+func isPreview(card string) bool {
+	var members map[string]any
+	return card != "" && json.Unmarshal([]byte(card), &members) == nil && members["type"] == "link"
+}
+
 func (m *message) addText(lines string) {
 	switch {
 	case lines == "":

@@ -15,13 +15,14 @@ import (
 )
 
 // Send checks a numbered send. For a repeat it returns the first receipt. Only if both results
-// are zero may the caller store the message.
+// are zero may the caller store the message. It removes a link preview with a blocked word from d.
 func (t *Turn) Send(ctx context.Context, d *parley.Draft) (first *parley.Receipt, err error) {
 	repeat, err := t.gate.screen.Send(ctx, t.who, d)
 	switch {
 	case err != nil:
 		return nil, err
 	case !repeat:
+		d.Card = t.withoutBlockedPreview(d.Card)
 		return nil, t.askSend(ctx, d, fmt.Appendf(nil, "stream %d %d", d.Stream, d.Number))
 	}
 	r, err := t.gate.service.Repeated(ctx, t.who, d, false, 0)
@@ -32,7 +33,7 @@ func (t *Turn) Send(ctx context.Context, d *parley.Draft) (first *parley.Receipt
 }
 
 // Unnumbered checks a new message that has no stream and number yet. Key is its idempotency key,
-// or empty. The caller may store the message if the result is nil.
+// or empty. The caller may store the message if the result is nil. It changes d as Send does.
 func (t *Turn) Unnumbered(ctx context.Context, d *parley.Draft, key string) error {
 	if err := t.gate.screen.Unnumbered(ctx, t.who, *d); err != nil {
 		return err
@@ -40,6 +41,7 @@ func (t *Turn) Unnumbered(ctx context.Context, d *parley.Draft, key string) erro
 	if key == "" {
 		key = rand.Text()
 	}
+	d.Card = t.withoutBlockedPreview(d.Card)
 	return t.askSend(ctx, d, []byte("key "+key))
 }
 
@@ -53,6 +55,10 @@ func (t *Turn) Revise(ctx context.Context, seq parley.Seq, to chat.Revision) err
 	revised, repeat, err := t.gate.screen.Revise(ctx, t.who, t.conversation, seq, to)
 	if err != nil || repeat {
 		return err
+	}
+	if card := t.withoutBlockedPreview(revised.Card); card != revised.Card {
+		to.Card = &card
+		return t.Revise(ctx, seq, to)
 	}
 	extras := parley.Extras{Card: revised.Card, Markdown: revised.Markdown}
 	m, err := t.message(ctx, seq, &parley.Draft{Kind: revised.Kind, Body: revised.Body, Extras: extras})

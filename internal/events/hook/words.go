@@ -43,6 +43,29 @@ func (t *Turn) hasBlockedWord(m *message) bool {
 	return list.Matches(Value(m.Text)) || slices.ContainsFunc(m.cardStrings, list.Matches)
 }
 
+// withoutBlockedPreview returns a card, or nothing in place of a link preview that the word list rejects.
+// Its words are a web page's, so they must not cost the sender their message.
+func (t *Turn) withoutBlockedPreview(card string) string {
+	if !t.gate.rejectsWords() || !isPreview(card) {
+		return card
+	}
+	var preview message
+	preview.setCard(card)
+	if t.hasBlockedWord(&preview) {
+		return ""
+	}
+	return card
+}
+
+// RejectsPreview reports whether a message would lose a link preview with these texts. It is false for a nil gate.
+func RejectsPreview(g *Gate, title, description string) bool {
+	return g.rejectsWords() && g.endpoint.opts.Words.List().Matches(title+"\n"+description)
+}
+
+func (g *Gate) rejectsWords() bool {
+	return g != nil && g.endpoint.opts.Words != nil && !g.endpoint.opts.ReportWords
+}
+
 // Store calls a function that stores the allowed message, and then reports the message if it has a blocked word.
 func (t *Turn) Store(ctx context.Context, store func(context.Context) (parley.Seq, error)) error {
 	if !t.flagged {

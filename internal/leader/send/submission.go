@@ -176,6 +176,8 @@ func (s *submission) replyToSend(e *entry) {
 		s.replies.Refuse(s.session, e.id, chat.ErrThreadFull)
 	case o.Code == parley.NumberReused && len(s.batch.Draft(e.first).Mentions) > 0: // an erased user's name may have a new user
 		s.queueRepeat(e)
+	case o.Code == parley.NumberReused && s.batch.Draft(e.first).Card != "": // it may be stored without its link preview
+		s.queueRepeat(e)
 	case o.Code != parley.OK:
 		s.replies.Refuse(s.session, e.id, o.Code)
 	case o.Repeat:

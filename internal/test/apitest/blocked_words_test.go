@@ -58,6 +58,33 @@ func TestBlockedWords(t *testing.T) {
 	equal(t, "copies after an erasure", b.get("/admin/reports").get("reports.copies"), list{})
 }
 
+func TestMessageGoesWithoutItsBlockedPreview(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, ownServer(t, "--blocked-words", settingFile(t, "casino")))
+	ann, bob, _ := b.trio()
+	c, s := ann.group(bob), ann.connect(wire.Binary)
+	const link = "https://news.example/"
+	preview := func(title string) object { return object{"type": "link", "url": link, "title": title} }
+	send, draft := "POST "+c.path("messages"), s.draft(c, link)
+	draft.Send.Card = `{"type":"link","url":"` + link + `","title":"News","description":"A casino closes"}`
+	sendBoth := func() {
+		s.must(draft)
+		ann.must(send, object{"text": link, "card": preview("Casino")}, "Idempotency-Key", "key")
+	}
+	sendBoth()
+	sendBoth()
+	ann.must(send, object{"text": link, "card": preview("Clean")})
+	ann.must("PATCH "+c.path("messages", ann.say(c, "see")), object{"text": link, "card": preview("Casino")})
+	ann.call(send, object{"text": "casino " + link, "card": preview("Casino")}).fails("rejected")
+
+	b.server.restart(t, "--blocked-words", "")
+	s = ann.connect(wire.Binary)
+	sendBoth()
+	history := bob.get(c.path("messages"))
+	equal(t, "texts", history.get("messages.text"), list{link, link, link, link})
+	equal(t, "previews", history.get("messages.card.title"), list{"Clean"})
+}
+
 func TestHookAndSearchSeeRevisions(t *testing.T) {
 	t.Parallel()
 	type hookCall struct {
