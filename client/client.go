@@ -66,6 +66,7 @@ type Client struct {
 	loggedOut  bool // Close empties the stores
 
 	threadMarked map[*conversation]bool // with ThreadMarks
+	blocked      map[string]bool        // the cache of blocks; nil after a change
 }
 
 // pending gathers what happened since the last Apply, so that all of it costs
@@ -159,6 +160,8 @@ func (c *Client) load(saved *Saved) error {
 		c.conversations[v.ID] = v
 		c.followSilence(v, time.Now())
 	}
+	c.blocked = nil // recount saw only some of the conversations
+
 	if !c.meta.Amends || !c.meta.Metadata || !c.meta.Encryption || !c.meta.Controls { // one sync of all there is tells what was missed
 		c.meta.Amends, c.meta.Metadata, c.meta.Encryption, c.meta.Controls, c.meta.Cursor = true, true, true, true, nil
 		c.putMeta()

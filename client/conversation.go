@@ -51,6 +51,7 @@ type tally struct {
 	counts  bool
 	own     bool
 	names   bool // mentions the user
+	blocked bool // counts, and the user has blocked its author
 }
 
 // afterMax bounds the messages that wait to be counted. Past it the counts are
@@ -119,6 +120,9 @@ func (v *conversation) fold() bool {
 		if t.own && t.counts {
 			v.Counts.Own++
 		}
+		if t.blocked && v.Counted > v.Marks.Read {
+			v.UnreadBlocked++
+		}
 		if t.names && v.Counted > v.Marks.Read {
 			v.Mentions = min(v.Mentions+1, mentionsMax)
 		}
@@ -128,12 +132,19 @@ func (v *conversation) fold() bool {
 // mentionsMax is up to where mentions are counted, here and at the server.
 const mentionsMax = 100
 
-// tallyOf is what a message adds.
+// tallyOf is what a message adds. c.mu is held.
 func (c *Client) tallyOf(m *Message, ordinal uint64) tally {
-	return tally{
+	t := tally{
 		ordinal: parley.Ordinal(ordinal), counts: m.Kind.Counts() && !m.ThreadOnly, own: m.From == c.meta.User && m.From != "",
 		names: m.From != c.meta.User && (m.MentionsEveryone || slices.Contains(m.Mentions, c.meta.User)),
 	}
+	if c.blocks(m.From) {
+		t.blocked, t.names = t.counts && !m.Deleted, false
+	}
+	if m.ThreadOnly && c.unsupported(FeatureWaiting) == nil {
+		t.names = false // its thread counts it
+	}
+	return t
 }
 
 // recount finds again, after a start, the messages that were not folded.
@@ -169,7 +180,11 @@ func (v *conversation) adopt(w *wire.State) {
 	}
 	if last := parley.Seq(w.Last); last >= v.Counted && version >= v.Version {
 		if parley.Seq(w.Read) >= v.Marks.Read {
-			v.Mentions = int(w.Mentions)
+			timeline := int(w.Mentions)
+			for _, t := range w.Threads {
+				timeline -= int(t.Mentions)
+			}
+			v.Mentions, v.UnreadBlocked = timeline+v.threadMentions(), uint64(w.UnreadBlocked) // adoptThreads follows
 		}
 		v.Counted, v.Counts.Ordinal, v.Counts.Own = last, parley.Ordinal(w.Ordinal), w.Own
 		for seq := range v.after {

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/card"
 )
 
 // Send puts a message into the outbox and returns once it is durable there. It
@@ -88,6 +89,11 @@ func (c *Client) fits(id parley.ConversationID, kind parley.Kind, body []byte, e
 	}
 	if r := c.unsupportedDraft(&extras); r != nil {
 		return r
+	}
+	if c.encrypted(id) && extras.CardType() == card.Poll { // the server cannot tell that it is a poll
+		if v := c.conversations[id]; v.Controls.Permissions[parley.MayPoll] != 0 && !v.May.Has(parley.MayPoll) {
+			return fmt.Errorf("client: the user lacks the permission poll: %w", parley.NotAllowed)
+		}
 	}
 	return c.fitsEncrypted(id, kind, body, extras)
 }

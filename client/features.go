@@ -16,6 +16,7 @@ const (
 	FeaturePins     = "pins"
 	FeaturePolls    = "polls"
 	FeatureThreads  = "threads"
+	FeatureWaiting  = "waiting" // mentions that last until their thread is read, parley.MayThread and parley.MayPoll
 
 	FeatureLinkPreviews = "link_previews" // the fetcher of Client.PreviewLink
 )

@@ -86,6 +86,7 @@ func (c *Client) takeState(id parley.ConversationID, w *wire.State) *conversatio
 		return nil // it was never here
 	}
 	v := c.known(id)
+	blocked := v.Blocked
 	switch {
 	case v.Incarnation != c.meta.Incarnation:
 		c.reset(v, w)
@@ -103,6 +104,9 @@ func (c *Client) takeState(id parley.ConversationID, w *wire.State) *conversatio
 	}
 	left, role, slowMode := v.Left, v.Role, v.Controls.SlowMode
 	v.adopt(w)
+	if v.Blocked != blocked {
+		c.blocksChanged()
+	}
 	if w.Deleted && v.Left {
 		c.gone(v)
 		return nil

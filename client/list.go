@@ -86,6 +86,9 @@ type Badge struct {
 	Conversations int // with unread messages, or marked as unread
 	Mentions      int
 	Threads       int `json:",omitempty"` // followed threads with unread replies
+
+	// Total is the number for the application's icon: the sum of Conversation.TotalUnread.
+	Total uint64 `json:",omitempty"`
 }
 
 // Badge asks for it.
@@ -93,6 +96,10 @@ func (c *Client) Badge(ctx context.Context) (b Badge, err error) {
 	err = c.call(ctx, &wire.Request{Badge: &wire.GetBadge{}}, true, func(m *wire.ServerMessage) {
 		if w := m.Badge; w != nil {
 			b = Badge{Unread: w.Unread, Conversations: int(w.Conversations), Mentions: int(w.Mentions), Threads: int(w.Threads)}
+			b.Total = w.Total
+			if c.unsupported(FeatureWaiting) != nil { // an older server sends no total
+				b.Total = w.Unread + uint64(w.Threads)
+			}
 		}
 	})
 	return b, err

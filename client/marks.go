@@ -66,7 +66,8 @@ func (c *Client) markRead(id parley.ConversationID, seq parley.Seq, timelineOnly
 	v.Marks.Read, v.MarkedUnread = seq, false
 	v.TimelineOnly = timelineOnly
 	if seq == v.Counted { // nothing is unread, whatever happens before the rest is counted
-		v.Counts.ReadOrdinal, v.Counts.OwnAtRead, v.Counts.Gone, v.Mentions = v.Counts.Ordinal, v.Counts.Own, 0, 0
+		v.Counts.ReadOrdinal, v.Counts.OwnAtRead, v.Counts.Gone, v.UnreadBlocked = v.Counts.Ordinal, v.Counts.Own, 0, 0
+		v.setMentions(0)
 	}
 	messages := ranges(v.Held).within(parley.SeqRange{From: seq + 1, To: v.Counted})
 	c.put(v)
@@ -82,7 +83,7 @@ func (c *Client) markRead(id parley.ConversationID, seq parley.Seq, timelineOnly
 // in all, less what the messages behind it add. Where the device does not hold
 // all of those, the server's answer brings the counts.
 func (c *Client) countRead(v *conversation, seq parley.Seq, behind ranges) error {
-	var counting, own, gone uint64
+	var counting, own, gone, blocked uint64
 	mentions := 0
 	held := behind.size()
 	if held <= MessagesMax {
@@ -91,6 +92,7 @@ func (c *Client) countRead(v *conversation, seq parley.Seq, behind ranges) error
 			if err != nil {
 				return err
 			}
+			c.mu.Lock()
 			for i := range messages {
 				t := c.tallyOf(&messages[i], 0)
 				if t.counts {
@@ -105,7 +107,11 @@ func (c *Client) countRead(v *conversation, seq parley.Seq, behind ranges) error
 				if t.names {
 					mentions++
 				}
+				if t.blocked {
+					blocked++
+				}
 			}
+			c.mu.Unlock()
 		}
 	}
 	c.mu.Lock()
@@ -115,7 +121,8 @@ func (c *Client) countRead(v *conversation, seq parley.Seq, behind ranges) error
 	if v.Marks.Read == seq && v.Counted == end && uint64(v.Counts.Ordinal) >= counting && held <= MessagesMax && !hidden {
 		v.Counts.ReadOrdinal = v.Counts.Ordinal - parley.Ordinal(counting)
 		v.Counts.OwnAtRead = v.Counts.Own - own
-		v.Counts.Gone, v.Mentions = gone, min(mentions, mentionsMax)
+		v.Counts.Gone, v.UnreadBlocked = gone, blocked
+		v.setMentions(mentions)
 		c.put(v)
 	} else {
 		c.askState(v)

@@ -152,6 +152,9 @@ func (c *Client) gone(v *conversation) {
 		c.lose(v, ranges(v.Held), 1)
 	}
 	delete(c.conversations, v.ID)
+	if v.Blocked {
+		c.blocksChanged()
+	}
 	c.unwatch(v.ID)
 	p := c.change()
 	p.changes.Gone = append(p.changes.Gone, v.ID)

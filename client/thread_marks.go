@@ -58,7 +58,9 @@ func (c *Client) markThread(v *conversation, root, seq parley.Seq) {
 		v.ThreadMarks = make(map[parley.Seq]parley.Seq)
 	}
 	v.ThreadMarks[root] = max(v.ThreadMarks[root], seq)
+	timeline := v.Mentions - v.threadMentions()
 	v.UnreadThreads = slices.DeleteFunc(v.UnreadThreads, v.hasRead)
+	v.setMentions(timeline)
 	c.put(v)
 	c.dueMarks(v)
 }
@@ -67,13 +69,18 @@ func (v *conversation) hasRead(t parley.UnreadThread) bool { return t.Newest <= 
 
 // adoptThreads takes the unread threads of a state, except those that this device has read since.
 func (v *conversation) adoptThreads(list []*wire.UnreadThread) {
+	timeline := v.Mentions - v.threadMentions()
 	v.UnreadThreads = nil
 	for _, w := range list {
-		t := parley.UnreadThread{Root: parley.Seq(w.Root), First: parley.Seq(w.First), Newest: parley.Seq(w.Last), Count: int(w.Unread)}
+		t := parley.UnreadThread{
+			Root: parley.Seq(w.Root), First: parley.Seq(w.First), Newest: parley.Seq(w.Last),
+			Count: int(w.Unread), Mentions: int(w.Mentions),
+		}
 		if !v.hasRead(t) {
 			v.UnreadThreads = append(v.UnreadThreads, t)
 		}
 	}
+	v.setMentions(timeline)
 }
 
 // sendThreadMarks sends the stored marks of one conversation. The reply schedules the next. c.mu is held.

@@ -156,6 +156,8 @@ type Conversation struct {
 
 	// UnreadThreads are the followed threads with unread thread-only replies, which Unread does not count.
 	UnreadThreads []parley.UnreadThread `json:",omitempty"`
+	// UnreadBlocked is the part of Unread that blocked users wrote.
+	UnreadBlocked uint64 `json:",omitempty"`
 
 	HasThreads   bool                      `json:",omitempty"` // the device has received a reply
 	ThreadMarks  map[parley.Seq]parley.Seq `json:",omitempty"` // the read marks that the server has not confirmed, by root

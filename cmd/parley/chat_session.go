@@ -437,9 +437,9 @@ func (s *chatSession) changed(v client.Conversation) {
 	}
 	x.ticks.Read, x.ticks.Delivered = max(x.ticks.Read, read), max(x.ticks.Delivered, delivered)
 	x.own = slices.DeleteFunc(x.own, func(seq parley.Seq) bool { return v.Tick(seq) == client.Read })
-	if n := v.Unread(); n != x.unread && v.ID != s.open {
+	if n := v.TotalUnread(); n != x.unread && v.ID != s.open {
 		x.unread = n
-		s.print(fmt.Sprintf("[%s] %d unread", chatName(v), n))
+		s.print(fmt.Sprintf("[%s] %d unread%s", chatName(v), v.Unread(), chatUnreadThreads(v)))
 	}
 }
 

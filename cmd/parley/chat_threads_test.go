@@ -59,6 +59,21 @@ func TestChatPinsPollsAndThreads(t *testing.T) {
 	}
 }
 
+func TestChatReportsAReplyInAnotherConversation(t *testing.T) {
+	s := newChatServer(t)
+	ann := startTalker(t, chatFlags{as: "ann", url: s.url()})
+	bob := startTalker(t, chatFlags{as: "bob", url: s.url()})
+	ann.sees("* online")
+	bob.sees("* online")
+	ann.types("/to bob")
+	ann.types("Lunch?")
+	bob.sees("[ann] 1 unread")
+	ann.types("/thread 1 At noon")
+	bob.sees("[ann] 1 unread (unread threads: 1)")
+	ann.leaves()
+	bob.leaves()
+}
+
 func TestChatShowsPollBeforeEncryptionAsClosed(t *testing.T) {
 	m := client.Message{Seq: 2, Extras: client.Extras{Card: `{"type":"poll","question":"?","options":["a","b"]}`}}
 	for want, v := range map[string]client.Conversation{"(poll)": {EncryptedSince: 1}, "(poll, closed)": {EncryptedSince: 3}} {

@@ -1,7 +1,7 @@
 import type { Client, ConversationId } from "@parleychat/client";
 import { kept } from "@parleychat/react/src/base/kept.ts";
 import { t } from "@parleychat/react/src/base/i18n.ts";
-import { unreadIn } from "@parleychat/react/src/base/thread.ts";
+import { alerts, attendedTo } from "@parleychat/react/src/base/waiting.ts";
 import { workerTray } from "./service-worker.ts";
 import { fragmentOf, type NoticeData, type WorkerMessage } from "./tray.ts";
 
@@ -79,13 +79,12 @@ export class Notifications {
 
   private changed(id: ConversationId): void {
     const c = this.client.conversation(id);
-    if (c?.unread) return;
-    if (c?.unreadThreads) return this.sweepSoon();
+    if (c && alerts(c) > 0) return;
     this.own.get(id)?.close();
     this.own.delete(id);
     if (!notificationsOn()) return;
     // Whether a reply is unread is known only after it has arrived.
-    if (c && !c.preview?.threadOnly && this.client.connection.status === "online") this.read.set(id, { account: this.account, conversation: id, seq: c.last });
+    if (c && !c.unread && !c.unreadThreads && !c.preview?.threadOnly && this.client.connection.status === "online") this.read.set(id, { account: this.account, conversation: id, seq: c.last });
     this.sweepSoon();
   }
 
@@ -103,9 +102,7 @@ export class Notifications {
       if (!data) return !document.hidden;
       if (data.account !== this.account) return false;
       const c = this.client.conversation(data.conversation);
-      if (data.thread && unreadIn(c, data.thread)) return false;
-      // A push can be ahead of what this device has synced.
-      return c ? c.left || (c.unread === 0 && c.last >= data.seq) : this.client.connection.status === "online";
+      return c ? attendedTo(c, data.seq) : this.client.connection.status === "online";
     });
   }
 }

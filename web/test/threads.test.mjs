@@ -188,7 +188,7 @@ for (const { name, encrypted, question } of groups) {
     assert.equal(await input(ann).inputValue(), "not for the thread");
     await input(ann).fill("");
     await summary(bob, "1 reply").press("Enter");
-    await button(bob, "Follow").waitFor();
+    await button(bob, "Unfollow").waitFor(); // in a small group, everyone follows
     await reply(bob, "Stove and coffee from me");
     await button(bob, "Unfollow").click();
     await button(bob, "Follow").waitFor();
@@ -197,7 +197,7 @@ for (const { name, encrypted, question } of groups) {
     assert.equal(await timeline(bob).getByText("tent").count(), 0);
 
     await row(cem, name).getByText("unread replies").waitFor();
-    await gone(row(cem, name).locator(".badge"));
+    await row(cem, name).locator(".badge", { hasText: "2 unread" }).waitFor();
     await review(cem, "list");
     await button(cem, /^Unread threads/).click();
     await button(cem, /Who brings what.*2 unread/).waitFor();

@@ -18,7 +18,7 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
   if (!content || content.user !== owner?.user) {
     if (content?.type !== "clear") return tray.showGeneric(owner?.texts?.generic);
   } else {
-    const { seq, thread, title, body, unread = 1 } = content;
+    const { seq, thread, title, body, unread = 1, total = unread } = content;
     const about = {
       account: owner.account,
       conversation: content.conversation.replaceAll("-", "").toLowerCase(),
@@ -26,7 +26,7 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
       ...(thread ? { thread } : {}),
     };
     const { one, many } = owner.texts ?? { one: "New message", many: "{count} new messages" };
-    const text = (owner.previews && body) || (unread > 1 ? many.replace("{count}", String(unread)) : one);
+    const text = (owner.previews && body) || (total > 1 ? many.replace("{count}", String(total)) : one);
     const current =
       content.type === "clear" ? await tray.clear(about) : await tray.show(about, title || (await tray.appName()), text, true);
     if (current) await setBadge(content.badge);
@@ -45,7 +45,7 @@ function parse(data: PushMessageData | null): PushContent | undefined {
       (c.type === "message" || c.type === "clear") &&
       /^[0-9a-f]{32}$/i.test(c.conversation.replaceAll("-", "")) &&
       [c.user, c.title ?? "", c.body ?? ""].every((text) => typeof text === "string") &&
-      [c.seq, c.badge, c.unread ?? 0, c.thread ?? 0].every((n) => Number.isSafeInteger(n) && n >= 0);
+      [c.seq, c.badge, c.unread ?? 0, c.total ?? 0, c.thread ?? 0].every((n) => Number.isSafeInteger(n) && n >= 0);
     return valid ? c : undefined;
   } catch {
     return undefined;

@@ -115,6 +115,8 @@ async function showsConversation(c, actor, v, step) {
   switch (step.expect) {
     case "unread":
       return String(v.unread);
+    case "totalUnread":
+      return String(v.totalUnread);
     case "unreadThreads":
       return list((v.unreadThreads ?? []).map((t) => `${t.count} in ${t.root}`).sort());
     case "flagged":

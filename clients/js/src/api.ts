@@ -37,14 +37,14 @@ export interface Place {
   readonly address?: string;
 }
 
-/** Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, and `pin`. */
+/** Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, `pin`, `thread` and `poll`. */
 export type Permission =
   | "read" | "send" | "attach" | "react" | "edit" | "delete" | "mention_everyone"
   | "add_members" | "invite" | "describe" | "set_metadata" | "set_timer" | "leave" | "delete_any"
-  | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions" | "pin";
+  | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions" | "pin" | "thread" | "poll";
 
 /** Something that an older server lacks, or that its operator must turn on. */
-export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews";
+export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting";
 
 /** Restrictions on what the members of a conversation can do. */
 export interface Controls {
@@ -61,6 +61,8 @@ export interface Controls {
   readonly slowMode: number;
   /** The least role for each permission that is overridden. */
   readonly permissions: Partial<Record<Permission, Role | "nobody">>;
+  /** Every member follows each thread, as in a small group. Only the backend sets it. */
+  readonly followThreads?: boolean;
 }
 
 /** A change of a conversation's controls. Absent fields stay as they are. */
@@ -295,6 +297,8 @@ export interface Conversation {
   readonly pinnedMessages?: readonly number[];
   /** The followed threads with unread replies, which do not count in `unread`. Absent if there are none. */
   readonly unreadThreads?: readonly UnreadThread[];
+  /** The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users. */
+  readonly totalUnread?: number;
 }
 
 /** The change that a message of kind `system` reports. */
@@ -584,6 +588,8 @@ export interface Badge {
   readonly mentions: number;
   /** Followed threads with unread replies. Absent if there are none. */
   readonly threads?: number;
+  /** The number for the app's icon: the sum of `Conversation.totalUnread`. */
+  readonly total?: number;
 }
 
 /** How `Client.upload` goes. */
@@ -708,7 +714,7 @@ export interface PushContent {
   readonly conversation: string;
   /** Of the newest message, or up to which the user has read. */
   readonly seq: number;
-  /** The user's unread messages in all conversations. */
+  /** The user's unread messages and thread replies in all conversations. */
   readonly badge: number;
   readonly title?: string;
   readonly body?: string;
@@ -718,6 +724,8 @@ export interface PushContent {
   readonly from_name?: string;
   /** Unread messages in this conversation. */
   readonly unread?: number;
+  /** This conversation's `totalUnread`, which includes thread replies. */
+  readonly total?: number;
   readonly mention?: boolean;
   /** The root of the thread to open, if the message is only there. */
   readonly thread?: number;

@@ -68,7 +68,7 @@ export interface ReplyRecord {
   readonly at: number;
   readonly user: string;
   readonly follows: boolean;
-  /** Whether the conversation is direct. */
+  /** Whether every member follows, as in a direct conversation. */
   readonly direct: boolean;
 }
 
@@ -166,7 +166,7 @@ export interface ConversationRecord {
   /** The pinned messages, including those that the user has hidden. */
   pinnedMessages?: readonly number[];
   /** The unread threads of the newest state, and the marks of threads that the server has not confirmed. */
-  threads?: readonly { readonly root: number; readonly first: number; readonly last: number; readonly unread: number }[];
+  threads?: readonly { readonly root: number; readonly first: number; readonly last: number; readonly unread: number; readonly mentions?: number }[];
   threadMarks?: readonly { readonly thread: number; readonly read: number }[];
   /** The mark that set `read` leaves threads unread. */
   timelineOnly?: boolean;
@@ -221,6 +221,8 @@ export interface ConversationRecord {
   mentions: number;
   tallied: { version: number; amended: number; last: number };
   since: TallyRecord[];
+  /** The unread messages of blocked users, as of the same state. */
+  unreadBlocked?: number;
 
   /** The version with which a message was changed last, as far as it was heard; that up to
    * which it is known of all that is held; and what the user has deleted for himself, or has expired. */
@@ -250,6 +252,7 @@ export interface TallyRecord {
   readonly version: number;
   readonly gone: number;
   readonly mentions: number;
+  readonly unreadBlocked?: number;
 }
 
 /** The outbox of one conversation: its stream, and the number of the next draft. */

@@ -24,6 +24,8 @@ export interface UnreadThread {
   /** The sequence of the newest unread reply. */
   readonly last: number;
   readonly count: number;
+  /** How many of them mention the user. `Conversation.mentions` includes them. Absent if there are none. */
+  readonly mentions?: number;
 }
 
 /** A page of a conversation's threads. */

@@ -194,14 +194,14 @@ export function conversationData(v: Conv, user: string): ConversationData {
   const may = r.left ? 0 : r.may ?? 0;
   if (v.mayView?.of !== may) v.mayView = { of: may, view: permissionsOf(may) };
   const { preview, waiting } = v;
-  const threads = v.unreadThreads.map(({ root, first, last, unread }) => ({ root, first, last, count: unread }));
+  const threads = v.unreadThreads.map(({ root, first, last, unread, mentions }) => ({ root, first, last, count: unread, ...(mentions && { mentions }) }));
   const pins = r.left ? [] : r.pinnedMessages?.filter((seq) => !ranges.run(r.hidden, seq));
   const { upTo = Infinity, except, read = Infinity } = r.confirmed ?? {};
   if (preview && v.previewView?.of !== preview) v.previewView = { of: preview, view: messageView(preview, user) };
   return {
     id: r.id, kind: kindOf(r.kind), title: r.title, picture: r.picture, policy: r.policy ?? noPolicy, timer: r.timer ?? 0, encrypted: !!(r.id && r.encryptedSince), size: r.size, last: r.last, version: r.version, changed: dateOf(r.changed), active: dateOf(r.active),
     role: roles[r.role] ?? "none", delivered: r.delivered, read: r.read,
-    unread: waiting.unread, mentions: waiting.mentions, markedUnread: r.markedUnread,
+    ...waiting, markedUnread: r.markedUnread,
     pinned: r.pinned, archived: r.archived, blocked: r.blocked, left: r.left,
     tickDelivered: Math.min(r.tickDelivered, upTo), tickRead: Math.min(r.tickRead, upTo, read),
     ...(except?.length && { tickExcept: except }), ...(!r.left && r.unseen?.[0] && { firstUnseen: r.unseen[0][0] }),
@@ -268,6 +268,7 @@ export class ConversationView implements Conversation {
   declare readonly silencedUntil?: Date;
   declare readonly pinnedMessages?: readonly number[];
   declare readonly unreadThreads?: readonly UnreadThread[];
+  declare readonly totalUnread?: number;
   private declare readonly tickDelivered: number;
   private declare readonly tickRead: number;
   private declare readonly tickExcept?: readonly Span[];

@@ -136,7 +136,7 @@ test("messages are edited, deleted and reacted to, on devices that are there and
       await until("counted", () => c.conversation(id)!.unread === 1 && c.conversation(id)!.mentions === 1);
     }
     assert.deepEqual((await bob.edits(id, 1)).map((e) => e.text), ["one", "first"]);
-    assert.deepEqual(await bob.badge(), { unread: 1, conversations: 1, mentions: 1 });
+    assert.deepEqual(await bob.badge(), { unread: 1, conversations: 1, mentions: 1, total: 1 });
     const fresh = await parley.online(bob.user, { subprotocol });
     assert.equal((await fresh.list()).conversations[0]!.preview!.text, "four");
   }

@@ -1,5 +1,6 @@
 import type { Client, PushAddress } from "@parleychat/client";
-import { useBadge, useClient, useConnection, useUnreadThreads } from "@parleychat/react/hooks";
+import { useBadge, useClient, useConnection } from "@parleychat/react/hooks";
+import { alerts, attendedTo } from "@parleychat/react/internal";
 import { addPushTokenListener, getDevicePushTokenAsync } from "expo-notifications";
 import { useEffect, useState } from "react";
 import { Platform } from "react-native";
@@ -105,7 +106,7 @@ function keepRegistered(client: Client, report: (state: PushState) => void, addr
 /** Sets the badge and removes the notifications of what was read, because the server sends no push to the device that reads. */
 function useTidying(client: Client | null): void {
   const badge = useBadge();
-  const threads = useUnreadThreads().length;
+  const alerting = client?.conversations().flatMap((c) => (alerts(c) > 0 ? c.id : [])).join();
   const online = useConnection().status === "online";
   useEffect(() => {
     if (!client || !online) return;
@@ -113,11 +114,10 @@ function useTidying(client: Client | null): void {
       setBadge(badge),
       dismiss(({ conversation, seq }) => {
         const known = client.conversation(conversation);
-        const inUnreadThread = known?.unreadThreads?.some(({ first, last }) => seq === 0 || (first <= seq && seq <= last));
-        return !!known && !inUnreadThread && known.unread === 0 && seq <= known.last;
+        return !!known && attendedTo(known, seq);
       }),
     ]);
-  }, [client, online, badge, threads]);
+  }, [client, online, badge, alerting]);
   // This listener outlives the component, because apps often unmount it while `logOut` runs.
   useEffect(
     () =>

@@ -343,7 +343,7 @@ test("a long thread opens at its first unread reply, and stays within reach of a
   await button("Conversation menu").press("Escape");
   await show({ features: {} });
   await row(page, "Marsh walk").click();
-  await button(/80 replies.*80 unread/).click();
+  await button(/80 replies/).waitFor({ state: "attached" });
   await bubble(page, "Pair 1.").waitFor();
   await button(/Jump to latest message, [1-7]\d unread/).click();
   await bubble(page, "Pair 80.").waitFor();

@@ -40,10 +40,10 @@ const components = {
     </div>
   ),
   ConversationRow: ({ conversation, title }) => (
-    <span className="team-channel" data-unread={conversation.unread > 0}>
+    <span className="team-channel" data-unread={conversation.totalUnread > 0}>
       <span aria-hidden="true">{conversation.peer ? "@" : "#"}</span>
       <bdi>{title}</bdi>
-      {conversation.unread > 0 && <b>{conversation.unread}</b>}
+      {conversation.totalUnread > 0 && <b>{conversation.totalUnread}</b>}
     </span>
   ),
   MessageMenu: ({ actions, children }) => (

@@ -7,7 +7,7 @@ import { messageView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
-import { mentionsUser, messageOf, type Conv, type Translated } from "./conversation.js";
+import { messageOf, type Conv, type Translated } from "./conversation.js";
 import type { Core } from "./core.js";
 import type { Session } from "./session.js";
 
@@ -73,11 +73,11 @@ export class Amender {
   }
 
   /** Adds a message to the summary of its thread, if it is a reply. */
-  summarize(v: Conv, { conversation, seq, from, at, thread, summary, deleted, mentions }: MessageRecord): void {
+  summarize(v: Conv, m: MessageRecord): void {
+    const { conversation, seq, from, at, thread, summary, deleted } = m;
     if (thread || summary) v.r.threaded = true;
     if (!thread || deleted) return;
-    const { user } = this.#core.meta;
-    const reply = { seq, from, at, user, follows: from === user || !!mentions?.includes(user), direct: v.r.kind === wire.CONVERSATION_DIRECT };
+    const reply = { seq, from, at, ...this.#core.waiting.following(v, m) };
     if (v.holds(thread)) this.#amend(v, { conversation, seq: thread, version: 0, editedAt: 0, deleted: false, reactions: [], reply });
   }
 
@@ -257,7 +257,7 @@ export class Amender {
   #uncount(v: Conv, m: MessageRecord): boolean {
     const { counts, own } = this.#core.inbox.tallyOf(m, 0);
     this.#core.put(v);
-    return v.tally({ seq: m.seq, version: m.amended, gone: counts && !own ? 1 : 0, mentions: mentionsUser(m, this.#core.meta.user) ? -1 : 0 });
+    return v.tally({ seq: m.seq, version: m.amended, gone: counts && !own ? 1 : 0, ...this.#core.waiting.shareOf(m, -1) });
   }
 }
 

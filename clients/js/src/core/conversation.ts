@@ -32,6 +32,12 @@ export interface Tally {
   readonly own: boolean;
 }
 
+/** The counts that a state brings, and that the device continues. */
+const tallied = ["gone", "mentions", "unreadBlocked"] as const;
+type Tallied = (typeof tallied)[number];
+
+const sumOf = <K extends string>(all: readonly Partial<Record<K, number>>[], key: K): number => all.reduce((n, x) => n + (x[key] ?? 0), 0);
+
 /** Bounds the messages that wait to be counted. Past it the counts are asked for. */
 const afterMax = 4096;
 
@@ -228,14 +234,15 @@ export class Conv {
     return true;
   }
 
-  /** What is unread, and how much of it mentions the user. */
-  get waiting(): { readonly unread: number; readonly mentions: number } {
-    const r = this.r;
-    if (r.left) return { unread: 0, mentions: 0 };
-    const gone = this.sum("gone", r.gone);
+  /** What waits for the user, in the timeline and in threads. Every badge and notification of the device follows from it. */
+  get waiting(): { readonly unread: number; readonly totalUnread: number; readonly mentions: number } {
+    const { r, unreadThreads } = this;
+    if (r.left) return { unread: 0, totalUnread: 0, mentions: 0 };
+    const unread = Math.max(r.ordinal - r.readOrdinal - (r.own - r.ownAtRead) - this.sum("gone"), 0) + ranges.size(r.unseen ?? []);
     return {
-      unread: Math.max(r.ordinal - r.readOrdinal - (r.own - r.ownAtRead) - gone, 0) + ranges.size(r.unseen ?? []),
-      mentions: Math.min(Math.max(this.sum("mentions", r.mentions), 0), mentionsMax),
+      unread,
+      totalUnread: Math.max(unread - Math.max(this.sum("unreadBlocked"), 0), 0) + sumOf(unreadThreads, "unread"),
+      mentions: Math.min(Math.max(this.sum("mentions"), 0) + sumOf(unreadThreads, "mentions"), mentionsMax),
     };
   }
 
@@ -246,9 +253,14 @@ export class Conv {
   }
 
   /** A count with what came since, behind the read mark. */
-  sum(what: "gone" | "mentions", count: number): number {
-    for (const t of this.r.since) if (t.seq > this.r.read) count += t[what];
-    return count;
+  sum(what: Tallied): number {
+    const { r } = this;
+    return (r[what] ?? 0) + sumOf(r.since.filter((t) => t.seq > r.read), what);
+  }
+
+  /** Sets those counts to the sums over all messages after the read mark. What came since stays noted until a state has it. */
+  recount(messages: readonly Partial<TallyRecord>[]): void {
+    for (const what of tallied) this.r[what] = (this.r[what] ?? 0) + sumOf(messages, what) - this.sum(what);
   }
 
   /**
@@ -274,7 +286,8 @@ export class Conv {
     }
     r.last = Math.max(r.last, w.last);
     if (w.read >= r.read && w.version >= r.tallied.version) {
-      [r.gone, r.mentions, r.tallied] = [w.gone, w.mentions, { version: w.version, amended: w.amended, last: w.last }];
+      r.mentions = w.mentions - sumOf(w.threads, "mentions"); // those end with their threads, and not with the read mark
+      [r.gone, r.unreadBlocked, r.tallied] = [w.gone, w.unreadBlocked, { version: w.version, amended: w.amended, last: w.last }];
       r.since = r.since.filter((t) => (t.version > 0 ? t.version > w.amended : t.seq > w.last));
     }
     if (this.reread && w.amended > r.amended) this.reread.gap = true; // a state does not say what was changed
@@ -383,11 +396,6 @@ export function memberOf(w: wire.Member): MemberRecord {
     user: w.user, name: w.name, picture: w.picture, role: w.role, delivered: w.delivered, read: w.read,
     ...(w.service && { service: true }), ...(w.silencedUntil > 0 && { silencedUntil: w.silencedUntil }),
   };
-}
-
-/** Whether a message counts as a mention of a user. As on the server, their own never does. */
-export function mentionsUser(m: MessageRecord, user: string): boolean {
-  return m.from !== user && !!(m.mentionsEveryone || m.mentions?.includes(user));
 }
 
 export function messageOf(conversation: string, w: Translated): MessageRecord {

@@ -32,6 +32,7 @@ import { Silences } from "./silences.js";
 import { asStoreError, readMax, StoreWriter } from "./store-writer.js";
 import { Syncer } from "./sync.js";
 import { ThreadMarks } from "./thread-marks.js";
+import { Waiting } from "./waiting.js";
 import { Uploads } from "./uploads.js";
 
 export interface CoreOptions {
@@ -68,6 +69,7 @@ export class Core {
   readonly pulls = new Puller(this);
   readonly marks = new Marks(this);
   readonly threadMarks = new ThreadMarks(this);
+  readonly waiting = new Waiting(this);
   readonly restorer = new Restorer(this);
   readonly live = new Live(this);
   readonly replies = new Replies(this);

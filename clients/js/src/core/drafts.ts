@@ -1,4 +1,5 @@
 import type { Failure } from "../api.js";
+import { permissionsOf } from "../controls.js";
 import { ParleyError } from "../errors.js";
 import { pollOf } from "../poll.js";
 import type { DraftRecord, ExtrasRecord, FileRecord, MessageRecord } from "../store.js";
@@ -144,6 +145,11 @@ export class Drafts {
     if (this.#core.gate.pins.has(conversation)) {
       if (!this.#core.o.encryption) throw refusal(encryptedRefusal().error!);
       if (pollOf(card)?.anonymous) throw new ParleyError("encrypted", "a poll in an encrypted conversation cannot be anonymous");
+      // The server cannot tell that it is a poll.
+      const { controls, may = 0 } = this.#core.conversations.get(conversation)?.r ?? {};
+      if (pollOf(card) && controls?.permissions.poll && !permissionsOf(may).includes("poll")) {
+        throw new ParleyError("not_allowed", "the user lacks the permission poll");
+      }
       // The ciphertext also holds the other fields, and a key for each file.
       size += utf8(JSON.stringify(extrasOf(extras))).length + sealingMax * (1 + (extras.media?.length ?? 0));
     }

@@ -5,7 +5,7 @@ import type { MessageRecord, Span } from "../store.js";
 import { FROZEN, isRetry, SILENCED, SLOW_MODE } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import { backoff, now } from "./clock.js";
-import { memberOf, mentionsUser, messageOf, type Conv, type Tally } from "./conversation.js";
+import { memberOf, messageOf, type Conv, type Tally } from "./conversation.js";
 import type { Core } from "./core.js";
 import { Erasure } from "./erasure.js";
 import type { Session } from "./session.js";
@@ -66,6 +66,7 @@ export class Inbox {
   takeState(id: string, w: wire.State): Conv | undefined {
     if (w.left && !this.#core.conversations.has(id)) return undefined; // it was never here
     const v = this.#core.known(id);
+    const { blocked } = v.r;
     if (v.r.incarnation !== this.#core.meta.incarnation) {
       this.#core.restorer.reset(v, w);
     } else if (!v.stated && !w.left) {
@@ -75,6 +76,7 @@ export class Inbox {
     }
     const { left, role, controls, members: [peer] } = v.r;
     v.adopt(w);
+    if (blocked !== v.r.blocked) this.#core.waiting.blocksChanged();
     this.#core.silences.check(v);
     if (controls?.slowMode && (controls !== v.r.controls || role !== v.r.role)) this.#core.outbox.hurry(id);
     if (w.deleted && v.r.left) {
@@ -123,7 +125,8 @@ export class Inbox {
    * and the state is older. */
   #tallied(v: Conv, m: MessageRecord): boolean {
     if (m.deleted) return m.seq <= v.r.read || m.amended <= v.r.tallied.amended;
-    return !mentionsUser(m, this.#core.meta.user) || v.tally({ seq: m.seq, version: 0, gone: 0, mentions: 1 });
+    const share = this.#core.waiting.shareOf(m, 1);
+    return !(share.mentions || share.unreadBlocked) || v.tally({ seq: m.seq, version: 0, gone: 0, ...share });
   }
 
   /** Follows up what a conversation holds or has heard of. */

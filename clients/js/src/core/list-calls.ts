@@ -44,8 +44,10 @@ export function listCalls(core: Needs, asker: Asker) {
 
     async badge(): Promise<Badge> {
       const m = await asker.ask({ badge: {} }, true);
-      const { unread = 0, conversations = 0, mentions = 0, threads } = m.badge ?? {};
-      return { unread, conversations, mentions, ...(threads && { threads }) };
+      const { unread = 0, conversations = 0, mentions = 0, threads = 0, total = 0 } = m.badge ?? {};
+      // An older server sends no total.
+      const known = core.meta.features?.includes("waiting");
+      return { unread, conversations, mentions, ...(threads && { threads }), total: known ? total : unread + threads };
     },
   };
 }

@@ -4,7 +4,7 @@ import { fromHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
-import { mentionsUser, type Conv } from "./conversation.js";
+import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
 import type { Session } from "./session.js";
 
@@ -61,8 +61,7 @@ export class Marks {
     if (flag) flag.next = false; // this mark may reach the server before the flag that it must clear
     if (seq === r.counted) { // nothing is unread, whatever else is not known
       [r.readOrdinal, r.ownAtRead] = [r.ordinal, r.own];
-      r.gone -= v.sum("gone", r.gone);
-      r.mentions -= v.sum("mentions", r.mentions);
+      v.recount([]);
     }
     const behind = ranges.within(r.held, seq + 1, r.counted);
     this.#core.put(v);
@@ -88,7 +87,8 @@ export class Marks {
   async #count(v: Conv, seq: number, behind: readonly (readonly [number, number])[]): Promise<void> {
     const { r } = v;
     const held = ranges.size(behind);
-    let [counting, own, gone, mentions] = [0, 0, 0, 0];
+    let [counting, own] = [0, 0];
+    const shares = [];
     const { since, amended } = r;
     const [came, known] = [since.length, !v.stale];
     if (held <= countMax) {
@@ -97,8 +97,7 @@ export class Marks {
           const t = this.#core.inbox.tallyOf(m, 0);
           if (t.counts) counting++;
           if (t.counts && t.own) own++;
-          if (t.counts && !t.own && m.deleted) gone++;
-          if (!m.deleted && mentionsUser(m, this.#core.meta.user)) mentions++;
+          shares.push(m.deleted ? { gone: t.counts && !t.own ? 1 : 0 } : this.#core.waiting.shareOf(m, 1));
         }
       }
     }
@@ -107,9 +106,7 @@ export class Marks {
     if (still && r.counted === seq + held && r.ordinal >= counting && held <= countMax) {
       r.readOrdinal = r.ordinal - counting;
       r.ownAtRead = r.own - own;
-      // With what came since, which stays noted until a state has it.
-      r.gone += gone - v.sum("gone", r.gone);
-      r.mentions += mentions - v.sum("mentions", r.mentions);
+      v.recount(shares);
       this.#core.put(v);
     } else {
       this.#core.inbox.askState(v);

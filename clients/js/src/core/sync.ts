@@ -127,6 +127,7 @@ export class Syncer {
     if (v.r.incarnation !== this.#core.meta.incarnation && !v.r.left) this.#core.restorer.lose(v, v.r.held, 1);
     else this.#core.cache.dropped(ranges.size(v.r.held));
     this.#core.conversations.delete(v.r.id);
+    if (v.r.blocked) this.#core.waiting.blocksChanged();
     this.#core.change().gone(v);
     this.#core.gate.changed(v);
   }

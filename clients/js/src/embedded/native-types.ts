@@ -48,7 +48,7 @@ export interface TickRange extends Range {
 /** A snapshot of a conversation, as a list shows it. */
 export interface Conversation extends Omit<
   Source,
-  "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil" | "pinnedMessages" | "unreadThreads" | "encryptedSince"
+  "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil" | "pinnedMessages" | "unreadThreads" | "encryptedSince" | "totalUnread"
 > {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];
@@ -69,6 +69,8 @@ export interface Conversation extends Omit<
   readonly unreadThreads?: readonly UnreadThread[];
   /** The sequence at which encryption was turned on. Earlier polls take no more votes. */
   readonly encryptedSince?: number;
+  /** The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users. */
+  readonly totalUnread?: number;
 }
 
 /** The least role that has a permission. In a change, `default` removes the override. */
@@ -89,11 +91,15 @@ export interface PermissionOverrides {
   readonly set_timer?: LeastRole;
   readonly leave?: LeastRole;
   readonly pin?: LeastRole;
+  readonly thread?: LeastRole;
+  readonly poll?: LeastRole;
 }
 
 /** Restrictions on what the members of a conversation can do. */
-export interface Controls extends Omit<api.Controls, "permissions"> {
+export interface Controls extends Omit<api.Controls, "permissions" | "followThreads"> {
   readonly permissions: PermissionOverrides;
+  /** Every member follows each thread, as in a small group. Only the backend sets it. */
+  readonly followThreads?: boolean;
 }
 
 /** Changes to a conversation's controls. Absent values stay as they are. */

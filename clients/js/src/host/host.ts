@@ -156,6 +156,8 @@ export interface PushNotification {
   readonly mention: boolean;
   /** The root of the thread to open, if the message is only there. */
   readonly thread?: number;
+  /** This conversation's `totalUnread`, which includes thread replies. An older server does not send it. */
+  readonly total?: number;
 }
 
 /** Replacements for the server's English wording. */

@@ -43,6 +43,7 @@ export function notificationOf(payload: unknown, texts: NotificationTexts = {}):
     unread: isCount(content.unread) ? content.unread : 0,
     mention: content.mention === true,
     ...(isCount(content.thread) && { thread: content.thread }),
+    ...(isCount(content.total) && { total: content.total }),
   };
 }
 

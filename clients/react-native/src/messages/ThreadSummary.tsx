@@ -13,7 +13,7 @@ export function ThreadSummary({ message, conversation, open }: { message: Messag
   const live = useLive();
   const { accent, chip, inkSoft } = useColors();
   const { replies } = message;
-  const unread = unreadIn(conversation, message.seq)?.count ?? 0;
+  const { count: unread = 0, mentions } = unreadIn(conversation, message.seq) ?? {};
   return (
     <Pressable role="button" hitSlop={5} style={[layout.row, styles.summary, { backgroundColor: chip }]} onPress={open}>
       <View style={[layout.row, styles.authors]}>
@@ -31,7 +31,8 @@ export function ThreadSummary({ message, conversation, open }: { message: Messag
           {listTime(replies.lastAt.getTime())}
         </Label>
       )}
-      {unread > 0 && <Badge text={formatBadge(unread)} label={`${formatBadge(unread)} ${t("unread")}`} />}
+      {!!mentions && <Badge text="@" label={t("you were mentioned")} />}
+{unread > 0 && <Badge text={formatBadge(unread)} label={`${formatBadge(unread)} ${t("unread")}`} />}
     </Pressable>
   );
 }

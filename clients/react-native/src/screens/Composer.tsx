@@ -46,10 +46,11 @@ export function Composer({ conversation: reference, pickFiles, style }: Composer
   const client = useProvided(id, "connection", "minute")?.client;
   const conversation = client?.conversation(id);
   const { bg, line } = useColors();
+  const thread = useThreadRoot(id);
   if (!conversation || client?.connection.status === "stopped") return null;
   return (
     <Directed style={[styles.composer, { backgroundColor: bg, borderColor: line }, style]}>
-      {may.write(conversation) ? (
+      {may.writeIn(conversation, thread) ? (
         <Input key={id} conversation={conversation} pickFiles={pickFiles} />
       ) : (
         <Closed conversation={conversation} />
@@ -72,7 +73,7 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
   const { editing, replyTo } = composer;
   const withFiles = !editing && picked.files.length > 0;
   const label = thread ? t("Reply in thread") : t("Message");
-  const polls = offers("polls") && live.client.supports("polls") && !editing && !withFiles && !composer.text;
+  const polls = offers("polls") && live.client.supports("polls") && may.poll(conversation) && !editing && !withFiles && !composer.text;
   const error = composer.error || picked.error;
   const slowMode = isAdmin(conversation) ? 0 : conversation.controls?.slowMode;
 

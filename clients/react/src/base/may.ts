@@ -16,6 +16,9 @@ export function onlyAdminsSend(c: Conversation): boolean {
 /** can reads the server's list of permissions. `otherwise` is the rule of a server that sends none. */
 const can = (c: Conversation, p: Permission, otherwise = false): boolean => !c.left && (c.may?.includes(p) ?? otherwise);
 
+/** Without an override, these come with `send`. An older server does not list them. */
+const canSend = (c: Conversation, p: "thread" | "poll"): boolean => may.write(c) && (!c.controls?.permissions[p] || can(c, p));
+
 const adminOr = (c: Conversation, policy: boolean): boolean => c.kind !== "direct" && (isAdmin(c) || (c.kind === "group" && policy));
 
 /** Reports whether a message is younger than `window` milliseconds, by this device's clock. Without a window, every message is. */
@@ -25,6 +28,8 @@ const inTime = (m: Message, window: number | undefined): boolean => !window || D
 export const may = {
   write: (c: Conversation): boolean =>
     !c.blocked && !peerErased(c) && can(c, "send", c.kind === "direct" || adminOr(c, !c.policy.adminsSend)),
+  writeIn: (c: Conversation, thread: number | undefined): boolean => (thread ? canSend(c, "thread") : may.write(c)),
+  poll: (c: Conversation): boolean => canSend(c, "poll"),
   attach: (c: Conversation): boolean => may.write(c) && can(c, "attach", true),
   mentionEveryone: (c: Conversation): boolean => can(c, "mention_everyone"),
   add: (c: Conversation): boolean => can(c, "add_members", adminOr(c, c.policy.membersAdd)),
@@ -53,7 +58,7 @@ export const may = {
     (m.kind === "text" || m.media.length > 0),
   pin: (c: Conversation): boolean => can(c, "pin") && !c.blocked && !peerErased(c),
   closePoll: (c: Conversation, m: Message): boolean => may.react(c, m) && ((m.own && !m.notice) || (!c.encrypted && can(c, "delete_any"))),
-  startThread: (c: Conversation, m: Message): boolean => c.kind !== "channel" && may.write(c) && !m.deleted && !m.unreadable,
+  startThread: (c: Conversation, m: Message): boolean => c.kind !== "channel" && canSend(c, "thread") && !m.deleted && !m.unreadable,
   followThread: (c: Conversation): boolean => !c.left && !c.blocked,
   forward: (m: Message): boolean => !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
   deleteForEveryone: (c: Conversation, m: Message, server?: Connection): boolean =>

@@ -16,8 +16,6 @@ export const threadOf = (m: Message): ThreadTarget => ({ conversation: m.convers
 export const unreadIn = (c: Conversation | undefined, root: number): UnreadThread | undefined =>
   c?.unreadThreads?.find((entry) => entry.root === root);
 
-export const unreadReplies = (c: Conversation): number => c.unreadThreads?.reduce((sum, entry) => sum + entry.count, 0) ?? 0;
-
 /** Returns the sequence of the message to quote. A thread does not repeat its root in each reply. */
 export const quotedBy = (m: Message | Draft, shownThread: number | undefined): number | undefined =>
   m.replyTo === shownThread ? undefined : m.replyTo;

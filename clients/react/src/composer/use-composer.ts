@@ -128,7 +128,7 @@ export function useComposer(conversation: string | null | undefined, options: Us
     replyTo,
     editing,
     link,
-    canSend: !!c && may.write(c) && text.trim() !== "",
+    canSend: !!c && may.writeIn(c, thread) && text.trim() !== "",
     error: failure.input === input ? failure.text : "",
     setReplyTo: (message) => live?.answer(input, message ?? undefined),
     setEditing: (message) => {

@@ -144,7 +144,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
     pane.current!.querySelector<HTMLElement>(".messages")!.focus({ preventScroll: true }); // the bar and the checkboxes go
   };
 
-  const write = may.write(conversation);
+  const write = may.writeIn(conversation, root);
   const slowMode = write && !isAdmin(conversation) ? (conversation.controls?.slowMode ?? 0) : 0;
   const editLast = () => {
     const m = timeline?.items.findLast((i): i is Message => i.type === "message" && i.own && may.edit(conversation, i, live.lastOnline));
@@ -161,7 +161,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
     if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li"))
       pane.current!.querySelector("textarea")?.focus();
   };
-  const holdsFiles = (e: DragEvent) => offers("attachments") && may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
+  const holdsFiles = (e: DragEvent) => offers("attachments") && write && may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
   const Pane = only ? "div" : "section";
   return (
     <Pane

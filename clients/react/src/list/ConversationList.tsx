@@ -15,6 +15,7 @@ import { useFeatures } from "../state/features.ts";
 import { useMayCreate } from "../state/use-may-create.ts";
 import { Part } from "../ui/parts.tsx";
 import type { ThreadTarget } from "../base/thread.ts";
+import { totalUnread } from "../base/waiting.ts";
 import { UnreadThreadsLine } from "../threads/UnreadThreadsLine.tsx";
 
 /** The dialogs that the list and its menu can open. */
@@ -50,7 +51,7 @@ export function ConversationList({ open, thread, go, search, scope, clearScope, 
   const { conversations: all, loading } = useConversations({ archived, filter });
   const rows = useMemo(() => named(sought && !archived ? [...all, ...archive] : all, sought, live), [all, archive, sought, live]);
   const me = live.person(live.client.user);
-  const waiting = archive.filter((c) => c.unread > 0 || c.markedUnread).length;
+  const waiting = archive.filter((c) => totalUnread(c) > 0 || c.markedUnread).length;
   const within = scope ? live.client.conversation(scope.conversation) : undefined;
   const searching = !!sought || !!within;
   const [chatsMax, setChatsMax] = useState(chatsFirst);

@@ -6,10 +6,11 @@ import { Icon, type IconName } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
 import { WithLock } from "../ui/Lock.tsx";
 import { mutedNow } from "../base/mute.ts";
+import { Mentioned } from "../ui/Mentioned.tsx";
 import { Part } from "../ui/parts.tsx";
 import { Ticks } from "../ui/Ticks.tsx";
 import { useResendRequests } from "../state/use-encryption.ts";
-import { previewOf, type Preview } from "./preview.ts";
+import { openPreviewedThread, previewOf, type Preview } from "./preview.ts";
 import { useUnread } from "./use-unread.ts";
 
 interface Props {
@@ -69,11 +70,7 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
                 <span className="hidden-text">{t("unread replies")}</span>
               </span>
             )}
-            {c.mentions > 0 && (
-              <span className="badge mentioned">
-                @<span className="hidden-text"> {t("you were mentioned")}</span>
-              </span>
-            )}
+            {c.mentions > 0 && <Mentioned />}
             {count > 0 && (
               <span className={`badge ${muted ? "quiet" : ""}`}>
                 {formatBadge(count)}
@@ -96,7 +93,7 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
       data-id={c.id}
       tabIndex={stop ? 0 : -1}
       aria-current={current ? "true" : undefined}
-      onClick={() => go(c.id)}
+      onClick={() => { openPreviewedThread(c, live); go(c.id); }}
       onFocus={() => focused(c.id)}
     >
       <Part part="ConversationRow" conversation={c} title={face.name} selected={current}>

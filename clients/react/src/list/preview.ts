@@ -19,6 +19,12 @@ export interface Preview {
   kind?: Kind;
 }
 
+/** Opens the thread of a row's latest message if that is only there, because the timeline does not show it. */
+export function openPreviewedThread({ id, preview }: Conversation, live: Live): void {
+  const latest = live.client.drafts(id).at(-1) ?? (preview?.deleted ? undefined : preview);
+  if (latest?.threadOnly && !live.begun(id)) live.requestThread({ conversation: id, root: latest.thread! });
+}
+
 /** Returns a conversation's preview. That of the open conversation leaves out what is in its input. */
 export function previewOf(c: Conversation, live: Live, open: boolean): Preview {
   const drafts = live.client.drafts(c.id);

@@ -1,8 +1,8 @@
 import { useProvided } from "../state/live.ts";
-import { mutedNow } from "../base/mute.ts";
+import { badgeOf } from "../base/waiting.ts";
 
-/** Returns the number of unread messages. Archived conversations do not count, and muted ones only with their mentions. */
+/** Returns the number of unread messages and thread replies. Archived conversations do not count, and muted ones only with mentions. */
 export function useBadge(): number {
   const all = useProvided("list")?.client.conversations() ?? [];
-  return all.reduce((n, c) => n + (c.left || c.archived ? 0 : mutedNow(c) ? c.mentions : c.unread || Number(c.markedUnread)), 0);
+  return all.reduce((n, c) => n + badgeOf(c), 0);
 }

@@ -1,9 +1,8 @@
 import type { Conversation } from "@parleychat/client";
-import { unreadReplies } from "../base/thread.ts";
+import { totalUnread } from "../base/waiting.ts";
 import { useFeatures } from "../state/features.ts";
 
-/** Returns a row's unread count, and whether to mark its unread threads. With threads off, their replies count as messages. */
+/** Returns a row's unread count, and whether to mark that some of it is in threads. */
 export function useUnread(c: Conversation): { count: number; threads: boolean } {
-  const replies = unreadReplies(c);
-  return useFeatures()("threads") ? { count: c.unread, threads: replies > 0 } : { count: c.unread + replies, threads: false };
+  return { count: totalUnread(c), threads: useFeatures()("threads") && !!c.unreadThreads };
 }

@@ -30,10 +30,10 @@ export function actionsOf(m: Message, context: Context): MessageActions {
   return {
     copy: action("copy", !m.deleted && !!(m.text || attachedOf(m).caption)),
     delete: action("delete", offers("deleting")),
-    edit: action("edit", offers("editing") && may.edit(c, m, live.lastOnline) && may.write(c)),
+    edit: action("edit", offers("editing") && may.edit(c, m, live.lastOnline) && may.writeIn(c, timeline.view.thread)),
     forward: action("forward", offers("forwarding") && may.forward(m)),
     react: offers("reactions") && may.react(c, m) ? (emoji) => act("react", m, emoji) : undefined,
-    reply: action("reply", offers("replies") && !m.deleted && may.write(c)),
+    reply: action("reply", offers("replies") && !m.deleted && may.writeIn(c, timeline.view.thread)),
     report: action("report", offers("reporting") && !m.own && !m.deleted),
     retry: action("retry", mayRetry(m, context)),
     select: action("select", true),
@@ -47,7 +47,7 @@ export function actionsOf(m: Message, context: Context): MessageActions {
 
 /** A failed reply can be retried by the user who asked, until they write something else. */
 function mayRetry(reply: Message, { conversation: c, items, live }: Context): boolean {
-  if (!reply.failed || reply.own || reply.deleted || !may.write(c) || live.client.drafts(c.id).length > 0) return false;
+  if (!reply.failed || reply.own || reply.deleted || !may.writeIn(c, reply.thread) || live.client.drafts(c.id).length > 0) return false;
   const own = items.filter((i): i is Message => i.type === "message" && i.own && i.kind !== "system");
   const quoted = quotedBy(reply, reply.thread);
   const question = quoted ? own.find((m) => m.seq === quoted) : own.findLast((m) => !reply.thread || (m.thread ?? m.seq) === reply.thread);

@@ -1,6 +1,7 @@
 import { useEffect, useRef } from "react";
 import type { ConversationId, Item, Message } from "@parleychat/client";
 import { t } from "../base/i18n.ts";
+import { blockedUsers } from "../base/waiting.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { loadPlainMarkdown } from "../text/plain.ts";
 import { summary } from "../text/summary.ts";
@@ -20,7 +21,8 @@ export function useArrivals(report: (id: ConversationId, fresh: Message[], text:
   useEffect(() => {
     const unfinished = new Set<string>();
     async function arrived(id: ConversationId, items: readonly Item[]): Promise<void> {
-      const messages = items.filter((i) => i.type === "message");
+      const blocked = blockedUsers(live.client);
+      const messages = items.filter((i) => i.type === "message").filter((m) => !blocked.includes(m.from));
       for (const m of messages) if (m.streaming && unfinished.size < unfinishedMax) unfinished.add(`${id} ${m.seq}`);
       const fresh = messages.filter((m) => !m.own && m.kind !== "system" && m.unreadable !== "history" && !m.streaming);
       const count = fresh.length;

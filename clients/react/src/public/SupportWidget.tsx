@@ -11,10 +11,8 @@ import { SinglePane } from "./ConversationView.tsx";
 import { useConnection } from "./ParleyProvider.tsx";
 import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
 import { FirstMessage, useFirstMessage } from "./FirstMessage.tsx";
-import { unreadReplies } from "../base/thread.ts";
+import { totalUnread } from "../base/waiting.ts";
 import { FeaturesContext } from "../state/features.ts";
-import { mutedNow } from "../base/mute.ts";
-import { useUnreadThreads } from "../threads/use-unread-threads.ts";
 
 /** The props of `SupportWidget`. */
 export interface SupportWidgetProps extends StyleProps {
@@ -40,11 +38,10 @@ export function SupportWidget({ conversation, create, title = t("Support"), ...s
   const first = useFirstMessage(create, typeof conversation === "string" ? conversation : "");
   const id = found || first.created || found;
   const live = useProvided(id ?? "");
-  const threads = useUnreadThreads().filter((thread) => !thread.conversation.archived && !mutedNow(thread.conversation));
-  const all = useBadge() + threads.reduce((sum, { count }) => sum + count, 0);
+  const all = useBadge();
   const known = live?.client.conversation(id ?? "");
   const features = { polls: false, threads: false, ...useContext(FeaturesContext) }; // a support chat is one short exchange
-  const unread = id === undefined && typeof conversation === "function" ? all : known ? known.unread + unreadReplies(known) : 0;
+  const unread = id === undefined && typeof conversation === "function" ? all : known ? totalUnread(known) : 0;
   const launcher = useRef<HTMLButtonElement>(null);
   const panel = useRef<HTMLDivElement>(null);
   useEffect(() => setMounted(true), []);

@@ -5,6 +5,7 @@ import { unreadIn } from "../base/thread.ts";
 import { useLive } from "../state/live.ts";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Icon } from "../ui/Icon.tsx";
+import { Mentioned } from "../ui/Mentioned.tsx";
 import { Part } from "../ui/parts.tsx";
 import { repliesText } from "./thread-texts.ts";
 
@@ -12,7 +13,7 @@ import { repliesText } from "./thread-texts.ts";
 export function ThreadSummary({ message, conversation, open }: { message: Message; conversation: Conversation; open: () => void }) {
   const live = useLive();
   const { replies } = message;
-  const unread = unreadIn(conversation, message.seq)?.count ?? 0;
+  const { count: unread = 0, mentions } = unreadIn(conversation, message.seq) ?? {};
   return (
     <div className="thread-line">
       <Part part="ThreadSummary" message={message} conversation={conversation} unread={unread} open={open}>
@@ -26,7 +27,8 @@ export function ThreadSummary({ message, conversation, open }: { message: Messag
           </span>
           <span>{replies ? repliesText(replies.count) : t("View thread")}</span>
           {replies?.lastAt && <time>{listTime(replies.lastAt.getTime())}</time>}
-          {unread > 0 && (
+          {!!mentions && <Mentioned />}
+{unread > 0 && (
             <span className="badge">
               {formatBadge(unread)}
               <span className="hidden-text"> {t("unread")}</span>

@@ -16,7 +16,7 @@ struct ConversationList: View {
             Text(chat.name).font(.headline)
             Text(chat.summary).foregroundStyle(.secondary).lineLimit(1)
           }
-          .badge(chat.unread)
+          .badge(chat.totalUnread ?? 0)
         }
       }
       .listStyle(.plain)

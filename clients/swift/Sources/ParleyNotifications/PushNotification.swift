@@ -52,6 +52,8 @@ public struct PushNotification: Sendable, Hashable {
   public let mention: Bool
   /// The root of the thread to open, if the message is only there.
   public let thread: Int?
+  /// The unread messages and thread replies in this conversation. An older server does not send it.
+  public let total: Int?
 
   /// Reads a notification's `userInfo`, from APNs or FCM. Returns nil unless it is a valid notification of Parley.
   public init?(userInfo: [AnyHashable: Any], texts: Texts = Texts()) {
@@ -77,6 +79,7 @@ public struct PushNotification: Sendable, Hashable {
     unread = shows ? payload.count("unread") ?? 0 : 0
     mention = shows && payload.flag("mention")
     thread = shows ? payload.count("thread") : nil
+    total = shows ? payload.count("total") : nil
   }
 
   /// The server's generic wording is alone in the body, or follows the author's name in a group.

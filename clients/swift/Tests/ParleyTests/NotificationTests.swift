@@ -17,6 +17,7 @@ final class NotificationTests: XCTestCase {
       let unread: Int
       let mention: Bool
       let thread: Int?
+      let total: Int?
     }
 
     let name: String
@@ -39,7 +40,7 @@ final class NotificationTests: XCTestCase {
         Vector.Expected(
           action: $0.action.rawValue, user: $0.user, conversation: $0.conversation, tag: $0.tag, seq: $0.seq,
           title: $0.title, body: $0.body, badge: $0.badge, from: $0.from, unread: $0.unread, mention: $0.mention,
-          thread: $0.thread)
+          thread: $0.thread, total: $0.total)
       }
       XCTAssertEqual(actual, vector.expected, vector.name)
     }

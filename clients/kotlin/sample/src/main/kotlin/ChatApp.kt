@@ -45,7 +45,7 @@ private fun ConversationList(conversations: List<Conversation>, onOpen: (String)
             trailingContent = {
                 Column(Modifier.heightIn(40.dp), Arrangement.spacedBy(6.dp), Alignment.End) {
                     Text(chat.active.clock)
-                    if (chat.unread > 0) Badge(containerColor = colors.primary) { Text("${chat.unread}") }
+                    if ((chat.totalUnread ?: 0) > 0) Badge(containerColor = colors.primary) { Text("${chat.totalUnread}") }
                 }
             },
         )

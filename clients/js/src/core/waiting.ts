@@ -1,0 +1,55 @@
+import type { MessageRecord, ReplyRecord } from "../store.js";
+import * as wire from "../wire/schema.js";
+import type { Conv } from "./conversation.js";
+import type { Core } from "./core.js";
+
+/** Up to this size, all members of a group follow each thread. */
+const smallGroupMax = 8;
+
+/** Decides, as the server does, whether a message that arrives between two states is meant for the user. `Conv.waiting` has the sums. */
+export class Waiting {
+  readonly #core: Core;
+  #blocked: Set<string | undefined> | undefined;
+
+  constructor(core: Core) {
+    this.#core = core;
+  }
+
+  get #supported(): boolean {
+    return !!this.#core.meta.features?.includes("waiting");
+  }
+
+  #blocks(user: string): boolean {
+    this.#blocked ??= new Set([...this.#core.conversations.values()].filter((v) => v.r.blocked).map((v) => v.r.members[0]?.user));
+    return user !== "" && this.#blocked.has(user);
+  }
+
+  /** Returns what a message adds to the timeline's counts, or with a sign of -1 what its deletion does. States count the threads. */
+  shareOf(m: MessageRecord, sign: number): { mentions: number; unreadBlocked: number } {
+    const { inbox, meta } = this.#core;
+    const { counts, own } = inbox.tallyOf(m, 0);
+    const blocked = this.#blocks(m.from);
+    const mentioned = !own && !blocked && (m.mentionsEveryone || m.mentions?.includes(meta.user));
+    return { mentions: mentioned && (counts || !this.#supported) ? sign : 0, unreadBlocked: counts && blocked ? sign : 0 };
+  }
+
+  /** Returns whether a reply makes the user follow its thread. */
+  following({ r }: Conv, { from, mentions }: MessageRecord): Pick<ReplyRecord, "user" | "follows" | "direct"> {
+    const { user } = this.#core.meta;
+    return {
+      user,
+      follows: from === user || !!mentions?.includes(user),
+      direct: r.kind === wire.CONVERSATION_DIRECT || !!r.controls?.followThreads || (this.#supported && r.size <= smallGroupMax),
+    };
+  }
+
+  /** A block changes the counts of groups and the right to leave them, but not their versions, so the server pushes no state. */
+  blocksChanged(): void {
+    const { conversations, inbox } = this.#core;
+    this.#blocked = undefined;
+    for (const v of conversations.values()) {
+      const { kind, left, last, read, threaded, threads, controls } = v.r;
+      if (kind !== wire.CONVERSATION_DIRECT && !left && (last > read || threaded || threads?.length || controls)) inbox.askState(v);
+    }
+  }
+}
