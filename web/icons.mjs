@@ -1,4 +1,6 @@
 // Renders public/icons from src/icon.svg. Run it after changing the logo: node icons.mjs
+// It needs pngquant, because every visitor's service worker stores the icons.
+import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { launch } from "./test/browser.mjs";
 
@@ -31,7 +33,8 @@ try {
   for (const [name, [size, svg]] of Object.entries(icons)) {
     await page.setViewportSize({ width: size, height: size });
     await page.setContent(`<style>body { margin: 0 } svg { display: block }</style>${svg}`);
-    writeFileSync(new URL(`public/icons/${name}.png`, import.meta.url), await page.screenshot({ omitBackground: true }));
+    const input = await page.screenshot({ omitBackground: true });
+    writeFileSync(new URL(`public/icons/${name}.png`, import.meta.url), execFileSync("pngquant", ["--nofs", "--strip", "64", "-"], { input }));
   }
 } finally {
   await browser.close();
