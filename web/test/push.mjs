@@ -93,6 +93,13 @@ export class Installed extends Device {
     );
   }
 
+  /** Runs a function in the service worker. */
+  async inWorker(run) {
+    await this.session.send("ServiceWorker.startWorker", { scopeURL: `${this.server.url}/` });
+    await this.worker("running");
+    return (await until("the worker", () => this.context.serviceWorkers().at(-1), Boolean)).evaluate(run);
+  }
+
   async stopWorker() {
     await this.session.send("ServiceWorker.stopAllWorkers");
     await this.worker("stopped");

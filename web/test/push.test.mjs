@@ -64,13 +64,6 @@ const payload = (n, content) =>
     ...content,
   });
 
-/** Runs a function in the service worker. */
-async function inWorker(run) {
-  await ann.session.send("ServiceWorker.startWorker", { scopeURL: `${server.url}/` });
-  await ann.worker("running");
-  return (await until("the worker", () => ann.context.serviceWorkers().at(-1), Boolean)).evaluate(run);
-}
-
 test("Chromium can install the app", async () => {
   const session = await ann.context.newCDPSession(ann.page);
   assert.deepEqual((await session.send("Page.getAppManifest")).errors, []);
@@ -115,7 +108,7 @@ test("a click opens the conversation, and reading it there removes the notificat
   await ann.deliver(JSON.stringify({ ...first, seq: first.seq + 1, body: "one" }));
   await ann.shows("bob: one");
 
-  await inWorker(async () => {
+  await ann.inWorker(async () => {
     const [notification] = await self.registration.getNotifications();
     self.dispatchEvent(new self.NotificationEvent("notificationclick", { notification }));
   });
@@ -227,7 +220,7 @@ test("a changed subscription is registered again, and signing out ends it", asyn
   await active();
   await ann.page.getByRole("button", { name: "Close", exact: true }).click();
   await ann.page.evaluate(() => localStorage.removeItem("test.subscription"));
-  await inWorker(() => self.dispatchEvent(new self.ExtendableEvent("pushsubscriptionchange")));
+  await ann.inWorker(() => self.dispatchEvent(new self.ExtendableEvent("pushsubscriptionchange")));
   await until("a new subscription", () => ann.subscribed(), Boolean);
 
   await ann.shows(); // that of the unknown conversation goes once the page is online

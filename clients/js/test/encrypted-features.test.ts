@@ -74,6 +74,9 @@ test("the server learns no poll, choice or link, and an offline device ends with
   for (const options of [[3], [0, 1, 2]]) await assert.rejects(bob.c.vote(id, poll, options), { code: "bad_request" });
   await assert.rejects(ann.c.edit(id, poll, "other"), { code: "not_allowed" });
   await assert.rejects(ann.c.sendPoll(id, "q", ["a", "b"], { anonymous: true }), { code: "encrypted" });
+  await ann.c.control(id, { permissions: { poll: "admin" } });
+  await eventually(() => bob.c.conversation(id)!.may?.includes("poll"), false);
+  await assert.rejects(bob.c.sendPoll(id, "q", ["a", "b"]), { code: "not_allowed" });
   await assert.rejects(bob.c.closePoll(id, poll), { code: "not_allowed" });
   await ann.c.vote(id, poll, []);
   await ann.c.closePoll(id, poll);

@@ -337,6 +337,16 @@ test("link previews, polls and pins", async () => {
   await button("Pinned messages").waitFor({ state: "detached" });
 });
 
+test("a row counts a thread's reply, and leads to it", async () => {
+  await start(() => show({ strict: false }));
+  await run(() => client.send(id, "Who brings what?"));
+  await holds(() => bob.conversation(id).preview.text);
+  await run(() => bob.send(id, "A tent", { thread: bob.conversation(id).last, threadOnly: true }));
+  await button(/A tent.*1 unread/).click();
+  await button("Close thread").waitFor();
+  await holds(() => client.conversation(id).totalUnread === 0);
+});
+
 test("an unread thread opens from the list, takes replies, and can be switched off", async () => {
   await start(() => show({ strict: false }));
   await run(() => client.send(id, "Who brings what?"));

@@ -74,6 +74,9 @@ func (d *device) withControls(value any, encoded object) object {
 			"backendOwned": v.BackendOwned, "controls": encodeControls(v.Controls), "may": v.May.Names(),
 			"silencedUntil": d.encode(v.SilencedUntil), "pinnedMessages": v.PinnedMessages, "unreadThreads": encodeUnreadThreads(v.UnreadThreads),
 		}
+		if counted, ok := value.(interface{ TotalUnread() uint64 }); ok { // the actor also builds with the SDK of 0.4.0
+			encoded["totalUnread"] = counted.TotalUnread()
+		}
 	case client.Message:
 		fields = object{
 			"card": v.Card, "mentionsEveryone": v.MentionsEveryone, "notice": v.Notice, "silent": v.Silent,
