@@ -46,7 +46,7 @@ async function order(title) {
   const { id } = await admin("POST /conversations", { kind: "group", title, users: ["ann", "bob", "eve"].map((user) => ({ user })) });
   const path = `/conversations/${id}`;
   const say = async (text, more) => (await admin(`POST ${path}/send`, { from: "bob", text, ...more })).seq;
-  const root = await say("Shipped to 5 Mill Lane", { from: "shop", silent: true });
+  const root = await say("Shipped to 5 Mill Lane", { from: "shop", notice: true, silent: true });
   await asSeller(`PUT ${path}/marks`, { read: root });
   return { id, path, root, say, reply: (text, more) => say(text, { thread: root, thread_only: true, ...more }) };
 }

@@ -17,7 +17,7 @@ const sentMax = 1000;
 /** How many bytes encryption adds at most to a message, and for each of its files. */
 const sealingMax = 256;
 
-type Needs = Pick<Core, "change" | "gate" | "known" | "meta" | "o" | "putMeta" | "uploads" | "usable">;
+type Needs = Pick<Core, "change" | "conversations" | "gate" | "known" | "meta" | "o" | "putMeta" | "uploads" | "usable">;
 
 /** The drafts of all conversations, and the limits on their number and size. `Outbox` sends them. */
 export class Drafts {
