@@ -34,7 +34,10 @@ try {
     await page.setViewportSize({ width: size, height: size });
     await page.setContent(`<style>body { margin: 0 } svg { display: block }</style>${svg}`);
     const input = await page.screenshot({ omitBackground: true });
-    writeFileSync(new URL(`public/icons/${name}.png`, import.meta.url), execFileSync("pngquant", ["--nofs", "--strip", "64", "-"], { input }));
+    writeFileSync(
+      new URL(`public/icons/${name}.png`, import.meta.url),
+      execFileSync("pngquant", ["--nofs", "--strip", "64", "-"], { input }),
+    );
   }
 } finally {
   await browser.close();

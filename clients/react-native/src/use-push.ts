@@ -106,7 +106,10 @@ function keepRegistered(client: Client, report: (state: PushState) => void, addr
 /** Sets the badge and removes the notifications of what was read, because the server sends no push to the device that reads. */
 function useTidying(client: Client | null): void {
   const badge = useBadge();
-  const alerting = client?.conversations().flatMap((c) => (alerts(c) > 0 ? c.id : [])).join();
+  const alerting = client
+    ?.conversations()
+    .flatMap((c) => (alerts(c) > 0 ? c.id : []))
+    .join();
   const online = useConnection().status === "online";
   useEffect(() => {
     if (!client || !online) return;

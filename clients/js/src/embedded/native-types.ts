@@ -48,7 +48,16 @@ export interface TickRange extends Range {
 /** A snapshot of a conversation, as a list shows it. */
 export interface Conversation extends Omit<
   Source,
-  "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil" | "pinnedMessages" | "unreadThreads" | "encryptedSince" | "totalUnread"
+  | "tick"
+  | "firstUnseen"
+  | "backendOwned"
+  | "controls"
+  | "may"
+  | "silencedUntil"
+  | "pinnedMessages"
+  | "unreadThreads"
+  | "encryptedSince"
+  | "totalUnread"
 > {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];

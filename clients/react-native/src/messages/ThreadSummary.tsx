@@ -32,7 +32,7 @@ export function ThreadSummary({ message, conversation, open }: { message: Messag
         </Label>
       )}
       {!!mentions && <Badge text="@" label={t("you were mentioned")} />}
-{unread > 0 && <Badge text={formatBadge(unread)} label={`${formatBadge(unread)} ${t("unread")}`} />}
+      {unread > 0 && <Badge text={formatBadge(unread)} label={`${formatBadge(unread)} ${t("unread")}`} />}
     </Pressable>
   );
 }

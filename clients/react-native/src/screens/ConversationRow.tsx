@@ -1,5 +1,15 @@
 import type { Conversation } from "@parleychat/client";
-import { formatBadge, listTime, mutedNow, openPreviewedThread, previewOf, t, useLive, useResendRequests, useUnread } from "@parleychat/react/internal";
+import {
+  formatBadge,
+  listTime,
+  mutedNow,
+  openPreviewedThread,
+  previewOf,
+  t,
+  useLive,
+  useResendRequests,
+  useUnread,
+} from "@parleychat/react/internal";
 import { Pressable, StyleSheet, View } from "react-native";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Icon, Ticks } from "../ui/Icon.tsx";
@@ -20,7 +30,10 @@ export function ConversationRow({ conversation, onPress }: { conversation: Conve
   return (
     <Pressable
       role="button"
-      onPress={() => { openPreviewedThread(conversation, live); onPress(); }}
+      onPress={() => {
+        openPreviewedThread(conversation, live);
+        onPress();
+      }}
       style={({ pressed }) => [layout.row, styles.row, pressed && { backgroundColor: colors.bgSunken }]}
     >
       <Avatar {...face} size={50} />

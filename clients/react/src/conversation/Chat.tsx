@@ -161,7 +161,8 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
     if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li"))
       pane.current!.querySelector("textarea")?.focus();
   };
-  const holdsFiles = (e: DragEvent) => offers("attachments") && write && may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
+  const holdsFiles = (e: DragEvent) =>
+    offers("attachments") && write && may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
   const Pane = only ? "div" : "section";
   return (
     <Pane

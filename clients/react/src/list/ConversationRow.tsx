@@ -93,7 +93,10 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
       data-id={c.id}
       tabIndex={stop ? 0 : -1}
       aria-current={current ? "true" : undefined}
-      onClick={() => { openPreviewedThread(c, live); go(c.id); }}
+      onClick={() => {
+        openPreviewedThread(c, live);
+        go(c.id);
+      }}
       onFocus={() => focused(c.id)}
     >
       <Part part="ConversationRow" conversation={c} title={face.name} selected={current}>

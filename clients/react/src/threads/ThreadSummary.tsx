@@ -28,7 +28,7 @@ export function ThreadSummary({ message, conversation, open }: { message: Messag
           <span>{replies ? repliesText(replies.count) : t("View thread")}</span>
           {replies?.lastAt && <time>{listTime(replies.lastAt.getTime())}</time>}
           {!!mentions && <Mentioned />}
-{unread > 0 && (
+          {unread > 0 && (
             <span className="badge">
               {formatBadge(unread)}
               <span className="hidden-text"> {t("unread")}</span>
