@@ -106,7 +106,10 @@ func (s *Service) editOwn(ctx context.Context, by parley.Identity, c parley.Conv
 	if f.Streaming {
 		return errStillOpen
 	}
-	body, card := to.complete(&f)
+	body, card, err := to.complete(&f)
+	if err != nil {
+		return err
+	}
 	kind, err := f.editKind(by.User, body, card)
 	if kind == 0 {
 		return err

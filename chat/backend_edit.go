@@ -23,7 +23,10 @@ func (s *Service) editAny(ctx context.Context, backend parley.Identity, c parley
 	if err != nil {
 		return err
 	}
-	body, card := to.complete(&f)
+	body, card, err := to.complete(&f)
+	if err != nil {
+		return err
+	}
 	switch err := s.checkBody(f.Kind, body); {
 	case err != nil:
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/text/attached"
 )
 
 // applicationType matches the card types that Parley leaves to applications.
@@ -48,7 +49,7 @@ func checkCardType(card string, members map[string]any, kind parley.Kind) error 
 	case name == "link":
 		return checkLinkCard(card)
 	case name == "location":
-		return checkLocation(members)
+		return checkLocation(card, members)
 	case name == "poll":
 		return checkPollCard(card, kind)
 	case len(name) > cardTypeMax || !applicationType.MatchString(name):
@@ -58,30 +59,41 @@ func checkCardType(card string, members map[string]any, kind parley.Kind) error 
 	return nil
 }
 
-func checkLocation(card map[string]any) error {
+func checkLocation(text string, card map[string]any) error {
 	latitude, hasLatitude := card["latitude"].(float64)
 	longitude, hasLongitude := card["longitude"].(float64)
 	if !hasLatitude || !hasLongitude || math.Abs(latitude) > 90 || math.Abs(longitude) > 180 {
 		return fmt.Errorf("%w: a location needs a latitude from -90 to 90 and a longitude from -180 to 180", parley.BadCard)
 	}
-	return nil
+	var shown struct {
+		Name    string `json:"name"`
+		Address string `json:"address"`
+	}
+	return unmarshalCard(text, &shown)
 }
 
 // Revision is the new content of a message.
 type Revision struct {
 	Body []byte  // if it is empty and Card is set, the body stays
 	Card *string // nil keeps the card, unless it previews a link that is gone; an empty text removes it
+
+	IsText bool // Body is a text, so in a message with files it replaces only the caption
 }
 
 // complete fills in what a revision leaves as it is.
-func (to Revision) complete(f *found) (body []byte, card string) {
+func (to Revision) complete(f *found) (body []byte, card string, err error) {
 	switch {
-	case to.Card == nil:
-		return to.Body, keptCard(f.Card, to.Body)
-	case len(to.Body) == 0:
-		return f.Body, *to.Card
+	case to.Card != nil && len(to.Body) == 0:
+		body = f.Body
+	case to.IsText:
+		body, err = attached.WithText(f.Kind, f.Body, to.Body)
+	default:
+		body = to.Body
 	}
-	return to.Body, *to.Card
+	if to.Card == nil {
+		return body, keptCard(f.Card, to.Body), err
+	}
+	return body, *to.Card, err
 }
 
 // Revise is Service.Edit, or for the backend EditAny, that can also change the card. If the backend

@@ -14,12 +14,22 @@ import (
 
 // pollCard is the card of a poll.
 type pollCard struct {
-	Type      string     `json:"type"`
-	Question  string     `json:"question"`
-	Options   []string   `json:"options"`
-	Choices   int        `json:"choices"`
-	Anonymous bool       `json:"anonymous"`
-	Closes    *time.Time `json:"closes"`
+	Type      string       `json:"type"`
+	Question  string       `json:"question"`
+	Options   []string     `json:"options"`
+	Choices   int          `json:"choices"`
+	Anonymous bool         `json:"anonymous"`
+	Closes    *closingTime `json:"closes"`
+}
+
+type closingTime struct{ time.Time }
+
+// UnmarshalJSON implements json.Unmarshaler. The error of time.Time does not name the field.
+func (t *closingTime) UnmarshalJSON(text []byte) error {
+	if t.Time.UnmarshalJSON(text) != nil {
+		return fmt.Errorf("the card's closes: expected a time such as 2030-01-31T12:00:00Z, got %.40s", text)
+	}
+	return nil
 }
 
 // parsePoll decodes a poll's card, and checks its limits.
@@ -70,7 +80,8 @@ func checkPollMembers(card string) error {
 	d := json.NewDecoder(strings.NewReader(card))
 	d.DisallowUnknownFields()
 	if err := d.Decode(new(pollCard)); err != nil {
-		return fmt.Errorf("a poll has only type, question, options, choices, anonymous and closes: %.100s", err.Error())
+		return fmt.Errorf("a poll has only type, question, options, choices, anonymous and closes: %.100s",
+			strings.TrimPrefix(err.Error(), "json: "))
 	}
 	return nil
 }

@@ -105,7 +105,10 @@ func (x Screen) Revise(
 	if f.Streaming {
 		return revised, false, errStillOpen
 	}
-	body, card := to.complete(&f)
+	body, card, err := to.complete(&f)
+	if err != nil {
+		return revised, false, err
+	}
 	revised, repeat = f.Message, f.repeatsEdit(body) && card == f.Card
 	revised.Body, revised.Card = body, card
 	command, err := f.editKind(by.User, body, card)

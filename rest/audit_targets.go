@@ -41,6 +41,9 @@ func targetsOf(request huma.Context, input any) targets {
 	case *adminSearchInput:
 		t.conversation = in.Conversation
 		add(in.User, in.Sender)
+	case *userSearchInput:
+		t.conversation = in.Conversation
+		add(in.Sender)
 	case *sendAsInput:
 		t.conversation = string(in.Body.Conversation)
 		add(in.Body.From)

@@ -1,10 +1,13 @@
 package rest
 
 import (
+	"errors"
 	"fmt"
 	"io"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/parleychat/parley/internal/text/jsonerr"
 )
 
 // valuesMax bounds the values in the body of a request. The library looks for all flaws
@@ -20,7 +23,11 @@ func formats() map[string]huma.Format {
 		if n := values(text); n > valuesMax {
 			return fmt.Errorf("request body has %d JSON values, the limit is %d", n, valuesMax)
 		}
-		return read(text, into)
+		err := read(text, into)
+		if cause, ok := jsonerr.Explain(err); ok {
+			return errors.New(cause)
+		}
+		return err
 	}
 	write := f.Marshal
 	f.Marshal = func(w io.Writer, v any) error {

@@ -1,8 +1,12 @@
 package rest
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/usecase"
 )
@@ -26,11 +30,15 @@ func (c Card) MarshalJSON() ([]byte, error) { return Metadata(c).MarshalJSON() }
 func (c *Card) UnmarshalJSON(text []byte) error { return (*Metadata)(c).UnmarshalJSON(text) }
 
 func (in *editInput) revision() (to chat.Revision, err error) {
+	if in.Body.Text == nil && in.Body.Data == nil && in.Body.Card == "" {
+		return to, fmt.Errorf("%w: the edit is empty; set text, data or card", parley.BadRequest)
+	}
 	if in.Body.Card == "{}" {
 		to.Card = new("")
 	} else if in.Body.Card != "" {
 		to.Card = new(string(in.Body.Card))
 	}
-	to.Body, err = usecase.EditedBody(in.Body.Text, in.Body.Data)
+	to.IsText = len(in.Body.Data) == 0
+	to.Body, err = usecase.EditedBody(*cmp.Or(in.Body.Text, new("")), in.Body.Data)
 	return to, err
 }

@@ -204,9 +204,9 @@ type OfMessage struct {
 type editInput struct {
 	OfMessage
 	Body struct {
-		Text string `json:"text,omitempty" doc:"New body of a text message."`
-		Data []byte `json:"data,omitempty" doc:"New body of any other kind of message, in base64."`
-		Card Card   `json:"card,omitempty" doc:"Replaces the card; an empty object removes it. Without text or data, the body stays."`
+		Text *string `json:"text,omitempty" doc:"New body of a text message, or new caption of a message with files."`
+		Data []byte  `json:"data,omitempty" doc:"New body of any other kind of message, in base64."`
+		Card Card    `json:"card,omitempty" doc:"Replaces the card; an empty object removes it. Without text or data, the body stays."`
 	}
 }
 
@@ -247,6 +247,7 @@ type Edit struct {
 	At   time.Time `json:"at"`
 	Text string    `json:"text,omitempty"`
 	Data []byte    `json:"data,omitempty"`
+	Attached
 }
 
 func (a *API) edits(ctx context.Context, who parley.Identity, in *OfMessage) (*content[Edits], error) {
@@ -255,6 +256,7 @@ func (a *API) edits(ctx context.Context, who parley.Identity, in *OfMessage) (*c
 	for i, e := range list {
 		out.Edits[i].At = time.UnixMicro(e.At).UTC()
 		out.Edits[i].Text, out.Edits[i].Data = textOrData(kind, e.Body)
+		out.Edits[i].Attached = attachedOf(kind, e.Body)
 	}
 	return answer(out, err)
 }
@@ -307,6 +309,7 @@ type Amendment struct {
 	Failed    bool       `json:"failed,omitempty" doc:"The message is a streamed reply that ended incomplete or empty."`
 	Data      []byte     `json:"data,omitempty"`
 	Reactions []Reaction `json:"reactions,omitempty"`
+	Attached
 
 	Pinned  bool           `json:"pinned,omitempty"`
 	Poll    *PollResult    `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
@@ -334,6 +337,7 @@ func (a *API) amendment(m *chat.Amendment) Amendment {
 	out.Poll, out.Replies = a.pollResult(&m.Amended), a.threadSummary(m.Summary)
 	if m.Edited {
 		out.Text, out.Data = textOrData(m.Kind, m.Body)
+		out.Attached = attachedOf(m.Kind, m.Body)
 		out.Card, out.Failed = Card(m.Card), m.Failed
 	}
 	return out

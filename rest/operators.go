@@ -269,6 +269,9 @@ func (a *API) sendAs(ctx context.Context, tenant parley.TenantID, in *sendAsInpu
 	if (b.Conversation == "") == (len(b.Users) == 0) {
 		return nil, fmt.Errorf("%w: set exactly one of conversation and users", parley.BadRequest)
 	}
+	if b.Text == "" && len(b.Data) == 0 && len(b.Media) == 0 && b.Card == "" && b.Metadata == "" {
+		return nil, fmt.Errorf("%w: the message is empty; set text or data", parley.BadRequest)
+	}
 	if b.Thread != 0 && b.Conversation == "" {
 		return nil, fmt.Errorf("%w: thread needs conversation instead of users", parley.BadRequest)
 	}

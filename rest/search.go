@@ -19,8 +19,11 @@ func (a *API) registerSearch() {
 		return a.search(ctx, search.Query{By: who}, in)
 	})
 	all := anyShard.get("/admin/search/messages", "admin-search-messages", "Search the messages of a user, a conversation or the tenant")
-	all.Description = pages
+	all.Description = pages + " On behalf of a user, use search-user-messages, which cannot search more if the user is missing."
 	forOperators(a, all, auth.ScopeRead, a.adminSearch)
+	theirs := toUser.get("/admin/users/{user}/search/messages", "search-user-messages", "Search the messages that one user can read")
+	theirs.Description = pages
+	forOperators(a, theirs, auth.ScopeRead, a.userSearch)
 }
 
 // SearchParameters are the query and the filters of a message search.
@@ -39,6 +42,11 @@ type SearchParameters struct {
 type adminSearchInput struct {
 	SearchParameters
 	User string `query:"user" maxLength:"128" doc:"Search only what this user can read."`
+}
+
+type userSearchInput struct {
+	OfUser
+	SearchParameters
 }
 
 // SearchPage has the messages that one request has found.
@@ -72,6 +80,14 @@ func (a *API) adminSearch(ctx context.Context, tenant parley.TenantID, in *admin
 		}
 	}
 	return a.search(ctx, q, &in.SearchParameters)
+}
+
+func (a *API) userSearch(ctx context.Context, tenant parley.TenantID, in *userSearchInput) (*content[SearchPage], error) {
+	who, err := a.known(tenant, in.User)
+	if err != nil {
+		return nil, err
+	}
+	return a.search(ctx, search.Query{By: who, Backend: true}, &in.SearchParameters)
 }
 
 func (a *API) search(ctx context.Context, q search.Query, in *SearchParameters) (_ *content[SearchPage], err error) {

@@ -55,6 +55,7 @@ func TestSearchMessages(t *testing.T) {
 		"/search/messages?q=cafe&until=2000-01-01T00:00:00Z":        nil,
 		"/admin/search/messages?q=cafe":                             {attached, other, text},
 		"/admin/search/messages?q=cafe&user=cem":                    {other},
+		"/admin/users/cem/search/messages?q=cafe":                   {other},
 		"/admin/search/messages?q=cafe&sender=bob":                  {attached, other},
 		"/admin/search/messages?q=cafe&conversation=" + ours:        {attached, text},
 	} {
@@ -69,6 +70,7 @@ func TestSearchMessages(t *testing.T) {
 	s.ask(s.as("ann"), "GET /search/messages?q=cafe&conversation="+theirs, "").refused(parley.NotMember)
 	s.ask(s.operator, "GET /admin/search/messages?q=cafe&user=ann&conversation="+theirs, "").refused(parley.NotMember)
 	s.ask(s.operator, "GET /admin/search/messages?q=cafe&user=nobody", "").refused(parley.UnknownUser)
+	s.ask(s.operator, "GET /admin/users/nobody/search/messages?q=cafe", "").refused(parley.UnknownUser)
 	s.ask(s.as("ann"), "GET /admin/search/messages?q=cafe", "").refused(parley.BadToken)
 }
 

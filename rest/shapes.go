@@ -84,6 +84,7 @@ type Message struct {
 	Kind string    `json:"kind" enum:"text,image,video,audio,document,ciphertext,system"`
 	Text string    `json:"text,omitempty" doc:"Body of a text message."`
 	Data []byte    `json:"data,omitempty" doc:"Body of any other kind of message, in base64."`
+	Attached
 
 	ReplyTo   uint64    `json:"reply_to,omitempty" doc:"Sequence number of the message that this one replies to."`
 	Forwarded bool      `json:"forwarded,omitempty"`
@@ -252,6 +253,7 @@ func (a *API) message(m *parley.Message) Message {
 	}
 	out.Stream, out.Number = strconv.FormatUint(uint64(m.Stream), 10), uint32(m.Number)
 	out.Text, out.Data = textOrData(m.Kind, m.Body)
+	out.Attached = attachedOf(m.Kind, m.Body)
 	return out
 }
 

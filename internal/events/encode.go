@@ -1,6 +1,7 @@
 package events
 
 import (
+	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/text/attached"
 )
 
 // encoder writes the CloudEvents of one batch into one buffer.
@@ -255,6 +257,7 @@ func (e *encoder) message(m *chat.Content) {
 		e.b = appendString(e.b, m.Body)
 	} else {
 		e.base64("data", m.Body)
+		e.attached(attached.Read(m.Kind, m.Body))
 	}
 	if m.ReplyTo != 0 {
 		e.number("reply_to", uint64(m.ReplyTo))
@@ -291,6 +294,18 @@ func (e *encoder) message(m *chat.Content) {
 	}
 	if !m.Imported.IsZero() {
 		e.time("imported", m.Imported)
+	}
+}
+
+func (e *encoder) attached(caption string, files []attached.File) {
+	if caption != "" {
+		e.key("caption")
+		e.b = appendString(e.b, []byte(caption))
+	}
+	if len(files) > 0 {
+		list, _ := json.Marshal(files) // it has only strings and finite numbers
+		e.key("files")
+		e.b = append(e.b, list...)
 	}
 }
 

@@ -440,7 +440,8 @@ func (c *Client) CloseReport(ctx context.Context, report int64) error {
 // AdminSearchMessages calls GET /v1/admin/search/messages.
 // Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request
 // scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a
-// conversation, but not across conversations.
+// conversation, but not across conversations. On behalf of a user, use search-user-messages, which cannot search more if
+// the user is missing.
 func (c *Client) AdminSearchMessages(ctx context.Context, query AdminSearchMessagesQuery) (SearchPage, error) {
 	return fetch[SearchPage](ctx, c, call{method: "GET", path: "/v1/admin/search/messages", repeat: repeatSafe, query: query})
 }
@@ -542,6 +543,23 @@ func (c *Client) RevokeUserDevice(ctx context.Context, user string, device strin
 // conversation followed by its messages. The last line says whether the export is complete.
 func (c *Client) ExportUserStep(ctx context.Context, user string, query ExportUserQuery) ([]Exported, error) {
 	return fetch[[]Exported](ctx, c, call{method: "GET", path: "/v1/admin/users/%s/export", repeat: repeatSafe, segments: []any{user}, query: query})
+}
+
+// SearchUserMessages calls GET /v1/admin/users/{user}/search/messages.
+// Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the
+// history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across
+// conversations.
+func (c *Client) SearchUserMessages(ctx context.Context, user string, query SearchUserMessagesQuery) (SearchPage, error) {
+	return fetch[SearchPage](ctx, c, call{method: "GET", path: "/v1/admin/users/%s/search/messages", repeat: repeatSafe, segments: []any{user}, query: query})
+}
+
+// SearchUserMessagesPages yields every page of [Client.SearchUserMessages]. An error ends it.
+func (c *Client) SearchUserMessagesPages(ctx context.Context, user string, query SearchUserMessagesQuery) iter.Seq2[SearchPage, error] {
+	get := func(at SearchUserMessagesQuery) (SearchPage, error) { return c.SearchUserMessages(ctx, user, at) }
+	return pages(query, get, func(at *SearchUserMessagesQuery, page SearchPage) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
 }
 
 // ReinstateUser calls DELETE /v1/admin/users/{user}/suspension.

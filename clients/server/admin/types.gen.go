@@ -570,6 +570,24 @@ type SystemEvent struct {
 	Users []string `json:"users,omitzero"`
 }
 
+// AttachedFile is an object of the REST API or of its events.
+type AttachedFile struct {
+	// Length in seconds.
+	Duration float64 `json:"duration,omitzero"`
+	// Height in pixels.
+	Height int64 `json:"height,omitzero"`
+	// One of: image, video, audio, document.
+	Kind string `json:"kind"`
+	// File name, without a path or control characters.
+	Name string `json:"name,omitzero"`
+	// Size in bytes.
+	Size int64 `json:"size,omitzero"`
+	// Content type.
+	Type string `json:"type,omitzero"`
+	// Width in pixels.
+	Width int64 `json:"width,omitzero"`
+}
+
 // PollOption is an object of the REST API or of its events.
 type PollOption struct {
 	Count int64 `json:"count"`
@@ -612,6 +630,8 @@ type ThreadSummary struct {
 // Message is an object of the REST API or of its events.
 type Message struct {
 	At time.Time `json:"at"`
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
 	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
 	// `shop.offer`.
 	Card Object `json:"card,omitzero"`
@@ -623,8 +643,10 @@ type Message struct {
 	// The event that a system message describes.
 	Event *SystemEvent `json:"event,omitzero"`
 	// The message is a streamed reply that ended incomplete or empty.
-	Failed    bool `json:"failed,omitzero"`
-	Forwarded bool `json:"forwarded,omitzero"`
+	Failed bool `json:"failed,omitzero"`
+	// The files as the sender describes them in data, in the order of the message's media.
+	Files     []AttachedFile `json:"files,omitzero"`
+	Forwarded bool           `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
 	// For an imported message, when it was originally sent.
@@ -801,7 +823,7 @@ type EditAnyMessageRequest struct {
 	Card Object `json:"card,omitzero"`
 	// New body of any other kind of message, in base64.
 	Data []byte `json:"data,omitzero"`
-	// New body of a text message.
+	// New body of a text message, or new caption of a message with files.
 	Text *string `json:"text,omitzero"`
 }
 
@@ -1035,6 +1057,21 @@ type EventUser struct {
 	User string `json:"user,omitzero"`
 }
 
+// EventFile is an object of the REST API or of its events.
+type EventFile struct {
+	// One of: image, video, audio, document.
+	Kind string `json:"kind"`
+	Name string `json:"name,omitzero"`
+	// The content type.
+	Type string `json:"type,omitzero"`
+	// In bytes.
+	Size   int64 `json:"size,omitzero"`
+	Width  int64 `json:"width,omitzero"`
+	Height int64 `json:"height,omitzero"`
+	// In seconds.
+	Duration float64 `json:"duration,omitzero"`
+}
+
 // EventPolicy is an object of the REST API or of its events.
 type EventPolicy struct {
 	AdminsSend  bool `json:"admins_send"`
@@ -1081,8 +1118,12 @@ type EventData struct {
 	// The body of a text message.
 	Text string `json:"text,omitzero"`
 	// The body of any other kind of message.
-	Data    []byte `json:"data,omitzero"`
-	ReplyTo int64  `json:"reply_to,omitzero"`
+	Data []byte `json:"data,omitzero"`
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
+	// The files as the sender describes them in data, in the order of media.
+	Files   []EventFile `json:"files,omitzero"`
+	ReplyTo int64       `json:"reply_to,omitzero"`
 	// The root of the thread in which the message is a reply.
 	Thread int64 `json:"thread,omitzero"`
 	// The reply is shown only in its thread.
@@ -1366,6 +1407,8 @@ type SearchMatch struct {
 // FoundMessage is an object of the REST API or of its events.
 type FoundMessage struct {
 	At time.Time `json:"at"`
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
 	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
 	// `shop.offer`.
 	Card         Object `json:"card,omitzero"`
@@ -1378,8 +1421,10 @@ type FoundMessage struct {
 	// The event that a system message describes.
 	Event *SystemEvent `json:"event,omitzero"`
 	// The message is a streamed reply that ended incomplete or empty.
-	Failed    bool `json:"failed,omitzero"`
-	Forwarded bool `json:"forwarded,omitzero"`
+	Failed bool `json:"failed,omitzero"`
+	// The files as the sender describes them in data, in the order of the message's media.
+	Files     []AttachedFile `json:"files,omitzero"`
+	Forwarded bool           `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
 	// For an imported message, when it was originally sent.
@@ -1681,6 +1726,8 @@ type InspectListQuery struct {
 // ExportedMessage is an object of the REST API or of its events.
 type ExportedMessage struct {
 	At time.Time `json:"at"`
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
 	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
 	// `shop.offer`.
 	Card         Object `json:"card,omitzero"`
@@ -1693,8 +1740,10 @@ type ExportedMessage struct {
 	// The event that a system message describes.
 	Event *SystemEvent `json:"event,omitzero"`
 	// The message is a streamed reply that ended incomplete or empty.
-	Failed    bool `json:"failed,omitzero"`
-	Forwarded bool `json:"forwarded,omitzero"`
+	Failed bool `json:"failed,omitzero"`
+	// The files as the sender describes them in data, in the order of the message's media.
+	Files     []AttachedFile `json:"files,omitzero"`
+	Forwarded bool           `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
 	// For an imported message, when it was originally sent.
@@ -1755,4 +1804,26 @@ type Exported struct {
 type ExportUserQuery struct {
 	// Cursor from the last line of the previous response.
 	Cursor string `json:"cursor,omitzero"`
+}
+
+// SearchUserMessagesQuery holds arguments of [Client.SearchUserMessages].
+type SearchUserMessagesQuery struct {
+	// Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the parts,
+	// except within double quotes.
+	Q string `json:"q"`
+	// Search only this conversation: its ID, or external: followed by its external ID.
+	Conversation string `json:"conversation,omitzero"`
+	// Return only this user's messages.
+	Sender string `json:"sender,omitzero"`
+	// Return only messages of this kind. One of: text, image, video, audio, document.
+	Kind string `json:"kind,omitzero"`
+	// Return only messages sent at this time or later.
+	Since time.Time `json:"since,omitzero"`
+	// Return only messages sent before this time.
+	Until time.Time `json:"until,omitzero"`
+	// Also read messages in the archive tier, which is slower.
+	Archive bool `json:"archive,omitzero"`
+	// Cursor from the previous page of the same search. Omit it for the first page.
+	Cursor string `json:"cursor,omitzero"`
+	Limit  int64  `json:"limit,omitzero"`
 }

@@ -78,6 +78,7 @@ func Edit(q *wire.Edit) (c parley.ConversationID, to chat.Revision, err error) {
 	if q.Card != nil {
 		to.Card = new(strings.Clone(*q.Card))
 	}
+	to.IsText = len(q.Data) == 0
 	to.Body, err = usecase.EditedBody(q.Text, q.Data)
 	return c, to, err
 }

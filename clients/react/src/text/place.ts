@@ -13,7 +13,9 @@ export interface Place {
 const within = (value: unknown, limit: number): value is number => typeof value === "number" && Math.abs(value) <= limit;
 
 /** Returns the place of a valid location card. The server cannot check the card of an encrypted message. */
-export function locationOf({ type, latitude, longitude, name = "", address = "" }: Card): Place | undefined {
+export function locationOf(card: Card): Place | undefined {
+  const { type, latitude, longitude } = card;
+  const [name, address] = [card.name ?? "", card.address ?? ""];
   if (type !== "location" || !within(latitude, 90) || !within(longitude, 180)) return undefined;
   if (typeof name !== "string" || typeof address !== "string") return undefined;
   const place = { latitude, longitude, name, address };

@@ -305,7 +305,7 @@ export class Operations extends Transport {
     return this.call({ id: "close-report", method: "PUT", path: `/v1/admin/reports/${segment(report)}/closure`, repeat: "safe" }, options);
   }
 
-  /** Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across conversations. */
+  /** Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across conversations. On behalf of a user, use search-user-messages, which cannot search more if the user is missing. */
   async adminSearchMessages(query: t.AdminSearchMessagesQuery, options?: CallOptions): Promise<t.SearchPage> {
     return this.call({ id: "admin-search-messages", method: "GET", path: `/v1/admin/search/messages`, repeat: "safe", query }, options);
   }
@@ -378,6 +378,16 @@ export class Operations extends Transport {
   /** Export all data visible to a user. Requires an API key with the scope `read`. Returns JSON Lines: the user, then each conversation followed by its messages. The last line says whether the export is complete. */
   async exportUserStep(user: string, query: t.ExportUserQuery = {}, options?: CallOptions): Promise<Array<t.Exported>> {
     return this.call({ id: "export-user", method: "GET", path: `/v1/admin/users/${segment(user)}/export`, repeat: "safe", query }, options);
+  }
+
+  /** Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across conversations. */
+  async searchUserMessages(user: string, query: t.SearchUserMessagesQuery, options?: CallOptions): Promise<t.SearchPage> {
+    return this.call({ id: "search-user-messages", method: "GET", path: `/v1/admin/users/${segment(user)}/search/messages`, repeat: "safe", query }, options);
+  }
+
+  /** Yields every page of searchUserMessages. */
+  searchUserMessagesPages(user: string, query: t.SearchUserMessagesQuery, options?: CallOptions): AsyncGenerator<t.SearchPage, void> {
+    return pages.iterate<t.SearchUserMessagesQuery, t.SearchPage>(query, (at) => this.searchUserMessages(user, at, options), pages.byCursor);
   }
 
   /** Reinstate a suspended user. Requires an API key with the scope `users`. */

@@ -438,6 +438,22 @@ export interface SystemEvent {
   users?: Array<string>;
 }
 
+export interface AttachedFile {
+  /** Length in seconds. */
+  duration?: number;
+  /** Height in pixels. */
+  height?: number;
+  kind: "image" | "video" | "audio" | "document";
+  /** File name, without a path or control characters. */
+  name?: string;
+  /** Size in bytes. */
+  size?: number;
+  /** Content type. */
+  type?: string;
+  /** Width in pixels. */
+  width?: number;
+}
+
 export interface PollOption {
   count: number;
   mine?: boolean;
@@ -475,6 +491,8 @@ export interface ThreadSummary {
 
 export interface Message {
   at: string;
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
   /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** Body of any other kind of message, in base64. */
@@ -486,6 +504,8 @@ export interface Message {
   event?: SystemEvent;
   /** The message is a streamed reply that ended incomplete or empty. */
   failed?: boolean;
+  /** The files as the sender describes them in data, in the order of the message's media. */
+  files?: Array<AttachedFile>;
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
@@ -644,7 +664,7 @@ export interface EditAnyMessageRequest {
   card?: Record<string, unknown>;
   /** New body of any other kind of message, in base64. */
   data?: string;
-  /** New body of a text message. */
+  /** New body of a text message, or new caption of a message with files. */
   text?: string;
 }
 
@@ -847,6 +867,19 @@ export interface EventUser {
   user?: string;
 }
 
+export interface EventFile {
+  kind: "image" | "video" | "audio" | "document";
+  name?: string;
+  /** The content type. */
+  type?: string;
+  /** In bytes. */
+  size?: number;
+  width?: number;
+  height?: number;
+  /** In seconds. */
+  duration?: number;
+}
+
 export interface EventPolicy {
   admins_send: boolean;
   members_add: boolean;
@@ -889,6 +922,10 @@ export interface EventData {
   text?: string;
   /** The body of any other kind of message. */
   data?: string;
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
+  /** The files as the sender describes them in data, in the order of media. */
+  files?: Array<EventFile>;
   reply_to?: number;
   /** The root of the thread in which the message is a reply. */
   thread?: number;
@@ -1143,6 +1180,8 @@ export interface SearchMatch {
 
 export interface FoundMessage {
   at: string;
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
   /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   conversation: string;
@@ -1155,6 +1194,8 @@ export interface FoundMessage {
   event?: SystemEvent;
   /** The message is a streamed reply that ended incomplete or empty. */
   failed?: boolean;
+  /** The files as the sender describes them in data, in the order of the message's media. */
+  files?: Array<AttachedFile>;
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
@@ -1433,6 +1474,8 @@ export interface InspectListQuery {
 
 export interface ExportedMessage {
   at: string;
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
   /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   conversation: string;
@@ -1445,6 +1488,8 @@ export interface ExportedMessage {
   event?: SystemEvent;
   /** The message is a streamed reply that ended incomplete or empty. */
   failed?: boolean;
+  /** The files as the sender describes them in data, in the order of the message's media. */
+  files?: Array<AttachedFile>;
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
@@ -1503,4 +1548,24 @@ export interface Exported {
 export interface ExportUserQuery {
   /** Cursor from the last line of the previous response. */
   cursor?: string;
+}
+
+export interface SearchUserMessagesQuery {
+  /** Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the parts, except within double quotes. */
+  q: string;
+  /** Search only this conversation: its ID, or external: followed by its external ID. */
+  conversation?: string;
+  /** Return only this user's messages. */
+  sender?: string;
+  /** Return only messages of this kind. */
+  kind?: "text" | "image" | "video" | "audio" | "document";
+  /** Return only messages sent at this time or later. */
+  since?: string;
+  /** Return only messages sent before this time. */
+  until?: string;
+  /** Also read messages in the archive tier, which is slower. */
+  archive?: boolean;
+  /** Cursor from the previous page of the same search. Omit it for the first page. */
+  cursor?: string;
+  limit?: number;
 }

@@ -284,6 +284,22 @@ class SystemEvent(TypedDict):
     users: NotRequired[list[str]]
 
 
+class AttachedFile(TypedDict):
+    # Length in seconds.
+    duration: NotRequired[float]
+    # Height in pixels.
+    height: NotRequired[int]
+    kind: Literal["image", "video", "audio", "document"]
+    # File name, without a path or control characters.
+    name: NotRequired[str]
+    # Size in bytes.
+    size: NotRequired[int]
+    # Content type.
+    type: NotRequired[str]
+    # Width in pixels.
+    width: NotRequired[int]
+
+
 class PollOption(TypedDict):
     count: int
     mine: NotRequired[bool]
@@ -323,6 +339,8 @@ Message = TypedDict(
     "Message",
     {
         "at": str,
+        # The caption of a message with files, decoded from data.
+        "caption": NotRequired[str],
         # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
         # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
@@ -335,6 +353,8 @@ Message = TypedDict(
         "event": NotRequired[SystemEvent],
         # The message is a streamed reply that ended incomplete or empty.
         "failed": NotRequired[bool],
+        # The files as the sender describes them in data, in the order of the message's media.
+        "files": NotRequired[list[AttachedFile]],
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,
@@ -574,6 +594,19 @@ class EventUser(TypedDict):
     user: NotRequired[str]
 
 
+class EventFile(TypedDict):
+    kind: Literal["image", "video", "audio", "document"]
+    name: NotRequired[str]
+    # The content type.
+    type: NotRequired[str]
+    # In bytes.
+    size: NotRequired[int]
+    width: NotRequired[int]
+    height: NotRequired[int]
+    # In seconds.
+    duration: NotRequired[float]
+
+
 class EventPolicy(TypedDict):
     admins_send: bool
     members_add: bool
@@ -618,6 +651,10 @@ EventData = TypedDict(
         "text": NotRequired[str],
         # The body of any other kind of message.
         "data": NotRequired[str],
+        # The caption of a message with files, decoded from data.
+        "caption": NotRequired[str],
+        # The files as the sender describes them in data, in the order of media.
+        "files": NotRequired[list[EventFile]],
         "reply_to": NotRequired[int],
         # The root of the thread in which the message is a reply.
         "thread": NotRequired[int],
@@ -811,6 +848,8 @@ FoundMessage = TypedDict(
     "FoundMessage",
     {
         "at": str,
+        # The caption of a message with files, decoded from data.
+        "caption": NotRequired[str],
         # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
         # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
@@ -824,6 +863,8 @@ FoundMessage = TypedDict(
         "event": NotRequired[SystemEvent],
         # The message is a streamed reply that ended incomplete or empty.
         "failed": NotRequired[bool],
+        # The files as the sender describes them in data, in the order of the message's media.
+        "files": NotRequired[list[AttachedFile]],
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,
@@ -1046,6 +1087,8 @@ ExportedMessage = TypedDict(
     "ExportedMessage",
     {
         "at": str,
+        # The caption of a message with files, decoded from data.
+        "caption": NotRequired[str],
         # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
         # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
@@ -1059,6 +1102,8 @@ ExportedMessage = TypedDict(
         "event": NotRequired[SystemEvent],
         # The message is a streamed reply that ended incomplete or empty.
         "failed": NotRequired[bool],
+        # The files as the sender describes them in data, in the order of the message's media.
+        "files": NotRequired[list[AttachedFile]],
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,

@@ -595,7 +595,7 @@ class Operations(Transport):
 
         :param card: Replaces the card; an empty object removes it. Without text or data, the body stays.
         :param data: New body of any other kind of message, in base64.
-        :param text: New body of a text message.
+        :param text: New body of a text message, or new caption of a message with files.
         """
         self._call(
             Call(
@@ -1181,7 +1181,8 @@ class Operations(Transport):
     ) -> t.SearchPage:
         """Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request
         scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a
-        conversation, but not across conversations.
+        conversation, but not across conversations. On behalf of a user, use search-user-messages, which cannot search more if
+        the user is missing.
 
         :param q: Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the
         parts, except within double quotes.
@@ -1365,6 +1366,93 @@ class Operations(Transport):
         return cast(
             list[t.Exported],
             self._call(Call("export-user", "GET", f"/v1/admin/users/{segment(user)}/export", "safe", query={"cursor": cursor})),
+        )
+
+    def search_user_messages(
+        self,
+        user: str,
+        *,
+        q: str,
+        conversation: str | None = None,
+        sender: str | None = None,
+        kind: Literal["text", "image", "video", "audio", "document"] | None = None,
+        since: datetime | str | None = None,
+        until: datetime | str | None = None,
+        archive: bool | None = None,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> t.SearchPage:
+        """Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the
+        history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across
+        conversations.
+
+        :param q: Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the
+        parts, except within double quotes.
+        :param conversation: Search only this conversation: its ID, or external: followed by its external ID.
+        :param sender: Return only this user's messages.
+        :param kind: Return only messages of this kind.
+        :param since: Return only messages sent at this time or later.
+        :param until: Return only messages sent before this time.
+        :param archive: Also read messages in the archive tier, which is slower.
+        :param cursor: Cursor from the previous page of the same search. Omit it for the first page.
+        """
+        return cast(
+            t.SearchPage,
+            self._call(
+                Call(
+                    "search-user-messages",
+                    "GET",
+                    f"/v1/admin/users/{segment(user)}/search/messages",
+                    "safe",
+                    query={
+                        "q": q,
+                        "conversation": conversation,
+                        "sender": sender,
+                        "kind": kind,
+                        "since": since,
+                        "until": until,
+                        "archive": archive,
+                        "cursor": cursor,
+                        "limit": limit,
+                    },
+                )
+            ),
+        )
+
+    def search_user_messages_pages(
+        self,
+        user: str,
+        *,
+        q: str,
+        conversation: str | None = None,
+        sender: str | None = None,
+        kind: Literal["text", "image", "video", "audio", "document"] | None = None,
+        since: datetime | str | None = None,
+        until: datetime | str | None = None,
+        archive: bool | None = None,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> Iterator[t.SearchPage]:
+        """Yield every page of search_user_messages."""
+        return self._pages(
+            Call(
+                "search-user-messages",
+                "GET",
+                f"/v1/admin/users/{segment(user)}/search/messages",
+                "safe",
+                query={
+                    "q": q,
+                    "conversation": conversation,
+                    "sender": sender,
+                    "kind": kind,
+                    "since": since,
+                    "until": until,
+                    "archive": archive,
+                    "cursor": cursor,
+                    "limit": limit,
+                },
+            ),
+            _pages.by_cursor,
         )
 
     def reinstate_user(self, user: str) -> None:
