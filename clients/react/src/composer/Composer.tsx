@@ -40,17 +40,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   const offers = useFeatures();
   const thread = useThreadRoot(id);
   const label = thread ? t("Reply in thread") : t("Message");
-  const {
-    text,
-    setText: write,
-    send: submit,
-    error,
-    replyTo: answers,
-    setReplyTo,
-    editing,
-    setEditing,
-    link,
-  } = useComposer(id, { linkPreviews: offers("linkPreviews") });
+  const { text, setText: write, send: submit, error, replyTo: answers, setReplyTo, editing, setEditing, link } = useComposer(id, { linkPreviews: offers("linkPreviews") });
   const done = () => setEditing(null);
   const [place, setPlace] = useState(0); // of the caret
   const [chosen, choose] = useState(0); // of those who could be mentioned
@@ -70,12 +60,8 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   const polls = offers("polls") && !editing && live.client.supports("polls") && may.poll(c);
   const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
 
-  useEffect(() => {
-    if ((autoFocus && !touch()) || editing || answers) field.current?.focus();
-  }, [id, answers]);
-  useEffect(() => {
-    if (editing) field.current!.setSelectionRange(text.length, text.length);
-  }, []);
+  useEffect(() => { if ((autoFocus && !touch()) || editing || answers) field.current?.focus(); }, [id, answers]);
+  useEffect(() => { if (editing) field.current!.setSelectionRange(text.length, text.length); }, []);
   useLayoutEffect(() => {
     const f = field.current!;
     if (CSS.supports("field-sizing", "content")) return;
@@ -89,10 +75,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
     write(text.slice(0, begun!.from) + name + text.slice(begun!.to).replace(/^ /, ""));
     const caret = begun!.from + name.length;
     setPlace(caret);
-    requestAnimationFrame(() => {
-      field.current?.focus();
-      field.current?.setSelectionRange(caret, caret);
-    });
+    requestAnimationFrame(() => { field.current?.focus(); field.current?.setSelectionRange(caret, caret); });
   }
 
   function insert(emoji: string) {
@@ -117,37 +100,16 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   function keys(e: KeyboardEvent) {
     if (composing(e)) return;
     const step = e.key === "ArrowDown" ? 1 : e.key === "ArrowUp" ? -1 : 0;
-    const stop = () => {
-      e.preventDefault();
-      e.stopPropagation();
-    };
+    const stop = () => { e.preventDefault(); e.stopPropagation(); };
     if (found.length > 0) {
-      if (step) {
-        stop();
-        return choose((chosen + step + found.length) % found.length);
-      }
-      if (e.key === "Enter" || e.key === "Tab") {
-        stop();
-        return mention(found[Math.min(chosen, found.length - 1)]!);
-      }
-      if (e.key === "Escape") {
-        stop();
-        return putAway(begun!.from);
-      }
+      if (step) { stop(); return choose((chosen + step + found.length) % found.length); }
+      if (e.key === "Enter" || e.key === "Tab") { stop(); return mention(found[Math.min(chosen, found.length - 1)]!); }
+      if (e.key === "Escape") { stop(); return putAway(begun!.from); }
     }
-    if (e.key === "Enter" && !e.shiftKey && !touch()) {
-      e.preventDefault();
-      send();
-    } else if (e.key === "Escape" && editing) {
-      stop();
-      done();
-    } else if (e.key === "Escape" && answers) {
-      stop();
-      setReplyTo(null);
-    } else if (e.key === "ArrowUp" && !text && !editing && !e.altKey) {
-      stop();
-      editLast();
-    }
+    if (e.key === "Enter" && !e.shiftKey && !touch()) { e.preventDefault(); send(); }
+    else if (e.key === "Escape" && editing) { stop(); done(); }
+    else if (e.key === "Escape" && answers) { stop(); setReplyTo(null); }
+    else if (e.key === "ArrowUp" && !text && !editing && !e.altKey) { stop(); editLast(); }
   }
 
   function paste(e: ClipboardEvent) {
@@ -159,102 +121,44 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
     attach(files);
   }
 
-  const caret = () => {
-    setPlace(field.current!.selectionStart);
-    choose(0);
-  };
+  const caret = () => { setPlace(field.current!.selectionStart); choose(0); };
   return (
-    <form
-      className="composer"
-      onSubmit={(e) => {
-        e.preventDefault();
-        send();
-      }}
-    >
+    <form className="composer" onSubmit={(e) => { e.preventDefault(); send(); }}>
       {found.length > 0 && <MentionList id={listId} people={found} at={Math.min(chosen, found.length - 1)} choose={mention} />}
-      {error && (
-        <p className="composer-error" role="alert">
-          {error}
-        </p>
-      )}
-      {size > max * near && !error && (
-        <span className={`counter ${over ? "over" : ""}`} role="status">
-          {t("{count} bytes left|{count} bytes left", { count: max - size })}
-        </span>
-      )}
+      {error && <p className="composer-error" role="alert">{error}</p>}
+      {size > max * near && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{t("{count} bytes left|{count} bytes left", { count: max - size })}</span>}
       {(editing || answers) && (
         <div className="about">
           <Icon name={editing ? "pencil" : "reply"} />
           <Quote message={editing ?? answers} live={live} />
-          <button
-            type="button"
-            className="icon-button"
-            aria-label={editing ? t("Cancel editing") : t("Cancel reply")}
-            onClick={() => (editing ? done() : setReplyTo(null))}
-          >
-            <Icon name="close" />
-          </button>
+          <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : setReplyTo(null))}><Icon name="close" /></button>
         </div>
       )}
       {link && <PendingLink link={link} focusInput={() => field.current!.focus()} />}
       <textarea
-        ref={field}
-        className="field-text"
-        rows={1}
-        dir="auto"
-        placeholder={thread ? t("Reply") : label}
-        aria-label={editing ? t("Edit message") : label}
-        aria-invalid={over || undefined}
-        enterKeyHint={touch() ? "enter" : "send"}
-        value={text}
-        aria-autocomplete={found.length > 0 ? "list" : undefined}
-        aria-controls={found.length > 0 ? listId : undefined}
-        aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
-        onChange={(e) => {
-          write(e.currentTarget.value);
-          caret();
-        }}
-        onSelect={() => {
-          if (field.current!.selectionStart !== place) caret();
-        }}
+        ref={field} className="field-text" rows={1} dir="auto" placeholder={thread ? t("Reply") : label} aria-label={editing ? t("Edit message") : label} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
+        aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
+        onChange={(e) => { write(e.currentTarget.value); caret(); }}
+        onSelect={() => { if (field.current!.selectionStart !== place) caret(); }}
         onBlur={() => live.client.typing(id, false)}
-        onKeyDown={keys}
-        onPaste={paste}
+        onKeyDown={keys} onPaste={paste}
       />
       {/* These are shown before the input but follow it, so that Shift+Tab leads from it straight to the messages. */}
       <div className="composer-buttons">
         <Part part="ComposerButtons" conversation={c} insert={insert} attach={attaches ? attach : undefined}>
           {offers("emojiPicker") && (
             <button
-              type="button"
-              className="icon-button"
-              aria-label={t("Insert emoji")}
-              aria-haspopup="dialog"
-              onClick={(e) => {
-                const r = e.currentTarget.getBoundingClientRect();
-                setPicker({ x: language().dir === "rtl" ? r.right : r.left, y: r.top - 14 });
-              }}
-            >
-              <Icon name="smile" />
-            </button>
+              type="button" className="icon-button" aria-label={t("Insert emoji")} aria-haspopup="dialog"
+              onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: language().dir === "rtl" ? r.right : r.left, y: r.top - 14 }); }}
+            ><Icon name="smile" /></button>
           )}
           {attaches && <AttachButton attach={attach} />}
         </Part>
       </div>
       {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
-      {polls && !text && (
-        <button type="button" className="icon-button clip" aria-label={t("Create a poll")} onClick={createPoll}>
-          <Icon name="poll" />
-        </button>
-      )}
-      {records && !text && (
-        <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}>
-          <Icon name="microphone" />
-        </button>
-      )}
-      <button className="send" aria-label={editing ? t("Save") : t("Send")} disabled={!text.trim()}>
-        <Icon name={editing ? "check" : "send"} />
-      </button>
+      {polls && !text && <button type="button" className="icon-button clip" aria-label={t("Create a poll")} onClick={createPoll}><Icon name="poll" /></button>}
+      {records && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
+      <button className="send" aria-label={editing ? t("Save") : t("Send")} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
       {children}
     </form>
   );
@@ -264,20 +168,10 @@ function AttachButton({ attach }: { attach: (files: File[]) => void }) {
   const input = useRef<HTMLInputElement>(null);
   return (
     <>
-      <button type="button" className="icon-button" aria-label={t("Attach files")} onClick={() => input.current!.click()}>
-        <Icon name="clip" />
-      </button>
+      <button type="button" className="icon-button" aria-label={t("Attach files")} onClick={() => input.current!.click()}><Icon name="clip" /></button>
       <input
-        ref={input}
-        type="file"
-        multiple
-        hidden
-        aria-label={t("Files")}
-        onChange={(e) => {
-          const files = [...(e.currentTarget.files ?? [])];
-          e.currentTarget.value = "";
-          if (files.length > 0) attach(files);
-        }}
+        ref={input} type="file" multiple hidden aria-label={t("Files")}
+        onChange={(e) => { const files = [...(e.currentTarget.files ?? [])]; e.currentTarget.value = ""; if (files.length > 0) attach(files); }}
       />
     </>
   );
