@@ -141,6 +141,8 @@ public struct Badge: Sendable, Hashable {
   public let mentions: Int
   /// Followed threads with unread replies. Absent if there are none.
   public let threads: Int?
+  /// The number for the app's icon: the sum of `Conversation.totalUnread`.
+  public let total: Int?
 }
 
 extension Badge: WireReadable {
@@ -149,6 +151,7 @@ extension Badge: WireReadable {
     self.conversations = try wire["conversations"].read(Int.self)
     self.mentions = try wire["mentions"].read(Int.self)
     self.threads = try wire["threads"].read(Int?.self)
+    self.total = try wire["total"].read(Int?.self)
   }
 }
 
@@ -250,6 +253,8 @@ public struct Controls: Sendable, Hashable {
   /// The time between two messages of a member, or zero. Admins are exempt.
   public let slowMode: TimeInterval
   public let permissions: PermissionOverrides
+  /// Every member follows each thread, as in a small group. Only the backend sets it.
+  public let followThreads: Bool
 }
 
 extension Controls: WireReadable {
@@ -259,6 +264,7 @@ extension Controls: WireReadable {
     self.locked = try wire["locked"].read(Bool.self)
     self.slowMode = try wire["slowMode"].read(TimeInterval.self)
     self.permissions = try wire["permissions"].read(PermissionOverrides.self)
+    self.followThreads = try wire["followThreads"].read(or: false)
   }
 }
 
@@ -332,6 +338,8 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let unreadThreads: [UnreadThread]
   /// The sequence at which encryption was turned on. Earlier polls take no more votes.
   public let encryptedSince: Int?
+  /// The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users.
+  public let totalUnread: Int?
 }
 
 extension Conversation: WireReadable {
@@ -373,6 +381,7 @@ extension Conversation: WireReadable {
     self.pinnedMessages = try wire["pinnedMessages"].read(or: [])
     self.unreadThreads = try wire["unreadThreads"].read(or: [])
     self.encryptedSince = try wire["encryptedSince"].read(Int?.self)
+    self.totalUnread = try wire["totalUnread"].read(Int?.self)
   }
 }
 
@@ -817,6 +826,7 @@ public enum Feature: String, Sendable {
   case pins
   case polls
   case threads
+  case waiting
 }
 
 extension Feature: WireReadable, WireWritable {
@@ -1428,8 +1438,8 @@ extension Page: WireReadable {
   }
 }
 
-/// Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, and
-/// `pin`.
+/// Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, `pin`,
+/// `thread` and `poll`.
 public enum Permission: String, Sendable {
   case addMembers = "add_members"
   case attach
@@ -1442,6 +1452,7 @@ public enum Permission: String, Sendable {
   case leave
   case mentionEveryone = "mention_everyone"
   case pin
+  case poll
   case react
   case read
   case removeMembers = "remove_members"
@@ -1453,6 +1464,7 @@ public enum Permission: String, Sendable {
   case setSlowMode = "set_slow_mode"
   case setTimer = "set_timer"
   case silence
+  case thread
   case unknown
 }
 
@@ -1478,6 +1490,8 @@ public struct PermissionChange: Sendable, Hashable {
   public var setTimer: LeastRole?
   public var leave: LeastRole?
   public var pin: LeastRole?
+  public var thread: LeastRole?
+  public var poll: LeastRole?
 
   /// Makes a value. What is left out has its default.
   public init(
@@ -1493,7 +1507,9 @@ public struct PermissionChange: Sendable, Hashable {
     setMetadata: LeastRole? = nil,
     setTimer: LeastRole? = nil,
     leave: LeastRole? = nil,
-    pin: LeastRole? = nil
+    pin: LeastRole? = nil,
+    thread: LeastRole? = nil,
+    poll: LeastRole? = nil
   ) {
     self.send = send
     self.attach = attach
@@ -1508,6 +1524,8 @@ public struct PermissionChange: Sendable, Hashable {
     self.setTimer = setTimer
     self.leave = leave
     self.pin = pin
+    self.thread = thread
+    self.poll = poll
   }
 }
 
@@ -1526,6 +1544,8 @@ extension PermissionChange: WireReadable {
     self.setTimer = try wire["set_timer"].read(LeastRole?.self)
     self.leave = try wire["leave"].read(LeastRole?.self)
     self.pin = try wire["pin"].read(LeastRole?.self)
+    self.thread = try wire["thread"].read(LeastRole?.self)
+    self.poll = try wire["poll"].read(LeastRole?.self)
   }
 }
 
@@ -1544,7 +1564,9 @@ extension PermissionChange: WireWritable {
       "set_metadata": setMetadata.wire,
       "set_timer": setTimer.wire,
       "leave": leave.wire,
-      "pin": pin.wire
+      "pin": pin.wire,
+      "thread": thread.wire,
+      "poll": poll.wire
     ])
   }
 }
@@ -1564,6 +1586,8 @@ public struct PermissionOverrides: Sendable, Hashable {
   public let setTimer: LeastRole?
   public let leave: LeastRole?
   public let pin: LeastRole?
+  public let thread: LeastRole?
+  public let poll: LeastRole?
 }
 
 extension PermissionOverrides: WireReadable {
@@ -1581,6 +1605,8 @@ extension PermissionOverrides: WireReadable {
     self.setTimer = try wire["set_timer"].read(LeastRole?.self)
     self.leave = try wire["leave"].read(LeastRole?.self)
     self.pin = try wire["pin"].read(LeastRole?.self)
+    self.thread = try wire["thread"].read(LeastRole?.self)
+    self.poll = try wire["poll"].read(LeastRole?.self)
   }
 }
 
@@ -2216,6 +2242,8 @@ public struct UnreadThread: Sendable, Hashable {
   /// The sequence of the newest unread reply.
   public let last: Int
   public let count: Int
+  /// How many of them mention the user. `Conversation.mentions` includes them. Absent if there are none.
+  public let mentions: Int?
 }
 
 extension UnreadThread: WireReadable {
@@ -2224,6 +2252,7 @@ extension UnreadThread: WireReadable {
     self.first = try wire["first"].read(Int.self)
     self.last = try wire["last"].read(Int.self)
     self.count = try wire["count"].read(Int.self)
+    self.mentions = try wire["mentions"].read(Int?.self)
   }
 }
 
