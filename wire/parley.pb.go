@@ -10350,13 +10350,14 @@ func (x *Span) GetTo() uint64 {
 // Note is a message between devices that no person sees. It has no sequence.
 type Note struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Have          []*Span                `protobuf:"bytes,1,rep,name=have,proto3" json:"have,omitempty"`           // up to 256: all that this device has decrypted or does not need
-	Want          []*Span                `protobuf:"bytes,2,rep,name=want,proto3" json:"want,omitempty"`           // up to 256: all that it asks the authors to resend; replaces its earlier request
-	Recipient     string                 `protobuf:"bytes,3,opt,name=recipient,proto3" json:"recipient,omitempty"` // with want: the age recipient to encrypt to
-	Resend        *Resend                `protobuf:"bytes,4,opt,name=resend,proto3" json:"resend,omitempty"`       // a note with this has no other field
-	Unseen        []*Span                `protobuf:"bytes,5,rep,name=unseen,proto3" json:"unseen,omitempty"`       // up to 256: unread when this device could not read them, and not shown to its user since
-	Handovers     []byte                 `protobuf:"bytes,6,opt,name=handovers,proto3" json:"handovers,omitempty"` // proof that the user's own devices replaced their account key, as the MLS module exports it
-	Read          uint64                 `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`          // the last sequence that the app has marked as read on this device
+	Have          []*Span                `protobuf:"bytes,1,rep,name=have,proto3" json:"have,omitempty"`                                        // up to 256: all that this device has decrypted or does not need
+	Want          []*Span                `protobuf:"bytes,2,rep,name=want,proto3" json:"want,omitempty"`                                        // up to 256: all that it asks the authors to resend; replaces its earlier request
+	Recipient     string                 `protobuf:"bytes,3,opt,name=recipient,proto3" json:"recipient,omitempty"`                              // with want: the age recipient to encrypt to
+	Resend        *Resend                `protobuf:"bytes,4,opt,name=resend,proto3" json:"resend,omitempty"`                                    // a note with this has no other field
+	Unseen        []*Span                `protobuf:"bytes,5,rep,name=unseen,proto3" json:"unseen,omitempty"`                                    // up to 256: unread when this device could not read them, and not shown to its user since
+	Handovers     []byte                 `protobuf:"bytes,6,opt,name=handovers,proto3" json:"handovers,omitempty"`                              // proof that the user's own devices replaced their account key, as the MLS module exports it
+	Read          uint64                 `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`                                       // the last sequence that the app has marked as read on this device
+	WantResponses []*Span                `protobuf:"bytes,8,rep,name=want_responses,json=wantResponses,proto3" json:"want_responses,omitempty"` // up to 256: messages with reactions or votes that it asks their senders to resend
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10438,6 +10439,13 @@ func (x *Note) GetRead() uint64 {
 		return x.Read
 	}
 	return 0
+}
+
+func (x *Note) GetWantResponses() []*Span {
+	if x != nil {
+		return x.WantResponses
+	}
+	return nil
 }
 
 // Resend is an author's answer to Note.want.
@@ -10994,7 +11002,8 @@ type ArchiveAmendment struct {
 	Sender        []byte                 `protobuf:"bytes,1,opt,name=sender,proto3" json:"sender,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
 	Content       *Content               `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
-	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"` // of a vote or a poll's closing: when the server stored it
+	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`            // of a vote, a poll's closing or the user's own reaction: when the server stored it
+	Audience      []byte                 `protobuf:"bytes,5,opt,name=audience,proto3" json:"audience,omitempty"` // of the user's own reaction or vote: the ID of its audience in the ledger
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11055,6 +11064,13 @@ func (x *ArchiveAmendment) GetAt() int64 {
 		return x.At
 	}
 	return 0
+}
+
+func (x *ArchiveAmendment) GetAudience() []byte {
+	if x != nil {
+		return x.Audience
+	}
+	return nil
 }
 
 // Control changes a conversation's controls. Absent fields stay as they are. The reply is Done.
@@ -13150,7 +13166,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04type\x18\x04 \x01(\tR\x04type\"*\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\x04R\x02to\"\xf4\x01\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to\"\xac\x02\n" +
 	"\x04Note\x12#\n" +
 	"\x04have\x18\x01 \x03(\v2\x0f.parley.v1.SpanR\x04have\x12#\n" +
 	"\x04want\x18\x02 \x03(\v2\x0f.parley.v1.SpanR\x04want\x12\x1c\n" +
@@ -13158,7 +13174,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06resend\x18\x04 \x01(\v2\x11.parley.v1.ResendR\x06resend\x12'\n" +
 	"\x06unseen\x18\x05 \x03(\v2\x0f.parley.v1.SpanR\x06unseen\x12\x1c\n" +
 	"\thandovers\x18\x06 \x01(\fR\thandovers\x12\x12\n" +
-	"\x04read\x18\a \x01(\x04R\x04read\"\x91\x01\n" +
+	"\x04read\x18\a \x01(\x04R\x04read\x126\n" +
+	"\x0ewant_responses\x18\b \x03(\v2\x0f.parley.v1.SpanR\rwantResponses\"\x91\x01\n" +
 	"\x06Resend\x12\x1c\n" +
 	"\trecipient\x18\x01 \x01(\tR\trecipient\x12+\n" +
 	"\bdeclined\x18\x02 \x03(\v2\x0f.parley.v1.SpanR\bdeclined\x12\x12\n" +
@@ -13203,12 +13220,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"amendments\x18\a \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\n" +
 	"amendments\x12\x1c\n" +
 	"\tconfirmed\x18\b \x01(\bR\tconfirmed\x12=\n" +
-	"\vannotations\x18\t \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\vannotations\"\x80\x01\n" +
+	"\vannotations\x18\t \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\vannotations\"\x9c\x01\n" +
 	"\x10ArchiveAmendment\x12\x16\n" +
 	"\x06sender\x18\x01 \x01(\fR\x06sender\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12,\n" +
 	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\x03R\x02at\"\xbc\x01\n" +
+	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x1a\n" +
+	"\baudience\x18\x05 \x01(\fR\baudience\"\xbc\x01\n" +
 	"\aControl\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x1b\n" +
 	"\x06frozen\x18\x02 \x01(\bH\x00R\x06frozen\x88\x01\x01\x12 \n" +
@@ -13768,34 +13786,35 @@ var file_wire_parley_proto_depIdxs = []int32{
 	132, // 175: parley.v1.Note.want:type_name -> parley.v1.Span
 	134, // 176: parley.v1.Note.resend:type_name -> parley.v1.Resend
 	132, // 177: parley.v1.Note.unseen:type_name -> parley.v1.Span
-	132, // 178: parley.v1.Resend.declined:type_name -> parley.v1.Span
-	136, // 179: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
-	137, // 180: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
-	138, // 181: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
-	139, // 182: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
-	140, // 183: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
-	130, // 184: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
-	141, // 185: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
-	141, // 186: parley.v1.ArchiveMessage.annotations:type_name -> parley.v1.ArchiveAmendment
-	130, // 187: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
-	145, // 188: parley.v1.Control.permissions:type_name -> parley.v1.Override
-	145, // 189: parley.v1.Controls.permissions:type_name -> parley.v1.Override
-	8,   // 190: parley.v1.Override.permission:type_name -> parley.v1.Permission
-	1,   // 191: parley.v1.Override.role:type_name -> parley.v1.Role
-	9,   // 192: parley.v1.Annotate.type:type_name -> parley.v1.AnnotationType
-	9,   // 193: parley.v1.Annotation.type:type_name -> parley.v1.AnnotationType
-	148, // 194: parley.v1.Annotation.tallies:type_name -> parley.v1.Tally
-	149, // 195: parley.v1.Annotation.encrypted:type_name -> parley.v1.EncryptedValue
-	154, // 196: parley.v1.Annotation.thread:type_name -> parley.v1.ThreadSummary
-	64,  // 197: parley.v1.MessageList.messages:type_name -> parley.v1.Message
-	64,  // 198: parley.v1.ThreadPage.root:type_name -> parley.v1.Message
-	154, // 199: parley.v1.ThreadPage.summary:type_name -> parley.v1.ThreadSummary
-	64,  // 200: parley.v1.ThreadPage.replies:type_name -> parley.v1.Message
-	201, // [201:201] is the sub-list for method output_type
-	201, // [201:201] is the sub-list for method input_type
-	201, // [201:201] is the sub-list for extension type_name
-	201, // [201:201] is the sub-list for extension extendee
-	0,   // [0:201] is the sub-list for field type_name
+	132, // 178: parley.v1.Note.want_responses:type_name -> parley.v1.Span
+	132, // 179: parley.v1.Resend.declined:type_name -> parley.v1.Span
+	136, // 180: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
+	137, // 181: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
+	138, // 182: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
+	139, // 183: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
+	140, // 184: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
+	130, // 185: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
+	141, // 186: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
+	141, // 187: parley.v1.ArchiveMessage.annotations:type_name -> parley.v1.ArchiveAmendment
+	130, // 188: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
+	145, // 189: parley.v1.Control.permissions:type_name -> parley.v1.Override
+	145, // 190: parley.v1.Controls.permissions:type_name -> parley.v1.Override
+	8,   // 191: parley.v1.Override.permission:type_name -> parley.v1.Permission
+	1,   // 192: parley.v1.Override.role:type_name -> parley.v1.Role
+	9,   // 193: parley.v1.Annotate.type:type_name -> parley.v1.AnnotationType
+	9,   // 194: parley.v1.Annotation.type:type_name -> parley.v1.AnnotationType
+	148, // 195: parley.v1.Annotation.tallies:type_name -> parley.v1.Tally
+	149, // 196: parley.v1.Annotation.encrypted:type_name -> parley.v1.EncryptedValue
+	154, // 197: parley.v1.Annotation.thread:type_name -> parley.v1.ThreadSummary
+	64,  // 198: parley.v1.MessageList.messages:type_name -> parley.v1.Message
+	64,  // 199: parley.v1.ThreadPage.root:type_name -> parley.v1.Message
+	154, // 200: parley.v1.ThreadPage.summary:type_name -> parley.v1.ThreadSummary
+	64,  // 201: parley.v1.ThreadPage.replies:type_name -> parley.v1.Message
+	202, // [202:202] is the sub-list for method output_type
+	202, // [202:202] is the sub-list for method input_type
+	202, // [202:202] is the sub-list for extension type_name
+	202, // [202:202] is the sub-list for extension extendee
+	0,   // [0:202] is the sub-list for field type_name
 }
 
 func init() { file_wire_parley_proto_init() }

@@ -1660,6 +1660,8 @@ export interface Note {
   handovers: Uint8Array;
   /** the last sequence that the app has marked as read on this device */
   read: number;
+  /** up to 256: messages with reactions or votes that it asks their senders to resend */
+  wantResponses: Span[];
 }
 
 /** Resend is an author's answer to Note.want. */
@@ -1755,8 +1757,10 @@ export interface ArchiveAmendment {
   sender: Uint8Array;
   digest: Uint8Array;
   content?: Content | undefined;
-  /** of a vote or a poll's closing: when the server stored it */
+  /** of a vote, a poll's closing or the user's own reaction: when the server stored it */
   at: number;
+  /** of the user's own reaction or vote: the ID of its audience in the ledger */
+  audience: Uint8Array;
 }
 
 /** Control changes a conversation's controls. Absent fields stay as they are. The reply is Done. */
@@ -2103,7 +2107,7 @@ export const messages: readonly string[] = [
   "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m120,target y,replyDigest y,timer u,note ?m122,card s,mentionsEveryone b,markdown b,thread l,threadDigest y,threadOnly b", // 119 Content
   "media y,key y,sha256 y,type s", // 120 FileKey
   "from l,to l", // 121 Span
-  "have *m121,want *m121,recipient s,resend ?m123,unseen *m121,handovers y,read l", // 122 Note
+  "have *m121,want *m121,recipient s,resend ?m123,unseen *m121,handovers y,read l,wantResponses *m121", // 122 Note
   "recipient s,declined *m121,data y,part u,parts u", // 123 Resend
   "header ?m125,accounts y,backup ?m126,part ?m127,conversation ?m128,message ?m129", // 124 ArchiveRecord
   "version u,secret y,user y,name s,number l,at l", // 125 ArchiveHeader
@@ -2111,7 +2115,7 @@ export const messages: readonly string[] = [
   "name s,sha256 y,size l,messages l", // 127 ArchivePart
   "conversation y,encryptedSince l,peer y,ledger y", // 128 ArchiveConversation
   "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b,annotations *m130", // 129 ArchiveMessage
-  "sender y,digest y,content ?m119,at l", // 130 ArchiveAmendment
+  "sender y,digest y,content ?m119,at l,audience y", // 130 ArchiveAmendment
   "conversation y,frozen ?b,slowMode ?u,permissions *m134", // 131 Control
   "conversation y,user s,until l", // 132 Silence
   "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b,followThreads b", // 133 Controls
