@@ -5883,8 +5883,9 @@ type Badge struct {
 	Unread        uint64                 `protobuf:"varint,1,opt,name=unread,proto3" json:"unread,omitempty"`
 	Conversations uint32                 `protobuf:"varint,2,opt,name=conversations,proto3" json:"conversations,omitempty"` // with unread messages, or marked as unread
 	Mentions      uint32                 `protobuf:"varint,3,opt,name=mentions,proto3" json:"mentions,omitempty"`
-	Threads       uint32                 `protobuf:"varint,4,opt,name=threads,proto3" json:"threads,omitempty"` // followed threads with unread replies; unread and conversations do not count thread-only replies
-	Total         uint64                 `protobuf:"varint,5,opt,name=total,proto3" json:"total,omitempty"`     // unread plus the unread replies of those threads: the number for an icon; 0 from servers before 0.5
+	Threads       uint32                 `protobuf:"varint,4,opt,name=threads,proto3" json:"threads,omitempty"`                                  // followed threads with unread replies; unread and conversations do not count thread-only replies
+	Total         uint64                 `protobuf:"varint,5,opt,name=total,proto3" json:"total,omitempty"`                                      // unread plus the unread replies of those threads: the number for an icon; 0 from servers before 0.5
+	UnreadBlocked uint64                 `protobuf:"varint,6,opt,name=unread_blocked,json=unreadBlocked,proto3" json:"unread_blocked,omitempty"` // those of unread whose authors the user has blocked; total leaves them out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5950,6 +5951,13 @@ func (x *Badge) GetThreads() uint32 {
 func (x *Badge) GetTotal() uint64 {
 	if x != nil {
 		return x.Total
+	}
+	return 0
+}
+
+func (x *Badge) GetUnreadBlocked() uint64 {
+	if x != nil {
+		return x.UnreadBlocked
 	}
 	return 0
 }
@@ -6575,6 +6583,7 @@ type State struct {
 	MayAfterSilence uint32                 `protobuf:"varint,41,opt,name=may_after_silence,json=mayAfterSilence,proto3" json:"may_after_silence,omitempty"` // replaces may at that time
 	Pins            []uint64               `protobuf:"varint,42,rep,packed,name=pins,proto3" json:"pins,omitempty"`                                         // up to 50 pinned messages within the user's membership, the latest pin first
 	Threads         []*UnreadThread        `protobuf:"bytes,43,rep,name=threads,proto3" json:"threads,omitempty"`                                           // up to 100
+	UnreadBlocked   uint64                 `protobuf:"varint,44,opt,name=unread_blocked,json=unreadBlocked,proto3" json:"unread_blocked,omitempty"`         // those of unread whose authors the user has blocked; totals leave them out
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6908,6 +6917,13 @@ func (x *State) GetThreads() []*UnreadThread {
 		return x.Threads
 	}
 	return nil
+}
+
+func (x *State) GetUnreadBlocked() uint64 {
+	if x != nil {
+		return x.UnreadBlocked
+	}
+	return 0
 }
 
 // Member is what members see of each other.
@@ -12793,13 +12809,14 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bListPage\x12(\n" +
 	"\x06pinned\x18\x01 \x03(\v2\x10.parley.v1.StateR\x06pinned\x12(\n" +
 	"\x06states\x18\x02 \x03(\v2\x10.parley.v1.StateR\x06states\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\fR\x06cursor\"\x91\x01\n" +
+	"\x06cursor\x18\x03 \x01(\fR\x06cursor\"\xb8\x01\n" +
 	"\x05Badge\x12\x16\n" +
 	"\x06unread\x18\x01 \x01(\x04R\x06unread\x12$\n" +
 	"\rconversations\x18\x02 \x01(\rR\rconversations\x12\x1a\n" +
 	"\bmentions\x18\x03 \x01(\rR\bmentions\x12\x18\n" +
 	"\athreads\x18\x04 \x01(\rR\athreads\x12\x14\n" +
-	"\x05total\x18\x05 \x01(\x04R\x05total\"J\n" +
+	"\x05total\x18\x05 \x01(\x04R\x05total\x12%\n" +
+	"\x0eunread_blocked\x18\x06 \x01(\x04R\runreadBlocked\"J\n" +
 	"\x06Ticket\x12\x14\n" +
 	"\x05media\x18\x01 \x01(\fR\x05media\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
@@ -12849,7 +12866,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\xb5\n" +
+	"\aEXPIRED\x10\x03\"\xdc\n" +
 	"\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
@@ -12897,7 +12914,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x0esilenced_until\x18( \x01(\x03R\rsilencedUntil\x12*\n" +
 	"\x11may_after_silence\x18) \x01(\rR\x0fmayAfterSilence\x12\x12\n" +
 	"\x04pins\x18* \x03(\x04R\x04pins\x121\n" +
-	"\athreads\x18+ \x03(\v2\x17.parley.v1.UnreadThreadR\athreads\"\xe2\x01\n" +
+	"\athreads\x18+ \x03(\v2\x17.parley.v1.UnreadThreadR\athreads\x12%\n" +
+	"\x0eunread_blocked\x18, \x01(\x04R\runreadBlocked\"\xe2\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +

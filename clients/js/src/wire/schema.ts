@@ -934,6 +934,8 @@ export interface Badge {
   threads: number;
   /** unread plus the unread replies of those threads: the number for an icon; 0 from servers before 0.5 */
   total: number;
+  /** those of unread whose authors the user has blocked; total leaves them out */
+  unreadBlocked: number;
 }
 
 /** Ticket says where a file is put, or found, and until when. */
@@ -1083,6 +1085,8 @@ export interface State {
   pins: number[];
   /** up to 100 */
   threads: UnreadThread[];
+  /** those of unread whose authors the user has blocked; totals leave them out */
+  unreadBlocked: number;
 }
 
 /** Member is what members see of each other. */
@@ -2049,7 +2053,7 @@ export const messages: readonly string[] = [
   "invites *m60", // 61 Invites
   "conversation y,kind e5,title s,description s,picture s,members u", // 62 Invited
   "pinned *m73,states *m73,cursor y", // 63 ListPage
-  "unread l,conversations u,mentions u,threads u,total l", // 64 Badge
+  "unread l,conversations u,mentions u,threads u,total l,unreadBlocked l", // 64 Badge
   "media y,url s,expires l", // 65 Ticket
   "files *m67,more b,used l,quota l", // 66 UserFiles
   "name s,size l,sha256 y,at l", // 67 UserFile
@@ -2058,7 +2062,7 @@ export const messages: readonly string[] = [
   "conversation y,last l,version l,from l,to l,items *m71", // 70 Page
   "message ?m53,withheld ?m72", // 71 Item
   "from l,to l,reason e10", // 72 Withheld
-  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144", // 73 State
+  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144,unreadBlocked l", // 73 State
   "user s,role e1,delivered l,read l,name s,picture s,service b,silencedUntil l", // 74 Member
   "members *m74", // 75 Members
   "user s,online b,lastSeen l,hidden b", // 76 Presence
