@@ -13,16 +13,6 @@ import (
 
 var memberName = regexp.MustCompile(`^[a-z0-9_]+$`)
 
-// cardType returns the type of a valid card, or "" if there is no card.
-func cardType(card string) string {
-	var members map[string]any
-	if card == "" || json.Unmarshal([]byte(card), &members) != nil {
-		return ""
-	}
-	name, _ := members["type"].(string)
-	return name
-}
-
 // decodeCard reads one of Parley's cards into a struct. JSON parsers disagree about repeated names and
 // about case, so it refuses both. Otherwise a client could show a text that moderation has not seen.
 func decodeCard(card string, into any) error {

@@ -18,6 +18,9 @@ func (s *Service) Features() []string {
 		return nil
 	}
 	features := []string{"cards", "controls", "pins", "polls", "threads"}
+	if s.has(rules.Version7) {
+		features = append(features, "waiting")
+	}
 	if s.opts.LinkPreviews {
 		features = append(features, "link_previews")
 	}
@@ -32,12 +35,17 @@ type ControlChange struct {
 
 	// Permissions has the new least roles. A role of 0 restores the default.
 	Permissions map[parley.Permission]parley.Role
+
+	FollowThreads *bool // only for the backend
 }
 
 // encode checks and encodes everything but the freeze.
-func (to *ControlChange) encode(kind parley.ConversationKind) (x rules.ControlChange, err error) {
+func (to *ControlChange) encode(s *Service, kind parley.ConversationKind) (x rules.ControlChange, err error) {
 	if to.Locked != nil {
 		x = x.WithLocked(*to.Locked)
+	}
+	if to.FollowThreads != nil {
+		x = x.WithFollowThreads(*to.FollowThreads)
 	}
 	if d := to.SlowMode; d != nil {
 		if *d < 0 || *d > parley.SlowModeMax || *d%time.Second != 0 {
@@ -52,7 +60,10 @@ func (to *ControlChange) encode(kind parley.ConversationKind) (x rules.ControlCh
 		}
 		x = x.WithPermission(p, to.Permissions[p])
 	}
-	return x, nil
+	if x.NeedsVersion7() {
+		err = s.require(rules.Version7, "follow_threads, or the permission thread or poll,")
+	}
+	return x, err
 }
 
 // Control changes a conversation's controls, for a member or the backend. It changes the freeze last.
@@ -63,7 +74,7 @@ func (s *Service) Control(ctx context.Context, by parley.Identity, c parley.Conv
 	} else if c.IsChannel() && by.User.IsZero() { // for a user, apply checks the membership first
 		kind = parley.Channel
 	}
-	change, err := to.encode(kind)
+	change, err := to.encode(s, kind)
 	switch err := cmp.Or(err, s.require(rules.Version6, "a conversation control")); {
 	case err != nil:
 		return err

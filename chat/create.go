@@ -226,7 +226,7 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 		}
 		flags |= rules.CreateOpenHistory
 	}
-	controls, err := cmp.Or(n.Controls, &ControlChange{}).encode(n.Kind)
+	controls, err := cmp.Or(n.Controls, &ControlChange{}).encode(s, n.Kind)
 	if err != nil {
 		return err
 	}

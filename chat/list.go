@@ -199,8 +199,12 @@ type Badge struct {
 	Unread        uint64
 	Conversations int // with unread messages, or marked as unread
 	Mentions      int
-	Threads       int // with unread replies; Unread and Conversations do not count those
+	Threads       int    // with unread replies; Unread and Conversations do not count those
+	Replies       uint64 // that are unread in those threads
 }
+
+// Total counts the waiting messages in timelines and threads. It is the number for an app's icon.
+func (b Badge) Total() uint64 { return b.Unread + b.Replies }
 
 // Waits is what waits for a user in one conversation.
 type Waits struct {
@@ -213,6 +217,7 @@ type Waits struct {
 	muted   bool
 	marked  bool
 	threads int
+	replies uint64
 }
 
 // Badge sums up what waits for the user in all of his conversations.
@@ -230,6 +235,7 @@ func (b *Badge) Add(o Badge) {
 	b.Conversations += o.Conversations
 	b.Mentions += o.Mentions
 	b.Threads += o.Threads
+	b.Replies += o.Replies
 }
 
 // Sub takes away what was added.
@@ -238,6 +244,7 @@ func (b *Badge) Sub(o Badge) {
 	b.Conversations -= o.Conversations
 	b.Mentions -= o.Mentions
 	b.Threads -= o.Threads
+	b.Replies -= o.Replies
 }
 
 // WaitingIn tells what waits for the user in some conversations. Those to which he does not
@@ -259,9 +266,11 @@ func (s *Service) WaitingIn(ctx context.Context, by parley.Identity, ids []parle
 }
 
 func waitsOf(c parley.ConversationID, m rules.Member, now time.Time) Waits {
+	threads := m.UnreadThreads()
 	w := Waits{
-		Conversation: c, Adds: Badge{Mentions: m.Mentions()}, counts: m.Counts(),
-		recount: m.Recount(), muted: m.Flag(rules.FlagArchived), marked: m.Flag(rules.FlagUnread), threads: len(m.UnreadThreads()),
+		Conversation: c, Adds: Badge{Mentions: m.UnreadMentions()}, counts: m.Counts(),
+		recount: m.Recount(), muted: m.Flag(rules.FlagArchived), marked: m.Flag(rules.FlagUnread),
+		threads: len(threads), replies: rules.UnreadReplies(threads),
 	}
 	if until := m.Muted(); until > now.UnixMicro() {
 		w.Until, w.muted = rules.TimeOf(until), true
@@ -285,7 +294,7 @@ func (w *Waits) sum() {
 		return
 	}
 	w.Adds.Unread = w.counts.Unread()
-	w.Adds.Threads = w.threads
+	w.Adds.Threads, w.Adds.Replies = w.threads, w.replies
 	if w.marked || w.Adds.Unread > 0 {
 		w.Adds.Conversations = 1
 	}

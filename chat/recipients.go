@@ -110,6 +110,19 @@ type Recipient struct {
 	threads *[]parley.UnreadThread // a pointer keeps the struct comparable
 }
 
+// UnreadThreads returns the followed threads in which the recipient has unread replies.
+func (to *Recipient) UnreadThreads() []parley.UnreadThread {
+	if to.threads == nil {
+		return nil
+	}
+	return *to.threads
+}
+
+// UnreadReply reports whether another user's thread-only reply is unread for the recipient, who then follows its thread.
+func (to *Recipient) UnreadReply(root, seq parley.Seq) bool {
+	return root != 0 && rules.Waiting{Threads: to.UnreadThreads()}.Has(root, seq)
+}
+
 // Find reports false for a user who is no member, or who has blocked the peer.
 func (r Recipients) Find(ctx context.Context, who parley.Identity, c parley.ConversationID) (to Recipient, ok bool, err error) {
 	s := r.Addresses.service
@@ -119,13 +132,14 @@ func (r Recipients) Find(ctx context.Context, who parley.Identity, c parley.Conv
 		ok = m.Role() != 0 && !m.Flag(rules.FlagBlocks)
 		if ok {
 			w = waitsOf(c, m, now)
+			waiting := m.Waiting()
 			to = Recipient{
 				Received: max(m.Delivered(), m.Read(), m.Newest().From-1), Muted: w.muted,
 				Title: m.Row.Info().Title, Lifetime: time.Duration(rules.ShorterLife(m.Row.Timer(), s.retention)) * time.Second,
-				Read: max(m.Read(), m.Newest().From-1),
+				Read: waiting.Read,
 			}
 			if w.threads > 0 {
-				to.Threads, to.threads = w.threads, new(m.UnreadThreads())
+				to.Threads, to.threads = w.threads, new(waiting.Threads)
 			}
 		}
 		to.Last = min(cmp.Or(m.Newest().To, last), last)

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -66,52 +67,84 @@ func (s *Service) remindRound(ctx context.Context, changes []*Change, oldest tim
 
 // remindersOf returns a command for each member who is due a reminder of a message.
 func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time) (cmds []engine.Command, _ error) {
-	users, err := s.dueReminder(ctx, c)
-	if err != nil || len(users) == 0 {
+	due, err := s.dueReminder(ctx, c)
+	if err != nil || len(due) == 0 {
 		return nil, err
 	}
-	page, err := s.InspectMessages(ctx, c.Tenant, c.Conversation, parley.SeqRange{From: c.Seq, To: c.Seq}, 1, false)
-	if err != nil || len(page.Items) == 0 || page.Items[0].Withheld != 0 {
+	want := parley.SeqRange{From: c.Seq, To: c.Seq}
+	for _, d := range due {
+		want.To = max(want.To, d.lastOwn)
+	}
+	page, err := s.InspectMessages(ctx, c.Tenant, c.Conversation, want, PageMax, false)
+	if err != nil || len(page.Items) == 0 || page.Items[0].Withheld != 0 || !rules.Alerts(&page.Items[0].Message, oldest) {
 		return nil, err
 	}
 	m := &page.Items[0].Message
-	failedReply := m.Failed || (rules.IsStreamed(c) && len(m.Body) == 0 && len(m.Media) == 0)
-	oldImport := !m.Imported.IsZero() && m.Imported.Before(oldest)
-	if m.Deleted || m.ThreadOnly || failedReply || oldImport {
-		return nil, nil
+	var users []parley.UserID
+	for _, d := range due {
+		answer := func(it Item) bool { return it.Message.From == d.user && answers(&it.Message, m) }
+		if d.thread == rules.WaitsIn(&m.Extras) && !slices.ContainsFunc(page.Items[1:], answer) {
+			users = append(users, d.user)
+		}
 	}
+	users, err = s.acceptingReminders(ctx, users, c.Actor)
 	for _, u := range users {
 		t := rules.Target{Conversation: c.Conversation, Actor: u, Seq: c.Seq, Author: c.Actor, At: m.At.UnixMicro(), Kind: m.Kind}
 		cmds = append(cmds, engine.Command{
-			Partition: c.Partition, Kind: rules.KindRemind, Version: rules.CommandVersion, Tenant: c.Tenant, Body: rules.AppendTarget(nil, &t),
+			Partition: c.Partition, Kind: rules.KindRemind, Version: rules.CommandVersion, Tenant: c.Tenant,
+			Body: rules.AppendRemind(nil, &t, rules.WaitsIn(&m.Extras)),
 		})
 	}
-	return cmds, nil
+	return cmds, err
 }
 
-// dueReminder returns the members to remind if a message still exists. Apply checks the conversation's row
-// again. It cannot check the users' accounts, which are in other partitions.
-func (s *Service) dueReminder(ctx context.Context, c *Change) (due []parley.UserID, _ error) {
-	var users []parley.UserID
-	now := s.now().UnixMicro()
+// answers reports whether a later message was written where an earlier one is shown. A notice is the backend's, whoever its author is.
+func answers(later, m *parley.Message) bool {
+	inTimeline := later.Thread == 0 && !m.ThreadOnly
+	return later.Kind.Counts() && !later.Notice && !later.Failed && (inTimeline || later.Thread == cmp.Or(m.Thread, m.Seq))
+}
+
+// reminderDue is a member who needs a reminder of a message if it waits in a thread, or for 0 in the timeline.
+type reminderDue struct {
+	user            parley.UserID
+	thread, lastOwn parley.Seq
+}
+
+// dueReminder reads only the conversation's row, so that most messages need not be read. Apply checks the row again.
+func (s *Service) dueReminder(ctx context.Context, c *Change) (due []reminderDue, _ error) {
+	now, version7 := s.now().UnixMicro(), s.has(rules.Version7)
 	err := s.lookRow(ctx, c.Tenant, c.Conversation, func(row rules.Conversation, _ parley.Seq) {
 		for i := 0; row.Present() < rules.RemindedBelow && i < row.Members(); i++ {
-			if m := row.Place(i); m.User() != c.Actor && m.NeedsReminder(c.Seq, now) {
-				users = append(users, m.User())
+			m := row.Place(i)
+			check := func(thread parley.Seq) {
+				if m.User() != c.Actor && m.NeedsReminder(thread, c.Seq, now, version7) {
+					due = append(due, reminderDue{m.User(), thread, m.LastOwn()})
+				}
+			}
+			check(0)
+			for _, t := range m.UnreadThreads() {
+				if t.First <= c.Seq && c.Seq <= t.Newest {
+					check(t.Root)
+				}
 			}
 		}
 	})
-	if err != nil || len(users) == 0 {
-		return nil, err
+	return due, err
+}
+
+// acceptingReminders filters users by their accounts and the author's. Apply cannot, because those are in other partitions.
+func (s *Service) acceptingReminders(ctx context.Context, users []parley.UserID, from parley.UserID) (due []parley.UserID, _ error) {
+	if len(users) == 0 {
+		return nil, nil
 	}
-	records, err := s.exactRecords(ctx, append(users, c.Actor))
+	records, err := s.exactRecords(ctx, append(users, from))
 	if err != nil {
 		return nil, err
 	}
 	erased := func(r *userRecord) bool { return !r.Exists() || r.Value.Retired }
 	author := records[len(users)]
 	for _, r := range records[:len(users)] {
-		if !erased(author) && !erased(r) && !r.Value.Suspended && !r.Value.Profile.Service && !slices.Contains(r.Value.Blocked, c.Actor) {
+		if !erased(author) && !erased(r) && !r.Value.Suspended && !r.Value.Profile.Service && !slices.Contains(r.Value.Blocked, from) {
 			due = append(due, r.ID)
 		}
 	}

@@ -72,7 +72,11 @@ func (s *Service) tightenControl(ctx context.Context, e *revocation.Entry) error
 	if err != nil || !stricter {
 		return err
 	}
-	if err := RaiseRules(ctx, s, rules.Version6); err != nil { // the backup may precede an upgrade
+	version := rules.Version6
+	if e.Kind == revocation.Permission && parley.Permission(e.Target[0]) > parley.MayPin {
+		version = rules.Version7
+	}
+	if err := RaiseRules(ctx, s, version); err != nil { // the backup may precede an upgrade
 		return err
 	}
 	backend := parley.Identity{Tenant: e.Tenant}

@@ -165,7 +165,7 @@ func (x Screen) Creation(by parley.Identity, n Creation) error {
 	if err := n.check(x.service, by); err != nil || n.Controls == nil {
 		return err
 	}
-	_, err := n.Controls.encode(n.Kind)
+	_, err := n.Controls.encode(x.service, n.Kind)
 	return err
 }
 

@@ -88,7 +88,7 @@ func (s *Service) stateOf(c parley.ConversationID, m rules.Member, last parley.S
 		Metadata: info.Metadata, ExternalID: info.ExternalID,
 		Members: row.Present() + int(row.Followers()), Timer: time.Duration(row.Timer()) * time.Second,
 		Last: last, Version: row.Version(), Amended: max(row.Amended(), m.Left()),
-		Changed: rules.TimeOf(row.Changed()), Active: rules.TimeOf(row.Active()), Counts: m.Counts(), Mentions: m.Mentions(),
+		Changed: rules.TimeOf(row.Changed()), Active: rules.TimeOf(row.Active()), Counts: m.Counts(), Mentions: m.UnreadMentions(),
 		MarkedUnread: m.Flag(rules.FlagUnread), Archived: m.Flag(rules.FlagArchived), Pinned: m.Flag(rules.FlagPinned),
 		Blocked: m.Flag(rules.FlagBlocks),
 		Role:    m.Role(), Marks: m.Marks(), recount: m.Recount(),

@@ -34,3 +34,6 @@ func (st *State) UnreadThreads() []parley.UnreadThread {
 	}
 	return st.Lists.Threads
 }
+
+// TotalUnread counts the messages that wait for the user in the timeline and in threads.
+func (st *State) TotalUnread() uint64 { return st.Unread() + rules.UnreadReplies(st.UnreadThreads()) }

@@ -87,9 +87,11 @@ func (s *Service) summaryOf(u parley.UserID) (summary, error) {
 }
 
 // A summary's bytes: version (1), incarnation (8), at (8), then each: conversation (16),
-// unread (varint), mentions (1), flags (1), where it is muted until (8), and with addsThreads their number (1).
+// unread (varint), mentions (1), flags (1), where it is muted until (8), and with addsThreads their number (1)
+// and that of their unread replies (varint).
 const (
-	summaryVersion = 1
+	summaryVersion     = 1
+	summaryWithReplies = 2 // the version if an entry has addsThreads; version 1 lacked the number of replies
 
 	addsConversation = 1 << 0
 	addsLater        = 1 << 1 // it is muted
@@ -109,13 +111,14 @@ func encodeSummary(i parley.Incarnation, at int64, waits []Waits) []byte {
 		}
 		if w.Adds.Threads > 0 {
 			flags |= addsThreads
+			b[0] = summaryWithReplies
 		}
 		b = append(rules.AppendVarint(append(b, w.Conversation[:]...), w.Adds.Unread), byte(w.Adds.Mentions), flags)
 		if !w.Until.IsZero() {
 			b = rules.AppendU64(b, uint64(w.Until.UnixMicro()))
 		}
 		if w.Adds.Threads > 0 {
-			b = append(b, byte(w.Adds.Threads))
+			b = rules.AppendVarint(append(b, byte(w.Adds.Threads)), w.Adds.Replies)
 		}
 	}
 	return b
@@ -125,7 +128,8 @@ func encodeSummary(i parley.Incarnation, at int64, waits []Waits) []byte {
 // incarnation is none.
 func decodeSummary(b []byte, i parley.Incarnation) summary {
 	d := rules.Decoder{Rest: b}
-	if d.U8() != summaryVersion || parley.Incarnation(d.U64()) != i {
+	version := d.U8()
+	if (version != summaryVersion && version != summaryWithReplies) || parley.Incarnation(d.U64()) != i {
 		return summary{}
 	}
 	s := summary{at: int64(d.U64()), waits: make([]Waits, 0, len(d.Rest)/20)}
@@ -138,7 +142,8 @@ func decodeSummary(b []byte, i parley.Incarnation) summary {
 			w.Until = rules.TimeOf(int64(d.U64()))
 		}
 		if flags&addsThreads != 0 {
-			w.Adds.Threads = int(d.U8())
+			w.Adds.Threads, w.Adds.Replies = int(d.U8()), d.Varint()
+			d.Bad = d.Bad || version != summaryWithReplies
 		}
 		s.waits = append(s.waits, w)
 	}

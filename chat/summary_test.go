@@ -51,7 +51,7 @@ func (x *crowd) badge(when string) {
 // A summary is read as it was written, and one that is not whole is none.
 func TestSummaryBytes(t *testing.T) {
 	waits := []Waits{
-		{Conversation: parley.ConversationID{1}, Adds: Badge{Unread: 300, Conversations: 1, Mentions: 2}},
+		{Conversation: parley.ConversationID{1}, Adds: Badge{Unread: 300, Conversations: 1, Mentions: 2, Threads: 2, Replies: 200}},
 		{Conversation: parley.ConversationID{2}, Adds: Badge{Mentions: 100}, Until: rules.TimeOf(5)},
 		{Conversation: parley.ConversationID{3}},
 	}
@@ -62,6 +62,7 @@ func TestSummaryBytes(t *testing.T) {
 	}
 	for what, s := range map[string]summary{
 		"cut": decodeSummary(b[:len(b)-1], 7), "of another incarnation": decodeSummary(b, 8), "none": decodeSummary(nil, 7),
+		"with threads in version 1": decodeSummary(append([]byte{summaryVersion}, b[1:]...), 7),
 	} {
 		if s.at != 0 || s.waits != nil {
 			t.Errorf("%s: read %+v", what, s)

@@ -2,7 +2,6 @@ package chat
 
 import (
 	"context"
-	"slices"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
@@ -33,20 +32,10 @@ func (s *Service) markThread(ctx context.Context, by parley.Identity, a Acknowle
 	clears := false
 	err := s.lookPlace(ctx, by, a.Conversation, func(m rules.Member, last parley.Seq) {
 		a.Read = min(a.Read, last)
-		clears = m.Row.HasThreads() && a.Thread < a.Read && (m.Mentions() > 0 || hasUnreadReply(m.UnreadThreads(), a.Thread, a.Read))
+		clears = m.Row.HasThreads() && a.Thread < a.Read && (m.Mentions() > 0 || m.Waiting().Has(a.Thread, a.Read))
 	})
 	if err != nil || !clears {
 		return err
 	}
 	return s.appendTo(ctx, by, a.Conversation, rules.KindMarkThread, rules.AppendMarkThread(nil, a.Conversation, by.User, a.Thread, a.Read))
-}
-
-// hasUnreadReply reports whether a thread has an unread reply up to a sequence.
-func hasUnreadReply(unread []parley.UnreadThread, root, upTo parley.Seq) bool {
-	return slices.ContainsFunc(unread, func(t parley.UnreadThread) bool { return t.Root == root && t.First <= upTo })
-}
-
-// UnreadReply reports whether another user's thread-only reply is unread for the recipient, who then follows its thread.
-func (to *Recipient) UnreadReply(root, seq parley.Seq) bool {
-	return to.threads != nil && hasUnreadReply(*to.threads, root, seq)
 }

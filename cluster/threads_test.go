@@ -38,6 +38,9 @@ func (c *talk) wantUnread(user int, messages uint64, replies uint32) {
 	if st.Unread != messages || sum(st) != replies || badge.Unread != messages || int(badge.Threads) != len(st.Threads) {
 		c.t.Errorf("got %v and %v, want %d unread messages and %d replies", st, badge, messages, replies)
 	}
+	if badge.Total != messages+uint64(replies) {
+		c.t.Errorf("got %v, want the total of %d messages and %d replies", badge, messages, replies)
+	}
 	if pushed := pushes(c.house, user, state); sum(pushed[len(pushed)-1]) != replies {
 		c.t.Errorf("the last push is %v, want %d unread replies", pushed[len(pushed)-1], replies)
 	}
@@ -81,6 +84,7 @@ func TestMarksOfThreads(t *testing.T) {
 	c := openTalk(t)
 	const ann, bob, carl = 0, 1, 2
 	root := c.send(ann, &wire.Send{})
+	c.done(carl, c.following(root, false))
 	first := c.reply(bob, root)
 	shown := c.send(bob, &wire.Send{Thread: root})
 	last := c.reply(bob, root)

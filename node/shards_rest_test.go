@@ -300,7 +300,7 @@ func (w *restWorld) checkListings(syncCursor string) {
 	w.must(w.tokens[1], "GET /v1/sync?cursor="+syncCursor, "", &changes)
 	w.same("the changed conversations", len(changes.Conversations), 3)
 	w.must(w.tokens[1], "GET /v1/badge", "", &badge)
-	w.same("the badge", badge, rest.Badge{Unread: 7, Conversations: 3})
+	w.same("the badge", badge, rest.Badge{Unread: 7, Conversations: 3, Total: 7})
 
 	var users, groups []string
 	for cursor := ""; len(users) == 0 || cursor != ""; {

@@ -34,6 +34,7 @@ type Controls struct {
 	SlowMode        int         `json:"slow_mode,omitempty" doc:"Seconds between two messages of a member."`
 	Permissions     Permissions `json:"permissions,omitempty"`
 	Locked          bool        `json:"locked,omitempty" doc:"Only the backend can change permissions, slow_mode, the policy and encryption."`
+	FollowThreads   bool        `json:"follow_threads,omitempty" doc:"All members follow each thread, as in a group of up to 8."`
 }
 
 // Permissions maps the name of a permission to the least role that has it.
@@ -45,7 +46,7 @@ func (Permissions) Schema(huma.Registry) *huma.Schema {
 		Type: huma.TypeObject, AdditionalProperties: false, Properties: map[string]*huma.Schema{},
 		Description: "The least role for each permission that differs from the default. In a request, `default` removes an override.",
 	}
-	for p := parley.MaySend; p <= parley.MayPin; p++ {
+	for p := parley.MaySend; p <= parley.MayPoll; p++ {
 		if !p.Overridable() {
 			continue
 		}
@@ -58,7 +59,7 @@ func controlsOf(c *parley.Controls) *Controls {
 	if *c == (parley.Controls{}) {
 		return nil
 	}
-	out := &Controls{c.Frozen, c.FrozenByBackend, int(c.SlowMode / time.Second), Permissions{}, c.Locked}
+	out := &Controls{c.Frozen, c.FrozenByBackend, int(c.SlowMode / time.Second), Permissions{}, c.Locked, c.FollowThreads}
 	for p, role := range c.Permissions {
 		if role != 0 {
 			out.Permissions[parley.Permission(p).String()] = role.String()
@@ -72,10 +73,12 @@ type NewControls struct {
 	SlowMode    *int        `json:"slow_mode,omitempty" minimum:"0" maximum:"3600" doc:"Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt."`
 	Permissions Permissions `json:"permissions,omitempty"`
 	Locked      *bool       `json:"locked,omitempty" doc:"Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend."`
+
+	FollowThreads *bool `json:"follow_threads,omitempty" doc:"Make all members follow each thread, as in a group of up to 8. Only for the backend."`
 }
 
 func (n *NewControls) change() (*chat.ControlChange, error) {
-	to := &chat.ControlChange{Locked: n.Locked, Permissions: make(map[parley.Permission]parley.Role)}
+	to := &chat.ControlChange{Locked: n.Locked, FollowThreads: n.FollowThreads, Permissions: make(map[parley.Permission]parley.Role)}
 	if n.SlowMode != nil {
 		to.SlowMode = new(time.Duration(*n.SlowMode) * time.Second)
 	}

@@ -259,6 +259,7 @@ type Badge struct {
 	Conversations int    `json:"conversations" doc:"Number of conversations that have unread messages or are marked as unread."`
 	Mentions      int    `json:"mentions" doc:"Number of unread mentions across all conversations."`
 	Threads       int    `json:"threads,omitempty" doc:"Number of followed threads with unread replies."`
+	Total         uint64 `json:"total" required:"false" doc:"Unread messages plus the unread replies of those threads: the number for an icon."`
 }
 
 func (a *API) badge(ctx context.Context, who parley.Identity, _ *struct{}) (*content[Badge], error) {

@@ -50,6 +50,7 @@ type Conversation struct {
 
 	PinnedMessages *[]uint64       `json:"pinned_messages,omitempty" doc:"Sequence numbers of the pinned messages, the newest pin first."`
 	UnreadThreads  *[]UnreadThread `json:"unread_threads,omitempty" doc:"The followed threads with unread thread-only replies, which unread does not count."`
+	TotalUnread    uint64          `json:"total_unread,omitempty" doc:"Unread messages plus the unread replies of those threads."`
 
 	Preview *Message `json:"preview,omitempty" doc:"The newest message that the user can see. Returned only in lists."`
 }
@@ -198,6 +199,7 @@ func (a *API) conversation(st *chat.State) Conversation {
 	out.Encrypted = st.EncryptedSince != 0
 	out.BackendOwned, out.Controls, out.May, out.SilencedUntil = st.BackendOwned, controlsOf(&st.Controls), new(st.May.Names()), st.SilencedUntil
 	out.PinnedMessages, out.UnreadThreads = pinsOf(st.Pins()), unreadThreadsOf(st.UnreadThreads())
+	out.TotalUnread = st.TotalUnread()
 	if st.Kind == parley.Direct {
 		peer := a.member(&st.Peer)
 		out.Peer = &peer

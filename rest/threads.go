@@ -44,6 +44,8 @@ type UnreadThread struct {
 	First uint64 `json:"first" doc:"Sequence number of the first unread reply."`
 	Last  uint64 `json:"last" doc:"Sequence number of the newest unread reply."`
 	Count int    `json:"count"`
+
+	Mentions int `json:"mentions,omitempty" doc:"Number of the unread replies that mention the user."`
 }
 
 func unreadThreadsOf(threads []parley.UnreadThread) *[]UnreadThread {
@@ -52,7 +54,7 @@ func unreadThreadsOf(threads []parley.UnreadThread) *[]UnreadThread {
 	}
 	out := make([]UnreadThread, len(threads))
 	for i, t := range threads {
-		out[i] = UnreadThread{uint64(t.Root), uint64(t.First), uint64(t.Newest), t.Count}
+		out[i] = UnreadThread{uint64(t.Root), uint64(t.First), uint64(t.Newest), t.Count, t.Mentions}
 	}
 	return &out
 }

@@ -85,13 +85,14 @@ func TestUnreadThreads(t *testing.T) {
 		n++
 		x := newScene(t, s, n)
 		x.do("bob", "PUT GROUP/messages/2/follow", "")
-		x.do("cem", "POST GROUP/messages", `{"text":"aside","thread":2,"thread_only":true}`)
+		x.do("cem", "POST GROUP/messages", `{"text":"aside","thread":2,"thread_only":true,"mentions":["bob"]}`)
 		x.do("bob", "PUT GROUP/marks", `{"read":4,"timeline_only":true}`)
 		x.try("bob", "PUT GROUP/marks", `{"thread":2}`).refused(parley.BadRequest)
-		x.shows("bob", "GROUP", `"unread_threads":[{"root":2,"first":4,"last":4,"count":1}]`)
-		x.shows("bob", "/badge", `"unread":0`, `"threads":1`)
+		x.shows("bob", "GROUP", `"unread_threads":[{"root":2,"first":4,"last":4,"count":1,"mentions":1}]`, `"total_unread":1`)
+		x.shows("bob", "/badge", `"unread":0`, `"threads":1`, `"total":1`, `"mentions":1`)
 		x.do("bob", clears[0], clears[1])
-		x.shows("bob", "GROUP", "!unread_threads")
+		x.shows("bob", "GROUP", "!unread_threads", "!total_unread")
+		x.shows("bob", "/badge", `"total":0`, `"mentions":0`)
 	}
 }
 
@@ -103,4 +104,21 @@ func TestImportOfARootWithItsReplies(t *testing.T) {
 		old+`"from":"cem","text":"two","thread":4,"thread_only":true}]}`)
 	x.shows("ann", "GROUP/messages/4/thread", `"summary":{"count":2,"last":7,`, `"seq":5`, "!between")
 	x.shows("ann", "GROUP", "!unread_threads")
+}
+
+func TestControlsOfThreadsAndPolls(t *testing.T) {
+	x := newScene(t, start(t, Options{}), 1)
+	x.try("ann", "PATCH GROUP/controls", `{"follow_threads":true}`).refused(parley.NotAllowed)
+	x.do("", "PATCH /adminGROUP/controls", `{"follow_threads":true,"permissions":{"thread":"owner","poll":"owner"}}`)
+	x.shows("cem", "GROUP", `"follow_threads":true`, `"thread":"owner"`)
+	for _, body := range []string{
+		`{"text":"aside","thread":2}`,
+		`{"text":"aside","thread":2,"thread_only":true}`,
+		`{"text":"Lunch?","card":{"type":"poll","question":"Lunch?","options":["Yes","No"]}}`,
+		`{"text":"Lunch?","card":{"question":"Lunch?","options":["Yes","No"],"type":"p\u006fll"}}`,
+	} {
+		x.try("cem", "POST GROUP/messages", body).refused(parley.NotAllowed)
+		x.do("ann", "POST GROUP/messages", body)
+	}
+	x.do("cem", "POST GROUP/messages", `{"text":"quote","reply_to":2,"card":{"type":"shop.poll"}}`)
 }

@@ -277,7 +277,7 @@ func (j *judge) members() {
 		j.same(fmt.Sprintf("deleted messages after the read mark of %v", u), who.claims.gone, j.conv.gone(u, who.Read))
 		all := len(j.conv.mentions[u]) + len(j.conv.erased)
 		j.conv.takeThreadMarks(u, who)
-		want := j.conv.UnreadMentions(u)
+		want := j.conv.timelineMentions(u)
 		if !slices.Equal(who.claims.mentions, want) && (all <= mentionsMax && j.conv.claims.size < rowMax/2 || !within(who.claims.mentions, want)) {
 			j.flaw("row has mentions of %v in %v, but the messages give %v", u, who.claims.mentions, want)
 		}

@@ -25,7 +25,10 @@ type (
 		actor, user  parley.UserID
 		until        int64
 	}
-	remind struct{ Target }
+	remind struct {
+		Target
+		thread parley.Seq
+	}
 )
 
 // controller finds the conversation and the actor of the first three.
@@ -64,9 +67,9 @@ func (b *control) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if code != parley.OK {
 		return 0, code
 	}
-	changed, valid := b.change.applyTo(conv.Controls, conv.Kind)
+	changed, valid := b.change.applyTo(conv.Controls, conv.Kind, m.allows(c, rules7))
 	switch {
-	case b.change[tagLocked] != nil && !by.isBackend():
+	case (b.change[tagLocked] != nil || b.change[tagFollowThreads] != nil) && !by.isBackend():
 		return 0, parley.NotAllowed
 	case !valid:
 		return 0, parley.BadRequest
@@ -82,7 +85,7 @@ func (b *control) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 
 // noteLeaveRule records, after a change of the controls, whether the backend has restricted leaving.
 func (m *Model) noteLeaveRule(c *Command, conv *Conversation, change controlChange, byBackend bool) {
-	alone, _ := change.applyTo(parley.Controls{}, conv.Kind)
+	alone, _ := change.applyTo(parley.Controls{}, conv.Kind, true)
 	set := byBackend && m.allows(c, rules7) && alone.Permissions[parley.MayLeave] != 0
 	conv.leaveByBackend = (conv.leaveByBackend || set) && conv.Controls.Permissions[parley.MayLeave] > parley.RoleMember
 }
@@ -138,6 +141,9 @@ func (b *remind) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if !m.allows(c, rules6) {
 		return 0, parley.Unsupported
 	}
+	if b.thread != 0 && !m.allows(c, rules7) {
+		return 0, parley.BadRequest
+	}
 	_, _, code := m.amends(c, &b.Target)
 	return 0, code
 }
@@ -168,7 +174,7 @@ func (f *folder) checkTagged(id parley.ConversationID, same func(string, any, an
 		}
 	}
 	for u, from := range x.reminded {
-		if who := conv.Members[u]; who == nil || conv.Kind == parley.Channel || parley.Seq(from) > min(who.Read+1, conv.last()) {
+		if who := conv.Members[u]; who == nil || conv.Kind == parley.Channel || parley.Seq(from) > conv.last() {
 			f.report.flaw("%v: invalid reminder of %v from message %d", id, u, from)
 		}
 	}

@@ -47,7 +47,7 @@ func (m *Model) FormatAnnotations() (lines []string) {
 			add("thread", root, *t)
 		}
 		for u, who := range conv.Members {
-			add("member", u, who.Read, who.unreadReplies)
+			add("member", u, who.Read, who.unreadReplies, who.threadMentions())
 		}
 		for u, w := range conv.Followers {
 			if len(w.annotated.values) > 0 {

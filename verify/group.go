@@ -36,7 +36,7 @@ func (conv *Conversation) date(c *Command, u parley.UserID, seq parley.Seq) {
 }
 
 func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	controls, valid := b.controls.applyTo(parley.Controls{}, b.Kind)
+	controls, valid := b.controls.applyTo(parley.Controls{}, b.Kind, m.allows(c, rules7))
 	owned := b.Actor.IsZero() && b.Backend && m.allows(c, rules6)
 	switch channel := b.Conversation.IsChannel(); {
 	case slices.Contains(b.Users, b.Actor),

@@ -20,7 +20,7 @@ func (m *Model) sender(c *Command, b *Send) (*Conversation, *Member) {
 func (conv *Conversation) readQuietly() {
 	last := conv.last()
 	for u, who := range conv.Members {
-		if who.Role == 0 || who.Blocked || (conv.threaded && len(conv.UnreadMentions(u)) > 0) {
+		if who.Role == 0 || who.Blocked || (conv.threaded && len(conv.timelineMentions(u)) > 0) {
 			continue
 		}
 		s := who.Read + 1

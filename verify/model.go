@@ -68,9 +68,11 @@ type Conversation struct {
 
 	own      map[parley.UserID][]parley.Seq // who sent which of those that count
 	mentions map[parley.UserID][]parley.Seq // which mention him
-	edits    map[parley.Seq]parley.Seq      // how many there were, by block of messages
-	deleted  []parley.Seq                   // or expired, in the order in which they did
-	erased   map[parley.Seq]bool            // whose bodies have left the disk
+
+	hasShares bool                      // its replies may be of rules version 7
+	edits     map[parley.Seq]parley.Seq // how many there were, by block of messages
+	deleted   []parley.Seq              // or expired, in the order in which they did
+	erased    map[parley.Seq]bool       // whose bodies have left the disk
 
 	created  int64
 	deletion *deletion // nil unless it is a direct conversation that was deleted
@@ -129,6 +131,7 @@ type Member struct {
 	partUnknown bool // TookPart depends on the rules version of a stored message
 
 	unreadReplies map[parley.Seq][]parley.Seq // by root; no list is empty
+	replyMentions map[parley.Seq]int          // how each mentions the member; only those in unreadReplies count
 
 	claims memberClaims
 }
@@ -336,12 +339,14 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	m.takePart(c, from)
 	conv.wake()
 	if b.reply.root != 0 {
-		m.addReply(conv, b)
+		m.addReply(c, conv, b)
 	}
 	if b.Quiet && !m.past { // the rows of segments have the watermarks
 		conv.readQuietly()
 	}
-	conv.mention(b)
+	if !b.reply.threadOnly || !m.enforces(c, rules7) {
+		conv.mention(b)
+	}
 	return conv.last(), parley.OK
 }
 
@@ -501,9 +506,9 @@ func (conv *Conversation) CountUnread(u parley.UserID) uint64 {
 	return n
 }
 
-// UnreadMentions are the messages behind a member's read watermark that mention him and
+// timelineMentions are the messages behind a member's read watermark that mention him and
 // were not deleted.
-func (conv *Conversation) UnreadMentions(u parley.UserID) (list []parley.Seq) {
+func (conv *Conversation) timelineMentions(u parley.UserID) (list []parley.Seq) {
 	who := conv.member(u)
 	if who == nil || who.Blocked {
 		return nil

@@ -11,7 +11,7 @@ func defaultRole(kind parley.ConversationKind, policy parley.Policy, p parley.Pe
 	switch p {
 	case parley.MayRead, parley.MayReact:
 		return member
-	case parley.MaySend, parley.MayAttach, parley.MayEdit, parley.MayDelete:
+	case parley.MaySend, parley.MayAttach, parley.MayEdit, parley.MayDelete, parley.MayThread, parley.MayPoll:
 		direct = member
 		if p != parley.MaySend || policy&parley.AdminsSend == 0 {
 			group = member
@@ -42,7 +42,7 @@ func defaultRole(kind parley.ConversationKind, policy parley.Policy, p parley.Pe
 }
 
 func canOverride(kind parley.ConversationKind, p parley.Permission, role parley.Role) bool {
-	return ((p >= parley.MaySend && p <= parley.MayLeave) || p == parley.MayPin) && role <= parley.RoleNobody &&
+	return ((p >= parley.MaySend && p <= parley.MayLeave) || (p >= parley.MayPin && p <= parley.MayPoll)) && role <= parley.RoleNobody &&
 		(role == 0 || kind == parley.Group || role >= defaultRole(kind, 0, p))
 }
 
@@ -116,7 +116,7 @@ func (m *Model) sendRefusal(c *Command, conv *Conversation, from *Member, b *Sen
 	case code != parley.OK && !b.Imported:
 		return code
 	case lacks(parley.MaySend), attaches && lacks(parley.MayAttach), b.tagged.everyone && lacks(parley.MayMentionEveryone),
-		from.Blocked && !m.past:
+		b.reply.root != 0 && lacks(parley.MayThread), b.tagged.poll && lacks(parley.MayPoll), from.Blocked && !m.past:
 		return parley.NotAllowed
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
 		return parley.Blocked

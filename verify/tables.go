@@ -165,9 +165,10 @@ func (f *folder) readSummaries() error {
 }
 
 func isSummary(v []byte) bool {
-	if len(v) < 17 || v[0] != 1 {
+	if len(v) < 17 || (v[0] != 1 && v[0] != 2) {
 		return false
 	}
+	hasReplies := v[0] == 2
 	var last []byte
 	for v = v[17:]; len(v) > 0; {
 		if len(v) < 19 || bytes.Compare(last, v[:16]) >= 0 {
@@ -178,8 +179,16 @@ func isSummary(v []byte) bool {
 		if n <= 0 || len(v) < size {
 			return false
 		}
-		if v[size-1]&2 != 0 { // muted
+		flags := v[size-1]
+		if flags&2 != 0 { // muted
 			size += 8
+		}
+		if flags&4 != 0 { // unread threads
+			size++
+		}
+		if flags&4 != 0 && hasReplies {
+			_, n = binary.Uvarint(v[min(size, len(v)):])
+			size += max(n, 1)
 		}
 		if len(v) < size {
 			return false

@@ -2,6 +2,7 @@ package verify
 
 import (
 	"bytes"
+	"encoding/json"
 	"hash/crc32"
 	"slices"
 	"time"
@@ -63,7 +64,8 @@ func (f *fields) userValues(value []byte, limit int) map[parley.UserID]int64 {
 // sendFields is what rules version 6 adds to a send. An erased one keeps only notice.
 type sendFields struct {
 	notice, silent, everyone, markdown bool
-	card                               int // its size
+	card                               int  // its size
+	poll                               bool // is the card's type
 }
 
 func (f *fields) sendFields(x *sendFields) {
@@ -71,6 +73,8 @@ func (f *fields) sendFields(x *sendFields) {
 	x.markdown = f.marker(v[4])
 	x.silent, x.everyone, x.card = f.marker(v[1]), f.marker(v[2]), len(v[3])
 	f.require(v[3] == nil || (x.card > 0 && x.card <= cardMax))
+	var card map[string]any
+	x.poll = json.Unmarshal(v[3], &card) == nil && card["type"] == "poll"
 }
 
 // hashOf hashes the bytes of a valid send, from its kind on.
@@ -104,13 +108,14 @@ func withoutMarkdown(send []byte) []byte {
 
 func (f *fields) changeFields(e *event) {
 	const (
-		tagSilent, tagLast, tagExternalID, tagVote = 1, 2, 3, 4
+		tagSilent, tagLast, tagExternalID, tagVote, tagThreads = 1, 2, 3, 4, 5
 
 		conversationDeleted, pollVoted = 22, 31 // types of change
 
 		seqSize = 5
 	)
-	v := f.tagged(tagVote)
+	v := f.tagged(tagThreads)
+	f.require(v[tagThreads] == nil || (v[tagLast] != nil && len(v[tagThreads]) == 4+seqSize))
 	if v[tagVote] != nil {
 		f.require(e.kind == pollVoted && !e.actor.IsZero()) // an anonymous vote has no value
 	}
@@ -136,11 +141,14 @@ type rowFields struct {
 }
 
 func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
-	v := f.tagged(8)
+	v := f.tagged(9)
 	x.listings, x.threaded, x.unreadEntries = f.listings(v[7]), v[8] != nil, int((&fields{b: v[8]}).num(2))
-	f.require(v[8] == nil || (len(v[8]) == 2 && x.unreadEntries <= unreadEntriesMax))
+	f.require(v[8] == nil || (len(v[8]) == 2 && x.unreadEntries <= 2*unreadEntriesMax))
 	x.backendSilences = f.userValues(v[6], silencesMax)
 	x.backendOwned, x.silences, x.reminded = f.marker(v[1]), f.userValues(v[4], silencesMax), f.userValues(v[5], remindedBelow)
+	for u, root := range f.userValues(v[9], remindedBelow) {
+		f.require(root < x.reminded[u] || (root == 1<<40-1 && x.reminded[u] != 0))
+	}
 	if v[2] != nil {
 		x.controls = f.controls(v[2], kind)
 		x.leaveByBackend = len(v[2]) > 0 && v[2][0]&8 != 0
@@ -160,11 +168,12 @@ func (f *fields) controls(value []byte, kind parley.ConversationKind) parley.Con
 	r := &fields{b: value}
 	flags := r.num(1)
 	x := parley.Controls{Frozen: flags&1 != 0, FrozenByBackend: flags&2 != 0, Locked: flags&4 != 0, SlowMode: seconds(r.next(2))}
+	x.FollowThreads = flags&16 != 0
 	for p, role := range r.next(32) {
 		x.Permissions[p] = parley.Role(role)
 		f.require(role == 0 || canOverride(kind, parley.Permission(p), parley.Role(role)))
 	}
-	f.require(r.left(value) == nil && flags < 16 && x.SlowMode <= slowModeMax && x != parley.Controls{})
+	f.require(r.left(value) == nil && flags < 32 && x.SlowMode <= slowModeMax && x != parley.Controls{})
 	return x
 }
 
@@ -177,10 +186,12 @@ const (
 	tagLocked = 1 + iota
 	tagSlowMode
 	tagPermissions
+	tagFollowThreads
 )
 
 func (f *fields) controlChange() controlChange {
-	v := f.tagged(tagPermissions)
+	v := f.tagged(tagFollowThreads)
+	f.require(v[tagFollowThreads] == nil || (len(v[tagFollowThreads]) == 1 && v[tagFollowThreads][0] <= 1))
 	f.require(v[tagLocked] == nil || (len(v[tagLocked]) == 1 && v[tagLocked][0] <= 1))
 	f.require(v[tagSlowMode] == nil || (len(v[tagSlowMode]) == 2 && seconds(v[tagSlowMode]) <= slowModeMax))
 	f.require(v[tagPermissions] == nil || (len(v[tagPermissions]) > 0 && len(v[tagPermissions])%2 == 0))
@@ -188,23 +199,26 @@ func (f *fields) controlChange() controlChange {
 }
 
 // applyTo returns the changed controls, and whether a conversation of the kind can have them. A nil change keeps them.
-func (v controlChange) applyTo(x parley.Controls, kind parley.ConversationKind) (parley.Controls, bool) {
+func (v controlChange) applyTo(x parley.Controls, kind parley.ConversationKind, version7 bool) (parley.Controls, bool) {
 	if v == nil {
 		return x, true
 	}
 	if v[tagLocked] != nil {
 		x.Locked = v[tagLocked][0] == 1
 	}
+	if v[tagFollowThreads] != nil {
+		x.FollowThreads = v[tagFollowThreads][0] == 1
+	}
 	if v[tagSlowMode] != nil {
 		x.SlowMode = seconds(v[tagSlowMode])
 	}
 	for pair := range slices.Chunk(v[tagPermissions], 2) {
-		if !canOverride(kind, parley.Permission(pair[0]), parley.Role(pair[1])) {
+		if p := parley.Permission(pair[0]); !canOverride(kind, p, parley.Role(pair[1])) || (p > parley.MayPin && !version7) {
 			return x, false
 		}
 		x.Permissions[pair[0]] = parley.Role(pair[1])
 	}
-	return x, true
+	return x, version7 || v[tagFollowThreads] == nil
 }
 
 func (f *fields) rules6Body(kind uint8) any {
@@ -216,7 +230,7 @@ func (f *fields) rules6Body(kind uint8) any {
 	case 89:
 		return &silence{f.conv(), f.user(), f.user(), int64(f.num(8))}
 	case 90:
-		return &remind{f.target()}
+		return &remind{f.target(), f.optionalRoot()}
 	case 95, 96:
 		return f.annotate(kind == 96)
 	case 97:

@@ -29,7 +29,8 @@ func TestGoldenFields(t *testing.T) {
 	command(7, "notice", &send)
 	send.Hash, send.tagged = crc32.Checksum([]byte("\x01body"), castagnoli), sendFields{markdown: true}
 	command(7, "markdown", &send)
-	send.Hash, send.ReplyTo, send.tagged = crc32.Checksum(g["command send"][44:], castagnoli), 7, sendFields{false, true, true, false, 21}
+	send.Hash, send.ReplyTo = crc32.Checksum(g["command send"][44:], castagnoli), 7
+	send.tagged = sendFields{silent: true, everyone: true, card: 21}
 	command(7, "send", &send)
 	command(3, "create", &Create{
 		Conversation: room, Kind: parley.Group, Title: "order", Users: []parley.UserID{bob},
@@ -39,7 +40,7 @@ func TestGoldenFields(t *testing.T) {
 	command(87, "freeze", &freeze{room, ann, true})
 	command(88, "control", &control{room, parley.UserID{}, change})
 	command(89, "silence", &silence{room, ann, bob, end})
-	command(90, "remind", &remind{Target{room, bob, 7, ann, sent, parley.KindText}})
+	command(90, "remind", &remind{Target: Target{room, bob, 7, ann, sent, parley.KindText}})
 	command(91, "revise", &Edit{
 		Target: Target{room, parley.UserID{}, 7, ann, sent, parley.KindText}, revision: &revision{2, true, true},
 		Hash: crc32.Checksum([]byte("\x15\x00"+`{"type":"shop.offer"}body`), castagnoli), Size: 25,

@@ -121,13 +121,19 @@ func (m *Model) replyRefusal(conv *Conversation, from *Member, r replyFields) pa
 }
 
 // addReply adds the last message to its thread. For those in segments, rows say who follows and what is unread.
-func (m *Model) addReply(conv *Conversation, b *Send) {
+func (m *Model) addReply(c *Command, conv *Conversation, b *Send) {
 	t := conv.thread(b.reply.root)
 	t.replies, conv.threaded = append(t.replies, conv.last()), true
+	conv.hasShares = m.allows(c, rules7)
 	if m.past {
 		return
 	}
 	conv.markRoot(b.reply.root)
+	share, present := conv.share(), 0
+	for _, who := range conv.Members {
+		present += int(min(who.Role, 1))
+	}
+	allFollow := conv.Kind == parley.Direct || conv.Controls.FollowThreads || (conv.hasShares && present <= smallGroupMax)
 	for _, u := range slices.SortedFunc(maps.Keys(conv.Members), func(a, b parley.UserID) int { return bytes.Compare(a[:], b[:]) }) {
 		who := conv.member(u)
 		if who == nil || who.Blocked {
@@ -135,18 +141,30 @@ func (m *Model) addReply(conv *Conversation, b *Send) {
 		}
 		_, decided := t.follows[u]
 		named := u == b.From || b.tagged.everyone || slices.Contains(b.Mentions, u)
-		followsByDefault := !decided && (u == b.reply.rootAuthor || conv.Kind == parley.Direct)
+		followsByDefault := !decided && (u == b.reply.rootAuthor || allFollow)
 		if named || followsByDefault {
 			put(&t.follows, u, true)
 		}
 		if b.reply.threadOnly && t.follows[u] && u != b.From && (who.unreadReplies[b.reply.root] != nil || (!b.Quiet && conv.admitEntry(who))) {
 			put(&who.unreadReplies, b.reply.root, append(who.unreadReplies[b.reply.root], conv.last()))
 		}
+		if !b.reply.threadOnly || !conv.hasShares {
+			continue
+		}
+		if slices.Contains(b.Mentions, u) {
+			put(&who.replyMentions, conv.last(), mentionByName)
+		} else if b.tagged.everyone {
+			put(&who.replyMentions, conv.last(), mentionOfEveryone)
+		}
+		who.keepShare(share, conv.last())
 	}
 }
 
 // admitEntry reports whether a member can get another unread thread, for which it may drop their oldest.
 func (conv *Conversation) admitEntry(who *Member) bool {
+	if conv.hasShares {
+		return true
+	}
 	if len(who.unreadReplies) >= unreadThreadsMax {
 		oldest := slices.MinFunc(who.unreadThreads(), func(a, b parley.UnreadThread) int { return cmp.Compare(a.Newest, b.Newest) })
 		delete(who.unreadReplies, oldest.Root)
@@ -180,6 +198,7 @@ func (who *Member) takeOut(root parley.Seq, which func(parley.Seq) bool) {
 // clearThreads removes the entries that have no reply after a sequence.
 func (who *Member) clearThreads(read parley.Seq) {
 	maps.DeleteFunc(who.unreadReplies, func(_ parley.Seq, all []parley.Seq) bool { return all[len(all)-1] <= read })
+	maps.DeleteFunc(who.replyMentions, func(s parley.Seq, _ int) bool { return s <= read })
 }
 
 func (conv *Conversation) markRoot(root parley.Seq) {

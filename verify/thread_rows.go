@@ -26,13 +26,21 @@ type unreadEntry struct {
 	parley.UnreadThread
 }
 
+// order sorts one user's entries: threads by root, then mentions by reply.
+func (e unreadEntry) order() parley.Seq {
+	if e.Count >= mentionOfEveryone {
+		return 1<<40 + e.First
+	}
+	return e.Root
+}
+
 // unreadEntries decodes the end of a conversation's row.
 func (f *fields) unreadEntries(n int) (list []unreadEntry) {
 	var before unreadEntry
 	for range n {
 		e := unreadEntry{user: f.user()}
 		e.Root, e.First, e.Newest, e.Count = parley.Seq(f.num(5)), parley.Seq(f.num(5)), parley.Seq(f.num(5)), int(f.num(2))
-		f.require(cmp.Or(bytes.Compare(before.user[:], e.user[:]), cmp.Compare(before.Root, e.Root)) < 0)
+		f.require(cmp.Or(bytes.Compare(before.user[:], e.user[:]), cmp.Compare(before.order(), e.order())) < 0)
 		list, before = append(list, e), e
 	}
 	return list
@@ -93,6 +101,10 @@ func (j *judge) unreadEntries() {
 			j.flaw("%v has thread %d unread from %d, but does not follow it as a member", e.user, e.Root, e.First)
 			continue
 		}
+		if e.Count >= mentionOfEveryone {
+			j.mentionEntry(who, e)
+			continue
+		}
 		claimed[e.user] = append(claimed[e.user], e.UnreadThread)
 		for _, s := range t.replies {
 			if m := &conv.Messages[s-1]; s >= e.First && m.threadOnly && m.From != e.user {
@@ -106,10 +118,11 @@ func (j *judge) unreadEntries() {
 }
 
 // takeThreadMarks drops the mentions that a member's row lacks if a mark of their thread, which is not stored, can explain it.
+// So can rules version 7, which has entries for those in thread-only replies.
 func (conv *Conversation) takeThreadMarks(u parley.UserID, who *Member) {
 	conv.mentions[u] = slices.DeleteFunc(conv.mentions[u], func(s parley.Seq) bool {
 		root := conv.Messages[s-1].root
-		return root != 0 && !slices.Contains(who.claims.mentions, s) && !slices.Contains(who.unreadReplies[root], s)
+		return root != 0 && !slices.Contains(who.claims.mentions, s) && (conv.hasShares || !slices.Contains(who.unreadReplies[root], s))
 	})
 }
 

@@ -40,7 +40,7 @@ type event struct {
 	Data     struct {
 		ExternalID string `json:"external_id"`
 		Users      [1]struct{ User string }
-		Unread     int
+		Total      int // with the replies in threads
 	}
 }
 
@@ -79,7 +79,7 @@ func (m *mailer) send(e event) error {
 	}
 	const format = "From: %s\nTo: %s\nDate: %s\nSubject: You have unread messages\nContent-Type: text/plain; charset=utf-8\n\n" +
 		"Unread messages in %s: %d\n"
-	text := fmt.Appendf(nil, format, sender, to, time.Now().Format(time.RFC1123Z), cmp.Or(e.Data.ExternalID, "your chat"), e.Data.Unread)
+	text := fmt.Appendf(nil, format, sender, to, time.Now().Format(time.RFC1123Z), cmp.Or(e.Data.ExternalID, "your chat"), e.Data.Total)
 	return smtp.SendMail(m.server, nil, sender, []string{to.Address}, text)
 }
 

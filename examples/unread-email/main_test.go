@@ -49,7 +49,7 @@ func TestReminderBecomesOneEmail(t *testing.T) {
 
 	const batch = `[{"id":"1","type":"parley.member.added.v1","data":{"users":[{"user":"ann"}]}},
 		{"id":"2","type":"parley.conversation.unread.v1","data":{"users":[{}],"unread":1}},
-		{"id":"3","type":"parley.conversation.unread.v1","data":{"users":[{"user":"bob"}],"unread":2,"external_id":"order-123"}}]`
+		{"id":"3","type":"parley.conversation.unread.v1","data":{"users":[{"user":"bob"}],"unread":1,"total":2,"external_id":"order-123"}}]`
 	post := func(body string, status, sent int) {
 		t.Helper()
 		now, w, r := time.Now(), httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))

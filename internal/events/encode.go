@@ -157,11 +157,15 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 		e.users("users", c.User)
 		e.settings(content)
 	case c.Type == chat.ConversationUnread:
-		count, among := rules.UnreadOf(c)
+		unread := rules.UnreadOf(c)
 		e.users("users", c.User)
-		e.number("unread", count)
-		e.number("from", uint64(among.From))
-		e.number("to", uint64(among.To))
+		e.number("unread", unread.Count)
+		e.number("total", unread.Total)
+		e.number("from", uint64(unread.Among.From))
+		e.number("to", uint64(unread.Among.To))
+		if unread.Thread != 0 {
+			e.number("thread", uint64(unread.Thread))
+		}
 	case (c.Type == chat.MemberSilenced || c.Type == chat.MemberBanned) && rules.UntilOf(c) != 0:
 		e.users("users", c.User)
 		e.time("until", time.UnixMicro(min(rules.UntilOf(c), timeMax)))
@@ -213,6 +217,7 @@ func (e *encoder) controls(c *parley.Controls) {
 	e.flag("frozen", c.Frozen)
 	e.flag("frozen_by_backend", c.FrozenByBackend)
 	e.flag("locked", c.Locked)
+	e.flag("follow_threads", c.FollowThreads)
 	if c.SlowMode != 0 {
 		e.number("slow_mode", uint64(c.SlowMode/time.Second))
 	}

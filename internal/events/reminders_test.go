@@ -3,6 +3,7 @@ package events
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,7 +57,7 @@ func TestOneReminderThroughCrashes(t *testing.T) {
 	s.send(ann, g, "one")
 	s.read(cem, g, s.send(ann, g, "two"))
 	crash()
-	const reminder = "conversation.unread {from:2,to:3,unread:2,users:[@bob]}"
+	const reminder = "conversation.unread {from:2,to:3,total:2,unread:2,users:[@bob]}"
 	first := s.remind()
 	wantShown(t, first, reminder)
 
@@ -70,7 +71,7 @@ func TestOneReminderThroughCrashes(t *testing.T) {
 	s.read(bob, g, 4)
 	s.read(cem, g, s.send(ann, g, "four"))
 	crash()
-	wantShown(t, s.remind(), reminder, "conversation.unread {from:5,to:5,unread:1,users:[@bob]}")
+	wantShown(t, s.remind(), reminder, "conversation.unread {from:5,to:5,total:1,unread:1,users:[@bob]}")
 }
 
 func TestWhoIsReminded(t *testing.T) {
@@ -127,6 +128,77 @@ func TestWhoIsReminded(t *testing.T) {
 		}
 		if got := slices.DeleteFunc(s.remind(), func(e cloudEvent) bool { return e.Subject != g.String() }); len(got) != c.want {
 			t.Errorf("%s: got %v, want %d reminders", c.name, got, c.want)
+		}
+	}
+}
+
+func TestReminderOfAThreadReply(t *testing.T) {
+	s := openStore(t, vfs.NewMem(), "data", true, Options{})
+	ann, bob := s.user(0, "ann"), s.user(0, "bob")
+	g := must(s.CreateGroup(t.Context(), ann, "G", []parley.UserID{bob.User}))
+	x := parley.Extras{Thread: s.send(ann, g, "root"), ThreadOnly: true}
+	s.sendDraft(ann, parley.Draft{Conversation: g, Kind: parley.KindText, Body: []byte("reply"), Extras: x})
+	mark := chat.Acknowledgement{Conversation: g, Watermarks: parley.Watermarks{Read: 3}, Scope: parley.ReadTimeline}
+	s.check(s.Acknowledge(t.Context(), bob, mark))
+	wantShown(t, s.remind(), "conversation.unread {from:3,thread:2,to:3,total:1,unread:0,users:[@bob]}")
+}
+
+// In each story ann writes and bob answers or reads, in the timeline or with ">" in a thread. A number is how many
+// reminders bob has had once all are due.
+func TestRemindersStartAfresh(t *testing.T) {
+	s, ctx := openStore(t, vfs.NewMem(), "data", true, Options{}), t.Context()
+	for i, story := range []string{
+		"write 1 answer 1 write 2 write 2",
+		"write answer 0 write 1",
+		"write 1 write answer 1",
+		"write >answer write >answer 1",
+		"write notice 1",
+		"write 1 delete write 2",
+		">write 1 >write 1 >read >write 2",
+		">write >write read 1 >write 1 write 2",
+		">write 1 answer >write 2",
+		">write >answer 0 >write 1",
+		">write answer 1",
+		">write >read 0",
+		">write 1 delete >write 2",
+		">write 1 >unfollow >write 1 write 2",
+		"write 1 >write >read write 1",
+		"mute >write 0 >mention read 1",
+	} {
+		ann, bob := s.user(0, fmt.Sprint("ann", i)), s.user(0, fmt.Sprint("bob", i))
+		g := must(s.CreateGroup(ctx, ann, "G", []parley.UserID{bob.User}))
+		s.check(s.Archive(ctx, ann, g, true)) // so that only bob is reminded
+		root := s.send(bob, g, "root")
+		last := root
+		for n, step := range strings.Fields(story) {
+			d := parley.Draft{Conversation: g, Kind: parley.KindText, Body: []byte(step)}
+			mark := chat.Acknowledgement{Conversation: g, Watermarks: parley.Watermarks{Read: last}, Scope: parley.ReadTimeline}
+			verb, inThread := strings.CutPrefix(step, ">")
+			if inThread {
+				d.Thread, d.ThreadOnly, mark.Thread, mark.Scope = root, true, root, parley.ReadFlat
+			}
+			d.MentionsEveryone, d.Notice = verb == "mention", verb == "notice"
+			switch verb {
+			case "write", "mention":
+				last = s.sendDraft(ann, d)
+			case "notice":
+				d.Stream, d.Number = 1, 1
+				must(s.Send(ctx, bob, d))
+			case "answer":
+				last = s.sendDraft(bob, d)
+			case "read":
+				s.check(s.Acknowledge(ctx, bob, mark))
+			case "delete":
+				s.check(s.Delete(ctx, ann, g, last))
+			case "unfollow":
+				s.check(s.FollowThread(ctx, bob, g, root, false))
+			case "mute":
+				s.check(s.Mute(ctx, bob, g, time.Now().Add(time.Hour)))
+			default:
+				if got := slices.DeleteFunc(s.remind(), func(e cloudEvent) bool { return e.Subject != g.String() }); fmt.Sprint(len(got)) != step {
+					t.Errorf("%q: %d reminders at step %d", story, len(got), n)
+				}
+			}
 		}
 	}
 }

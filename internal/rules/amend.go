@@ -271,6 +271,7 @@ func (x *change) eraseEdits(tx *engine.Tx, c parley.ConversationID, s parley.Seq
 
 // uncount has a message that is gone count no longer as unread, and mention nobody.
 func uncount(tx *engine.Tx, at *engine.Conversation, t *Target, counted bool) {
+	endReminders(tx, at, t.Seq)
 	row := Conversation(tx.Alter(at))
 	row.deleted(t.Seq)
 	free := 0

@@ -30,7 +30,7 @@ func TestFullThreadTakesNoReply(t *testing.T) {
 }
 
 func TestUnreadEntriesOfAConversationAreLimited(t *testing.T) {
-	r := newRig(t, parley.Group)
+	r := newRigAt(t, parley.Group, Version6)
 	users := r.fill()
 	for range UnreadEntriesMax/len(users) + 2 {
 		r.expect(parley.OK, r.trySend(ann, parley.Extras{Thread: r.send(ann), ThreadOnly: true, MentionsEveryone: true}))
@@ -60,7 +60,7 @@ func TestUnreadEntriesLeaveTheSpaceForJoinsAndMentions(t *testing.T) {
 	}
 	same(t, len(r.row()) > growMax, true)
 	r.expect(parley.OK, r.trySend(ann, parley.Extras{Mentions: []parley.UserID{bob}}))
-	same(t, r.row().Member(bob).Mentions(), 5)
+	same(t, r.row().Member(bob).UnreadMentions(), 1+UnreadEntriesMax/r.row().Present())
 	r.rejoin(cat)
 }
 

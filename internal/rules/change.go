@@ -76,6 +76,9 @@ type Change struct {
 	silent bool       // see parley.Extras.Silent
 	last   parley.Seq // of the conversation, in a ConversationUnread
 
+	thread  parley.Seq // see Unread
+	replies uint32     // that are unread in all threads
+
 	externalID string // of a ConversationDeleted, whose row no longer has it
 
 	annotation    string // see AnnotationOf
@@ -105,9 +108,13 @@ const (
 	changeLast       uint8 = 2 // a sequence (5)
 	changeExternalID uint8 = 3
 	changeAnnotation uint8 = 4 // a personal value, which may be empty
+	changeThreads    uint8 = 5 // unread replies (4), and a root or 0 (5)
 )
 
 func validChangeField(tag uint8, value []byte) bool {
+	if tag == changeThreads {
+		return len(value) == 4+5
+	}
 	if tag == changeExternalID {
 		return len(value) > 0 && len(value) <= KeyMax
 	}
@@ -158,6 +165,9 @@ func (c *Change) appendTo(b []byte) []byte {
 	if c.hasAnnotation {
 		f = f.with(changeAnnotation, []byte(c.annotation))
 	}
+	if c.replies != 0 {
+		f = f.with(changeThreads, append40(AppendU32(nil, c.replies), uint64(c.thread)))
+	}
 	if f != nil {
 		b = f.appendTo(b)
 	}
@@ -202,6 +212,9 @@ func DecodeChange(c *Change, b []byte) (opens, ok bool) {
 		f := d.fields(validChangeField)
 		c.silent, c.externalID = f.has(changeSilent), string(f.get(changeExternalID))
 		c.annotation, c.hasAnnotation = string(f.get(changeAnnotation)), f.has(changeAnnotation)
+		if threads := (Decoder{Rest: f.get(changeThreads)}); threads.Rest != nil {
+			c.replies, c.thread = threads.U32(), parley.Seq(threads.u40())
+		}
 		if last := f.get(changeLast); last != nil {
 			c.last = parley.Seq(u40(last))
 		}

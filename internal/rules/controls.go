@@ -25,10 +25,11 @@ const (
 	controlFrozenByBackend
 	controlLocked
 	controlLeaveByBackend // see leave.go
+	controlFollowThreads
 )
 
 func validControls(b []byte) bool {
-	return len(b) == controlsSize && slices.Max(b) > 0 && b[0] < 2*controlLeaveByBackend &&
+	return len(b) == controlsSize && slices.Max(b) > 0 && b[0] < 2*controlFollowThreads &&
 		binary.LittleEndian.Uint16(b[atSlowMode:]) <= slowModeMax && slices.Max(b[atOverrides:]) <= byte(nobody)
 }
 
@@ -39,7 +40,7 @@ func (c Conversation) Controls() (x parley.Controls) {
 		return x
 	}
 	x.Frozen, x.FrozenByBackend, x.Locked = b[0]&controlFrozen != 0, b[0]&controlFrozenByBackend != 0, b[0]&controlLocked != 0
-	x.SlowMode = c.SlowMode()
+	x.SlowMode, x.FollowThreads = c.SlowMode(), b[0]&controlFollowThreads != 0
 	for p, role := range b[atOverrides:] {
 		x.Permissions[p] = parley.Role(role)
 	}
@@ -66,6 +67,7 @@ func (c Conversation) withControls(x parley.Controls) Conversation {
 	}
 	flags := flagIf(controlFrozen, x.Frozen) | flagIf(controlFrozenByBackend, x.FrozenByBackend) | flagIf(controlLocked, x.Locked)
 	flags |= flagIf(controlLeaveByBackend, c.controlFlag(controlLeaveByBackend) && x.Permissions[parley.MayLeave] > parley.RoleMember)
+	flags |= flagIf(controlFollowThreads, x.FollowThreads)
 	b := AppendU16([]byte{flags}, uint16(x.SlowMode/time.Second))
 	for _, role := range x.Permissions {
 		b = append(b, byte(role))
@@ -77,14 +79,30 @@ func (c Conversation) withControls(x parley.Controls) Conversation {
 type ControlChange []byte
 
 const (
-	changeLocked      uint8 = 1 // 0 or 1
-	changeSlowMode    uint8 = 2 // seconds (2)
-	changePermissions uint8 = 3 // each: permission (1) and role (1), where 0 restores the default
+	changeLocked        uint8 = 1 // 0 or 1
+	changeSlowMode      uint8 = 2 // seconds (2)
+	changePermissions   uint8 = 3 // each: permission (1) and role (1), where 0 restores the default
+	changeFollowThreads uint8 = 4 // 0 or 1
 )
 
 // WithLocked adds the lock to a change.
 func (x ControlChange) WithLocked(on bool) ControlChange {
 	return ControlChange(fields(x).with(changeLocked, []byte{byte(one(on))}))
+}
+
+// WithFollowThreads adds parley.Controls.FollowThreads to a change.
+func (x ControlChange) WithFollowThreads(on bool) ControlChange {
+	return ControlChange(fields(x).with(changeFollowThreads, []byte{byte(one(on))}))
+}
+
+// NeedsVersion7 reports whether the change has a part that older rules do not know.
+func (x ControlChange) NeedsVersion7() bool {
+	for pair := range slices.Chunk(fields(x).get(changePermissions), 2) {
+		if parley.Permission(pair[0]) > parley.MayPin {
+			return true
+		}
+	}
+	return fields(x).has(changeFollowThreads)
 }
 
 // WithSlowMode adds an interval of at most parley.SlowModeMax to a change.
@@ -129,7 +147,7 @@ func (c Conversation) Relaxes(p parley.Permission, role parley.Role) bool {
 
 func validControlChange(tag uint8, value []byte) bool {
 	switch tag {
-	case changeLocked:
+	case changeLocked, changeFollowThreads:
 		return len(value) == 1 && value[0] <= 1
 	case changeSlowMode:
 		return len(value) == 2 && binary.LittleEndian.Uint16(value) <= slowModeMax
@@ -141,6 +159,9 @@ func validControlChange(tag uint8, value []byte) bool {
 func (x ControlChange) applyTo(c parley.Controls, kind parley.ConversationKind) (parley.Controls, bool) {
 	if b := fields(x).get(changeLocked); b != nil {
 		c.Locked = b[0] == 1
+	}
+	if b := fields(x).get(changeFollowThreads); b != nil {
+		c.FollowThreads = b[0] == 1
 	}
 	if b := fields(x).get(changeSlowMode); b != nil {
 		c.SlowMode = time.Duration(binary.LittleEndian.Uint16(b)) * time.Second
@@ -172,7 +193,7 @@ func CanOverride(kind parley.ConversationKind, p parley.Permission, role parley.
 // control applies a ControlChange: conversation (16) actor (16) fields.
 func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, change := d.Conversation(), d.User(), d.fields(validControlChange)
-	if !d.Whole() {
+	if !d.Whole() || (change.has(changeFollowThreads) && !enabled(tx, Version7)) {
 		return refuse(parley.BadRequest)
 	}
 	needs := parley.MaySetSlowMode
@@ -186,9 +207,9 @@ func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	before := by.Row.Controls()
 	now, ok := ControlChange(change).applyTo(before, by.Row.Kind())
 	switch {
-	case change.has(changeLocked) && !by.None():
+	case (change.has(changeLocked) || change.has(changeFollowThreads)) && !by.None():
 		return refuse(parley.NotAllowed)
-	case !ok:
+	case !ok, ControlChange(change).NeedsVersion7() && !enabled(tx, Version7):
 		return refuse(parley.BadRequest)
 	}
 	current := enabled(tx, Version7)

@@ -8,6 +8,9 @@ import (
 // noteMentions records whom a new message mentions, and returns the row.
 func noteMentions(tx *engine.Tx, at *engine.Conversation, from parley.UserID, seq parley.Seq, x *parley.Extras) Conversation {
 	row := Conversation(tx.Alter(at))
+	if x.ThreadOnly && enabled(tx, Version7) { // countReply records those
+		return row
+	}
 	if !x.MentionsEveryone || row.limitedSize()+row.Present()*mentionSize > growMax {
 		return mention(tx, at, from, seq, x.Mentions)
 	}

@@ -59,7 +59,9 @@ func (m Member) SendRefusal(kind parley.Kind, x *parley.Extras, now int64) parle
 			return code
 		}
 		attaches := len(x.Media) > 0 || (kind != parley.KindText && kind != parley.KindCiphertext)
-		if attaches && !m.May(parley.MayAttach) {
+		forbiddenPoll := x.Card != "" && !m.May(parley.MayPoll) && CardType(x.Card) == "poll"
+		forbiddenReply := x.Thread != 0 && !m.May(parley.MayThread)
+		if (attaches && !m.May(parley.MayAttach)) || forbiddenPoll || forbiddenReply {
 			return parley.NotAllowed
 		}
 	}

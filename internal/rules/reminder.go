@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"slices"
+
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 )
@@ -10,38 +12,94 @@ const RemindedBelow = 50
 
 func (c Conversation) reminders() userValues { return c.fields().get(fieldReminders) }
 
-// NeedsReminder reports whether a member is due a reminder of another user's message, if that still exists.
-func (m Member) NeedsReminder(seq parley.Seq, now int64) bool {
-	switch {
-	case m.Role() == 0 || m.Row.Kind() == parley.Channel || m.Row.Present() >= RemindedBelow:
-		return false
-	case m.Read() >= seq || !m.BelongsAt(seq) || m.Counts().Unread() == 0: // also a member who blocks the peer
-		return false
-	case (m.Muted() > now || m.Flag(FlagArchived)) && m.mentionsUpTo(seq) == m.mentionsUpTo(seq-1):
-		return false
-	}
-	return m.Row.reminders().get(m.User()) != int64(m.Read()+1)
+func (c Conversation) reminderThreads() userValues { return c.fields().get(fieldReminderThreads) }
+
+// reminder is what the row records of a member's last reminder.
+type reminder struct {
+	seq    parley.Seq // of the message, or 0; before Version7, the first after the read watermark
+	thread parley.Seq // where it waits, or noThread once it is deleted or has expired
 }
 
-// remind records that a member has left a message unread. Its body is a Target whose actor is that member.
-// No device shows the record, so the version stays.
+// noThread is a root in which nothing can wait.
+const noThread = parley.Seq(CountMax)
+
+func (m Member) lastReminder() reminder {
+	return reminder{parley.Seq(m.Row.reminders().get(m.User())), parley.Seq(m.Row.reminderThreads().get(m.User()))}
+}
+
+// NeedsReminder reports whether a member is due a reminder of another user's message, if that still exists.
+// thread is the result of WaitsIn, and version7 says whether those rules are enabled.
+func (m Member) NeedsReminder(thread, seq parley.Seq, now int64, version7 bool) bool {
+	switch {
+	case m.Role() == 0 || m.Row.Kind() == parley.Channel || m.Row.Present() >= RemindedBelow || !m.BelongsAt(seq):
+		return false
+	case thread == 0 && m.Counts().Unread() == 0: // also a member who blocks the peer
+		return false
+	case (m.Muted() > now || m.Flag(FlagArchived)) && !m.isMentionedBy(seq):
+		return false
+	case !version7:
+		return thread == 0 && m.Read() < seq && m.lastReminder().seq != m.Read()+1
+	}
+	return m.Waiting().Has(thread, seq) && !m.wasReminded(thread, seq)
+}
+
+func (m Member) isMentionedBy(seq parley.Seq) bool {
+	inThread := slices.ContainsFunc(m.ThreadMentions(), func(x ThreadMention) bool { return x.Seq == seq })
+	return inThread || m.mentionsUpTo(seq) > m.mentionsUpTo(seq-1)
+}
+
+// wasReminded reports whether the member's last reminder covers a message too.
+func (m Member) wasReminded(thread, seq parley.Seq) bool {
+	last := m.lastReminder()
+	between := func(s parley.Seq) bool { return last.seq <= s && s < seq }
+	answered := between(m.LastOwn())
+	passedOver := thread != last.thread && between(m.Read()) // an ignored thread must not prevent all other reminders
+	return seq <= last.seq || (m.Waiting().Has(last.thread, last.seq) && !answered && !passedOver)
+}
+
+// AppendRemind appends the body of a remind command. The target's actor is the member, and thread is the result of WaitsIn.
+func AppendRemind(b []byte, t *Target, thread parley.Seq) []byte {
+	return appendRoot(AppendTarget(b, t), thread)
+}
+
+// remind records that a member has left a message unread. No device shows the record, so the version stays.
 func (*Machine) remind(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
-	t := d.Target()
-	if !d.Whole() {
+	t, thread, version7 := d.Target(), d.root(), enabled(tx, Version7)
+	if !d.Whole() || (thread != 0 && !version7) {
 		return refuse(parley.BadRequest)
 	}
 	at, who, _, code := amends(tx, c, &t)
 	if code != parley.OK {
 		return refuse(code)
 	}
-	if t.Author == t.Actor || !who.NeedsReminder(t.Seq, tx.Time()) {
-		return engine.Result{Repeat: true, Version: who.Row.Version()}
+	row := who.Row
+	if t.Author == t.Actor || !who.NeedsReminder(thread, t.Seq, tx.Time(), version7) {
+		return engine.Result{Repeat: true, Version: row.Version()}
 	}
-	list := who.Row.reminders().with(t.Actor, int64(who.Read()+1), func(u parley.UserID, from int64) bool {
-		other := who.Row.Member(u)
-		return !other.None() && int64(other.Read()+1) == from
-	})
-	return engine.Result{Version: replace(tx, at, who.Row.withField(fieldReminders, list)).Version()}
+	seq := who.Read() + 1
+	if version7 {
+		seq = t.Seq
+	}
+	keep := func(u parley.UserID, from int64) bool {
+		other := row.Member(u)
+		return !other.None() && (version7 || int64(other.Read()+1) == from)
+	}
+	seqs, threads := row.reminders().with(t.Actor, int64(seq), keep), row.reminderThreads().with(t.Actor, int64(thread), keep)
+	return engine.Result{Version: replace(tx, at, row.withField(fieldReminders, seqs).withField(fieldReminderThreads, threads)).Version()}
+}
+
+// endReminders lets the members who were reminded of a deleted or expired message get a new reminder. The row may move.
+func endReminders(tx *engine.Tx, at *engine.Conversation, gone parley.Seq) {
+	row := Conversation(at.Row())
+	seqs, threads := row.reminders(), row.reminderThreads()
+	for i := range seqs.len() {
+		if u, seq := seqs.at(i); parley.Seq(seq) == gone {
+			threads = threads.with(u, int64(noThread), func(parley.UserID, int64) bool { return true })
+		}
+	}
+	if !slices.Equal(threads, row.reminderThreads()) && enabled(tx, Version7) {
+		replace(tx, at, row.withField(fieldReminderThreads, threads))
+	}
 }
 
 func reminded(x Change, a accepted) Change {
@@ -51,10 +109,24 @@ func reminded(x Change, a accepted) Change {
 	}
 	x.Type, x.User, x.Actor, x.value = ConversationUnread, x.Actor, parley.UserID{}, who.Counts().Unread()
 	x.Seq, x.last = who.Read()+1, a.tx.Conversation(x.Conversation).Last()
+	if enabled(a.tx, Version7) {
+		w := who.Waiting()
+		x.replies, x.thread = uint32(UnreadReplies(w.Threads)), who.lastReminder().thread
+		if i, ok := unreadThreads(w.Threads).find(x.thread); ok {
+			x.Seq = min(x.Seq, w.Threads[i].First)
+		}
+	}
 	return x
 }
 
-// UnreadOf returns the count of a ConversationUnread, and the sequences after the member's read watermark.
-func UnreadOf(c *Change) (count uint64, among parley.SeqRange) {
-	return c.value, parley.SeqRange{From: c.Seq, To: c.last}
+// Unread is the content of a ConversationUnread.
+type Unread struct {
+	Count, Total uint64          // without and with the replies in threads
+	Among        parley.SeqRange // has what is unread in the timeline and in Thread
+	Thread       parley.Seq      // where the message that caused it waits
+}
+
+// UnreadOf returns the content of a ConversationUnread.
+func UnreadOf(c *Change) Unread {
+	return Unread{c.value, c.value + uint64(c.replies), parley.SeqRange{From: c.Seq, To: c.last}, c.thread}
 }

@@ -25,10 +25,12 @@ type rig struct {
 	told    []Told // by the last command
 }
 
-func newRig(t *testing.T, kind parley.ConversationKind) *rig {
+func newRig(t *testing.T, kind parley.ConversationKind) *rig { return newRigAt(t, kind, NewestRules) }
+
+func newRigAt(t *testing.T, kind parley.ConversationKind, version uint32) *rig {
 	r := &rig{T: t, fs: vfs.NewCrashableMem(), id: goldenRoom, numbers: make(map[parley.UserID]parley.Number)}
 	r.open()
-	r.do(KindRules, AppendU32(nil, NewestRules))
+	r.do(KindRules, AppendU32(nil, version))
 	switch kind {
 	case parley.Direct:
 		r.id = parley.DirectConversation(0, ann, bob)

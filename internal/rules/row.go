@@ -220,7 +220,7 @@ const PlacesMax = 10_000
 const growMax = 1 << 20
 
 const _ = uint(engine.RowMax - growMax - PlacesMax*(engine.StreamsMax*engine.StreamSize+4) -
-	rowFieldsMax - groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize - UnreadEntriesMax*unreadEntrySize)
+	rowFieldsMax - groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize - 2*UnreadEntriesMax*unreadEntrySize)
 
 // limitedSize is the size that growMax limits. Unread threads have their own limit, so they prevent no join or mention.
 func (c Conversation) limitedSize() int { return len(c) - len(c.unreadEntries()) }

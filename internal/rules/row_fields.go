@@ -16,13 +16,14 @@ const (
 	fieldControls        uint8 = 2 // see controls.go
 	fieldNotices         uint8 = 3 // see notice.go
 	fieldSilences        uint8 = 4 // userValues: when each silence ends
-	fieldReminders       uint8 = 5 // userValues: the first unread sequence at each member's last reminder
+	fieldReminders       uint8 = 5 // userValues: see reminder
 	fieldBackendSilences uint8 = 6 // userValues: those of fieldSilences that the backend has set
 	fieldListed          uint8 = 7 // see annotation_list.go
 	fieldThreads         uint8 = 8 // see thread_unread.go
+	fieldReminderThreads uint8 = 9 // userValues: see reminder
 
 	rowFieldsMax = 2 + 8*fieldHeaderSize + controlsSize + noticesSizeMax + (2*SilencesMax+RemindedBelow)*userValueSize +
-		listingsMax*listingSize + 2
+		listingsMax*listingSize + 2 + fieldHeaderSize + RemindedBelow*userValueSize
 )
 
 func validRowField(tag uint8, value []byte) bool {
@@ -35,12 +36,12 @@ func validRowField(tag uint8, value []byte) bool {
 		return len(value) > 5 && engine.Streams(value[5:]).Check() == nil
 	case fieldSilences, fieldBackendSilences:
 		return userValues(value).valid(SilencesMax)
-	case fieldReminders:
+	case fieldReminders, fieldReminderThreads:
 		return userValues(value).valid(RemindedBelow)
 	case fieldListed:
 		return validListings(value)
 	case fieldThreads:
-		return len(value) == 2 && binary.LittleEndian.Uint16(value) <= UnreadEntriesMax
+		return len(value) == 2 && binary.LittleEndian.Uint16(value) <= 2*UnreadEntriesMax
 	}
 	return false
 }

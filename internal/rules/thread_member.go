@@ -27,7 +27,7 @@ func (m *Machine) markThread(tx *engine.Tx, c *engine.Command, d Decoder) engine
 	case who.Row.Full():
 		return refuse(parley.NotAllowed)
 	}
-	changed := who.UnreadReply(root, upTo) && uncountReplies(tx, at, u, root, parley.SeqRange{From: 1, To: min(upTo, at.Last())})
+	changed := who.Waiting().Has(root, upTo) && uncountReplies(tx, at, u, root, parley.SeqRange{From: 1, To: min(upTo, at.Last())})
 	who = who.in(at.Row())
 	for i := who.mentionsUpTo(upTo) - 1; i >= 0; i-- {
 		if _, ok := threadIn(tx, id, root).find(parley.Seq(u40(who.mentioned()[i*mentionSize:]))); ok {

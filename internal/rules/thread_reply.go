@@ -103,7 +103,7 @@ func replyRefusal(tx *engine.Tx, at *engine.Conversation, by Member, body []byte
 }
 
 // addReply adds the conversation's last message to its thread, after the version has risen. It returns the
-// conversation's row, and the members for whom the reply is unread in the thread.
+// conversation's row, and the members whose unread threads have changed.
 func addReply(tx *engine.Tx, at *engine.Conversation, body []byte, x *parley.Extras) (_ Conversation, readers []parley.UserID) {
 	row := Conversation(at.Row())
 	if !row.HasThreads() {
@@ -113,11 +113,13 @@ func addReply(tx *engine.Tx, at *engine.Conversation, body []byte, x *parley.Ext
 	reply := ThreadReply{Seq: at.Last(), Author: from, At: tx.Time(), Only: x.ThreadOnly}
 	t := threadIn(tx, at.ID(), x.Thread)
 	followers, rootAuthor := slices.Clone(t.followers()), parley.UserID(body[atRootAuthor:])
+	small := row.Present() <= parley.SmallGroupMax && enabled(tx, Version7)
+	allFollow := row.Kind() == parley.Direct || small || row.controlFlag(controlFollowThreads)
 	for i := range row.Members() {
 		who := row.Place(i)
 		u := who.User()
 		involved := u == from || x.MentionsEveryone || slices.Contains(x.Mentions, u)
-		if !involved && (u == rootAuthor || row.Kind() == parley.Direct) {
+		if !involved && (u == rootAuthor || allFollow) {
 			_, hasChosen := followers.find(u)
 			involved = !hasChosen
 		}
@@ -135,21 +137,32 @@ func addReply(tx *engine.Tx, at *engine.Conversation, body []byte, x *parley.Ext
 
 // countReply adds a thread-only reply to the entries of the thread's followers.
 func countReply(tx *engine.Tx, at *engine.Conversation, t Thread, reply ThreadReply, x *parley.Extras) []parley.UserID {
-	free := UnreadEntriesMax - Conversation(at.Row()).unreadCount()
-	return editUnread(tx, at, func(who Member, list unreadThreads) unreadThreads {
-		if who.Role() == 0 || who.Flag(FlagBlocks) || who.User() == reply.Author || !t.Follows(who.User()) {
-			return list
+	row, hasShares := Conversation(at.Row()), enabled(tx, Version7)
+	share, free := parley.UnreadThreadsMax, UnreadEntriesMax-row.unreadCount()
+	if hasShares {
+		share = row.unreadShare()
+	}
+	add := func(u parley.UserID, own *memberUnread) {
+		i, ok := own.threads.find(x.Thread)
+		if !ok {
+			takesFree := !hasShares && len(own.threads) < share
+			if x.Quiet || (takesFree && free <= 0) {
+				return
+			}
+			free -= int(one(takesFree))
+			own.threads = slices.Insert(own.threads, i, parley.UnreadThread{Root: x.Thread, First: reply.Seq})
 		}
-		grows := len(list) < parley.UnreadThreadsMax
-		switch i, ok := list.find(x.Thread); {
-		case ok:
-			list[i].Newest = reply.Seq
-			list[i].Count++
-		case !x.Quiet && (free > 0 || !grows):
-			free -= int(one(grows))
-			list = list.with(parley.UnreadThread{Root: x.Thread, First: reply.Seq, Newest: reply.Seq, Count: 1})
+		own.threads[i].Newest = reply.Seq
+		own.threads[i].Count++
+		if named := slices.Contains(x.Mentions, u); hasShares && (named || x.MentionsEveryone) {
+			own.mentions = append(own.mentions, ThreadMention{x.Thread, reply.Seq, named})
 		}
-		return list
+	}
+	return editUnread(tx, at, func(who Member, own *memberUnread) {
+		if u := who.User(); who.Role() != 0 && !who.Flag(FlagBlocks) && u != reply.Author && t.Follows(u) {
+			add(u, own)
+		}
+		own.trim(share, reply.Seq)
 	})
 }
 

@@ -54,7 +54,7 @@ func TestReplyIsStoredOnceAndKeepsItsRootWhenErased(t *testing.T) {
 	r := newRig(t, parley.Group)
 	root := r.send(ann)
 	m := r.stored(r.expect(parley.OK, r.reply(bob, root)))
-	same(t, r.told[0].ThreadReaders, []parley.UserID{ann})
+	same(t, r.told[0].ThreadReaders, []parley.UserID{ann, cat})
 	SetRoot(m.Body, parley.UserID{})
 	same(t, r.try(KindSend, m.Body).Repeat, true)
 	same(t, r.thread(root).Len(), 1)
@@ -86,7 +86,7 @@ func TestMarksClearThreadsByScope(t *testing.T) {
 	r.reply(bob, other, cat)
 	last := r.reply(bob, root, cat).Seq
 	r.do(KindMarkThread, AppendMarkThread(nil, r.id, cat, root, last))
-	same(t, r.row().Member(cat).Mentions(), 1)
+	same(t, r.row().Member(cat).UnreadMentions(), 1)
 	same(t, len(r.unread(cat)), 1)
 	r.markLast(cat, last, parley.ReadFlat)
 	same(t, r.unread(cat), nil)

@@ -17,10 +17,17 @@ import (
 //	user (16)  root (5)  first (5)  newest (5)  count (2)
 //
 // An entry counts exactly the thread-only replies of other users that the thread's row has from first on.
+//
+// From Version7 on, a member's entries are followed by one for each of those replies that mentions them, the
+// oldest first. Its first and newest are the reply, and its count is countEveryone or countNamed.
 const (
 	unreadEntrySize = 16 + 5 + 5 + 5 + 2
 
-	// UnreadEntriesMax limits the unread entries of all members of a conversation. It is part of the rules.
+	countEveryone = 0x8000
+	countNamed    = 0x8001
+
+	// UnreadEntriesMax limits the unread threads of all members of a conversation, and separately the mentions
+	// in them. It is part of the rules.
 	UnreadEntriesMax = 1 << 14
 )
 
@@ -50,14 +57,18 @@ func appendUnreadEntry(b []byte, u parley.UserID, e parley.UnreadThread) []byte 
 
 func (c Conversation) hasValidUnreadEntries() bool {
 	var user []byte
-	var root parley.Seq
+	var before parley.Seq
 	for b := c.unreadEntries(); len(b) > 0; b = b[unreadEntrySize:] {
 		e := readUnreadEntry(b)
-		ordered := cmp.Or(bytes.Compare(user, b[:16]), cmp.Compare(root, e.Root)) < 0
+		key := e.Root
+		if e.Count >= countEveryone {
+			key = CountMax + e.First
+		}
+		ordered := cmp.Or(bytes.Compare(user, b[:16]), cmp.Compare(before, key)) < 0
 		if _, _, known := c.Find(parley.UserID(b)); !known || !ordered || e.Count == 0 || e.First <= e.Root || e.Newest < e.First {
 			return false
 		}
-		user, root = b[:16], e.Root
+		user, before = b[:16], key
 	}
 	return true
 }
@@ -79,24 +90,65 @@ func (m Member) ownEntries() []byte {
 	return all[from:to]
 }
 
-// UnreadThreads returns the member's unread entries, in the order of their roots.
-func (m Member) UnreadThreads() []parley.UnreadThread { return m.appendUnreadThreads(nil) }
-
-func (m Member) appendUnreadThreads(list unreadThreads) unreadThreads {
-	for b := m.ownEntries(); len(b) > 0; b = b[unreadEntrySize:] {
-		list = append(list, readUnreadEntry(b))
-	}
-	return list
+// ThreadMention is an unread thread-only reply that mentions a member.
+type ThreadMention struct {
+	Root, Seq parley.Seq
+	Named     bool // and not only as one of everyone
 }
+
+// memberUnread is what one member's entries say.
+type memberUnread struct {
+	threads  unreadThreads
+	mentions []ThreadMention // the oldest first
+}
+
+// load reads a member's entries, and reuses the memory of the lists.
+func (own *memberUnread) load(m Member) {
+	own.threads, own.mentions = own.threads[:0], own.mentions[:0]
+	for b := m.ownEntries(); len(b) > 0; b = b[unreadEntrySize:] {
+		if e := readUnreadEntry(b); e.Count < countEveryone {
+			own.threads = append(own.threads, e)
+		} else if i, ok := own.threads.find(e.Root); ok {
+			own.threads[i].Mentions++
+			own.mentions = append(own.mentions, ThreadMention{e.Root, e.First, e.Count == countNamed})
+		}
+	}
+}
+
+func (own *memberUnread) appendTo(b []byte, u parley.UserID) []byte {
+	for _, e := range own.threads {
+		if e.Count > 0 {
+			b = appendUnreadEntry(b, u, e)
+		}
+	}
+	for _, x := range own.mentions {
+		b = appendUnreadEntry(b, u, parley.UnreadThread{Root: x.Root, First: x.Seq, Newest: x.Seq, Count: countEveryone + int(one(x.Named))})
+	}
+	return b
+}
+
+func (m Member) unread() (own memberUnread) {
+	own.load(m)
+	return own
+}
+
+// UnreadThreads returns the member's unread threads, in the order of their roots.
+func (m Member) UnreadThreads() []parley.UnreadThread { return m.unread().threads }
+
+// ThreadMentions returns the mentions that Mentions does not count, the oldest first.
+func (m Member) ThreadMentions() []ThreadMention { return m.unread().mentions }
+
+// UnreadMentions counts the member's mentions in the timeline and in threads, up to MentionsMax.
+func (m Member) UnreadMentions() int { return min(m.Mentions()+len(m.ThreadMentions()), MentionsMax) }
 
 // UnreadThreadsUpTo reports whether a mark with parley.ReadAll would remove an entry.
 func (m Member) UnreadThreadsUpTo(read parley.Seq) bool {
-	return slices.ContainsFunc(m.UnreadThreads(), func(e parley.UnreadThread) bool { return e.Newest <= read })
-}
-
-// UnreadReply reports whether the member has not read another user's thread-only reply, if that still exists.
-func (m Member) UnreadReply(root, seq parley.Seq) bool {
-	return slices.ContainsFunc(m.UnreadThreads(), func(e parley.UnreadThread) bool { return e.Root == root && e.First <= seq })
+	for b := m.ownEntries(); len(b) > 0; b = b[unreadEntrySize:] {
+		if readUnreadEntry(b).Newest <= read {
+			return true
+		}
+	}
+	return false
 }
 
 // unreadThreads are one member's entries, in the order of their roots.
@@ -104,16 +156,6 @@ type unreadThreads []parley.UnreadThread
 
 func (list unreadThreads) find(root parley.Seq) (int, bool) {
 	return slices.BinarySearchFunc(list, root, func(e parley.UnreadThread, root parley.Seq) int { return cmp.Compare(e.Root, root) })
-}
-
-// with adds an entry. If the list is full, it replaces the one whose newest reply is the oldest.
-func (list unreadThreads) with(e parley.UnreadThread) unreadThreads {
-	if len(list) >= parley.UnreadThreadsMax {
-		oldest := slices.MinFunc(list, func(a, b parley.UnreadThread) int { return cmp.Compare(a.Newest, b.Newest) })
-		list = slices.DeleteFunc(list, func(e parley.UnreadThread) bool { return e == oldest })
-	}
-	i, _ := list.find(e.Root)
-	return slices.Insert(list, i, e)
 }
 
 func (r ThreadReply) countsFor(u parley.UserID) bool { return r.Only && r.Author != u }
@@ -139,18 +181,15 @@ func (t Thread) without(e parley.UnreadThread, u parley.UserID, r parley.SeqRang
 
 // editUnread passes each member's entries through edit, and drops those whose count is 0. It returns the
 // members whose entries have changed. The row may move.
-func editUnread(tx *engine.Tx, at *engine.Conversation, edit func(Member, unreadThreads) unreadThreads) (changed []parley.UserID) {
+func editUnread(tx *engine.Tx, at *engine.Conversation, edit func(Member, *memberUnread)) (changed []parley.UserID) {
 	row := Conversation(at.Row())
 	entries := make([]byte, 0, len(row.unreadEntries()))
-	var list unreadThreads
+	var own memberUnread
 	for i := range row.Members() {
 		who, start := row.Place(i), len(entries)
-		list = edit(who, who.appendUnreadThreads(list[:0]))
-		for _, e := range list {
-			if e.Count > 0 {
-				entries = appendUnreadEntry(entries, who.User(), e)
-			}
-		}
+		own.load(who)
+		edit(who, &own)
+		entries = own.appendTo(entries, who.User())
 		if !bytes.Equal(entries[start:], who.ownEntries()) {
 			changed = append(changed, who.User())
 		}
@@ -169,8 +208,11 @@ func (m Member) clearThreads(tx *engine.Tx, at *engine.Conversation, upTo parley
 	if !m.UnreadThreadsUpTo(upTo) {
 		return m
 	}
-	editUnread(tx, at, func(who Member, list unreadThreads) unreadThreads {
-		return slices.DeleteFunc(list, func(e parley.UnreadThread) bool { return who.At == m.At && e.Newest <= upTo })
+	editUnread(tx, at, func(who Member, own *memberUnread) {
+		if who.At == m.At {
+			own.threads = slices.DeleteFunc(own.threads, func(e parley.UnreadThread) bool { return e.Newest <= upTo })
+			own.mentions = slices.DeleteFunc(own.mentions, func(x ThreadMention) bool { return x.Seq <= upTo })
+		}
 	})
 	return m.in(tx.Alter(at))
 }
@@ -179,11 +221,11 @@ func (m Member) clearThreads(tx *engine.Tx, at *engine.Conversation, upTo parley
 // members. It reports whether an entry has changed.
 func uncountReplies(tx *engine.Tx, at *engine.Conversation, u parley.UserID, root parley.Seq, r parley.SeqRange) bool {
 	t := threadIn(tx, at.ID(), root)
-	changed := editUnread(tx, at, func(who Member, list unreadThreads) unreadThreads {
-		if i, ok := list.find(root); ok && (u.IsZero() || who.User() == u) {
-			list[i] = t.without(list[i], who.User(), r)
+	changed := editUnread(tx, at, func(who Member, own *memberUnread) {
+		if i, ok := own.threads.find(root); ok && (u.IsZero() || who.User() == u) {
+			own.threads[i] = t.without(own.threads[i], who.User(), r)
+			own.mentions = slices.DeleteFunc(own.mentions, func(x ThreadMention) bool { return x.Root == root && r.Contains(x.Seq) })
 		}
-		return list
 	})
 	return len(changed) > 0
 }

@@ -48,12 +48,37 @@ func (p *Planner) reviewAll(ctx context.Context, reviews []review) {
 		}
 		to, err := p.recipient(ctx, r.who.User)
 		if err == nil {
-			err = p.addClear(ctx, &to, r.conversation, through[i])
+			err = p.clearUnlessWaiting(ctx, &to, r, through[i])
 		}
 		if err != nil {
 			fail(r, err)
 		}
 	}
+}
+
+// clearUnlessWaiting drafts a clear up to a sequence. A notification also stands for the earlier ones that it has
+// replaced, so it stays while one of their messages waits in the timeline or in another thread.
+func (p *Planner) clearUnlessWaiting(ctx context.Context, to *recipient, r review, through parley.Seq) error {
+	if d := p.showing(slot{r.who.User, r.conversation}); d.visible {
+		state, member, err := p.recipients.Find(ctx, r.who, r.conversation)
+		if err != nil {
+			return err
+		}
+		earlier := parley.SeqRange{From: waitingFor(&state).First(), To: d.seq - 1}
+		if member && (state.Unread > 0 || state.Threads > 0) && !r.silences(d, &state) {
+			g := page{Planner: p, job: job{tenant: r.who.Tenant, conversation: r.conversation, messages: earlier}}
+			err := g.load(ctx)
+			if m, _ := g.choose(to, &state, 0); err != nil || m != nil {
+				return err
+			}
+		}
+	}
+	return p.addClear(ctx, to, r.conversation, through)
+}
+
+// silences reports whether a new mute clears a notification. A read does not: a mention notifies in spite of a mute.
+func (r review) silences(d display, to *chat.Recipient) bool {
+	return to.Muted && !d.muted && r.cause&causeSettings != 0
 }
 
 func isEmpty(d display) bool { return d.known && !d.visible }
@@ -63,18 +88,18 @@ func (p *Planner) forgotten(d display, to *chat.Recipient) bool {
 	return !d.known && !to.Created.After(p.shown.since)
 }
 
-// obsolete returns the sequence up to which a slot is to be cleared, or 0.
+// obsolete returns the sequence up to which a slot may have to be cleared, or 0.
 func (p *Planner) obsolete(ctx context.Context, r review) (parley.Seq, error) {
 	d := p.showing(slot{r.who.User, r.conversation})
 	if isEmpty(d) {
 		return 0, nil
 	}
 	to, member, err := p.recipients.Find(ctx, r.who, r.conversation)
-	silenced := !member || (to.Muted && !d.muted && r.cause&causeSettings != 0) // not by a read: a mention notifies in spite of a mute
+	silenced := !member || r.silences(d, &to)
 	switch {
 	case err != nil:
 		return 0, err
-	case d.visible && (silenced || !isUnread(&to, d.thread, d.seq)):
+	case d.visible && (silenced || !waitingFor(&to).Has(d.thread, d.seq)):
 		return max(d.seq, to.Read), nil
 	case p.forgotten(d, &to) && (silenced || (to.Unread == 0 && to.Threads == 0)):
 		return to.Last, nil
@@ -91,11 +116,11 @@ func (g *page) recheck(ctx context.Context, who parley.Identity) error {
 	}
 	to, member, err := g.recipients.Find(ctx, who, c)
 	d := g.showing(slot{who.User, c})
-	if !member || (to.Read >= g.job.gone && d.thread == 0) {
+	if !member {
 		return err
 	}
-	g.badgeChanged(who.User)
-	if g.forgotten(d, &to) && ((to.Unread == 0 && to.Threads == 0) || g.job.gone >= to.Last) {
+	g.badgeChanged(who.User) // also below the read watermark, where thread-only replies can wait
+	if g.forgotten(d, &to) && to.Read < g.job.gone && ((to.Unread == 0 && to.Threads == 0) || g.job.gone >= to.Last) {
 		return g.addClear(ctx, &r, c, g.job.gone)
 	}
 	if !d.visible {
@@ -113,8 +138,11 @@ func (g *page) recheck(ctx context.Context, who parley.Identity) error {
 		}
 		g.gone[d.seq] = gone
 	}
-	if !gone {
-		return nil
+	switch {
+	case gone:
+		return g.addClear(ctx, &r, c, d.seq)
+	case !waitingFor(&to).Has(d.thread, d.seq): // it has stayed for an earlier message
+		return g.clearUnlessWaiting(ctx, &r, review{who, c, causeEvent}, max(d.seq, to.Read))
 	}
-	return g.addClear(ctx, &r, c, d.seq)
+	return nil
 }

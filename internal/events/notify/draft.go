@@ -22,7 +22,7 @@ type draft struct {
 // total is what waits for a user in all conversations.
 type total struct {
 	unread   uint64
-	mentions bool      // there may be some, also in muted conversations, or unread threads
+	mentions bool      // there may be some, also in muted conversations
 	changes  time.Time // when the first mute ends; zero without a mute
 	partial  bool      // a shard has not answered
 }
@@ -38,7 +38,7 @@ func (t *total) add(unread uint64, mentions bool, changes time.Time) {
 func totalOf(ctx context.Context, s *chat.Service, who parley.Identity) (t total, _ error) {
 	all, err := s.Waiting(ctx, who)
 	for i := range all {
-		t.add(all[i].Adds.Unread, all[i].Adds.Mentions+all[i].Adds.Threads > 0, all[i].Until)
+		t.add(all[i].Adds.Total(), all[i].Adds.Mentions > 0, all[i].Until)
 	}
 	return t, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 // burstMax is how many of a job's newest messages are read.
@@ -101,7 +102,7 @@ func (g *page) notify(ctx context.Context, who parley.Identity) error {
 	}
 	drafted := len(g.draft.out)
 	err = g.alert(ctx, &r, &to)
-	if len(g.draft.out) == drafted && !g.overdue && !to.Muted && to.Unread > 0 {
+	if len(g.draft.out) == drafted && !g.overdue && !to.Muted && (to.Unread > 0 || to.Threads > 0) {
 		g.badgeChanged(who.User)
 	}
 	return err
@@ -109,28 +110,17 @@ func (g *page) notify(ctx context.Context, who parley.Identity) error {
 
 // alert drafts a notification if the user lacks one of the job's messages, or if they are overdue,
 // has received one and not read it.
-func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err error) {
+func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) error {
 	c, seen := g.job.conversation, to.Received
-	if g.overdue && to.Threads > 0 {
-		seen = 0 // the read watermark passes thread-only replies unseen
-	} else if g.overdue {
-		seen = to.Read
+	if g.overdue {
+		seen = waitingFor(to).First() - 1
 	}
 	after := max(seen, g.showing(slot{r.info.ID, c}).seq)
 	if after >= g.job.messages.To || (g.overdue && to.Received < g.job.messages.From) {
 		return nil
 	}
-	if !g.read {
-		g.read = true
-		g.recent, err = g.readMessages(ctx)
-		if g.shards != nil && (errors.Is(err, parley.Unavailable) || errors.Is(err, context.DeadlineExceeded)) {
-			g.silent = g.shards.lookupFailed()
-		} else if err != nil {
-			return err
-		}
-	}
-	if g.silent != nil {
-		return g.silent
+	if err := g.load(ctx); err != nil {
+		return err
 	}
 	m, mentioned := g.choose(r, to, after)
 	if m == nil {
@@ -139,6 +129,7 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err
 	subject, profile := m.author.Subject, m.author.Profile
 	content := push.Content{Type: push.TypeMessage, Seq: uint64(m.seq), From: subject, Unread: to.Unread, Mention: mentioned}
 	content.FromName, content.Thread = shorten(cmp.Or(profile.Name, subject), authorMax), uint64(m.thread)
+	content.Total = to.Unread + rules.UnreadReplies(to.UnreadThreads())
 	line := ""
 	if !m.encrypts {
 		line = m.preview()
@@ -160,7 +151,7 @@ func (g *page) choose(to *recipient, state *chat.Recipient, after parley.Seq) (n
 	for i := 0; i < len(g.recent) && g.recent[i].seq > after; i++ {
 		m := &g.recent[i]
 		switch mentions := m.everyone || slices.Contains(m.mentions, to.info.ID); {
-		case !isUnread(state, m.thread, m.seq):
+		case !waitingFor(state).Has(m.thread, m.seq):
 		case !mentions && (state.Muted || newest != nil), m.encrypts && !to.Keyless:
 		case !accepts(&to.info, m.author) && !m.byBackend:
 		case mentions:
@@ -172,26 +163,26 @@ func (g *page) choose(to *recipient, state *chat.Recipient, after parley.Seq) (n
 	return newest, false
 }
 
-// isUnread reports whether a message waits for a user. With a thread it is a thread-only reply, which waits only for followers.
-func isUnread(to *chat.Recipient, thread, seq parley.Seq) bool {
-	if thread != 0 {
-		return to.UnreadReply(thread, seq)
-	}
-	return seq > to.Read
-}
-
-// onlyThreadOf returns the root of a thread-only reply, and 0 for any other message.
-func onlyThreadOf(m *parley.Message) parley.Seq {
-	if m.ThreadOnly {
-		return m.Thread
-	}
-	return 0
+func waitingFor(to *chat.Recipient) rules.Waiting {
+	return rules.Waiting{Read: to.Read, Threads: to.UnreadThreads()}
 }
 
 // accepts reports whether a user is to be notified of an author's messages: the author is
 // somebody else, is not blocked by the user, and is not erased.
 func accepts(to, author *chat.UserInfo) bool {
 	return author.ID != to.ID && author.Subject != "" && !author.Retired && !to.HasBlocked(author.ID)
+}
+
+// load reads the job's messages, unless the page has tried that already.
+func (g *page) load(ctx context.Context) (err error) {
+	if !g.read {
+		g.read = true
+		g.recent, err = g.readMessages(ctx)
+		if g.shards != nil && (errors.Is(err, parley.Unavailable) || errors.Is(err, context.DeadlineExceeded)) {
+			g.silent = g.shards.lookupFailed()
+		}
+	}
+	return cmp.Or(g.silent, err)
 }
 
 // readMessages returns the job's messages as they are now, without those that notify nobody.
@@ -221,25 +212,19 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 		for i := len(read.Items) - 1; i >= 0; i-- {
 			m := &read.Items[i].Message
 			switch {
-			case !exists(&read.Items[i]), isFailedReply(m):
+			case !exists(&read.Items[i]):
 			case m.Event != nil && m.Event.Type == parley.EventEncrypted && m.At.After(oldest):
 				list = append(list, message{seq: m.Seq, at: m.At, author: &authors[i], encrypts: true, byBackend: m.From.IsZero()})
-			case m.Kind.Counts() && !m.Quiet && !m.Silent && !m.Streaming && (m.Imported.IsZero() || m.Imported.After(oldest)):
+			case rules.Alerts(m, oldest):
 				list = append(list, message{
 					seq: m.Seq, at: m.At, author: &authors[i], mentions: m.Mentions, everyone: m.MentionsEveryone,
-					preview: lazyPreview(m.Kind, m.Body, m.Markdown), thread: onlyThreadOf(m),
+					preview: lazyPreview(m.Kind, m.Body, m.Markdown), thread: rules.WaitsIn(&m.Extras),
 				})
 			}
 		}
 		want.To = read.Range.From - 1
 	}
 	return list, nil
-}
-
-// isFailedReply reports whether a streamed reply has failed, or was finished without text. Its
-// amendment tells it from a message that was sent empty, such as one that has only metadata.
-func isFailedReply(m *parley.Message) bool {
-	return m.Failed || (m.Kind == parley.KindText && len(m.Body) == 0 && len(m.Media) == 0 && m.Amended.Version != 0)
 }
 
 func exists(it *chat.Item) bool { return it.Withheld == 0 && !it.Message.Deleted }

@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley/internal/events"
 )
 
-// threadScene is a group in which all have read a message of bob. Only bob and cem have phones.
+// threadScene is a group in which all have read a message of bob. Only bob and cem have phones, and cem has unfollowed it.
 type threadScene struct {
 	*world
 	ann, bob, cem chat.Login
@@ -23,6 +23,7 @@ func newThreadScene(t *testing.T) threadScene {
 	s := threadScene{world: w, ann: w.login("ann"), bob: w.user("bob"), cem: w.user("cem")}
 	s.c = w.group(s.ann, s.bob, s.cem)
 	s.root = w.say(s.bob, s.c, "root")
+	w.check(w.FollowThread(t.Context(), s.cem.Identity, s.c, s.root, false))
 	w.read(s.cem, s.c, s.root)
 	w.quiet()
 	w.take()
@@ -45,8 +46,8 @@ func TestThreadOnlyReplyNotifiesFollowers(t *testing.T) {
 	s.reply("one")
 	s.quiet()
 	got := s.take()
-	if len(got) != 1 || got[0].Content.User != "bob" || got[0].Content.Thread != uint64(s.root) || got[0].Content.Badge != 0 {
-		t.Errorf("queued %+v, want one notification for bob with the thread, and no badge", got)
+	if len(got) != 1 || got[0].Content.User != "bob" || got[0].Content.Thread != uint64(s.root) || got[0].Content.Badge != 1 {
+		t.Errorf("queued %+v, want one notification for bob with the thread, and the badge 1", got)
 	}
 
 	s.send(s.ann, s.c, parley.KindText, "for all", parley.Extras{Thread: s.root})
@@ -114,4 +115,50 @@ func TestReadingAThreadKeepsAMentionInAMutedConversation(t *testing.T) {
 	s.check(s.mark(reply, s.root, parley.ReadFlat))
 	s.quiet()
 	s.want("bob <- Team | ann: look (mention)", "cem <- Team | ann: look")
+}
+
+func TestSeeingOneThingClearsNothingElse(t *testing.T) {
+	const timeline, thread, otherThread = 0, 2, 3
+	for name, c := range map[string]struct {
+		earlier, later  parley.Seq
+		silent, deleted bool // the earlier message
+	}{
+		"timeline, then thread": {earlier: timeline, later: thread},
+		"thread, then timeline": {earlier: thread, later: timeline},
+		"two threads":           {earlier: otherThread, later: thread},
+		"deleted message":       {earlier: timeline, later: thread, deleted: true},
+		"deleted reply":         {earlier: thread, later: timeline, deleted: true},
+		"silent":                {earlier: timeline, later: thread, silent: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newThreadScene(t)
+			s.say(s.bob, s.c, "other root")
+			s.check(s.Leave(t.Context(), s.cem.Identity, s.c))
+			write := func(root parley.Seq, silent bool) parley.Seq {
+				defer s.quiet()
+				return s.send(s.ann, s.c, parley.KindText, "hi", parley.Extras{Thread: root, ThreadOnly: root != timeline, Silent: silent})
+			}
+			see := func(root, seq parley.Seq) {
+				scope := parley.ReadFlat
+				if root == timeline {
+					scope = parley.ReadTimeline
+				}
+				s.check(s.mark(seq, root, scope))
+				s.quiet()
+			}
+			earlier, later := write(c.earlier, c.silent), write(c.later, false)
+			s.take()
+			if see(c.later, later); c.silent {
+				s.want("bob <- clear 6, badge 1")
+				return
+			}
+			if s.want("bob <- badge 1"); c.deleted {
+				s.check(s.Delete(t.Context(), s.ann.Identity, s.c, earlier))
+				s.quiet()
+			} else {
+				see(c.earlier, earlier)
+			}
+			s.want("bob <- clear 6, badge 0")
+		})
+	}
 }

@@ -141,7 +141,7 @@ func fcmMessage(n *Notification, c Content) object {
 		m["notification"] = object{"title": c.Title, "body": c.Body}
 		// Launchers add up the counts of an app's notifications.
 		android["priority"], android["notification"] = "HIGH", object{
-			"tag": c.Conversation, "notification_count": min(c.Unread, math.MaxInt32), "default_sound": true,
+			"tag": c.Conversation, "notification_count": min(max(c.Total, c.Unread), math.MaxInt32), "default_sound": true,
 		}
 	case c.Conversation == NoConversation && n.Address.DataOnly:
 		android["collapse_key"] = "badge"

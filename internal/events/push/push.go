@@ -37,7 +37,7 @@ type Content struct {
 	User         string `json:"user"`         // the recipient
 	Conversation string `json:"conversation"` // a UUID; it replaces and clears notifications
 	Seq          uint64 `json:"seq"`          // of the newest message, or up to which the user has read
-	Badge        uint64 `json:"badge"`        // the user's unread messages in all conversations
+	Badge        uint64 `json:"badge"`        // the user's unread messages and thread replies in all conversations
 
 	BadgePartial bool `json:"badge_partial,omitempty"` // Badge lacks the conversations of a shard that is down
 
@@ -46,7 +46,8 @@ type Content struct {
 	Body     string `json:"body,omitempty"`
 	From     string `json:"from,omitempty"`      // the author of the newest message
 	FromName string `json:"from_name,omitempty"` // their display name, or else their user name
-	Unread   uint64 `json:"unread,omitempty"`    // in this conversation
+	Unread   uint64 `json:"unread,omitempty"`    // in this conversation's timeline
+	Total    uint64 `json:"total,omitempty"`     // with the unread replies in its threads
 	Mention  bool   `json:"mention,omitempty"`
 	Thread   uint64 `json:"thread,omitempty"` // the root, if the message is a thread-only reply
 }

@@ -14,6 +14,7 @@ func controls(c *parley.Controls) *wire.Controls {
 		return nil
 	}
 	w := &wire.Controls{Frozen: c.Frozen, FrozenByBackend: c.FrozenByBackend, Locked: c.Locked, SlowMode: uint32(c.SlowMode / time.Second)}
+	w.FollowThreads = c.FollowThreads
 	for p, role := range c.Permissions {
 		if role == parley.RoleNobody {
 			w.Permissions = append(w.Permissions, &wire.Override{Permission: wire.Permission(p), Nobody: true})

@@ -31,7 +31,9 @@ func (e *Encoder) ThreadPage(c parley.ConversationID, p *chat.ThreadPage) *wire.
 
 func unreadThreads(list []parley.UnreadThread) (out []*wire.UnreadThread) {
 	for _, t := range list {
-		out = append(out, &wire.UnreadThread{Root: uint64(t.Root), First: uint64(t.First), Last: uint64(t.Newest), Unread: uint32(t.Count)})
+		out = append(out, &wire.UnreadThread{
+			Root: uint64(t.Root), First: uint64(t.First), Last: uint64(t.Newest), Unread: uint32(t.Count), Mentions: uint32(t.Mentions),
+		})
 	}
 	return out
 }

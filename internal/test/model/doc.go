@@ -12,7 +12,8 @@
 // device is told, must be what the model shows.
 //
 // controls_test.go has freezes, silences and permissions, and cards_test.go cards and notices.
-// annotations_test.go has pins and polls, and threads_test.go threads.
+// annotations_test.go has pins and polls, and threads_test.go threads. waiting_test.go says what waits for a user, and
+// alerts_test.go compares a phone's notifications, its icon and the reminders with that.
 //
 // At the end the backend deletes groups and channels (deletion_test.go).
 //

@@ -26,8 +26,8 @@ type conversationJSON struct {
 	Policy                        *wire.Policy
 	Metadata                      json.RawMessage
 
-	Pins    []uint64                                    `json:"pinned_messages"`
-	Threads []struct{ Root, First, Last, Count uint64 } `json:"unread_threads"`
+	Pins    []uint64                                              `json:"pinned_messages"`
+	Threads []struct{ Root, First, Last, Count, Mentions uint64 } `json:"unread_threads"`
 
 	controlsJSON
 }
@@ -178,7 +178,7 @@ func (c *conversationJSON) wire() *wire.State {
 	c.complete(s)
 	s.Pins = c.Pins
 	for _, t := range c.Threads {
-		s.Threads = append(s.Threads, &wire.UnreadThread{Root: t.Root, First: t.First, Last: t.Last, Unread: uint32(t.Count)})
+		s.Threads = append(s.Threads, &wire.UnreadThread{Root: t.Root, First: t.First, Last: t.Last, Unread: uint32(t.Count), Mentions: uint32(t.Mentions)})
 	}
 	if !c.MutedUntil.IsZero() {
 		s.MutedUntil = c.MutedUntil.UnixMicro()

@@ -69,7 +69,10 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 		no = append(no, c.against(by, "mention_everyone")...)
 	}
 	if q.Thread != 0 {
-		no = append(no, c.rootFaults(m, q.Thread)...)
+		no = slices.Concat(no, c.rootFaults(m, q.Thread), c.against(by, "thread"))
+	}
+	if pollOf(q.Card) != nil {
+		no = append(no, c.against(by, "poll")...)
 	}
 	what := describeSend(q)
 	if q.Stream == 0 {

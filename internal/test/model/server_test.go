@@ -24,6 +24,8 @@ type limits struct {
 	GroupMax      int  // members
 	FanoutMax     int  // members, from which on nobody is told of marks
 	RefuseBlocked bool // who writes to somebody that has blocked him is told
+
+	FCM *node.FCMConfig // turns on notifications and reminders, without delays
 }
 
 // serveFolder has the test binary be a server, on the folder that it names, and
@@ -48,6 +50,10 @@ func serve(dir string) error {
 	c.Chat.FreeTextReactions, c.Chat.ReportRate = true, -1 // reactions carry the marks that trace a text to its author
 	c.Chat.Engine.Partitions, c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = 4, 256<<10, 1<<20
 	c.Media.ReserveBytes = 1 << 20
+	if l.FCM != nil {
+		c.Push.FCM, c.Events.RemindAfter = *l.FCM, time.Millisecond
+		c.Notify = node.NotifyConfig{After: time.Millisecond, Interval: time.Millisecond}
+	}
 	var later atomic.Int64
 	ahead, err := time.ParseDuration(os.Getenv(serveLater))
 	if err != nil {

@@ -104,7 +104,7 @@ func (w *world) last(c *conversation, by string) uint64 {
 
 // count takes a message into the five numbers that the unread count follows from.
 func count(s *wire.State, x *message, seq uint64, by string, follows bool) {
-	if (x.everyone || slices.Contains(x.mentions, by)) && seq > s.Read && x.from != by && !follows && !x.isGone() && !x.markedBy[by] {
+	if x.waitsFor(by, seq, s.Read) && x.hasMentionFor(by) && !follows {
 		s.Mentions++
 	}
 	if !x.counts() || x.threadOnly {
@@ -332,6 +332,7 @@ func (w *world) badge(by string) *wire.Badge {
 			continue
 		}
 		b.Unread += s.Unread
+		b.Total += uint64(len(w.waiting(c, by)))
 		b.Threads += uint32(len(s.Threads))
 		if s.Unread > 0 || s.MarkedUnread {
 			b.Conversations++

@@ -15,7 +15,7 @@ type threading struct {
 	root       uint64
 	threadOnly bool
 	unreadBy   map[string]bool
-	markedBy   map[string]bool // by a mark of its thread, which clears a mention
+	markedBy   map[string]bool // by a mark that clears its mention
 	follows    map[string]bool // of a root; false for a user who has unfollowed
 }
 
@@ -60,7 +60,7 @@ func (w *world) addReply(c *conversation, x *message, q *wire.Send) {
 			continue
 		}
 		_, decided := root.follows[name]
-		if name == x.from || x.everyone || slices.Contains(x.mentions, name) || (!decided && (name == root.from || c.isDirect())) {
+		if name == x.from || x.everyone || slices.Contains(x.mentions, name) || (!decided && (name == root.from || c.count() <= 8)) {
 			root.setFollows(name, true)
 		}
 		x.unreadBy = put(x.unreadBy, name, x.threadOnly && root.follows[name] && name != x.from)
@@ -92,8 +92,13 @@ func (c *conversation) readThread(by string, root uint64) {
 	}
 }
 
-// readThreads reads those that have no unread reply after a sequence.
+// readThreads reads those that have no unread reply after a sequence, and all mentions up to it.
 func (c *conversation) readThreads(by string, upTo uint64) {
+	for _, x := range c.messages[:min(upTo, c.last())] {
+		if x.threadOnly {
+			x.markedBy = put(x.markedBy, by, true)
+		}
+	}
 	for _, t := range c.unreadThreads(by) {
 		if t.Last <= upTo {
 			c.readThread(by, t.Root)
@@ -113,9 +118,16 @@ func (c *conversation) markThread(by string, root, upTo uint64) {
 func (c *conversation) unreadThreads(by string) (all []*wire.UnreadThread) {
 	for root := uint64(1); root <= c.last(); root++ {
 		unread := slices.DeleteFunc(c.repliesFor(c.members[by], root), func(seq uint64) bool { return !c.messages[seq-1].unreadBy[by] })
-		if len(unread) > 0 {
-			all = append(all, &wire.UnreadThread{Root: root, First: unread[0], Last: slices.Max(unread), Unread: uint32(len(unread))})
+		if len(unread) == 0 {
+			continue
 		}
+		t := &wire.UnreadThread{Root: root, First: unread[0], Last: slices.Max(unread), Unread: uint32(len(unread))}
+		for _, seq := range unread {
+			if c.messages[seq-1].hasMentionFor(by) {
+				t.Mentions++
+			}
+		}
+		all = append(all, t)
 	}
 	return all
 }

@@ -1,0 +1,28 @@
+package model
+
+import "slices"
+
+// This file has the rule of docs/features/notifications.md#what-waits-for-a-user.
+
+// waitsFor reports whether the message at a sequence is meant for a member, who has not seen it.
+func (x *message) waitsFor(name string, seq, read uint64) bool {
+	unseen := seq > read
+	if x.threadOnly {
+		unseen = x.unreadBy[name]
+	}
+	return unseen && x.counts() && x.from != name && !x.isGone()
+}
+
+func (x *message) hasMentionFor(name string) bool {
+	return (x.everyone || slices.Contains(x.mentions, name)) && !x.markedBy[name]
+}
+
+// waiting returns the messages that wait for a user.
+func (w *world) waiting(c *conversation, name string) (seqs []uint64) {
+	for i, x := range c.messages {
+		if seq := uint64(i + 1); c.has(name) && !w.blocks(name, c) && x.waitsFor(name, seq, c.members[name].read) {
+			seqs = append(seqs, seq)
+		}
+	}
+	return seqs
+}
