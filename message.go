@@ -145,6 +145,9 @@ type Amended struct {
 	// Failed marks a streamed reply that ended incomplete or empty. An edit clears it.
 	Failed bool
 
+	// Moderated marks a deleted message that an admin, a moderator or the backend removed, and not its author.
+	Moderated bool
+
 	Annotations []Annotation   // in the order of their types
 	Summary     *ThreadSummary // of the thread whose root the message is, or nil
 }

@@ -145,7 +145,11 @@ func (s *Service) Delete(ctx context.Context, by parley.Identity, c parley.Conve
 
 func (s *Service) deleteFound(ctx context.Context, by parley.Identity, f *found) error {
 	t := f.target(by.User)
-	return s.appendTo(ctx, by, f.Conversation, rules.KindDelete, rules.AppendDelete(nil, &t, f.Thread))
+	body := rules.AppendDelete(nil, &t, f.Thread)
+	if by.User.IsZero() && !f.Notice && s.has(rules.Version7) { // a notice is the backend's own message
+		body = rules.MarkModerated(body)
+	}
+	return s.appendTo(ctx, by, f.Conversation, rules.KindDelete, body)
 }
 
 // React answers a message with an emoji, of up to 64 bytes, in place of the one that the

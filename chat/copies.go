@@ -114,7 +114,7 @@ func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messa
 		if m.Kind == parley.KindText {
 			d.Body = bytes.ToValidUTF8(d.Body, nil)
 		}
-		d.Card = ""
+		d.Card, d.Media = "", m.Media
 		if len(d.Body)+len(m.Card) <= s.bodyMax && s.has(rules.Version6) {
 			d.Card = m.Card
 		}
@@ -153,7 +153,7 @@ func readCopies(ctx context.Context, s *Service, tenant parley.TenantID, r *Repo
 					Kind:         m.Kind,
 					Body:         m.Body,
 				})
-				r.Copies[len(r.Copies)-1].Extras = parley.Extras{Forwarded: m.Forwarded, Card: m.Card}
+				r.Copies[len(r.Copies)-1].Extras = parley.Extras{Forwarded: m.Forwarded, Card: m.Card, Media: m.Media}
 				size += len(m.Body) + len(m.Card)
 			}
 		}

@@ -34,3 +34,22 @@ func TestReportedCopiesAreStoredOnceAndExpire(t *testing.T) {
 		t.Errorf("after %v the copies are %q", ReportKeeps, got)
 	}
 }
+
+func TestReportKeepsFilesForALimitedTime(t *testing.T) {
+	const age = 2 * time.Hour // of the message when it is reported
+	for retention, keeps := range map[time.Duration]time.Duration{0: ReportKeeps, 2 * ReportKeeps: ReportKeeps, age + time.Hour: time.Hour} {
+		w := open(t, Options{Retention: retention})
+		u := w.users(2)
+		c := w.group(u[0], u[1])
+		seq, sent := w.say(u[1], c, "photo").Seq, w.now()
+		w.clock.pass(age)
+		w.check(w.Report(t.Context(), u[0].Identity, c, []parley.Seq{seq}, ""))
+		w.clock.pass(keeps - 10*time.Minute)
+		for _, want := range []bool{true, false} {
+			if got, err := (Admin{Service: w.Service}).ReportKeepsFiles(t.Context(), 1, c, seq, sent); got != want || err != nil {
+				t.Errorf("with a retention of %v, after %v: %t, %v", retention, w.now().Sub(sent), got, err)
+			}
+			w.clock.pass(20 * time.Minute)
+		}
+	}
+}

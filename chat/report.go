@@ -21,7 +21,7 @@ type Report struct {
 	Reason       string // empty once the reporter is erased
 
 	// Copies are the reported messages as they were at the time, for ReportKeeps or until
-	// their author is erased with their messages. Only Conversation, Seq, From, Kind and Body are set,
+	// their author is erased with their messages. Only Conversation, Seq, From, Kind, Body, Card and Media are set,
 	// and Forwarded if the body is the reporter's quote of an encrypted message, which nobody has verified.
 	Copies []parley.Message
 
@@ -62,7 +62,7 @@ func (s *Service) fileReport(ctx context.Context, by parley.Identity, r rules.Re
 			return err
 		}
 	}
-	err = s.storeReport(ctx, by, rules.AppendReport(nil, by.Tenant, &r))
+	err = s.storeReportWithFiles(ctx, by, &r, reported)
 	return cmp.Or(err, s.dropLateCopies(ctx, by.Tenant, &r))
 }
 
@@ -84,14 +84,8 @@ func (s *Service) storeReport(ctx context.Context, by parley.Identity, body []by
 	if p, foreign := s.elsewhere(by.Tenant, id); foreign {
 		return forward(ctx, s, callReport, p, reportRequest{by, body})
 	}
-	if s.shards != nil {
-		if users, err := s.shards.exact(ctx, by.User); err != nil {
-			return err
-		} else if !users[0].Exists() || users[0].Value.Retired {
-			return errErased
-		}
-	}
-	return s.pass([]parley.UserID{by.User}, func() error { return s.appendTo(ctx, by, id, rules.KindReport, body) })
+	_, err := s.storeNumberedReport(ctx, reportRequest{by, body})
+	return err
 }
 
 // Reports are those of a tenant's users from a sequence on, at most so many, for the

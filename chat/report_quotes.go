@@ -34,6 +34,9 @@ func (q *Complaint) reportedMessages(ctx context.Context, s *Service, by parley.
 		}
 		m := &reported[i]
 		*m = f.Message
+		if m.Kind == parley.KindCiphertext {
+			m.Media = nil // a moderator has no key for them
+		}
 		m.Forwarded = len(q.Quotes) > 0 && q.Quotes[i] != "" && !m.Deleted
 		if !m.Forwarded {
 			continue

@@ -27,6 +27,7 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 		}
 	case rules.KindSuspend:
 		e.Kind = [...]revocation.Kind{revocation.Reinstatement, revocation.Suspension}[b[16]]
+		e.Value = rules.SuspendedUntil(b)
 	case rules.KindDeleteConversation:
 		e.Kind = revocation.Deletion
 		copy(e.Target[:], b[16:])

@@ -125,8 +125,10 @@ func (s *Service) revokeAgain(ctx context.Context, e *revocation.Entry, returned
 		}
 	}
 	switch e.Kind {
-	case revocation.Suspension, revocation.Reinstatement:
-		return admin.Suspend(ctx, e.Of, e.Kind == revocation.Suspension)
+	case revocation.Suspension:
+		return admin.suspendAgain(ctx, e)
+	case revocation.Reinstatement:
+		return admin.Suspend(ctx, e.Of, false)
 	case revocation.Deletion:
 		return s.appendTo(ctx, admin.Identity(), e.Of, rules.KindDeleteConversation, append(e.Of[:], e.Target[:8]...))
 	case revocation.Device:

@@ -134,6 +134,8 @@ type Service struct {
 
 	reports *ratelimit.PerUser // nil if there is no limit
 
+	holdFiles atomic.Pointer[func(*Report, *parley.Message)] // see OnReportedFiles
+
 	listings listings
 	slow     slowMode
 	searches chan struct{} // a place for each repeat that reads much of a conversation

@@ -107,6 +107,8 @@ func (x *shards) serveConversations() {
 		return readCopy(ctx, s, q.Tenant, q.Conversation, q.From)
 	})
 	perform(x, callReport, func(ctx context.Context, q reportRequest) error { return s.storeReport(ctx, q.By, q.Body) })
+	handle(x, callNumberedReport, s.storeNumberedReport)
+	handle(x, callAwaitsReview, s.awaitsReview)
 	handle(x, callReports, func(ctx context.Context, q rangeRequest) ([]Report, error) {
 		return s.Reports(ctx, q.Tenant, q.From, q.Limit)
 	})

@@ -16,7 +16,8 @@ func (a Admin) Suspend(ctx context.Context, u parley.UserID, on bool) error {
 	if err := a.Service.require(rules.Version5, "suspending a user"); err != nil {
 		return err
 	}
-	return a.Service.appendAccount(ctx, parley.Identity{Tenant: a.Tenant, User: u}, rules.KindSuspend, append(u[:], byte(one(on))))
+	body := rules.AppendSuspend(nil, u, on, rules.SuspensionTerms{})
+	return a.Service.appendAccount(ctx, parley.Identity{Tenant: a.Tenant, User: u}, rules.KindSuspend, body)
 }
 
 // Suspended reports whether a user of this shard is suspended.

@@ -2,6 +2,7 @@ package chat
 
 import (
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
@@ -35,4 +36,54 @@ func TestSuspensionAndDeletionNeedRules5(t *testing.T) {
 	ann, admin := w.user("ann"), Admin{Service: w.Service}
 	want(t, admin.Suspend(t.Context(), ann.User, true), parley.Unsupported)
 	want(t, admin.Delete(t.Context(), w.group(ann)), parley.Unsupported)
+}
+
+func TestSuspensionEndsByItsLatestTerms(t *testing.T) {
+	w, ctx := open(t, Options{}), t.Context()
+	hour, day := SuspensionTerms{Until: w.now().Add(time.Hour)}, SuspensionTerms{w.now().Add(24 * time.Hour), "again"}
+	cases := []struct {
+		first, second SuspensionTerms
+		lasts         bool
+	}{{hour, hour, false}, {day, hour, false}, {SuspensionTerms{}, hour, false}, {hour, day, true}, {hour, SuspensionTerms{}, true}}
+	users := w.users(len(cases))
+	for i, c := range cases {
+		w.check(Admin{Service: w.Service}.SuspendWith(ctx, users[i].User, c.first))
+		w.check(Admin{Service: w.Service}.SuspendWith(ctx, users[i].User, c.second))
+	}
+	w.flush()
+	w.restart()
+	w.clock.pass(2 * time.Hour)
+	if next, err := w.EndSuspensions(ctx); err != nil || next.UnixMicro() != day.Until.UnixMicro() {
+		t.Errorf("the next end is %v: %v", next, err)
+	}
+	for i, c := range cases {
+		u, admin := users[i], Admin{Service: w.Service}
+		late := rules.AppendSuspend(nil, u.User, false, rules.SuspensionTerms{Until: hour.Until.UnixMicro()})
+		want(t, w.appendAccount(ctx, u.Identity, rules.KindSuspend, late), parley.TooLate)
+		if terms := admin.SuspensionTerms(u.User); admin.Suspended(u.User) != c.lasts || terms.Reason != c.second.Reason {
+			t.Errorf("case %d: suspended is %t, with %v", i, admin.Suspended(u.User), terms)
+		}
+	}
+}
+
+func TestModerationBeforeAndAfterRules7(t *testing.T) {
+	for _, version := range []int{rules.Version6, rules.Version7} {
+		w, ctx := open(t, Options{Rules: version}), t.Context()
+		u := w.users(2)
+		c := w.group(u[0], u[1])
+		w.check(w.Delete(ctx, u[0].Identity, c, w.say(u[1], c, "one").Seq))
+		w.check(w.DeleteAny(ctx, 0, c, w.say(u[1], c, "two").Seq))
+		w.flush()
+		w.restart()
+		page, err := w.History(ctx, u[1].Identity, c, parley.SeqRange{From: 2, To: 3}, false)
+		w.check(err)
+		for i := range 2 {
+			if m := page.Items[i].Message; !m.Deleted || m.Moderated != (version == rules.Version7) {
+				t.Errorf("version %d: message %d is %+v", version, m.Seq, m.Amended)
+			}
+		}
+		if version == rules.Version6 {
+			want(t, Admin{Service: w.Service}.SuspendWith(ctx, u[1].User, SuspensionTerms{Reason: "spam"}), parley.Unsupported)
+		}
+	}
 }

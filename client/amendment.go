@@ -28,6 +28,7 @@ type Amendment struct {
 	Seq          parley.Seq
 	Version      parley.Version
 	Deleted      bool
+	Moderated    bool // see Message.Moderated
 	EditedAt     time.Time
 	Body         []byte // nil where it is as before
 	Card         string // with Body: the card that the message has now, or empty
@@ -60,7 +61,7 @@ func (a *Amendment) Lay(m *Message) bool {
 			reactions[i].Mine = reactions[i].Emoji == mine
 		}
 	}
-	m.Amended, m.Deleted, m.Reactions = a.Version, a.Deleted, reactions
+	m.Amended, m.Deleted, m.Moderated, m.Reactions = a.Version, a.Deleted, a.Moderated, reactions
 	m.Annotations = a.annotationsAfter(m)
 	switch {
 	case a.Deleted:
@@ -85,7 +86,7 @@ func reactedWith(reactions []Reaction) string {
 func amendmentOf(c parley.ConversationID, w *wire.Amendment) Amendment {
 	a := Amendment{
 		Conversation: c, Seq: parley.Seq(w.Seq), Version: parley.Version(w.Version),
-		Deleted: w.Deleted, EditedAt: timeOf(w.EditedAt), Reactions: reactionsOf(w.Reactions),
+		Deleted: w.Deleted, Moderated: w.Moderated, EditedAt: timeOf(w.EditedAt), Reactions: reactionsOf(w.Reactions),
 		Annotations: annotationsOf(w.Annotations), Own: parley.AnnotationType(w.Own),
 	}
 	if w.Body != nil {

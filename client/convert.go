@@ -54,7 +54,7 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 		Stream: parley.StreamID(w.Stream), Number: parley.Number(w.Number),
 		Kind: parley.Kind(w.Kind), At: timeOf(w.At), Imported: timeOf(w.Imported),
 		Extras:  Extras{ReplyTo: parley.Seq(w.ReplyTo), Forwarded: w.Forwarded, Mentions: textsOf(w.Mentions), Media: mediaOf(w.Media)},
-		Amended: parley.Version(w.Amended), EditedAt: timeOf(w.EditedAt), Deleted: w.Deleted, Reactions: reactionsOf(w.Reactions),
+		Amended: parley.Version(w.Amended), EditedAt: timeOf(w.EditedAt), Deleted: w.Deleted, Moderated: w.Moderated, Reactions: reactionsOf(w.Reactions),
 	}
 	m.Metadata, m.Streaming = strings.Clone(w.Metadata), w.Streaming
 	m.Card, m.MentionsEveryone, m.Notice, m.Silent = strings.Clone(w.Card), w.MentionsEveryone, w.Notice, w.Silent
@@ -163,7 +163,7 @@ func wireOf(m *Message) *wire.Message {
 		Seq: uint64(m.Seq), From: m.From, Stream: uint64(m.Stream), Number: uint32(m.Number),
 		Kind: wire.Kind(m.Kind), At: microsOf(m.At), Imported: microsOf(m.Imported),
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: m.Mentions, Media: wireMedia(m.Media), Metadata: m.Metadata,
-		Amended: uint64(m.Amended), EditedAt: microsOf(m.EditedAt), Deleted: m.Deleted, Reactions: wireReactions(m.Reactions),
+		Amended: uint64(m.Amended), EditedAt: microsOf(m.EditedAt), Deleted: m.Deleted, Moderated: m.Moderated, Reactions: wireReactions(m.Reactions),
 		Streaming: m.Streaming, Card: m.Card, MentionsEveryone: m.MentionsEveryone, Notice: m.Notice, Silent: m.Silent,
 		Markdown: m.Markdown, Failed: m.Failed, Annotations: wireAnnotations(m.Annotations), Thread: uint64(m.Thread), ThreadOnly: m.ThreadOnly,
 	}

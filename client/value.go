@@ -35,6 +35,7 @@ type Message struct {
 	Amended   parley.Version // with the newest change, 0 for none
 	EditedAt  time.Time      // zero if it was not
 	Deleted   bool           // for everyone: nothing is left of what it said
+	Moderated bool           // with Deleted: an admin, a moderator or the backend removed it, and not its author
 	Reactions []Reaction
 
 	Annotations []Annotation `json:",omitempty"` // at most one of each type

@@ -41,6 +41,9 @@ type Record struct {
 	Media parley.MediaID
 	File
 	Claims []Claim // at most ClaimsMax
+	Holds  []Hold
+
+	withheld bool // see ErrHeld
 
 	name string // of a user file
 
@@ -72,6 +75,8 @@ type storedRecord struct {
 	Moving       bool            `json:"moving,omitempty"`
 	Deleted      bool            `json:"deleted,omitempty"`
 	Name         string          `json:"name,omitempty"`
+	Holds        []Hold          `json:"holds,omitempty"`
+	Withheld     bool            `json:"withheld,omitempty"`
 }
 
 type storedClaim struct {
@@ -97,7 +102,7 @@ func (id *uuid) UnmarshalText(text []byte) error {
 func (r *Record) encode() ([]byte, error) {
 	s := storedRecord{
 		Tenant: r.Tenant, Conversation: uuid(r.Conversation), By: uuid(r.By), Size: r.Size, Type: r.Type, SHA256: r.SHA256[:],
-		At: r.at, Claimed: r.claimed, Away: r.away, Moving: r.moving, Deleted: r.deleted, Name: r.name,
+		At: r.at, Claimed: r.claimed, Away: r.away, Moving: r.moving, Deleted: r.deleted, Name: r.name, Holds: r.Holds, Withheld: r.withheld,
 	}
 	for _, c := range r.Claims {
 		s.Claims = append(s.Claims, storedClaim{uuid(c.By), c.Stream, c.Number, c.Seq})
@@ -113,6 +118,7 @@ func decodeRecord(id parley.MediaID, b []byte) (*Record, error) {
 	r := &Record{Media: id, at: s.At, claimed: s.Claimed, away: s.Away, moving: s.Moving, deleted: s.Deleted, name: s.Name, File: File{
 		Tenant: s.Tenant, Conversation: parley.ConversationID(s.Conversation), By: parley.UserID(s.By), Size: s.Size, Type: s.Type,
 	}}
+	r.Holds, r.withheld = s.Holds, s.Withheld
 	copy(r.SHA256[:], s.SHA256)
 	for _, c := range s.Claims {
 		r.Claims = append(r.Claims, Claim{r.Tenant, r.Conversation, parley.UserID(c.By), c.Stream, c.Number, c.Seq})

@@ -42,14 +42,17 @@ func (f *Folder) serve(w http.ResponseWriter, r *http.Request) *problem {
 	case g.verb == toPut && r.Method == http.MethodPut:
 		return f.put(w, r, &g)
 	case g.verb == toFetch && (r.Method == http.MethodGet || r.Method == http.MethodHead):
-		return f.fetch(w, r, g.media)
+		return f.fetch(w, r, g.media, g.held)
 	}
 	return problemMethod
 }
 
 // fetch serves a file, or ranges of it.
-func (f *Folder) fetch(w http.ResponseWriter, r *http.Request, id parley.MediaID) *problem {
+func (f *Folder) fetch(w http.ResponseWriter, r *http.Request, id parley.MediaID, held bool) *problem {
 	record, err := f.Find(id)
+	if err == nil && record.withheld && !held {
+		err = parley.NoMedia
+	}
 	if err != nil {
 		return f.problem(err)
 	}

@@ -72,6 +72,8 @@ func (f *Folder) Claim(id parley.MediaID, c Claim) error {
 		return err
 	case r.Tenant != c.Tenant || r.Conversation != c.Conversation || r.IsPicture() && r.By != c.By || r.name != "":
 		return parley.NoMedia
+	case r.withheld && c.Seq == 0:
+		return parley.NoMedia
 	}
 	news := c.Seq == 0
 	i := slices.IndexFunc(r.Claims, func(o Claim) bool { return o.By == c.By && o.Stream == c.Stream && o.Number == c.Number })

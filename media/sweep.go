@@ -161,7 +161,9 @@ func (f *Folder) judge(ctx context.Context, id parley.MediaID, shown Shown) (dec
 		return false, nil
 	}
 	if len(r.Claims) > 0 {
-		if is, err := shown(ctx, r); is || err != nil {
+		if is, err := shown(ctx, r); errors.Is(err, ErrHeld) {
+			return false, f.withhold(r)
+		} else if is || err != nil {
 			return is, err
 		}
 	}
@@ -201,6 +203,9 @@ func (f *Folder) Release(ctx context.Context, id parley.MediaID, shown Shown) er
 		return f.unsettle(dayOf(id)) // to look for the messages may take long, and others wait for whoever asks
 	}
 	is, err := shown(ctx, r)
+	if errors.Is(err, ErrHeld) {
+		return errors.Join(f.unsettle(dayOf(id)), f.withhold(r))
+	}
 	if err != nil {
 		return errors.Join(err, f.unsettle(dayOf(id)))
 	}
@@ -252,7 +257,7 @@ func (f *Folder) forget(ctx context.Context, r *Record) (removed bool, err error
 	switch {
 	case errors.Is(err, parley.NoMedia): // somebody else has
 		return true, nil
-	case err != nil || now.claimed != r.claimed || len(now.Claims) > len(r.Claims):
+	case err != nil || now.claimed != r.claimed || len(now.Claims) > len(r.Claims) || len(now.Holds) > len(r.Holds):
 		return false, err
 	case r.away:
 		return true, f.leave(now)

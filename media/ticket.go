@@ -33,13 +33,15 @@ type grant struct {
 	expires int64
 	file    File   // of toPut
 	name    string // of toPut, for a user file
+	held    bool   // of toFetch: the file may be one that only a report keeps
 }
 
 const (
 	toPut   = 'p'
 	toFetch = 'f'
 
-	toPutNamed = 'n' // only in the bytes, so that version 0.2.0 does not store the file as a picture
+	toPutNamed  = 'n' // only in the bytes, so that version 0.2.0 does not store the file as a picture
+	toFetchHeld = 'h' // only in the bytes
 
 	fetchSize = 1 + 16 + 8
 	putSize   = fetchSize + 4 + 16 + 16 + 8 + 32
@@ -48,6 +50,9 @@ const (
 func (g *grant) encode() []byte {
 	b := append([]byte{g.verb}, g.media[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(g.expires))
+	if g.held {
+		b[0] = toFetchHeld
+	}
 	if g.verb != toPut {
 		return b
 	}
@@ -65,6 +70,9 @@ func (g *grant) encode() []byte {
 // decodeGrant reads what encode wrote, which its signature has shown.
 func decodeGrant(b []byte) (g grant) {
 	g = grant{verb: b[0], media: parley.MediaID(b[1:]), expires: int64(binary.BigEndian.Uint64(b[17:]))}
+	if g.verb == toFetchHeld {
+		g.verb, g.held = toFetch, true
+	}
 	if g.verb != toPut && g.verb != toPutNamed {
 		return g
 	}

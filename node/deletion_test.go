@@ -175,6 +175,7 @@ func TestRestoreKeepsDeletionsAndSuspensions(t *testing.T) {
 			first := w.backUp(dir)
 			w.must(w.key, "DELETE "+group, "")
 			w.must(w.key, "PUT /admin/users/bob/suspension", "")
+			w.must(w.key, "PUT /admin/users/ann/suspension/terms", `{"until":"2999-01-01T00:00:00Z"}`)
 			w.must(w.key, "PUT /admin/users/cem/suspension", "")
 			w.must(w.key, "DELETE /admin/users/cem/suspension", "")
 			w.backUp(dir)
@@ -185,6 +186,7 @@ func TestRestoreKeepsDeletionsAndSuspensions(t *testing.T) {
 			}
 			w.want("the deleted group", http.StatusNotFound, w.key, "GET "+group, "")
 			w.want("the suspended user", http.StatusForbidden, w.token("bob"), "GET /profile", "")
+			w.wantIn(w.key, "GET /admin/users/ann", `"suspended":true`, `"until":"2999-01-01T00:00:00Z"`)
 			w.want("the reinstated user", http.StatusOK, w.token("cem"), "GET /profile", "")
 			if _, page := w.try(w.key, "GET "+direct+"/messages", ""); !strings.Contains(page, keptMarker) || strings.Contains(page, deletedMarker) {
 				t.Errorf("the conversation that started again has %s", page)

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
 )
 
 func (a *API) registerSuspension() {
@@ -15,6 +17,10 @@ func (a *API) registerSuspension() {
 	suspend.Description = "Closes the user's connections, rejects their tokens with the code suspended, and stops their push notifications. " +
 		"Their devices, conversations and messages remain. A user who has not signed in yet is created."
 	forOperators(a, suspend, auth.ScopeUsers, a.suspend(true))
+	// A body on the first route would change the signatures of the released server SDKs.
+	withTerms := toUser.put(path+"/terms", "suspend-user-with", "Suspend a user until a time, or with a reason")
+	withTerms.Description = suspend.Description + " The terms replace those of a current suspension."
+	forOperators(a, withTerms, auth.ScopeUsers, a.suspendWith)
 	forOperators(a, toUser.delete(path, "reinstate-user", "Reinstate a suspended user"), auth.ScopeUsers, a.suspend(false))
 }
 
@@ -29,16 +35,64 @@ func (a *API) suspend(on bool) func(context.Context, parley.TenantID, *OfUser) (
 		if !ok {
 			return nil, fmt.Errorf("%w: this server cannot suspend users", parley.Unsupported)
 		}
-		who, err := a.known(tenant, in.User)
-		if on && errors.Is(err, parley.UnknownUser) {
-			who, err = a.enter(ctx, tenant, in.User)
-		}
-		if errors.Is(err, parley.Revoked) {
-			err = fmt.Errorf("%w: the user is being erased", parley.UnknownUser)
-		}
+		who, err := a.userToSuspend(ctx, tenant, in.User, on)
 		if err != nil {
 			return nil, err
 		}
 		return done(sessions.Suspend(ctx, who, on))
 	}
+}
+
+// SuspensionTerms say how long a user is suspended, and why.
+type SuspensionTerms struct {
+	Until  *time.Time `json:"until,omitempty" doc:"When the user is reinstated. Without it, the suspension has no end."`
+	Reason string     `json:"reason,omitempty" maxLength:"500" doc:"A note for moderators. The user's apps do not get it."`
+}
+
+type suspendWithInput struct {
+	OfUser
+	Body SuspensionTerms
+}
+
+func (a *API) suspendWith(ctx context.Context, tenant parley.TenantID, in *suspendWithInput) (*nothing, error) {
+	sessions, ok := a.sessions.(interface {
+		SuspendWith(ctx context.Context, who parley.Identity, terms chat.SuspensionTerms) error
+	})
+	if !ok {
+		return nil, fmt.Errorf("%w: this server cannot suspend users with an end or a reason", parley.Unsupported)
+	}
+	terms := chat.SuspensionTerms{Reason: in.Body.Reason}
+	if until := in.Body.Until; until != nil {
+		if !until.After(time.Now()) || until.UTC().Year() > 9999 {
+			return nil, fmt.Errorf("%w: until (%s) must be in the future, before the year 10000", parley.BadRequest, until.Format(time.RFC3339))
+		}
+		terms.Until = *until
+	}
+	who, err := a.userToSuspend(ctx, tenant, in.User, true)
+	if err != nil {
+		return nil, err
+	}
+	return done(sessions.SuspendWith(ctx, who, terms))
+}
+
+func (a *API) userToSuspend(ctx context.Context, tenant parley.TenantID, subject string, create bool) (parley.Identity, error) {
+	who, err := a.known(tenant, subject)
+	if create && errors.Is(err, parley.UnknownUser) {
+		who, err = a.enter(ctx, tenant, subject)
+	}
+	if errors.Is(err, parley.Revoked) {
+		err = fmt.Errorf("%w: the user is being erased", parley.UnknownUser)
+	}
+	return who, err
+}
+
+// suspensionOf returns the terms of a user's suspension, or nil if there are none.
+func (a *API) suspensionOf(who parley.Identity) *SuspensionTerms {
+	switch terms := a.admin(who.Tenant).SuspensionTerms(who.User); {
+	case !terms.Until.IsZero():
+		return &SuspensionTerms{new(terms.Until.UTC()), terms.Reason}
+	case terms.Reason != "":
+		return &SuspensionTerms{Reason: terms.Reason}
+	}
+	return nil
 }

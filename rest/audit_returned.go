@@ -101,6 +101,10 @@ func conversationsIn(response any) (all []parley.ConversationID) {
 		for i := range out.Body.Reports {
 			add(out.Body.Reports[i].Conversation)
 		}
+	case *content[ReportPage]:
+		for i := range out.Body.Reports {
+			add(out.Body.Reports[i].Conversation)
+		}
 	case *content[eventPage]:
 		for _, encoded := range out.Body.Events {
 			var event struct{ Data struct{ Conversation string } }

@@ -303,6 +303,7 @@ type Amendment struct {
 	Seq       uint64     `json:"seq"`
 	Version   uint64     `json:"version"`
 	Deleted   bool       `json:"deleted,omitempty"`
+	Moderated bool       `json:"moderated,omitempty" doc:"With deleted: an admin, a moderator or the backend removed it, and not its author."`
 	Edited    time.Time  `json:"edited,omitzero"`
 	Text      string     `json:"text,omitempty" doc:"Current body of an edited text message."`
 	Card      Card       `json:"card,omitempty" doc:"With text or data: the current card, absent if there is none."`
@@ -329,7 +330,7 @@ func (a *API) amendments(ctx context.Context, who parley.Identity, in *amendment
 }
 
 func (a *API) amendment(m *chat.Amendment) Amendment {
-	out := Amendment{Seq: uint64(m.Seq), Version: uint64(m.Version), Deleted: m.Deleted, Edited: m.EditedAt}
+	out := Amendment{Seq: uint64(m.Seq), Version: uint64(m.Version), Deleted: m.Deleted, Moderated: m.Moderated, Edited: m.EditedAt}
 	for _, r := range m.Reactions {
 		out.Reactions = append(out.Reactions, Reaction{r.Emoji, r.Count, r.Mine, a.subjects(r.Users)})
 	}

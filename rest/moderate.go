@@ -13,7 +13,7 @@ func (a *API) registerModeration() {
 	read.Description = "Returns all messages regardless of who can see them, except those that were deleted for everyone or have expired."
 	forOperators(a, read, auth.ScopeRead, a.inspectMessages)
 	remove := toConversation.delete(messages+"/{seq}", "delete-any-message", "Delete a message for everyone")
-	remove.Description = "Deletes the message regardless of its author or age."
+	remove.Description = "Deletes the message regardless of its author or age. Unless it is a notice, members see that a moderator removed it."
 	forOperators(a, remove, auth.ScopeMessages, a.deleteAny)
 }
 

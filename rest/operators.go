@@ -102,12 +102,13 @@ type User struct {
 	Devices []Device  `json:"devices"`
 	Seen    time.Time `json:"seen,omitzero" doc:"When any of the user's devices was last online. For an online user, when the device connected."`
 
-	Suspended bool `json:"suspended,omitempty"`
+	Suspended  bool             `json:"suspended,omitempty"`
+	Suspension *SuspensionTerms `json:"suspension,omitempty" doc:"Present if the suspension has an end or a reason."`
 }
 
 func (a *API) user(who parley.Identity) User {
 	p, _ := a.service.Profile(who.User)
-	return User{ownProfile(a.subject(who.User), p), a.devicesOf(who), a.service.LastSeen(who.User), a.admin(who.Tenant).Suspended(who.User)}
+	return User{ownProfile(a.subject(who.User), p), a.devicesOf(who), a.service.LastSeen(who.User), a.admin(who.Tenant).Suspended(who.User), a.suspensionOf(who)}
 }
 
 func (a *API) inspectUser(_ context.Context, tenant parley.TenantID, in *OfUser) (*content[User], error) {

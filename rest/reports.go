@@ -13,6 +13,7 @@ func (a *API) registerReports() {
 	forUsers(a, toConversation.post("/conversations/{conversation}/reports", "report", "Report messages to the operator"), a.report)
 	forOperators(a, toReports.get("/admin/reports", "list-reports", "List user reports, oldest first"), auth.ScopeRead, a.reports)
 	a.registerReportClosure()
+	a.registerReportsAbout()
 }
 
 type reportInput struct {
@@ -69,6 +70,9 @@ type Copy struct {
 
 	Quoted bool `json:"quoted,omitempty" doc:"The text is the reporter's quote of an encrypted message. The server cannot verify it."`
 	Card   Card `json:"card,omitempty"`
+
+	Media []string `json:"media,omitempty" doc:"IDs of the attachments. While the report is open, the admin API can download them even if the message is deleted."`
+	Attached
 }
 
 func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsInput) (*content[Reports], error) {
@@ -78,6 +82,10 @@ func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsIn
 	}
 	queue := reportQueue{closed, last}
 	list, err := a.readReports(ctx, tenant, queue.page(in))
+	return answer(a.reportList(list, queue), err)
+}
+
+func (a *API) reportList(list []chat.Report, queue reportQueue) Reports {
 	out := Reports{make([]Report, len(list)), queue.open()}
 	for i, r := range list {
 		out.Reports[i] = Report{Seq: uint64(r.Seq), At: r.At, By: a.subject(r.By), Conversation: r.Conversation.String(), Reason: r.Reason, Messages: []uint64{}}
@@ -86,11 +94,15 @@ func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsIn
 			out.Reports[i].Messages = append(out.Reports[i].Messages, uint64(seq))
 		}
 		for _, m := range r.Copies {
+			var files []string
+			for _, id := range m.Media {
+				files = append(files, id.String())
+			}
 			text, data := textOrData(m.Kind, m.Body)
 			out.Reports[i].Copies = append(out.Reports[i].Copies, Copy{
-				uint64(m.Seq), a.subject(m.From), m.Kind.String(), text, data, m.Forwarded, Card(m.Card),
+				uint64(m.Seq), a.subject(m.From), m.Kind.String(), text, data, m.Forwarded, Card(m.Card), files, attachedOf(m.Kind, m.Body),
 			})
 		}
 	}
-	return answer(out, err)
+	return out
 }

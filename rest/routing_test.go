@@ -20,6 +20,8 @@ func TestDestinationsFitTheirPaths(t *testing.T) {
 				want = toConversation
 			case strings.Contains(path, "{code}"):
 				want = toInvitation
+			case op.OperationID == "list-reports-about":
+				want = toReports
 			case admin && strings.Contains(path, "{user}"):
 				want = toUser
 			case strings.HasPrefix(path, "/v1/admin/reports"):

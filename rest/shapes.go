@@ -105,6 +105,7 @@ type Message struct {
 	Streaming bool       `json:"streaming,omitempty" doc:"The message is a streamed reply that is not finished, and has no text yet."`
 	Edited    time.Time  `json:"edited,omitzero"`
 	Deleted   bool       `json:"deleted,omitempty" doc:"The message was deleted for everyone."`
+	Moderated bool       `json:"moderated,omitempty" doc:"With deleted: an admin, a moderator or the backend removed it, and not its author."`
 	Reactions []Reaction `json:"reactions,omitempty"`
 
 	Pinned  bool           `json:"pinned,omitempty"`
@@ -238,7 +239,7 @@ func (a *API) message(m *parley.Message) Message {
 	out.Card, out.MentionsEveryone, out.Notice, out.Silent = Card(m.Card), m.MentionsEveryone, m.Notice, m.Silent
 	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
 	out.Poll, out.Replies = a.pollResult(&m.Amended), a.threadSummary(m.Summary)
-	out.Thread, out.ThreadOnly = uint64(m.Thread), m.ThreadOnly
+	out.Thread, out.ThreadOnly, out.Moderated = uint64(m.Thread), m.ThreadOnly, m.Moderated
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())
 	}

@@ -60,7 +60,7 @@ var bodies = map[string]string{
 
 	"update-conversation": `{"title":"x"}`, "admin-add-members": `{"users":["ann"]}`, "admin-set-role": `{"role":"admin"}`,
 	"start-reply": `{"from":"ann"}`, "append-reply": `{"offset":0}`, "finish-reply": `{"text":"x"}`, "edit-any-message": `{"text":"x"}`, "show-typing": `{"from":"ann"}`,
-	"set-push-address": `{"provider":"fcm","address":"x"}`, "replay-consumer": `{}`,
+	"set-push-address": `{"provider":"fcm","address":"x"}`, "replay-consumer": `{}`, "suspend-user-with": `{}`,
 	"forward-media":  `{"source":"00000000-0000-4000-8000-000000000002","media":"00000000-0000-4000-8000-000000000002"}`,
 	"upload-picture": `{"size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
 }

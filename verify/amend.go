@@ -178,6 +178,9 @@ func (b *Delete) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.root != 0 && !m.allows(c, rules6) {
 		return 0, parley.BadRequest
 	}
+	if b.marked && (!b.Actor.IsZero() || !m.allows(c, rules7)) {
+		return 0, parley.BadRequest
+	}
 	if b.Actor.IsZero() {
 		return 0, m.deleteAny(c, b)
 	}
@@ -221,6 +224,9 @@ func (m *Model) delete(c *Command, conv *Conversation, b *Delete) parley.Code {
 		return parley.BadRequest
 	}
 	conv.Amendments[b.Seq] = &Amendment{Deleted: true}
+	if byOther := !b.Actor.IsZero() && b.Actor != b.Author; (byOther || b.marked) && m.allows(c, rules7) {
+		conv.Amendments[b.Seq].Hash = 1 // removed by a moderator
+	}
 	conv.deleted = append(conv.deleted, b.Seq)
 	conv.unindex(b.Seq)
 	if conv.threads[b.Seq] != nil {

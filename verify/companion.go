@@ -240,7 +240,7 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 	}
 	switch {
 	case a.flags&flagDeleted != 0:
-		if a.flags&^flagCounted != flagDeleted || (a.flags&flagCounted != 0) != m.Counts || a.author != m.countedAuthor() || a.edit != 0 || len(a.reactions)+len(a.counts) > 0 {
+		if a.flags&^flagCounted != flagDeleted || (a.flags&flagCounted != 0) != m.Counts || a.author != m.countedAuthor() || a.edit != 0 || a.hash > 1 || len(a.reactions)+len(a.counts) > 0 {
 			j.flaw("message %d from %v has an invalid deletion record (author %v, flags %x, edit %d, %d reactions)", s, m.From, a.author, a.flags, a.edit, len(a.reactions)+len(a.counts))
 		}
 		j.conv.deleted = append(j.conv.deleted, s)

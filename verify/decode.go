@@ -182,7 +182,8 @@ type (
 	Delete struct {
 		Target
 
-		root parley.Seq // of its thread
+		root   parley.Seq // of its thread
+		marked bool       // as moderation by the backend
 	}
 	// React answers a message with an emoji; an empty one takes it back.
 	React struct {
@@ -394,7 +395,15 @@ func (f *fields) amendment(kind uint8) any {
 		f.b = nil
 		return e
 	case 22:
-		return &Delete{f.target(), f.optionalRoot()}
+		b := &Delete{Target: f.target()}
+		if len(f.b) >= 5 {
+			b.root = f.optionalRoot()
+		}
+		if len(f.b) > 0 {
+			b.marked = true
+			f.require(f.num(1) == 1)
+		}
+		return b
 	case 23:
 		return &React{Target: f.target(), Emoji: f.text()}
 	case 24:

@@ -74,7 +74,7 @@ func TestGoldenCommands(t *testing.T) {
 		{19, "uninvite", &Uninvite{room, ann, code}},
 		{20, "join", &Join{room, bob, code}},
 		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, false, false, ciphertext{}, nil}},
-		{22, "delete", &Delete{target, 0}},
+		{22, "delete", &Delete{target, 0, false}},
 		{23, "react", &React{target, "👍", false, ciphertext{}}},
 		{24, "hide", &Hide{room, ann, parley.SeqRange{From: 7, To: 9}}},
 		{25, "follow", &Follow{room, ann, bob}},

@@ -27,6 +27,9 @@ type (
 	Suspend struct {
 		User parley.UserID
 		On   bool
+
+		hasTerms bool
+		until    int64
 	}
 	// DeleteConversation deletes a conversation, unless it was created after a time.
 	DeleteConversation struct {
@@ -46,6 +49,7 @@ func (f *fields) deletionBody(kind uint8) any {
 	case 81:
 		b, on := &Suspend{User: f.user()}, f.num(1)
 		b.On, f.short = on == 1, f.short || on > 1
+		b.until, b.hasTerms = f.suspensionTerms()
 		return b
 	case 82:
 		return &DeleteConversation{f.conv(), int64(f.num(8))}
@@ -53,16 +57,31 @@ func (f *fields) deletionBody(kind uint8) any {
 	return &purge{kind, f.conv(), parley.Seq(f.num(8)), parley.Seq(f.num(8))}
 }
 
+// suspensionTerms reads the end of a suspension and its reason, if any bytes are left.
+func (f *fields) suspensionTerms() (until int64, present bool) {
+	if len(f.b) == 0 {
+		return 0, false
+	}
+	until, reason := int64(f.num(8)), f.longText()
+	f.require(until >= 0 && len(reason) <= 2000 && (until != 0 || reason != ""))
+	return until, true
+}
+
 func (b *Suspend) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch _, known := m.keyOf(c.Tenant, b.User); {
 	case !m.allows(c, rules5):
 		return 0, parley.Unsupported
+	case b.hasTerms && !m.allows(c, rules7):
+		return 0, parley.BadRequest
 	case !known || m.Retired[b.User]:
 		return 0, parley.UnknownUser
 	case b.On:
-		m.Suspended[b.User] = true
+		m.Suspended[b.User], m.suspendedUntil[b.User] = true, b.until
+	case b.hasTerms && b.until != m.suspendedUntil[b.User]:
+		return 0, parley.TooLate
 	default:
 		delete(m.Suspended, b.User)
+		delete(m.suspendedUntil, b.User)
 	}
 	return 0, parley.OK
 }

@@ -32,6 +32,8 @@ type Model struct {
 	// past says that messages of segments are folded. What was decided by rows of their
 	// day (settings, invitations, who followed) was allowed then.
 	past bool
+
+	suspendedUntil map[parley.UserID]int64
 }
 
 // Conversation is everything that ever happened in one.
@@ -164,6 +166,8 @@ func NewModel() *Model {
 		taken:         make(map[parley.UserID]bool),
 		closedEdges:   make(map[parley.TenantID][]parley.Seq),
 		reports:       make(map[parley.TenantID]parley.Seq),
+
+		suspendedUntil: make(map[parley.UserID]int64),
 	}
 }
 
@@ -538,6 +542,7 @@ func (b *Erase) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		delete(m.Users, key)
 		delete(m.Retired, b.User)
 		delete(m.Suspended, b.User)
+		delete(m.suspendedUntil, b.User)
 	}
 	return 0, parley.OK
 }

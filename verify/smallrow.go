@@ -16,14 +16,18 @@ type userRow struct {
 	subject   string
 	retired   bool
 	suspended bool
+	until     int64 // of the suspension
 }
 
 func decodeUserRow(b []byte) (userRow, error) {
 	f := &fields{b: b}
 	v := f.num(1)
 	u := userRow{tenant: parley.TenantID(f.num(4)), created: int64(f.num(8)), subject: f.text()}
-	if len(f.b) == 1 && f.b[0] >= 1 && f.b[0] <= 3 {
-		u.retired, u.suspended, f.b = f.b[0]&1 != 0, f.b[0]&2 != 0, nil
+	if len(f.b) > 0 && f.b[0] >= 1 && f.b[0] <= 3 {
+		u.retired, u.suspended, f.b = f.b[0]&1 != 0, f.b[0]&2 != 0, f.b[1:]
+	}
+	if u.suspended {
+		u.until, _ = f.suspensionTerms()
 	}
 	return u, f.end(b, v)
 }

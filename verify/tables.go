@@ -88,7 +88,7 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 			f.report.Model.Retired[id] = true
 		}
 		if u.suspended {
-			f.report.Model.Suspended[id] = true
+			f.report.Model.Suspended[id], f.report.Model.suspendedUntil[id] = true, u.until
 		}
 	case 5:
 		a, err := decodeAccountRow(v)

@@ -4889,6 +4889,7 @@ type Message struct {
 	Reactions     []*Reaction   `protobuf:"bytes,21,rep,name=reactions,proto3" json:"reactions,omitempty"`
 	Failed        bool          `protobuf:"varint,29,opt,name=failed,proto3" json:"failed,omitempty"`          // a streamed reply that ended incomplete or empty, and was not edited since
 	Annotations   []*Annotation `protobuf:"bytes,32,rep,name=annotations,proto3" json:"annotations,omitempty"` // at most one of each type; not in previews
+	Moderated     bool          `protobuf:"varint,33,opt,name=moderated,proto3" json:"moderated,omitempty"`    // with deleted: an admin, a moderator or the backend removed it, and not its author
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5147,6 +5148,13 @@ func (x *Message) GetAnnotations() []*Annotation {
 	return nil
 }
 
+func (x *Message) GetModerated() bool {
+	if x != nil {
+		return x.Moderated
+	}
+	return false
+}
+
 // Reaction is one emoji, and who answered a message with it.
 type Reaction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5232,6 +5240,7 @@ type Amendment struct {
 	Annotations   []*Annotation          `protobuf:"bytes,10,rep,name=annotations,proto3" json:"annotations,omitempty"`                // all that the message has now; the push of a changed one has no by
 	Own           AnnotationType         `protobuf:"varint,11,opt,name=own,proto3,enum=parley.v1.AnnotationType" json:"own,omitempty"` // in a push to the user who changed their annotation of this type: its mine is set
 	Thread        uint64                 `protobuf:"varint,12,opt,name=thread,proto3" json:"thread,omitempty"`                         // in the push of a reply's deletion: the root, whose summary must be read again
+	Moderated     bool                   `protobuf:"varint,13,opt,name=moderated,proto3" json:"moderated,omitempty"`                   // with deleted: an admin, a moderator or the backend removed it, and not its author
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5348,6 +5357,13 @@ func (x *Amendment) GetThread() uint64 {
 		return x.Thread
 	}
 	return 0
+}
+
+func (x *Amendment) GetModerated() bool {
+	if x != nil {
+		return x.Moderated
+	}
+	return false
 }
 
 type Body struct {
@@ -12714,7 +12730,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\"\x06\n" +
-	"\x04Done\"\x98\a\n" +
+	"\x04Done\"\xb6\a\n" +
 	"\aMessage\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -12749,12 +12765,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\adeleted\x18\x14 \x01(\bR\adeleted\x121\n" +
 	"\treactions\x18\x15 \x03(\v2\x13.parley.v1.ReactionR\treactions\x12\x16\n" +
 	"\x06failed\x18\x1d \x01(\bR\x06failed\x127\n" +
-	"\vannotations\x18  \x03(\v2\x15.parley.v1.AnnotationR\vannotations\"`\n" +
+	"\vannotations\x18  \x03(\v2\x15.parley.v1.AnnotationR\vannotations\x12\x1c\n" +
+	"\tmoderated\x18! \x01(\bR\tmoderated\"`\n" +
 	"\bReaction\x12\x14\n" +
 	"\x05emoji\x18\x01 \x01(\tR\x05emoji\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x12\n" +
 	"\x04mine\x18\x03 \x01(\bR\x04mine\x12\x14\n" +
-	"\x05users\x18\x04 \x03(\tR\x05users\"\x8e\x03\n" +
+	"\x05users\x18\x04 \x03(\tR\x05users\"\xac\x03\n" +
 	"\tAmendment\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -12768,7 +12785,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\vannotations\x18\n" +
 	" \x03(\v2\x15.parley.v1.AnnotationR\vannotations\x12+\n" +
 	"\x03own\x18\v \x01(\x0e2\x19.parley.v1.AnnotationTypeR\x03own\x12\x16\n" +
-	"\x06thread\x18\f \x01(\x04R\x06thread\"j\n" +
+	"\x06thread\x18\f \x01(\x04R\x06thread\x12\x1c\n" +
+	"\tmoderated\x18\r \x01(\bR\tmoderated\"j\n" +
 	"\x04Body\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x0e\n" +

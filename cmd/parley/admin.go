@@ -158,11 +158,16 @@ func (o *operator) getCommand(use, short, want, path string) *cobra.Command {
 }
 
 func (o *operator) reportsCommand() *cobra.Command {
-	after := uint64(0)
+	after, about := uint64(0), ""
 	cmd := &cobra.Command{Use: "reports", Short: "List up to 100 abuse reports from users", Args: exactly(0, "no arguments"), RunE: func(cmd *cobra.Command, _ []string) error {
+		if cmd.Flags().Changed("about") {
+			return o.printAll(cmd.Context(), adminPath("/users/%s/reports", about), url.Values{})
+		}
 		return o.call(cmd.Context(), http.MethodGet, "/reports?after="+strconv.FormatUint(after, 10), nil, "")
 	}}
 	cmd.Flags().Uint64Var(&after, "after", 0, "list the reports after this report number, for pagination")
+	cmd.Flags().StringVar(&about, "about", "", "list all reports about this `user`, newest first, as JSON Lines")
+	cmd.MarkFlagsMutuallyExclusive("after", "about")
 	return cmd
 }
 

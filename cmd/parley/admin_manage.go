@@ -28,8 +28,7 @@ func (o *operator) manageCommands() []*cobra.Command {
 			conversationAndUser, http.MethodDelete, "/conversations/%s/bans/%s"),
 		o.pathCommand("bans CONVERSATION", "List the users who are banned from a conversation",
 			"a conversation ID", http.MethodGet, "/conversations/%s/bans"),
-		o.pathCommand("suspend USER", "Disconnect a user and reject their tokens until they are reinstated",
-			"a user name", http.MethodPut, "/users/%s/suspension"),
+		o.suspendCommand(),
 		o.pathCommand("reinstate USER", "End the suspension of a user", "a user name", http.MethodDelete, "/users/%s/suspension"),
 		o.pathCommand("delete-conversation CONVERSATION", "Delete a conversation with its messages and attachments, permanently",
 			"a conversation ID", http.MethodDelete, "/conversations/%s"),
@@ -70,13 +69,13 @@ func (o *operator) usersCommand() *cobra.Command {
 func (o *operator) printAll(ctx context.Context, path string, query url.Values) error {
 	for {
 		var page struct {
-			Users, Conversations []json.RawMessage
-			Cursor               string
+			Users, Conversations, Reports []json.RawMessage
+			Cursor                        string
 		}
 		if err := o.fetch(ctx, http.MethodGet, path+"?"+query.Encode(), nil, "", &page); err != nil {
 			return err
 		}
-		for _, item := range slices.Concat(page.Users, page.Conversations) {
+		for _, item := range slices.Concat(page.Users, page.Conversations, page.Reports) {
 			if _, err := fmt.Fprintf(o.out, "%s\n", item); err != nil {
 				return err
 			}

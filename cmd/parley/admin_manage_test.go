@@ -61,6 +61,10 @@ func TestAdminManagesConversations(t *testing.T) {
 
 	a.ok("suspend", "bob")
 	a.prints([]string{"users"}, `"suspended":true`)
+	a.ok("suspend", "bob", "--for", "72h", "--reason", "spam")
+	a.prints([]string{"user", "bob"}, `"until"`, `"spam"`)
+	a.ok("reports", "--about", "bob")
+	a.fails("unknown_user", "reports", "--about", "nobody")
 	a.ok("reinstate", "bob")
 	a.fails("unknown_user", "reinstate", "nobody")
 	a.fails("not_member", "delete-conversation", "00000000-0000-4000-8000-000000000001")

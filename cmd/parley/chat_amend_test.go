@@ -32,6 +32,8 @@ func TestChatChangesMessages(t *testing.T) {
 	ann.sees("[garden] 4 bob: hi (answers 3)")
 	ann.types("/delete 3")
 	bob.sees("[garden] 3 ann: (deleted)")
+	ann.types("/delete 4")
+	bob.says("[garden] 4 bob: (removed by a moderator)")
 	bob.types("/edit three")
 	bob.sees("* error: three is not a message number")
 	ann.leaves()

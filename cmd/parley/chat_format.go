@@ -83,6 +83,9 @@ func chatText(m *client.Message) string {
 		}
 		return "(unknown event)"
 	}
+	if m.Moderated {
+		return "(removed by a moderator)" + chatThread(m)
+	}
 	if m.Deleted {
 		return "(deleted)" + chatThread(m)
 	}

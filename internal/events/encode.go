@@ -166,7 +166,7 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 		if unread.Thread != 0 {
 			e.number("thread", uint64(unread.Thread))
 		}
-	case (c.Type == chat.MemberSilenced || c.Type == chat.MemberBanned) && rules.UntilOf(c) != 0:
+	case (c.Type == chat.MemberSilenced || c.Type == chat.MemberBanned || c.Type == chat.UserSuspended) && rules.UntilOf(c) != 0:
 		e.users("users", c.User)
 		e.time("until", time.UnixMicro(min(rules.UntilOf(c), timeMax)))
 	case !c.User.IsZero():

@@ -95,28 +95,29 @@ type Options struct {
 
 // Leader holds the running parts.
 type Leader struct {
-	Replies   *work.Replier
-	Pool      *work.Pool
-	Searches  *work.Pool
-	Seen      *lastseen.Tracker
-	Status    *status.Source
-	Watches   *watch.Table
-	Audience  *deliver.Audience
-	Badges    *badge.Cache
-	Files     *attach.Files
-	Expirer   *expiry.Expirer
-	Keys      *encryption.Keys
-	Groups    *encryption.Groups
-	Sessions  *people.Sessions
-	Devices   *people.Devices
-	Presence  *people.Presence
-	Profiles  *people.Profiles
-	Typing    *people.Typing
-	Streaming *streaming.Replies
-	Deliverer *deliver.Deliverer
-	Requests  *request.Dispatcher
-	Sends     *send.Path
-	Hints     atomic.Uint64 // of presence, typing and profiles
+	Replies     *work.Replier
+	Pool        *work.Pool
+	Searches    *work.Pool
+	Seen        *lastseen.Tracker
+	Status      *status.Source
+	Watches     *watch.Table
+	Audience    *deliver.Audience
+	Badges      *badge.Cache
+	Files       *attach.Files
+	Expirer     *expiry.Expirer
+	Keys        *encryption.Keys
+	Groups      *encryption.Groups
+	Sessions    *people.Sessions
+	Devices     *people.Devices
+	Suspensions *people.Suspensions
+	Presence    *people.Presence
+	Profiles    *people.Profiles
+	Typing      *people.Typing
+	Streaming   *streaming.Replies
+	Deliverer   *deliver.Deliverer
+	Requests    *request.Dispatcher
+	Sends       *send.Path
+	Hints       atomic.Uint64 // of presence, typing and profiles
 
 	hook      *hook.Gate
 	forwarder *forward.Forwarder
@@ -166,6 +167,7 @@ func Start(o Options) *Leader {
 	revocations := &people.Revocations{Devices: l.Devices}
 	revocations.Start(l.Pool)
 	l.Sessions.Revocations, l.Devices.Revocations = revocations, revocations
+	l.Suspensions = people.StartSuspensions(l.Devices, l.Pool, o.Logger)
 	l.Presence = people.NewPresence(common)
 	l.Profiles = people.NewProfiles(l.Presence, l.Files)
 	l.Typing = &people.Typing{Options: common}

@@ -184,8 +184,11 @@ func over(tx *engine.Tx, at int64, seconds uint32) bool {
 // delete takes a message away for everyone: its author's own, or another's in the view
 // of an admin. It keeps its sequence.
 func (m *Machine) delete(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
-	t, root := d.Target(), d.root()
+	t := d.Target()
+	root, marked := d.deleteTail()
 	switch {
+	case marked && (!t.Actor.IsZero() || !enabled(tx, Version7)):
+		return refuse(parley.BadRequest)
 	case !d.Whole() || (root != 0 && !enabled(tx, Version6)):
 		return refuse(parley.BadRequest)
 	case t.Actor.IsZero():
@@ -245,6 +248,9 @@ func (m *Machine) deleted(tx *engine.Tx, at *engine.Conversation, x *change, c *
 	*x.AmendedMessage = AmendedMessage{Place: x.Place, Flags: FlagDeleted, at: tx.Time(), annotations: x.dropAnnotations(tx, at, t.Seq)}
 	if counted {
 		x.Flags, x.Author = FlagDeleted|flagCounted, t.Author
+	}
+	if moderates(c.Body) && enabled(tx, Version7) {
+		x.hash = hashModerated
 	}
 	uncount(tx, at, t, counted)
 	r := m.amended(tx, at, x, c, t, false)

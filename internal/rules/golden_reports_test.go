@@ -30,3 +30,19 @@ func TestGoldenClosedReports(t *testing.T) {
 		}
 	}
 }
+
+func TestGoldenModeration(t *testing.T) {
+	const path = "testdata/moderation.golden"
+	terms, target := SuspensionTerms{Until: 1766080000_000000, Reason: "spam"}, &Target{Seq: 9, Author: [16]byte{2}, Kind: 1}
+	now := fmt.Appendf(nil, "command suspend %x\nrow user %x\ncommand delete %x\nrow amendments %x\n",
+		AppendSuspend(nil, target.Author, true, terms), (&User{Subject: "bob", Suspended: true, Terms: &terms}).AppendTo(nil),
+		MarkModerated(AppendDelete(nil, target, 7)), AmendedBlock{{Place: 9, Flags: FlagDeleted, hash: hashModerated}}.encode())
+	if *update {
+		if err := os.WriteFile(path, now, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if golden, err := os.ReadFile(path); err != nil || !bytes.Equal(golden, now) {
+		t.Errorf("the encodings differ from %s (%v):\n%s", path, err, now)
+	}
+}

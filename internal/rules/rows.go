@@ -46,7 +46,7 @@ func decodeSubject(b []byte) (engine.Row, error) {
 // User is the row of a user, by his id, and the only place where his subject
 // stands: without it nothing says who he is.
 //
-//	version (1) tenant (4) created (8) subject (text) [flags (1)]
+//	version (1) tenant (4) created (8) subject (text) [flags (1) [suspension terms]]
 type User struct {
 	Tenant  parley.TenantID
 	Created int64
@@ -54,6 +54,7 @@ type User struct {
 	Retired bool // the user is being erased
 
 	Suspended bool
+	Terms     *SuspensionTerms // nil without any; never changed in place
 }
 
 // The flags of a User.
@@ -67,7 +68,7 @@ func (u *User) AppendTo(b []byte) []byte {
 	b = AppendU32(append(b, rowVersion), uint32(u.Tenant))
 	b = AppendText(AppendU64(b, uint64(u.Created)), u.Subject)
 	if flags := flagIf(userRetired, u.Retired) | flagIf(userSuspended, u.Suspended); flags != 0 {
-		b = append(b, flags)
+		b = u.Terms.appendTo(append(b, flags))
 	}
 	return b
 }
@@ -76,9 +77,12 @@ func decodeUser(b []byte) (engine.Row, error) {
 	d := Decoder{Rest: b}
 	v := d.U8()
 	u := &User{Tenant: parley.TenantID(d.U32()), Created: int64(d.U64()), Subject: d.Text()}
-	if len(d.Rest) == 1 && d.Rest[0] != 0 && d.Rest[0] <= userRetired|userSuspended {
+	if len(d.Rest) > 0 && d.Rest[0] != 0 && d.Rest[0] <= userRetired|userSuspended {
 		flags := d.U8()
 		u.Retired, u.Suspended = flags&userRetired != 0, flags&userSuspended != 0
+		if u.Suspended {
+			u.Terms = d.suspensionTerms()
+		}
 	}
 	if v != rowVersion || !d.Whole() {
 		return nil, fmt.Errorf("%w: invalid user row (%d bytes, version %d)", engine.ErrCorrupt, len(b), v)

@@ -169,6 +169,7 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *Target, x *change, c *engine.Com
 // Amended is what a reader sees of it.
 func (a *AmendedMessage) Amended(reader parley.UserID) parley.Amended {
 	out := parley.Amended{Version: a.NewestVersion(), Deleted: a.Flags&FlagDeleted != 0, Reactions: slices.Clone(a.Counts)}
+	out.Moderated = out.Deleted && a.hash == hashModerated
 	out.Annotations = a.shownAnnotations(reader)
 	if a.edits() > 0 && a.at != 0 {
 		out.EditedAt = TimeOf(a.at)

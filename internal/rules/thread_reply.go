@@ -222,7 +222,8 @@ func rootOf(c *engine.Command) (root parley.Seq) {
 	case KindSend:
 		root, _ = replyOf(c.Body)
 	case KindDelete:
-		_, root = d.Target(), d.root()
+		d.Target()
+		root, _ = d.deleteTail()
 	case KindExpire:
 		root = d.expiry().Thread
 	case KindMarkThread, KindFollowThread, KindPurgeThread:

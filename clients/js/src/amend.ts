@@ -37,7 +37,7 @@ function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
     ...(mentions && { mentions }), ...(mentionsEveryone && { mentionsEveryone }),
     ...(thread && { thread }), ...(threadOnly && { threadOnly }), ...(uncounted !== undefined && { uncounted }), ...(summary && { summary }),
   };
-  if (a.deleted) return { conversation, seq, from, at, kind, stream, number, ...kept, amended: a.version, deleted: true };
+  if (a.deleted) return { conversation, seq, from, at, kind, stream, number, ...kept, amended: a.version, deleted: true, ...(a.moderated && { moderated: true }) };
   const next: MessageRecord = {
     ...m, amended: a.version,
     ...(a.body && m.streaming && { streaming: false }),

@@ -367,6 +367,8 @@ export interface Message {
   readonly streaming?: boolean;
   /** Whether it was deleted for everyone. It then has no text, data or media. */
   readonly deleted: boolean;
+  /** True for a deleted message that an admin, a moderator or the backend removed, and not its author. */
+  readonly moderated?: boolean;
   readonly reactions: readonly Reaction[];
   /** With `number`, the idempotency key that the sender's device gave it. */
   readonly stream: bigint;

@@ -95,6 +95,7 @@ export interface MessageRecord extends ExtrasRecord {
   readonly amended: number;
   readonly editedAt?: number;
   readonly deleted?: boolean;
+  readonly moderated?: boolean;
   readonly reactions?: readonly ReactionRecord[];
   readonly failed?: boolean;
   readonly annotations?: Annotations | undefined;
@@ -111,6 +112,7 @@ export interface AmendmentRecord {
   readonly version: number;
   readonly editedAt: number;
   readonly deleted: boolean;
+  readonly moderated?: boolean;
   /** The newest body, of a message that was edited; in news only with the edit itself. Without a card, it removes the card. */
   readonly body?: { readonly text: string; readonly data: Uint8Array; readonly card?: string; readonly failed?: boolean } | undefined;
   readonly reactions: readonly ReactionRecord[];

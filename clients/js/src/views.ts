@@ -99,7 +99,7 @@ export function messageView(m: MessageRecord, user: string): Message {
     type: "message", conversation: m.conversation, seq: m.seq, messageId: messageIdOf(m.conversation, m.seq), from: m.from, at: dateOf(m.at), kind: kinds[m.kind] ?? "unknown",
     stream: m.stream, number: m.number, own: m.from !== "" && m.from === user,
     forwarded: m.forwarded === true, mentions: m.deleted || m.unreadable ? [] : m.mentions ?? [], media: m.media ?? [],
-    deleted: m.deleted === true, reactions: m.reactions ?? [],
+    deleted: m.deleted === true, ...(m.moderated && { moderated: true }), reactions: m.reactions ?? [],
     ...(m.replyTo && { replyTo: m.replyTo }), ...(m.imported && { importedAt: dateOf(m.imported) }), ...(m.editedAt && { editedAt: dateOf(m.editedAt) }),
     ...(m.text !== undefined && { text: m.text }), ...(m.data !== undefined && { data: m.data }),
     ...(m.streaming && { streaming: true }),

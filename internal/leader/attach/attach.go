@@ -48,6 +48,7 @@ func Start(store Store, s *chat.Service, pool *work.Pool, logger *slog.Logger) *
 	if store == nil {
 		return f
 	}
+	s.OnReportedFiles(f.hold)
 	pool.NewTask(sweepFirst, f.sweep).Wake()
 	if peers := chat.PeersOf(s); peers != nil {
 		pictureCall.Handle(peers, f.localPicture)
@@ -135,7 +136,7 @@ func (f *Files) Download(ctx context.Context, who parley.Identity, c parley.Conv
 			return f.store.Download(id), nil
 		}
 	}
-	return t, parley.NoMedia
+	return f.downloadHeld(ctx, who, r)
 }
 
 // canRead reports whether a user can read the message or handshake that made a claim, and

@@ -82,7 +82,7 @@ const (
 )
 
 func (f *Files) sweep() (pause time.Duration) {
-	if err := f.store.Sweep(f.pool.Context(), f.Referenced); err != nil && !errors.Is(err, parley.Stopping) {
+	if err := f.store.Sweep(f.pool.Context(), f.referencedOrHeld); err != nil && !errors.Is(err, parley.Stopping) {
 		f.logger.Error("cannot delete unreferenced attachments; retrying", "err", err)
 	}
 	return sweepEvery
@@ -95,7 +95,7 @@ func (f *Files) Release(files []parley.MediaID) {
 		return
 	}
 	for _, id := range files {
-		if err := f.store.Release(f.pool.Context(), id, f.Referenced); err != nil {
+		if err := f.store.Release(f.pool.Context(), id, f.referencedOrHeld); err != nil {
 			f.logger.Warn("cannot delete the attachment of a deleted message", "media", id, "err", err)
 		}
 	}

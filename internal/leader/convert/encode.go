@@ -31,6 +31,7 @@ func (e *Encoder) Message(w *wire.Message, m *parley.Message) {
 		w.Media = append(w.Media, m.Media[i][:])
 	}
 	w.Amended, w.EditedAt, w.Deleted = uint64(m.Version), Micros(m.EditedAt), m.Deleted
+	w.Moderated = m.Moderated
 	w.Reactions, w.Streaming = e.reactions(m.Reactions), m.Streaming
 	w.Card, w.Notice, w.Silent, w.MentionsEveryone = m.Card, m.Notice, m.Silent, m.MentionsEveryone
 	w.Markdown, w.Failed = m.Markdown, m.Failed
@@ -63,6 +64,7 @@ func (e *Encoder) reactions(list []parley.Reaction) (out []*wire.Reaction) {
 func (e *Encoder) Amendment(a *chat.Amendment) *wire.Amendment {
 	w := &wire.Amendment{
 		Seq: uint64(a.Seq), Version: uint64(a.Version), Deleted: a.Deleted, EditedAt: Micros(a.EditedAt), Reactions: e.reactions(a.Reactions),
+		Moderated:   a.Moderated,
 		Annotations: e.annotations(&a.Amended), Thread: uint64(a.Thread),
 	}
 	if a.HasThread && a.Summary == nil {

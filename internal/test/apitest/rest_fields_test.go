@@ -70,7 +70,7 @@ func (r route) effect() effect {
 	switch {
 	case r.method == "GET":
 		return reads
-	case r.method == "DELETE" || r.OperationID == "ban" || r.OperationID == "suspend-user" || strings.HasSuffix(r.OperationID, "set-role"):
+	case r.method == "DELETE" || r.OperationID == "ban" || strings.Contains(r.path, "/suspension") || strings.HasSuffix(r.OperationID, "set-role"):
 		return removes
 	case strings.HasSuffix(r.path, "/controls") || strings.HasSuffix(r.path, "/silence"):
 		return removes
@@ -119,6 +119,8 @@ func (r route) request(w *world) restRequest {
 		q.body = object{"role": "owner"}
 	case "send-message", "edit-message":
 		q.body = object{"text": "hello"}
+	case "suspend-user-with":
+		q.body = object{"reason": "spam"}
 	case "edit-any-message":
 		q.body = object{"text": "corrected"}
 	case "start-reply", "show-typing":

@@ -49,7 +49,9 @@ func (w *world) deleteAny(q *wire.Delete) reasons {
 	case c.messages[seq-1].expired:
 		return reasons{parley.TooLate}
 	}
-	c.messages[seq-1].deleted = true
+	if x := c.messages[seq-1]; !x.deleted {
+		x.deleted, x.moderated = true, !x.notice
+	}
 	return nil
 }
 

@@ -124,7 +124,7 @@ func (h *held) amend(a *wire.Amendment, self string) {
 		m.Text, m.Data, m.Card, m.Failed = a.Body.Text, a.Body.Data, a.Body.Card, a.Body.Failed
 	}
 	if a.Deleted {
-		*m = wire.Message{Seq: m.Seq, Ordinal: m.Ordinal, From: m.From, Kind: m.Kind, Amended: a.Version, Deleted: true,
+		*m = wire.Message{Seq: m.Seq, Ordinal: m.Ordinal, From: m.From, Kind: m.Kind, Amended: a.Version, Deleted: true, Moderated: a.Moderated,
 			Thread: m.Thread, ThreadOnly: m.ThreadOnly}
 		h.dropPin(m.Seq)
 	}

@@ -58,6 +58,7 @@ type messageJSON struct {
 	Metadata  json.RawMessage
 	Edited    time.Time
 	Deleted   bool
+	Moderated bool
 	Reactions []*wire.Reaction
 
 	Card             json.RawMessage
@@ -211,6 +212,7 @@ var events = []string{"", "created", "added", "removed", "left", "role", "rename
 func (m *messageJSON) wire() *wire.Message {
 	w := &wire.Message{Seq: m.Seq, From: m.From, Kind: wire.Kind(slices.Index(kinds, cmp.Or(m.Kind, "text"))), Text: m.Text, Data: m.Data,
 		ReplyTo: m.ReplyTo, Forwarded: m.Forwarded, Mentions: m.Mentions, Deleted: m.Deleted, Reactions: m.Reactions, Metadata: string(m.Metadata)}
+	w.Moderated = m.Moderated
 	w.Card, w.Notice, w.Silent, w.MentionsEveryone = string(m.Card), m.Notice, m.Silent, m.MentionsEveryone
 	w.Markdown, w.Failed = m.Markdown, m.Failed
 	w.Thread, w.ThreadOnly, w.Annotations = m.Thread, m.ThreadOnly, m.annotations()

@@ -20,6 +20,7 @@ type message struct {
 	metadata  string
 	streamed  bool // its first body is an empty placeholder
 	deleted   bool
+	moderated bool              // deleted by an admin or the backend
 	reactions map[string]string // user → emoji
 	changes   int
 	ends      int  // the hour of the world after which it disappears, 0 for never
@@ -257,6 +258,7 @@ func (w *world) deleteForEveryone(by string, q *wire.Delete) reasons {
 			no.when(c.isFollower(by), parley.NotMember)
 			no.when(w.blocks(by, c), parley.NotAllowed)
 			no = append(no, c.against(by, "delete")...)
+			x.moderated = x.moderated || (len(no) == 0 && x.from != by)
 			x.deleted = x.deleted || len(no) == 0
 		}
 	}

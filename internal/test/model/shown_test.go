@@ -223,7 +223,7 @@ func withheld(seq uint64, why wire.Withheld_Reason) *wire.Item {
 // shown is a message as a reader sees it now.
 func (c *conversation) shown(by string, seq uint64) *wire.Message {
 	x := c.messages[seq-1]
-	s := &wire.Message{Seq: seq, From: x.from, Kind: x.kind, Event: x.event, Deleted: x.deleted}
+	s := &wire.Message{Seq: seq, From: x.from, Kind: x.kind, Event: x.event, Deleted: x.deleted, Moderated: x.moderated}
 	s.Thread, s.ThreadOnly, s.Annotations = x.root, x.threadOnly, c.annotationsFor(by, seq)
 	for _, before := range c.messages[:seq] {
 		if before.counts() && !before.threadOnly {

@@ -263,7 +263,7 @@ export class Amender {
 
 function amendmentOf(conversation: string, w: wire.Amendment): AmendmentRecord {
   return {
-    conversation, seq: w.seq, version: w.version, editedAt: w.editedAt, deleted: w.deleted, reactions: w.reactions,
+    conversation, seq: w.seq, version: w.version, editedAt: w.editedAt, deleted: w.deleted, moderated: w.moderated, reactions: w.reactions,
     ...annotationsOf(w.annotations), ...(w.own > 0 && { own: w.own }),
     ...(w.body && { body: { text: w.body.text, data: w.body.data, ...(w.body.card && { card: w.body.card }), ...(w.body.failed && { failed: true }) } }),
   };

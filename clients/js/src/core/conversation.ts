@@ -406,7 +406,7 @@ export function messageOf(conversation: string, w: Translated): MessageRecord {
     ...(w.replyTo > 0 && { replyTo: w.replyTo }), ...(w.forwarded && { forwarded: true }),
     ...(w.mentions.length > 0 && { mentions: w.mentions }), ...(w.media.length > 0 && { media: w.media.map(toHex) }),
     ...(w.imported !== 0 && { imported: w.imported }), ...(w.metadata && { metadata: w.metadata }),
-    amended: w.amended, ...(w.editedAt > 0 && { editedAt: w.editedAt }), ...(w.deleted && { deleted: true }),
+    amended: w.amended, ...(w.editedAt > 0 && { editedAt: w.editedAt }), ...(w.deleted && { deleted: true }), ...(w.moderated && { moderated: true }),
     ...(w.reactions.length > 0 && { reactions: w.reactions }), ...(w.streaming && { streaming: true }),
     ...(w.card && { card: w.card }), ...(w.mentionsEveryone && { mentionsEveryone: true }),
     ...(w.notice && { notice: true }), ...(w.silent && { silent: true }),

@@ -814,6 +814,8 @@ export interface Message {
   failed: boolean;
   /** at most one of each type; not in previews */
   annotations: Annotation[];
+  /** with deleted: an admin, a moderator or the backend removed it, and not its author */
+  moderated: boolean;
 }
 
 /** Reaction is one emoji, and who answered a message with it. */
@@ -850,6 +852,8 @@ export interface Amendment {
   own: AnnotationType;
   /** in the push of a reply's deletion: the root, whose summary must be read again */
   thread: number;
+  /** with deleted: an admin, a moderator or the backend removed it, and not its author */
+  moderated: boolean;
 }
 
 export interface Body {
@@ -2042,9 +2046,9 @@ export const messages: readonly string[] = [
   "code u,name s,message s,expected u,retryAfterMs u", // 50 Error
   "seq l,version l,at l", // 51 Sent
   "", // 52 Done
-  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,markdown b,30 thread l,threadOnly b,18 amended l,editedAt l,deleted b,reactions *m54,29 failed b,32 annotations *m136", // 53 Message
+  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,markdown b,30 thread l,threadOnly b,18 amended l,editedAt l,deleted b,reactions *m54,29 failed b,32 annotations *m136,moderated b", // 53 Message
   "emoji s,count u,mine b,users *s", // 54 Reaction
-  "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s,annotations *m136,own e9,thread l", // 55 Amendment
+  "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s,annotations *m136,own e9,thread l,moderated b", // 55 Amendment
   "text s,data y,at l,card s,failed b", // 56 Body
   "conversation y,version l,from l,to l,amendments *m55,hidden *m4", // 57 Amendments
   "conversation y,version l,ranges *m4", // 58 Expired

@@ -693,6 +693,7 @@ export default {
   "Remove from group": "إزالة من المجموعة",
   "Remove link preview": "إزالة معاينة الرابط",
   "Remove picture": "إزالة الصورة",
+  "Removed by a moderator": "أزالها أحد المشرفين",
   "Rename channel": "إعادة تسمية القناة",
   "Rename chat": "إعادة تسمية الدردشة",
   "Rename group": "إعادة تسمية المجموعة",

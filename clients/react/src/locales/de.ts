@@ -564,6 +564,7 @@ export default {
   "Remove from group": "Aus der Gruppe entfernen",
   "Remove link preview": "Linkvorschau entfernen",
   "Remove picture": "Bild entfernen",
+  "Removed by a moderator": "Von der Moderation entfernt",
   "Rename channel": "Kanal umbenennen",
   "Rename chat": "Chat umbenennen",
   "Rename group": "Gruppe umbenennen",

@@ -565,6 +565,7 @@ export default {
   "Remove from group": "Quitar del grupo",
   "Remove link preview": "Quitar la vista previa",
   "Remove picture": "Quitar imagen",
+  "Removed by a moderator": "Eliminado por un moderador",
   "Rename channel": "Cambiar el nombre del canal",
   "Rename chat": "Cambiar el nombre del chat",
   "Rename group": "Cambiar el nombre del grupo",
