@@ -184,7 +184,7 @@ func (v *conversation) adopt(w *wire.State) {
 			for _, t := range w.Threads {
 				timeline -= int(t.Mentions)
 			}
-			v.Mentions, v.UnreadBlocked = timeline+v.threadMentions(), 0 // adoptThreads follows
+			v.Mentions, v.UnreadBlocked = timeline+v.threadMentions(), w.UnreadBlocked // adoptThreads follows
 		}
 		v.Counted, v.Counts.Ordinal, v.Counts.Own = last, parley.Ordinal(w.Ordinal), w.Own
 		for seq := range v.after {

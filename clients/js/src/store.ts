@@ -68,7 +68,7 @@ export interface ReplyRecord {
   readonly at: number;
   readonly user: string;
   readonly follows: boolean;
-  /** Whether every member follows, as in a direct conversation. */
+  /** Whether the conversation is direct. */
   readonly direct: boolean;
 }
 

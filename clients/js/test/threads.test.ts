@@ -90,6 +90,22 @@ test("replies move to the timeline when their root is out of reach, but not when
   await eventually(() => views.map(texts), [["third"], ["third"]]);
 });
 
+test("in a small group, a later member follows a thread from its next reply, until they unfollow it", async () => {
+  const id = await group();
+  await ann.govern(id, { openHistory: true });
+  await ann.send(id, "first", only(2));
+  await settled(id);
+  const dan = await parley.online("dan");
+  await ann.addMembers(id, ["dan"]);
+  const timeline = await opened(dan, id, {});
+  const summary = () => [timeline.message(2)?.replies?.count, timeline.message(2)?.replies?.following];
+  await ann.send(id, "second", only(2));
+  await eventually(summary, [2, true]);
+  await dan.followThread(id, 2, false);
+  await ann.send(id, "third", only(2));
+  await eventually(summary, [3, false]);
+});
+
 test("summaries, timelines and counts equal a recount after concurrent replies, deletions and absences", async (t) => {
   let seed = Number(process.env.SEED ?? Math.ceil(Math.random() * 2 ** 30));
   t.diagnostic(`SEED=${seed}`);

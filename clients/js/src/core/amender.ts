@@ -68,16 +68,16 @@ export class Amender {
   replied(v: Conv, m: MessageRecord, version: number): void {
     const s = this.#core.session;
     if (!s || !m.thread) return;
-    const exact = m.seq === v.r.tail + 1 && !m.mentionsEveryone && !v.reread;
+    const exact = m.seq === v.r.tail + 1 && !m.mentionsEveryone && !v.reread && !this.#core.waiting.allFollow(v);
     this.#heard(s, v.r.id, version, exact);
   }
 
   /** Adds a message to the summary of its thread, if it is a reply. */
-  summarize(v: Conv, m: MessageRecord): void {
-    const { conversation, seq, from, at, thread, summary, deleted } = m;
+  summarize(v: Conv, { conversation, seq, from, at, thread, summary, deleted, mentions }: MessageRecord): void {
     if (thread || summary) v.r.threaded = true;
     if (!thread || deleted) return;
-    const reply = { seq, from, at, ...this.#core.waiting.following(v, m) };
+    const { user } = this.#core.meta;
+    const reply = { seq, from, at, user, follows: from === user || !!mentions?.includes(user), direct: v.r.kind === wire.CONVERSATION_DIRECT };
     if (v.holds(thread)) this.#amend(v, { conversation, seq: thread, version: 0, editedAt: 0, deleted: false, reactions: [], reply });
   }
 

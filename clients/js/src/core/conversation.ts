@@ -287,7 +287,7 @@ export class Conv {
     r.last = Math.max(r.last, w.last);
     if (w.read >= r.read && w.version >= r.tallied.version) {
       r.mentions = w.mentions - sumOf(w.threads, "mentions"); // those end with their threads, and not with the read mark
-      [r.gone, r.unreadBlocked, r.tallied] = [w.gone, 0, { version: w.version, amended: w.amended, last: w.last }];
+      [r.gone, r.unreadBlocked, r.tallied] = [w.gone, w.unreadBlocked, { version: w.version, amended: w.amended, last: w.last }];
       r.since = r.since.filter((t) => (t.version > 0 ? t.version > w.amended : t.seq > w.last));
     }
     if (this.reread && w.amended > r.amended) this.reread.gap = true; // a state does not say what was changed

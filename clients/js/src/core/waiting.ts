@@ -1,4 +1,4 @@
-import type { MessageRecord, ReplyRecord } from "../store.js";
+import type { MessageRecord } from "../store.js";
 import * as wire from "../wire/schema.js";
 import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
@@ -33,14 +33,9 @@ export class Waiting {
     return { mentions: mentioned && (counts || !this.#supported) ? sign : 0, unreadBlocked: counts && blocked ? sign : 0 };
   }
 
-  /** Returns whether a reply makes the user follow its thread. */
-  following({ r }: Conv, { from, mentions }: MessageRecord): Pick<ReplyRecord, "user" | "follows" | "direct"> {
-    const { user } = this.#core.meta;
-    return {
-      user,
-      follows: from === user || !!mentions?.includes(user),
-      direct: r.kind === wire.CONVERSATION_DIRECT || !!r.controls?.followThreads || (this.#supported && r.size <= smallGroupMax),
-    };
+  /** Whether a reply makes all members of a group follow its thread. Only the server knows who has unfollowed it instead. */
+  allFollow({ r }: Conv): boolean {
+    return this.#supported && r.kind === wire.CONVERSATION_GROUP && (r.size <= smallGroupMax || !!r.controls?.followThreads);
   }
 
   /** A block changes the counts of groups and the right to leave them, but not their versions, so the server pushes no state. */
