@@ -19,6 +19,8 @@ import (
 // conversations, and a connection that comes back by itself. All methods may be
 // called from any goroutine.
 type Client struct {
+	writers sync.Map // its keys are the *ReplyWriter that append
+
 	o     Options
 	store Store
 	layer layer.Layer // nil without Options.Encryption
@@ -386,6 +388,8 @@ func (c *Client) usable() error {
 // the store. What was not sent is sent after the next Open. A second Close
 // returns nil.
 func (c *Client) Close() error {
+	deadline := time.Now().Add(c.o.CloseWait)
+	c.failReplies(deadline)
 	c.mu.Lock()
 	if c.isClosed {
 		c.mu.Unlock()
@@ -393,7 +397,7 @@ func (c *Client) Close() error {
 	}
 	c.isClosed = true
 	c.mu.Unlock()
-	c.settle(time.Now().Add(c.o.CloseWait))
+	c.settle(deadline)
 	c.stop()
 	c.mu.Lock()
 	if c.session != nil {

@@ -15,6 +15,7 @@ import (
 const (
 	appendEvery    = 50 * time.Millisecond // the pause after each append, in which small parts are combined
 	replyKeepAlive = 2 * time.Second       // an idle writer then tells the server that it is alive, and learns of a stop
+	replyGrace     = 5 * time.Second       // how long the start or the end of a reply outlasts its context
 )
 
 // ErrReplyStopped is what ReplyWriter.Write returns after a reader has stopped the reply. Call Finish.
@@ -47,8 +48,8 @@ type ReplyWriter struct {
 }
 
 // StreamReply starts a streamed reply, and waits until its placeholder is stored. The context
-// covers only that. The caller must call Finish or Fail; if the process ends first, the server ends the
-// reply as failed, with the text that it has.
+// covers only that. The caller must call Finish or Fail. If the client is closed or the process ends first, the
+// reply ends as failed. So that no reply stays open, these three calls can outlast their context by 5 seconds.
 //
 // In an encrypted conversation, with a card, or if the server cannot stream now, nothing is sent before Finish.
 func (c *Client) StreamReply(ctx context.Context, id parley.ConversationID, extras Extras) (*ReplyWriter, error) {
@@ -67,9 +68,41 @@ func (c *Client) StreamReply(ctx context.Context, id parley.ConversationID, extr
 	appending, cancel := context.WithCancel(c.stopping)
 	w.cancel = cancel
 	if seq != 0 {
-		w.running.Go(func() { w.run(appending) })
+		c.writers.Store(w, nil)
+		w.running.Go(func() {
+			defer c.writers.Delete(w)
+			w.run(appending)
+		})
+	}
+	if ctx.Err() != nil {
+		return nil, errors.Join(context.Cause(ctx), w.Fail(ctx))
 	}
 	return w, nil
+}
+
+// withGrace returns a context that ends replyGrace after ctx, with the same cause.
+func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	grace, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(replyGrace, func() { cancel(context.Cause(ctx)) }) })
+	return grace, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// failReplies ends the replies that are still being written.
+func (c *Client) failReplies(deadline time.Time) {
+	var failing sync.WaitGroup
+	for key := range c.writers.Range {
+		w, _ := key.(*ReplyWriter)
+		failing.Go(func() {
+			ctx, cancel := context.WithDeadline(c.stopping, deadline)
+			defer cancel()
+			w.end(ErrClosed)
+			_ = w.sendFailure(ctx) // otherwise the server's timeout ends it
+		})
+	}
+	failing.Wait()
 }
 
 // sendPlaceholder returns 0 if the reply must be sent as an ordinary message.
@@ -82,6 +115,11 @@ func (c *Client) sendPlaceholder(ctx context.Context, id parley.ConversationID, 
 	if encrypted || extras.Card != "" {
 		return 0, nil
 	}
+	if ctx.Err() != nil {
+		return 0, context.Cause(ctx)
+	}
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
 	extras.Streaming = true
 	d, err := c.SendWith(id, parley.KindText, nil, extras)
 	for pause := time.Millisecond; err == nil && d.Status == Queued; pause = min(2*pause, appendEvery) {
@@ -225,6 +263,8 @@ func (w *ReplyWriter) Finish(ctx context.Context) error {
 // FinishWith is Finish with another text. If Seq is 0, or encryption was turned on meanwhile, it puts
 // the text into the outbox as an ordinary message.
 func (w *ReplyWriter) FinishWith(ctx context.Context, text string) error {
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
 	w.end(errReplyFinished)
 	w.cancel()
 	w.running.Wait()
@@ -260,6 +300,12 @@ func (w *ReplyWriter) Fail(ctx context.Context) error {
 	w.finishing.Lock()
 	defer w.finishing.Unlock()
 	w.failed = true
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
+	return w.sendFailure(ctx)
+}
+
+func (w *ReplyWriter) sendFailure(ctx context.Context) error {
 	err := w.plaintext(ctx)
 	if err == nil && w.seq != 0 {
 		q := &wire.FinishText{Conversation: w.conversation[:], Seq: uint64(w.seq), Text: w.Text(), Failed: true}

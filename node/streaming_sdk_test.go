@@ -158,3 +158,34 @@ func TestReplyIsSentWholeIfTheServerCannotStream(t *testing.T) {
 		t.Errorf("drafts = %+v", drafts)
 	}
 }
+
+func TestReplyEndsWithItsWriter(t *testing.T) {
+	t.Parallel()
+	n := start(t, t.TempDir(), func(c *Config) { c.Cluster.StreamTimeout = time.Hour })
+	bob := openApp(t, n, "bob")
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	for name, end := range map[string]func(*client.Client, *client.ReplyWriter) error{
+		"finish": func(_ *client.Client, w *client.ReplyWriter) error { return w.Finish(canceled) },
+		"fail":   func(_ *client.Client, w *client.ReplyWriter) error { return w.Fail(canceled) },
+		"close":  func(c *client.Client, _ *client.ReplyWriter) error { return c.Close() },
+	} {
+		ann := openApp(t, n, "ann")
+		room, err := ann.CreateGroup(t.Context(), name, "bob")
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, err := ann.StreamReply(t.Context(), room.ID, client.Extras{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = w.Write([]byte(name))
+		if err := errors.Join(err, end(ann, w)); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		testenv.Eventually(t, "the reply's end after "+name, func() bool {
+			m, _, _ := bob.Messages(room.ID, parley.SeqRange{From: w.Seq(), To: w.Seq()})
+			return len(m) == 1 && !m[0].Streaming && m[0].Text() == name && m[0].Failed == (name != "finish")
+		})
+	}
+}

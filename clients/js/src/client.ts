@@ -66,6 +66,7 @@ export class Client implements ClientApi {
   /** Of the server, for what comes by HTTP. */
   #base = "";
   #hooks: Hooks | undefined;
+  readonly #writers = new Set<Writer>();
   readonly #listening = new AbortController();
   readonly push: PushApi = pushApi(() => this.#link);
   readonly #account = new AccountCalls(() => this.#link);
@@ -287,8 +288,11 @@ export class Client implements ClientApi {
     const { replyTo = 0, mentions = [], media = [], metadata, markdown = false } = options;
     const extras = { replyTo, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(metadata), markdown };
     const to = this.#ids.checked(id);
-    return new Writer(this.#link, to, this.bodyMax, (start) =>
+    const writer = new Writer(this.#link, to, this.bodyMax, (start) =>
       this.#order.add(to, inThread(this, to, options), (thread) => start({ ...extras, ...thread })));
+    this.#writers.add(writer);
+    void writer.done.then(() => this.#writers.delete(writer));
+    return writer;
   }
 
   /** Asks the writer of a streamed reply to finish it. */
@@ -661,6 +665,7 @@ export class Client implements ClientApi {
 
   async close(): Promise<void> {
     this.#listening.abort();
+    if (this.#writers.size) await Promise.all([...this.#writers].map((w) => w.abandon()));
     await this.#link.close();
     this.#closed(closedError());
   }

@@ -10,12 +10,16 @@ import * as wire from "./wire/schema.js";
 const appendEvery = 50;
 /** How often an idle writer tells the server that it is alive, and learns of a stop. */
 const keepAlive = 2_000;
+/** How long a client that closes waits for the end of its replies. */
+const closeWait = 3_000;
 
 /** Writes one streamed reply. It holds the whole text, because a new leader of the server needs it again. */
 export class Writer implements StreamedReply {
   readonly #abort = new AbortController();
   readonly signal = this.#abort.signal;
   readonly seq: Promise<number>;
+  /** Resolves when it no longer appends. */
+  readonly done: Promise<void>;
   text = "";
 
   #size = 0;
@@ -36,7 +40,7 @@ export class Writer implements StreamedReply {
       this.#extras = extras;
       return link.call("startReply", randomHex(16), id, extras);
     });
-    this.seq.then((seq) => (seq ? this.#run(seq) : undefined)).catch((e: unknown) => this.#abort.abort(e));
+    this.done = this.seq.then((seq) => (seq ? this.#run(seq) : undefined)).catch((e: unknown) => this.#abort.abort(e));
   }
 
   append(text: string): void {
@@ -67,6 +71,15 @@ export class Writer implements StreamedReply {
       await pause(appendEvery);
       if (this.text.length === length && sent >= length - 1 && !this.#finishing) await pause(keepAlive, (over) => (this.#wake = over));
     }
+  }
+
+  /** Fails the reply of a client that closes, unless its writer is ending it. */
+  abandon(): Promise<void> {
+    const end = async () => {
+      const seq = await this.seq;
+      if (seq && !this.#finishing) await this.#link.call("finishText", this.#id, seq, wellFormed(this.text), true);
+    };
+    return pause(closeWait, (over) => void end().then(over, over));
   }
 
   async fail(): Promise<void> {

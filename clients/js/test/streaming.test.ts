@@ -7,7 +7,7 @@ import { Parley } from "./parley.js";
 import { eventually, until } from "./wait.js";
 
 let parley: Parley;
-before(async () => (parley = await Parley.start()));
+before(async () => (parley = await Parley.start("--stream-timeout", "1h")));
 after(() => parley.stop());
 
 /** Every form in which events have shown a message. */
@@ -95,4 +95,17 @@ test("an encrypted conversation gets only the final text, also if encryption sta
     ann.requests.filter((q) => (q.send ?? q.appendText ?? q.finishText)?.text),
     [],
   );
+});
+
+test("closing a client fails its open replies, also one that is starting", async () => {
+  const [ann, bob] = [await parley.online("ann-close"), await parley.online("bob-close")];
+  const { id } = await ann.createDirect(bob.user);
+  const seen = [follow(bob, 1), follow(bob, 2)];
+  const open = ann.streamReply(id);
+  await open.seq;
+  open.append("Half");
+  ann.streamReply(id).append("Half");
+  await ann.close();
+  await until("both ends", () => seen.every((forms) => forms.at(-1)?.failed === true && forms.at(-1)!.text === "Half"));
+  await assert.rejects(open.finish());
 });
