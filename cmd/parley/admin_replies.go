@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/signal"
 	"strconv"
+	"syscall"
 	"time"
 	"unicode/utf8"
 
@@ -70,13 +73,19 @@ stored when the input ends, or when a reader stops it. Prints its sequence numbe
 			if markdown { // an older server refuses the field
 				body["markdown"] = true
 			}
-			err := o.fetch(cmd.Context(), http.MethodPost, path, body, rand.Text(), &result)
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			grace, cancel := context.WithCancel(context.WithoutCancel(ctx))
+			defer cancel()
+			defer context.AfterFunc(ctx, func() { time.AfterFunc(replyGrace, cancel) })()
+			err := o.fetch(grace, http.MethodPost, path, body, rand.Text(), &result)
 			if err != nil {
 				return err
 			}
 			w := replyWriter{o: o, path: fmt.Sprintf("%s/%d", path, result.Seq)}
-			result.Stopped, err = w.copy(cmd.Context(), cmd.InOrStdin())
+			result.Stopped, err = w.copy(ctx, cmd.InOrStdin())
 			if err != nil {
+				w.fail(grace)
 				return err
 			}
 			return json.NewEncoder(o.out).Encode(result)
@@ -91,6 +100,7 @@ stored when the input ends, or when a reader stops it. Prints its sequence numbe
 const (
 	replyPause     = 50 * time.Millisecond // after each append, so that small parts are combined
 	replyKeepAlive = 2 * time.Second       // without input; also how soon a stop is noticed then
+	replyGrace     = 5 * time.Second       // to end the reply after a failure or a signal
 	replyTries     = 30                    // of the final request, a second apart
 	replyBytesMax  = 512 << 10             // more than any server accepts
 )
@@ -126,14 +136,14 @@ func readParts(ctx context.Context, in io.Reader) <-chan inputPart {
 	return parts
 }
 
-// copy appends the input and finishes the reply. After a failure, the server ends it with the text so far.
+// copy appends the input and finishes the reply.
 func (w *replyWriter) copy(ctx context.Context, in io.Reader) (stopped bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for parts := readParts(ctx, in); !stopped; time.Sleep(replyPause) {
 		select {
 		case <-ctx.Done():
-			return false, ctx.Err()
+			return false, context.Cause(ctx)
 		case <-time.After(replyKeepAlive):
 		case p := <-parts:
 			w.text = append(w.text, p.text...)
@@ -196,6 +206,26 @@ func (w *replyWriter) finish(ctx context.Context, text []byte) error {
 			return err
 		}
 		time.Sleep(time.Second)
+	}
+}
+
+// fail ends the reply as failed, with the valid start of the input, or else with what the server has accepted.
+// If the server cannot be reached, its timeout ends the reply.
+func (w *replyWriter) fail(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, replyGrace)
+	defer cancel()
+	valid := w.sent
+	for valid < len(w.text) {
+		r, size := utf8.DecodeRune(w.text[valid:])
+		if r == utf8.RuneError && size == 1 {
+			break
+		}
+		valid += size
+	}
+	for _, size := range []int{valid, w.sent} {
+		if w.o.call(ctx, http.MethodPost, w.path+"/finish", map[string]any{"text": string(w.text[:size]), "failed": true}, "") == nil {
+			return
+		}
 	}
 }
 
