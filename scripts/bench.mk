@@ -12,6 +12,11 @@ bench-phones: export PARLEY_JAVA_OPTIONS :=
 bench-phones: build js react-native-actor kotlin-actor swift-actor ## the phone SDKs beside Node: opening a store, syncing and memory
 	node clients/conformance/run.mjs bench --host Hermes=clients/react-native/actor.sh --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh
 
+.PHONY: bench-replies
+bench-replies: build $(SERVER_JS) ## a streamed reply of 500 parts with 40 ms of latency, in each server SDK
+	scripts/tools.sh python-packages
+	node clients/server/test/replies.bench.mjs
+
 .PHONY: bench-mls
 bench-mls: kotlin-actor ## the MLS module in C and through JNI, beside Node
 	node clients/mls/test/bench.mjs
