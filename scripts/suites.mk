@@ -26,8 +26,8 @@ server-sdks-test: build $(SERVER_JS) ## the server SDKs: stale code, Ruff, mypy,
 	node clients/server/generate/main.mjs --check
 	bin/python/bin/ruff check --quiet
 	bin/python/bin/ruff format --quiet --diff
-	PYTHONPATH=bin/python python3 -m mypy --strict --cache-dir bin/mypy-cache clients/server/python/src
-	node --test --test-reporter=spec clients/server/test/sdks.test.mjs clients/server/test/assistant.test.mjs
+	PYTHONPATH=bin/python python3 -m mypy --strict --cache-dir bin/mypy-cache clients/server/python/src $(wildcard examples/*/*.py)
+	node --test --test-reporter=spec clients/server/test/*.test.mjs
 
 .PHONY: react-native-actor react-native-test
 react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for Hermes, with its conformance actor

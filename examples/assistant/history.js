@@ -10,11 +10,12 @@ export function textOf({ text = "", data }) {
   }
 }
 
-/** Returns turns whose roles alternate, as some models require. A retried question appears once. */
+/** Returns turns that start with the user's and alternate, as some models require. A retried question appears once. */
 export function turnsOf(history, user) {
   const turns = [];
   for (const { from, text } of history) {
     const role = from === user ? "user" : "assistant";
+    if (turns.length === 0 && role !== "user") continue;
     if (turns.at(-1)?.role !== role) turns.push({ role, texts: [] });
     const { texts } = turns.at(-1);
     if (texts.at(-1) !== text) texts.push(text);

@@ -8,6 +8,9 @@ const agents = new Map([
 /** Returns the signed-in user. Replace this with a lookup of your session. */
 const userOf = (query) => query.get("user");
 
+/** Returns a customer's name, because an ID can be a UUID. Replace this with a lookup in your database. */
+const nameOf = (user) => (user === "ann" ? "Ann" : user);
+
 /** Creates the agents, and returns a Node.js request handler for the page's calls. */
 export async function helpDesk(parley) {
   /** Lists the tickets in which no agent has written last, newest first. */
@@ -25,8 +28,8 @@ export async function helpDesk(parley) {
       // The backend owns the ticket, so the customer cannot change its metadata or members.
       const ticket = {
         kind: "group",
-        title: `Help for ${user}`,
-        members: [user],
+        title: `Help for ${nameOf(user)}`,
+        users: [{ user, name: agents.get(user) ?? nameOf(user) }],
         external_id: `ticket-${user}`,
         metadata: { queue: "support" },
       };

@@ -13,10 +13,20 @@ import (
 	standard "github.com/standard-webhooks/standard-webhooks/libraries/go"
 )
 
+const uuidOfBob = "81b637d8-fcd2-4c6d-8a63-59e6963113a1"
+
+// withLatency delays each response of the SMTP server.
+type withLatency struct{ net.Conn }
+
+func (c withLatency) Write(p []byte) (int, error) {
+	time.Sleep(40 * time.Millisecond)
+	return c.Conn.Write(p)
+}
+
 // serveSMTP passes on each e-mail until the listener is closed.
 func serveSMTP(l net.Listener, mails chan<- string) {
 	for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-		c := textproto.NewConn(conn)
+		c := textproto.NewConn(withLatency{conn})
 		_ = c.PrintfLine("220 ready") // the client reports a failed write
 		for line, err := c.ReadLine(); err == nil && line != "QUIT"; line, err = c.ReadLine() {
 			if line == "DATA" {
@@ -49,7 +59,8 @@ func TestReminderBecomesOneEmail(t *testing.T) {
 
 	const batch = `[{"id":"1","type":"parley.member.added.v1","data":{"users":[{"user":"ann"}]}},
 		{"id":"2","type":"parley.conversation.unread.v1","data":{"users":[{}],"unread":1}},
-		{"id":"3","type":"parley.conversation.unread.v1","data":{"users":[{"user":"bob"}],"unread":1,"total":2,"external_id":"order-123"}}]`
+		{"id":"3","type":"parley.conversation.unread.v1","data":{"users":[{"user":"` + uuidOfBob + `"}],"unread":1,"total":2,
+		"external_id":"order-123"}}]`
 	post := func(body string, status, sent int) {
 		t.Helper()
 		now, w, r := time.Now(), httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
@@ -63,7 +74,7 @@ func TestReminderBecomesOneEmail(t *testing.T) {
 	post(batch+" ", http.StatusUnauthorized, 0)
 	post(batch, http.StatusOK, 1)
 	post(batch, http.StatusOK, 1)
-	if text := <-mails; !strings.Contains(text, "To: <bob@example.com>\n") || !strings.HasSuffix(text, "order-123: 2\n") {
+	if text := <-mails; !strings.Contains(text, "To: <"+uuidOfBob+"@example.com>\n") || !strings.HasSuffix(text, "order-123: 2\n") {
 		t.Errorf("the e-mail is %q", text)
 	}
 }

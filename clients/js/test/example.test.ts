@@ -1,11 +1,12 @@
-// Runs examples/order-chat with the commands and steps in its README. Only the ports differ.
+// Runs examples/order-chat with the commands and steps in its README. The ports differ, users have UUIDs, and there is latency.
 import assert from "node:assert/strict";
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { chromium, type Page } from "playwright-core";
+import { withLatency, withUUIDs } from "../../../web/test/realistic.mjs";
 import { launchOptions } from "./chromium.js";
 import { build, freePort } from "./parley.js";
 import { late } from "./wait.js";
@@ -19,6 +20,10 @@ function checkout(): string {
     recursive: true,
     filter: (path) => !/\/(data|keys\.json)$/.test(path),
   });
+  for (const name of ["README.md", "backend.mjs", "page.js"]) {
+    const path = `${dir}/examples/order-chat/${name}`;
+    writeFileSync(path, withUUIDs(readFileSync(path, "utf8"), ["ann", "bob", "cem", "shop"]));
+  }
   symlinkSync(root + "clients", dir + "/clients");
   mkdirSync(dir + "/bin");
   build(dir + "/bin");
@@ -55,7 +60,11 @@ await test("the order chat example", async (t) => {
     rmSync(dir, { recursive: true, force: true });
   });
   const ports: Record<string, number> = { 8080: await freePort(), 3000: await freePort() };
-  const readme = readFileSync(dir + "/examples/order-chat/README.md", "utf8").replace(/\b(8080|3000)\b/g, (port) => String(ports[port]));
+  const network = await withLatency(ports[8080]!);
+  t.after(network.close);
+  const readme = readFileSync(dir + "/examples/order-chat/README.md", "utf8")
+    .replace(/(?<=PARLEY_URL=)\S+/, network.url)
+    .replace(/\b(8080|3000)\b/g, (port) => String(ports[port]));
   for (const [, commands] of readme.matchAll(/```sh\n([^]*?)```/g)) {
     children.push(spawn("sh", ["-euc", commands!], { cwd: dir, detached: true }));
     await listening(children.at(-1)!);
@@ -95,9 +104,9 @@ await test("the order chat example", async (t) => {
   assert.equal(await ann.getByRole("alert").textContent(), "");
 
   const status = await ann.evaluate(async (parley) => {
-    const { token } = (await (await fetch("/token?user=ann", { method: "POST" })).json()) as { token: string };
+    const { token } = (await (await fetch(`/token${location.search}`, { method: "POST" })).json()) as { token: string };
     const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
-    return (await fetch(`${parley}/v1/conversations`, { method: "POST", headers, body: '{"kind": "direct", "peer": "bob"}' })).status;
+    return (await fetch(`${parley}/v1/conversations`, { method: "POST", headers, body: '{"kind": "group", "title": "Mine"}' })).status;
   }, `http://127.0.0.1:${ports[8080]}`);
   assert.equal(status, 403, "only the backend creates conversations");
 });

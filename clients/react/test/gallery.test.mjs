@@ -1,17 +1,32 @@
 // examples/gallery. If SHOTS names a directory, this saves screenshots of the designs there.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { violations } from "../../../web/test/axe.mjs";
 import { bubble, launch, longOnly } from "../../../web/test/browser.mjs";
 import { tokenOf } from "../../../web/test/console.mjs";
+import { withLatency, withUUIDs } from "../../../web/test/realistic.mjs";
 import { at, bundle, startSite, visit } from "./site.mjs";
 import { useTeamChatOnPhone } from "./team-chat.mjs";
+
+/** An esbuild plugin that gives the gallery's users UUIDs. */
+const uuids = {
+  name: "uuids",
+  setup(build) {
+    build.onLoad({ filter: /examples\/gallery\/.*\.jsx?$/ }, ({ path }) => ({
+      contents: withUUIDs(readFileSync(path, "utf8"), ["maya", "okafor", "priya.n", "shop"]),
+      loader: "jsx",
+    }));
+  },
+};
 
 test("the gallery shows three accessible designs, each component and each slot", longOnly, async (t) => {
   const [site, browser] = await Promise.all([startSite(), launch()]);
   t.after(() => Promise.all([browser.close(), site.stop()]));
-  const define = { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(site.socket) };
-  for (const [path, text] of await bundle(at("../../../examples/gallery/src/main.jsx"), "React 19", { define }))
+  const network = await withLatency(site.parley.port);
+  t.after(network.close);
+  const define = { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(network.socket) };
+  for (const [path, text] of await bundle(at("../../../examples/gallery/src/main.jsx"), "React 19", { define, plugins: [uuids] }))
     site.routes.set(path, text);
   site.routes.set(
     "/",

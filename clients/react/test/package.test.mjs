@@ -7,10 +7,10 @@ import { readFileSync } from "node:fs";
 import { after, afterEach, before, describe, test } from "node:test";
 import postcss from "postcss";
 import { chatToken } from "../../../examples/react-app/token.js";
-import { helpDesk } from "../../../examples/support-inbox/backend.js";
 import { violations } from "../../../web/test/axe.mjs";
 import { begin, bubble, launch, long, mark, message, open, photo, row, texts, write } from "../../../web/test/browser.mjs";
 import { backendOf } from "../../../web/test/console.mjs";
+import { uuidOf, withLatency, withUUIDs } from "../../../web/test/realistic.mjs";
 import { binary } from "../../../web/test/server.mjs";
 import { Parley } from "../../server/node/dist/index.js";
 import { at, bundle, startSite, visit } from "./site.mjs";
@@ -497,42 +497,48 @@ describe("in an app's page", () => {
   });
 });
 
-test("two users chat in examples/react-app, which has at most 15 lines", async () => {
+test("two users chat in examples/react-app, which has at most 15 lines", async (t) => {
+  const network = await withLatency(site.parley.port);
+  t.after(network.close);
   const entry = at("../../../examples/react-app/src/main.jsx");
   assert.ok(readFileSync(entry, "utf8").trimEnd().split("\n").length <= 15);
-  await serve(entry, "React 19", { define: { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(site.socket) } });
+  await serve(entry, "React 19", { define: { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(network.socket) } });
   const key = execFileSync(binary, ["key", "create", "app", "--scope", "tokens", "--data", site.parley.data], {
     encoding: "utf8",
     stdio: "pipe",
   }).trim();
-  site.routes.set("/chat-token", chatToken(new Parley({ url: site.parley.url, key })));
-  const [ann, bob] = [await newPage("/?user=ann"), await newPage("/?user=bob")];
+  site.routes.set("/chat-token", chatToken(new Parley({ url: network.url, key })));
+  const [ann, bob] = [await newPage(`/?user=${uuidOf("ann")}`), await newPage(`/?user=${uuidOf("bob")}`)];
   for (const page of [ann, bob]) await page.getByText("No conversations yet").waitFor();
-  await begin(ann, "bob");
+  await begin(ann, uuidOf("bob"));
   await write(ann, "Hello, Bob");
-  await open(bob, "ann");
+  await open(bob, uuidOf("ann"));
   await mark(ann, "Hello, Bob", "read");
   await closeDevices();
 });
 
-test("an agent takes and answers a customer's ticket in examples/support-inbox", async () => {
+test("an agent takes and answers a customer's ticket in examples/support-inbox", async (t) => {
+  const network = await withLatency(site.parley.port);
+  t.after(network.close);
   await serve(at("../../../examples/support-inbox/src/main.jsx"), "React 19", {
-    define: { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(site.socket) },
+    define: { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(network.socket) },
   });
   const create = ["key", "create", "desk", "--scope", "tokens,users,conversations", "--data", site.parley.data];
   const key = execFileSync(binary, create, { encoding: "utf8", stdio: "pipe" }).trim();
-  const parley = new Parley({ url: site.parley.url, key });
+  const parley = new Parley({ url: network.url, key });
+  const backend = withUUIDs(readFileSync(at("../../../examples/support-inbox/backend.js"), "utf8"), ["ann", "maya", "omar"]);
+  const { helpDesk } = await import(`data:text/javascript,${encodeURIComponent(backend)}`);
   site.routes.set("/help", await until("the key works", () => helpDesk(parley).catch(() => null), Boolean));
-  const customer = await newPage("/?user=cleo");
+  const customer = await newPage(`/?user=${uuidOf("ann")}`);
   await customer.getByRole("button", { name: "Support" }).click();
   await shows(customer, "No messages yet");
-  assert.deepEqual(await (await fetch(`${site.url}/help?user=maya&action=waiting`, { method: "POST" })).json(), []);
+  assert.deepEqual(await (await fetch(`${site.url}/help?user=${uuidOf("maya")}&action=waiting`, { method: "POST" })).json(), []);
   await write(customer, "Where is my order?");
   await customer.locator("li[data-seq] .bubble", { hasText: "Where is my order?" }).waitFor();
-  assert.equal((await fetch(`${site.url}/help?user=cleo&action=waiting`, { method: "POST" })).status, 403);
+  assert.equal((await fetch(`${site.url}/help?user=${uuidOf("ann")}&action=waiting`, { method: "POST" })).status, 403);
 
-  const agent = await newPage("/?user=maya&inbox");
-  await agent.getByRole("button", { name: "Take “Help for cleo”" }).click();
+  const agent = await newPage(`/?user=${uuidOf("maya")}&inbox`);
+  await agent.getByRole("button", { name: "Take “Help for Ann”" }).click();
   await bubble(agent, "Where is my order?").waitFor();
   await write(agent, "It ships today.");
   await bubble(customer, "It ships today.").getByText("Maya from Support").waitFor();

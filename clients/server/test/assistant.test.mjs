@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
+import { uuidOf, withLatency } from "../../../web/test/realistic.mjs";
 import { binary, freePort, startServer } from "../../../web/test/server.mjs";
 import { until } from "../../../web/test/wait.mjs";
 import { Parley } from "../node/dist/index.js";
@@ -27,11 +28,13 @@ const relay = createServer(async (request, response) => {
   if (status === 204) delivered.push(webhook);
   response.writeHead(status).end();
 });
-let server, key, parley, assistant;
+const agent = uuidOf("maya");
+let server, network, key, parley, assistant;
 
 async function startAssistant() {
   const env = {
-    PARLEY_URL: server.url,
+    PARLEY_URL: network.url,
+    AGENT: agent,
     PARLEY_KEY: key,
     WEBHOOK_SECRET: secret,
     PORT: port,
@@ -54,6 +57,7 @@ before(async () => {
   await once(relay.listen(0, "127.0.0.1"), "listening");
   const webhook = ["--webhook-url", `http://127.0.0.1:${relay.address().port}/`, "--webhook-secret-file", join(directory, "secret")];
   server = await startServer(["serve", "--dev", "--disk-reserve", "1MiB", "--stream-timeout", "1h", ...webhook]);
+  network = await withLatency(server.port);
   key = String(execFileSync(binary, ["key", "create", "assistant", "--scope", "users,conversations,messages,read", "--data", server.data]));
   parley = new Parley({ url: server.url, key });
   await until("the key works", () => parley.listUsers().catch(() => false), Boolean);
@@ -63,6 +67,7 @@ before(async () => {
 after(async () => {
   await server?.stop();
   await stopAssistant();
+  network?.close();
   relay.close();
   model.close();
   rmSync(directory, { recursive: true, force: true });
@@ -78,12 +83,14 @@ async function open(describe) {
   await parley.importUsers({ users: [{ user }] });
   const { id } = await parley.createConversationAs(describe(user));
   /** Returns the finished replies to a question. */
-  async function ask(text, file) {
-    const sent = await (file ? parley.sendFile(id, file, { from: user, text }) : parley.postMessage(id, { from: user, text }));
+  async function ask(text, { file, ...fields } = {}) {
+    const question = { from: user, text, ...fields };
+    const sent = await (file ? parley.sendFile(id, file, question) : parley.postMessage(id, question));
     await until("the webhook", () => delivered.some(({ body }) => body.includes(sent.message_id)), Boolean);
     const replies = async () => (await parley.inspectMessages(id)).messages.filter((m) => m.reply_to === sent.seq);
     const ended = await until("the end of the reply", replies, (all) => all.every((m) => !m.streaming));
     assert.ok(ended.every((m) => m.markdown));
+    for (const m of ended) assert.deepEqual([m.thread, m.thread_only], [fields.thread, fields.thread_only]);
     return ended.map((m) => (m.failed ? `failed: ${m.text ?? ""}` : m.text));
   }
   return { id, user, ask };
@@ -105,7 +112,7 @@ test("each failure of the model ends the reply as failed, and the ticket still w
   await until("the ticket waits", waits, Boolean);
   const held = ask("hold");
   await until("the call", () => model.calls.at(-1).turns.at(-1).endsWith("hold"), Boolean);
-  model.calls.at(-1).response.destroy();
+  model.calls.at(-1).response.socket.end();
   assert.match((await held).join(), /^failed: (Half)?$/);
   assert.deepEqual(await ask("hello"), [answer]);
   assert.ok(!model.calls.at(-1).turns.includes("assistant: Half"));
@@ -114,14 +121,14 @@ test("each failure of the model ends the reply as failed, and the ticket still w
 test("it hands a ticket over, and then stays silent", async () => {
   const { id, ask } = await open(ticket);
   assert.match((await ask("refund")).join(), /^Sorry/);
-  assert.ok((await membersOf(id)).includes("maya"));
+  assert.ok((await membersOf(id)).includes(agent));
   assert.deepEqual(await ask("hello"), []);
 });
 
 test("/human in a direct conversation opens a ticket without the model", async () => {
   const [{ user, ask }, calls] = [await open(direct), model.calls.length];
   for (let i = 0; i < 2; i++) assert.match((await ask("/human")).join(), /^I am passing/);
-  assert.deepEqual((await membersOf(`external:ticket-${user}`)).sort(), [user, "maya"].sort());
+  assert.deepEqual((await membersOf(`external:ticket-${user}`)).sort(), [user, agent].sort());
   assert.equal(model.calls.length, calls);
 });
 
@@ -136,14 +143,69 @@ test("a ticket from a direct conversation quotes the question", async () => {
 test("it answers a file's caption", async () => {
   const { ask } = await open(direct);
   const file = { name: "log.txt", type: "text/plain", content: Buffer.from("error") };
-  assert.deepEqual(await ask("", file), []);
-  assert.deepEqual(await ask("hello", file), [answer]);
+  assert.deepEqual(await ask("", { file }), []);
+  assert.deepEqual(await ask("hello", { file }), [answer]);
 });
 
 test("unanswered questions are one turn, and a retried one appears once", async () => {
   const { ask } = await open(direct);
   for (const text of ["500", "500", "hello"]) await ask(text);
   assert.deepEqual(model.calls.at(-1).turns, ["user: 500\n\nhello"]);
+});
+
+for (const [behaviour, expected, requests] of [
+  ["429", answer, 2],
+  ["429 with a date", answer, 2],
+  ["429 for an hour", "failed: ", 1],
+  ["503", answer, 2],
+  ["reset", answer, 2],
+  ["500", "failed: ", 3],
+  ["401", "failed: ", 1],
+  ["list", "One two", 1],
+  ["refusal", "I cannot.", 1],
+  ["refusal in a list", "I cannot.", 1],
+]) {
+  test(`the model responds with: ${behaviour}`, async () => {
+    const first = model.calls.length;
+    assert.deepEqual(await (await open(direct)).ask(behaviour), [expected]);
+    const calls = model.calls.slice(first);
+    assert.equal(calls.length, requests);
+    if (behaviour === "429") assert.ok(calls[1].at - calls[0].at > 990, "it waits for Retry-After");
+  });
+}
+
+test("the model's window starts with the user's turn, after a greeting and at the 16th question", async () => {
+  const { id, user, ask } = await open(direct);
+  await parley.postMessage(id, { from: "assistant", text: "Welcome" });
+  assert.deepEqual(await ask("hello"), [answer]);
+  const turn = (_, i) => ({ from: i % 2 ? "assistant" : user, text: `turn ${i}`, at: new Date().toISOString() });
+  await parley.importMessages(id, { messages: Array.from({ length: 28 }, turn) });
+  assert.deepEqual(await ask("hello"), [answer]);
+  assert.equal(model.calls.at(-1).turns.length, 29);
+});
+
+test("it answers in the question's thread, which stays out of the timeline's history", async () => {
+  const { id, ask } = await open(ticket);
+  await ask("list");
+  const { seq: thread } = (await parley.inspectMessages(id)).messages.at(-1);
+  await ask("refusal");
+  assert.deepEqual(await ask("hello", { thread, thread_only: true }), [answer]);
+  assert.deepEqual(await ask("list", { thread }), ["One two"]);
+  const start = ["user: list", "assistant: One two"];
+  assert.deepEqual(model.calls.at(-1).turns, [...start, "user: hello", `assistant: ${answer}`, "user: list"]);
+  await ask("hello");
+  assert.deepEqual(model.calls.at(-1).turns, [...start, "user: refusal", "assistant: I cannot.", "user: hello"]);
+});
+
+test("it is a service account, and also reads what it does not answer", async () => {
+  const [handedOver, chat] = [await open(ticket), await open(direct)];
+  await handedOver.ask("/human");
+  await handedOver.ask("hello");
+  await chat.ask("", { file: { name: "log.txt", type: "text/plain", content: Buffer.from("error") } });
+  for (const { id } of [handedOver, chat]) {
+    const { service, read } = (await parley.inspectConversation(id)).members.find(({ user }) => user === "assistant");
+    assert.deepEqual([service, read], [true, (await parley.inspectMessages(id)).messages.at(-1).seq]);
+  }
 });
 
 test("a blank answer has failed", async () => {
@@ -170,7 +232,7 @@ test("an error of the SDK names its code once", async () => {
 });
 
 test("it stays out of other conversations", async () => {
-  for (const describe of [(user) => ({ ...direct(user), peer: "maya" }), (user) => ({ ...ticket(user), metadata: {} })]) {
+  for (const describe of [(user) => ({ ...direct(user), peer: agent }), (user) => ({ ...ticket(user), metadata: {} })]) {
     assert.deepEqual(await (await open(describe)).ask("hello"), []);
   }
 });

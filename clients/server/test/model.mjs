@@ -10,8 +10,26 @@ const event = (data) => `data: ${JSON.stringify(data)}\r\n\r\n`;
 const part = (content, reason = null) => event({ choices: [{ delta: { content }, finish_reason: reason }] });
 const whole = (text) => `: comment\n\n${event({ choices: [] })}${part(null)}${part(text)}${part(undefined, "stop")}data: [DONE]\n\n`;
 
+/** Returns a behaviour that fails at its first request, and then answers. */
+function failOnce(fail) {
+  let requests = 0;
+  return (response) => (requests++ === 0 ? fail(response) : response.end(whole(answer)));
+}
+
+const refuse = (status, retryAfter) => (response) => response.writeHead(status, retryAfter ? { "Retry-After": retryAfter } : {}).end("no");
+const block = (type, value) => ({ type, [type]: value });
+
 const behaviours = {
-  500: (response) => response.writeHead(500).end("overloaded"),
+  401: refuse(401),
+  429: failOnce(refuse(429, "1")),
+  "429 with a date": failOnce(refuse(429, new Date(0).toUTCString())),
+  "429 for an hour": refuse(429, "3600"),
+  500: refuse(500, "0"),
+  503: failOnce(refuse(503)),
+  reset: failOnce((response) => response.destroy()),
+  list: (response) => response.end(whole([block("thinking", [block("text", "Hm")]), block("text", "One "), block("text", "two")])),
+  refusal: (response) => response.end(event({ choices: [{ delta: { content: null, refusal: "I cannot." } }] }) + whole(null)),
+  "refusal in a list": (response) => response.end(whole([block("refusal", "I cannot.")])),
   cut: (response) => response.end(`${part("Half")}data: {"cho`),
   error: (response) => response.end(part("Half") + event({ error: { message: "overloaded" } })),
   length: (response) => response.end(part("Half", "length")),
@@ -41,7 +59,10 @@ export async function startModel() {
     if (request.url !== "/v1/chat/completions" || request.headers.authorization !== "Bearer key" || !body.stream) {
       return response.writeHead(400).end();
     }
-    calls.push({ turns: body.messages.slice(1).map(({ role, content }) => `${role}: ${content}`), response });
+    if (body.messages.slice(1).some(({ role }, i) => role !== ["user", "assistant"][i % 2])) {
+      return response.writeHead(400).end("roles must alternate, starting with the user");
+    }
+    calls.push({ at: performance.now(), turns: body.messages.slice(1).map(({ role, content }) => `${role}: ${content}`), response });
     response.setHeader("Content-Type", "text/event-stream");
     await behaviours[body.messages.at(-1).content.split("\n").at(-1)](response);
   }).listen(0, "127.0.0.1");

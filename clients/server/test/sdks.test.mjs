@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
+import { withLatency, withUUIDs } from "../../../web/test/realistic.mjs";
 import { binary, freePort, startServer } from "../../../web/test/server.mjs";
 import { until } from "../../../web/test/wait.mjs";
 import { install, root } from "./project.mjs";
@@ -54,10 +55,19 @@ for (const file of ["shop.mjs", "shop.py", "shop.go"]) {
     assert.ok(source.split("\n").filter((line) => line && !line.startsWith("//")).length <= 25);
     const port = await freePort();
     const webhook = `http://127.0.0.1:${port}/`;
-    const { rest, ...server } = await serve(t, "--dev", "--webhook-url", webhook, "--webhook-secret-file", write("secret", secret));
+    const guide = readFileSync(`${root}docs/start/marketplace.md`, "utf8");
+    const flags = ["--webhook-secret-file", write("secret", secret), .../--create-conversations .*/.exec(guide)[0].split(" ")];
+    const { rest, ...server } = await serve(t, "--dev", "--webhook-url", webhook, ...flags);
+    const network = await withLatency(server.port);
+    t.after(network.close);
     cpSync(join(server.data, "dev.key"), join(directory, "data/dev.key"));
     write("invoice.pdf", invoice);
-    write(file, source.replace(/\b8080\b/, server.port).replace(/\b3000\b/, port));
+    write(
+      file,
+      withUUIDs(source, ["ann", "bob", "shop"])
+        .replace(/\b8080\b/, network.port)
+        .replace(/\b3000\b/, port),
+    );
 
     const [program, ...args] = await commandFor(file);
     const shop = spawn(program, args, { ...options, env: { ...options.env, PARLEY_KEY: server.key, WEBHOOK_SECRET: secret } });
@@ -69,6 +79,10 @@ for (const file of ["shop.mjs", "shop.py", "shop.go"]) {
     const chat = "conversations/external:order-123";
     await eventually("the chat", async () => (await rest(`admin/${chat}`)).id);
     const notice = async () => (await rest(`${chat}/messages`, { token })).messages.find((message) => message.notice);
+
+    const page = "http://localhost:5173";
+    const fromPage = await fetch(`${server.url}/v1/profile`, { headers: { Authorization: `Bearer ${token}`, Origin: page } });
+    assert.deepEqual([fromPage.status, fromPage.headers.get("Access-Control-Allow-Origin")], [200, page]);
 
     const paid = await eventually("the notice", notice);
     assert.deepEqual((await rest(`admin/${chat}`)).members.map((member) => member.name).sort(), ["Ann", "Bob"]);
