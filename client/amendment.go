@@ -180,6 +180,7 @@ func (c *Client) hide(v *conversation, r parley.SeqRange) {
 		})
 		v.Hidden = ranges(v.Hidden).add(r)
 		c.dropUnseen(v, r)
+		c.dropUnseenReplies(v, func(seq, _ parley.Seq) bool { return r.From <= seq && seq <= r.To })
 		c.dropPins(v, r)
 		c.refreshRoots(v, r)
 		c.tellAmended(v, r)

@@ -171,7 +171,7 @@ func (v *conversation) adopt(w *wire.State) {
 	if w.Left {
 		if version == 0 || version >= v.Version {
 			v.Left, v.Role = true, 0
-			v.PinnedMessages, v.UnreadThreads, v.ThreadMarks = nil, nil, nil
+			v.PinnedMessages, v.UnreadThreads, v.ThreadMarks, v.UnseenReplies = nil, nil, nil, nil
 			v.May, v.MayAfterSilence, v.SilencedUntil = v.May&(1<<parley.MayRead), 0, time.Time{}
 			v.Version = max(v.Version, version)
 			v.changed(w.Changed)

@@ -197,6 +197,7 @@ func (c *Conversation) clone() Conversation {
 	d.Hidden, d.Lacking, d.Withheld = slices.Clone(c.Hidden), slices.Clone(c.Lacking), slices.Clone(c.Withheld)
 	d.Unseen, d.PinnedMessages = slices.Clone(c.Unseen), slices.Clone(c.PinnedMessages)
 	d.UnreadThreads, d.ThreadMarks = slices.Clone(c.UnreadThreads), maps.Clone(c.ThreadMarks)
+	d.UnseenReplies = maps.Clone(c.UnseenReplies)
 	return d
 }
 

@@ -366,10 +366,12 @@ func (h host) Held(id parley.ConversationID) []parley.SeqRange {
 }
 
 func (h host) Replace(id parley.ConversationID, messages []*wire.Message) error {
-	return h.ReplaceUnseen(id, messages, nil)
+	return h.ReplaceUnseen(id, messages, nil, nil)
 }
 
-func (h host) ReplaceUnseen(id parley.ConversationID, messages []*wire.Message, unseen []parley.SeqRange) error {
+func (h host) ReplaceUnseen(
+	id parley.ConversationID, messages []*wire.Message, unseen []parley.SeqRange, roots map[parley.Seq]parley.Seq,
+) error {
 	if len(messages)+len(unseen) == 0 {
 		return nil
 	}
@@ -378,7 +380,7 @@ func (h host) ReplaceUnseen(id parley.ConversationID, messages []*wire.Message, 
 		return err
 	}
 	return h.store(id, func(c *Client, v *conversation) bool {
-		c.addUnseen(v, unseen)
+		c.addUnseen(v, unseen, roots)
 		for _, w := range messages {
 			m := messageOf(id, w)
 			i := slices.IndexFunc(stored, func(old Message) bool { return old.Seq == m.Seq })

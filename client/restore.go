@@ -59,6 +59,7 @@ func (c *Client) reset(v *conversation, w *wire.State) {
 	}}
 	next.told, next.tellable = min(v.told, next.Tail), min(v.tellable, next.Tail)
 	next.restoredFrom = v.restoredFrom
+	next.UnseenReplies = v.unseenRepliesTo(last)
 	next.pulling, next.unchecked = v.pulling, min(v.unchecked, last)
 	*v = *next
 }

@@ -58,8 +58,12 @@ func (c *Client) markThread(v *conversation, root, seq parley.Seq) {
 		v.ThreadMarks = make(map[parley.Seq]parley.Seq)
 	}
 	v.ThreadMarks[root] = max(v.ThreadMarks[root], seq)
+	if v.EncryptedSince > 0 {
+		v.ThreadRead = max(v.ThreadRead, seq)
+	}
+	c.dropUnseenReplies(v, func(reply, thread parley.Seq) bool { return thread == root && reply <= seq })
 	timeline := v.Mentions - v.threadMentions()
-	v.UnreadThreads = slices.DeleteFunc(v.UnreadThreads, v.hasRead)
+	v.UnreadThreads = slices.DeleteFunc(v.UnreadThreads, func(t parley.UnreadThread) bool { return t.Root == root && t.Newest <= seq })
 	v.setMentions(timeline)
 	c.put(v)
 	c.dueMarks(v)
@@ -79,6 +83,9 @@ func (v *conversation) adoptThreads(list []*wire.UnreadThread) {
 		if !v.hasRead(t) {
 			v.UnreadThreads = append(v.UnreadThreads, t)
 		}
+	}
+	for _, seq := range slices.Sorted(maps.Keys(v.UnseenReplies)) {
+		v.countReply(seq, v.UnseenReplies[seq])
 	}
 	v.setMentions(timeline)
 }

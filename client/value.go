@@ -205,6 +205,10 @@ type Conversation struct {
 	// Unseen covers the encrypted messages that became readable after the read mark had passed their
 	// placeholders. Unread includes them until MarkRead is called for them again.
 	Unseen []parley.SeqRange `json:",omitempty"`
+	// UnseenReplies are the thread-only replies of that kind, each with its root. UnreadThreads includes them instead.
+	UnseenReplies map[parley.Seq]parley.Seq `json:",omitempty"`
+	// ThreadRead is the highest sequence up to which this device has marked a thread of an encrypted conversation as read.
+	ThreadRead parley.Seq `json:",omitempty"`
 
 	// Counts are as of the sequence Counted.
 	Counts  parley.Counts

@@ -35,6 +35,8 @@ type Account struct {
 	BackupStopped bool
 	// UnfinishedImport is true if the restore or link that has brought the backup was interrupted. Repeat that call.
 	UnfinishedImport bool
+	// UnconfirmedCode is true until ConfirmRecoveryCode gets the latest recovery code. If that is lost, call EnableBackup for another.
+	UnconfirmedCode bool
 }
 
 // Account returns the stored state. A [client.EncryptionChanged] with the zero conversation reports changes.
@@ -42,7 +44,7 @@ func (e *Encryption) Account() (a Account, err error) {
 	err = e.vault.update(mls.DeviceScope, func(t *txn) error {
 		var b backupState
 		a = Account{State: AccountNone, Backup: t.get(backupKey, &b), BackupStopped: t.getBytes(stoppedKey) != nil}
-		a.UnfinishedImport = b.Unread
+		a.UnfinishedImport, a.UnconfirmedCode = b.Unread, b.Unconfirmed
 		if device, err := t.mls.Device(); err != nil || device.Key == nil {
 			return err
 		}
@@ -288,6 +290,9 @@ func (h hook) Leave(ctx context.Context) error {
 	}
 	if err != nil {
 		return fmt.Errorf("e2ee: back up before logging out: %w", err)
+	}
+	if b, err := h.backup(); err == nil && b.Unconfirmed {
+		return fmt.Errorf("%w: its recovery code is not confirmed", ErrBackupMissing)
 	}
 	switch news, err := h.reportStop(); {
 	case err != nil:

@@ -74,9 +74,16 @@ func (w *worker) sealAmendment(q *wire.Request) (*wire.Request, error) {
 		if w.repeated {
 			return nil // its reply was lost
 		}
+		p = &plaintext{Sender: w.s.hash[:], Content: plain}
+		if isResponse(content) {
+			p.Audience, err = c.audience(c.people().WaitingFor)
+		}
+		if err != nil {
+			return err
+		}
 		c.state.Amend, err = c.encrypt(plain, c.outgoing(), slot{})
 		d = digestOf(c.state.Amend)
-		c.keep(seq, d[:], &plaintext{Sender: w.s.hash[:], Content: plain})
+		c.keep(seq, d[:], p)
 		return err
 	})
 	if q.Edit != nil {

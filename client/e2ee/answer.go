@@ -30,16 +30,21 @@ type answer struct {
 	declined  spans // the requester is notified, and stops asking
 	withheld  spans // not resent, and left for another device to decide
 	asking    spans // these wait for approval
+	heldBack  spans // the user's reaction or vote is not resent
 }
 
 func (a *answer) empty() bool { return len(a.records)+len(a.declined) == 0 }
 
 // answer plans the reply to the device with a signature key.
 func (c *change) answer(key []byte, r *request) (answer, error) {
-	a, size, scanned := answer{user: mls.UserHash(r.User), recipient: r.Recipient, covered: r.Todo}, 0, 0
+	responses, err := c.responseAnswer(key, r)
+	if err != nil {
+		return answer{}, err
+	}
+	a, size, scanned := answer{user: mls.UserHash(r.User), recipient: r.Recipient, covered: responses.covered}, 0, 0
 	var audiences []mls.Audience
 	var last uint64 // the sequence up to which the latest declined span may grow
-	for seq, p := range c.messages(r.Todo) {
+	for seq, p := range c.messages(a.covered.without(r.Held)) {
 		decision, record, err := c.verdict(seq, p, key, r)
 		if err != nil {
 			return a, err
@@ -62,14 +67,19 @@ func (c *change) answer(key []byte, r *request) (answer, error) {
 			}
 		case decision == mls.Ask:
 			a.asking.push(seq, false)
-		case p.Relayed || a.user == c.w.s.hash: // another device may know the audience or the requester better
+		case p.Relayed || a.user == c.w.s.hash || c.incomplete(p.Audience): // another device may know the audience or the requester better
 			a.withheld.push(seq, false)
 		default:
 			a.declined.push(seq, last == seq-1 && len(a.declined) > 0)
 			last = seq
 		}
 	}
-	var err error
+	for _, record := range responses.records {
+		if a.covered.has(record.Message.Seq) {
+			a.records = append(a.records, record)
+		}
+	}
+	a.heldBack = responses.heldBack.without(everything.without(a.covered))
 	a.records, err = c.withLedger(a.records, audiences)
 	return a, err
 }
@@ -180,6 +190,7 @@ func (c *change) acceptRecords(user mls.UserHash, key []byte, records []*wire.Ar
 	}
 	var filled spans
 	for _, record := range records {
+		c.takeResponses(user, record.Message)
 		if m := record.Message; c.fillWanted(user, m) {
 			filled = append(filled, span(m.Seq, m.Seq)...)
 			if !m.Confirmed { // so no device of the user has shown it
@@ -217,6 +228,7 @@ func (c *change) acceptOwn(key []byte, records []*wire.ArchiveRecord) error {
 	}
 	var filled spans
 	for _, record := range records {
+		c.takeResponses(c.w.s.hash, record.Message)
 		var err error
 		if head := record.Conversation; len(head.GetLedger()) > 0 && bytes.Equal(head.Conversation, c.id[:]) {
 			err = c.guard(head.Ledger, func() error { return c.mls.ImportLedger(c.id, head.Ledger) })

@@ -37,6 +37,9 @@ type backupState struct {
 	Ending   bool     `json:",omitempty"` // the earlier backups have yet to be ended
 	Replaced []string `json:",omitempty"` // those of them that are to be deleted
 
+	Unconfirmed bool     `json:",omitempty"` // its recovery code awaits ConfirmRecoveryCode
+	Superseded  []string `json:",omitempty"` // the part of Beside that is deleted then
+
 	// Sources are the other devices' directories that were restored, and whose messages this one's lacks. It is nil if that is unknown.
 	Sources   map[string]source
 	Repairing bool `json:",omitempty"` // files of those are lost, so every message is being written

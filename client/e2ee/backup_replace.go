@@ -26,6 +26,7 @@ const sparesMax = 16
 // messages every hour. The backup to which this device has added is deleted right after the call returns.
 // A backup that this device has not read stays until DisableBackup, but no device adds to it any more. After an error, the
 // earlier backup stays, and a repeated call starts from the beginning. progress may be nil.
+// With [Encryption.RequireCodeConfirmation], nothing is deleted before the user has saved the code.
 func (e *Encryption) EnableBackup(ctx context.Context, progress func(Progress)) (recoveryCode string, err error) {
 	return e.withNewBackup(ctx, func(s *session, next *newBackup) error {
 		if account, err := s.changeList(nil); err != nil || !account.Holder {
@@ -169,7 +170,14 @@ func (s *session) writeNewBackup(ctx context.Context, next *newBackup, progress 
 	}
 	b := backupState{Keys: next.keys, Sources: map[string]source{}, Replaced: replaced, Ending: len(others) > 0}
 	b.Identity = ""
-	b.Beside = slices.DeleteFunc(others, func(dir string) bool { return slices.Contains(replaced, dir) })
+	b.Unconfirmed, err = s.e.stores(confirmsKey)
+	if err != nil {
+		return err
+	}
+	if b.Unconfirmed {
+		b.Superseded, b.Replaced = slices.Concat(old.Superseded, replaced), nil
+	}
+	b.Beside = slices.DeleteFunc(others, func(dir string) bool { return slices.Contains(b.Replaced, dir) })
 	b, err = s.uploadBackup(ctx, b, true, files, progress)
 	if errors.Is(err, parley.OverQuota) { // its parts would keep the earlier backup from growing
 		s.report("delete an unfinished backup", mls.DeviceScope, s.deleteFiles(own))

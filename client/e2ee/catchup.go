@@ -289,7 +289,7 @@ func (c *change) readMessage(m *wire.Message) error {
 		p, content = &plaintext{}, nil
 	case bytes.Equal(p.Sender, c.w.s.hash[:]):
 		p.Relayed = true
-		p.Audience, err = c.audience(c.w.membership.at(m.Seq))
+		p.Audience, err = c.audience(c.w.membership.addressees(m.Seq))
 	default:
 		c.state.Untold = true
 	}
@@ -325,9 +325,12 @@ func (c *change) readAmendments(entries []*wire.Entry) error {
 			(e.Seq <= c.state.Since && len(content.Target) > 0) {
 			continue
 		}
+		if isResponse(content) && p.At == 0 && bytes.Equal(p.Sender, c.w.s.hash[:]) {
+			c.fail(c.addressResponse(e, p))
+		}
 		switch {
 		case isAnnotation(content) && isUser(e.From, p.Sender):
-			c.keepAnnotations(e.Seq, &wire.ArchiveAmendment{Sender: p.Sender, Digest: d[:], Content: content, At: e.At})
+			c.keepAnnotations(e.Seq, &wire.ArchiveAmendment{Sender: p.Sender, Digest: d[:], Content: content, At: e.At, Audience: p.Audience})
 		case content.Type == wire.ContentType_CONTENT_REACTION,
 			content.Type == wire.ContentType_CONTENT_EDIT && message == nil && e.Seq > c.state.Since: // its message may still come
 			c.keep(e.Seq, d[:], p)
@@ -445,6 +448,9 @@ func (c *change) abandonGroup(e *wire.Entry, why error) error {
 
 // enter records that the module is in the epoch that a handshake starts.
 func (c *change) enter(e *wire.Entry, changed []mls.UserHash) error {
+	if st := &c.state; e.After > st.Since && e.Handshake.Count != st.Epoch.Count+1 { // the device has missed an epoch
+		st.CheckResponses = true
+	}
 	h := e.Handshake
 	if err := c.notify(e, changed); err != nil {
 		return err

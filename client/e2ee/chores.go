@@ -75,7 +75,7 @@ func (w *worker) mark(f func(*state)) {
 func (st *state) unfinished(now time.Time) bool {
 	mayAskAgain := (len(st.Lost) > 0 || st.EditDeclined) && st.AskedAs == nil && !st.Out
 	return st.Untold || st.Recount || st.Answer || st.remind(now) || mayAskAgain ||
-		st.Asking != nil || len(st.Former) > 0 || (st.Imported && !st.Out) ||
+		st.Asking != nil || len(st.Former) > 0 || ((st.Imported || st.CheckResponses) && !st.Out) ||
 		len(st.Unknown)+len(st.Stale)+len(st.Unswept)+len(st.Arrived) > 0
 }
 
@@ -135,7 +135,7 @@ func (w *worker) planChores() {
 	unknownDue := len(st.Unknown) > 0 && notes
 	if st.Recount || p.reached != w.ticked || (p.marked > max(p.cleared, st.Seq) && !w.holdsMarks()) || len(st.Unswept) > 0 ||
 		staleDue || unknownDue ||
-		w.editsDue() || w.unseenDue() || w.readDue() || w.formerDue() {
+		w.editsDue() || w.responsesDue() || w.unseenDue() || w.readDue() || w.formerDue() {
 		due = append(due, time.Now())
 	}
 	if at, ok := w.noteDue(); ok {
@@ -196,7 +196,7 @@ func (w *worker) chores() error {
 			return err
 		}
 	}
-	if err := errors.Join(w.recount(p.reached), w.survey(), w.askForEdits(), w.recheck()); err != nil {
+	if err := errors.Join(w.recount(p.reached), w.survey(), w.askForEdits(), w.askForResponses(), w.recheck()); err != nil {
 		return err
 	}
 	err := errors.Join(w.refresh(), w.settleUnseen(), w.reportRead())

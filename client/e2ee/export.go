@@ -241,9 +241,8 @@ func (t *txn) record(seq uint64) *wire.ArchiveMessage {
 	for key := range t.scanFrom(t.key(tableMessage, seqField(seq)), t.key(tableMessage, seqField(seq), []byte{0})) {
 		d := key[keyFields+8:]
 		stored, content := t.plaintext(seq, d)
-		a := &wire.ArchiveAmendment{Sender: stored.Sender, Digest: d, Content: content}
+		a := &wire.ArchiveAmendment{Sender: stored.Sender, Digest: d, Content: content, At: stored.At, Audience: stored.Audience}
 		if isAnnotation(content) {
-			a.At = stored.At
 			m.Annotations = append(m.Annotations, a)
 			continue
 		}

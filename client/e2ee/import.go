@@ -372,7 +372,7 @@ func (w *worker) importStretch(s stretch, backedUp bool) error {
 		c.found(filled)
 		if len(touched) > 0 {
 			c.outdate(touched)
-			st.Imported = true
+			st.Imported, st.CheckResponses = true, true
 			st.Unswept, st.Review = st.Unswept.with(touched), st.Review || st.Members == 0
 			st.Lacking, st.Recount = st.Lacking.with(touched.within(1, st.Counted)), true
 			c.removeAll(c.key(tableDirect)) // those requests were answered without these messages
@@ -413,7 +413,7 @@ func (c *change) fill(m *wire.ArchiveMessage) (filled bool) {
 		if fresh {
 			plain, err := a.Content.MarshalVT()
 			c.fail(err)
-			c.keep(m.Seq, a.Digest, &plaintext{Sender: a.Sender, Content: plain})
+			c.keep(m.Seq, a.Digest, &plaintext{Sender: a.Sender, Content: plain, At: a.At, Audience: a.Audience})
 		}
 		if a.Content.Type == wire.ContentType_CONTENT_EDIT && (fresh || filled) {
 			edit = a.Digest

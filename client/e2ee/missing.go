@@ -56,7 +56,7 @@ func (c *change) miss(m *wire.Message) {
 	default:
 		c.put(c.key(tableWanted, seqField(m.Seq)), wanted{Sender: hash[:], Digest: d[:], At: m.At})
 		c.state.Top, c.state.Untold, c.state.Urgent = max(c.state.Top, m.Seq), true, true
-		if hash != c.w.s.hash && m.Seq > c.w.readMark() {
+		if hash != c.w.s.hash && c.w.unread(m) {
 			c.markUnseen(m.Seq)
 		}
 	}
@@ -161,7 +161,7 @@ func (c *change) askAgain() error {
 		return nil
 	}
 	st.Imported = st.Imported || st.EditDeclined
-	st.EditDeclined = false
+	st.EditDeclined, st.CheckResponses = false, st.CheckResponses || st.Seq > st.Since
 	lost := st.Lost.within(max(st.Since, st.Forgotten)+1, st.Seq)
 	again := slices.Clone(lost)
 	for i, x := range lost { // up to the next stored message, so that the survey sees whether the user joined later

@@ -111,10 +111,10 @@ func (c *change) status() (*wire.Note, error) {
 	st.Read = max(st.Read, c.w.s.e.marks.get(c.id))
 	note := &wire.Note{
 		Have: span(1, st.Seq).without(missing).wire(), Want: want.wire(), Unseen: st.Unseen.limit(noteSpansMax).wire(),
-		Handovers: handovers,
-		Read:      max(st.Read, 1), // 0 would mean version 0.3, and no encrypted message has sequence 1
+		Handovers: handovers, WantResponses: c.wantedResponses().wire(),
+		Read: max(st.Read, 1), // 0 would mean version 0.3, and no encrypted message has sequence 1
 	}
-	if len(want) == 0 {
+	if len(want)+len(note.WantResponses) == 0 {
 		st.Asking, st.Asked = nil, nil
 		return note, nil
 	}
@@ -158,7 +158,8 @@ func (c *change) readStatus(from *mls.Message, note *wire.Note, delivered uint64
 	have, haveOK := spansOf(note.Have)
 	want, wantOK := spansOf(note.Want)
 	unseen, unseenOK := spansOf(note.Unseen)
-	if !haveOK || !wantOK || !unseenOK {
+	responses, responsesOK := spansOf(note.WantResponses)
+	if !haveOK || !wantOK || !unseenOK || !responsesOK {
 		return nil
 	}
 	// Nobody has or wants a message that did not exist yet.
@@ -173,10 +174,10 @@ func (c *change) readStatus(from *mls.Message, note *wire.Note, delivered uint64
 	if err != nil {
 		return err
 	}
-	if len(want) > 0 && !archive.ValidRecipient(note.Recipient) {
-		want = nil
+	if len(want)+len(responses) > 0 && !archive.ValidRecipient(note.Recipient) {
+		want, responses = nil, nil
 	}
-	c.keepRequest(from, want, note.Recipient)
+	c.keepRequest(from, want, responses.within(1, c.state.Seq), note.Recipient)
 	return c.checkSender(from.User, mls.Unpinned) // a device that sends notes has published a list
 }
 

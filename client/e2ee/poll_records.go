@@ -50,7 +50,7 @@ func (c *change) keepAnnotations(seq uint64, fresh ...*wire.ArchiveAmendment) {
 		}
 		plain, err := (&wire.Content{Type: a.Content.Type, Data: a.Content.Data, Target: a.Content.Target}).MarshalVT()
 		c.fail(err)
-		c.keep(seq, a.Digest, &plaintext{Sender: a.Sender, Content: plain, At: a.At})
+		c.keep(seq, a.Digest, &plaintext{Sender: a.Sender, Content: plain, At: a.At, Audience: a.Audience})
 	}
 	type source struct {
 		sender string

@@ -28,6 +28,7 @@ const (
 	tableRequest  = 'r' // signature key: request
 	tableState    = 's' // state
 	tableMember   = 'u' // user hash: member
+	tableMissed   = 'v' // sequence, digest: missed
 	tablePeople   = 'w' // people
 	tableExpiry   = 'x' // the time comes first, and the sequence after the conversation: one byte
 )
@@ -106,6 +107,8 @@ type state struct {
 
 	Imported     bool `json:",omitempty"` // imported messages have yet to be compared with the server's edits
 	EditDeclined bool `json:",omitempty"` // compare again when the credentials change
+
+	CheckResponses bool `json:",omitempty"` // the stored reactions and votes have yet to be compared with the server's
 }
 
 // epoch is the handshake that started the current epoch.
@@ -119,14 +122,14 @@ type plaintext struct {
 	Sender  []byte `json:",omitempty"` // user hash
 	Content []byte `json:",omitempty"` // a wire.Content; empty if the message is invalid
 
-	// Of a message. A vote or a closing has At too.
+	// Of a message. A vote, a closing or an own reaction has At too.
 	At     int64  `json:",omitempty"`
 	Digest []byte `json:",omitempty"`
 	Edit   []byte `json:",omitempty"` // the digest of its latest valid edit
 
 	Expires int64 `json:",omitempty"` // when its timer ends, by the device's clock
 
-	// Of a message of the user's own.
+	// Of a message of the user's own. Their reactions and votes have Audience too.
 	Audience []byte `json:",omitempty"`
 	Relayed  bool   `json:",omitempty"` // another device sent it, so the audience may be incomplete
 }
@@ -241,11 +244,13 @@ func (t *txn) firstSeq(table byte) uint64 {
 // purge deletes the plaintext of messages, with their edits, reactions and file keys, and stops
 // asking for them.
 func (t *txn) purge(from, to uint64) {
-	for key := range t.scanFrom(t.key(tableWanted), t.key(tableWanted, seqField(from))) {
-		if binary.BigEndian.Uint64(key[keyFields:]) > to {
-			break
+	for _, table := range []byte{tableWanted, tableMissed} {
+		for key := range t.scanFrom(t.key(table), t.key(table, seqField(from))) {
+			if binary.BigEndian.Uint64(key[keyFields:]) > to {
+				break
+			}
+			t.remove(key)
 		}
-		t.remove(key)
 	}
 	for key := range t.scanFrom(t.key(tableMessage), t.key(tableMessage, seqField(from))) {
 		seq := binary.BigEndian.Uint64(key[keyFields:])

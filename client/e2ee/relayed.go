@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/parleychat/parley/internal/mls"
+	"github.com/parleychat/parley/internal/mlswire"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -23,6 +25,29 @@ func (ms *membership) at(seq uint64) []string {
 		return nil
 	}
 	return ms.users
+}
+
+// unknownMembers is a name that no user can have. In an audience, it says that some members may be missing.
+const unknownMembers = "\x00"
+
+var unknownMembersHash = mls.UserHash(mlswire.UserHash(unknownMembers))
+
+// addressees returns the members at a sequence, with unknownMembers unless those are certainly all.
+func (ms *membership) addressees(seq uint64) []string {
+	if ms.covers(seq) && ms.to == math.MaxUint64 {
+		return ms.users
+	}
+	return append(slices.Clone(ms.at(seq)), unknownMembers)
+}
+
+// incomplete reports whether members may be missing from an audience.
+func (t *txn) incomplete(audience []byte) bool {
+	if audience == nil {
+		return false
+	}
+	users, _, err := t.mls.Addressees(t.id, mls.Audience(audience))
+	t.fail(err)
+	return slices.Contains(users, unknownMembersHash)
 }
 
 // follow applies an event about the members.

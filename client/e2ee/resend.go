@@ -24,6 +24,9 @@ type request struct {
 	Want      spans  `json:",omitempty"`
 	Recipient string `json:",omitempty"`
 
+	Responses spans `json:",omitempty"` // the messages whose reactions and votes it has ever asked for
+	Held      spans `json:",omitempty"` // the part of Want of which it asks only for those
+
 	Due      bool              `json:",omitempty"` // it needs another pass
 	PassAt   int64             `json:",omitempty"` // when the last pass began, by the device's clock
 	Todo     spans             `json:",omitempty"` // the rest of the current pass
@@ -70,7 +73,8 @@ func (c *change) putRequest(key []byte, r *request) {
 }
 
 // keepRequest replaces a device's request.
-func (c *change) keepRequest(from *mls.Message, want spans, recipient string) {
+func (c *change) keepRequest(from *mls.Message, messages, responses spans, recipient string) {
+	want := messages.with(responses)
 	r := &request{User: from.User[:], Device: from.Device}
 	if !c.get(c.key(tableRequest, from.Key), r) && len(want) == 0 {
 		return
@@ -79,6 +83,14 @@ func (c *change) keepRequest(from *mls.Message, want spans, recipient string) {
 		r.uncount(everything)
 		r.PassAt = 0
 	}
+	if fresh := responses.without(r.Responses); len(fresh) > 0 {
+		if len(r.Responses) == 0 {
+			r.PassAt = 0
+		}
+		r.uncount(fresh)
+		r.Responses, r.Due = r.Responses.with(fresh).limit(noteSpansMax), true
+	}
+	r.Held = responses.without(messages)
 	dropped := everything.without(want)
 	c.changed = c.changed || len(r.Asking) > 0
 	r.Due = len(want) > 0 && (r.Due || len(r.Todo) == 0 || len(want.without(r.Want)) > 0 || recipient != r.Recipient)
@@ -163,7 +175,7 @@ func (w *worker) answerRequests() error {
 	switch { // most requests concern other authors, and cost nothing more
 	case !a.empty():
 		a, err = w.sendFreshAnswer(key, a)
-	case len(a.asking)+len(a.withheld) > 0:
+	case len(a.asking)+len(a.withheld)+len(a.heldBack) > 0:
 		err = w.refetchList(a.user) // if it has changed, followTrust comes next
 	}
 	if err != nil && !permanent(err) {
@@ -260,7 +272,7 @@ func (c *change) settleAnswer(key []byte, a answer) {
 	asking := r.Asking.without(a.covered).with(a.asking)
 	c.changed = c.changed || !slices.Equal(asking, r.Asking)
 	r.Todo, r.Asking = r.Todo.without(a.covered), asking
-	r.Refused = r.Refused.without(a.covered).with(a.declined).with(a.withheld)
+	r.Refused = r.Refused.without(a.covered).with(a.declined).with(a.withheld).with(a.heldBack)
 	r.count(a.covered.without(a.asking).without(a.withheld))
 	c.putRequest(key, r)
 }

@@ -57,6 +57,12 @@ func (t *txn) lacking(seq uint64, p *plaintext) (users []string, former bool, er
 	var audience mls.Audience // without one, only those who report the message as unseen lack it
 	copy(audience[:], p.Audience)
 	hashes, err := t.mls.Lacking(t.id, audience, seq)
+	if i := slices.Index(hashes, unknownMembersHash); i >= 0 { // so whoever reports it as unseen may have been a member
+		var unseen []mls.UserHash
+		unseen, err = t.mls.Lacking(t.id, mls.Audience{}, seq)
+		unseen = slices.DeleteFunc(unseen, func(hash mls.UserHash) bool { return slices.Contains(hashes, hash) })
+		hashes = slices.Replace(hashes, i, i+1, unseen...)
+	}
 	for _, hash := range hashes {
 		if m, _ := t.member(hash[:]); m.Name != "" {
 			users = append(users, m.Name)

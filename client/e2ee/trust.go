@@ -387,7 +387,7 @@ func (c *change) compareLeaves(e *wire.Entry) error {
 		gained = gained || (!bytes.Equal(leaf.Key, c.w.s.key) && (rejoined || !known[string(leaf.Key)]))
 	}
 	if gained { // that device has seen none of this one's notes
-		c.state.Urgent = c.state.Urgent || c.any(c.key(tableWanted))
+		c.state.Urgent = c.state.Urgent || c.any(c.key(tableWanted)) || c.any(c.key(tableMissed))
 		c.state.Untold = c.state.Untold || c.state.Urgent || c.state.Top > 0
 		c.dispute(span(1, c.state.Seq)) // if it restores a backup, it must hear what is read later
 	}

@@ -23,6 +23,13 @@ func (w *worker) readMark() uint64 {
 	return w.seen.read
 }
 
+// unread reports whether the server counts a message as unread, in the timeline or in its thread.
+func (w *worker) unread(m *wire.Message) bool {
+	return m.Seq > w.readMark() || slices.ContainsFunc(w.unreadThreads, func(t *wire.UnreadThread) bool {
+		return m.ThreadOnly && t.Root == m.Thread && t.First <= m.Seq
+	})
+}
+
 // fetchReadMark brings readMark up to date.
 func (w *worker) fetchReadMark() error {
 	st, err := w.fetchState()
@@ -31,6 +38,7 @@ func (w *worker) fetchReadMark() error {
 	}
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
+	w.unreadThreads = st.GetThreads()
 	w.seen.read = max(w.seen.read, st.GetRead())
 	return nil
 }
@@ -73,16 +81,20 @@ func (c *change) seenElsewhere(have spans) {
 // It gets both at once, so that an application which marks the text as read leaves nothing unread.
 func (w *worker) replace(messages []*wire.Message, in spans) error {
 	var arrived spans
+	roots := make(map[parley.Seq]parley.Seq)
 	err := w.s.e.vault.view(w.id, func(t *txn) error {
 		for seq, p := range t.messages(w.state.Unseen.without(everything.without(in)).without(w.state.Arrived)) {
 			if p.opened() && !bytes.Equal(p.Sender, w.s.hash[:]) {
 				arrived.push(seq, false)
+				if c := parseContent(p.Content); c.GetThreadOnly() && c.Thread > 0 && c.Thread < seq {
+					roots[parley.Seq(seq)] = parley.Seq(c.Thread)
+				}
 			}
 		}
 		return nil
 	})
 	if err == nil {
-		err = w.s.host.ReplaceUnseen(w.id, messages, arrived.ranges())
+		err = w.s.host.ReplaceUnseen(w.id, messages, arrived.ranges(), roots)
 	}
 	if err != nil || len(arrived) == 0 {
 		return err

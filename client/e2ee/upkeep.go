@@ -143,7 +143,7 @@ func (w *worker) upkeep(latest seen) error {
 func (w *worker) forget(keepKeys bool) error {
 	return w.update(func(c *change) error {
 		for _, table := range []byte{
-			tableFile, tableMessage, tableOutgoing, tableMember, tablePeople, tableWanted, tableRequest, tableParts, tableDirect,
+			tableFile, tableMessage, tableOutgoing, tableMember, tablePeople, tableWanted, tableRequest, tableParts, tableDirect, tableMissed,
 		} {
 			c.removeAll(c.key(table))
 		}

@@ -193,7 +193,7 @@ func (t *txn) putBytes(key, value []byte) {
 func (t *txn) remove(key []byte) {
 	if t.getBytes(key) != nil {
 		t.dirty = true
-		if key[0] != tableOutgoing && key[0] != tableWanted {
+		if key[0] != tableOutgoing && key[0] != tableWanted && key[0] != tableMissed {
 			t.level = journal.Checkpointed
 		}
 		t.fail(t.tx.remove(key))

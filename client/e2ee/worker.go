@@ -61,7 +61,8 @@ type worker struct {
 	choresAfter   time.Time         // the end of a backoff
 	choreFailures int               // in a row
 
-	unseenCompared bool // the client still counts all of state.Arrived
+	unseenCompared bool                 // the client still counts all of state.Arrived
+	unreadThreads  []*wire.UnreadThread // at the server, when the last survey began
 }
 
 // task has one of push, send and run.

@@ -86,6 +86,8 @@ func chatWhyUnlinked(a e2ee.Account) string {
 	return chatUnlinked
 }
 
+const chatUnconfirmed = "* your latest recovery code may not have been shown; /backup on prints a new one"
+
 // chatRenewBackup is left to the user, because the old code stops working, and nobody may be there to save the new one.
 const chatRenewBackup = "* a revoked device had access to your backup; /backup on replaces it, and prints a new recovery code"
 
@@ -117,6 +119,9 @@ func (s *chatSession) printAccount() error {
 	if a.BackupStopped {
 		s.print("* another device has turned off or replaced the backup")
 	}
+	if a.UnconfirmedCode {
+		s.print(chatUnconfirmed)
+	}
 	if a.RenewBackup {
 		s.print(chatRenewBackup)
 	}
@@ -140,8 +145,10 @@ func (s *chatSession) showAccountChange() {
 	}
 	if a.RenewBackup && !s.renewing {
 		s.print(chatRenewBackup)
+	} else if a.UnconfirmedCode && !s.renewing {
+		s.print(chatUnconfirmed)
 	}
-	s.renewing = a.RenewBackup
+	s.renewing = a.RenewBackup || a.UnconfirmedCode
 }
 
 // awaitKeys keeps a short script running until others can write to its device.

@@ -57,13 +57,16 @@ func (s *chatSession) printOmitted(queued int) {
 func (s *chatSession) enableBackup(ctx context.Context) error {
 	s.print("* writing the backup")
 	queued := s.awaitOutbox(ctx)
+	if err := s.keys.RequireCodeConfirmation(); err != nil {
+		return err
+	}
 	code, err := s.keys.EnableBackup(ctx, s.progress())
 	if err != nil {
 		return err
 	}
 	s.printRecoveryCode(code)
 	s.printOmitted(queued)
-	return nil
+	return s.keys.ConfirmRecoveryCode(ctx, code)
 }
 
 func (s *chatSession) printRecoveryCode(code string) {

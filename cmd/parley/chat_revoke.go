@@ -68,6 +68,9 @@ func (s *chatSession) revokeOnServer(id parley.DeviceID) error {
 // revokeLost revokes another device. If it was linked, that replaces the account key and the backup.
 func (s *chatSession) revokeLost(id parley.DeviceID) error {
 	err := s.start("/revoke", func(ctx context.Context) error {
+		if err := s.keys.RequireCodeConfirmation(); err != nil {
+			return err
+		}
 		code, err := s.keys.RevokeDevice(ctx, id)
 		if errors.Is(err, parley.Unsupported) {
 			err = s.c.Revoke(ctx, id)
@@ -78,6 +81,7 @@ func (s *chatSession) revokeLost(id parley.DeviceID) error {
 		if code != "" {
 			s.print("* the backup was replaced, because that device could add to it; keep the old code only if messages are missing here")
 			s.printRecoveryCode(code)
+			return s.keys.ConfirmRecoveryCode(ctx, code)
 		}
 		return err
 	}, func() error {

@@ -53,6 +53,7 @@ func TestPollsAcrossSDKs(t *testing.T) {
 		v.do(&code, "encryption.enableBackup")
 		codes[v.user] = code
 	}
+	polls = append(polls, poll(voters[0], "open, so that its votes are resent"))
 	for _, v := range voters {
 		seq := poll(v, "resent by "+v.user)
 		polls = append(polls, seq)

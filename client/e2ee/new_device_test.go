@@ -1,0 +1,214 @@
+package e2ee
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/wire"
+)
+
+func TestRecoveryCodeAwaitsConfirmation(t *testing.T) {
+	for name, renew := range map[string]func(phone *device) string{
+		"revoke": func(phone *device) string { return phone.revoke(phone.link(phone.w.device("ann"))) },
+		"enable": (*device).enableBackup,
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			phone, old := w.backedUp()
+			check(t, phone.enc.RequireCodeConfirmation())
+			neverShown := renew(phone)
+			phone.restart().gets(Account{State: AccountLinked, CanLink: true, Backup: true, UnconfirmedCode: true})
+			fails(t, "logging out", phone.logOut(), ErrBackupMissing)
+			other := w.device("ann").restoreWith(old)
+
+			code := phone.enableBackup()
+			fails(t, "confirming an earlier code", phone.enc.ConfirmRecoveryCode(w.ctx, neverShown), ErrNoBackup)
+			check(t, phone.enc.ConfirmRecoveryCode(w.ctx, code))
+			phone.has(Account{State: AccountLinked, CanLink: true, Backup: true})
+			for _, ended := range []string{old, neverShown} {
+				fails(t, "a replaced code", other.enc.Restore(w.ctx, ended, nil), ErrNoBackup)
+			}
+			other.stop()
+			check(t, phone.logOut())
+			w.restores(code)
+		})
+	}
+}
+
+func (d *device) showsReactions(id parley.ConversationID, seq parley.Seq, want ...string) {
+	d.t.Helper()
+	eventually(d.t, func() string {
+		var got []string
+		for _, r := range d.awaitMessage(id, seq).Reactions {
+			got = append(got, fmt.Sprint(r.Emoji, r.Users))
+		}
+		return unless(slices.Equal(got, want), "%s shows the reactions %q, want %q", d.user, got, want)
+	})
+}
+
+func TestVotesAndReactionsAreResent(t *testing.T) {
+	// Each case has cem respond, and returns the device that is left to answer.
+	for name, answerer := range map[string]func(cem *device, id parley.ConversationID, respond func()) *device{
+		"by the sender": func(cem *device, _ parley.ConversationID, respond func()) *device {
+			respond()
+			return cem
+		},
+		"by a device that was linked before": func(cem *device, id parley.ConversationID, respond func()) *device {
+			laptop := cem.link(cem.w.device("cem"))
+			agree(id, cem, laptop)
+			respond()
+			return laptop
+		},
+		"by a device that was linked later": func(cem *device, _ parley.ConversationID, respond func()) *device {
+			respond()
+			return cem.link(cem.w.device("cem"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			ann, lost, cem := w.device("ann"), w.device("bob"), w.device("cem")
+			id := ann.group("bob", "cem")
+			saved := ann.poll(id)
+			lost.showsTotals(id, saved, "0 0 of 0")
+			cem.say(id, "hello")
+			code := lost.enableBackup()
+			lost.stop()
+			polls := []parley.Seq{saved, ann.poll(id)}
+			left := answerer(cem, id, func() {
+				for _, seq := range polls {
+					for option, emoji := range []string{"👎", "👍"} {
+						check(t, cem.Vote(w.ctx, id, seq, option))
+						check(t, cem.React(w.ctx, id, seq, emoji))
+					}
+					check(t, ann.Vote(w.ctx, id, seq, 0))
+				}
+			})
+			if left != cem {
+				cem.stop()
+			}
+			phone := w.device("bob").restoreWith(code)
+			for _, seq := range polls {
+				phone.showsTotals(id, seq, "1 1 of 2")
+				phone.showsReactions(id, seq, "👍[cem]")
+			}
+		})
+	}
+}
+
+func (d *device) inChange(id parley.ConversationID, f func(*change) error) {
+	d.t.Helper()
+	worker := d.session().worker(id)
+	check(d.t, worker.do(d.w.ctx, func() error { return worker.update(f) }))
+}
+
+func TestWhoGetsAndGivesResponses(t *testing.T) {
+	w := newWorld(t)
+	ann, bob, late := w.device("ann"), w.device("bob"), w.device("cem")
+	id := ann.group("bob")
+	seq := uint64(ann.poll(id))
+	check(t, ann.Vote(w.ctx, id, parley.Seq(seq), 0))
+	check(t, ann.AddMembers(w.ctx, id, "cem"))
+	allowed := map[*device]int{bob: 1, late: 0, w.device("bob"): 0, w.device("ann"): 0, ann.link(w.device("ann")): 1}
+	for d, want := range allowed {
+		agree(id, ann, d)
+		ann.inChange(id, func(c *change) error {
+			a, err := c.responseAnswer(d.session().key, &request{Todo: span(seq, seq), Responses: span(seq, seq)})
+			if len(a.records) != want {
+				t.Errorf("a device of %s gets %d votes, want %d", d.user, len(a.records), want)
+			}
+			return err
+		})
+	}
+
+	ann.inChange(id, func(c *change) error {
+		voter, d := mlswire.UserHash("bob"), digestOf([]byte("a vote"))
+		c.put(c.key(tableMissed, seqField(seq), d[:]), missed{Sender: voter[:]})
+		for _, x := range []struct{ from, named string }{{"cem", "cem"}, {"cem", "bob"}, {"bob", "cem"}, {"bob", "bob"}} {
+			named, vote := mlswire.UserHash(x.named), &wire.Content{Type: wire.ContentType_CONTENT_VOTE, Data: []byte{1, 0}}
+			votes := []*wire.ArchiveAmendment{{Sender: named[:], Digest: d[:], Content: vote}}
+			c.takeResponses(mlswire.UserHash(x.from), &wire.ArchiveMessage{Seq: seq, Annotations: votes})
+			if p, _ := c.plaintext(seq, d[:]); (p != nil) != (x.from == "bob" && x.named == "bob") {
+				t.Errorf("bob's vote from %s in the name of %s is stored: %v", x.from, x.named, p != nil)
+			}
+		}
+		return nil
+	})
+}
+
+// A hidden message may be an event about the members, so the laptop cannot tell whom an earlier one was for.
+func TestTickBeforeHiddenMessage(t *testing.T) {
+	w := newWorld(t)
+	w.loggedOut("dora")
+	ann := w.device("ann")
+	laptop := ann.link(w.device("ann"))
+	id := ann.group("dora")
+	agree(id, ann, laptop)
+	laptop.stop()
+	one, two := ann.say(id, "one"), ann.say(id, "two")
+	check(t, ann.Hide(w.ctx, id, parley.SeqRange{From: two, To: two}))
+	ann.stop()
+	dora := w.device("dora")
+	dora.readAll(id, "<waiting>", "<waiting>")
+	laptop.online().reads(id, "one")
+	others := []*device{laptop, laptop.link(w.device("ann"))}
+	for _, d := range others {
+		d.lacks(id, one, "dora")
+		d.ticks(id, one, client.Sent)
+	}
+
+	ann.enc.SetResendToUnverified(true)
+	ann.online()
+	dora.readAll(id, "one", "<waiting>")
+	for _, d := range others {
+		d.ticks(id, one, client.Read)
+	}
+}
+
+func TestResentReplyIsUnreadInItsThread(t *testing.T) {
+	for _, end := range []string{"thread mark", "conversation mark", "deletion"} {
+		t.Run(end, func(t *testing.T) {
+			w := newWorld(t)
+			ann, lost := w.device("ann"), w.device("bob")
+			id := ann.direct("bob")
+			root := ann.say(id, "root")
+			lost.readAll(id, "root")
+			ann.ticks(id, root, client.Read)
+			code := lost.enableBackup()
+			lost.stop()
+			reply := ann.sayWith(id, "reply", client.Extras{Thread: root, ThreadOnly: true})
+			ann.stop()
+			phone := w.device("bob").restoreWith(code)
+			has := func(want ...parley.UnreadThread) {
+				t.Helper()
+				eventually(t, func() string {
+					v, _ := phone.Conversation(id)
+					return unless(v.Unread() == 0 && slices.Equal(v.UnreadThreads, want), "%d unread and %v, want %v", v.Unread(), v.UnreadThreads, want)
+				})
+			}
+			mark := func() error { return phone.MarkRead(id, 0) }
+			if end == "thread mark" {
+				mark = func() error { return phone.MarkThreadRead(id, root, 0) }
+			}
+			phone.reads(id, "root", "<waiting>")
+			check(t, mark())
+			has()
+
+			ann.online()
+			phone.reads(id, "root", "reply")
+			check(t, phone.MarkTimelineRead(id, 0))
+			phone.restart()
+			has(parley.UnreadThread{Root: root, First: reply, Newest: reply, Count: 1})
+			if end == "deletion" {
+				check(t, ann.Delete(w.ctx, id, reply))
+			} else {
+				check(t, mark())
+			}
+			has()
+			ann.lacks(id, reply)
+		})
+	}
+}
