@@ -201,10 +201,11 @@ type Badge struct {
 	Mentions      int
 	Threads       int    // with unread replies; Unread and Conversations do not count those
 	Replies       uint64 // that are unread in those threads
+	UnreadBlocked uint64 // those of Unread whose authors the user has blocked
 }
 
 // Total counts the waiting messages in timelines and threads. It is the number for an app's icon.
-func (b Badge) Total() uint64 { return b.Unread + b.Replies }
+func (b Badge) Total() uint64 { return b.Unread - b.UnreadBlocked + b.Replies }
 
 // Waits is what waits for a user in one conversation.
 type Waits struct {
@@ -218,6 +219,7 @@ type Waits struct {
 	marked  bool
 	threads int
 	replies uint64
+	blocked uint64
 }
 
 // Badge sums up what waits for the user in all of his conversations.
@@ -236,6 +238,7 @@ func (b *Badge) Add(o Badge) {
 	b.Mentions += o.Mentions
 	b.Threads += o.Threads
 	b.Replies += o.Replies
+	b.UnreadBlocked += o.UnreadBlocked
 }
 
 // Sub takes away what was added.
@@ -245,20 +248,31 @@ func (b *Badge) Sub(o Badge) {
 	b.Mentions -= o.Mentions
 	b.Threads -= o.Threads
 	b.Replies -= o.Replies
+	b.UnreadBlocked -= o.UnreadBlocked
 }
 
 // WaitingIn tells what waits for the user in some conversations. Those to which he does not
 // belong are left out.
 func (s *Service) WaitingIn(ctx context.Context, by parley.Identity, ids []parley.ConversationID) ([]Waits, error) {
 	now, all := s.now(), make([]Waits, len(ids))
-	err := s.lookAll(ctx, by, len(ids), func(i int) parley.ConversationID { return ids[i] }, func(i int, m rules.Member, _ parley.Seq) {
+	var states []*State // of the groups and channels of a user who has blocked someone
+	if len(ids) > 0 && len(s.blocksOf(ctx, by.User)) > 0 {
+		states = make([]*State, len(ids))
+	}
+	err := s.lookAll(ctx, by, len(ids), func(i int) parley.ConversationID { return ids[i] }, func(i int, m rules.Member, last parley.Seq) {
 		if m.Role() != 0 {
 			all[i] = waitsOf(ids[i], m, now)
+			if states != nil && !ids[i].IsDirect() {
+				states[i] = new(s.stateOf(ids[i], m, last))
+			}
 		}
 	})
 	for i := range all {
 		if w := &all[i]; err == nil {
 			err = s.recount(ctx, by, w.Conversation, w.recount, &w.counts)
+			if err == nil && states != nil && states[i] != nil {
+				err = s.waitsAfterBlocks(ctx, by, w, states[i])
+			}
 			w.sum()
 		}
 	}
@@ -293,7 +307,7 @@ func (w *Waits) sum() {
 	if w.muted {
 		return
 	}
-	w.Adds.Unread = w.counts.Unread()
+	w.Adds.Unread, w.Adds.UnreadBlocked = w.counts.Unread(), w.blocked
 	w.Adds.Threads, w.Adds.Replies = w.threads, w.replies
 	if w.marked || w.Adds.Unread > 0 {
 		w.Adds.Conversations = 1

@@ -280,6 +280,13 @@ const deletedLookMax = 1 << 18
 // deletedIn is how many messages of a range, not the user's own, counted before they were
 // deleted for everyone.
 func (s *Service) deletedIn(ctx context.Context, p parley.PartitionID, c parley.ConversationID, r parley.SeqRange, but parley.UserID) (n uint32, err error) {
+	return s.deletedBy(ctx, p, c, r, func(author parley.UserID) bool { return author != but })
+}
+
+// deletedBy is deletedIn for the authors that a function accepts.
+func (s *Service) deletedBy(
+	ctx context.Context, p parley.PartitionID, c parley.ConversationID, r parley.SeqRange, counts func(parley.UserID) bool,
+) (n uint32, err error) {
 	if r.Len() > deletedLookMax {
 		r.From = r.To - deletedLookMax + 1
 	}
@@ -290,7 +297,7 @@ func (s *Service) deletedIn(ctx context.Context, p parley.PartitionID, c parley.
 			}
 			list, _ := rules.DecodeAmendments(at.Row()) // CheckConversation has read it
 			for i := range list {
-				if list[i].Author != but {
+				if counts(list[i].Author) {
 					n += list[i].GoneIn(r, block*rules.AmendedTogether)
 				}
 			}

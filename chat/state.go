@@ -47,6 +47,8 @@ type State struct {
 	SilencedUntil   time.Time          // zero unless the user is silenced
 	MayAfterSilence parley.Permissions // replaces May at that time
 
+	UnreadBlocked uint64 // the unread messages whose authors the user has blocked
+
 	Lists *StateLists // nil if all are empty
 
 	// Left says that the user belongs no longer. What is older stays readable
@@ -78,7 +80,10 @@ func (s *Service) settle(ctx context.Context, by parley.Identity, st *State) (er
 	}
 	where := st.recount
 	st.recount = parley.SeqRange{}
-	return s.recount(ctx, by, st.Conversation, where, &st.Counts)
+	if err := s.recount(ctx, by, st.Conversation, where, &st.Counts); err != nil {
+		return err
+	}
+	return s.applyBlocks(ctx, by, st)
 }
 
 func (s *Service) stateOf(c parley.ConversationID, m rules.Member, last parley.Seq) State {
@@ -159,11 +164,14 @@ var ErrOnDisk = errors.New("chat: conversation is not loaded in memory")
 
 // StateNow is State for callers that must not wait: where the row is not in memory
 // it is ErrOnDisk. What was just applied is. So it is for a direct conversation whose users
-// are not current; see Directory.
+// are not current; see Directory. If only the user's blocks need more reading, the state has its Role.
 func (s *Service) StateNow(by parley.Identity, c parley.ConversationID) (st State, err error) {
 	err = s.placeNow(by, c, func(m rules.Member, last parley.Seq) { st = s.stateOf(c, m, last) })
 	if err == nil && (st.recount.From != 0 || (st.Kind == parley.Direct && !DirectoryOf(s).Current(by.User, st.Peer.User))) {
 		return State{}, ErrOnDisk
+	}
+	if err == nil && s.needsBlocks(by, &st) {
+		return State{Role: st.Role}, ErrOnDisk
 	}
 	s.veilState(by, &st)
 	return st, err

@@ -36,4 +36,6 @@ func (st *State) UnreadThreads() []parley.UnreadThread {
 }
 
 // TotalUnread counts the messages that wait for the user in the timeline and in threads.
-func (st *State) TotalUnread() uint64 { return st.Unread() + rules.UnreadReplies(st.UnreadThreads()) }
+func (st *State) TotalUnread() uint64 {
+	return st.Unread() - st.UnreadBlocked + rules.UnreadReplies(st.UnreadThreads())
+}

@@ -31,7 +31,8 @@ func (s *Service) Waiting(ctx context.Context, by parley.Identity) ([]Waits, err
 	}
 	var was summary
 	if len(lines) >= summaryMin {
-		if was, err = s.summaryOf(by.User); err != nil {
+		timeline ^= parley.Incarnation(s.blocksOf(ctx, by.User).digest()) // a summary holds for one set of blocks
+		if was, err = s.summaryOf(by.User, timeline); err != nil {
 			return nil, err
 		}
 	}
@@ -81,21 +82,22 @@ func (s *summary) take(c parley.ConversationID) (Waits, bool) {
 	return Waits{}, false
 }
 
-func (s *Service) summaryOf(u parley.UserID) (summary, error) {
+func (s *Service) summaryOf(u parley.UserID, timeline parley.Incarnation) (summary, error) {
 	b, err := s.engine.Summary(u)
-	return decodeSummary(b, s.timeline()), err
+	return decodeSummary(b, timeline), err
 }
 
 // A summary's bytes: version (1), incarnation (8), at (8), then each: conversation (16),
 // unread (varint), mentions (1), flags (1), where it is muted until (8), and with addsThreads their number (1)
-// and that of their unread replies (varint).
+// and that of their unread replies (varint), and with addsBlocked the unread messages of blocked users (varint).
 const (
 	summaryVersion     = 1
-	summaryWithReplies = 2 // the version if an entry has addsThreads; version 1 lacked the number of replies
+	summaryWithReplies = 2 // the version if an entry has addsThreads or addsBlocked; version 1 lacked the number of replies
 
 	addsConversation = 1 << 0
 	addsLater        = 1 << 1 // it is muted
 	addsThreads      = 1 << 2
+	addsBlocked      = 1 << 3
 )
 
 func encodeSummary(i parley.Incarnation, at int64, waits []Waits) []byte {
@@ -113,12 +115,19 @@ func encodeSummary(i parley.Incarnation, at int64, waits []Waits) []byte {
 			flags |= addsThreads
 			b[0] = summaryWithReplies
 		}
+		if w.Adds.UnreadBlocked > 0 {
+			flags |= addsBlocked
+			b[0] = summaryWithReplies
+		}
 		b = append(rules.AppendVarint(append(b, w.Conversation[:]...), w.Adds.Unread), byte(w.Adds.Mentions), flags)
 		if !w.Until.IsZero() {
 			b = rules.AppendU64(b, uint64(w.Until.UnixMicro()))
 		}
 		if w.Adds.Threads > 0 {
 			b = rules.AppendVarint(append(b, byte(w.Adds.Threads)), w.Adds.Replies)
+		}
+		if w.Adds.UnreadBlocked > 0 {
+			b = rules.AppendVarint(b, w.Adds.UnreadBlocked)
 		}
 	}
 	return b
@@ -144,6 +153,9 @@ func decodeSummary(b []byte, i parley.Incarnation) summary {
 		if flags&addsThreads != 0 {
 			w.Adds.Threads, w.Adds.Replies = int(d.U8()), d.Varint()
 			d.Bad = d.Bad || version != summaryWithReplies
+		}
+		if flags&addsBlocked != 0 {
+			w.Adds.UnreadBlocked = d.Varint()
 		}
 		s.waits = append(s.waits, w)
 	}

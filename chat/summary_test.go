@@ -69,3 +69,18 @@ func TestSummaryBytes(t *testing.T) {
 		}
 	}
 }
+
+func TestRememberedBadgeFollowsBlocks(t *testing.T) {
+	x := newCrowd(t, 2*summaryMin)
+	eve := x.user("eve")
+	x.say(eve, x.group(eve, x.ann), "hello")
+	x.clock.pass(2 * time.Hour)
+	x.say(x.peers[x.rooms[0]], x.rooms[0], "hello")
+	for _, on := range []bool{false, true, true, false} {
+		x.check(x.Block(t.Context(), x.ann.Identity, eve.User, on))
+		if got, err := x.Badge(t.Context(), x.ann.Identity); err != nil || got.UnreadBlocked != one(on) {
+			t.Errorf("with blocked=%v the badge is %+v, %v", on, got, err)
+		}
+		x.flush()
+	}
+}

@@ -260,6 +260,7 @@ type Badge struct {
 	Mentions      int    `json:"mentions" doc:"Number of unread mentions across all conversations."`
 	Threads       int    `json:"threads,omitempty" doc:"Number of followed threads with unread replies."`
 	Total         uint64 `json:"total" required:"false" doc:"Unread messages plus the unread replies of those threads: the number for an icon."`
+	UnreadBlocked uint64 `json:"unread_blocked,omitempty" doc:"Number of unread messages whose authors the user has blocked. The total leaves them out."`
 }
 
 func (a *API) badge(ctx context.Context, who parley.Identity, _ *struct{}) (*content[Badge], error) {

@@ -37,7 +37,7 @@ func (a *API) syncHere(ctx context.Context, q listing) (merge.SyncPage[Conversat
 
 func (a *API) badgeHere(ctx context.Context, who parley.Identity) (Badge, error) {
 	b, err := a.service.Badge(ctx, who)
-	return Badge{b.Unread, b.Conversations, b.Mentions, b.Threads, b.Total()}, err
+	return Badge{b.Unread, b.Conversations, b.Mentions, b.Threads, b.Total(), b.UnreadBlocked}, err
 }
 
 func summary(c Conversation) merge.Summary {
@@ -96,8 +96,11 @@ func (a *API) totalBadge(ctx context.Context, who parley.Identity) (sum Badge, e
 	}
 	badges, err := merge.All(ctx, shards, func(ctx context.Context, r shard.Range) (Badge, error) { return callBadge.exactly(ctx, a, r, who) })
 	for _, b := range badges {
-		total := sum.Total + max(b.Total, b.Unread+uint64(b.Threads)) // an older node has no total
-		sum = Badge{sum.Unread + b.Unread, sum.Conversations + b.Conversations, sum.Mentions + b.Mentions, sum.Threads + b.Threads, total}
+		total := sum.Total + max(b.Total, b.Unread-b.UnreadBlocked+uint64(b.Threads)) // an older node has no total
+		sum = Badge{
+			sum.Unread + b.Unread, sum.Conversations + b.Conversations, sum.Mentions + b.Mentions, sum.Threads + b.Threads,
+			total, sum.UnreadBlocked + b.UnreadBlocked,
+		}
 	}
 	return sum, err
 }

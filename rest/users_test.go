@@ -55,7 +55,7 @@ func TestConversationOfUsers(t *testing.T) {
 		t.Errorf("behind the end is %+v", p)
 	}
 	var badge Badge
-	if s.ask(bob, "GET /badge", "").into(&badge); badge != (Badge{5, 1, 5, 0, 5}) {
+	if s.ask(bob, "GET /badge", "").into(&badge); badge != (Badge{5, 1, 5, 0, 5, 0}) {
 		t.Errorf("%+v waits for Bob", badge)
 	}
 	s.ask(bob, "PUT "+at+"/marks", `{"read":4}`).into(nil)

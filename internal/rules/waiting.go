@@ -59,3 +59,14 @@ func Alerts(m *parley.Message, oldest time.Time) bool {
 	recent := m.Imported.IsZero() || m.Imported.After(oldest)
 	return m.Kind.Counts() && recent && !failed && !m.Deleted && !m.Quiet && !m.Silent && !m.Streaming
 }
+
+// MentionedIn returns the messages that UnreadMentions counts.
+func (m Member) MentionedIn() (seqs []parley.Seq) {
+	for b := m.mentioned(); len(b) > 0; b = b[mentionSize:] {
+		seqs = append(seqs, parley.Seq(u40(b)))
+	}
+	for _, x := range m.ThreadMentions() {
+		seqs = append(seqs, x.Seq)
+	}
+	return seqs
+}

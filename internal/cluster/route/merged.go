@@ -181,7 +181,9 @@ func (g *merger) badge(ctx context.Context, shards merge.Shards) (*wire.ServerMe
 		sum.Conversations += m.Badge.GetConversations()
 		sum.Mentions += m.Badge.GetMentions()
 		sum.Threads += m.Badge.GetThreads()
-		sum.Total += max(m.Badge.GetTotal(), m.Badge.GetUnread()+uint64(m.Badge.GetThreads())) // an older node has no total
+		sum.UnreadBlocked += m.Badge.GetUnreadBlocked()
+		least := m.Badge.GetUnread() - m.Badge.GetUnreadBlocked() + uint64(m.Badge.GetThreads())
+		sum.Total += max(m.Badge.GetTotal(), least) // an older node has no total
 	}
 	return &wire.ServerMessage{Badge: sum}, err
 }

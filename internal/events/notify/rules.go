@@ -129,7 +129,7 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) erro
 	subject, profile := m.author.Subject, m.author.Profile
 	content := push.Content{Type: push.TypeMessage, Seq: uint64(m.seq), From: subject, Unread: to.Unread, Mention: mentioned}
 	content.FromName, content.Thread = shorten(cmp.Or(profile.Name, subject), authorMax), uint64(m.thread)
-	content.Total = to.Unread + rules.UnreadReplies(to.UnreadThreads())
+	content.Total = to.Total
 	line := ""
 	if !m.encrypts {
 		line = m.preview()

@@ -38,6 +38,7 @@ type badge struct {
 	parts   map[parley.ConversationID]chat.Badge // the contributions that are not zero
 	stale   map[parley.ConversationID]struct{}   // channels always are: the applier does not list followers
 	expires time.Time                            // when the first mute ends; zero without a mute
+	blocks  uint64                               // the digest of the user's blocks, on which all parts depend
 	busy    bool                                 // a request is refreshing it
 }
 
@@ -51,7 +52,7 @@ func NewCache(service *chat.Service, s Sockets, limit int) *Cache {
 
 // Get returns a user's badge. It may wait for a disk.
 func (x *Cache) Get(ctx context.Context, who parley.Identity) (chat.Badge, error) {
-	b, stale, first := x.begin(who.User, time.Now())
+	b, stale, first := x.begin(who.User, time.Now(), chat.DirectoryOf(x.service).BlocksDigest(ctx, who.User))
 	if b == nil { // another of the user's devices is asking
 		return x.service.Badge(ctx, who)
 	}
@@ -67,20 +68,20 @@ func (x *Cache) Get(ctx context.Context, who parley.Identity) (chat.Badge, error
 
 // begin starts a refresh, or returns nil if one is running. A change from here on is read again
 // by the next refresh, even if this one sees it.
-func (x *Cache) begin(u parley.UserID, now time.Time) (b *badge, stale []parley.ConversationID, first bool) {
+func (x *Cache) begin(u parley.UserID, now time.Time, blocks uint64) (b *badge, stale []parley.ConversationID, first bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	b = x.users[u]
 	if b != nil && b.busy {
 		return nil, nil, false
 	}
-	if b != nil && !b.expires.IsZero() && !now.Before(b.expires) {
+	if b != nil && (b.blocks != blocks || (!b.expires.IsZero() && !now.Before(b.expires))) {
 		x.drop(u, b)
 		b = nil
 	}
 	if b == nil {
 		b = &badge{
-			parts: make(map[parley.ConversationID]chat.Badge), stale: make(map[parley.ConversationID]struct{}), busy: true,
+			parts: make(map[parley.ConversationID]chat.Badge), stale: make(map[parley.ConversationID]struct{}), blocks: blocks, busy: true,
 		}
 		x.users[u] = b
 		x.userCount.Add(1)

@@ -22,25 +22,25 @@ func TestChangesDuringRefresh(t *testing.T) {
 	changes := []chat.Told{{Conversation: c, To: []parley.UserID{u}}}
 
 	x := NewCache(nil, s, 10)
-	b, _, first := x.begin(u, time.Now())
+	b, _, first := x.begin(u, time.Now(), 0)
 	if !first {
 		t.Fatal("a new user is cached")
 	}
 	x.Invalidate(changes)
-	if other, _, _ := x.begin(u, time.Now()); other != nil {
+	if other, _, _ := x.begin(u, time.Now(), 0); other != nil {
 		t.Error("two refreshes run at once")
 	}
 	if sum := x.end(u, b, nil, waits(1), nil); sum.Unread != 1 {
 		t.Errorf("sum = %v", sum)
 	}
-	b, stale, first := x.begin(u, time.Now())
+	b, stale, first := x.begin(u, time.Now(), 0)
 	if first || len(stale) != 1 || stale[0] != c {
 		t.Fatalf("stale: %v", stale)
 	}
 	if sum := x.end(u, b, stale, waits(3), nil); sum.Unread != 3 || x.Len() != 1 {
 		t.Errorf("sum = %v, %d kept", sum, x.Len())
 	}
-	b, stale, _ = x.begin(u, time.Now())
+	b, stale, _ = x.begin(u, time.Now(), 0)
 	*s = false
 	x.Ended(u, 1)
 	if sum := x.end(u, b, stale, nil, nil); sum.Unread != 3 || x.Len() != 0 || len(x.users) != 0 || x.userCount.Load() != 0 {
@@ -53,7 +53,7 @@ func TestLimit(t *testing.T) {
 	s := new(presence(true))
 	u := parley.UserID{1}
 	x := NewCache(nil, s, 10)
-	b, _, _ := x.begin(u, time.Now())
+	b, _, _ := x.begin(u, time.Now(), 0)
 	x.end(u, b, nil, nil, nil)
 	for n := range 20 {
 		x.Invalidate([]chat.Told{{Conversation: parley.ConversationID{byte(n)}, To: []parley.UserID{u}}})

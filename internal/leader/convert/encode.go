@@ -102,7 +102,7 @@ func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.Last, w.Version, w.Changed = uint64(st.Last), uint64(st.Version), Micros(st.Changed)
 	w.Role = wire.Role(st.Role)
 	w.Delivered, w.Read = uint64(st.Marks.Delivered), uint64(st.Marks.Read)
-	w.Unread = st.Unread()
+	w.Unread, w.UnreadBlocked = st.Unread(), st.UnreadBlocked
 	w.Ordinal, w.ReadOrdinal = uint64(st.Ordinal), uint64(st.ReadOrdinal)
 	w.Own, w.OwnAtRead = st.Own, st.OwnAtRead
 	w.MarkedUnread, w.MutedUntil = st.MarkedUnread, Micros(st.MutedUntil)

@@ -78,7 +78,7 @@ func (t *Typing) pass(session wire.SessionID, who parley.Identity, c parley.Conv
 func (t *Typing) notify(who parley.Identity, c parley.ConversationID, active bool, to []watch.Viewer) {
 	sessions := make([]wire.SessionID, 0, len(to))
 	for _, v := range to {
-		if _, err := t.Service.StateNow(v.Who, c); err == nil && !t.Service.Apart(v.Who.User, who.User) {
+		if st, _ := t.Service.StateNow(v.Who, c); st.Role != 0 && !t.Service.Apart(v.Who.User, who.User) {
 			sessions = append(sessions, v.Session)
 		}
 	}

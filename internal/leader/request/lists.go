@@ -109,6 +109,6 @@ func (h lists) HandleBadge(ctx context.Context, j *work.Job) (*wire.ServerMessag
 	sum, err := h.badges.Get(ctx, j.Who)
 	return &wire.ServerMessage{Badge: &wire.Badge{
 		Unread: sum.Unread, Conversations: uint32(sum.Conversations), Mentions: uint32(sum.Mentions), Threads: uint32(sum.Threads),
-		Total: sum.Total(),
+		Total: sum.Total(), UnreadBlocked: sum.UnreadBlocked,
 	}}, err
 }

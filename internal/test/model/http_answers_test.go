@@ -29,6 +29,8 @@ type conversationJSON struct {
 	Pins    []uint64                                              `json:"pinned_messages"`
 	Threads []struct{ Root, First, Last, Count, Mentions uint64 } `json:"unread_threads"`
 
+	TotalUnread uint64 `json:"total_unread"`
+
 	controlsJSON
 }
 
@@ -178,7 +180,9 @@ func (c *conversationJSON) wire() *wire.State {
 		MarkedUnread: c.MarkedUnread, Policy: c.Policy, Timer: c.Timer, Metadata: string(c.Metadata)}
 	c.complete(s)
 	s.Pins = c.Pins
+	s.UnreadBlocked = s.Unread - c.TotalUnread
 	for _, t := range c.Threads {
+		s.UnreadBlocked += t.Count
 		s.Threads = append(s.Threads, &wire.UnreadThread{Root: t.Root, First: t.First, Last: t.Last, Unread: uint32(t.Count), Mentions: uint32(t.Mentions)})
 	}
 	if !c.MutedUntil.IsZero() {

@@ -32,6 +32,7 @@ func (c *conversation) enter(name string, role wire.Role) {
 // message that was changed since as it was at first, or that it was deleted.
 func (c *conversation) leave(name string) {
 	m := c.members[name]
+	m.wasStaff = m.wasStaff || m.role > wire.Role_ROLE_MEMBER
 	m.role, m.annotated = wire.Role_ROLE_NONE, c.annotated
 	c.readThreads(name, open)
 	m.mine[len(m.mine)-1].to, m.then = c.last(), []int{}
@@ -431,7 +432,7 @@ func (w *world) block(by string, q *wire.Block, got *wire.ServerMessage) *wire.S
 	m := c.members[by]
 	switch blocked := w.users[by].blocks[q.User]; {
 	case !q.Off && !blocked:
-		w.users[by].blocks[q.User] = true
+		w.users[by].blocks[q.User], w.users[by].hasBlocked = true, true
 		m.mine[len(m.mine)-1].to = c.last()
 		m.markedUnread, m.annotated = false, c.annotated
 		c.readThreads(by, open)

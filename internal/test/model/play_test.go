@@ -188,7 +188,7 @@ func (p *play) isLate() (string, error) {
 				return fmt.Sprintf("%s has %d unread messages in %s, and should have %d", name, got.State.GetUnread(), c.name, want.Unread), nil
 			}
 			if !slices.Equal(got.State.GetPins(), c.pinsFor(name)) ||
-				difference(&wire.State{Threads: got.State.GetThreads()}, &wire.State{Threads: c.unreadThreads(name)}) != "" {
+				difference(&wire.State{Threads: got.State.GetThreads()}, &wire.State{Threads: p.world.state(c, name).Threads}) != "" {
 				return fmt.Sprintf("%s has expired pins or replies in %s: %s", name, c.name, text(got)), nil
 			}
 		}

@@ -90,6 +90,7 @@ func (w *world) state(c *conversation, by string) *wire.State {
 		count(s, x, uint64(i+1), by, c.isFollower(by))
 	}
 	s.Unread = s.Ordinal - s.ReadOrdinal - (s.Own - s.OwnAtRead) - s.Gone
+	w.discountBlocked(s, c, by)
 	return s
 }
 
@@ -332,6 +333,7 @@ func (w *world) badge(by string) *wire.Badge {
 			continue
 		}
 		b.Unread += s.Unread
+		b.UnreadBlocked += s.UnreadBlocked
 		b.Total += uint64(len(w.waiting(c, by)))
 		b.Threads += uint32(len(s.Threads))
 		if s.Unread > 0 || s.MarkedUnread {

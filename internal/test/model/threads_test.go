@@ -115,9 +115,15 @@ func (c *conversation) markThread(by string, root, upTo uint64) {
 	}
 }
 
-func (c *conversation) unreadThreads(by string) (all []*wire.UnreadThread) {
+func (c *conversation) unreadThreads(by string) []*wire.UnreadThread {
+	return c.unreadThreadsWithout(by, nil)
+}
+
+func (c *conversation) unreadThreadsWithout(by string, authors map[string]bool) (all []*wire.UnreadThread) {
 	for root := uint64(1); root <= c.last(); root++ {
-		unread := slices.DeleteFunc(c.repliesFor(c.members[by], root), func(seq uint64) bool { return !c.messages[seq-1].unreadBy[by] })
+		unread := slices.DeleteFunc(c.repliesFor(c.members[by], root), func(seq uint64) bool {
+			return !c.messages[seq-1].unreadBy[by] || authors[c.messages[seq-1].from]
+		})
 		if len(unread) == 0 {
 			continue
 		}

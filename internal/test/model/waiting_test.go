@@ -1,6 +1,10 @@
 package model
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/parleychat/parley/wire"
+)
 
 // This file has the rule of docs/features/notifications.md#what-waits-for-a-user.
 
@@ -20,9 +24,32 @@ func (x *message) hasMentionFor(name string) bool {
 // waiting returns the messages that wait for a user.
 func (w *world) waiting(c *conversation, name string) (seqs []uint64) {
 	for i, x := range c.messages {
+		if w.users[name].blocks[x.from] && !c.isDirect() {
+			continue
+		}
 		if seq := uint64(i + 1); c.has(name) && !w.blocks(name, c) && x.waitsFor(name, seq, c.members[name].read) {
 			seqs = append(seqs, seq)
 		}
 	}
 	return seqs
+}
+
+// discountBlocked takes the messages of blocked authors out of the state of a group or channel.
+func (w *world) discountBlocked(s *wire.State, c *conversation, name string) {
+	if c.isDirect() {
+		return
+	}
+	blocks := w.users[name].blocks
+	s.Threads = c.unreadThreadsWithout(name, blocks)
+	for i, x := range c.messages {
+		if !blocks[x.from] || !x.waitsFor(name, uint64(i+1), s.Read) {
+			continue
+		}
+		if x.hasMentionFor(name) && !c.isFollower(name) {
+			s.Mentions--
+		}
+		if !x.threadOnly {
+			s.UnreadBlocked++
+		}
+	}
 }
