@@ -77,7 +77,7 @@ func (x *lockstep) create(id parley.ConversationID, actor parley.UserID, kind pa
 
 func (x *lockstep) send(id parley.ConversationID, from parley.UserID, root parley.Seq) {
 	d := parley.Draft{Conversation: id, Stream: x.stream, Kind: pick(x, parley.KindText, parley.KindText, parley.KindImage)}
-	d.Notice, d.Silent, d.MentionsEveryone, d.Card = x.IntN(3) == 0, x.IntN(5) == 0, x.IntN(5) == 0, pick(x, "", "", "card")
+	d.Notice, d.Silent, d.MentionsEveryone, d.Card = x.IntN(3) == 0, x.IntN(5) == 0, x.IntN(5) == 0, pick(x, "", "", `{"type":"poll"}`)
 	d.Markdown = x.IntN(3) == 0
 	switch x.IntN(8) {
 	case 0:
@@ -121,7 +121,7 @@ func (x *lockstep) amend(id parley.ConversationID, actor parley.UserID) {
 	target := rules.AppendTarget(nil, facts)
 	switch x.IntN(8) {
 	case 0:
-		x.apply(rules.KindRemind, target)
+		x.apply(rules.KindRemind, rules.AppendRemind(nil, facts, m.Root()))
 	case 1:
 		x.apply(rules.KindDelete, rules.AppendDelete(nil, facts, m.Root()))
 	case 2:

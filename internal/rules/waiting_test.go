@@ -55,7 +55,7 @@ func TestPermissionsForThreadsAndPollsNeedVersion7(t *testing.T) {
 			same(r.T, r.trySend(ann, x).Code == parley.NotAllowed, version7)
 			notice := x
 			notice.Notice = true
-			r.expect(parley.OK, r.trySend(ann, notice))
+			r.expect(parley.OK, r.trySend(bob, notice))
 		})
 	}
 }
@@ -65,16 +65,16 @@ func TestMentionInAThreadCountsUntilItIsRead(t *testing.T) {
 	for name, ends := range map[string]func(r *rig){
 		"thread read": func(r *rig) { r.do(KindMarkThread, AppendMarkThread(nil, r.id, cat, root, reply)) },
 		"all read":    func(r *rig) { r.markLast(cat, last, parley.ReadAll) },
-		"plain mark":  func(r *rig) { r.markLast(cat, r.send(ann), parley.ReadFlat) },
+		"plain mark":  func(r *rig) { r.markLast(cat, r.send(bob), parley.ReadFlat) },
 		"unfollowed":  func(r *rig) { r.follow(cat, root, false) },
 		"deleted":     func(r *rig) { r.delete(reply) },
 		"left":        func(r *rig) { r.rejoin(cat) },
 	} {
 		for _, x := range []parley.Extras{{Mentions: []parley.UserID{cat}}, {MentionsEveryone: true}, {MentionsEveryone: true, Notice: true}} {
 			inVersions6And7(t, name, func(r *rig, version7 bool) {
-				x.Thread, x.ThreadOnly = r.send(ann), true
+				x.Thread, x.ThreadOnly = r.send(bob), true
 				same(r.T, r.trySend(ann, x).Seq, reply)
-				r.trySend(ann, parley.Extras{Mentions: []parley.UserID{cat}})
+				r.trySend(bob, parley.Extras{Mentions: []parley.UserID{cat}})
 				same(r.T, r.row().Member(cat).UnreadMentions(), 2)
 				r.markLast(cat, last, parley.ReadTimeline)
 				same(r.T, r.row().Member(cat).UnreadMentions(), int(one(version7)))
@@ -113,4 +113,18 @@ func TestMentionByNameOutlastsThoseOfEveryone(t *testing.T) {
 		r.trySend(ann, parley.Extras{Thread: root, ThreadOnly: true, MentionsEveryone: true})
 	}
 	same(t, r.row().Member(bob).ThreadMentions()[:2], []ThreadMention{{root, named, true}, {root, named + 2, false}})
+}
+
+func TestGoldenWaiting(t *testing.T) {
+	own := memberUnread{unreadThreads{{Root: 2, First: 7, Newest: 9, Count: 2}}, []ThreadMention{{2, 7, true}, {2, 9, false}}}
+	row := goldenConversation().withControls(parley.Controls{FollowThreads: true}).withField(fieldThreads, AppendU16(nil, 3)).
+		withField(fieldReminders, userValues(nil).with(goldenAnn, 7, nil)).
+		withField(fieldReminderThreads, userValues(nil).with(goldenAnn, 2, nil))
+	unread := Change{Type: ConversationUnread, Conversation: goldenRoom, User: goldenAnn, Seq: 7, last: 9, thread: 2, replies: 2}
+	checkSamples(t, "testdata/waiting.golden", map[string][]byte{
+		"command control": ControlChange(nil).WithFollowThreads(true).AppendTo(AppendActor(nil, goldenRoom, backend)),
+		"command remind":  AppendRemind(nil, &goldenTarget, 2),
+		"row mentions":    own.appendTo(row, goldenAnn),
+		"change unread":   unread.appendTo(nil),
+	})
 }

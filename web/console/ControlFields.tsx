@@ -9,6 +9,8 @@ export const permissions: Record<string, string> = {
   delete: "Delete own messages",
   mention_everyone: "Mention everyone",
   pin: "Pin messages",
+  thread: "Reply in threads",
+  poll: "Create polls",
   add_members: "Add members",
   invite: "Invite",
   describe: "Change title and picture",
@@ -22,8 +24,8 @@ const leastRole = (controls: Controls, permission: string) => controls.permissio
 /** Returns the least roles that make sense. Only a group can allow more than its default. */
 function rolesFor(kind: Conversation["kind"], permission: string): string[] {
   if (kind === "group") return ["member", "admin", "owner", "nobody"];
-  if (kind === "channel") return permission === "mention_everyone" ? [] : ["admin", "owner", "nobody"];
-  return ["send", "attach", "react", "edit", "delete", "pin", "set_timer"].includes(permission) ? ["nobody"] : [];
+  if (kind === "channel") return ["mention_everyone", "thread"].includes(permission) ? [] : ["admin", "owner", "nobody"];
+  return ["send", "attach", "react", "edit", "delete", "pin", "thread", "poll", "set_timer"].includes(permission) ? ["nobody"] : [];
 }
 
 /** The form fields for a conversation's slow mode and permissions. */
