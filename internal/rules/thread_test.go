@@ -152,6 +152,8 @@ type recount struct {
 	unseen map[parley.UserID]map[parley.Seq]parley.Seq
 	roots  []parley.Seq
 	last   parley.Seq
+
+	everyone []parley.Seq // the messages that mention everyone
 }
 
 func (c *recount) forget(u parley.UserID, which func(seq, root parley.Seq) bool) {
@@ -168,6 +170,9 @@ func (c *recount) write(from parley.UserID, x parley.Extras) {
 		return
 	}
 	c.last = result.Seq
+	if x.MentionsEveryone {
+		c.everyone = append(c.everyone, c.last)
+	}
 	if x.Thread == 0 {
 		c.roots = append(c.roots, c.last)
 	}
@@ -226,6 +231,7 @@ func (c *recount) check(u parley.UserID) {
 	for _, root := range c.roots {
 		if list := byRoot[root]; list != nil {
 			want = append(want, parley.UnreadThread{Root: root, First: slices.Min(list), Newest: slices.Max(list), Count: len(list)})
+			want[len(want)-1].Mentions = len(slices.DeleteFunc(list, func(s parley.Seq) bool { return !slices.Contains(c.everyone, s) }))
 		}
 	}
 	same(c, c.unread(u), want)

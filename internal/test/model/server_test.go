@@ -51,7 +51,7 @@ func serve(dir string) error {
 	c.Chat.Engine.Partitions, c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = 4, 256<<10, 1<<20
 	c.Media.ReserveBytes = 1 << 20
 	if l.FCM != nil {
-		c.Push.FCM, c.Events.RemindAfter = *l.FCM, time.Millisecond
+		c.Push.FCM, c.Events = *l.FCM, node.EventsConfig{Feed: true, RemindAfter: time.Millisecond}
 		c.Notify = node.NotifyConfig{After: time.Millisecond, Interval: time.Millisecond}
 	}
 	var later atomic.Int64
