@@ -19,7 +19,7 @@ func (x Extras) CardType() string { return card.Type(x.Card) }
 
 // MessageChange is the new content of a message. If only Card is set, the body stays.
 type MessageChange struct {
-	Text string  // of parley.KindText
+	Text string  // of parley.KindText, or the caption of a message with files
 	Data []byte  // of every other kind
 	Card *string // nil keeps the card, and the empty string removes it
 }

@@ -3,6 +3,7 @@ package e2ee
 import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client/internal/card"
+	"github.com/parleychat/parley/internal/text/attached"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -38,6 +39,13 @@ func editOf(q *wire.Edit, current *wire.Content, target []byte) (*wire.Content, 
 		}
 	} else if len(q.Text)+len(q.Data) == 0 {
 		c.Text, c.Data = current.Text, current.Data
+	}
+	if c.Kind != wire.Kind_KIND_TEXT && len(c.Data) == 0 { // the text is the caption
+		data, err := attached.WithText(parley.Kind(c.Kind), current.Data, []byte(c.Text))
+		if err != nil {
+			return nil, refuse(parley.BadRequest, "a caption must be UTF-8 of at most 4,000 characters")
+		}
+		c.Text, c.Data = "", data
 	}
 	if c.Card != "" && len(c.Text)+len(c.Data) == 0 {
 		return nil, refuse(parley.BadCard, "a card needs a text, for clients that cannot show it")

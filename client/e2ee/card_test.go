@@ -25,6 +25,22 @@ func (d *device) showsCard(id parley.ConversationID, seq parley.Seq, text, card 
 	})
 }
 
+func TestTextEditsTheCaption(t *testing.T) {
+	w := newWorld(t)
+	ann, bob := w.device("ann"), w.device("bob")
+	for _, encrypted := range []bool{true, false} {
+		id := ann.newGroup(encrypted, "bob")
+		draft, err := ann.SendWith(id, parley.KindDocument, []byte(`{"files":[{"name":"a.pdf"}]}`), client.Extras{})
+		check(t, err)
+		seq := ann.sent(draft)
+		check(t, ann.EditWith(w.ctx, id, seq, client.MessageChange{Text: "Paid"}))
+		eventually(t, func() string {
+			body := string(bob.awaitMessage(id, seq).Body)
+			return unless(body == `{"caption":"Paid","files":[{"name":"a.pdf"}]}`, "the body is %s", body)
+		})
+	}
+}
+
 func TestCardsAreEditedAndForwarded(t *testing.T) {
 	w := newWorld(t)
 	ann, bob := w.device("ann"), w.device("bob")
