@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"net/http"
 	"regexp"
 	"strings"
@@ -17,7 +18,11 @@ type Attachment struct {
 	Width    int     `json:"width,omitzero"`
 	Height   int     `json:"height,omitzero"`
 	Duration float64 `json:"duration,omitzero"`
+
+	Reader io.Reader `json:"-"` // instead of Content; it is read into memory first
 }
+
+const streamMax = 1 << 30
 
 // displayed matches the types that clients display. Any other file is a document.
 var displayed = regexp.MustCompile(`^(image/(jpe?g|png|gif|webp|avif|hei[cf]|bmp)|video/(mp4|quicktime|webm|x-matroska|3gpp|ogg)|` +
@@ -26,6 +31,11 @@ var displayed = regexp.MustCompile(`^(image/(jpe?g|png|gif|webp|avif|hei[cf]|bmp
 // SendFile uploads a file, and sends it as a message or a notice. The message's Text becomes the caption, and its
 // Kind, Data and Media are replaced.
 func (c *Client) SendFile(ctx context.Context, conversation string, file Attachment, message PostMessageRequest) (Sent, error) {
+	content, err := file.read()
+	if err != nil {
+		return Sent{}, err
+	}
+	file.Content = content
 	kind, data, err := file.describe(message.Text)
 	if err != nil {
 		return Sent{}, err
@@ -41,6 +51,25 @@ func (c *Client) SendFile(ctx context.Context, conversation string, file Attachm
 	}
 	message.Kind, message.Text, message.Data, message.Media = kind, "", data, []string{ticket.Media}
 	return c.PostMessage(ctx, conversation, message)
+}
+
+func (a Attachment) read() (content []byte, err error) {
+	content = a.Content
+	if a.Reader != nil {
+		if len(content) > 0 {
+			return nil, badRequest("content: set either Content or Reader")
+		}
+		content, err = io.ReadAll(io.LimitReader(a.Reader, streamMax+1))
+	}
+	switch {
+	case err != nil:
+		return nil, wrap("bad_request", fmt.Errorf("read content: %w", err))
+	case len(content) == 0:
+		return nil, badRequest("content: the file is empty, or its stream was already read")
+	case a.Reader != nil && len(content) > streamMax:
+		return nil, &Error{Code: "too_large", Detail: "content: a stream can have at most 1 GiB"}
+	}
+	return content, nil
 }
 
 // describe returns the kind and the body of a message with one file; see docs/features/attachments.md.

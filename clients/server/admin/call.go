@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strings"
+	"time"
 )
 
 type repeat int
@@ -20,7 +22,7 @@ const (
 
 // A call describes a request.
 type call struct {
-	method, path string // the path has %s for each segment
+	method, path string // the path has a {name} for each segment
 	segments     []any
 	repeat       repeat
 	key          string
@@ -45,10 +47,12 @@ func (q *call) encode(address, apiKey string) (*http.Request, []byte, error) {
 	path := q.path
 	for _, value := range q.segments {
 		segment := fmt.Sprint(value)
+		before, rest, _ := strings.Cut(path, "{")
+		name, after, _ := strings.Cut(rest, "}")
 		if segment == "" || segment == "." || segment == ".." { // these would lead to another route
-			return nil, nil, fmt.Errorf("%q is not a valid ID", segment)
+			return nil, nil, fmt.Errorf("%s: %q is not a valid ID", name, segment)
 		}
-		path = strings.Replace(path, "%s", url.PathEscape(segment), 1)
+		path = before + url.PathEscape(segment) + after
 	}
 	request, err := http.NewRequest(q.method, address+path, nil)
 	if err != nil {
@@ -67,8 +71,26 @@ func (q *call) encode(address, apiKey string) (*http.Request, []byte, error) {
 		return request, nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	body, err := marshal(q.body)
+	body, err := q.encodeBody()
 	return request, body, err
+}
+
+func (q *call) encodeBody() ([]byte, error) {
+	if err := checkValue("body", reflect.ValueOf(q.body), 0); err != nil {
+		return nil, err
+	}
+	body, err := marshal(q.body)
+	if _, marks := q.body.(MarkAsRequest); string(body) == "{}" && (marks || q.method == http.MethodPatch) {
+		warn(fmt.Sprintf("%T: no field has a value, so nothing changes", q.body))
+	}
+	return body, err
+}
+
+// extraTime is what a healthy server can need for a large body, or for the feed's wait.
+func (q *call) extraTime(body []byte) time.Duration {
+	feed, _ := q.query.(ListEventsQuery)
+	wait := min(max(feed.Wait, 0), int64(longestWait/time.Second))
+	return time.Duration(wait+int64(len(body)/slowestBytesPerSecond)) * time.Second
 }
 
 // encodeQuery turns the JSON fields of a struct into parameters.
@@ -86,6 +108,12 @@ func encodeQuery(query any) (string, error) {
 		list, isList := field.([]any)
 		if !isList {
 			list = []any{field}
+		}
+		if field == nil {
+			return "", fmt.Errorf("query.%s: expected a value, got nil", name)
+		}
+		if len(list) == 0 {
+			warn(fmt.Sprintf("%T: %s is given without a value, so it does not limit the result", query, name))
 		}
 		for _, value := range list {
 			values.Add(name, fmt.Sprint(value))

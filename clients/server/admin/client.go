@@ -6,7 +6,9 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
+	"math"
 	mathrand "math/rand/v2"
 	"net/http"
 	"net/url"
@@ -21,7 +23,8 @@ type Object = map[string]any
 type Client struct {
 	HTTP     *http.Client  // the default is http.DefaultClient; redirects are never followed
 	Attempts int           // how often an idempotent request is sent at most; the default is 6
-	Timeout  time.Duration // for each attempt; the default is 30 seconds
+	Timeout  time.Duration // for each attempt, to which a feed's Wait is added; the default is 30 seconds
+	Deadline time.Duration // for a request with all its attempts; the default is 10 seconds for each, and at least twice Timeout
 
 	url, key string
 }
@@ -56,8 +59,11 @@ func (c *Client) do(ctx context.Context, q call, read func([]byte) *Error) error
 	if err != nil {
 		return wrap("bad_request", err)
 	}
+	attempts, timeout, extra := cmp.Or(c.Attempts, 6), cmp.Or(c.Timeout, 30*time.Second), q.extraTime(body)
+	perAttempts := time.Duration(min(attempts, math.MaxInt16)) * 10 * time.Second // limited, so that it cannot overflow
+	end := time.Now().Add(cmp.Or(c.Deadline, max(perAttempts, 2*timeout))).Add(extra)
 	for attempt := 1; ; attempt++ {
-		status, content, failure := c.send(ctx, request, body)
+		status, content, failure := c.send(ctx, request, body, min(timeout+extra, time.Until(end)))
 		switch {
 		case failure != nil:
 		case read != nil:
@@ -69,12 +75,13 @@ func (c *Client) do(ctx context.Context, q call, read func([]byte) *Error) error
 			return nil
 		}
 		failure.IdempotencyKey = q.key
-		if !q.idempotent() || !failure.Temporary() || attempt >= cmp.Or(c.Attempts, 6) || failure.RetryAfter > longestWait {
+		backoff := time.Second / 8 << min(attempt, 5)
+		pause := max(failure.RetryAfter, backoff+mathrand.N(backoff))
+		if !q.idempotent() || !failure.Temporary() || attempt >= attempts || pause > min(longestWait, time.Until(end)) {
 			return failure
 		}
-		backoff := time.Second / 8 << min(attempt, 5)
 		select {
-		case <-time.After(max(failure.RetryAfter, backoff+mathrand.N(backoff))):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			failure.cause = errors.Join(failure.cause, ctx.Err())
 			return failure
@@ -82,8 +89,10 @@ func (c *Client) do(ctx context.Context, q call, read func([]byte) *Error) error
 	}
 }
 
-func (c *Client) send(ctx context.Context, request *http.Request, body []byte) (status int, content []byte, failure *Error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Timeout, 30*time.Second)+time.Duration(len(body)/slowestBytesPerSecond)*time.Second)
+func (c *Client) send(
+	ctx context.Context, request *http.Request, body []byte, timeout time.Duration,
+) (status int, content []byte, failure *Error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	request = request.Clone(ctx)
 	if len(body) > 0 { // without GetBody, with which net/http itself would repeat any request that has an idempotency key
@@ -96,15 +105,24 @@ func (c *Client) send(ctx context.Context, request *http.Request, body []byte) (
 		if withURL, ok := errors.AsType[*url.Error](err); ok {
 			err = withURL.Err // a ticket's URL is a secret
 		}
-		return 0, nil, wrap("network", err)
+		return 0, nil, noResponse(request, err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	content, err = io.ReadAll(response.Body)
 	if err != nil {
-		return 0, nil, wrap("network", err)
+		return 0, nil, noResponse(request, err)
+	}
+	if warning := response.Header.Get("Parley-Warning"); warning != "" {
+		warn(warning)
 	}
 	if response.StatusCode/100 != 2 {
 		return 0, nil, refusal(response, content)
 	}
 	return response.StatusCode, content, nil
+}
+
+func noResponse(request *http.Request, cause error) *Error {
+	failure := wrap("network", cause)
+	failure.Detail = fmt.Sprintf("no response from %s://%s: %v", request.URL.Scheme, request.URL.Host, cause)
+	return failure
 }

@@ -59,53 +59,53 @@ func (c *Client) CreateConversationAs(ctx context.Context, body CreateConversati
 // once. Its messages and attachments are erased in the background, and its external ID can be used again. Repeating the
 // request succeeds.
 func (c *Client) DeleteConversation(ctx context.Context, conversation string) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/%s", repeat: repeatSafe, segments: []any{conversation}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}", repeat: repeatSafe, segments: []any{conversation}}, nil)
 }
 
 // InspectConversation calls GET /v1/admin/conversations/{conversation}.
 // Get any conversation, without its messages. Requires an API key with the scope `conversations`.
 func (c *Client) InspectConversation(ctx context.Context, conversation string) (Inspected, error) {
-	return fetch[Inspected](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s", repeat: repeatSafe, segments: []any{conversation}})
+	return fetch[Inspected](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}", repeat: repeatSafe, segments: []any{conversation}})
 }
 
 // UpdateConversation calls PATCH /v1/admin/conversations/{conversation}.
 // Update any conversation. Requires an API key with the scope `conversations`. Turning `open_history` on also needs the
 // scope `read` or `tokens`.
 func (c *Client) UpdateConversation(ctx context.Context, conversation string, body UpdateConversationRequest) error {
-	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/%s", repeat: repeatNever, segments: []any{conversation}, body: body}, nil)
+	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/{conversation}", repeat: repeatNever, segments: []any{conversation}, body: body}, nil)
 }
 
 // ListBans calls GET /v1/admin/conversations/{conversation}/bans.
 // List the users who are banned from a conversation. Requires an API key with the scope `conversations`.
 func (c *Client) ListBans(ctx context.Context, conversation string) (Bans, error) {
-	return fetch[Bans](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/bans", repeat: repeatSafe, segments: []any{conversation}})
+	return fetch[Bans](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/bans", repeat: repeatSafe, segments: []any{conversation}})
 }
 
 // Unban calls DELETE /v1/admin/conversations/{conversation}/bans/{user}.
 // Lift a ban. Requires an API key with the scope `conversations`.
 func (c *Client) Unban(ctx context.Context, conversation string, user string) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/%s/bans/%s", repeat: repeatSafe, segments: []any{conversation, user}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/bans/{user}", repeat: repeatSafe, segments: []any{conversation, user}}, nil)
 }
 
 // Ban calls PUT /v1/admin/conversations/{conversation}/bans/{user}.
 // Ban a user from a group or channel. Requires an API key with the scope `conversations`. Removes the user, who cannot
 // join or be added until the ban is lifted, and revokes their invitations. A user who has not signed in yet is created.
 func (c *Client) Ban(ctx context.Context, conversation string, user string, body BanRequest) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/bans/%s", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/bans/{user}", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
 }
 
 // SetControls calls PATCH /v1/admin/conversations/{conversation}/controls.
 // Freeze any conversation, or set its permissions or slow mode. Requires an API key with the scope `conversations`. Only
 // the backend can lift its own freeze.
 func (c *Client) SetControls(ctx context.Context, conversation string, body SetControlsRequest) error {
-	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/%s/controls", repeat: repeatSafe, segments: []any{conversation}, body: body}, nil)
+	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/{conversation}/controls", repeat: repeatSafe, segments: []any{conversation}, body: body}, nil)
 }
 
 // ListImports calls GET /v1/admin/conversations/{conversation}/imports.
 // List a conversation's imported messages, without their content. Requires an API key with the scope `messages`. An
 // importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`.
 func (c *Client) ListImports(ctx context.Context, conversation string, query ListImportsQuery) (ImportRecords, error) {
-	return fetch[ImportRecords](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/imports", repeat: repeatSafe, segments: []any{conversation}, query: query})
+	return fetch[ImportRecords](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/imports", repeat: repeatSafe, segments: []any{conversation}, query: query})
 }
 
 // ListImportsPages yields every page of [Client.ListImports]. An error ends it.
@@ -121,13 +121,13 @@ func (c *Client) ListImportsPages(ctx context.Context, conversation string, quer
 // Start an attachment upload in a user's name. Requires an API key with the scope `messages`. Returns a signed URL. Upload
 // the file to it with PUT. The user's daily quota does not apply.
 func (c *Client) UploadAs(ctx context.Context, conversation string, body UploadAsRequest) (Ticket, error) {
-	return fetch[Ticket](ctx, c, call{method: "POST", path: "/v1/admin/conversations/%s/media", repeat: repeatSafe, segments: []any{conversation}, body: body})
+	return fetch[Ticket](ctx, c, call{method: "POST", path: "/v1/admin/conversations/{conversation}/media", repeat: repeatSafe, segments: []any{conversation}, body: body})
 }
 
 // DownloadAnyMedia calls GET /v1/admin/conversations/{conversation}/media/{media}.
 // Download the attachment of any message. Requires an API key with the scope `read`.
 func (c *Client) DownloadAnyMedia(ctx context.Context, conversation string, media string) (Ticket, error) {
-	return fetch[Ticket](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/media/%s", repeat: repeatSafe, segments: []any{conversation, media}})
+	return fetch[Ticket](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/media/{media}", repeat: repeatSafe, segments: []any{conversation, media}})
 }
 
 // AdminAddMembers calls POST /v1/admin/conversations/{conversation}/members.
@@ -135,50 +135,50 @@ func (c *Client) DownloadAnyMedia(ctx context.Context, conversation string, medi
 // conversation has no owner, one of the users becomes its owner. `share_history` also needs the scope `read` or `tokens`,
 // unless the history is open.
 func (c *Client) AdminAddMembers(ctx context.Context, conversation string, body AdminAddMembersRequest) error {
-	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/%s/members", repeat: repeatSafe, segments: []any{conversation}, body: body}, nil)
+	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/{conversation}/members", repeat: repeatSafe, segments: []any{conversation}, body: body}, nil)
 }
 
 // AdminRemoveMember calls DELETE /v1/admin/conversations/{conversation}/members/{user}.
 // Remove any member. Requires an API key with the scope `conversations`.
 func (c *Client) AdminRemoveMember(ctx context.Context, conversation string, user string) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/%s/members/%s", repeat: repeatSafe, segments: []any{conversation, user}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/members/{user}", repeat: repeatSafe, segments: []any{conversation, user}}, nil)
 }
 
 // MarkAs calls PUT /v1/admin/conversations/{conversation}/members/{user}/marks.
 // Mark messages as delivered or read for a member. Requires an API key with the scope `messages`.
 func (c *Client) MarkAs(ctx context.Context, conversation string, user string, body MarkAsRequest) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/members/%s/marks", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/members/{user}/marks", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
 }
 
 // PreferAs calls PATCH /v1/admin/conversations/{conversation}/members/{user}/preferences.
 // Mute, archive or pin a conversation for a member. Requires an API key with the scope `messages`.
 func (c *Client) PreferAs(ctx context.Context, conversation string, user string, body PreferAsRequest) error {
-	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/%s/members/%s/preferences", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
+	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/{conversation}/members/{user}/preferences", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
 }
 
 // AdminSetRole calls PUT /v1/admin/conversations/{conversation}/members/{user}/role.
 // Set any member's role. Requires an API key with the scope `conversations`.
 func (c *Client) AdminSetRole(ctx context.Context, conversation string, user string, body AdminSetRoleRequest) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/members/%s/role", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/members/{user}/role", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
 }
 
 // UnsilenceMember calls DELETE /v1/admin/conversations/{conversation}/members/{user}/silence.
 // Lift any member's silence. Requires an API key with the scope `conversations`.
 func (c *Client) UnsilenceMember(ctx context.Context, conversation string, user string) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/%s/members/%s/silence", repeat: repeatSafe, segments: []any{conversation, user}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/members/{user}/silence", repeat: repeatSafe, segments: []any{conversation, user}}, nil)
 }
 
 // SilenceMember calls PUT /v1/admin/conversations/{conversation}/members/{user}/silence.
 // Silence any member until a time. Requires an API key with the scope `conversations`.
 func (c *Client) SilenceMember(ctx context.Context, conversation string, user string, body SilenceMemberRequest) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/members/%s/silence", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/members/{user}/silence", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
 }
 
 // InspectMessages calls GET /v1/admin/conversations/{conversation}/messages.
 // List the messages of any conversation. Requires an API key with the scope `read`. Returns all messages regardless of who
 // can see them, except those that were deleted for everyone or have expired.
 func (c *Client) InspectMessages(ctx context.Context, conversation string, query InspectMessagesQuery) (Messages, error) {
-	return fetch[Messages](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/messages", repeat: repeatSafe, segments: []any{conversation}, query: query})
+	return fetch[Messages](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/messages", repeat: repeatSafe, segments: []any{conversation}, query: query})
 }
 
 // InspectMessagesPages yields every page of [Client.InspectMessages]. An error ends it.
@@ -198,58 +198,58 @@ func (c *Client) InspectMessagesPages(ctx context.Context, conversation string, 
 // former members. The messages are stored in the order given. To make retries safe, set the `Idempotency-Key` header or
 // `after`.
 func (c *Client) ImportMessages(ctx context.Context, conversation string, body ImportMessagesRequest, query ImportMessagesQuery) (Outcomes, error) {
-	return fetch[Outcomes](ctx, c, call{method: "POST", path: "/v1/admin/conversations/%s/messages", repeat: repeatKeyed, segments: []any{conversation}, key: body.IdempotencyKey, body: body, query: query})
+	return fetch[Outcomes](ctx, c, call{method: "POST", path: "/v1/admin/conversations/{conversation}/messages", repeat: repeatKeyed, segments: []any{conversation}, key: body.IdempotencyKey, body: body, query: query})
 }
 
 // DeleteAnyMessage calls DELETE /v1/admin/conversations/{conversation}/messages/{seq}.
 // Delete a message for everyone. Requires an API key with the scope `messages`. Deletes the message regardless of its
 // author or age.
 func (c *Client) DeleteAnyMessage(ctx context.Context, conversation string, seq int64) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/%s/messages/%s", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/messages/{seq}", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
 }
 
 // EditAnyMessage calls PATCH /v1/admin/conversations/{conversation}/messages/{seq}.
 // Edit a message. Requires an API key with the scope `messages`. Edits the message regardless of its author or age, unless
 // the conversation is encrypted. If only its card changes, it does not show as edited.
 func (c *Client) EditAnyMessage(ctx context.Context, conversation string, seq int64, body EditAnyMessageRequest) error {
-	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/%s/messages/%s", repeat: repeatSafe, segments: []any{conversation, seq}, body: body}, nil)
+	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/{conversation}/messages/{seq}", repeat: repeatSafe, segments: []any{conversation, seq}, body: body}, nil)
 }
 
 // AdminClosePoll calls POST /v1/admin/conversations/{conversation}/messages/{seq}/close-poll.
 // Close a poll permanently. Requires an API key with the scope `messages`.
 func (c *Client) AdminClosePoll(ctx context.Context, conversation string, seq int64) error {
-	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/%s/messages/%s/close-poll", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
+	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/{conversation}/messages/{seq}/close-poll", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
 }
 
 // AdminUnpinMessage calls DELETE /v1/admin/conversations/{conversation}/messages/{seq}/pin.
 // Unpin a message. Requires an API key with the scope `messages`.
 func (c *Client) AdminUnpinMessage(ctx context.Context, conversation string, seq int64) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/%s/messages/%s/pin", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/messages/{seq}/pin", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
 }
 
 // AdminPinMessage calls PUT /v1/admin/conversations/{conversation}/messages/{seq}/pin.
 // Pin a message. Requires an API key with the scope `messages`.
 func (c *Client) AdminPinMessage(ctx context.Context, conversation string, seq int64) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/messages/%s/pin", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/messages/{seq}/pin", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
 }
 
 // UnreactAs calls DELETE /v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}.
 // Remove a member's reaction. Requires an API key with the scope `messages`.
 func (c *Client) UnreactAs(ctx context.Context, conversation string, seq int64, user string) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/%s/messages/%s/reactions/%s", repeat: repeatSafe, segments: []any{conversation, seq, user}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}", repeat: repeatSafe, segments: []any{conversation, seq, user}}, nil)
 }
 
 // ReactAs calls PUT /v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}.
 // Set a member's reaction. Requires an API key with the scope `messages`.
 func (c *Client) ReactAs(ctx context.Context, conversation string, seq int64, user string, body ReactAsRequest) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/messages/%s/reactions/%s", repeat: repeatSafe, segments: []any{conversation, seq, user}, body: body}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}", repeat: repeatSafe, segments: []any{conversation, seq, user}, body: body}, nil)
 }
 
 // AdminGetThread calls GET /v1/admin/conversations/{conversation}/messages/{seq}/thread.
 // Get a thread's root, its summary and a page of its replies. Requires an API key with the scope `read`. Without `before`
 // or `after`, the page has the oldest replies. To reply, send a message with `thread`.
 func (c *Client) AdminGetThread(ctx context.Context, conversation string, seq int64, query AdminGetThreadQuery) (ThreadPage, error) {
-	return fetch[ThreadPage](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/messages/%s/thread", repeat: repeatSafe, segments: []any{conversation, seq}, query: query})
+	return fetch[ThreadPage](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/messages/{seq}/thread", repeat: repeatSafe, segments: []any{conversation, seq}, query: query})
 }
 
 // AdminGetThreadPages yields every page of [Client.AdminGetThread]. An error ends it.
@@ -268,7 +268,7 @@ func (c *Client) AdminGetThreadPages(ctx context.Context, conversation string, s
 // List the users who chose an option of a poll. Requires an API key with the scope `read`. Nobody can list those of an
 // anonymous, a channel's or an encrypted poll.
 func (c *Client) AdminListVoters(ctx context.Context, conversation string, seq int64, query AdminListVotersQuery) (Voters, error) {
-	return fetch[Voters](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/messages/%s/voters", repeat: repeatSafe, segments: []any{conversation, seq}, query: query})
+	return fetch[Voters](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/messages/{seq}/voters", repeat: repeatSafe, segments: []any{conversation, seq}, query: query})
 }
 
 // AdminListVotersPages yields every page of [Client.AdminListVoters]. An error ends it.
@@ -283,20 +283,20 @@ func (c *Client) AdminListVotersPages(ctx context.Context, conversation string, 
 // VoteAs calls PUT /v1/admin/conversations/{conversation}/messages/{seq}/votes/{user}.
 // Cast, replace or retract a member's vote in a poll. Requires an API key with the scope `messages`.
 func (c *Client) VoteAs(ctx context.Context, conversation string, seq int64, user string, body VoteAsRequest) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/%s/messages/%s/votes/%s", repeat: repeatSafe, segments: []any{conversation, seq, user}, body: body}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/messages/{seq}/votes/{user}", repeat: repeatSafe, segments: []any{conversation, seq, user}, body: body}, nil)
 }
 
 // TraceMessage calls GET /v1/admin/conversations/{conversation}/messages/{seq}/way.
 // Trace a message's delivery. Requires an API key with the scope `conversations`. Returns the timing of each step, without
 // the message content. Traces are kept for the newest 100,000 messages, and longer for slow messages.
 func (c *Client) TraceMessage(ctx context.Context, conversation string, seq int64) (Way, error) {
-	return fetch[Way](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/messages/%s/way", repeat: repeatSafe, segments: []any{conversation, seq}})
+	return fetch[Way](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/messages/{seq}/way", repeat: repeatSafe, segments: []any{conversation, seq}})
 }
 
 // AdminListPins calls GET /v1/admin/conversations/{conversation}/pins.
 // List the pinned messages, the newest pin first. Requires an API key with the scope `read`.
 func (c *Client) AdminListPins(ctx context.Context, conversation string, query AdminListPinsQuery) (MessageList, error) {
-	return fetch[MessageList](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/pins", repeat: repeatSafe, segments: []any{conversation}, query: query})
+	return fetch[MessageList](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/pins", repeat: repeatSafe, segments: []any{conversation}, query: query})
 }
 
 // AdminListPinsPages yields every page of [Client.AdminListPins]. An error ends it.
@@ -312,33 +312,33 @@ func (c *Client) AdminListPinsPages(ctx context.Context, conversation string, qu
 // Start a streamed reply. Requires an API key with the scope `messages`. Stores an empty text message that readers see
 // grow. See docs/features/streaming.md.
 func (c *Client) StartReply(ctx context.Context, conversation string, body StartReplyRequest) (Sent, error) {
-	return fetch[Sent](ctx, c, call{method: "POST", path: "/v1/admin/conversations/%s/replies", repeat: repeatKeyed, segments: []any{conversation}, key: body.IdempotencyKey, body: body})
+	return fetch[Sent](ctx, c, call{method: "POST", path: "/v1/admin/conversations/{conversation}/replies", repeat: repeatKeyed, segments: []any{conversation}, key: body.IdempotencyKey, body: body})
 }
 
 // AppendReply calls POST /v1/admin/conversations/{conversation}/replies/{seq}/append.
 // Add text to a streamed reply. Requires an API key with the scope `messages`. Passes the text to readers without storing
 // it. After `wrong_offset`, send the whole text again from offset 0.
 func (c *Client) AppendReply(ctx context.Context, conversation string, seq int64, body AppendReplyRequest) (Appended, error) {
-	return fetch[Appended](ctx, c, call{method: "POST", path: "/v1/admin/conversations/%s/replies/%s/append", repeat: repeatSafe, segments: []any{conversation, seq}, body: body})
+	return fetch[Appended](ctx, c, call{method: "POST", path: "/v1/admin/conversations/{conversation}/replies/{seq}/append", repeat: repeatSafe, segments: []any{conversation, seq}, body: body})
 }
 
 // FinishReply calls POST /v1/admin/conversations/{conversation}/replies/{seq}/finish.
 // Finish a streamed reply. Requires an API key with the scope `messages`. Stores the whole text. It is safe to retry.
 func (c *Client) FinishReply(ctx context.Context, conversation string, seq int64, body FinishReplyRequest) error {
-	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/%s/replies/%s/finish", repeat: repeatSafe, segments: []any{conversation, seq}, body: body}, nil)
+	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/{conversation}/replies/{seq}/finish", repeat: repeatSafe, segments: []any{conversation, seq}, body: body}, nil)
 }
 
 // PostMessage calls POST /v1/admin/conversations/{conversation}/send.
 // Send one message or notice. Requires an API key with the scope `messages`. Unlike send-as, it answers with an error
 // status if the message was not stored.
 func (c *Client) PostMessage(ctx context.Context, conversation string, body PostMessageRequest) (Sent, error) {
-	return fetch[Sent](ctx, c, call{method: "POST", path: "/v1/admin/conversations/%s/send", repeat: repeatKeyed, segments: []any{conversation}, key: body.IdempotencyKey, body: body})
+	return fetch[Sent](ctx, c, call{method: "POST", path: "/v1/admin/conversations/{conversation}/send", repeat: repeatKeyed, segments: []any{conversation}, key: body.IdempotencyKey, body: body})
 }
 
 // AdminListThreads calls GET /v1/admin/conversations/{conversation}/threads.
 // List the roots of threads, the newest first. Requires an API key with the scope `read`.
 func (c *Client) AdminListThreads(ctx context.Context, conversation string, query AdminListThreadsQuery) (MessageList, error) {
-	return fetch[MessageList](ctx, c, call{method: "GET", path: "/v1/admin/conversations/%s/threads", repeat: repeatSafe, segments: []any{conversation}, query: query})
+	return fetch[MessageList](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/threads", repeat: repeatSafe, segments: []any{conversation}, query: query})
 }
 
 // AdminListThreadsPages yields every page of [Client.AdminListThreads]. An error ends it.
@@ -354,7 +354,7 @@ func (c *Client) AdminListThreadsPages(ctx context.Context, conversation string,
 // Show that a member is typing. Requires an API key with the scope `messages`. Clients hide the indicator after a few
 // seconds, so repeat the request every 3 seconds.
 func (c *Client) ShowTyping(ctx context.Context, conversation string, body ShowTypingRequest) error {
-	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/%s/typing", repeat: repeatSafe, segments: []any{conversation}, body: body}, nil)
+	return c.do(ctx, call{method: "POST", path: "/v1/admin/conversations/{conversation}/typing", repeat: repeatSafe, segments: []any{conversation}, body: body}, nil)
 }
 
 // ListEvents calls GET /v1/admin/events.
@@ -376,7 +376,7 @@ func (c *Client) ListConsumers(ctx context.Context) (ConsumerList, error) {
 // and moving it forward skips them. A suspended consumer resumes. A key of the default tenant has access to all consumers,
 // any other key to those that are restricted to its tenant alone.
 func (c *Client) ReplayConsumer(ctx context.Context, consumer string, body ReplayConsumerRequest) error {
-	return c.do(ctx, call{method: "POST", path: "/v1/admin/events/consumers/%s/replay", repeat: repeatNever, segments: []any{consumer}, body: body}, nil)
+	return c.do(ctx, call{method: "POST", path: "/v1/admin/events/consumers/{consumer}/replay", repeat: repeatNever, segments: []any{consumer}, body: body}, nil)
 }
 
 // AdminPreviewLink calls POST /v1/admin/link-previews.
@@ -397,7 +397,7 @@ func (c *Client) SendAs(ctx context.Context, body SendAsRequest) (Outcomes, erro
 // AdminDownloadPicture calls GET /v1/admin/pictures/{media}.
 // Download a user's profile picture. Requires an API key with the scope `read`.
 func (c *Client) AdminDownloadPicture(ctx context.Context, media string) (Ticket, error) {
-	return fetch[Ticket](ctx, c, call{method: "GET", path: "/v1/admin/pictures/%s", repeat: repeatSafe, segments: []any{media}})
+	return fetch[Ticket](ctx, c, call{method: "GET", path: "/v1/admin/pictures/{media}", repeat: repeatSafe, segments: []any{media}})
 }
 
 // AdminListProfiles calls GET /v1/admin/profiles.
@@ -427,14 +427,14 @@ func (c *Client) ListReportsPages(ctx context.Context, query ListReportsQuery) i
 // ReopenReport calls DELETE /v1/admin/reports/{report}/closure.
 // Reopen a closed report. Requires an API key with the scope `messages`.
 func (c *Client) ReopenReport(ctx context.Context, report int64) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/reports/%s/closure", repeat: repeatSafe, segments: []any{report}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/reports/{report}/closure", repeat: repeatSafe, segments: []any{report}}, nil)
 }
 
 // CloseReport calls PUT /v1/admin/reports/{report}/closure.
 // Close a report. Requires an API key with the scope `messages`. Marks the report as handled. It stays in the list, and
 // its messages are not changed.
 func (c *Client) CloseReport(ctx context.Context, report int64) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/reports/%s/closure", repeat: repeatSafe, segments: []any{report}}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/reports/{report}/closure", repeat: repeatSafe, segments: []any{report}}, nil)
 }
 
 // AdminSearchMessages calls GET /v1/admin/search/messages.
@@ -501,19 +501,19 @@ func (c *Client) ImportUsers(ctx context.Context, body ImportUsersRequest) error
 // deletes their subject, profile and devices. If the response has a cursor, repeat the request with it. After an error,
 // repeat it with the same cursor.
 func (c *Client) EraseUserStep(ctx context.Context, user string, query EraseUserQuery) (Erased, error) {
-	return fetch[Erased](ctx, c, call{method: "DELETE", path: "/v1/admin/users/%s", repeat: repeatSafe, segments: []any{user}, query: query})
+	return fetch[Erased](ctx, c, call{method: "DELETE", path: "/v1/admin/users/{user}", repeat: repeatSafe, segments: []any{user}, query: query})
 }
 
 // InspectUser calls GET /v1/admin/users/{user}.
 // Get a user. Requires an API key with the scope `read`.
 func (c *Client) InspectUser(ctx context.Context, user string) (User, error) {
-	return fetch[User](ctx, c, call{method: "GET", path: "/v1/admin/users/%s", repeat: repeatSafe, segments: []any{user}})
+	return fetch[User](ctx, c, call{method: "GET", path: "/v1/admin/users/{user}", repeat: repeatSafe, segments: []any{user}})
 }
 
 // InspectList calls GET /v1/admin/users/{user}/conversations.
 // List a user's conversations. Requires an API key with the scope `read`.
 func (c *Client) InspectList(ctx context.Context, user string, query InspectListQuery) (List, error) {
-	return fetch[List](ctx, c, call{method: "GET", path: "/v1/admin/users/%s/conversations", repeat: repeatSafe, segments: []any{user}, query: query})
+	return fetch[List](ctx, c, call{method: "GET", path: "/v1/admin/users/{user}/conversations", repeat: repeatSafe, segments: []any{user}, query: query})
 }
 
 // InspectListPages yields every page of [Client.InspectList]. An error ends it.
@@ -529,20 +529,20 @@ func (c *Client) InspectListPages(ctx context.Context, user string, query Inspec
 // Revoke all devices of a user. Requires an API key with the scope `users`. Closes their connections, and rejects each
 // device and the token that it last connected with. The user can sign in with another token.
 func (c *Client) RevokeUserDevices(ctx context.Context, user string) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/users/%s/devices", repeat: repeatSafe, segments: []any{user}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/users/{user}/devices", repeat: repeatSafe, segments: []any{user}}, nil)
 }
 
 // RevokeUserDevice calls DELETE /v1/admin/users/{user}/devices/{device}.
 // Revoke one device of a user. Requires an API key with the scope `users`.
 func (c *Client) RevokeUserDevice(ctx context.Context, user string, device string) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/users/%s/devices/%s", repeat: repeatSafe, segments: []any{user, device}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/users/{user}/devices/{device}", repeat: repeatSafe, segments: []any{user, device}}, nil)
 }
 
 // ExportUserStep calls GET /v1/admin/users/{user}/export.
 // Export all data visible to a user. Requires an API key with the scope `read`. Returns JSON Lines: the user, then each
 // conversation followed by its messages. The last line says whether the export is complete.
 func (c *Client) ExportUserStep(ctx context.Context, user string, query ExportUserQuery) ([]Exported, error) {
-	return fetch[[]Exported](ctx, c, call{method: "GET", path: "/v1/admin/users/%s/export", repeat: repeatSafe, segments: []any{user}, query: query})
+	return fetch[[]Exported](ctx, c, call{method: "GET", path: "/v1/admin/users/{user}/export", repeat: repeatSafe, segments: []any{user}, query: query})
 }
 
 // SearchUserMessages calls GET /v1/admin/users/{user}/search/messages.
@@ -550,7 +550,7 @@ func (c *Client) ExportUserStep(ctx context.Context, user string, query ExportUs
 // history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across
 // conversations.
 func (c *Client) SearchUserMessages(ctx context.Context, user string, query SearchUserMessagesQuery) (SearchPage, error) {
-	return fetch[SearchPage](ctx, c, call{method: "GET", path: "/v1/admin/users/%s/search/messages", repeat: repeatSafe, segments: []any{user}, query: query})
+	return fetch[SearchPage](ctx, c, call{method: "GET", path: "/v1/admin/users/{user}/search/messages", repeat: repeatSafe, segments: []any{user}, query: query})
 }
 
 // SearchUserMessagesPages yields every page of [Client.SearchUserMessages]. An error ends it.
@@ -565,7 +565,7 @@ func (c *Client) SearchUserMessagesPages(ctx context.Context, user string, query
 // ReinstateUser calls DELETE /v1/admin/users/{user}/suspension.
 // Reinstate a suspended user. Requires an API key with the scope `users`.
 func (c *Client) ReinstateUser(ctx context.Context, user string) error {
-	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/users/%s/suspension", repeat: repeatSafe, segments: []any{user}}, nil)
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/users/{user}/suspension", repeat: repeatSafe, segments: []any{user}}, nil)
 }
 
 // SuspendUser calls PUT /v1/admin/users/{user}/suspension.
@@ -573,5 +573,5 @@ func (c *Client) ReinstateUser(ctx context.Context, user string) error {
 // code suspended, and stops their push notifications. Their devices, conversations and messages remain. A user who has not
 // signed in yet is created.
 func (c *Client) SuspendUser(ctx context.Context, user string) error {
-	return c.do(ctx, call{method: "PUT", path: "/v1/admin/users/%s/suspension", repeat: repeatSafe, segments: []any{user}}, nil)
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/users/{user}/suspension", repeat: repeatSafe, segments: []any{user}}, nil)
 }

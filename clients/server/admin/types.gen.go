@@ -1812,9 +1812,9 @@ type SearchUserMessagesQuery struct {
 	// except within double quotes.
 	Q string `json:"q"`
 	// Search only this conversation: its ID, or external: followed by its external ID.
-	Conversation string `json:"conversation,omitzero"`
+	Conversation *string `json:"conversation,omitzero"`
 	// Return only this user's messages.
-	Sender string `json:"sender,omitzero"`
+	Sender *string `json:"sender,omitzero"`
 	// Return only messages of this kind. One of: text, image, video, audio, document.
 	Kind string `json:"kind,omitzero"`
 	// Return only messages sent at this time or later.

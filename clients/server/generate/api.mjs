@@ -84,6 +84,13 @@ function pagingOf(query, result) {
   return items && { by: "item", items: items.name };
 }
 
+/** Returns how the SDKs encode a query parameter. Without a filter or a list of filters, a request selects more. */
+export function parameterKind({ name, type, required }) {
+  if (type.kind === "list") return "filters";
+  if (type.kind === "string" && !required && !["cursor", "reader"].includes(name)) return "filter";
+  return ["boolean", "time"].includes(type.kind) ? type.kind : "other";
+}
+
 function operationOf(path, method, spec) {
   const id = spec.operationId;
   const name = stepwise.has(id) ? `${id}-step` : id;

@@ -17,6 +17,8 @@ const zeroMatters = new Set([
   "ListAllConversationsQuery.external_id",
   "AdminSearchMessagesQuery.conversation",
   "AdminSearchMessagesQuery.user",
+  "SearchUserMessagesQuery.conversation",
+  "SearchUserMessagesQuery.sender",
 ]);
 
 function spell(type) {
@@ -62,7 +64,7 @@ function methods(op) {
     ...op.segments.map((s) => `${s.name} ${spell(s.type)}`),
     ...parts.map((p) => `${p} ${op[p].name}`),
   ];
-  const call = [`method: "${op.method}"`, `path: "${op.path.replace(/\{\w+\}/g, "%s")}"`, `repeat: repeat${pascal(op.repeat)}`];
+  const call = [`method: "${op.method}"`, `path: "${op.path}"`, `repeat: repeat${pascal(op.repeat)}`];
   if (segments.length > 0) call.push(`segments: []any{${segments}}`);
   if (op.repeat === "keyed") call.push("key: body.IdempotencyKey");
   call.push(...parts.map((part) => `${part}: ${part}`));

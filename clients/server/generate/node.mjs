@@ -1,5 +1,5 @@
 // Writes the Node package's types and methods.
-import { banner, eventTypes, operations, pascal, records } from "./api.mjs";
+import { banner, eventTypes, operations, parameterKind, pascal, records } from "./api.mjs";
 
 const scalars = { time: "string", bytes: "string", integer: "number", object: "Record<string, unknown>", any: "unknown" };
 const union = (values) => values.map((value) => JSON.stringify(value)).join(" | ");
@@ -22,6 +22,8 @@ function declaration([name, fields]) {
   return `export interface ${name} {\n${lines.join("")}}\n`;
 }
 
+const parameter = (field) => `${field.name}: "${parameterKind(field)}"`;
+
 function methods(op) {
   const name = op.name[0] + pascal(op.name).slice(1);
   const parts = ["body", "query"].filter((part) => op[part]);
@@ -31,14 +33,15 @@ function methods(op) {
     `options?: ${op.repeat === "keyed" ? "KeyedOptions" : "CallOptions"}`,
   ].join(", ");
   const result = op.result ? spell(op.result, "t.") : "void";
-  const path = op.path.replace(/\{(\w+)\}/g, "${segment($1)}");
+  const path = op.path.replace(/\{(\w+)\}/g, '${segment($1, "$1")}');
   const call = [`id: "${op.id}"`, `method: "${op.method}"`, `path: \`${path}\``, `repeat: "${op.repeat}"`, ...parts];
+  if (op.query) call.push(`parameters: { ${records.get(op.query.name).map(parameter).join(", ")} }`);
   const one = `${comment(op.doc)}  async ${name}(${parameters}): Promise<${result}> {
     return this.call({ ${call.join(", ")} }, options);
   }\n`;
   if (!op.paging) return [one];
   const next = { cursor: "pages.byCursor", range: "pages.byRange", item: `(page) => pages.afterLast(page.${op.paging.items})` };
-  const first = op.paging.by === "range" ? "{ ...query, after: query.after ?? 0 }" : "query";
+  const first = op.paging.by === "range" ? "pages.fromStart(query)" : "query";
   const values = [...op.segments.map((segment) => segment.name), "at", "options"].join(", ");
   const all = `${comment(`Yields every page of ${name}.`)}  ${name}Pages(${parameters}): AsyncGenerator<${result}, void> {
     return pages.iterate<t.${op.query.name}, ${result}>(${first}, (at) => this.${name}(${values}), ${next[op.paging.by]});

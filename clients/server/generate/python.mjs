@@ -1,6 +1,6 @@
 // Writes the Python package's types and async methods, and derives the blocking client from the async one.
 import { readFileSync } from "node:fs";
-import { banner, operations, records, wrap } from "./api.mjs";
+import { banner, operations, parameterKind, records, wrap } from "./api.mjs";
 
 const scalars = { integer: "int", number: "float", boolean: "bool", object: "dict[str, Any]", any: "Any" };
 const identifier = (name) => (["as", "from", "in", "for", "with"].includes(name) ? `${name}_` : name.replaceAll("-", "_"));
@@ -25,17 +25,22 @@ function declaration([name, fields]) {
   return hasKeyword ? `${name} = TypedDict("${name}", {\n${body}\n})` : `class ${name}(TypedDict):\n${body}`;
 }
 
+const filters = operations.flatMap((op) => records.get(op.query?.name) ?? []).filter((f) => parameterKind(f).startsWith("filter"));
+
 function parameter(f) {
   const type = f.type.kind === "time" ? "datetime | str" : spell(f.type, "t.");
-  return `${identifier(f.name)}: ${type}${f.required ? "" : " | None = None"}`;
+  return `${identifier(f.name)}: ${type}${f.required ? "" : ` | None = ${filters.includes(f) ? "OMITTED" : "None"}`}`;
 }
 
 function methods(op) {
   const name = identifier(op.name);
   const parts = ["body", "query"].filter((part) => op[part]).map((part) => [part, records.get(op[part].name)]);
   const named = parts.flatMap(([, fields]) => fields);
-  const call = [`"${op.id}"`, `"${op.method}"`, `${op.segments.length ? "f" : ""}"${op.path.replace(/\{(\w+)\}/g, "{segment($1)}")}"`];
+  const path = op.segments.length ? `path("${op.path}", ${op.segments.map(({ name }) => `${name}=${name}`)})` : `"${op.path}"`;
+  const call = [`"${op.id}"`, `"${op.method}"`, path];
   call.push(`"${op.repeat}"`, ...parts.map(([part, fields]) => `${part}={${fields.map((f) => `"${f.name}": ${identifier(f.name)}`)}}`));
+  const special = (records.get(op.query?.name) ?? []).filter((f) => parameterKind(f) !== "other");
+  if (special.length > 0) call.push(`kinds={${special.map((f) => `"${f.name}": "${parameterKind(f)}"`)}}`);
   if (op.repeat === "keyed") {
     named.push({ name: "idempotency_key", type: { kind: "string" } });
     call.push("key=idempotency_key");
@@ -52,7 +57,7 @@ function methods(op) {
     ...one,
     `def ${name}_pages(${parameters}) -> AsyncIterator[${result}]:`,
     `    """Yield every page of ${name}."""`,
-    ...(op.paging.by === "range" ? ["    after = after or 0"] : []),
+    ...(op.paging.by === "range" ? ["    after = 0 if after is None else after"] : []),
     `    return self._pages(Call(${call}), _pages.${next})`,
   ];
 }
@@ -63,7 +68,8 @@ from typing import Any, Literal, cast
 
 from .. import _pages
 from .. import types as t
-from .._call import Call, segment
+from .._call import Call, path
+from .._values import OMITTED
 from .transport import AsyncTransport
 
 class AsyncOperations(AsyncTransport):
@@ -74,9 +80,9 @@ ${indent(operations.flatMap(methods)).join("\n")}
 
 const blocking = (source) =>
   source
-    .replace("from anyio import sleep", "from time import sleep")
+    .replace("from anyio import fail_after, sleep", "from contextlib import nullcontext as fail_after\nfrom time import sleep")
     .replace(/\b(async |await |Async(?=[A-Z]))/g, "")
-    .replace(/\b(__)?a(enter__|exit__|close\b)/g, "$1$2");
+    .replace(/\b(__)?a(enter__|exit__|close\b|iter_bytes\b)/g, "$1$2");
 
 const directory = "python/src/parley_server";
 const handwritten = (name) => readFileSync(new URL(`../${directory}/_async/${name}`, import.meta.url), "utf8");

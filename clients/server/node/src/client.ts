@@ -1,9 +1,10 @@
-import { describe, sha256, type Attachment } from "./attachment.js";
+import { describe, load, sha256, type Attachment, type StreamedAttachment } from "./attachment.js";
 import { Operations } from "./operations.gen.js";
 import { byCursor, iterate } from "./pages.js";
 import { ReplyWriter } from "./reply.js";
 import type { CallOptions, KeyedOptions } from "./transport.js";
 import type * as t from "./types.gen.js";
+import { fieldsOf } from "./values.js";
 
 export interface FeedPage extends t.EventPage {
   /** Events are missing. One of the type `parley.gap.v1` takes their place, and has the reason. */
@@ -15,16 +16,18 @@ export class Parley extends Operations {
   /** Uploads a file, and sends it as a message or a notice. The message's `text` becomes the caption. */
   async sendFile(
     conversation: string,
-    attachment: Attachment,
-    { text, ...message }: Omit<t.PostMessageRequest, "kind" | "data" | "media">,
+    attachment: Attachment | StreamedAttachment | File,
+    message: Omit<t.PostMessageRequest, "kind" | "data" | "media">,
     options?: KeyedOptions,
   ): Promise<t.Sent> {
-    const file = new Blob([attachment.content as BlobPart], { type: attachment.type });
-    const body = describe(attachment, file.size, text);
-    const upload = { from: message.from, size: file.size, type: file.type, sha256: await sha256(file) };
+    const loaded = await load(attachment);
+    const file = loaded.content;
+    const { text, ...fields } = fieldsOf("message", message);
+    const body = describe(loaded, file.size, text ?? "");
+    const upload = { from: fields.from, size: file.size, type: file.type, sha256: await sha256(file) };
     const ticket = await this.uploadAs(conversation, upload, options);
     await this.call({ id: "put-file", method: "PUT", path: ticket.url, repeat: "safe", file }, options);
-    return this.postMessage(conversation, { ...message, ...body, media: [ticket.media] }, options);
+    return this.postMessage(conversation, { ...fields, ...body, media: [ticket.media] }, options);
   }
 
   /** Sends a reply that readers see grow, until `parts` ends or a reader stops it. An error or an abort ends it as failed. */
@@ -39,7 +42,7 @@ export class Parley extends Operations {
 
   /** Yields the event feed. Store each page's cursor after its events. With `wait` it never ends, and otherwise at the newest event. */
   async *events(query: t.ListEventsQuery = {}, options?: CallOptions): AsyncGenerator<FeedPage, void> {
-    const next = ({ more, cursor }: t.EventPage) => (more || query.wait ? { cursor } : undefined);
+    const next = ({ more, cursor }: t.EventPage) => (more || query?.wait ? { cursor } : undefined);
     for await (const page of iterate(query, (at) => this.listEvents(at, options), next)) {
       yield { ...page, gap: page.events.some((event) => event.type === "parley.gap.v1") };
     }

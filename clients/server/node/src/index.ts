@@ -1,4 +1,4 @@
-export type { Attachment } from "./attachment.js";
+export type { Attachment, StreamedAttachment } from "./attachment.js";
 export { Parley, type FeedPage } from "./client.js";
 export { ParleyError } from "./error.js";
 export { signToken, type TokenOptions } from "./token.js";

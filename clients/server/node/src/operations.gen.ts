@@ -7,7 +7,7 @@ import type * as t from "./types.gen.js";
 export class Operations extends Transport {
   /** Read the audit log, newest first. Requires an API key with the scope `audit`. A page can be short or empty before the end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/backend/audit.md. */
   async listAudit(query: t.ListAuditQuery = {}, options?: CallOptions): Promise<t.AuditPage> {
-    return this.call({ id: "list-audit", method: "GET", path: `/v1/admin/audit`, repeat: "safe", query }, options);
+    return this.call({ id: "list-audit", method: "GET", path: `/v1/admin/audit`, repeat: "safe", query, parameters: { key: "filter", moderator: "filter", changes: "boolean", user: "filter", conversation: "filter", since: "time", until: "time", cursor: "other", limit: "other" } }, options);
   }
 
   /** Yields every page of listAudit. */
@@ -22,7 +22,7 @@ export class Operations extends Transport {
 
   /** List or filter conversations, or find one by its external ID. Requires an API key with the scope `conversations`. With a filter or `order`, the most recently active conversations come first. Otherwise the order is stable but arbitrary. A page can be short or empty before the end. An unknown query parameter is an error, unless its name starts with `_`. */
   async listAllConversations(query: t.ListAllConversationsQuery = {}, options?: CallOptions): Promise<t.ConversationList> {
-    return this.call({ id: "list-all-conversations", method: "GET", path: `/v1/admin/conversations`, repeat: "safe", query }, options);
+    return this.call({ id: "list-all-conversations", method: "GET", path: `/v1/admin/conversations`, repeat: "safe", query, parameters: { cursor: "other", limit: "other", external_id: "filter", member: "filters", kind: "other", metadata: "filters", last_message_not_from: "filters", order: "other" } }, options);
   }
 
   /** Yields every page of listAllConversations. */
@@ -37,147 +37,147 @@ export class Operations extends Transport {
 
   /** Delete a conversation. Requires an API key with the scope `conversations`. The conversation is gone for everyone at once. Its messages and attachments are erased in the background, and its external ID can be used again. Repeating the request succeeds. */
   async deleteConversation(conversation: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "delete-conversation", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}`, repeat: "safe" }, options);
+    return this.call({ id: "delete-conversation", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}`, repeat: "safe" }, options);
   }
 
   /** Get any conversation, without its messages. Requires an API key with the scope `conversations`. */
   async inspectConversation(conversation: string, options?: CallOptions): Promise<t.Inspected> {
-    return this.call({ id: "inspect-conversation", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}`, repeat: "safe" }, options);
+    return this.call({ id: "inspect-conversation", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}`, repeat: "safe" }, options);
   }
 
   /** Update any conversation. Requires an API key with the scope `conversations`. Turning `open_history` on also needs the scope `read` or `tokens`. */
   async updateConversation(conversation: string, body: t.UpdateConversationRequest = {}, options?: CallOptions): Promise<void> {
-    return this.call({ id: "update-conversation", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation)}`, repeat: "never", body }, options);
+    return this.call({ id: "update-conversation", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation, "conversation")}`, repeat: "never", body }, options);
   }
 
   /** List the users who are banned from a conversation. Requires an API key with the scope `conversations`. */
   async listBans(conversation: string, options?: CallOptions): Promise<t.Bans> {
-    return this.call({ id: "list-bans", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/bans`, repeat: "safe" }, options);
+    return this.call({ id: "list-bans", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/bans`, repeat: "safe" }, options);
   }
 
   /** Lift a ban. Requires an API key with the scope `conversations`. */
   async unban(conversation: string, user: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "unban", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}/bans/${segment(user)}`, repeat: "safe" }, options);
+    return this.call({ id: "unban", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/bans/${segment(user, "user")}`, repeat: "safe" }, options);
   }
 
   /** Ban a user from a group or channel. Requires an API key with the scope `conversations`. Removes the user, who cannot join or be added until the ban is lifted, and revokes their invitations. A user who has not signed in yet is created. */
   async ban(conversation: string, user: string, body: t.BanRequest = {}, options?: CallOptions): Promise<void> {
-    return this.call({ id: "ban", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/bans/${segment(user)}`, repeat: "safe", body }, options);
+    return this.call({ id: "ban", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/bans/${segment(user, "user")}`, repeat: "safe", body }, options);
   }
 
   /** Freeze any conversation, or set its permissions or slow mode. Requires an API key with the scope `conversations`. Only the backend can lift its own freeze. */
   async setControls(conversation: string, body: t.SetControlsRequest = {}, options?: CallOptions): Promise<void> {
-    return this.call({ id: "set-controls", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation)}/controls`, repeat: "safe", body }, options);
+    return this.call({ id: "set-controls", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/controls`, repeat: "safe", body }, options);
   }
 
   /** List a conversation's imported messages, without their content. Requires an API key with the scope `messages`. An importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`. */
   async listImports(conversation: string, query: t.ListImportsQuery = {}, options?: CallOptions): Promise<t.ImportRecords> {
-    return this.call({ id: "list-imports", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/imports`, repeat: "safe", query }, options);
+    return this.call({ id: "list-imports", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/imports`, repeat: "safe", query, parameters: { after: "other" } }, options);
   }
 
   /** Yields every page of listImports. */
   listImportsPages(conversation: string, query: t.ListImportsQuery = {}, options?: CallOptions): AsyncGenerator<t.ImportRecords, void> {
-    return pages.iterate<t.ListImportsQuery, t.ImportRecords>({ ...query, after: query.after ?? 0 }, (at) => this.listImports(conversation, at, options), pages.byRange);
+    return pages.iterate<t.ListImportsQuery, t.ImportRecords>(pages.fromStart(query), (at) => this.listImports(conversation, at, options), pages.byRange);
   }
 
   /** Start an attachment upload in a user's name. Requires an API key with the scope `messages`. Returns a signed URL. Upload the file to it with PUT. The user's daily quota does not apply. */
   async uploadAs(conversation: string, body: t.UploadAsRequest, options?: CallOptions): Promise<t.Ticket> {
-    return this.call({ id: "upload-as", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/media`, repeat: "safe", body }, options);
+    return this.call({ id: "upload-as", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/media`, repeat: "safe", body }, options);
   }
 
   /** Download the attachment of any message. Requires an API key with the scope `read`. */
   async downloadAnyMedia(conversation: string, media: string, options?: CallOptions): Promise<t.Ticket> {
-    return this.call({ id: "download-any-media", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/media/${segment(media)}`, repeat: "safe" }, options);
+    return this.call({ id: "download-any-media", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/media/${segment(media, "media")}`, repeat: "safe" }, options);
   }
 
   /** Add members to any group, or followers to any channel. Requires an API key with the scope `conversations`. If the conversation has no owner, one of the users becomes its owner. `share_history` also needs the scope `read` or `tokens`, unless the history is open. */
   async adminAddMembers(conversation: string, body: t.AdminAddMembersRequest, options?: CallOptions): Promise<void> {
-    return this.call({ id: "admin-add-members", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/members`, repeat: "safe", body }, options);
+    return this.call({ id: "admin-add-members", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members`, repeat: "safe", body }, options);
   }
 
   /** Remove any member. Requires an API key with the scope `conversations`. */
   async adminRemoveMember(conversation: string, user: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "admin-remove-member", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}/members/${segment(user)}`, repeat: "safe" }, options);
+    return this.call({ id: "admin-remove-member", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}`, repeat: "safe" }, options);
   }
 
   /** Mark messages as delivered or read for a member. Requires an API key with the scope `messages`. */
   async markAs(conversation: string, user: string, body: t.MarkAsRequest = {}, options?: CallOptions): Promise<void> {
-    return this.call({ id: "mark-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/members/${segment(user)}/marks`, repeat: "safe", body }, options);
+    return this.call({ id: "mark-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}/marks`, repeat: "safe", body }, options);
   }
 
   /** Mute, archive or pin a conversation for a member. Requires an API key with the scope `messages`. */
   async preferAs(conversation: string, user: string, body: t.PreferAsRequest = {}, options?: CallOptions): Promise<void> {
-    return this.call({ id: "prefer-as", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation)}/members/${segment(user)}/preferences`, repeat: "safe", body }, options);
+    return this.call({ id: "prefer-as", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}/preferences`, repeat: "safe", body }, options);
   }
 
   /** Set any member's role. Requires an API key with the scope `conversations`. */
   async adminSetRole(conversation: string, user: string, body: t.AdminSetRoleRequest, options?: CallOptions): Promise<void> {
-    return this.call({ id: "admin-set-role", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/members/${segment(user)}/role`, repeat: "safe", body }, options);
+    return this.call({ id: "admin-set-role", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}/role`, repeat: "safe", body }, options);
   }
 
   /** Lift any member's silence. Requires an API key with the scope `conversations`. */
   async unsilenceMember(conversation: string, user: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "unsilence-member", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}/members/${segment(user)}/silence`, repeat: "safe" }, options);
+    return this.call({ id: "unsilence-member", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}/silence`, repeat: "safe" }, options);
   }
 
   /** Silence any member until a time. Requires an API key with the scope `conversations`. */
   async silenceMember(conversation: string, user: string, body: t.SilenceMemberRequest, options?: CallOptions): Promise<void> {
-    return this.call({ id: "silence-member", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/members/${segment(user)}/silence`, repeat: "safe", body }, options);
+    return this.call({ id: "silence-member", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}/silence`, repeat: "safe", body }, options);
   }
 
   /** List the messages of any conversation. Requires an API key with the scope `read`. Returns all messages regardless of who can see them, except those that were deleted for everyone or have expired. */
   async inspectMessages(conversation: string, query: t.InspectMessagesQuery = {}, options?: CallOptions): Promise<t.Messages> {
-    return this.call({ id: "inspect-messages", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/messages`, repeat: "safe", query }, options);
+    return this.call({ id: "inspect-messages", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages`, repeat: "safe", query, parameters: { before: "other", after: "other", limit: "other", timeline_only: "boolean" } }, options);
   }
 
   /** Yields every page of inspectMessages. */
   inspectMessagesPages(conversation: string, query: t.InspectMessagesQuery = {}, options?: CallOptions): AsyncGenerator<t.Messages, void> {
-    return pages.iterate<t.InspectMessagesQuery, t.Messages>({ ...query, after: query.after ?? 0 }, (at) => this.inspectMessages(conversation, at, options), pages.byRange);
+    return pages.iterate<t.InspectMessagesQuery, t.Messages>(pages.fromStart(query), (at) => this.inspectMessages(conversation, at, options), pages.byRange);
   }
 
   /** Import messages from another system. Requires an API key with the scope `messages`. The authors must be current or former members. The messages are stored in the order given. To make retries safe, set the `Idempotency-Key` header or `after`. */
   async importMessages(conversation: string, body: t.ImportMessagesRequest, query: t.ImportMessagesQuery = {}, options?: KeyedOptions): Promise<t.Outcomes> {
-    return this.call({ id: "import-messages", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/messages`, repeat: "keyed", body, query }, options);
+    return this.call({ id: "import-messages", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages`, repeat: "keyed", body, query, parameters: { skip_unknown_mentions: "boolean" } }, options);
   }
 
   /** Delete a message for everyone. Requires an API key with the scope `messages`. Deletes the message regardless of its author or age. */
   async deleteAnyMessage(conversation: string, seq: number, options?: CallOptions): Promise<void> {
-    return this.call({ id: "delete-any-message", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}`, repeat: "safe" }, options);
+    return this.call({ id: "delete-any-message", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}`, repeat: "safe" }, options);
   }
 
   /** Edit a message. Requires an API key with the scope `messages`. Edits the message regardless of its author or age, unless the conversation is encrypted. If only its card changes, it does not show as edited. */
   async editAnyMessage(conversation: string, seq: number, body: t.EditAnyMessageRequest = {}, options?: CallOptions): Promise<void> {
-    return this.call({ id: "edit-any-message", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}`, repeat: "safe", body }, options);
+    return this.call({ id: "edit-any-message", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}`, repeat: "safe", body }, options);
   }
 
   /** Close a poll permanently. Requires an API key with the scope `messages`. */
   async adminClosePoll(conversation: string, seq: number, options?: CallOptions): Promise<void> {
-    return this.call({ id: "admin-close-poll", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/close-poll`, repeat: "safe" }, options);
+    return this.call({ id: "admin-close-poll", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/close-poll`, repeat: "safe" }, options);
   }
 
   /** Unpin a message. Requires an API key with the scope `messages`. */
   async adminUnpinMessage(conversation: string, seq: number, options?: CallOptions): Promise<void> {
-    return this.call({ id: "admin-unpin-message", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/pin`, repeat: "safe" }, options);
+    return this.call({ id: "admin-unpin-message", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/pin`, repeat: "safe" }, options);
   }
 
   /** Pin a message. Requires an API key with the scope `messages`. */
   async adminPinMessage(conversation: string, seq: number, options?: CallOptions): Promise<void> {
-    return this.call({ id: "admin-pin-message", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/pin`, repeat: "safe" }, options);
+    return this.call({ id: "admin-pin-message", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/pin`, repeat: "safe" }, options);
   }
 
   /** Remove a member's reaction. Requires an API key with the scope `messages`. */
   async unreactAs(conversation: string, seq: number, user: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "unreact-as", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/reactions/${segment(user)}`, repeat: "safe" }, options);
+    return this.call({ id: "unreact-as", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/reactions/${segment(user, "user")}`, repeat: "safe" }, options);
   }
 
   /** Set a member's reaction. Requires an API key with the scope `messages`. */
   async reactAs(conversation: string, seq: number, user: string, body: t.ReactAsRequest, options?: CallOptions): Promise<void> {
-    return this.call({ id: "react-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/reactions/${segment(user)}`, repeat: "safe", body }, options);
+    return this.call({ id: "react-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/reactions/${segment(user, "user")}`, repeat: "safe", body }, options);
   }
 
   /** Get a thread's root, its summary and a page of its replies. Requires an API key with the scope `read`. Without `before` or `after`, the page has the oldest replies. To reply, send a message with `thread`. */
   async adminGetThread(conversation: string, seq: number, query: t.AdminGetThreadQuery = {}, options?: CallOptions): Promise<t.ThreadPage> {
-    return this.call({ id: "admin-get-thread", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/thread`, repeat: "safe", query }, options);
+    return this.call({ id: "admin-get-thread", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/thread`, repeat: "safe", query, parameters: { before: "other", after: "other", limit: "other" } }, options);
   }
 
   /** Yields every page of adminGetThread. */
@@ -187,7 +187,7 @@ export class Operations extends Transport {
 
   /** List the users who chose an option of a poll. Requires an API key with the scope `read`. Nobody can list those of an anonymous, a channel's or an encrypted poll. */
   async adminListVoters(conversation: string, seq: number, query: t.AdminListVotersQuery, options?: CallOptions): Promise<t.Voters> {
-    return this.call({ id: "admin-list-voters", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/voters`, repeat: "safe", query }, options);
+    return this.call({ id: "admin-list-voters", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/voters`, repeat: "safe", query, parameters: { option: "other", cursor: "other", limit: "other" } }, options);
   }
 
   /** Yields every page of adminListVoters. */
@@ -197,17 +197,17 @@ export class Operations extends Transport {
 
   /** Cast, replace or retract a member's vote in a poll. Requires an API key with the scope `messages`. */
   async voteAs(conversation: string, seq: number, user: string, body: t.VoteAsRequest, options?: CallOptions): Promise<void> {
-    return this.call({ id: "vote-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/votes/${segment(user)}`, repeat: "safe", body }, options);
+    return this.call({ id: "vote-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/votes/${segment(user, "user")}`, repeat: "safe", body }, options);
   }
 
   /** Trace a message's delivery. Requires an API key with the scope `conversations`. Returns the timing of each step, without the message content. Traces are kept for the newest 100,000 messages, and longer for slow messages. */
   async traceMessage(conversation: string, seq: number, options?: CallOptions): Promise<t.Way> {
-    return this.call({ id: "trace-message", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/messages/${segment(seq)}/way`, repeat: "safe" }, options);
+    return this.call({ id: "trace-message", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/way`, repeat: "safe" }, options);
   }
 
   /** List the pinned messages, the newest pin first. Requires an API key with the scope `read`. */
   async adminListPins(conversation: string, query: t.AdminListPinsQuery = {}, options?: CallOptions): Promise<t.MessageList> {
-    return this.call({ id: "admin-list-pins", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/pins`, repeat: "safe", query }, options);
+    return this.call({ id: "admin-list-pins", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/pins`, repeat: "safe", query, parameters: { cursor: "other" } }, options);
   }
 
   /** Yields every page of adminListPins. */
@@ -217,27 +217,27 @@ export class Operations extends Transport {
 
   /** Start a streamed reply. Requires an API key with the scope `messages`. Stores an empty text message that readers see grow. See docs/features/streaming.md. */
   async startReply(conversation: string, body: t.StartReplyRequest, options?: KeyedOptions): Promise<t.Sent> {
-    return this.call({ id: "start-reply", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/replies`, repeat: "keyed", body }, options);
+    return this.call({ id: "start-reply", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/replies`, repeat: "keyed", body }, options);
   }
 
   /** Add text to a streamed reply. Requires an API key with the scope `messages`. Passes the text to readers without storing it. After `wrong_offset`, send the whole text again from offset 0. */
   async appendReply(conversation: string, seq: number, body: t.AppendReplyRequest, options?: CallOptions): Promise<t.Appended> {
-    return this.call({ id: "append-reply", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/replies/${segment(seq)}/append`, repeat: "safe", body }, options);
+    return this.call({ id: "append-reply", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/replies/${segment(seq, "seq")}/append`, repeat: "safe", body }, options);
   }
 
   /** Finish a streamed reply. Requires an API key with the scope `messages`. Stores the whole text. It is safe to retry. */
   async finishReply(conversation: string, seq: number, body: t.FinishReplyRequest, options?: CallOptions): Promise<void> {
-    return this.call({ id: "finish-reply", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/replies/${segment(seq)}/finish`, repeat: "safe", body }, options);
+    return this.call({ id: "finish-reply", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/replies/${segment(seq, "seq")}/finish`, repeat: "safe", body }, options);
   }
 
   /** Send one message or notice. Requires an API key with the scope `messages`. Unlike send-as, it answers with an error status if the message was not stored. */
   async postMessage(conversation: string, body: t.PostMessageRequest, options?: KeyedOptions): Promise<t.Sent> {
-    return this.call({ id: "post-message", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/send`, repeat: "keyed", body }, options);
+    return this.call({ id: "post-message", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/send`, repeat: "keyed", body }, options);
   }
 
   /** List the roots of threads, the newest first. Requires an API key with the scope `read`. */
   async adminListThreads(conversation: string, query: t.AdminListThreadsQuery = {}, options?: CallOptions): Promise<t.MessageList> {
-    return this.call({ id: "admin-list-threads", method: "GET", path: `/v1/admin/conversations/${segment(conversation)}/threads`, repeat: "safe", query }, options);
+    return this.call({ id: "admin-list-threads", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/threads`, repeat: "safe", query, parameters: { cursor: "other", limit: "other" } }, options);
   }
 
   /** Yields every page of adminListThreads. */
@@ -247,12 +247,12 @@ export class Operations extends Transport {
 
   /** Show that a member is typing. Requires an API key with the scope `messages`. Clients hide the indicator after a few seconds, so repeat the request every 3 seconds. */
   async showTyping(conversation: string, body: t.ShowTypingRequest, options?: CallOptions): Promise<void> {
-    return this.call({ id: "show-typing", method: "POST", path: `/v1/admin/conversations/${segment(conversation)}/typing`, repeat: "safe", body }, options);
+    return this.call({ id: "show-typing", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/typing`, repeat: "safe", body }, options);
   }
 
   /** Read the event feed. Requires an API key with the scope `read`. Returns the events of the key's tenant, oldest first. Fails with `unsupported` while events are off. See docs/backend/events.md. */
   async listEvents(query: t.ListEventsQuery = {}, options?: CallOptions): Promise<t.EventPage> {
-    return this.call({ id: "list-events", method: "GET", path: `/v1/admin/events`, repeat: "safe", query }, options);
+    return this.call({ id: "list-events", method: "GET", path: `/v1/admin/events`, repeat: "safe", query, parameters: { cursor: "other", reader: "other", types: "filters", limit: "other", wait: "other" } }, options);
   }
 
   /** List the event consumers. Requires an API key with the scope `read`. A key of the default tenant has access to all consumers, any other key to those that are restricted to its tenant alone. */
@@ -262,7 +262,7 @@ export class Operations extends Transport {
 
   /** Move or resume an event consumer. Requires an API key with the scope `messages`. Moving it back delivers events again, and moving it forward skips them. A suspended consumer resumes. A key of the default tenant has access to all consumers, any other key to those that are restricted to its tenant alone. */
   async replayConsumer(consumer: string, body: t.ReplayConsumerRequest = {}, options?: CallOptions): Promise<void> {
-    return this.call({ id: "replay-consumer", method: "POST", path: `/v1/admin/events/consumers/${segment(consumer)}/replay`, repeat: "never", body }, options);
+    return this.call({ id: "replay-consumer", method: "POST", path: `/v1/admin/events/consumers/${segment(consumer, "consumer")}/replay`, repeat: "never", body }, options);
   }
 
   /** Build the preview of a link. Requires an API key with the scope `messages`. Fetches a public web page, and returns a card to send with a message. It stores nothing. Fails with `unsupported` without `--link-previews`, and with `bad_request` if the page gives no preview. */
@@ -277,17 +277,17 @@ export class Operations extends Transport {
 
   /** Download a user's profile picture. Requires an API key with the scope `read`. */
   async adminDownloadPicture(media: string, options?: CallOptions): Promise<t.Ticket> {
-    return this.call({ id: "admin-download-picture", method: "GET", path: `/v1/admin/pictures/${segment(media)}`, repeat: "safe" }, options);
+    return this.call({ id: "admin-download-picture", method: "GET", path: `/v1/admin/pictures/${segment(media, "media")}`, repeat: "safe" }, options);
   }
 
   /** Get the names and pictures of users. Requires an API key with the scope `read`. */
   async adminListProfiles(query: t.AdminListProfilesQuery, options?: CallOptions): Promise<t.Profiles> {
-    return this.call({ id: "admin-list-profiles", method: "GET", path: `/v1/admin/profiles`, repeat: "safe", query }, options);
+    return this.call({ id: "admin-list-profiles", method: "GET", path: `/v1/admin/profiles`, repeat: "safe", query, parameters: { user: "filters" } }, options);
   }
 
   /** List user reports, oldest first. Requires an API key with the scope `read`. */
   async listReports(query: t.ListReportsQuery = {}, options?: CallOptions): Promise<t.Reports> {
-    return this.call({ id: "list-reports", method: "GET", path: `/v1/admin/reports`, repeat: "safe", query }, options);
+    return this.call({ id: "list-reports", method: "GET", path: `/v1/admin/reports`, repeat: "safe", query, parameters: { after: "other", limit: "other", status: "other", order: "other" } }, options);
   }
 
   /** Yields every page of listReports. */
@@ -297,17 +297,17 @@ export class Operations extends Transport {
 
   /** Reopen a closed report. Requires an API key with the scope `messages`. */
   async reopenReport(report: number, options?: CallOptions): Promise<void> {
-    return this.call({ id: "reopen-report", method: "DELETE", path: `/v1/admin/reports/${segment(report)}/closure`, repeat: "safe" }, options);
+    return this.call({ id: "reopen-report", method: "DELETE", path: `/v1/admin/reports/${segment(report, "report")}/closure`, repeat: "safe" }, options);
   }
 
   /** Close a report. Requires an API key with the scope `messages`. Marks the report as handled. It stays in the list, and its messages are not changed. */
   async closeReport(report: number, options?: CallOptions): Promise<void> {
-    return this.call({ id: "close-report", method: "PUT", path: `/v1/admin/reports/${segment(report)}/closure`, repeat: "safe" }, options);
+    return this.call({ id: "close-report", method: "PUT", path: `/v1/admin/reports/${segment(report, "report")}/closure`, repeat: "safe" }, options);
   }
 
   /** Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across conversations. On behalf of a user, use search-user-messages, which cannot search more if the user is missing. */
   async adminSearchMessages(query: t.AdminSearchMessagesQuery, options?: CallOptions): Promise<t.SearchPage> {
-    return this.call({ id: "admin-search-messages", method: "GET", path: `/v1/admin/search/messages`, repeat: "safe", query }, options);
+    return this.call({ id: "admin-search-messages", method: "GET", path: `/v1/admin/search/messages`, repeat: "safe", query, parameters: { q: "other", conversation: "filter", sender: "filter", kind: "other", since: "time", until: "time", archive: "boolean", cursor: "other", limit: "other", user: "filter" } }, options);
   }
 
   /** Yields every page of adminSearchMessages. */
@@ -317,7 +317,7 @@ export class Operations extends Transport {
 
   /** Search users by display name. Requires an API key with the scope `read`. Ignores case and accents, returns the best matches first, and omits service accounts. It needs no `--user-search`. */
   async adminSearchUsers(query: t.AdminSearchUsersQuery, options?: CallOptions): Promise<t.Profiles> {
-    return this.call({ id: "admin-search-users", method: "GET", path: `/v1/admin/search/users`, repeat: "safe", query }, options);
+    return this.call({ id: "admin-search-users", method: "GET", path: `/v1/admin/search/users`, repeat: "safe", query, parameters: { q: "other", limit: "other" } }, options);
   }
 
   /** Get the number of connections, and counters of requests and writes. Requires an API key with the scope `read`. It covers all tenants, so the key must belong to the default tenant. */
@@ -332,7 +332,7 @@ export class Operations extends Transport {
 
   /** List users. Requires an API key with the scope `read`. */
   async listUsers(query: t.ListUsersQuery = {}, options?: CallOptions): Promise<t.UserList> {
-    return this.call({ id: "list-users", method: "GET", path: `/v1/admin/users`, repeat: "safe", query }, options);
+    return this.call({ id: "list-users", method: "GET", path: `/v1/admin/users`, repeat: "safe", query, parameters: { cursor: "other", limit: "other" } }, options);
   }
 
   /** Yields every page of listUsers. */
@@ -347,17 +347,17 @@ export class Operations extends Transport {
 
   /** Erase a user. Requires an API key with the scope `users`. Locks the user out, removes them from their conversations, and deletes their subject, profile and devices. If the response has a cursor, repeat the request with it. After an error, repeat it with the same cursor. */
   async eraseUserStep(user: string, query: t.EraseUserQuery = {}, options?: CallOptions): Promise<t.Erased> {
-    return this.call({ id: "erase-user", method: "DELETE", path: `/v1/admin/users/${segment(user)}`, repeat: "safe", query }, options);
+    return this.call({ id: "erase-user", method: "DELETE", path: `/v1/admin/users/${segment(user, "user")}`, repeat: "safe", query, parameters: { messages: "boolean", cursor: "other" } }, options);
   }
 
   /** Get a user. Requires an API key with the scope `read`. */
   async inspectUser(user: string, options?: CallOptions): Promise<t.User> {
-    return this.call({ id: "inspect-user", method: "GET", path: `/v1/admin/users/${segment(user)}`, repeat: "safe" }, options);
+    return this.call({ id: "inspect-user", method: "GET", path: `/v1/admin/users/${segment(user, "user")}`, repeat: "safe" }, options);
   }
 
   /** List a user's conversations. Requires an API key with the scope `read`. */
   async inspectList(user: string, query: t.InspectListQuery = {}, options?: CallOptions): Promise<t.List> {
-    return this.call({ id: "inspect-list", method: "GET", path: `/v1/admin/users/${segment(user)}/conversations`, repeat: "safe", query }, options);
+    return this.call({ id: "inspect-list", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/conversations`, repeat: "safe", query, parameters: { cursor: "other", limit: "other", archived: "boolean" } }, options);
   }
 
   /** Yields every page of inspectList. */
@@ -367,22 +367,22 @@ export class Operations extends Transport {
 
   /** Revoke all devices of a user. Requires an API key with the scope `users`. Closes their connections, and rejects each device and the token that it last connected with. The user can sign in with another token. */
   async revokeUserDevices(user: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "revoke-user-devices", method: "DELETE", path: `/v1/admin/users/${segment(user)}/devices`, repeat: "safe" }, options);
+    return this.call({ id: "revoke-user-devices", method: "DELETE", path: `/v1/admin/users/${segment(user, "user")}/devices`, repeat: "safe" }, options);
   }
 
   /** Revoke one device of a user. Requires an API key with the scope `users`. */
   async revokeUserDevice(user: string, device: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "revoke-user-device", method: "DELETE", path: `/v1/admin/users/${segment(user)}/devices/${segment(device)}`, repeat: "safe" }, options);
+    return this.call({ id: "revoke-user-device", method: "DELETE", path: `/v1/admin/users/${segment(user, "user")}/devices/${segment(device, "device")}`, repeat: "safe" }, options);
   }
 
   /** Export all data visible to a user. Requires an API key with the scope `read`. Returns JSON Lines: the user, then each conversation followed by its messages. The last line says whether the export is complete. */
   async exportUserStep(user: string, query: t.ExportUserQuery = {}, options?: CallOptions): Promise<Array<t.Exported>> {
-    return this.call({ id: "export-user", method: "GET", path: `/v1/admin/users/${segment(user)}/export`, repeat: "safe", query }, options);
+    return this.call({ id: "export-user", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/export`, repeat: "safe", query, parameters: { cursor: "other" } }, options);
   }
 
   /** Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across conversations. */
   async searchUserMessages(user: string, query: t.SearchUserMessagesQuery, options?: CallOptions): Promise<t.SearchPage> {
-    return this.call({ id: "search-user-messages", method: "GET", path: `/v1/admin/users/${segment(user)}/search/messages`, repeat: "safe", query }, options);
+    return this.call({ id: "search-user-messages", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/search/messages`, repeat: "safe", query, parameters: { q: "other", conversation: "filter", sender: "filter", kind: "other", since: "time", until: "time", archive: "boolean", cursor: "other", limit: "other" } }, options);
   }
 
   /** Yields every page of searchUserMessages. */
@@ -392,11 +392,11 @@ export class Operations extends Transport {
 
   /** Reinstate a suspended user. Requires an API key with the scope `users`. */
   async reinstateUser(user: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "reinstate-user", method: "DELETE", path: `/v1/admin/users/${segment(user)}/suspension`, repeat: "safe" }, options);
+    return this.call({ id: "reinstate-user", method: "DELETE", path: `/v1/admin/users/${segment(user, "user")}/suspension`, repeat: "safe" }, options);
   }
 
   /** Suspend a user. Requires an API key with the scope `users`. Closes the user's connections, rejects their tokens with the code suspended, and stops their push notifications. Their devices, conversations and messages remain. A user who has not signed in yet is created. */
   async suspendUser(user: string, options?: CallOptions): Promise<void> {
-    return this.call({ id: "suspend-user", method: "PUT", path: `/v1/admin/users/${segment(user)}/suspension`, repeat: "safe" }, options);
+    return this.call({ id: "suspend-user", method: "PUT", path: `/v1/admin/users/${segment(user, "user")}/suspension`, repeat: "safe" }, options);
   }
 }

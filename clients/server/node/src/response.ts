@@ -1,8 +1,11 @@
 import { errorOf, ParleyError } from "./error.js";
 import type { Exported, Outcomes, Problem } from "./types.gen.js";
+import { warn } from "./values.js";
 
 /** Returns the result of the operation `id`, or throws its failure, also one that has the status 200. */
 export function resultOf(id: string, response: Response, text: string): unknown {
+  const warning = response.headers?.get("Parley-Warning");
+  if (warning) warn(warning);
   if (!response.ok) throw refusal(response, text);
   if (response.status === 204 || id === "put-file") return undefined;
   if (id === "export-user") return exportedLines(text);

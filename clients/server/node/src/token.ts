@@ -1,5 +1,6 @@
 import { fromBase64, toBase64Url, utf8 } from "./bytes.js";
 import { ParleyError } from "./error.js";
+import { fieldsOf, jsonOf, numberOf, warn, wrong } from "./values.js";
 
 export interface TokenOptions {
   /** Seconds until the token expires. The default is 3600. */
@@ -10,6 +11,9 @@ export interface TokenOptions {
   claims?: Record<string, unknown>;
 }
 
+/** A token's iat is this far in the past, because the server refuses one from a clock that is ahead. */
+const clockSkewSeconds = 300;
+
 const algorithms = {
   HS256: { name: "HMAC", hash: "SHA-256" },
   EdDSA: { name: "Ed25519" },
@@ -18,17 +22,30 @@ const algorithms = {
 };
 
 /** Signs a user's token without a request. `keys` is the content of a file from `parley keygen`, or a PKCS #8 private key in PEM. */
-export async function signToken(keys: string | Uint8Array, user: string, options: TokenOptions = {}): Promise<string> {
-  const { ttl = 3600, claims } = options;
-  if (!user || typeof user !== "string" || !(ttl > 0)) throw new ParleyError("bad_request", "a token needs a user and a positive ttl");
+export async function signToken(keys: string | Uint8Array, user: string | number | bigint, options: TokenOptions = {}): Promise<string> {
+  const { ttl, claims, kid: keyId } = fieldsOf("signToken: options", options, ["ttl", "kid", "claims"]);
+  const isId = typeof user === "string" ? user !== "" : typeof user === "bigint" || Number.isSafeInteger(user);
+  if (!isId) throw wrong("user", "a string or an integer", user);
+  const seconds = numberOf("ttl", ttl ?? 3600);
+  if (seconds === 0 || seconds === Infinity) throw wrong("ttl", "a positive number of seconds", ttl);
+  if (typeof (keyId ?? "") !== "string") throw wrong("kid", "a string", keyId);
+  if (typeof keys !== "string" && typeof keys?.byteLength !== "number") throw wrong("keys", "the content of a key file", keys);
   const text = typeof keys === "string" ? keys : new TextDecoder().decode(keys);
-  const { alg, kid, key } = await importKey(text.trim(), options.kid).catch(() => {
+  const { alg, kid, key } = await importKey(text.trim(), keyId ?? undefined).catch(() => {
     // Without the cause, which can quote the key.
     throw new ParleyError("bad_request", "found no signing key; pass the content of a file from `parley keygen`, or a PEM private key");
   });
-  const payload = { ...claims, sub: user, exp: Math.floor(Date.now() / 1000 + Number(ttl)), jti: crypto.randomUUID() };
+  const iat = Math.floor(Date.now() / 1000) - clockSkewSeconds;
+  const payload = { iat, ...claimsOf(claims), sub: String(user), exp: Math.floor(Date.now() / 1000 + seconds), jti: crypto.randomUUID() };
   const signed = [{ alg, typ: "JWT", kid }, payload].map((part) => toBase64Url(utf8(JSON.stringify(part)))).join(".");
   return `${signed}.${toBase64Url(new Uint8Array(await crypto.subtle.sign(algorithms[alg], key, utf8(signed))))}`;
+}
+
+function claimsOf(given: TokenOptions["claims"]): Record<string, unknown> {
+  const claims = fieldsOf("claims", given);
+  jsonOf("claims", claims); // only as a check, because a claim can be null
+  if ("tenant" in claims && (claims.tenant ?? "") === "") warn("claims: tenant is given without a value, so the token names no tenant");
+  return claims;
 }
 
 async function importKey(text: string, kid?: string): Promise<{ alg: keyof typeof algorithms; kid?: string; key: CryptoKey }> {

@@ -1,5 +1,7 @@
 import { ParleyError } from "./error.js";
+import { queryString, type QueryParameters } from "./query.js";
 import { resultOf } from "./response.js";
+import { fieldsOf, jsonOf, numberOf, textOf, warn, wrong } from "./values.js";
 
 export interface Options {
   /** The server's address, such as `https://chat.example.com`. */
@@ -8,8 +10,10 @@ export interface Options {
   key: string;
   /** How often an idempotent request is sent at most. The default is 6. */
   attempts?: number;
-  /** Seconds for each attempt. The default is 30. */
+  /** Seconds for each attempt, to which a feed's `wait` is added. The default is 30. */
   timeout?: number;
+  /** Seconds for a request with all its attempts. The default is 10 for each attempt, and at least twice `timeout`. */
+  deadline?: number;
   /** Replaces the global `fetch`. */
   fetch?: typeof fetch;
 }
@@ -30,6 +34,7 @@ interface Call {
   path: string;
   repeat: "never" | "safe" | "keyed";
   query?: object;
+  parameters?: QueryParameters;
   body?: object;
   /** The body for a signed URL, which gets no API key. */
   file?: Blob;
@@ -37,88 +42,106 @@ interface Call {
 
 const longestWaitSeconds = 60;
 const slowestBytesPerSecond = 16 << 10;
+const longestTimerMs = 2 ** 31 - 1;
 
 /** Escapes a part of a path. It refuses those that would lead to another route. */
-export function segment(value: string | number): string {
-  if (["", ".", ".."].includes(String(value ?? "")) || /\p{Surrogate}/u.test(String(value))) {
-    throw new ParleyError("bad_request", `${JSON.stringify(value)} is not a valid ID`);
+export function segment(value: string | number, name = "path"): string {
+  const text = textOf(name, value);
+  if (["", ".", ".."].includes(text) || /\p{Surrogate}/u.test(text)) {
+    throw new ParleyError("bad_request", `${name}: ${JSON.stringify(text)} is not a valid ID`);
   }
-  return encodeURIComponent(value);
+  return encodeURIComponent(text);
 }
 
-function encode(body: unknown): string {
-  try {
-    return JSON.stringify(body);
-  } catch (error) {
-    throw new ParleyError("bad_request", `the request cannot be written as JSON: ${String(error)}`);
-  }
+function keyOf(given: unknown): string {
+  const key = textOf("idempotencyKey", given ?? "") || crypto.randomUUID();
+  if (/[^ -~]/.test(key)) throw new ParleyError("bad_request", "an idempotency key must be printable ASCII");
+  return key;
+}
+
+function bodyOf(call: Call): string | undefined {
+  if (!("body" in call)) return undefined;
+  const body = jsonOf("body", fieldsOf("body", call.body));
+  if (body === "{}" && (call.method === "PATCH" || call.id === "mark-as")) warn(`${call.id}: no field has a value, so nothing changes`);
+  return body;
+}
+
+/** Returns the reason why `fetch` failed. Node.js puts it into the cause, which has a list if the host has several addresses. */
+function reasonOf(error: unknown): string {
+  const cause = (error as Error | undefined)?.cause ?? error;
+  const causes = (cause as Partial<AggregateError> | undefined)?.errors ?? [cause];
+  return causes.map((one) => one?.message || String(one)).join("; ");
 }
 
 /** Sends requests, and repeats those that are idempotent. */
 export class Transport {
   /** The server's address. A ticket's `url` is relative to it. */
   readonly url: string;
-  readonly #options: Options;
+  readonly #options: Options & Record<"attempts" | "timeout" | "deadline", number>;
 
   constructor(options: Options) {
-    if (!/^https?:\/\/./.test(options.url)) throw new ParleyError("bad_request", "url must start with http:// or https://");
-    if (!/^\s*[!-~]+\s*$/.test(options.key ?? "")) throw new ParleyError("bad_request", "key must be an API key from `parley key create`");
-    this.url = options.url.replace(/\/+$/, "");
-    this.#options = { ...options, key: options.key.trim() };
+    const { url, key, fetch } = fieldsOf("options", options, ["url", "key", "attempts", "timeout", "deadline", "fetch"]);
+    this.url = String(url).replace(/\/+$/, "");
+    if (!/^https?:\/\/./.test(this.url)) throw new ParleyError("bad_request", "url must start with http:// or https://");
+    if (typeof key !== "string" || !/^\s*[!-~]+\s*$/.test(key)) throw wrong("key", "an API key from `parley key create`", key);
+    if (fetch && typeof fetch !== "function") throw wrong("fetch", "a function", fetch);
+    const attempts = numberOf("attempts", options.attempts ?? 6);
+    const timeout = numberOf("timeout", options.timeout ?? 30);
+    const deadline = numberOf("deadline", options.deadline ?? Math.max(10 * attempts, 2 * timeout));
+    this.#options = { url, key: key.trim(), fetch, attempts, timeout, deadline };
   }
 
-  protected async call<Result>(call: Call, { signal, idempotencyKey }: KeyedOptions = {}): Promise<Result> {
-    const key = call.repeat === "keyed" ? idempotencyKey || crypto.randomUUID() : undefined;
-    if (key && /[^ -~]/.test(key)) throw new ParleyError("bad_request", "an idempotency key must be printable ASCII");
+  protected async call<Result>(call: Call, options: KeyedOptions = {}): Promise<Result> {
+    const { signal, idempotencyKey } = fieldsOf(`${call.id}: options`, options, ["signal", "idempotencyKey"]);
+    if (signal && !signal.throwIfAborted) throw wrong("signal", "an AbortSignal", signal);
+    const key = call.repeat === "keyed" ? keyOf(idempotencyKey) : undefined;
+    const body = bodyOf(call);
+    const path = call.path + queryString(call.id, call.query, call.parameters);
     // The repeat of an import with `after` would be refused because of the first attempt's messages.
-    const once = call.repeat === "never" || (call.id === "import-messages" && (call.body as { after?: number }).after !== undefined);
-    const attempts = once ? 1 : (this.#options.attempts ?? 6);
+    const once = call.repeat === "never" || (call.id === "import-messages" && (call.body as { after?: number })?.after !== undefined);
+    const { attempts, timeout, deadline } = this.#options;
     const headers = {
       ...(call.file ? {} : { Authorization: `Bearer ${this.#options.key}` }),
-      ...(call.body && { "Content-Type": "application/json" }),
+      ...(body && { "Content-Type": "application/json" }),
       ...(key && { "Idempotency-Key": key }),
     };
-    const request = { method: call.method, headers, body: call.file ?? encode(call.body), signal };
+    const request = { method: call.method, headers, body: call.file ?? body, signal };
+    const wait = Math.max(Number((call.query as { wait?: number })?.wait) || 0, 0);
+    const extra = wait + (call.file?.size ?? 0) / slowestBytesPerSecond;
+    const start = performance.now();
+    const remaining = () => deadline + extra - (performance.now() - start) / 1000;
     for (let attempt = 1; ; attempt++) {
       try {
-        return resultOf(call.id, ...(await this.#send(call, request))) as Result;
+        return resultOf(call.id, ...(await this.#send(call.id, path, request, Math.min(timeout + extra, remaining())))) as Result;
       } catch (error) {
         if (!(error instanceof ParleyError)) throw error;
         error.idempotencyKey = key;
-        if (!error.temporary || attempt >= attempts || error.retryAfter > longestWaitSeconds) throw error;
-        await sleep(Math.max(error.retryAfter, Math.min(2 ** attempt / 8, 4) * (1 + Math.random())), signal);
+        const pause = Math.max(error.retryAfter, Math.min(2 ** attempt / 8, 4) * (1 + Math.random()));
+        if (once || !error.temporary || attempt >= attempts || pause > Math.min(longestWaitSeconds, remaining())) throw error;
+        await sleep(pause, signal);
       }
     }
   }
 
-  async #send(call: Call, request: RequestInit): Promise<[Response, string]> {
+  async #send(id: string, path: string, request: RequestInit, seconds: number): Promise<[Response, string]> {
     request.signal?.throwIfAborted();
-    const { fetch: send = fetch, timeout = 30 } = this.#options;
+    const send = this.#options.fetch || fetch;
     const attempt = new AbortController();
     const abort = () => attempt.abort(new Error("timed out"));
-    const timer = setTimeout(abort, 1000 * (timeout + (call.file?.size ?? 0) / slowestBytesPerSecond));
+    const timer = setTimeout(abort, Math.min(1000 * seconds, longestTimerMs));
     request.signal?.addEventListener("abort", abort);
     try {
-      const response = await send(this.url + call.path + queryString(call.query), {
-        ...request,
-        redirect: "manual",
-        signal: attempt.signal,
-      });
+      const response = await send(this.url + path, { ...request, redirect: "manual", signal: attempt.signal });
       return [response, await response.text()];
     } catch (cause) {
       request.signal?.throwIfAborted();
-      throw new ParleyError("network", `${call.id} got no response: ${cause}`, cause);
+      const address = this.url.replace(/\/\/.*@/, "//"); // without a password
+      throw new ParleyError("network", `${id} got no response from ${address}: ${reasonOf(cause)}`, cause);
     } finally {
       clearTimeout(timer);
       request.signal?.removeEventListener("abort", abort);
     }
   }
-}
-
-function queryString(query: object = {}): string {
-  const text = (value: unknown) => (value instanceof Date ? value.toISOString() : String(value));
-  const pairs = Object.entries(query).flatMap(([name, values]) => [values ?? []].flat().map((value) => [name, text(value)]));
-  return pairs.length > 0 ? `?${new URLSearchParams(pairs)}` : "";
 }
 
 /** Resolves after a time, or when the signal is aborted. */

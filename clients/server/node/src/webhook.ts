@@ -1,6 +1,7 @@
 import { fromBase64 } from "./bytes.js";
 import { ParleyError } from "./error.js";
 import type { CloudEvent } from "./types.gen.js";
+import { wrong } from "./values.js";
 
 /** The headers of a Fetch API request, or of a Node.js one. */
 export type RequestHeaders = { get(name: string): string | null } | Record<string, string | string[] | undefined>;
@@ -21,6 +22,7 @@ export async function verifyWebhook(
   if (typeof body !== "string" && typeof body?.byteLength !== "number") {
     throw new ParleyError("bad_request", "pass the raw body of the request, not its parsed JSON");
   }
+  if (!headers || typeof headers !== "object") throw wrong("headers", "the request's headers", headers);
   const timestamp = header(headers, "webhook-timestamp");
   if (!/^\d+$/.test(timestamp) || Math.abs(Date.now() / 1000 - Number(timestamp)) > toleranceSeconds) {
     throw new ParleyError("bad_signature", "webhook-timestamp is missing, or more than 5 minutes from now");

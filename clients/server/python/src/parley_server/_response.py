@@ -1,4 +1,5 @@
 import json
+import re
 import time
 from contextlib import suppress
 from email.utils import parsedate_to_datetime
@@ -7,17 +8,20 @@ from typing import Any
 import httpx
 
 from ._error import ParleyError, error_of
+from ._values import warn
 
 
-def result_of(operation: str, response: httpx.Response) -> Any:
+def result_of(operation: str, response: httpx.Response, content: bytes) -> Any:
     """Return the result of an operation, or raise its failure, also one that has the status 200."""
+    if warning := response.headers.get("Parley-Warning"):
+        warn(warning)
     if not response.is_success:
-        raise refusal(response)
+        raise refusal(response, content)
     if response.status_code == 204 or operation == "put-file":
         return None
     if operation == "export-user":
-        return exported_lines(response.content)
-    result = parse(response.content)
+        return exported_lines(content)
+    result = parse(content)
     if operation in ("send-as", "import-messages"):
         for outcome in result["messages"]:
             if "problem" in outcome:
@@ -25,10 +29,26 @@ def result_of(operation: str, response: httpx.Response) -> Any:
     return result
 
 
-def refusal(response: httpx.Response) -> ParleyError:
-    error = ParleyError("bad_response", f"HTTP status {response.status_code}: {response.text[:200]}")
+def no_response(operation: str, url: str, error: Exception) -> ParleyError:
+    reason = "timed out" if isinstance(error, httpx.TimeoutException | TimeoutError) else reason_of(error)
+    address = re.sub("//.*@", "//", url)  # without a password
+    return ParleyError("network", f"{operation} got no response from {address}: {reason}")
+
+
+def reason_of(error: BaseException) -> str:
+    """Return the system's error, which the async libraries wrap in a general one."""
+    cause: BaseException | None = error
+    for _ in range(8):
+        if isinstance(cause, OSError) and cause.errno:
+            return repr(cause)
+        cause = cause.exceptions[0] if isinstance(cause, BaseExceptionGroup) else cause and (cause.__cause__ or cause.__context__)
+    return repr(error)
+
+
+def refusal(response: httpx.Response, content: bytes) -> ParleyError:
+    error = ParleyError("bad_response", f"HTTP status {response.status_code}: {content[:200].decode(errors='replace')}")
     if response.headers.get("Content-Type", "").startswith("application/problem+json"):
-        problem = parse(response.content)
+        problem = parse(content)
         if "name" in problem:
             error = error_of(problem)
         elif isinstance(problem.get("code"), str):  # from a file transfer

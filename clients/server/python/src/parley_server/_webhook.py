@@ -6,6 +6,7 @@ from typing import Any, Protocol
 from standardwebhooks import Webhook, WebhookVerificationError
 
 from ._error import ParleyError
+from ._values import wrong
 from .types import CloudEvent
 
 
@@ -19,8 +20,15 @@ def verify_webhook(secrets: str | Iterable[str], body: bytes | str, headers: Hea
     :param secrets: A secret, several, or the content of the server's secret file.
     :param body: The request's body exactly as it arrived.
     """
+    lines = list(secrets) if isinstance(secrets, Iterable) and not isinstance(secrets, str) else [secrets]
+    if not all(isinstance(line, str) for line in lines):
+        raise wrong("secrets", "a string or a list of strings", secrets)
+    if not isinstance(body, str | bytes | bytearray):
+        raise wrong("body", "the raw body of the request", body)
+    if not hasattr(headers, "items"):
+        raise wrong("headers", "the request's headers", headers)
     reason = ""
-    for key in parse_secrets(secrets if isinstance(secrets, str) else "\n".join(secrets)):
+    for key in parse_secrets("\n".join(lines)):
         try:
             events = Webhook(key).verify(body, {name: str(value) for name, value in headers.items()})
         except WebhookVerificationError as error:

@@ -5,7 +5,8 @@ from typing import Any, Literal, cast
 
 from .. import _pages
 from .. import types as t
-from .._call import Call, segment
+from .._call import Call, path
+from .._values import OMITTED
 from .transport import AsyncTransport
 
 
@@ -15,11 +16,11 @@ class AsyncOperations(AsyncTransport):
     async def list_audit(
         self,
         *,
-        key: str | None = None,
-        moderator: str | None = None,
+        key: str | None = OMITTED,
+        moderator: str | None = OMITTED,
         changes: bool | None = None,
-        user: str | None = None,
-        conversation: str | None = None,
+        user: str | None = OMITTED,
+        conversation: str | None = OMITTED,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
         cursor: str | None = None,
@@ -56,6 +57,15 @@ class AsyncOperations(AsyncTransport):
                         "cursor": cursor,
                         "limit": limit,
                     },
+                    kinds={
+                        "key": "filter",
+                        "moderator": "filter",
+                        "changes": "boolean",
+                        "user": "filter",
+                        "conversation": "filter",
+                        "since": "time",
+                        "until": "time",
+                    },
                 )
             ),
         )
@@ -63,11 +73,11 @@ class AsyncOperations(AsyncTransport):
     def list_audit_pages(
         self,
         *,
-        key: str | None = None,
-        moderator: str | None = None,
+        key: str | None = OMITTED,
+        moderator: str | None = OMITTED,
         changes: bool | None = None,
-        user: str | None = None,
-        conversation: str | None = None,
+        user: str | None = OMITTED,
+        conversation: str | None = OMITTED,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
         cursor: str | None = None,
@@ -91,6 +101,15 @@ class AsyncOperations(AsyncTransport):
                     "cursor": cursor,
                     "limit": limit,
                 },
+                kinds={
+                    "key": "filter",
+                    "moderator": "filter",
+                    "changes": "boolean",
+                    "user": "filter",
+                    "conversation": "filter",
+                    "since": "time",
+                    "until": "time",
+                },
             ),
             _pages.by_cursor,
         )
@@ -105,11 +124,11 @@ class AsyncOperations(AsyncTransport):
         *,
         cursor: str | None = None,
         limit: int | None = None,
-        external_id: str | None = None,
-        member: list[str] | None = None,
+        external_id: str | None = OMITTED,
+        member: list[str] | None = OMITTED,
         kind: Literal["direct", "group", "channel"] | None = None,
-        metadata: list[str] | None = None,
-        last_message_not_from: list[str] | None = None,
+        metadata: list[str] | None = OMITTED,
+        last_message_not_from: list[str] | None = OMITTED,
         order: Literal["activity"] | None = None,
     ) -> t.ConversationList:
         """List or filter conversations, or find one by its external ID. Requires an API key with the scope `conversations`. With a
@@ -144,6 +163,7 @@ class AsyncOperations(AsyncTransport):
                         "last_message_not_from": last_message_not_from,
                         "order": order,
                     },
+                    kinds={"external_id": "filter", "member": "filters", "metadata": "filters", "last_message_not_from": "filters"},
                 )
             ),
         )
@@ -153,11 +173,11 @@ class AsyncOperations(AsyncTransport):
         *,
         cursor: str | None = None,
         limit: int | None = None,
-        external_id: str | None = None,
-        member: list[str] | None = None,
+        external_id: str | None = OMITTED,
+        member: list[str] | None = OMITTED,
         kind: Literal["direct", "group", "channel"] | None = None,
-        metadata: list[str] | None = None,
-        last_message_not_from: list[str] | None = None,
+        metadata: list[str] | None = OMITTED,
+        last_message_not_from: list[str] | None = OMITTED,
         order: Literal["activity"] | None = None,
     ) -> AsyncIterator[t.ConversationList]:
         """Yield every page of list_all_conversations."""
@@ -177,6 +197,7 @@ class AsyncOperations(AsyncTransport):
                     "last_message_not_from": last_message_not_from,
                     "order": order,
                 },
+                kinds={"external_id": "filter", "member": "filters", "metadata": "filters", "last_message_not_from": "filters"},
             ),
             _pages.by_cursor,
         )
@@ -239,12 +260,17 @@ class AsyncOperations(AsyncTransport):
         """Delete a conversation. Requires an API key with the scope `conversations`. The conversation is gone for everyone at
         once. Its messages and attachments are erased in the background, and its external ID can be used again. Repeating the
         request succeeds."""
-        await self._call(Call("delete-conversation", "DELETE", f"/v1/admin/conversations/{segment(conversation)}", "safe"))
+        await self._call(
+            Call("delete-conversation", "DELETE", path("/v1/admin/conversations/{conversation}", conversation=conversation), "safe")
+        )
 
     async def inspect_conversation(self, conversation: str) -> t.Inspected:
         """Get any conversation, without its messages. Requires an API key with the scope `conversations`."""
         return cast(
-            t.Inspected, await self._call(Call("inspect-conversation", "GET", f"/v1/admin/conversations/{segment(conversation)}", "safe"))
+            t.Inspected,
+            await self._call(
+                Call("inspect-conversation", "GET", path("/v1/admin/conversations/{conversation}", conversation=conversation), "safe")
+            ),
         )
 
     async def update_conversation(
@@ -274,7 +300,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "update-conversation",
                 "PATCH",
-                f"/v1/admin/conversations/{segment(conversation)}",
+                path("/v1/admin/conversations/{conversation}", conversation=conversation),
                 "never",
                 body={
                     "description": description,
@@ -290,11 +316,20 @@ class AsyncOperations(AsyncTransport):
 
     async def list_bans(self, conversation: str) -> t.Bans:
         """List the users who are banned from a conversation. Requires an API key with the scope `conversations`."""
-        return cast(t.Bans, await self._call(Call("list-bans", "GET", f"/v1/admin/conversations/{segment(conversation)}/bans", "safe")))
+        return cast(
+            t.Bans,
+            await self._call(
+                Call("list-bans", "GET", path("/v1/admin/conversations/{conversation}/bans", conversation=conversation), "safe")
+            ),
+        )
 
     async def unban(self, conversation: str, user: str) -> None:
         """Lift a ban. Requires an API key with the scope `conversations`."""
-        await self._call(Call("unban", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/bans/{segment(user)}", "safe"))
+        await self._call(
+            Call(
+                "unban", "DELETE", path("/v1/admin/conversations/{conversation}/bans/{user}", conversation=conversation, user=user), "safe"
+            )
+        )
 
     async def ban(self, conversation: str, user: str, *, until: datetime | str | None = None) -> None:
         """Ban a user from a group or channel. Requires an API key with the scope `conversations`. Removes the user, who cannot
@@ -303,7 +338,13 @@ class AsyncOperations(AsyncTransport):
         :param until: When the ban ends. Omit it for a permanent ban.
         """
         await self._call(
-            Call("ban", "PUT", f"/v1/admin/conversations/{segment(conversation)}/bans/{segment(user)}", "safe", body={"until": until})
+            Call(
+                "ban",
+                "PUT",
+                path("/v1/admin/conversations/{conversation}/bans/{user}", conversation=conversation, user=user),
+                "safe",
+                body={"until": until},
+            )
         )
 
     async def set_controls(
@@ -328,7 +369,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "set-controls",
                 "PATCH",
-                f"/v1/admin/conversations/{segment(conversation)}/controls",
+                path("/v1/admin/conversations/{conversation}/controls", conversation=conversation),
                 "safe",
                 body={"frozen": frozen, "locked": locked, "permissions": permissions, "slow_mode": slow_mode},
             )
@@ -343,15 +384,27 @@ class AsyncOperations(AsyncTransport):
         return cast(
             t.ImportRecords,
             await self._call(
-                Call("list-imports", "GET", f"/v1/admin/conversations/{segment(conversation)}/imports", "safe", query={"after": after})
+                Call(
+                    "list-imports",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/imports", conversation=conversation),
+                    "safe",
+                    query={"after": after},
+                )
             ),
         )
 
     def list_imports_pages(self, conversation: str, *, after: int | None = None) -> AsyncIterator[t.ImportRecords]:
         """Yield every page of list_imports."""
-        after = after or 0
+        after = 0 if after is None else after
         return self._pages(
-            Call("list-imports", "GET", f"/v1/admin/conversations/{segment(conversation)}/imports", "safe", query={"after": after}),
+            Call(
+                "list-imports",
+                "GET",
+                path("/v1/admin/conversations/{conversation}/imports", conversation=conversation),
+                "safe",
+                query={"after": after},
+            ),
             _pages.by_range,
         )
 
@@ -369,7 +422,7 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "upload-as",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/media",
+                    path("/v1/admin/conversations/{conversation}/media", conversation=conversation),
                     "safe",
                     body={"from": from_, "sha256": sha256, "size": size, "type": type},
                 )
@@ -381,7 +434,12 @@ class AsyncOperations(AsyncTransport):
         return cast(
             t.Ticket,
             await self._call(
-                Call("download-any-media", "GET", f"/v1/admin/conversations/{segment(conversation)}/media/{segment(media)}", "safe")
+                Call(
+                    "download-any-media",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/media/{media}", conversation=conversation, media=media),
+                    "safe",
+                )
             ),
         )
 
@@ -397,7 +455,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "admin-add-members",
                 "POST",
-                f"/v1/admin/conversations/{segment(conversation)}/members",
+                path("/v1/admin/conversations/{conversation}/members", conversation=conversation),
                 "safe",
                 body={"share_history": share_history, "users": users},
             )
@@ -406,7 +464,12 @@ class AsyncOperations(AsyncTransport):
     async def admin_remove_member(self, conversation: str, user: str) -> None:
         """Remove any member. Requires an API key with the scope `conversations`."""
         await self._call(
-            Call("admin-remove-member", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}", "safe")
+            Call(
+                "admin-remove-member",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/members/{user}", conversation=conversation, user=user),
+                "safe",
+            )
         )
 
     async def mark_as(
@@ -430,7 +493,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "mark-as",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/marks",
+                path("/v1/admin/conversations/{conversation}/members/{user}/marks", conversation=conversation, user=user),
                 "safe",
                 body={"delivered": delivered, "read": read, "thread": thread, "timeline_only": timeline_only},
             )
@@ -454,7 +517,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "prefer-as",
                 "PATCH",
-                f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/preferences",
+                path("/v1/admin/conversations/{conversation}/members/{user}/preferences", conversation=conversation, user=user),
                 "safe",
                 body={"archived": archived, "marked_unread": marked_unread, "muted_until": muted_until, "pinned": pinned},
             )
@@ -466,7 +529,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "admin-set-role",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/role",
+                path("/v1/admin/conversations/{conversation}/members/{user}/role", conversation=conversation, user=user),
                 "safe",
                 body={"role": role},
             )
@@ -475,7 +538,12 @@ class AsyncOperations(AsyncTransport):
     async def unsilence_member(self, conversation: str, user: str) -> None:
         """Lift any member's silence. Requires an API key with the scope `conversations`."""
         await self._call(
-            Call("unsilence-member", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/silence", "safe")
+            Call(
+                "unsilence-member",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/members/{user}/silence", conversation=conversation, user=user),
+                "safe",
+            )
         )
 
     async def silence_member(self, conversation: str, user: str, *, until: datetime | str) -> None:
@@ -487,7 +555,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "silence-member",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/silence",
+                path("/v1/admin/conversations/{conversation}/members/{user}/silence", conversation=conversation, user=user),
                 "safe",
                 body={"until": until},
             )
@@ -516,9 +584,10 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "inspect-messages",
                     "GET",
-                    f"/v1/admin/conversations/{segment(conversation)}/messages",
+                    path("/v1/admin/conversations/{conversation}/messages", conversation=conversation),
                     "safe",
                     query={"before": before, "after": after, "limit": limit, "timeline_only": timeline_only},
+                    kinds={"timeline_only": "boolean"},
                 )
             ),
         )
@@ -533,14 +602,15 @@ class AsyncOperations(AsyncTransport):
         timeline_only: bool | None = None,
     ) -> AsyncIterator[t.Messages]:
         """Yield every page of inspect_messages."""
-        after = after or 0
+        after = 0 if after is None else after
         return self._pages(
             Call(
                 "inspect-messages",
                 "GET",
-                f"/v1/admin/conversations/{segment(conversation)}/messages",
+                path("/v1/admin/conversations/{conversation}/messages", conversation=conversation),
                 "safe",
                 query={"before": before, "after": after, "limit": limit, "timeline_only": timeline_only},
+                kinds={"timeline_only": "boolean"},
             ),
             _pages.by_range,
         )
@@ -573,10 +643,11 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "import-messages",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/messages",
+                    path("/v1/admin/conversations/{conversation}/messages", conversation=conversation),
                     "keyed",
                     body={"after": after, "messages": messages, "partial": partial, "quiet": quiet},
                     query={"skip_unknown_mentions": skip_unknown_mentions},
+                    kinds={"skip_unknown_mentions": "boolean"},
                     key=idempotency_key,
                 )
             ),
@@ -586,7 +657,12 @@ class AsyncOperations(AsyncTransport):
         """Delete a message for everyone. Requires an API key with the scope `messages`. Deletes the message regardless of its
         author or age."""
         await self._call(
-            Call("delete-any-message", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}", "safe")
+            Call(
+                "delete-any-message",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}", conversation=conversation, seq=seq),
+                "safe",
+            )
         )
 
     async def edit_any_message(
@@ -603,7 +679,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "edit-any-message",
                 "PATCH",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}", conversation=conversation, seq=seq),
                 "safe",
                 body={"card": card, "data": data, "text": text},
             )
@@ -612,19 +688,34 @@ class AsyncOperations(AsyncTransport):
     async def admin_close_poll(self, conversation: str, seq: int) -> None:
         """Close a poll permanently. Requires an API key with the scope `messages`."""
         await self._call(
-            Call("admin-close-poll", "POST", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/close-poll", "safe")
+            Call(
+                "admin-close-poll",
+                "POST",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/close-poll", conversation=conversation, seq=seq),
+                "safe",
+            )
         )
 
     async def admin_unpin_message(self, conversation: str, seq: int) -> None:
         """Unpin a message. Requires an API key with the scope `messages`."""
         await self._call(
-            Call("admin-unpin-message", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/pin", "safe")
+            Call(
+                "admin-unpin-message",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/pin", conversation=conversation, seq=seq),
+                "safe",
+            )
         )
 
     async def admin_pin_message(self, conversation: str, seq: int) -> None:
         """Pin a message. Requires an API key with the scope `messages`."""
         await self._call(
-            Call("admin-pin-message", "PUT", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/pin", "safe")
+            Call(
+                "admin-pin-message",
+                "PUT",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/pin", conversation=conversation, seq=seq),
+                "safe",
+            )
         )
 
     async def unreact_as(self, conversation: str, seq: int, user: str) -> None:
@@ -633,7 +724,9 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "unreact-as",
                 "DELETE",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/reactions/{segment(user)}",
+                path(
+                    "/v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}", conversation=conversation, seq=seq, user=user
+                ),
                 "safe",
             )
         )
@@ -648,7 +741,9 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "react-as",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/reactions/{segment(user)}",
+                path(
+                    "/v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}", conversation=conversation, seq=seq, user=user
+                ),
                 "safe",
                 body={"emoji": emoji},
             )
@@ -669,7 +764,7 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "admin-get-thread",
                     "GET",
-                    f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/thread",
+                    path("/v1/admin/conversations/{conversation}/messages/{seq}/thread", conversation=conversation, seq=seq),
                     "safe",
                     query={"before": before, "after": after, "limit": limit},
                 )
@@ -684,7 +779,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "admin-get-thread",
                 "GET",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/thread",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/thread", conversation=conversation, seq=seq),
                 "safe",
                 query={"before": before, "after": after, "limit": limit},
             ),
@@ -706,7 +801,7 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "admin-list-voters",
                     "GET",
-                    f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/voters",
+                    path("/v1/admin/conversations/{conversation}/messages/{seq}/voters", conversation=conversation, seq=seq),
                     "safe",
                     query={"option": option, "cursor": cursor, "limit": limit},
                 )
@@ -721,7 +816,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "admin-list-voters",
                 "GET",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/voters",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/voters", conversation=conversation, seq=seq),
                 "safe",
                 query={"option": option, "cursor": cursor, "limit": limit},
             ),
@@ -737,7 +832,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "vote-as",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/votes/{segment(user)}",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/votes/{user}", conversation=conversation, seq=seq, user=user),
                 "safe",
                 body={"options": options},
             )
@@ -749,7 +844,12 @@ class AsyncOperations(AsyncTransport):
         return cast(
             t.Way,
             await self._call(
-                Call("trace-message", "GET", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/way", "safe")
+                Call(
+                    "trace-message",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/messages/{seq}/way", conversation=conversation, seq=seq),
+                    "safe",
+                )
             ),
         )
 
@@ -761,14 +861,26 @@ class AsyncOperations(AsyncTransport):
         return cast(
             t.MessageList,
             await self._call(
-                Call("admin-list-pins", "GET", f"/v1/admin/conversations/{segment(conversation)}/pins", "safe", query={"cursor": cursor})
+                Call(
+                    "admin-list-pins",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/pins", conversation=conversation),
+                    "safe",
+                    query={"cursor": cursor},
+                )
             ),
         )
 
     def admin_list_pins_pages(self, conversation: str, *, cursor: str | None = None) -> AsyncIterator[t.MessageList]:
         """Yield every page of admin_list_pins."""
         return self._pages(
-            Call("admin-list-pins", "GET", f"/v1/admin/conversations/{segment(conversation)}/pins", "safe", query={"cursor": cursor}),
+            Call(
+                "admin-list-pins",
+                "GET",
+                path("/v1/admin/conversations/{conversation}/pins", conversation=conversation),
+                "safe",
+                query={"cursor": cursor},
+            ),
             _pages.by_cursor,
         )
 
@@ -802,7 +914,7 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "start-reply",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/replies",
+                    path("/v1/admin/conversations/{conversation}/replies", conversation=conversation),
                     "keyed",
                     body={
                         "from": from_,
@@ -831,7 +943,7 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "append-reply",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/replies/{segment(seq)}/append",
+                    path("/v1/admin/conversations/{conversation}/replies/{seq}/append", conversation=conversation, seq=seq),
                     "safe",
                     body={"offset": offset, "text": text},
                 )
@@ -848,7 +960,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "finish-reply",
                 "POST",
-                f"/v1/admin/conversations/{segment(conversation)}/replies/{segment(seq)}/finish",
+                path("/v1/admin/conversations/{conversation}/replies/{seq}/finish", conversation=conversation, seq=seq),
                 "safe",
                 body={"failed": failed, "text": text},
             )
@@ -901,7 +1013,7 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "post-message",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/send",
+                    path("/v1/admin/conversations/{conversation}/send", conversation=conversation),
                     "keyed",
                     body={
                         "card": card,
@@ -937,7 +1049,7 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "admin-list-threads",
                     "GET",
-                    f"/v1/admin/conversations/{segment(conversation)}/threads",
+                    path("/v1/admin/conversations/{conversation}/threads", conversation=conversation),
                     "safe",
                     query={"cursor": cursor, "limit": limit},
                 )
@@ -952,7 +1064,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "admin-list-threads",
                 "GET",
-                f"/v1/admin/conversations/{segment(conversation)}/threads",
+                path("/v1/admin/conversations/{conversation}/threads", conversation=conversation),
                 "safe",
                 query={"cursor": cursor, "limit": limit},
             ),
@@ -970,7 +1082,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "show-typing",
                 "POST",
-                f"/v1/admin/conversations/{segment(conversation)}/typing",
+                path("/v1/admin/conversations/{conversation}/typing", conversation=conversation),
                 "safe",
                 body={"from": from_, "stopped": stopped},
             )
@@ -981,7 +1093,7 @@ class AsyncOperations(AsyncTransport):
         *,
         cursor: str | None = None,
         reader: str | None = None,
-        types: list[str] | None = None,
+        types: list[str] | None = OMITTED,
         limit: int | None = None,
         wait: int | None = None,
     ) -> t.EventPage:
@@ -1005,6 +1117,7 @@ class AsyncOperations(AsyncTransport):
                     "/v1/admin/events",
                     "safe",
                     query={"cursor": cursor, "reader": reader, "types": types, "limit": limit, "wait": wait},
+                    kinds={"types": "filters"},
                 )
             ),
         )
@@ -1022,7 +1135,13 @@ class AsyncOperations(AsyncTransport):
         :param cursor: Where to continue: a feed cursor, an event's id, oldest or now. Without it the consumer only resumes.
         """
         await self._call(
-            Call("replay-consumer", "POST", f"/v1/admin/events/consumers/{segment(consumer)}/replay", "never", body={"cursor": cursor})
+            Call(
+                "replay-consumer",
+                "POST",
+                path("/v1/admin/events/consumers/{consumer}/replay", consumer=consumer),
+                "never",
+                body={"cursor": cursor},
+            )
         )
 
     async def admin_preview_link(self, *, url: str) -> dict[str, Any]:
@@ -1113,11 +1232,18 @@ class AsyncOperations(AsyncTransport):
 
     async def admin_download_picture(self, media: str) -> t.Ticket:
         """Download a user's profile picture. Requires an API key with the scope `read`."""
-        return cast(t.Ticket, await self._call(Call("admin-download-picture", "GET", f"/v1/admin/pictures/{segment(media)}", "safe")))
+        return cast(
+            t.Ticket, await self._call(Call("admin-download-picture", "GET", path("/v1/admin/pictures/{media}", media=media), "safe"))
+        )
 
     async def admin_list_profiles(self, *, user: list[str]) -> t.Profiles:
         """Get the names and pictures of users. Requires an API key with the scope `read`."""
-        return cast(t.Profiles, await self._call(Call("admin-list-profiles", "GET", "/v1/admin/profiles", "safe", query={"user": user})))
+        return cast(
+            t.Profiles,
+            await self._call(
+                Call("admin-list-profiles", "GET", "/v1/admin/profiles", "safe", query={"user": user}, kinds={"user": "filters"})
+            ),
+        )
 
     async def list_reports(
         self,
@@ -1164,26 +1290,26 @@ class AsyncOperations(AsyncTransport):
 
     async def reopen_report(self, report: int) -> None:
         """Reopen a closed report. Requires an API key with the scope `messages`."""
-        await self._call(Call("reopen-report", "DELETE", f"/v1/admin/reports/{segment(report)}/closure", "safe"))
+        await self._call(Call("reopen-report", "DELETE", path("/v1/admin/reports/{report}/closure", report=report), "safe"))
 
     async def close_report(self, report: int) -> None:
         """Close a report. Requires an API key with the scope `messages`. Marks the report as handled. It stays in the list, and
         its messages are not changed."""
-        await self._call(Call("close-report", "PUT", f"/v1/admin/reports/{segment(report)}/closure", "safe"))
+        await self._call(Call("close-report", "PUT", path("/v1/admin/reports/{report}/closure", report=report), "safe"))
 
     async def admin_search_messages(
         self,
         *,
         q: str,
-        conversation: str | None = None,
-        sender: str | None = None,
+        conversation: str | None = OMITTED,
+        sender: str | None = OMITTED,
         kind: Literal["text", "image", "video", "audio", "document"] | None = None,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
         archive: bool | None = None,
         cursor: str | None = None,
         limit: int | None = None,
-        user: str | None = None,
+        user: str | None = OMITTED,
     ) -> t.SearchPage:
         """Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request
         scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a
@@ -1221,6 +1347,14 @@ class AsyncOperations(AsyncTransport):
                         "limit": limit,
                         "user": user,
                     },
+                    kinds={
+                        "conversation": "filter",
+                        "sender": "filter",
+                        "since": "time",
+                        "until": "time",
+                        "archive": "boolean",
+                        "user": "filter",
+                    },
                 )
             ),
         )
@@ -1229,15 +1363,15 @@ class AsyncOperations(AsyncTransport):
         self,
         *,
         q: str,
-        conversation: str | None = None,
-        sender: str | None = None,
+        conversation: str | None = OMITTED,
+        sender: str | None = OMITTED,
         kind: Literal["text", "image", "video", "audio", "document"] | None = None,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
         archive: bool | None = None,
         cursor: str | None = None,
         limit: int | None = None,
-        user: str | None = None,
+        user: str | None = OMITTED,
     ) -> AsyncIterator[t.SearchPage]:
         """Yield every page of admin_search_messages."""
         return self._pages(
@@ -1257,6 +1391,14 @@ class AsyncOperations(AsyncTransport):
                     "cursor": cursor,
                     "limit": limit,
                     "user": user,
+                },
+                kinds={
+                    "conversation": "filter",
+                    "sender": "filter",
+                    "since": "time",
+                    "until": "time",
+                    "archive": "boolean",
+                    "user": "filter",
                 },
             ),
             _pages.by_cursor,
@@ -1315,13 +1457,20 @@ class AsyncOperations(AsyncTransport):
         return cast(
             t.Erased,
             await self._call(
-                Call("erase-user", "DELETE", f"/v1/admin/users/{segment(user)}", "safe", query={"messages": messages, "cursor": cursor})
+                Call(
+                    "erase-user",
+                    "DELETE",
+                    path("/v1/admin/users/{user}", user=user),
+                    "safe",
+                    query={"messages": messages, "cursor": cursor},
+                    kinds={"messages": "boolean"},
+                )
             ),
         )
 
     async def inspect_user(self, user: str) -> t.User:
         """Get a user. Requires an API key with the scope `read`."""
-        return cast(t.User, await self._call(Call("inspect-user", "GET", f"/v1/admin/users/{segment(user)}", "safe")))
+        return cast(t.User, await self._call(Call("inspect-user", "GET", path("/v1/admin/users/{user}", user=user), "safe")))
 
     async def inspect_list(self, user: str, *, cursor: str | None = None, limit: int | None = None, archived: bool | None = None) -> t.List:
         """List a user's conversations. Requires an API key with the scope `read`.
@@ -1335,9 +1484,10 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "inspect-list",
                     "GET",
-                    f"/v1/admin/users/{segment(user)}/conversations",
+                    path("/v1/admin/users/{user}/conversations", user=user),
                     "safe",
                     query={"cursor": cursor, "limit": limit, "archived": archived},
+                    kinds={"archived": "boolean"},
                 )
             ),
         )
@@ -1350,9 +1500,10 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "inspect-list",
                 "GET",
-                f"/v1/admin/users/{segment(user)}/conversations",
+                path("/v1/admin/users/{user}/conversations", user=user),
                 "safe",
                 query={"cursor": cursor, "limit": limit, "archived": archived},
+                kinds={"archived": "boolean"},
             ),
             _pages.by_cursor,
         )
@@ -1360,11 +1511,13 @@ class AsyncOperations(AsyncTransport):
     async def revoke_user_devices(self, user: str) -> None:
         """Revoke all devices of a user. Requires an API key with the scope `users`. Closes their connections, and rejects each
         device and the token that it last connected with. The user can sign in with another token."""
-        await self._call(Call("revoke-user-devices", "DELETE", f"/v1/admin/users/{segment(user)}/devices", "safe"))
+        await self._call(Call("revoke-user-devices", "DELETE", path("/v1/admin/users/{user}/devices", user=user), "safe"))
 
     async def revoke_user_device(self, user: str, device: str) -> None:
         """Revoke one device of a user. Requires an API key with the scope `users`."""
-        await self._call(Call("revoke-user-device", "DELETE", f"/v1/admin/users/{segment(user)}/devices/{segment(device)}", "safe"))
+        await self._call(
+            Call("revoke-user-device", "DELETE", path("/v1/admin/users/{user}/devices/{device}", user=user, device=device), "safe")
+        )
 
     async def export_user_step(self, user: str, *, cursor: str | None = None) -> list[t.Exported]:
         """Export all data visible to a user. Requires an API key with the scope `read`. Returns JSON Lines: the user, then each
@@ -1374,7 +1527,9 @@ class AsyncOperations(AsyncTransport):
         """
         return cast(
             list[t.Exported],
-            await self._call(Call("export-user", "GET", f"/v1/admin/users/{segment(user)}/export", "safe", query={"cursor": cursor})),
+            await self._call(
+                Call("export-user", "GET", path("/v1/admin/users/{user}/export", user=user), "safe", query={"cursor": cursor})
+            ),
         )
 
     async def search_user_messages(
@@ -1382,8 +1537,8 @@ class AsyncOperations(AsyncTransport):
         user: str,
         *,
         q: str,
-        conversation: str | None = None,
-        sender: str | None = None,
+        conversation: str | None = OMITTED,
+        sender: str | None = OMITTED,
         kind: Literal["text", "image", "video", "audio", "document"] | None = None,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
@@ -1411,7 +1566,7 @@ class AsyncOperations(AsyncTransport):
                 Call(
                     "search-user-messages",
                     "GET",
-                    f"/v1/admin/users/{segment(user)}/search/messages",
+                    path("/v1/admin/users/{user}/search/messages", user=user),
                     "safe",
                     query={
                         "q": q,
@@ -1424,6 +1579,7 @@ class AsyncOperations(AsyncTransport):
                         "cursor": cursor,
                         "limit": limit,
                     },
+                    kinds={"conversation": "filter", "sender": "filter", "since": "time", "until": "time", "archive": "boolean"},
                 )
             ),
         )
@@ -1433,8 +1589,8 @@ class AsyncOperations(AsyncTransport):
         user: str,
         *,
         q: str,
-        conversation: str | None = None,
-        sender: str | None = None,
+        conversation: str | None = OMITTED,
+        sender: str | None = OMITTED,
         kind: Literal["text", "image", "video", "audio", "document"] | None = None,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
@@ -1447,7 +1603,7 @@ class AsyncOperations(AsyncTransport):
             Call(
                 "search-user-messages",
                 "GET",
-                f"/v1/admin/users/{segment(user)}/search/messages",
+                path("/v1/admin/users/{user}/search/messages", user=user),
                 "safe",
                 query={
                     "q": q,
@@ -1460,16 +1616,17 @@ class AsyncOperations(AsyncTransport):
                     "cursor": cursor,
                     "limit": limit,
                 },
+                kinds={"conversation": "filter", "sender": "filter", "since": "time", "until": "time", "archive": "boolean"},
             ),
             _pages.by_cursor,
         )
 
     async def reinstate_user(self, user: str) -> None:
         """Reinstate a suspended user. Requires an API key with the scope `users`."""
-        await self._call(Call("reinstate-user", "DELETE", f"/v1/admin/users/{segment(user)}/suspension", "safe"))
+        await self._call(Call("reinstate-user", "DELETE", path("/v1/admin/users/{user}/suspension", user=user), "safe"))
 
     async def suspend_user(self, user: str) -> None:
         """Suspend a user. Requires an API key with the scope `users`. Closes the user's connections, rejects their tokens with the
         code suspended, and stops their push notifications. Their devices, conversations and messages remain. A user who has not
         signed in yet is created."""
-        await self._call(Call("suspend-user", "PUT", f"/v1/admin/users/{segment(user)}/suspension", "safe"))
+        await self._call(Call("suspend-user", "PUT", path("/v1/admin/users/{user}/suspension", user=user), "safe"))

@@ -1,35 +1,50 @@
 import itertools
 import re
+import time
 from collections.abc import AsyncIterator, Callable
 from typing import Any, Self
 
 import httpx
-from anyio import sleep
+from anyio import fail_after, sleep
 
 from .._call import Call
 from .._error import ParleyError
 from .._pages import Change
-from .._response import result_of
+from .._response import no_response, result_of
+from .._values import number_of, wrong
 
 
 class AsyncTransport:
     """Sends requests, and repeats those that are idempotent."""
 
-    def __init__(self, url: str, key: str, *, attempts: int = 6, timeout: float = 30, http: httpx.AsyncClient | None = None) -> None:
+    def __init__(
+        self,
+        url: str,
+        key: str,
+        *,
+        attempts: int = 6,
+        timeout: float = 30,
+        deadline: float | None = None,
+        http: httpx.AsyncClient | None = None,
+    ) -> None:
         """Create a client without connecting.
 
         :param url: The server's address, such as https://chat.example.com. A ticket's URL is relative to it.
         :param key: An API key, from `parley key create`.
         :param attempts: How often an idempotent request is sent at most.
-        :param timeout: Seconds for which an attempt waits for the network.
+        :param timeout: Seconds for which an attempt waits for the network, to which a feed's `wait` is added.
+        :param deadline: Seconds for a request with all its attempts. The default is 10 for each attempt, and at least twice `timeout`.
         :param http: An HTTP client to use, which the caller closes.
         """
-        if not re.match("https?://.", url or ""):
+        if not isinstance(url, str) or not re.match("https?://.", url):
             raise ParleyError("bad_request", "url must start with http:// or https://")
-        if not re.fullmatch(r"\s*[!-~]+\s*", key or ""):
-            raise ParleyError("bad_request", "key must be an API key from `parley key create`")
+        if not isinstance(key, str) or not re.fullmatch(r"\s*[!-~]+\s*", key):
+            raise wrong("key", "an API key from `parley key create`", key)
         self.url = url.rstrip("/")
-        self._key, self._attempts, self._timeout = key.strip(), attempts, timeout
+        self._key = key.strip()
+        self._attempts = number_of("attempts", 6 if attempts is None else attempts)
+        self._timeout = number_of("timeout", 30 if timeout is None else timeout)
+        self._deadline = number_of("deadline", max(10 * self._attempts, 2 * self._timeout) if deadline is None else deadline)
         self._http, self._owns_http = http or httpx.AsyncClient(), http is None
 
     async def aclose(self) -> None:
@@ -45,23 +60,33 @@ class AsyncTransport:
 
     async def _call(self, call: Call) -> Any:
         arguments = call.arguments(self._key)
+        end = time.monotonic() + self._deadline + call.extra_seconds()
         for attempt in itertools.count(1):
             try:
-                return result_of(call.id, await self._send(call, arguments))
+                return result_of(call.id, *await self._send(call, arguments, end))
             except ParleyError as error:
                 error.idempotency_key = call.key
                 pause = call.pause(error, attempt)
-                if pause is None or attempt >= self._attempts:
+                if pause is None or attempt >= self._attempts or time.monotonic() + pause > end:
                     raise
             await sleep(pause)
 
-    async def _send(self, call: Call, arguments: dict[str, Any]) -> httpx.Response:
+    async def _send(self, call: Call, arguments: dict[str, Any], end: float) -> tuple[httpx.Response, bytes]:
+        remaining = max(end - time.monotonic(), 0.001)
+        timeout = min(self._timeout + call.extra_seconds(), remaining)
         try:
-            return await self._http.request(call.method, self.url + call.path, timeout=self._timeout, follow_redirects=False, **arguments)
+            with fail_after(remaining):  # blocking code cannot be interrupted, so the loop checks too
+                chunks, url = [], self.url + call.path
+                async with self._http.stream(call.method, url, timeout=timeout, follow_redirects=False, **arguments) as response:
+                    async for chunk in response.aiter_bytes():
+                        if time.monotonic() > end:
+                            raise TimeoutError
+                        chunks.append(chunk)
+                    return response, b"".join(chunks)
         except httpx.InvalidURL as cause:
             raise ParleyError("bad_request", str(cause)) from cause
-        except httpx.RequestError as cause:
-            raise ParleyError("network", f"{call.id} got no response: {cause!r}") from cause
+        except (httpx.RequestError, TimeoutError) as cause:
+            raise no_response(call.id, self.url, cause) from cause
 
     async def _pages(self, call: Call, following: Callable[[Any], Change]) -> AsyncIterator[Any]:
         change: Change = {}

@@ -5,7 +5,8 @@ from typing import Any, Literal, cast
 
 from .. import _pages
 from .. import types as t
-from .._call import Call, segment
+from .._call import Call, path
+from .._values import OMITTED
 from .transport import Transport
 
 
@@ -15,11 +16,11 @@ class Operations(Transport):
     def list_audit(
         self,
         *,
-        key: str | None = None,
-        moderator: str | None = None,
+        key: str | None = OMITTED,
+        moderator: str | None = OMITTED,
         changes: bool | None = None,
-        user: str | None = None,
-        conversation: str | None = None,
+        user: str | None = OMITTED,
+        conversation: str | None = OMITTED,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
         cursor: str | None = None,
@@ -56,6 +57,15 @@ class Operations(Transport):
                         "cursor": cursor,
                         "limit": limit,
                     },
+                    kinds={
+                        "key": "filter",
+                        "moderator": "filter",
+                        "changes": "boolean",
+                        "user": "filter",
+                        "conversation": "filter",
+                        "since": "time",
+                        "until": "time",
+                    },
                 )
             ),
         )
@@ -63,11 +73,11 @@ class Operations(Transport):
     def list_audit_pages(
         self,
         *,
-        key: str | None = None,
-        moderator: str | None = None,
+        key: str | None = OMITTED,
+        moderator: str | None = OMITTED,
         changes: bool | None = None,
-        user: str | None = None,
-        conversation: str | None = None,
+        user: str | None = OMITTED,
+        conversation: str | None = OMITTED,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
         cursor: str | None = None,
@@ -91,6 +101,15 @@ class Operations(Transport):
                     "cursor": cursor,
                     "limit": limit,
                 },
+                kinds={
+                    "key": "filter",
+                    "moderator": "filter",
+                    "changes": "boolean",
+                    "user": "filter",
+                    "conversation": "filter",
+                    "since": "time",
+                    "until": "time",
+                },
             ),
             _pages.by_cursor,
         )
@@ -105,11 +124,11 @@ class Operations(Transport):
         *,
         cursor: str | None = None,
         limit: int | None = None,
-        external_id: str | None = None,
-        member: list[str] | None = None,
+        external_id: str | None = OMITTED,
+        member: list[str] | None = OMITTED,
         kind: Literal["direct", "group", "channel"] | None = None,
-        metadata: list[str] | None = None,
-        last_message_not_from: list[str] | None = None,
+        metadata: list[str] | None = OMITTED,
+        last_message_not_from: list[str] | None = OMITTED,
         order: Literal["activity"] | None = None,
     ) -> t.ConversationList:
         """List or filter conversations, or find one by its external ID. Requires an API key with the scope `conversations`. With a
@@ -144,6 +163,7 @@ class Operations(Transport):
                         "last_message_not_from": last_message_not_from,
                         "order": order,
                     },
+                    kinds={"external_id": "filter", "member": "filters", "metadata": "filters", "last_message_not_from": "filters"},
                 )
             ),
         )
@@ -153,11 +173,11 @@ class Operations(Transport):
         *,
         cursor: str | None = None,
         limit: int | None = None,
-        external_id: str | None = None,
-        member: list[str] | None = None,
+        external_id: str | None = OMITTED,
+        member: list[str] | None = OMITTED,
         kind: Literal["direct", "group", "channel"] | None = None,
-        metadata: list[str] | None = None,
-        last_message_not_from: list[str] | None = None,
+        metadata: list[str] | None = OMITTED,
+        last_message_not_from: list[str] | None = OMITTED,
         order: Literal["activity"] | None = None,
     ) -> Iterator[t.ConversationList]:
         """Yield every page of list_all_conversations."""
@@ -177,6 +197,7 @@ class Operations(Transport):
                     "last_message_not_from": last_message_not_from,
                     "order": order,
                 },
+                kinds={"external_id": "filter", "member": "filters", "metadata": "filters", "last_message_not_from": "filters"},
             ),
             _pages.by_cursor,
         )
@@ -239,12 +260,15 @@ class Operations(Transport):
         """Delete a conversation. Requires an API key with the scope `conversations`. The conversation is gone for everyone at
         once. Its messages and attachments are erased in the background, and its external ID can be used again. Repeating the
         request succeeds."""
-        self._call(Call("delete-conversation", "DELETE", f"/v1/admin/conversations/{segment(conversation)}", "safe"))
+        self._call(Call("delete-conversation", "DELETE", path("/v1/admin/conversations/{conversation}", conversation=conversation), "safe"))
 
     def inspect_conversation(self, conversation: str) -> t.Inspected:
         """Get any conversation, without its messages. Requires an API key with the scope `conversations`."""
         return cast(
-            t.Inspected, self._call(Call("inspect-conversation", "GET", f"/v1/admin/conversations/{segment(conversation)}", "safe"))
+            t.Inspected,
+            self._call(
+                Call("inspect-conversation", "GET", path("/v1/admin/conversations/{conversation}", conversation=conversation), "safe")
+            ),
         )
 
     def update_conversation(
@@ -274,7 +298,7 @@ class Operations(Transport):
             Call(
                 "update-conversation",
                 "PATCH",
-                f"/v1/admin/conversations/{segment(conversation)}",
+                path("/v1/admin/conversations/{conversation}", conversation=conversation),
                 "never",
                 body={
                     "description": description,
@@ -290,11 +314,18 @@ class Operations(Transport):
 
     def list_bans(self, conversation: str) -> t.Bans:
         """List the users who are banned from a conversation. Requires an API key with the scope `conversations`."""
-        return cast(t.Bans, self._call(Call("list-bans", "GET", f"/v1/admin/conversations/{segment(conversation)}/bans", "safe")))
+        return cast(
+            t.Bans,
+            self._call(Call("list-bans", "GET", path("/v1/admin/conversations/{conversation}/bans", conversation=conversation), "safe")),
+        )
 
     def unban(self, conversation: str, user: str) -> None:
         """Lift a ban. Requires an API key with the scope `conversations`."""
-        self._call(Call("unban", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/bans/{segment(user)}", "safe"))
+        self._call(
+            Call(
+                "unban", "DELETE", path("/v1/admin/conversations/{conversation}/bans/{user}", conversation=conversation, user=user), "safe"
+            )
+        )
 
     def ban(self, conversation: str, user: str, *, until: datetime | str | None = None) -> None:
         """Ban a user from a group or channel. Requires an API key with the scope `conversations`. Removes the user, who cannot
@@ -303,7 +334,13 @@ class Operations(Transport):
         :param until: When the ban ends. Omit it for a permanent ban.
         """
         self._call(
-            Call("ban", "PUT", f"/v1/admin/conversations/{segment(conversation)}/bans/{segment(user)}", "safe", body={"until": until})
+            Call(
+                "ban",
+                "PUT",
+                path("/v1/admin/conversations/{conversation}/bans/{user}", conversation=conversation, user=user),
+                "safe",
+                body={"until": until},
+            )
         )
 
     def set_controls(
@@ -328,7 +365,7 @@ class Operations(Transport):
             Call(
                 "set-controls",
                 "PATCH",
-                f"/v1/admin/conversations/{segment(conversation)}/controls",
+                path("/v1/admin/conversations/{conversation}/controls", conversation=conversation),
                 "safe",
                 body={"frozen": frozen, "locked": locked, "permissions": permissions, "slow_mode": slow_mode},
             )
@@ -343,15 +380,27 @@ class Operations(Transport):
         return cast(
             t.ImportRecords,
             self._call(
-                Call("list-imports", "GET", f"/v1/admin/conversations/{segment(conversation)}/imports", "safe", query={"after": after})
+                Call(
+                    "list-imports",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/imports", conversation=conversation),
+                    "safe",
+                    query={"after": after},
+                )
             ),
         )
 
     def list_imports_pages(self, conversation: str, *, after: int | None = None) -> Iterator[t.ImportRecords]:
         """Yield every page of list_imports."""
-        after = after or 0
+        after = 0 if after is None else after
         return self._pages(
-            Call("list-imports", "GET", f"/v1/admin/conversations/{segment(conversation)}/imports", "safe", query={"after": after}),
+            Call(
+                "list-imports",
+                "GET",
+                path("/v1/admin/conversations/{conversation}/imports", conversation=conversation),
+                "safe",
+                query={"after": after},
+            ),
             _pages.by_range,
         )
 
@@ -369,7 +418,7 @@ class Operations(Transport):
                 Call(
                     "upload-as",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/media",
+                    path("/v1/admin/conversations/{conversation}/media", conversation=conversation),
                     "safe",
                     body={"from": from_, "sha256": sha256, "size": size, "type": type},
                 )
@@ -381,7 +430,12 @@ class Operations(Transport):
         return cast(
             t.Ticket,
             self._call(
-                Call("download-any-media", "GET", f"/v1/admin/conversations/{segment(conversation)}/media/{segment(media)}", "safe")
+                Call(
+                    "download-any-media",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/media/{media}", conversation=conversation, media=media),
+                    "safe",
+                )
             ),
         )
 
@@ -397,7 +451,7 @@ class Operations(Transport):
             Call(
                 "admin-add-members",
                 "POST",
-                f"/v1/admin/conversations/{segment(conversation)}/members",
+                path("/v1/admin/conversations/{conversation}/members", conversation=conversation),
                 "safe",
                 body={"share_history": share_history, "users": users},
             )
@@ -406,7 +460,12 @@ class Operations(Transport):
     def admin_remove_member(self, conversation: str, user: str) -> None:
         """Remove any member. Requires an API key with the scope `conversations`."""
         self._call(
-            Call("admin-remove-member", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}", "safe")
+            Call(
+                "admin-remove-member",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/members/{user}", conversation=conversation, user=user),
+                "safe",
+            )
         )
 
     def mark_as(
@@ -430,7 +489,7 @@ class Operations(Transport):
             Call(
                 "mark-as",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/marks",
+                path("/v1/admin/conversations/{conversation}/members/{user}/marks", conversation=conversation, user=user),
                 "safe",
                 body={"delivered": delivered, "read": read, "thread": thread, "timeline_only": timeline_only},
             )
@@ -454,7 +513,7 @@ class Operations(Transport):
             Call(
                 "prefer-as",
                 "PATCH",
-                f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/preferences",
+                path("/v1/admin/conversations/{conversation}/members/{user}/preferences", conversation=conversation, user=user),
                 "safe",
                 body={"archived": archived, "marked_unread": marked_unread, "muted_until": muted_until, "pinned": pinned},
             )
@@ -466,7 +525,7 @@ class Operations(Transport):
             Call(
                 "admin-set-role",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/role",
+                path("/v1/admin/conversations/{conversation}/members/{user}/role", conversation=conversation, user=user),
                 "safe",
                 body={"role": role},
             )
@@ -475,7 +534,12 @@ class Operations(Transport):
     def unsilence_member(self, conversation: str, user: str) -> None:
         """Lift any member's silence. Requires an API key with the scope `conversations`."""
         self._call(
-            Call("unsilence-member", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/silence", "safe")
+            Call(
+                "unsilence-member",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/members/{user}/silence", conversation=conversation, user=user),
+                "safe",
+            )
         )
 
     def silence_member(self, conversation: str, user: str, *, until: datetime | str) -> None:
@@ -487,7 +551,7 @@ class Operations(Transport):
             Call(
                 "silence-member",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/members/{segment(user)}/silence",
+                path("/v1/admin/conversations/{conversation}/members/{user}/silence", conversation=conversation, user=user),
                 "safe",
                 body={"until": until},
             )
@@ -516,9 +580,10 @@ class Operations(Transport):
                 Call(
                     "inspect-messages",
                     "GET",
-                    f"/v1/admin/conversations/{segment(conversation)}/messages",
+                    path("/v1/admin/conversations/{conversation}/messages", conversation=conversation),
                     "safe",
                     query={"before": before, "after": after, "limit": limit, "timeline_only": timeline_only},
+                    kinds={"timeline_only": "boolean"},
                 )
             ),
         )
@@ -533,14 +598,15 @@ class Operations(Transport):
         timeline_only: bool | None = None,
     ) -> Iterator[t.Messages]:
         """Yield every page of inspect_messages."""
-        after = after or 0
+        after = 0 if after is None else after
         return self._pages(
             Call(
                 "inspect-messages",
                 "GET",
-                f"/v1/admin/conversations/{segment(conversation)}/messages",
+                path("/v1/admin/conversations/{conversation}/messages", conversation=conversation),
                 "safe",
                 query={"before": before, "after": after, "limit": limit, "timeline_only": timeline_only},
+                kinds={"timeline_only": "boolean"},
             ),
             _pages.by_range,
         )
@@ -573,10 +639,11 @@ class Operations(Transport):
                 Call(
                     "import-messages",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/messages",
+                    path("/v1/admin/conversations/{conversation}/messages", conversation=conversation),
                     "keyed",
                     body={"after": after, "messages": messages, "partial": partial, "quiet": quiet},
                     query={"skip_unknown_mentions": skip_unknown_mentions},
+                    kinds={"skip_unknown_mentions": "boolean"},
                     key=idempotency_key,
                 )
             ),
@@ -585,7 +652,14 @@ class Operations(Transport):
     def delete_any_message(self, conversation: str, seq: int) -> None:
         """Delete a message for everyone. Requires an API key with the scope `messages`. Deletes the message regardless of its
         author or age."""
-        self._call(Call("delete-any-message", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}", "safe"))
+        self._call(
+            Call(
+                "delete-any-message",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}", conversation=conversation, seq=seq),
+                "safe",
+            )
+        )
 
     def edit_any_message(
         self, conversation: str, seq: int, *, card: dict[str, Any] | None = None, data: str | None = None, text: str | None = None
@@ -601,7 +675,7 @@ class Operations(Transport):
             Call(
                 "edit-any-message",
                 "PATCH",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}", conversation=conversation, seq=seq),
                 "safe",
                 body={"card": card, "data": data, "text": text},
             )
@@ -610,18 +684,35 @@ class Operations(Transport):
     def admin_close_poll(self, conversation: str, seq: int) -> None:
         """Close a poll permanently. Requires an API key with the scope `messages`."""
         self._call(
-            Call("admin-close-poll", "POST", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/close-poll", "safe")
+            Call(
+                "admin-close-poll",
+                "POST",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/close-poll", conversation=conversation, seq=seq),
+                "safe",
+            )
         )
 
     def admin_unpin_message(self, conversation: str, seq: int) -> None:
         """Unpin a message. Requires an API key with the scope `messages`."""
         self._call(
-            Call("admin-unpin-message", "DELETE", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/pin", "safe")
+            Call(
+                "admin-unpin-message",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/pin", conversation=conversation, seq=seq),
+                "safe",
+            )
         )
 
     def admin_pin_message(self, conversation: str, seq: int) -> None:
         """Pin a message. Requires an API key with the scope `messages`."""
-        self._call(Call("admin-pin-message", "PUT", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/pin", "safe"))
+        self._call(
+            Call(
+                "admin-pin-message",
+                "PUT",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/pin", conversation=conversation, seq=seq),
+                "safe",
+            )
+        )
 
     def unreact_as(self, conversation: str, seq: int, user: str) -> None:
         """Remove a member's reaction. Requires an API key with the scope `messages`."""
@@ -629,7 +720,9 @@ class Operations(Transport):
             Call(
                 "unreact-as",
                 "DELETE",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/reactions/{segment(user)}",
+                path(
+                    "/v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}", conversation=conversation, seq=seq, user=user
+                ),
                 "safe",
             )
         )
@@ -644,7 +737,9 @@ class Operations(Transport):
             Call(
                 "react-as",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/reactions/{segment(user)}",
+                path(
+                    "/v1/admin/conversations/{conversation}/messages/{seq}/reactions/{user}", conversation=conversation, seq=seq, user=user
+                ),
                 "safe",
                 body={"emoji": emoji},
             )
@@ -665,7 +760,7 @@ class Operations(Transport):
                 Call(
                     "admin-get-thread",
                     "GET",
-                    f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/thread",
+                    path("/v1/admin/conversations/{conversation}/messages/{seq}/thread", conversation=conversation, seq=seq),
                     "safe",
                     query={"before": before, "after": after, "limit": limit},
                 )
@@ -680,7 +775,7 @@ class Operations(Transport):
             Call(
                 "admin-get-thread",
                 "GET",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/thread",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/thread", conversation=conversation, seq=seq),
                 "safe",
                 query={"before": before, "after": after, "limit": limit},
             ),
@@ -702,7 +797,7 @@ class Operations(Transport):
                 Call(
                     "admin-list-voters",
                     "GET",
-                    f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/voters",
+                    path("/v1/admin/conversations/{conversation}/messages/{seq}/voters", conversation=conversation, seq=seq),
                     "safe",
                     query={"option": option, "cursor": cursor, "limit": limit},
                 )
@@ -717,7 +812,7 @@ class Operations(Transport):
             Call(
                 "admin-list-voters",
                 "GET",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/voters",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/voters", conversation=conversation, seq=seq),
                 "safe",
                 query={"option": option, "cursor": cursor, "limit": limit},
             ),
@@ -733,7 +828,7 @@ class Operations(Transport):
             Call(
                 "vote-as",
                 "PUT",
-                f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/votes/{segment(user)}",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/votes/{user}", conversation=conversation, seq=seq, user=user),
                 "safe",
                 body={"options": options},
             )
@@ -745,7 +840,12 @@ class Operations(Transport):
         return cast(
             t.Way,
             self._call(
-                Call("trace-message", "GET", f"/v1/admin/conversations/{segment(conversation)}/messages/{segment(seq)}/way", "safe")
+                Call(
+                    "trace-message",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/messages/{seq}/way", conversation=conversation, seq=seq),
+                    "safe",
+                )
             ),
         )
 
@@ -757,14 +857,26 @@ class Operations(Transport):
         return cast(
             t.MessageList,
             self._call(
-                Call("admin-list-pins", "GET", f"/v1/admin/conversations/{segment(conversation)}/pins", "safe", query={"cursor": cursor})
+                Call(
+                    "admin-list-pins",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/pins", conversation=conversation),
+                    "safe",
+                    query={"cursor": cursor},
+                )
             ),
         )
 
     def admin_list_pins_pages(self, conversation: str, *, cursor: str | None = None) -> Iterator[t.MessageList]:
         """Yield every page of admin_list_pins."""
         return self._pages(
-            Call("admin-list-pins", "GET", f"/v1/admin/conversations/{segment(conversation)}/pins", "safe", query={"cursor": cursor}),
+            Call(
+                "admin-list-pins",
+                "GET",
+                path("/v1/admin/conversations/{conversation}/pins", conversation=conversation),
+                "safe",
+                query={"cursor": cursor},
+            ),
             _pages.by_cursor,
         )
 
@@ -798,7 +910,7 @@ class Operations(Transport):
                 Call(
                     "start-reply",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/replies",
+                    path("/v1/admin/conversations/{conversation}/replies", conversation=conversation),
                     "keyed",
                     body={
                         "from": from_,
@@ -827,7 +939,7 @@ class Operations(Transport):
                 Call(
                     "append-reply",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/replies/{segment(seq)}/append",
+                    path("/v1/admin/conversations/{conversation}/replies/{seq}/append", conversation=conversation, seq=seq),
                     "safe",
                     body={"offset": offset, "text": text},
                 )
@@ -844,7 +956,7 @@ class Operations(Transport):
             Call(
                 "finish-reply",
                 "POST",
-                f"/v1/admin/conversations/{segment(conversation)}/replies/{segment(seq)}/finish",
+                path("/v1/admin/conversations/{conversation}/replies/{seq}/finish", conversation=conversation, seq=seq),
                 "safe",
                 body={"failed": failed, "text": text},
             )
@@ -897,7 +1009,7 @@ class Operations(Transport):
                 Call(
                     "post-message",
                     "POST",
-                    f"/v1/admin/conversations/{segment(conversation)}/send",
+                    path("/v1/admin/conversations/{conversation}/send", conversation=conversation),
                     "keyed",
                     body={
                         "card": card,
@@ -933,7 +1045,7 @@ class Operations(Transport):
                 Call(
                     "admin-list-threads",
                     "GET",
-                    f"/v1/admin/conversations/{segment(conversation)}/threads",
+                    path("/v1/admin/conversations/{conversation}/threads", conversation=conversation),
                     "safe",
                     query={"cursor": cursor, "limit": limit},
                 )
@@ -948,7 +1060,7 @@ class Operations(Transport):
             Call(
                 "admin-list-threads",
                 "GET",
-                f"/v1/admin/conversations/{segment(conversation)}/threads",
+                path("/v1/admin/conversations/{conversation}/threads", conversation=conversation),
                 "safe",
                 query={"cursor": cursor, "limit": limit},
             ),
@@ -966,7 +1078,7 @@ class Operations(Transport):
             Call(
                 "show-typing",
                 "POST",
-                f"/v1/admin/conversations/{segment(conversation)}/typing",
+                path("/v1/admin/conversations/{conversation}/typing", conversation=conversation),
                 "safe",
                 body={"from": from_, "stopped": stopped},
             )
@@ -977,7 +1089,7 @@ class Operations(Transport):
         *,
         cursor: str | None = None,
         reader: str | None = None,
-        types: list[str] | None = None,
+        types: list[str] | None = OMITTED,
         limit: int | None = None,
         wait: int | None = None,
     ) -> t.EventPage:
@@ -1001,6 +1113,7 @@ class Operations(Transport):
                     "/v1/admin/events",
                     "safe",
                     query={"cursor": cursor, "reader": reader, "types": types, "limit": limit, "wait": wait},
+                    kinds={"types": "filters"},
                 )
             ),
         )
@@ -1018,7 +1131,13 @@ class Operations(Transport):
         :param cursor: Where to continue: a feed cursor, an event's id, oldest or now. Without it the consumer only resumes.
         """
         self._call(
-            Call("replay-consumer", "POST", f"/v1/admin/events/consumers/{segment(consumer)}/replay", "never", body={"cursor": cursor})
+            Call(
+                "replay-consumer",
+                "POST",
+                path("/v1/admin/events/consumers/{consumer}/replay", consumer=consumer),
+                "never",
+                body={"cursor": cursor},
+            )
         )
 
     def admin_preview_link(self, *, url: str) -> dict[str, Any]:
@@ -1107,11 +1226,14 @@ class Operations(Transport):
 
     def admin_download_picture(self, media: str) -> t.Ticket:
         """Download a user's profile picture. Requires an API key with the scope `read`."""
-        return cast(t.Ticket, self._call(Call("admin-download-picture", "GET", f"/v1/admin/pictures/{segment(media)}", "safe")))
+        return cast(t.Ticket, self._call(Call("admin-download-picture", "GET", path("/v1/admin/pictures/{media}", media=media), "safe")))
 
     def admin_list_profiles(self, *, user: list[str]) -> t.Profiles:
         """Get the names and pictures of users. Requires an API key with the scope `read`."""
-        return cast(t.Profiles, self._call(Call("admin-list-profiles", "GET", "/v1/admin/profiles", "safe", query={"user": user})))
+        return cast(
+            t.Profiles,
+            self._call(Call("admin-list-profiles", "GET", "/v1/admin/profiles", "safe", query={"user": user}, kinds={"user": "filters"})),
+        )
 
     def list_reports(
         self,
@@ -1158,26 +1280,26 @@ class Operations(Transport):
 
     def reopen_report(self, report: int) -> None:
         """Reopen a closed report. Requires an API key with the scope `messages`."""
-        self._call(Call("reopen-report", "DELETE", f"/v1/admin/reports/{segment(report)}/closure", "safe"))
+        self._call(Call("reopen-report", "DELETE", path("/v1/admin/reports/{report}/closure", report=report), "safe"))
 
     def close_report(self, report: int) -> None:
         """Close a report. Requires an API key with the scope `messages`. Marks the report as handled. It stays in the list, and
         its messages are not changed."""
-        self._call(Call("close-report", "PUT", f"/v1/admin/reports/{segment(report)}/closure", "safe"))
+        self._call(Call("close-report", "PUT", path("/v1/admin/reports/{report}/closure", report=report), "safe"))
 
     def admin_search_messages(
         self,
         *,
         q: str,
-        conversation: str | None = None,
-        sender: str | None = None,
+        conversation: str | None = OMITTED,
+        sender: str | None = OMITTED,
         kind: Literal["text", "image", "video", "audio", "document"] | None = None,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
         archive: bool | None = None,
         cursor: str | None = None,
         limit: int | None = None,
-        user: str | None = None,
+        user: str | None = OMITTED,
     ) -> t.SearchPage:
         """Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request
         scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a
@@ -1215,6 +1337,14 @@ class Operations(Transport):
                         "limit": limit,
                         "user": user,
                     },
+                    kinds={
+                        "conversation": "filter",
+                        "sender": "filter",
+                        "since": "time",
+                        "until": "time",
+                        "archive": "boolean",
+                        "user": "filter",
+                    },
                 )
             ),
         )
@@ -1223,15 +1353,15 @@ class Operations(Transport):
         self,
         *,
         q: str,
-        conversation: str | None = None,
-        sender: str | None = None,
+        conversation: str | None = OMITTED,
+        sender: str | None = OMITTED,
         kind: Literal["text", "image", "video", "audio", "document"] | None = None,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
         archive: bool | None = None,
         cursor: str | None = None,
         limit: int | None = None,
-        user: str | None = None,
+        user: str | None = OMITTED,
     ) -> Iterator[t.SearchPage]:
         """Yield every page of admin_search_messages."""
         return self._pages(
@@ -1251,6 +1381,14 @@ class Operations(Transport):
                     "cursor": cursor,
                     "limit": limit,
                     "user": user,
+                },
+                kinds={
+                    "conversation": "filter",
+                    "sender": "filter",
+                    "since": "time",
+                    "until": "time",
+                    "archive": "boolean",
+                    "user": "filter",
                 },
             ),
             _pages.by_cursor,
@@ -1306,13 +1444,20 @@ class Operations(Transport):
         return cast(
             t.Erased,
             self._call(
-                Call("erase-user", "DELETE", f"/v1/admin/users/{segment(user)}", "safe", query={"messages": messages, "cursor": cursor})
+                Call(
+                    "erase-user",
+                    "DELETE",
+                    path("/v1/admin/users/{user}", user=user),
+                    "safe",
+                    query={"messages": messages, "cursor": cursor},
+                    kinds={"messages": "boolean"},
+                )
             ),
         )
 
     def inspect_user(self, user: str) -> t.User:
         """Get a user. Requires an API key with the scope `read`."""
-        return cast(t.User, self._call(Call("inspect-user", "GET", f"/v1/admin/users/{segment(user)}", "safe")))
+        return cast(t.User, self._call(Call("inspect-user", "GET", path("/v1/admin/users/{user}", user=user), "safe")))
 
     def inspect_list(self, user: str, *, cursor: str | None = None, limit: int | None = None, archived: bool | None = None) -> t.List:
         """List a user's conversations. Requires an API key with the scope `read`.
@@ -1326,9 +1471,10 @@ class Operations(Transport):
                 Call(
                     "inspect-list",
                     "GET",
-                    f"/v1/admin/users/{segment(user)}/conversations",
+                    path("/v1/admin/users/{user}/conversations", user=user),
                     "safe",
                     query={"cursor": cursor, "limit": limit, "archived": archived},
+                    kinds={"archived": "boolean"},
                 )
             ),
         )
@@ -1341,9 +1487,10 @@ class Operations(Transport):
             Call(
                 "inspect-list",
                 "GET",
-                f"/v1/admin/users/{segment(user)}/conversations",
+                path("/v1/admin/users/{user}/conversations", user=user),
                 "safe",
                 query={"cursor": cursor, "limit": limit, "archived": archived},
+                kinds={"archived": "boolean"},
             ),
             _pages.by_cursor,
         )
@@ -1351,11 +1498,11 @@ class Operations(Transport):
     def revoke_user_devices(self, user: str) -> None:
         """Revoke all devices of a user. Requires an API key with the scope `users`. Closes their connections, and rejects each
         device and the token that it last connected with. The user can sign in with another token."""
-        self._call(Call("revoke-user-devices", "DELETE", f"/v1/admin/users/{segment(user)}/devices", "safe"))
+        self._call(Call("revoke-user-devices", "DELETE", path("/v1/admin/users/{user}/devices", user=user), "safe"))
 
     def revoke_user_device(self, user: str, device: str) -> None:
         """Revoke one device of a user. Requires an API key with the scope `users`."""
-        self._call(Call("revoke-user-device", "DELETE", f"/v1/admin/users/{segment(user)}/devices/{segment(device)}", "safe"))
+        self._call(Call("revoke-user-device", "DELETE", path("/v1/admin/users/{user}/devices/{device}", user=user, device=device), "safe"))
 
     def export_user_step(self, user: str, *, cursor: str | None = None) -> list[t.Exported]:
         """Export all data visible to a user. Requires an API key with the scope `read`. Returns JSON Lines: the user, then each
@@ -1365,7 +1512,7 @@ class Operations(Transport):
         """
         return cast(
             list[t.Exported],
-            self._call(Call("export-user", "GET", f"/v1/admin/users/{segment(user)}/export", "safe", query={"cursor": cursor})),
+            self._call(Call("export-user", "GET", path("/v1/admin/users/{user}/export", user=user), "safe", query={"cursor": cursor})),
         )
 
     def search_user_messages(
@@ -1373,8 +1520,8 @@ class Operations(Transport):
         user: str,
         *,
         q: str,
-        conversation: str | None = None,
-        sender: str | None = None,
+        conversation: str | None = OMITTED,
+        sender: str | None = OMITTED,
         kind: Literal["text", "image", "video", "audio", "document"] | None = None,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
@@ -1402,7 +1549,7 @@ class Operations(Transport):
                 Call(
                     "search-user-messages",
                     "GET",
-                    f"/v1/admin/users/{segment(user)}/search/messages",
+                    path("/v1/admin/users/{user}/search/messages", user=user),
                     "safe",
                     query={
                         "q": q,
@@ -1415,6 +1562,7 @@ class Operations(Transport):
                         "cursor": cursor,
                         "limit": limit,
                     },
+                    kinds={"conversation": "filter", "sender": "filter", "since": "time", "until": "time", "archive": "boolean"},
                 )
             ),
         )
@@ -1424,8 +1572,8 @@ class Operations(Transport):
         user: str,
         *,
         q: str,
-        conversation: str | None = None,
-        sender: str | None = None,
+        conversation: str | None = OMITTED,
+        sender: str | None = OMITTED,
         kind: Literal["text", "image", "video", "audio", "document"] | None = None,
         since: datetime | str | None = None,
         until: datetime | str | None = None,
@@ -1438,7 +1586,7 @@ class Operations(Transport):
             Call(
                 "search-user-messages",
                 "GET",
-                f"/v1/admin/users/{segment(user)}/search/messages",
+                path("/v1/admin/users/{user}/search/messages", user=user),
                 "safe",
                 query={
                     "q": q,
@@ -1451,16 +1599,17 @@ class Operations(Transport):
                     "cursor": cursor,
                     "limit": limit,
                 },
+                kinds={"conversation": "filter", "sender": "filter", "since": "time", "until": "time", "archive": "boolean"},
             ),
             _pages.by_cursor,
         )
 
     def reinstate_user(self, user: str) -> None:
         """Reinstate a suspended user. Requires an API key with the scope `users`."""
-        self._call(Call("reinstate-user", "DELETE", f"/v1/admin/users/{segment(user)}/suspension", "safe"))
+        self._call(Call("reinstate-user", "DELETE", path("/v1/admin/users/{user}/suspension", user=user), "safe"))
 
     def suspend_user(self, user: str) -> None:
         """Suspend a user. Requires an API key with the scope `users`. Closes the user's connections, rejects their tokens with the
         code suspended, and stops their push notifications. Their devices, conversations and messages remain. A user who has not
         signed in yet is created."""
-        self._call(Call("suspend-user", "PUT", f"/v1/admin/users/{segment(user)}/suspension", "safe"))
+        self._call(Call("suspend-user", "PUT", path("/v1/admin/users/{user}/suspension", user=user), "safe"))
