@@ -1085,6 +1085,7 @@ type EventControls struct {
 	Frozen          bool `json:"frozen,omitzero"`
 	FrozenByBackend bool `json:"frozen_by_backend,omitzero"`
 	Locked          bool `json:"locked,omitzero"`
+	FollowThreads   bool `json:"follow_threads,omitzero"`
 	// Seconds between two messages of a member.
 	SlowMode int64 `json:"slow_mode,omitzero"`
 	// The least role for each permission that the conversation overrides.
@@ -1163,11 +1164,13 @@ type EventData struct {
 	ShareHistory bool `json:"share_history,omitzero"`
 	// One of: member, admin, owner.
 	Role string `json:"role,omitzero"`
-	// When the silence or ban ends. A permanent ban has none.
+	// When the silence, ban or suspension ends. A permanent one has none.
 	Until time.Time `json:"until,omitzero"`
-	// How many messages the user has not read.
+	// How many messages of the timeline the user has not read.
 	Unread int64 `json:"unread,omitzero"`
-	// In conversation.unread, the first message after the user's read watermark.
+	// In conversation.unread, unread plus the unread replies in followed threads.
+	Total int64 `json:"total,omitzero"`
+	// In conversation.unread, the first message after the user's read watermark, or an earlier unread reply of thread.
 	From int64 `json:"from,omitzero"`
 	// In conversation.unread, the conversation's last message.
 	To int64 `json:"to,omitzero"`

@@ -891,6 +891,7 @@ export interface EventControls {
   frozen?: boolean;
   frozen_by_backend?: boolean;
   locked?: boolean;
+  follow_threads?: boolean;
   /** Seconds between two messages of a member. */
   slow_mode?: number;
   /** The least role for each permission that the conversation overrides. */
@@ -964,11 +965,13 @@ export interface EventData {
   /** In member.added, the users were given the earlier messages. */
   share_history?: boolean;
   role?: "member" | "admin" | "owner";
-  /** When the silence or ban ends. A permanent ban has none. */
+  /** When the silence, ban or suspension ends. A permanent one has none. */
   until?: string;
-  /** How many messages the user has not read. */
+  /** How many messages of the timeline the user has not read. */
   unread?: number;
-  /** In conversation.unread, the first message after the user's read watermark. */
+  /** In conversation.unread, unread plus the unread replies in followed threads. */
+  total?: number;
+  /** In conversation.unread, the first message after the user's read watermark, or an earlier unread reply of thread. */
   from?: number;
   /** In conversation.unread, the conversation's last message. */
   to?: number;

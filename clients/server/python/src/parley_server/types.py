@@ -618,6 +618,7 @@ class EventControls(TypedDict):
     frozen: NotRequired[bool]
     frozen_by_backend: NotRequired[bool]
     locked: NotRequired[bool]
+    follow_threads: NotRequired[bool]
     # Seconds between two messages of a member.
     slow_mode: NotRequired[int]
     # The least role for each permission that the conversation overrides.
@@ -694,11 +695,13 @@ EventData = TypedDict(
         # In member.added, the users were given the earlier messages.
         "share_history": NotRequired[bool],
         "role": NotRequired[Literal["member", "admin", "owner"]],
-        # When the silence or ban ends. A permanent ban has none.
+        # When the silence, ban or suspension ends. A permanent one has none.
         "until": NotRequired[str],
-        # How many messages the user has not read.
+        # How many messages of the timeline the user has not read.
         "unread": NotRequired[int],
-        # In conversation.unread, the first message after the user's read watermark.
+        # In conversation.unread, unread plus the unread replies in followed threads.
+        "total": NotRequired[int],
+        # In conversation.unread, the first message after the user's read watermark, or an earlier unread reply of thread.
         "from": NotRequired[int],
         # In conversation.unread, the conversation's last message.
         "to": NotRequired[int],
