@@ -1,14 +1,7 @@
 // What the model and the agent get of a conversation.
 
 /** Returns a message's text, or the caption of its files. */
-export function textOf({ text = "", data }) {
-  if (!data) return text;
-  try {
-    return JSON.parse(Buffer.from(data, "base64")).caption.trim();
-  } catch {
-    return ""; // it has no caption, or is encrypted
-  }
-}
+export const textOf = ({ text, caption }) => text ?? caption?.trim() ?? "";
 
 /** Returns turns that start with the user's and alternate, as some models require. A retried question appears once. */
 export function turnsOf(history, user) {
