@@ -1,13 +1,12 @@
 import { useEffect, useState } from "preact/hooks";
 import { path, useApi } from "./api.ts";
-import { contentOf } from "./format.ts";
-import type { Message } from "./types.ts";
+import type { Content } from "./types.ts";
 
-const viewable: Partial<Record<Message["kind"], string>> = { image: "photo", video: "video", audio: "audio" };
+const viewable: Partial<Record<Content["kind"], string>> = { image: "photo", video: "video", audio: "audio" };
 
 interface Props {
   conversation: string;
-  message: Message;
+  message: Content;
   index: number;
   /** Loads the image at once, and blurs it until it is clicked. The sender's thumbnail is not used: it can show something else. */
   blurred?: boolean;
@@ -48,8 +47,8 @@ export function Attachment({ conversation, message, index, blurred }: Props) {
   async function download() {
     setError("");
     const signed = await api.signedUrl(target);
-    const name = contentOf(message).names?.[index];
-    if (typeof name === "string") signed.searchParams.set("name", name.slice(0, 255));
+    const name = message.files?.[index]?.name;
+    if (name) signed.searchParams.set("name", name.slice(0, 255));
     // A redirect to an object store would otherwise replace this page, which holds the key.
     Object.assign(document.createElement("a"), { href: signed.href, download: "", target: "_blank", rel: "noopener noreferrer" }).click();
   }

@@ -1,9 +1,9 @@
 import { Attachment } from "./Attachment.tsx";
-import type { Message } from "./types.ts";
+import type { Content } from "./types.ts";
 
 /** The files of a message. Nothing is fetched before a click, except that `blurred` shows images blurred. */
-export function Attachments({ conversation, message, blurred }: { conversation: string; message: Message; blurred?: boolean }) {
-  if (message.deleted || message.kind === "ciphertext") return null;
+export function Attachments({ conversation, message, blurred }: { conversation: string; message: Content; blurred?: boolean }) {
+  if (message.kind === "ciphertext") return null;
   return (
     <>
       {message.media?.map((id, index) => (

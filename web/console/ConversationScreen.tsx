@@ -11,7 +11,7 @@ import type { Conversation } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { ConversationControls } from "./ConversationControls.tsx";
 
-export function ConversationScreen({ id }: { id: string }) {
+export function ConversationScreen({ id, around }: { id: string; around?: number }) {
   const api = useApi();
   const conversation = useLoad<Conversation>(path`/conversations/${id}`);
   const title = conversation.data ? titleOf(conversation.data) : "Conversation";
@@ -85,7 +85,7 @@ export function ConversationScreen({ id }: { id: string }) {
         </div>
         <div>
           <h2>Messages</h2>
-          <History conversation={id} />
+          <History conversation={id} around={around} />
         </div>
       </div>
     </>

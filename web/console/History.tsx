@@ -1,7 +1,8 @@
 import { useState } from "preact/hooks";
 import { path, query } from "./api.ts";
-import { MessageRow } from "./MessageRow.tsx";
+import { MessageList } from "./MessageList.tsx";
 import { Result } from "./Result.tsx";
+import { Thread } from "./Thread.tsx";
 import type { Messages } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 
@@ -11,37 +12,31 @@ interface Props {
   conversation: string;
   around?: number;
   reported?: number[];
-  onDeleted?: () => void;
 }
 
 /** One page of a conversation: the messages around a sequence, or else the newest. */
-export function History({ conversation, around, reported = [], onDeleted }: Props) {
+export function History({ conversation, around, reported = [] }: Props) {
   const [place, setPlace] = useState<{ before?: number; after?: number }>(
     around ? { after: Math.max(around - Math.ceil(pageSize / 2), 0) } : {},
   );
   const page = useLoad<Messages>(path`/conversations/${conversation}/messages` + query({ ...place, limit: pageSize }));
+  const [thread, setThread] = useState<{ root: number; at: number }>();
+  if (thread) {
+    return (
+      <Thread conversation={conversation} {...thread} reported={reported} onDeleted={page.reload} onClose={() => setThread(undefined)} />
+    );
+  }
   return (
     <Result of={page}>
       {({ messages, from, to, last }) => (
         <>
-          {messages.length === 0 ? (
-            <p class="card empty">No messages here. They may have expired.</p>
-          ) : (
-            <ol class="card rows messages">
-              {messages.map((m) => (
-                <MessageRow
-                  key={m.seq}
-                  conversation={conversation}
-                  message={m}
-                  reported={reported.includes(m.seq)}
-                  onDeleted={() => {
-                    page.reload();
-                    onDeleted?.();
-                  }}
-                />
-              ))}
-            </ol>
-          )}
+          <MessageList
+            conversation={conversation}
+            messages={messages}
+            reported={reported}
+            onDeleted={page.reload}
+            onThread={(root, at) => setThread({ root, at })}
+          />
           <div class="buttons">
             {from > 1 && <button onClick={() => setPlace({ before: from })}>Earlier messages</button>}
             {to < last && <button onClick={() => setPlace({ after: to })}>Later messages</button>}

@@ -1,6 +1,6 @@
 import { ActionButton } from "./ActionButton.tsx";
 import { deleteMessage } from "./changes.tsx";
-import { date } from "./format.ts";
+import { contentOf, date, number } from "./format.ts";
 import { MessageText } from "./MessageText.tsx";
 import type { Message } from "./types.ts";
 import { UserLink } from "./UserLink.tsx";
@@ -29,10 +29,14 @@ interface Props {
   message: Message;
   reported: boolean;
   onDeleted: () => void;
+  /** The message that it quotes, if that is on the page. */
+  quoted?: Message;
+  /** Absent within a thread. */
+  onThread?: (root: number) => void;
 }
 
-export function MessageRow({ conversation, message, reported, onDeleted }: Props) {
-  const { seq, from, event } = message;
+export function MessageRow({ conversation, message, reported, onDeleted, quoted, onThread }: Props) {
+  const { seq, from, event, thread, replies } = message;
   if (event) {
     const users = event.type === "left" || event.type === "joined" ? [] : (event.users ?? []);
     return (
@@ -59,11 +63,41 @@ export function MessageRow({ conversation, message, reported, onDeleted }: Props
           <UserLink user={from} />
           <span class="soft">{date(message.imported ?? message.at)}</span>
           {message.notice && <span class="tag good">Notice</span>}
+          {message.forwarded && <span class="tag">Forwarded</span>}
+          {message.pinned && <span class="tag">Pinned</span>}
+          {message.streaming && <span class="tag">Being written</span>}
+          {message.failed && <span class="tag">Incomplete</span>}
           {message.edited && <span class="tag">Edited</span>}
           {reported && <span class="tag warn">Reported</span>}
         </p>
-        {message.deleted ? <p class="soft">This message was deleted.</p> : <MessageText message={message} />}
+        {message.reply_to && (
+          <p class="quote soft excerpt">
+            {quoted && !quoted.deleted ? (
+              <>
+                <Name user={quoted.from} />: <bdi>{contentOf(quoted).text || contentOf(quoted).note}</bdi>
+              </>
+            ) : (
+              "Answers an earlier message"
+            )}
+          </p>
+        )}
+        {message.deleted ? (
+          <p class="soft">{message.moderated ? "Removed by a moderator." : "This message was deleted."}</p>
+        ) : (
+          <MessageText message={message} votes={message.poll ?? { voters: 0 }} />
+        )}
         <Attachments conversation={conversation} message={message} />
+        <div class="buttons remarks">
+          {message.reactions?.map(({ emoji, count }) => (
+            <span key={emoji} class="tag">
+              <bdi>{emoji}</bdi> {number(count)}
+            </span>
+          ))}
+          {onThread && thread && <button onClick={() => onThread(thread)}>In a thread: show it</button>}
+          {onThread && !!replies?.count && (
+            <button onClick={() => onThread(seq)}>{replies.count === 1 ? "1 reply" : `${number(replies.count)} replies`}</button>
+          )}
+        </div>
       </div>
       {!message.deleted && (
         <ActionButton action={deleteMessage(conversation, seq, from)} after={onDeleted}>

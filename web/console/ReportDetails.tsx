@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { path } from "./api.ts";
+import { Attachments } from "./Attachments.tsx";
 import { Author } from "./Author.tsx";
 import { attachments, date, titleOf } from "./format.ts";
 import { History } from "./History.tsx";
@@ -15,7 +16,6 @@ export function ReportDetails({ report }: { report: Report }) {
   const conversation = useLoad<Conversation>(path`/conversations/${id}`).data; // without its scope, the link has no title
   const bans = useLoad<Bans>(path`/conversations/${id}/bans`);
   const [around, setAround] = useState(messages[0]);
-  const [deletions, setDeletions] = useState(0);
   const authors = [...new Set(copies.map((copy) => copy.from).filter(Boolean))];
   return (
     <div class="columns">
@@ -54,7 +54,11 @@ export function ReportDetails({ report }: { report: Report }) {
                       {copy.quoted && <span class="tag warn">Quoted by the reporter, not verified</span>}
                     </p>
                     <MessageText message={copy} />
-                    {attachments[copy.kind] && <ReportedAttachments key={deletions} conversation={id} seq={seq} />}
+                    {copy.media ? (
+                      <Attachments conversation={id} message={copy} blurred />
+                    ) : (
+                      attachments[copy.kind] && <ReportedAttachments conversation={id} seq={seq} />
+                    )}
                   </div>
                 )}
                 {messages.length > 1 && (
@@ -79,7 +83,7 @@ export function ReportDetails({ report }: { report: Report }) {
       </div>
       <div>
         <h2>In context</h2>
-        <History key={around} conversation={id} around={around} reported={messages} onDeleted={() => setDeletions((n) => n + 1)} />
+        <History key={around} conversation={id} around={around} reported={messages} />
       </div>
     </div>
   );

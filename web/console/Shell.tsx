@@ -34,7 +34,7 @@ function content({ screen, params }: Route) {
     case "users":
       return id ? <UserScreen name={id} /> : <UserList params={params} />;
     case "conversations":
-      return id ? <ConversationScreen id={id} /> : <ConversationList params={params} />;
+      return id ? <ConversationScreen id={id} around={Number(params.get("around")) || undefined} /> : <ConversationList params={params} />;
     case "events":
       return <ConsumerList />;
     case "cluster":

@@ -10,6 +10,8 @@ import { link } from "./route.ts";
 import { Table } from "./Table.tsx";
 import type { User } from "./types.ts";
 import { useLoad } from "./use-load.ts";
+import { UserMessages } from "./UserMessages.tsx";
+import { UserReports } from "./UserReports.tsx";
 
 export function UserScreen({ name }: { name: string }) {
   const api = useApi();
@@ -27,6 +29,16 @@ export function UserScreen({ name }: { name: string }) {
               <dd>
                 {u.suspended ? <span class="tag bad">Suspended</span> : "Active"} {u.service && <span class="tag">Service account</span>}
               </dd>
+              {u.suspended && (
+                <>
+                  <dt>Until</dt>
+                  <dd>{u.suspension?.until ? date(u.suspension.until) : "They are reinstated"}</dd>
+                  <dt>Reason</dt>
+                  <dd class="text" dir="auto">
+                    {u.suspension?.reason || "None given"}
+                  </dd>
+                </>
+              )}
               <dt>Last seen</dt>
               <dd>{date(u.seen)}</dd>
               {u.metadata && (
@@ -61,6 +73,10 @@ export function UserScreen({ name }: { name: string }) {
                 </details>
               </dd>
             </dl>
+            <h2>Reports about them</h2>
+            <UserReports name={name} />
+            <h2>Messages</h2>
+            <UserMessages name={name} />
             <h2>Devices</h2>
             <Table
               label="Devices"

@@ -31,6 +31,7 @@ interface Problem {
 const explanations: Record<string, string> = {
   bad_token: "The server does not accept this API key. It may have been revoked.",
   not_member: "This conversation does not exist. It may have been deleted.",
+  no_media: "This file was deleted. Only an open report keeps the files of a deleted message, and for at most 30 days.",
   unknown_user: "There is no such user.",
 };
 

@@ -2,6 +2,8 @@ const operations: Record<string, string> = {
   "delete-any-message": "Delete message",
   "download-any-media": "Open attachment",
   "create-conversation-as": "Create conversation",
+  "suspend-user-with": "Suspend user",
+  "list-reports-about": "List reports about user",
   "import-users": "Create or update users",
 };
 

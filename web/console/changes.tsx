@@ -18,7 +18,7 @@ export const deleteMessage = (conversation: string, seq: number, from: string): 
         Delete message {seq} from <Name user={from} />?
       </>
     ),
-    effect: "It is deleted for everyone, with its attachments. This cannot be undone.",
+    effect: "It is deleted for everyone, with its attachments. An open report keeps them for moderators. This cannot be undone.",
   },
 });
 
@@ -119,7 +119,7 @@ export const changeControls = (c: Conversation): Action => ({
 export const suspend = (user: string): Action => ({
   label: "Suspend",
   method: "PUT",
-  target: path`/users/${user}/suspension`,
+  target: path`/users/${user}/suspension/terms`,
   scope: "users",
   done: (
     <>
@@ -132,8 +132,18 @@ export const suspend = (user: string): Action => ({
         Suspend <Name user={user} />?
       </>
     ),
-    effect: "They are disconnected, and cannot sign in until you reinstate them. Their messages and devices remain.",
+    effect: "They are disconnected, and cannot sign in while the suspension lasts. Their messages and devices remain.",
+    fields: (
+      <>
+        <DurationField permanent />
+        <label class="wide">
+          Reason, for other moderators
+          <input name="reason" maxLength={500} autocomplete="off" />
+        </label>
+      </>
+    ),
   },
+  body: (values) => ({ ...endOf(values), reason: values.get("reason") }),
 });
 
 export const reinstate = (user: string): Action => ({

@@ -19,6 +19,9 @@ export function bytes(n: number): string {
   return `${number(n / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
+/** Returns a field of a card as text, whatever its sender has put there. */
+export const textOf = (value: unknown): string => (typeof value === "string" ? value : (JSON.stringify(value ?? undefined) ?? ""));
+
 export const kinds = { direct: "Direct", group: "Group", channel: "Channel" };
 
 const nounOf = (c: Conversation): string => (c.backend_owned && c.kind === "group" ? "chat" : c.kind);
@@ -34,19 +37,8 @@ export function titleOf(c: Conversation): string {
 export const attachments: Partial<Record<Content["kind"], string>> = { image: "Image", video: "Video", audio: "Audio", document: "File" };
 
 /** Returns what a message says, and a note on what the console cannot show. */
-export function contentOf({ kind, text = "", data = "" }: Content): { text: string; note?: string; names?: unknown[] } {
+export function contentOf({ kind, text = "", caption, files = [] }: Content): { text: string; note?: string } {
   if (kind === "text") return { text };
   if (kind === "ciphertext") return { text: "", note: "End-to-end encrypted" };
-  const note = attachments[kind] ?? kind;
-  try {
-    // the sender chooses the bytes, and JSON is only a convention
-    const { caption, files } = JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(data), (c) => c.charCodeAt(0)))) as {
-      caption?: unknown;
-      files?: { name?: unknown }[];
-    };
-    const names = Array.isArray(files) ? files.map((file) => file.name) : [];
-    return { text: [caption, ...names].filter((part) => typeof part === "string" && part).join("\n"), note, names };
-  } catch {
-    return { text: "", note };
-  }
+  return { text: [caption, ...files.map((file) => file.name)].filter(Boolean).join("\n"), note: attachments[kind] ?? kind };
 }

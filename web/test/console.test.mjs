@@ -115,7 +115,7 @@ test("a moderator handles a report from start to end", async () => {
   assert.equal((await stored()).text, spam);
 
   await confirm(page, `Delete message ${group.seq}`, "Delete");
-  await shows(page.locator(".reported"), "This message was deleted.");
+  await shows(page.locator(".reported"), "Removed by a moderator.");
   await shows(page.locator(".copies"), spam);
   assert.equal((await stored()).deleted, true);
 
@@ -371,6 +371,66 @@ test("the audit screen filters records, and says when the log is off", async () 
   await page.unrouteAll();
   await visit(page, "Audit");
   await shows(page, "The audit log is off.");
+  assert.deepEqual(errors, []);
+  await page.context().close();
+});
+
+test("a moderator sees cards and threads as members do, and looks into their author", async () => {
+  const { page, errors } = await openConsole(browser, server);
+  await admin("POST /users", { users: [{ user: "tom", name: "Tom Berg" }] });
+  const { id } = await admin("POST /conversations", { as: "maya", kind: "group", title: "Allotments", members: ["tom"] });
+  const chat = `/conversations/${id}`;
+  const send = async (draft) => (await admin(`POST ${chat}/send`, { from: "tom", ...draft })).seq;
+  const image = (await page.screenshot({ type: "jpeg", clip: { x: 0, y: 0, width: 120, height: 60 } })).toString("base64");
+  const url = "https://seeds.example/offer";
+  const link = await send({ text: `Buy at ${url}`, card: { type: "link", url, title: "Miracle seeds", description: markup, image } });
+  const poll = await send({ text: "Which day?", card: { type: "poll", question: "Which day?", options: ["Saturday", "Sunday"] } });
+  await admin(`PUT ${chat}/messages/${poll}/votes/maya`, { options: [1] });
+  await send({ text: "Here", reply_to: poll, card: { type: "location", latitude: 53.5, longitude: 9.9, name: "The old shed" } });
+  const reply = await send({ text: "Pay me first", thread: link });
+  await admin(`PUT ${chat}/messages/${reply}/reactions/maya`, { emoji: "👎" });
+  await call(server, await tokenOf(server, "maya"), `POST ${chat}/reports`, { messages: [reply, poll], reason: "Asks for money" });
+
+  await page.goto(`${server.url}/console/#users?id=tom`);
+  await check(page, "Asks for money");
+  await page.getByRole("link", { name: /^Report \d/ }).click();
+  await check(
+    page,
+    "Miracle seeds",
+    "Poll · 1 voter",
+    /Sunday\s*1 vote/,
+    "The old shed",
+    "53.5, 9.9",
+    "1 reply",
+    "👎 1",
+    "Tom Berg: Which day?",
+  );
+  assert.equal(await page.getByAltText("Preview").evaluate((img) => img.decode().then(() => img.naturalWidth)), 120);
+  assert.doesNotMatch(await page.getByRole("main").innerText(), /"type"|\/9j\//);
+  await click(page, "button", "In a thread: show it");
+  await check(page, "Back to the conversation", "Miracle seeds");
+  assert.equal(await page.locator(".messages > li").count(), 2);
+
+  await click(page, "button", "Suspend Tom Berg");
+  await page.getByLabel("Duration").selectOption("7 days");
+  await page.getByLabel("Reason").fill("Second warning");
+  await click(page.getByRole("dialog"), "button", "Suspend");
+  await shows(page, "was suspended.");
+  assert.equal(Math.round((Date.parse((await admin("GET /users/tom")).suspension.until) - Date.now()) / 86_400_000), 7);
+  await page.goBack();
+  for (const [everywhere, words, found] of [
+    [false, "pay", "Pay me first"],
+    [true, "buy", "Miracle seeds"],
+  ]) {
+    await page.getByLabel("Also archived").setChecked(everywhere);
+    await page.getByLabel("Words in their messages").fill(words);
+    await click(page, "button", "Search");
+    await shows(page.getByRole("list", { name: "Found messages" }), found);
+  }
+  await check(page, "Second warning", "Allotments");
+  await page.setViewportSize(phone.viewport);
+  await click(page, "link", "In context");
+  await check(page, "The old shed");
   assert.deepEqual(errors, []);
   await page.context().close();
 });

@@ -1,11 +1,12 @@
-// What a user sees when the server's moderation hook rejects a message.
+// What a user sees when the server's moderation hook rejects a message, or a moderator removes one.
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { begin, launch, logIn, mark, message, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, mark, message, open, row, write } from "./browser.mjs";
+import { backendOf } from "./console.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -56,4 +57,22 @@ test("the reason for a rejected send or edit is shown as text", async () => {
   await page.getByLabel("Edit message", { exact: true }).fill("casino");
   await page.getByRole("button", { name: "Save", exact: true }).click();
   await page.locator(".composer-error").getByText(reasons.casino, { exact: true }).waitFor();
+});
+
+test("an author is told that a moderator removed their message, also after a reload and on a new device", async () => {
+  const removed = "Removed by a moderator";
+  const admin = await backendOf(server);
+  const { page } = await logIn(browser, server, "cem");
+  const { id } = await admin("POST /conversations", { as: "cem", kind: "group", title: "Market" });
+  await open(page, "Market");
+  await write(page, "watches");
+  await bubble(page, "watches").locator("[data-mark=sent], [data-mark=delivered], [data-mark=read]").waitFor({ state: "attached" });
+  await admin(`DELETE /conversations/${id}/messages/2`);
+  await bubble(page, removed).waitFor();
+  await page.reload();
+  for (const device of [page, (await logIn(browser, server, "cem")).page]) {
+    await row(device, "Market").getByText(removed).waitFor();
+    await open(device, "Market");
+    await bubble(device, removed).waitFor();
+  }
 });

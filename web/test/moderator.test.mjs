@@ -117,7 +117,10 @@ test("a moderator signs in, finds a person by name, looks at a reported photo an
   assert.equal(await filter(), "none");
 
   await act(page, "Delete message", "Delete", "from Ben Marsh?");
-  await shows(page, "The attachments were deleted with the message.");
+  await shows(page, "Removed by a moderator.");
+  await visit(page, "Reports");
+  await click(page, "link", "Report 1");
+  assert.equal(await widthOf(image), 480);
   await act(page, "Suspend Ben Marsh", "Suspend", "Suspend Ben Marsh?");
   assert.equal((await admin(`GET /users/${ben}`)).suspended, true);
   await click(page, "button", "Close report");
