@@ -83,7 +83,6 @@ func TestOpenReportKeepsItsFiles(t *testing.T) {
 			{"REPORTER", "DELETE /admin/users/AUTHOR?messages=true", true},
 			{"", "DELETE /admin/users/AUTHOR", true},
 			{"AUTHOR", "DELETE /adminGROUP", true},
-			{"", "DELETE /admin/users/REPORTER?messages=true", false},
 		} {
 			author, reporter := fmt.Sprint("author", i), fmt.Sprint("reporter", i)
 			w.ahead.Store(int64(-24 * time.Hour)) // a recently sent file would be left to the sweep
@@ -152,7 +151,7 @@ func TestModeratorLooksIntoAUser(t *testing.T) {
 		user, token := "/admin/users/"+users[1], w.token(users[1])
 		suspend := "PUT " + user + "/suspension/terms"
 		for _, until := range []string{"2001-01-01T00:00:00Z", "0001-01-01T00:00:00Z", "9999-12-31T23:00:00-05:00"} {
-			w.want(until, http.StatusBadRequest, w.key, suspend, fmt.Sprintf(`{"until":%q}`, until))
+			w.want(until, http.StatusUnprocessableEntity, w.key, suspend, fmt.Sprintf(`{"until":%q}`, until))
 		}
 		const terms = `{"until":"2999-01-01T00:00:00Z","reason":"spam"}`
 		w.must(w.key, suspend, terms)

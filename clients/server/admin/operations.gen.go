@@ -203,7 +203,7 @@ func (c *Client) ImportMessages(ctx context.Context, conversation string, body I
 
 // DeleteAnyMessage calls DELETE /v1/admin/conversations/{conversation}/messages/{seq}.
 // Delete a message for everyone. Requires an API key with the scope `messages`. Deletes the message regardless of its
-// author or age.
+// author or age. Unless it is a notice, members see that a moderator removed it.
 func (c *Client) DeleteAnyMessage(ctx context.Context, conversation string, seq int64) error {
 	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/messages/{seq}", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
 }
@@ -545,6 +545,22 @@ func (c *Client) ExportUserStep(ctx context.Context, user string, query ExportUs
 	return fetch[[]Exported](ctx, c, call{method: "GET", path: "/v1/admin/users/{user}/export", repeat: repeatSafe, segments: []any{user}, query: query})
 }
 
+// ListReportsAbout calls GET /v1/admin/users/{user}/reports.
+// List the reports about a user's messages, newest first. Requires an API key with the scope `read`. Each request looks
+// through a part of the tenant's reports, so a page can be short or empty before the end.
+func (c *Client) ListReportsAbout(ctx context.Context, user string, query ListReportsAboutQuery) (ReportPage, error) {
+	return fetch[ReportPage](ctx, c, call{method: "GET", path: "/v1/admin/users/{user}/reports", repeat: repeatSafe, segments: []any{user}, query: query})
+}
+
+// ListReportsAboutPages yields every page of [Client.ListReportsAbout]. An error ends it.
+func (c *Client) ListReportsAboutPages(ctx context.Context, user string, query ListReportsAboutQuery) iter.Seq2[ReportPage, error] {
+	get := func(at ListReportsAboutQuery) (ReportPage, error) { return c.ListReportsAbout(ctx, user, at) }
+	return pages(query, get, func(at *ListReportsAboutQuery, page ReportPage) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
+}
+
 // SearchUserMessages calls GET /v1/admin/users/{user}/search/messages.
 // Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the
 // history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across
@@ -574,4 +590,13 @@ func (c *Client) ReinstateUser(ctx context.Context, user string) error {
 // signed in yet is created.
 func (c *Client) SuspendUser(ctx context.Context, user string) error {
 	return c.do(ctx, call{method: "PUT", path: "/v1/admin/users/{user}/suspension", repeat: repeatSafe, segments: []any{user}}, nil)
+}
+
+// SuspendUserWith calls PUT /v1/admin/users/{user}/suspension/terms.
+// Suspend a user until a time, or with a reason. Requires an API key with the scope `users`. Closes the user's
+// connections, rejects their tokens with the code suspended, and stops their push notifications. Their devices,
+// conversations and messages remain. A user who has not signed in yet is created. The terms replace those of a current
+// suspension.
+func (c *Client) SuspendUserWith(ctx context.Context, user string, body SuspendUserWithRequest) error {
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/users/{user}/suspension/terms", repeat: repeatSafe, segments: []any{user}, body: body}, nil)
 }

@@ -104,6 +104,8 @@ type AuditRecord struct {
 	Moderator string `json:"moderator,omitzero"`
 	// An operation ID of this API, create-key or revoke-key.
 	Operation string `json:"operation"`
+	// IDs of the conversations that a search, an export, a list or the event feed has returned.
+	Returned []string `json:"returned,omitzero"`
 	// The HTTP status. Absent if it is unknown; the request may then have taken effect.
 	Status int64 `json:"status,omitzero"`
 	// The users whom the request names. An erased user is an empty string.
@@ -127,7 +129,7 @@ type ListAuditQuery struct {
 	Changes bool `json:"changes,omitzero"`
 	// Return only the records that name this user.
 	User string `json:"user,omitzero"`
-	// Return only the records that name this conversation.
+	// Return only the records that name this conversation or have returned it.
 	Conversation string `json:"conversation,omitzero"`
 	// Return only the records from this time on.
 	Since time.Time `json:"since,omitzero"`
@@ -209,6 +211,8 @@ type ControlsPermissions struct {
 	// One of: member, admin, owner, nobody, default.
 	Pin string `json:"pin,omitzero"`
 	// One of: member, admin, owner, nobody, default.
+	Poll string `json:"poll,omitzero"`
+	// One of: member, admin, owner, nobody, default.
 	React string `json:"react,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Send string `json:"send,omitzero"`
@@ -216,10 +220,14 @@ type ControlsPermissions struct {
 	SetMetadata string `json:"set_metadata,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	SetTimer string `json:"set_timer,omitzero"`
+	// One of: member, admin, owner, nobody, default.
+	Thread string `json:"thread,omitzero"`
 }
 
 // Controls is an object of the REST API or of its events.
 type Controls struct {
+	// All members follow each thread, as in a group of up to 8.
+	FollowThreads bool `json:"follow_threads,omitzero"`
 	// The conversation is read-only.
 	Frozen bool `json:"frozen,omitzero"`
 	// Only the backend can lift the freeze.
@@ -338,6 +346,8 @@ type NewControlsPermissions struct {
 	// One of: member, admin, owner, nobody, default.
 	Pin string `json:"pin,omitzero"`
 	// One of: member, admin, owner, nobody, default.
+	Poll string `json:"poll,omitzero"`
+	// One of: member, admin, owner, nobody, default.
 	React string `json:"react,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Send string `json:"send,omitzero"`
@@ -345,10 +355,14 @@ type NewControlsPermissions struct {
 	SetMetadata string `json:"set_metadata,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	SetTimer string `json:"set_timer,omitzero"`
+	// One of: member, admin, owner, nobody, default.
+	Thread string `json:"thread,omitzero"`
 }
 
 // NewControls is an object of the REST API or of its events.
 type NewControls struct {
+	// Make all members follow each thread, as in a group of up to 8. Only for the backend.
+	FollowThreads *bool `json:"follow_threads,omitzero"`
 	// Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
 	Locked *bool `json:"locked,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
@@ -445,6 +459,8 @@ type SetControlsRequestPermissions struct {
 	// One of: member, admin, owner, nobody, default.
 	Pin string `json:"pin,omitzero"`
 	// One of: member, admin, owner, nobody, default.
+	Poll string `json:"poll,omitzero"`
+	// One of: member, admin, owner, nobody, default.
 	React string `json:"react,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Send string `json:"send,omitzero"`
@@ -452,10 +468,14 @@ type SetControlsRequestPermissions struct {
 	SetMetadata string `json:"set_metadata,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	SetTimer string `json:"set_timer,omitzero"`
+	// One of: member, admin, owner, nobody, default.
+	Thread string `json:"thread,omitzero"`
 }
 
 // SetControlsRequest holds arguments of [Client.SetControls].
 type SetControlsRequest struct {
+	// Make all members follow each thread, as in a group of up to 8. Only for the backend.
+	FollowThreads *bool `json:"follow_threads,omitzero"`
 	// Make the conversation read-only, or lift that.
 	Frozen *bool `json:"frozen,omitzero"`
 	// Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
@@ -663,6 +683,8 @@ type Message struct {
 	MessageID string `json:"message_id"`
 	// The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
 	Metadata Object `json:"metadata,omitzero"`
+	// With deleted: an admin, a moderator or the backend removed it, and not its author.
+	Moderated bool `json:"moderated,omitzero"`
 	// The backend sent it, and its author need not be a member.
 	Notice bool `json:"notice,omitzero"`
 	// Number of the message in that stream.
@@ -1349,14 +1371,20 @@ type AdminListProfilesQuery struct {
 
 // Copy is an object of the REST API or of its events.
 type Copy struct {
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
 	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
 	// `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// The first 8 KiB of any other kind of message, in base64.
 	Data []byte `json:"data,omitzero"`
-	From string `json:"from"`
+	// The files as the sender describes them in data, in the order of the message's media.
+	Files []AttachedFile `json:"files,omitzero"`
+	From  string         `json:"from"`
 	// One of: text, image, video, audio, document, ciphertext.
 	Kind string `json:"kind"`
+	// IDs of the attachments. While the report is open, the admin API can download them even if the message is deleted.
+	Media []string `json:"media,omitzero"`
 	// The text is the reporter's quote of an encrypted message. The server cannot verify it.
 	Quoted bool  `json:"quoted,omitzero"`
 	Seq    int64 `json:"seq"`
@@ -1445,6 +1473,8 @@ type FoundMessage struct {
 	MessageID string `json:"message_id"`
 	// The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
 	Metadata Object `json:"metadata,omitzero"`
+	// With deleted: an admin, a moderator or the backend removed it, and not its author.
+	Moderated bool `json:"moderated,omitzero"`
 	// The backend sent it, and its author need not be a member.
 	Notice bool `json:"notice,omitzero"`
 	// Number of the message in that stream.
@@ -1600,6 +1630,9 @@ type Erased struct {
 type EraseUserQuery struct {
 	// Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author.
 	Messages bool `json:"messages,omitzero"`
+	// Like messages, and also search all conversations for the notices that the user wrote as a non-member before rules
+	// version 7. This is slow.
+	OldNotices bool `json:"old_notices,omitzero"`
 	// Cursor from the previous response.
 	Cursor string `json:"cursor,omitzero"`
 }
@@ -1618,6 +1651,14 @@ type Device struct {
 	Seen time.Time `json:"seen"`
 }
 
+// SuspensionTerms is an object of the REST API or of its events.
+type SuspensionTerms struct {
+	// A note for moderators. The user's apps do not get it.
+	Reason string `json:"reason,omitzero"`
+	// When the user is reinstated. Without it, the suspension has no end.
+	Until time.Time `json:"until,omitzero"`
+}
+
 // User is an object of the REST API or of its events.
 type User struct {
 	Devices []Device `json:"devices"`
@@ -1632,9 +1673,11 @@ type User struct {
 	// When any of the user's devices was last online. For an online user, when the device connected.
 	Seen time.Time `json:"seen,omitzero"`
 	// The user is a service account.
-	Service   bool   `json:"service,omitzero"`
-	Suspended bool   `json:"suspended,omitzero"`
-	User      string `json:"user"`
+	Service   bool `json:"service,omitzero"`
+	Suspended bool `json:"suspended,omitzero"`
+	// Present if the suspension has an end or a reason.
+	Suspension *SuspensionTerms `json:"suspension,omitzero"`
+	User       string           `json:"user"`
 }
 
 // UnreadThread is an object of the REST API or of its events.
@@ -1644,7 +1687,9 @@ type UnreadThread struct {
 	First int64 `json:"first"`
 	// Sequence number of the newest unread reply.
 	Last int64 `json:"last"`
-	Root int64 `json:"root"`
+	// Number of the unread replies that mention the user.
+	Mentions int64 `json:"mentions,omitzero"`
+	Root     int64 `json:"root"`
 }
 
 // Conversation is an object of the REST API or of its events.
@@ -1699,9 +1744,11 @@ type Conversation struct {
 	// When the user's silence ends.
 	SilencedUntil time.Time `json:"silenced_until,omitzero"`
 	// Disappearing-message timer in seconds, for new messages. Absent if messages do not disappear.
-	Timer  int64  `json:"timer,omitzero"`
-	Title  string `json:"title,omitzero"`
-	Unread int64  `json:"unread"`
+	Timer int64  `json:"timer,omitzero"`
+	Title string `json:"title,omitzero"`
+	// Unread messages plus the unread replies of those threads.
+	TotalUnread int64 `json:"total_unread,omitzero"`
+	Unread      int64 `json:"unread"`
 	// The followed threads with unread thread-only replies, which unread does not count.
 	UnreadThreads []UnreadThread `json:"unread_threads,omitzero"`
 	// Increases with each change to the conversation.
@@ -1763,6 +1810,8 @@ type ExportedMessage struct {
 	MessageID string `json:"message_id"`
 	// The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
 	Metadata Object `json:"metadata,omitzero"`
+	// With deleted: an admin, a moderator or the backend removed it, and not its author.
+	Moderated bool `json:"moderated,omitzero"`
 	// The backend sent it, and its author need not be a member.
 	Notice bool `json:"notice,omitzero"`
 	// Number of the message in that stream.
@@ -1809,6 +1858,20 @@ type ExportUserQuery struct {
 	Cursor string `json:"cursor,omitzero"`
 }
 
+// ReportPage is an object of the REST API or of its events.
+type ReportPage struct {
+	// Cursor for the next page. Absent on the last page.
+	Cursor  string   `json:"cursor,omitzero"`
+	Reports []Report `json:"reports"`
+}
+
+// ListReportsAboutQuery holds arguments of [Client.ListReportsAbout].
+type ListReportsAboutQuery struct {
+	// Cursor from the previous page. Omit it for the first page.
+	Cursor string `json:"cursor,omitzero"`
+	Limit  int64  `json:"limit,omitzero"`
+}
+
 // SearchUserMessagesQuery holds arguments of [Client.SearchUserMessages].
 type SearchUserMessagesQuery struct {
 	// Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the parts,
@@ -1829,4 +1892,12 @@ type SearchUserMessagesQuery struct {
 	// Cursor from the previous page of the same search. Omit it for the first page.
 	Cursor string `json:"cursor,omitzero"`
 	Limit  int64  `json:"limit,omitzero"`
+}
+
+// SuspendUserWithRequest holds arguments of [Client.SuspendUserWith].
+type SuspendUserWithRequest struct {
+	// A note for moderators. The user's apps do not get it.
+	Reason string `json:"reason,omitzero"`
+	// When the user is reinstated. Without it, the suspension has no end.
+	Until time.Time `json:"until,omitzero"`
 }

@@ -70,9 +70,9 @@ func (r route) effect() effect {
 	switch {
 	case r.method == "GET":
 		return reads
-	case r.method == "DELETE" || r.OperationID == "ban" || strings.Contains(r.path, "/suspension") || strings.HasSuffix(r.OperationID, "set-role"):
+	case r.method == "DELETE" || r.OperationID == "ban" || strings.HasSuffix(r.OperationID, "set-role"):
 		return removes
-	case strings.HasSuffix(r.path, "/controls") || strings.HasSuffix(r.path, "/silence"):
+	case strings.HasSuffix(r.path, "/controls") || strings.HasSuffix(r.path, "/silence") || strings.Contains(r.path, "/suspension"):
 		return removes
 	case r.OperationID == "append-reply" || r.OperationID == "finish-reply" || strings.HasSuffix(r.path, "/close-poll"):
 		return removes

@@ -140,7 +140,7 @@ export class Operations extends Transport {
     return this.call({ id: "import-messages", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages`, repeat: "keyed", body, query, parameters: { skip_unknown_mentions: "boolean" } }, options);
   }
 
-  /** Delete a message for everyone. Requires an API key with the scope `messages`. Deletes the message regardless of its author or age. */
+  /** Delete a message for everyone. Requires an API key with the scope `messages`. Deletes the message regardless of its author or age. Unless it is a notice, members see that a moderator removed it. */
   async deleteAnyMessage(conversation: string, seq: number, options?: CallOptions): Promise<void> {
     return this.call({ id: "delete-any-message", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}`, repeat: "safe" }, options);
   }
@@ -347,7 +347,7 @@ export class Operations extends Transport {
 
   /** Erase a user. Requires an API key with the scope `users`. Locks the user out, removes them from their conversations, and deletes their subject, profile and devices. If the response has a cursor, repeat the request with it. After an error, repeat it with the same cursor. */
   async eraseUserStep(user: string, query: t.EraseUserQuery = {}, options?: CallOptions): Promise<t.Erased> {
-    return this.call({ id: "erase-user", method: "DELETE", path: `/v1/admin/users/${segment(user, "user")}`, repeat: "safe", query, parameters: { messages: "boolean", cursor: "other" } }, options);
+    return this.call({ id: "erase-user", method: "DELETE", path: `/v1/admin/users/${segment(user, "user")}`, repeat: "safe", query, parameters: { messages: "boolean", old_notices: "boolean", cursor: "other" } }, options);
   }
 
   /** Get a user. Requires an API key with the scope `read`. */
@@ -380,6 +380,16 @@ export class Operations extends Transport {
     return this.call({ id: "export-user", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/export`, repeat: "safe", query, parameters: { cursor: "other" } }, options);
   }
 
+  /** List the reports about a user's messages, newest first. Requires an API key with the scope `read`. Each request looks through a part of the tenant's reports, so a page can be short or empty before the end. */
+  async listReportsAbout(user: string, query: t.ListReportsAboutQuery = {}, options?: CallOptions): Promise<t.ReportPage> {
+    return this.call({ id: "list-reports-about", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/reports`, repeat: "safe", query, parameters: { cursor: "other", limit: "other" } }, options);
+  }
+
+  /** Yields every page of listReportsAbout. */
+  listReportsAboutPages(user: string, query: t.ListReportsAboutQuery = {}, options?: CallOptions): AsyncGenerator<t.ReportPage, void> {
+    return pages.iterate<t.ListReportsAboutQuery, t.ReportPage>(query, (at) => this.listReportsAbout(user, at, options), pages.byCursor);
+  }
+
   /** Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across conversations. */
   async searchUserMessages(user: string, query: t.SearchUserMessagesQuery, options?: CallOptions): Promise<t.SearchPage> {
     return this.call({ id: "search-user-messages", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/search/messages`, repeat: "safe", query, parameters: { q: "other", conversation: "filter", sender: "filter", kind: "other", since: "time", until: "time", archive: "boolean", cursor: "other", limit: "other" } }, options);
@@ -398,5 +408,10 @@ export class Operations extends Transport {
   /** Suspend a user. Requires an API key with the scope `users`. Closes the user's connections, rejects their tokens with the code suspended, and stops their push notifications. Their devices, conversations and messages remain. A user who has not signed in yet is created. */
   async suspendUser(user: string, options?: CallOptions): Promise<void> {
     return this.call({ id: "suspend-user", method: "PUT", path: `/v1/admin/users/${segment(user, "user")}/suspension`, repeat: "safe" }, options);
+  }
+
+  /** Suspend a user until a time, or with a reason. Requires an API key with the scope `users`. Closes the user's connections, rejects their tokens with the code suspended, and stops their push notifications. Their devices, conversations and messages remain. A user who has not signed in yet is created. The terms replace those of a current suspension. */
+  async suspendUserWith(user: string, body: t.SuspendUserWithRequest = {}, options?: CallOptions): Promise<void> {
+    return this.call({ id: "suspend-user-with", method: "PUT", path: `/v1/admin/users/${segment(user, "user")}/suspension/terms`, repeat: "safe", body }, options);
   }
 }

@@ -54,6 +54,8 @@ export interface AuditRecord {
   moderator?: string;
   /** An operation ID of this API, create-key or revoke-key. */
   operation: string;
+  /** IDs of the conversations that a search, an export, a list or the event feed has returned. */
+  returned?: Array<string>;
   /** The HTTP status. Absent if it is unknown; the request may then have taken effect. */
   status?: number;
   /** The users whom the request names. An erased user is an empty string. */
@@ -75,7 +77,7 @@ export interface ListAuditQuery {
   changes?: boolean;
   /** Return only the records that name this user. */
   user?: string;
-  /** Return only the records that name this conversation. */
+  /** Return only the records that name this conversation or have returned it. */
   conversation?: string;
   /** Return only the records from this time on. */
   since?: string;
@@ -142,13 +144,17 @@ export interface ControlsPermissions {
   leave?: "member" | "admin" | "owner" | "nobody" | "default";
   mention_everyone?: "member" | "admin" | "owner" | "nobody" | "default";
   pin?: "member" | "admin" | "owner" | "nobody" | "default";
+  poll?: "member" | "admin" | "owner" | "nobody" | "default";
   react?: "member" | "admin" | "owner" | "nobody" | "default";
   send?: "member" | "admin" | "owner" | "nobody" | "default";
   set_metadata?: "member" | "admin" | "owner" | "nobody" | "default";
   set_timer?: "member" | "admin" | "owner" | "nobody" | "default";
+  thread?: "member" | "admin" | "owner" | "nobody" | "default";
 }
 
 export interface Controls {
+  /** All members follow each thread, as in a group of up to 8. */
+  follow_threads?: boolean;
   /** The conversation is read-only. */
   frozen?: boolean;
   /** Only the backend can lift the freeze. */
@@ -248,13 +254,17 @@ export interface NewControlsPermissions {
   leave?: "member" | "admin" | "owner" | "nobody" | "default";
   mention_everyone?: "member" | "admin" | "owner" | "nobody" | "default";
   pin?: "member" | "admin" | "owner" | "nobody" | "default";
+  poll?: "member" | "admin" | "owner" | "nobody" | "default";
   react?: "member" | "admin" | "owner" | "nobody" | "default";
   send?: "member" | "admin" | "owner" | "nobody" | "default";
   set_metadata?: "member" | "admin" | "owner" | "nobody" | "default";
   set_timer?: "member" | "admin" | "owner" | "nobody" | "default";
+  thread?: "member" | "admin" | "owner" | "nobody" | "default";
 }
 
 export interface NewControls {
+  /** Make all members follow each thread, as in a group of up to 8. Only for the backend. */
+  follow_threads?: boolean;
   /** Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend. */
   locked?: boolean;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
@@ -332,13 +342,17 @@ export interface SetControlsRequestPermissions {
   leave?: "member" | "admin" | "owner" | "nobody" | "default";
   mention_everyone?: "member" | "admin" | "owner" | "nobody" | "default";
   pin?: "member" | "admin" | "owner" | "nobody" | "default";
+  poll?: "member" | "admin" | "owner" | "nobody" | "default";
   react?: "member" | "admin" | "owner" | "nobody" | "default";
   send?: "member" | "admin" | "owner" | "nobody" | "default";
   set_metadata?: "member" | "admin" | "owner" | "nobody" | "default";
   set_timer?: "member" | "admin" | "owner" | "nobody" | "default";
+  thread?: "member" | "admin" | "owner" | "nobody" | "default";
 }
 
 export interface SetControlsRequest {
+  /** Make all members follow each thread, as in a group of up to 8. Only for the backend. */
+  follow_threads?: boolean;
   /** Make the conversation read-only, or lift that. */
   frozen?: boolean;
   /** Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend. */
@@ -522,6 +536,8 @@ export interface Message {
   message_id: string;
   /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */
   metadata?: Record<string, unknown>;
+  /** With deleted: an admin, a moderator or the backend removed it, and not its author. */
+  moderated?: boolean;
   /** The backend sent it, and its author need not be a member. */
   notice?: boolean;
   /** Number of the message in that stream. */
@@ -1129,12 +1145,18 @@ export interface AdminListProfilesQuery {
 }
 
 export interface Copy {
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
   /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** The first 8 KiB of any other kind of message, in base64. */
   data?: string;
+  /** The files as the sender describes them in data, in the order of the message's media. */
+  files?: Array<AttachedFile>;
   from: string;
   kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext";
+  /** IDs of the attachments. While the report is open, the admin API can download them even if the message is deleted. */
+  media?: Array<string>;
   /** The text is the reporter's quote of an encrypted message. The server cannot verify it. */
   quoted?: boolean;
   seq: number;
@@ -1216,6 +1238,8 @@ export interface FoundMessage {
   message_id: string;
   /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */
   metadata?: Record<string, unknown>;
+  /** With deleted: an admin, a moderator or the backend removed it, and not its author. */
+  moderated?: boolean;
   /** The backend sent it, and its author need not be a member. */
   notice?: boolean;
   /** Number of the message in that stream. */
@@ -1357,6 +1381,8 @@ export interface Erased {
 export interface EraseUserQuery {
   /** Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author. */
   messages?: boolean;
+  /** Like messages, and also search all conversations for the notices that the user wrote as a non-member before rules version 7. This is slow. */
+  old_notices?: boolean;
   /** Cursor from the previous response. */
   cursor?: string;
 }
@@ -1374,6 +1400,13 @@ export interface Device {
   seen: string;
 }
 
+export interface SuspensionTerms {
+  /** A note for moderators. The user's apps do not get it. */
+  reason?: string;
+  /** When the user is reinstated. Without it, the suspension has no end. */
+  until?: string;
+}
+
 export interface User {
   devices: Array<Device>;
   /** Turns off read receipts in direct conversations, in both directions. Only in the user's own profile. */
@@ -1389,6 +1422,8 @@ export interface User {
   /** The user is a service account. */
   service?: boolean;
   suspended?: boolean;
+  /** Present if the suspension has an end or a reason. */
+  suspension?: SuspensionTerms;
   user: string;
 }
 
@@ -1398,6 +1433,8 @@ export interface UnreadThread {
   first: number;
   /** Sequence number of the newest unread reply. */
   last: number;
+  /** Number of the unread replies that mention the user. */
+  mentions?: number;
   root: number;
 }
 
@@ -1452,6 +1489,8 @@ export interface Conversation {
   /** Disappearing-message timer in seconds, for new messages. Absent if messages do not disappear. */
   timer?: number;
   title?: string;
+  /** Unread messages plus the unread replies of those threads. */
+  total_unread?: number;
   unread: number;
   /** The followed threads with unread thread-only replies, which unread does not count. */
   unread_threads?: Array<UnreadThread>;
@@ -1509,6 +1548,8 @@ export interface ExportedMessage {
   message_id: string;
   /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */
   metadata?: Record<string, unknown>;
+  /** With deleted: an admin, a moderator or the backend removed it, and not its author. */
+  moderated?: boolean;
   /** The backend sent it, and its author need not be a member. */
   notice?: boolean;
   /** Number of the message in that stream. */
@@ -1553,6 +1594,18 @@ export interface ExportUserQuery {
   cursor?: string;
 }
 
+export interface ReportPage {
+  /** Cursor for the next page. Absent on the last page. */
+  cursor?: string;
+  reports: Array<Report>;
+}
+
+export interface ListReportsAboutQuery {
+  /** Cursor from the previous page. Omit it for the first page. */
+  cursor?: string;
+  limit?: number;
+}
+
 export interface SearchUserMessagesQuery {
   /** Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the parts, except within double quotes. */
   q: string;
@@ -1571,4 +1624,11 @@ export interface SearchUserMessagesQuery {
   /** Cursor from the previous page of the same search. Omit it for the first page. */
   cursor?: string;
   limit?: number;
+}
+
+export interface SuspendUserWithRequest {
+  /** A note for moderators. The user's apps do not get it. */
+  reason?: string;
+  /** When the user is reinstated. Without it, the suspension has no end. */
+  until?: string;
 }

@@ -17,6 +17,8 @@ class AuditRecord(TypedDict):
     moderator: NotRequired[str]
     # An operation ID of this API, create-key or revoke-key.
     operation: str
+    # IDs of the conversations that a search, an export, a list or the event feed has returned.
+    returned: NotRequired[list[str]]
     # The HTTP status. Absent if it is unknown; the request may then have taken effect.
     status: NotRequired[int]
     # The users whom the request names. An erased user is an empty string.
@@ -85,13 +87,17 @@ class ControlsPermissions(TypedDict):
     leave: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     mention_everyone: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     pin: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    poll: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     react: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     send: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_metadata: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_timer: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    thread: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
 
 
 class Controls(TypedDict):
+    # All members follow each thread, as in a group of up to 8.
+    follow_threads: NotRequired[bool]
     # The conversation is read-only.
     frozen: NotRequired[bool]
     # Only the backend can lift the freeze.
@@ -173,13 +179,17 @@ class NewControlsPermissions(TypedDict):
     leave: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     mention_everyone: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     pin: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    poll: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     react: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     send: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_metadata: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_timer: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    thread: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
 
 
 class NewControls(TypedDict):
+    # Make all members follow each thread, as in a group of up to 8. Only for the backend.
+    follow_threads: NotRequired[bool]
     # Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
     locked: NotRequired[bool]
     # The least role for each permission that differs from the default. In a request, `default` removes an override.
@@ -216,10 +226,12 @@ class SetControlsRequestPermissions(TypedDict):
     leave: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     mention_everyone: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     pin: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    poll: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     react: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     send: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_metadata: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     set_timer: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    thread: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
 
 
 ImportRecord = TypedDict(
@@ -371,6 +383,8 @@ Message = TypedDict(
         "message_id": str,
         # The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
         "metadata": NotRequired[dict[str, Any]],
+        # With deleted: an admin, a moderator or the backend removed it, and not its author.
+        "moderated": NotRequired[bool],
         # The backend sent it, and its author need not be a member.
         "notice": NotRequired[bool],
         # Number of the message in that stream.
@@ -802,13 +816,19 @@ class Profiles(TypedDict):
 Copy = TypedDict(
     "Copy",
     {
+        # The caption of a message with files, decoded from data.
+        "caption": NotRequired[str],
         # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
         # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         # The first 8 KiB of any other kind of message, in base64.
         "data": NotRequired[str],
+        # The files as the sender describes them in data, in the order of the message's media.
+        "files": NotRequired[list[AttachedFile]],
         "from": str,
         "kind": Literal["text", "image", "video", "audio", "document", "ciphertext"],
+        # IDs of the attachments. While the report is open, the admin API can download them even if the message is deleted.
+        "media": NotRequired[list[str]],
         # The text is the reporter's quote of an encrypted message. The server cannot verify it.
         "quoted": NotRequired[bool],
         "seq": int,
@@ -885,6 +905,8 @@ FoundMessage = TypedDict(
         "message_id": str,
         # The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
         "metadata": NotRequired[dict[str, Any]],
+        # With deleted: an admin, a moderator or the backend removed it, and not its author.
+        "moderated": NotRequired[bool],
         # The backend sent it, and its author need not be a member.
         "notice": NotRequired[bool],
         # Number of the message in that stream.
@@ -993,6 +1015,13 @@ class Device(TypedDict):
     seen: str
 
 
+class SuspensionTerms(TypedDict):
+    # A note for moderators. The user's apps do not get it.
+    reason: NotRequired[str]
+    # When the user is reinstated. Without it, the suspension has no end.
+    until: NotRequired[str]
+
+
 class User(TypedDict):
     devices: list[Device]
     # Turns off read receipts in direct conversations, in both directions. Only in the user's own profile.
@@ -1008,6 +1037,8 @@ class User(TypedDict):
     # The user is a service account.
     service: NotRequired[bool]
     suspended: NotRequired[bool]
+    # Present if the suspension has an end or a reason.
+    suspension: NotRequired[SuspensionTerms]
     user: str
 
 
@@ -1017,6 +1048,8 @@ class UnreadThread(TypedDict):
     first: int
     # Sequence number of the newest unread reply.
     last: int
+    # Number of the unread replies that mention the user.
+    mentions: NotRequired[int]
     root: int
 
 
@@ -1071,6 +1104,8 @@ class Conversation(TypedDict):
     # Disappearing-message timer in seconds, for new messages. Absent if messages do not disappear.
     timer: NotRequired[int]
     title: NotRequired[str]
+    # Unread messages plus the unread replies of those threads.
+    total_unread: NotRequired[int]
     unread: int
     # The followed threads with unread thread-only replies, which unread does not count.
     unread_threads: NotRequired[list[UnreadThread]]
@@ -1123,6 +1158,8 @@ ExportedMessage = TypedDict(
         "message_id": str,
         # The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
         "metadata": NotRequired[dict[str, Any]],
+        # With deleted: an admin, a moderator or the backend removed it, and not its author.
+        "moderated": NotRequired[bool],
         # The backend sent it, and its author need not be a member.
         "notice": NotRequired[bool],
         # Number of the message in that stream.
@@ -1162,3 +1199,9 @@ class Exported(TypedDict):
     # The error that ended the export early.
     problem: NotRequired[Problem]
     user: NotRequired[User]
+
+
+class ReportPage(TypedDict):
+    # Cursor for the next page. Absent on the last page.
+    cursor: NotRequired[str]
+    reports: list[Report]

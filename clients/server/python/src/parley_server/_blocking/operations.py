@@ -33,7 +33,7 @@ class Operations(Transport):
         :param moderator: Return only the records of this moderator.
         :param changes: Omit the requests that only read.
         :param user: Return only the records that name this user.
-        :param conversation: Return only the records that name this conversation.
+        :param conversation: Return only the records that name this conversation or have returned it.
         :param since: Return only the records from this time on.
         :param until: Return only the records before this time.
         :param cursor: Cursor from the previous page. Repeat the filters with it.
@@ -347,6 +347,7 @@ class Operations(Transport):
         self,
         conversation: str,
         *,
+        follow_threads: bool | None = None,
         frozen: bool | None = None,
         locked: bool | None = None,
         permissions: t.SetControlsRequestPermissions | None = None,
@@ -355,6 +356,7 @@ class Operations(Transport):
         """Freeze any conversation, or set its permissions or slow mode. Requires an API key with the scope `conversations`. Only
         the backend can lift its own freeze.
 
+        :param follow_threads: Make all members follow each thread, as in a group of up to 8. Only for the backend.
         :param frozen: Make the conversation read-only, or lift that.
         :param locked: Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
         :param permissions: The least role for each permission that differs from the default. In a request, `default` removes an
@@ -367,7 +369,13 @@ class Operations(Transport):
                 "PATCH",
                 path("/v1/admin/conversations/{conversation}/controls", conversation=conversation),
                 "safe",
-                body={"frozen": frozen, "locked": locked, "permissions": permissions, "slow_mode": slow_mode},
+                body={
+                    "follow_threads": follow_threads,
+                    "frozen": frozen,
+                    "locked": locked,
+                    "permissions": permissions,
+                    "slow_mode": slow_mode,
+                },
             )
         )
 
@@ -651,7 +659,7 @@ class Operations(Transport):
 
     def delete_any_message(self, conversation: str, seq: int) -> None:
         """Delete a message for everyone. Requires an API key with the scope `messages`. Deletes the message regardless of its
-        author or age."""
+        author or age. Unless it is a notice, members see that a moderator removed it."""
         self._call(
             Call(
                 "delete-any-message",
@@ -1432,13 +1440,17 @@ class Operations(Transport):
         """Create users and set their profiles. Requires an API key with the scope `users`."""
         self._call(Call("import-users", "POST", "/v1/admin/users", "safe", body={"users": users}))
 
-    def erase_user_step(self, user: str, *, messages: bool | None = None, cursor: str | None = None) -> t.Erased:
+    def erase_user_step(
+        self, user: str, *, messages: bool | None = None, old_notices: bool | None = None, cursor: str | None = None
+    ) -> t.Erased:
         """Erase a user. Requires an API key with the scope `users`. Locks the user out, removes them from their conversations, and
         deletes their subject, profile and devices. If the response has a cursor, repeat the request with it. After an error,
         repeat it with the same cursor.
 
         :param messages: Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without
         an author.
+        :param old_notices: Like messages, and also search all conversations for the notices that the user wrote as a non-member
+        before rules version 7. This is slow.
         :param cursor: Cursor from the previous response.
         """
         return cast(
@@ -1449,8 +1461,8 @@ class Operations(Transport):
                     "DELETE",
                     path("/v1/admin/users/{user}", user=user),
                     "safe",
-                    query={"messages": messages, "cursor": cursor},
-                    kinds={"messages": "boolean"},
+                    query={"messages": messages, "old_notices": old_notices, "cursor": cursor},
+                    kinds={"messages": "boolean", "old_notices": "boolean"},
                 )
             ),
         )
@@ -1513,6 +1525,38 @@ class Operations(Transport):
         return cast(
             list[t.Exported],
             self._call(Call("export-user", "GET", path("/v1/admin/users/{user}/export", user=user), "safe", query={"cursor": cursor})),
+        )
+
+    def list_reports_about(self, user: str, *, cursor: str | None = None, limit: int | None = None) -> t.ReportPage:
+        """List the reports about a user's messages, newest first. Requires an API key with the scope `read`. Each request looks
+        through a part of the tenant's reports, so a page can be short or empty before the end.
+
+        :param cursor: Cursor from the previous page. Omit it for the first page.
+        """
+        return cast(
+            t.ReportPage,
+            self._call(
+                Call(
+                    "list-reports-about",
+                    "GET",
+                    path("/v1/admin/users/{user}/reports", user=user),
+                    "safe",
+                    query={"cursor": cursor, "limit": limit},
+                )
+            ),
+        )
+
+    def list_reports_about_pages(self, user: str, *, cursor: str | None = None, limit: int | None = None) -> Iterator[t.ReportPage]:
+        """Yield every page of list_reports_about."""
+        return self._pages(
+            Call(
+                "list-reports-about",
+                "GET",
+                path("/v1/admin/users/{user}/reports", user=user),
+                "safe",
+                query={"cursor": cursor, "limit": limit},
+            ),
+            _pages.by_cursor,
         )
 
     def search_user_messages(
@@ -1613,3 +1657,22 @@ class Operations(Transport):
         code suspended, and stops their push notifications. Their devices, conversations and messages remain. A user who has not
         signed in yet is created."""
         self._call(Call("suspend-user", "PUT", path("/v1/admin/users/{user}/suspension", user=user), "safe"))
+
+    def suspend_user_with(self, user: str, *, reason: str | None = None, until: datetime | str | None = None) -> None:
+        """Suspend a user until a time, or with a reason. Requires an API key with the scope `users`. Closes the user's
+        connections, rejects their tokens with the code suspended, and stops their push notifications. Their devices,
+        conversations and messages remain. A user who has not signed in yet is created. The terms replace those of a current
+        suspension.
+
+        :param reason: A note for moderators. The user's apps do not get it.
+        :param until: When the user is reinstated. Without it, the suspension has no end.
+        """
+        self._call(
+            Call(
+                "suspend-user-with",
+                "PUT",
+                path("/v1/admin/users/{user}/suspension/terms", user=user),
+                "safe",
+                body={"reason": reason, "until": until},
+            )
+        )
