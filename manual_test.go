@@ -120,3 +120,18 @@ func TestEveryDependencyIsListed(t *testing.T) {
 		}
 	}
 }
+
+func TestEachProviderRecipeSaysWhoCanSignIn(t *testing.T) {
+	step, recipes := regexp.MustCompile(`\n\d\. \*\*Who can sign in:`), 0
+	for section := range strings.SplitSeq(read(t, "docs/backend/identity-providers.md"), "\n## ") {
+		if provider, text, _ := strings.Cut(section, "\n"); strings.Contains(text, "\nissuer: ") {
+			recipes++
+			if !step.MatchString(text) {
+				t.Errorf(`the recipe for %s has no step "Who can sign in"`, provider)
+			}
+		}
+	}
+	if recipes == 0 {
+		t.Error("the page has no recipes")
+	}
+}

@@ -27,7 +27,7 @@ keys: /etc/parley/keys.json
 # To sign users in to the web messenger by OpenID Connect, set issuer above and
 # register a public client whose redirect URI is the messenger's address:
 # oidc-client-id: parley
-# user-search: true # lets users find each other by name
+# user-search: true # anyone who can sign in finds all users by name
 
 # The messenger's name, logo (PNG or SVG) and colour:
 # brand-name: Acme Chat

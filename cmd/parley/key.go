@@ -74,12 +74,21 @@ func (l *keyLocation) run(f func(cmd *cobra.Command, keys *node.APIKeyClient, ar
 	}
 }
 
+const conversationsScopeNote = `The scope conversations can add any user, including the key's holder, to any group or channel.
+That user then reads its new messages, and the past of a channel or a group with open history.`
+
 func keyCreateCommand(at *keyLocation) *cobra.Command {
 	scopes, tenant := []string(nil), uint32(0)
 	cmd := &cobra.Command{
 		Use:   "create NAME --scope SCOPE,...",
 		Short: "Create an API key and print it; it is shown only once",
-		Args:  exactly(1, "a name for the key"),
+		Long: `Create an API key and print it. It is shown only once.
+
+The scopes read and tokens give access to all messages that are not encrypted. See
+docs/backend/rest.md for the table of scopes.
+
+` + conversationsScopeNote,
+		Args: exactly(1, "a name for the key"),
 		RunE: at.run(func(cmd *cobra.Command, keys *node.APIKeyClient, args []string) error {
 			wanted := make([]auth.Scope, len(scopes))
 			for i, s := range scopes {
@@ -88,6 +97,9 @@ func keyCreateCommand(at *keyLocation) *cobra.Command {
 			key, err := keys.Create(cmd.Context(), args[0], parley.TenantID(tenant), wanted...)
 			if err != nil {
 				return err
+			}
+			if k := (auth.APIKey{Scopes: wanted}); k.Allows(auth.ScopeConversations) && !k.Allows(auth.ScopeRead) && !k.Allows(auth.ScopeTokens) {
+				cmd.PrintErrln(conversationsScopeNote)
 			}
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), key)
 			return err
