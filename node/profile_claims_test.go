@@ -4,8 +4,14 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/peer"
 )
 
 func TestRemovedPictureStaysRemovedAfterAnUpgrade(t *testing.T) {
@@ -46,4 +52,82 @@ func TestRemovedPictureStaysRemovedAfterAnUpgrade(t *testing.T) {
 		}
 	})
 	run(func(*Config) {}, func() { wantPicture(nameless, false) })
+}
+
+// namedAt returns a token of Bob that was issued in a second of the past.
+func (m *moderated) namedAt(second int, name any) string {
+	return m.token("bob", jwt.MapClaims{"name": name, "iat": 1_700_000_000 + second})
+}
+
+func (m *moderated) wantName(name string) {
+	m.t.Helper()
+	m.want(m.token("bob", nil), "GET /profile", "", http.StatusOK, `"name":"`+name+`"`)
+}
+
+func TestNewestTokenNamesTheUser(t *testing.T) {
+	m := newModerated(t)
+	for route, enter := range map[string]func(token string){
+		"socket":  func(token string) { _ = signIn(t, m.servers[0], token).conn.Close() },
+		"console": func(token string) { m.want(token, "POST /admin/sign-in", "", http.StatusOK, "") },
+	} {
+		dir := t.TempDir()
+		for _, run := range []struct {
+			what   string
+			rules  int
+			tokens []string
+			want   string
+		}{
+			{"the released rules", 6, []string{m.namedAt(2, "New"), m.namedAt(1, "Old")}, "Old"},
+			{"an older token", 7, []string{m.namedAt(2, "New"), m.namedAt(1, "Old")}, "New"},
+			{"after a restart", 7, []string{m.namedAt(1, "Old")}, "New"},
+			{"a rename that was undone", 7, []string{m.namedAt(4, "New"), m.namedAt(3, "Typo")}, "New"},
+			{"a newer token without a name", 7, []string{m.namedAt(9, nil), m.namedAt(5, "Newer")}, "Newer"},
+			{"a token without a time", 7, []string{m.token("bob", jwt.MapClaims{"name": "Any"}), m.namedAt(1, "Old")}, "Any"},
+		} {
+			t.Log(route, run.what)
+			n := start(t, dir, func(c *Config) {
+				m.configure(c)
+				c.Chat.BackendNames, c.Chat.Rules = true, run.rules
+			})
+			m.servers = []server{n}
+			for _, token := range run.tokens {
+				enter(token)
+			}
+			m.wantName(run.want)
+			wantSound(t, n)
+		}
+	}
+}
+
+func TestConcurrentLoginWithAnOlderTokenChangesNothing(t *testing.T) {
+	s, err := chat.Open(vfs.NewMem(), "data", chat.Options{Engine: engine.Options{Partitions: 2, HeadSize: 1 << 20}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = s.Close() }()
+	bob, err := s.Enter(t.Context(), 0, "bob", [16]byte{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for age, name := range []string{"New", "Old"} {
+		change := chat.ProfileChange{Name: &name, NameIssued: time.Unix(int64(9-age), 0)}
+		if now, err := s.SetProfile(t.Context(), bob, change); err != nil || now.Name != "New" {
+			t.Errorf("after the name %s, the profile has %q: %v", name, now.Name, err)
+		}
+	}
+}
+
+func TestNewestTokenNamesTheUserAfterAFailover(t *testing.T) {
+	m, credentials := newModerated(t), t.TempDir()
+	m.check(peer.Create(credentials))
+	w := startShards(t, 3, 1, func(_ int, c *ReplicaConfig) {
+		m.configure(&c.Config)
+		c.Credentials, c.Chat.BackendNames = credentials, true
+	})
+	leader := w.leader()
+	m.servers = []server{w.nodes[(leader+1)%3]}
+	m.want(m.namedAt(2, "New"), "POST /admin/sign-in", "", http.StatusOK, "")
+	w.stop(leader)
+	m.want(m.namedAt(1, "Old"), "POST /admin/sign-in", "", http.StatusOK, "")
+	m.wantName("New")
 }

@@ -90,6 +90,9 @@ export function AuditList({ params }: { params: URLSearchParams }) {
                       <UserLink key={i} user={name} />
                     ))}
                     {r.users && r.users.length > namedMax && <span>and {r.users.length - namedMax} more</span>}
+                    {r.returned && !r.conversation && (
+                      <span>{r.returned.length === 1 ? "1 conversation" : `${r.returned.length} conversations`}</span>
+                    )}
                     {r.item && <bdi title={r.item}>{describeItem(r.item)}</bdi>}
                   </p>
                 ),

@@ -354,10 +354,11 @@ test("a moderator reads a notice, downloads its file, and sets a conversation's 
 test("the audit screen filters records, and says when the log is off", async () => {
   const { page, errors } = await openConsole(browser, server, { ...phone, timezoneId: "Europe/Berlin" });
   const record = { at: "2026-01-02T12:00:00Z", key_id: "1f", key_name: markup, operation: "ban", users: [hostile], status: 204 };
+  record.returned = [crypto.randomUUID(), crypto.randomUUID()];
   // This record is a mock, for its fixed time. moderator.test.mjs reads a real log.
   await page.route(/admin\/audit\?/, (route) => route.fulfill({ json: { records: [record], cursor: "next" } }));
   await visit(page, "Audit");
-  await check(page, markup, "13:00:00", "Done");
+  await check(page, markup, "13:00:00", "Done", "2 conversations");
   await page.getByLabel("User", { exact: true }).fill("sam");
   await page.getByLabel("Since").fill("2026-01-02T10:00");
   const [request] = await Promise.all([page.waitForRequest(/audit.*user=/), click(page, "button", "Filter")]);

@@ -101,8 +101,10 @@ func TestPagesJoinOutcomesAndMergePartitions(t *testing.T) {
 		seqs = append(seqs, seq)
 	}
 	for i, l := range writers[:5] {
+		s.check(l.Returned(t.Context(), 7, seqs[i], []parley.ConversationID{{byte(1 + i%3)}}))
 		s.check(l.End(t.Context(), 7, seqs[i], Record{Status: uint16(200 + i), Users: []parley.UserID{{byte(1 + i%3)}}}))
 	}
+	s.check(s.Returned(t.Context(), 7, seqs[3], slices.Repeat([]parley.ConversationID{{2}}, pageReturnedMax)))
 	s = s.crash()
 	for _, budget := range []int{1, 2, scanMax} {
 		s.scanMax = budget
@@ -112,6 +114,7 @@ func TestPagesJoinOutcomesAndMergePartitions(t *testing.T) {
 			s.want(Query{Tenant: 7, Limit: limit, User: parley.UserID{2}}, "4:204", "1:201")
 			s.want(Query{Tenant: 7, Limit: limit, Since: second(1), Until: second(4)}, "3:203", "2:202", "1:201")
 			s.want(Query{Tenant: 7, Limit: limit, Until: second(0)})
+			s.want(Query{Tenant: 7, Limit: limit, Conversation: parley.ConversationID{2}}, "4:204", "3:203", "1:201")
 			s.want(Query{Tenant: 8, Limit: limit})
 		}
 	}
@@ -180,6 +183,8 @@ func TestGolden(t *testing.T) {
 		sample.command(r.id), outcome.command(r.id), tenant.command(s.index(1).id), expiry)
 	moderated := entry{typ: typeRecord, Record: Record{Moderator: parley.UserID{0: 0xa2}, Operation: "ban"}}
 	now = fmt.Appendf(now, "moderator %x\n", moderated.command(r.id))
+	returned := entry{typ: typeReturned, of: 300, Record: Record{Returned: []parley.ConversationID{{0xc1}, {0xc2}}}}
+	now = fmt.Appendf(now, "returned %x\n", returned.command(r.id))
 	_, added := r.apply(ctx, 7, rules.KindAudit, sample.command(r.id))
 	_, expired := r.apply(ctx, 7, rules.KindExpireAudit, expiry)
 	s.check(errors.Join(added, expired))

@@ -127,3 +127,45 @@ func TestAuditHasEveryChangeAfterAKill(t *testing.T) {
 		t.Errorf("only %d users are suspended", suspended)
 	}
 }
+
+func TestAuditRecordsReturnedConversations(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, ownServer(t, "--audit", "--events"))
+	auditor := newAuditor(t, b.server)
+	ann, bob, cem := b.trio()
+	pinned, direct, other := ann.group(bob), ann.direct(bob), cem.group()
+	ann.must("PATCH "+pinned.path("preferences"), object{"pinned": true})
+	b.feed("", "types=message.*", "id") // the later request shares this one's record
+	for _, c := range []conversation{pinned, direct} {
+		bob.must("POST "+c.path("reports"), object{"messages": list{ann.say(c, "needle")}})
+	}
+	// The reads that have no conversation in their path. Those without a request return none.
+	reads := map[string]string{
+		"admin-search-messages":  "/admin/search/messages?q=needle",
+		"export-user":            "/admin/users/ann/export",
+		"search-user-messages":   "/admin/users/ann/search/messages?q=needle",
+		"list-reports-about":     "/admin/users/ann/reports",
+		"inspect-list":           "/admin/users/ann/conversations",
+		"list-all-conversations": "/admin/conversations?member=ann",
+		"list-reports":           "/admin/reports",
+		"list-events":            "/admin/events?types=message.*",
+
+		"admin-download-picture": "", "admin-list-profiles": "", "admin-search-users": "", "get-stats": "", "inspect-cluster": "",
+		"inspect-user": "", "list-audit": "", "list-consumers": "", "list-users": "",
+	}
+	for _, r := range loadRoutes(b) {
+		path, listed := reads[r.OperationID]
+		if !listed && r.admin() && r.method == "GET" && !strings.Contains(r.path, "{conversation}") {
+			t.Errorf("%s is not in the table", r.OperationID)
+		}
+		if path == "" {
+			continue
+		}
+		testenv.Eventually(t, path, func() bool { return containsAll(string(b.get(path).body), []string{string(pinned), string(direct)}) })
+		for c, want := range map[conversation]bool{pinned: true, direct: true, other: false} {
+			page := auditor.get("/admin/audit?conversation=" + string(c))
+			recorded := slices.Contains(page.sorted("records.operation"), r.OperationID)
+			equal(t, "a record of "+r.OperationID, recorded && strings.Contains(page.text("records.returned"), string(c)), want)
+		}
+	}
+}

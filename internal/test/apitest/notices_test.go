@@ -1,10 +1,14 @@
 package apitest
 
 import (
+	"context"
+	"fmt"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -137,5 +141,123 @@ func TestRepeatWithANewUploadOfTheSameFile(t *testing.T) {
 		seq = sendFile(png).ok().number("seq")
 		b.must("DELETE "+c.admin("messages", seq), nil)
 		equal(t, "a repeat after the deletion", sendFile(png).ok().number("seq"), seq)
+	}
+}
+
+func TestReplacedCardNeverComesBack(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, sharedServer(t))
+	card := func(code string) object { return object{"type": "shop.door", "code": code} }
+	for _, exit := range []string{"removed", "left", "banned", "blocks"} {
+		for name, change := range map[string]object{
+			"card": {"card": card(secret)}, "no-card": {"card": object{}}, "text": {"text": "Door 2"}, "reaction": nil,
+		} {
+			ann, agent := b.user("ann-"+exit+name), b.user("agent-"+exit+name)
+			c := ann.group()
+			if exit == "blocks" {
+				c = ann.direct(agent)
+			}
+			seq := b.must("POST "+c.admin("send"), object{"from": "shop", "notice": true, "text": "Door", "card": card(secret)}).number("seq")
+			b.must("PATCH "+c.admin("messages", seq), object{"card": card("withdrawn")})
+			ann.must("POST "+c.path("messages"), object{"text": "Thanks", "thread": seq})
+			if exit != "blocks" {
+				b.must("POST "+c.admin("members"), object{"users": names(agent), "share_history": true})
+			}
+			switch exit {
+			case "removed":
+				b.must("DELETE "+c.admin("members", agent.name), nil)
+			case "left":
+				agent.must("DELETE "+c.path("members", agent.name), nil)
+			case "banned":
+				b.must("PUT "+c.admin("bans", agent.name), nil)
+			case "blocks":
+				agent.must("PUT /blocks/"+ann.name, nil)
+			}
+			equal(t, "the card as they left it", agent.get(c.path("messages")).get("messages.card.code"), "[withdrawn]")
+			if change == nil {
+				b.must("PUT "+c.admin("messages", seq, "reactions", ann.name), object{"emoji": "👍"})
+			} else {
+				b.must("PATCH "+c.admin("messages", seq), change)
+			}
+			for _, r := range []*response{
+				agent.get(c.path("messages")), agent.get(c.path("messages", seq, "edits")), agent.get(c.path("messages", seq, "thread")),
+				agent.get(c.path("threads")), agent.get("/conversations"), agent.get("/search/messages?q=door&conversation=" + string(c)),
+				b.get("/admin/users/" + agent.name + "/export"),
+			} {
+				if revealsSecret(r.body) {
+					t.Errorf("%s, then %s: %s has a replaced card", exit, name, r.request)
+				}
+			}
+		}
+	}
+}
+
+// writeNotices has a courier write a notice in each relation to a conversation. It returns the conversations.
+func writeNotices(b backend) (all []conversation) {
+	ann, bob, courier := b.user("ann"), b.user("bob"), b.user("courier")
+	left, joined, closed, thread, deleted := ann.group(courier), ann.group(), ann.group(), ann.group(), ann.group()
+	b.must("DELETE "+left.admin("members", "courier"), nil)
+	b.must("PATCH "+closed.admin("controls"), object{"frozen": true, "permissions": object{"leave": "nobody"}})
+	all = []conversation{ann.group(bob), ann.direct(bob), ann.channel(bob), ann.channel(courier), left, joined, closed, thread}
+	for _, c := range append([]conversation{deleted}, all...) {
+		notice := object{"from": "courier", "notice": true, "text": secret, "card": object{"type": "shop.door", "code": secret}}
+		if c == thread {
+			notice["thread"], notice["thread_only"] = ann.say(c, "Where is it?"), true
+		}
+		b.must("POST "+c.admin("send"), notice)
+		b.must("POST "+c.admin("send"), object{"from": "shop", "notice": true, "text": "Stays"})
+	}
+	b.must("POST "+joined.admin("members"), object{"users": names(courier)})
+	b.must("DELETE "+deleted.admin(), nil)
+	return all
+}
+
+func TestErasureDeletesNotices(t *testing.T) {
+	t.Parallel()
+	for query, flags := range map[string][]string{"messages=true": nil, "old_notices=true": {"--rules-version", "6"}} {
+		b := newBackend(t, newServer(t, append(flags, "--events")))
+		t.Cleanup(func() {
+			check(t, b.server.stop())
+			_, err := server.Run(context.Background(), "verify", b.server.Data)
+			check(t, err)
+		})
+		all := writeNotices(b)
+		b.server.restart(t, "--events")
+		r := b.must("DELETE /admin/users/courier?"+query, nil)
+		deleted := r.number("deleted")
+		for r.text("cursor") != "" {
+			r = b.must("DELETE /admin/users/courier?"+query+"&cursor="+r.text("cursor"), nil)
+			deleted += r.number("deleted")
+		}
+		equal(t, "deleted with "+query, deleted, len(all))
+		for i, c := range all {
+			page := b.get(c.admin("messages")).body
+			equal(t, fmt.Sprint("conversation ", i), list{revealsSecret(page), strings.Contains(string(page), "Stays")}, "[false true]")
+		}
+		equal(t, "the text in the events", revealsSecret(b.get("/admin/events?limit=1000").body), false)
+	}
+}
+
+func TestErasureUnderConcurrentNotices(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, sharedServer(t))
+	ann := b.user("ann")
+	for round := range 5 {
+		courier := b.user(fmt.Sprint("courier", round))
+		all := []conversation{ann.group(), ann.group(), ann.group(), ann.group()}
+		var sending sync.WaitGroup
+		for _, c := range all {
+			sending.Go(func() {
+				_, err := b.try("POST "+c.admin("send"), object{"from": courier.name, "notice": true, "text": secret})
+				equal(t, "the request's error", err, nil)
+			})
+		}
+		b.erase(courier, true)
+		sending.Wait()
+		for _, c := range all { // a notice after the erasure has a new user as its author
+			if r := b.get(c.admin("messages")); revealsSecret(r.body) && r.text("messages.1.from") == "" {
+				t.Errorf("the erased user's notice stays: %v", r)
+			}
+		}
 	}
 }
