@@ -149,6 +149,7 @@ func TestTickBeforeHiddenMessage(t *testing.T) {
 	agree(id, ann, laptop)
 	laptop.stop()
 	one, two := ann.say(id, "one"), ann.say(id, "two")
+	check(t, ann.MarkRead(id, two))
 	check(t, ann.Hide(w.ctx, id, parley.SeqRange{From: two, To: two}))
 	ann.stop()
 	dora := w.device("dora")

@@ -44,7 +44,7 @@ export function LogoutDialog({ close, logOut }: { close: () => void; logOut: (fo
             <b>{t("This browser has no backup.")}</b> {t("Your encrypted messages will be permanently lost on this device. Unless another device has them, this is the last copy, and logging in again won’t bring them back.")}
           </p>
         ))}
-      {encrypted && account?.canLink && !account.backup && !offline && (
+      {encrypted && account?.canLink && (!account.backup || account.unconfirmedCode) && !offline && (
         <button class="button primary" disabled={transfer.busy} onClick={() => setBackingUp(true)}>{t("Back up first")}</button>
       )}
       {offline && <p class="lead">{t("There is no connection, so this browser will stay in your list of devices.")}</p>}

@@ -38,6 +38,7 @@ async function saveCode(page) {
   const code = await dialog(page, "Save your recovery code").locator("code").textContent();
   await choose(page, "Save your recovery code", "I have saved it");
   await enter(page, "Confirm your recovery code", code);
+  await dialog(page, "Confirm your recovery code").waitFor({ state: "detached" });
   return code;
 }
 
@@ -130,6 +131,14 @@ test("a device that the backend revokes leads to a new recovery code", longOnly,
   await page.getByRole("button", { name: "Make a new recovery code" }).click();
   await accessible(page);
   await choose(page, "Make a new recovery code", "Make a new code");
+
+  // The page closes before the code is saved.
+  await dialog(page, "Save your recovery code").waitFor();
+  await page.reload();
+  await page.getByRole("button", { name: "Your recovery code isn’t confirmed" }).click();
+  await page.getByText("Make a new one, or you may be unable to open your backup.").waitFor();
+  await choose(page, "Encrypted backup", "Make a new recovery code");
+  await choose(page, "Make a new recovery code?", "Make a new code");
   assert.notEqual(await saveCode(page), code);
   await page.locator(".set-up-line").waitFor({ state: "detached" });
 });

@@ -39,6 +39,8 @@ export class AccountCalls {
     linkNumber: (code) => this.#call("linkNumber", {}, code),
     link: (code, options) => this.#call("link", options, code),
     enableBackup: (options) => this.#call("enableBackup", options),
+    requireCodeConfirmation: () => this.#call("requireCodeConfirmation"),
+    confirmRecoveryCode: (code) => this.#call("confirmRecoveryCode", {}, code),
     backUp: (options) => this.#call("backUp", options),
     disableBackup: () => this.#call("disableBackup"),
     restore: (code, options) => this.#call("restore", options, code),

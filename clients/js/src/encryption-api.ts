@@ -82,6 +82,8 @@ export interface Account {
   readonly renewBackup?: boolean;
   /** Set if another device has disabled or replaced the backup to which this one appended. */
   readonly backupStopped?: boolean;
+  /** Set until `confirmRecoveryCode` gets the latest recovery code. If that is lost, call `enableBackup` for another. */
+  readonly unconfirmedCode?: boolean;
 }
 
 /** How far a transfer of history has come, in messages. The total of an upload is an estimate. */
@@ -161,6 +163,13 @@ export interface DevicesApi extends EncryptionApi {
 
   /** Writes a backup, which replaces the one that this device has read, and returns its recovery code. No device keeps the code. */
   enableBackup(options?: TransferOptions): Promise<string>;
+  /**
+   * Makes every later recovery code of this device wait for `confirmRecoveryCode`. Until then, the account has `unconfirmedCode`,
+   * the earlier code keeps working, and `logOut` fails. Call it before `enableBackup` and `revokeDevice`. The setting is stored.
+   */
+  requireCodeConfirmation(): Promise<void>;
+  /** Records that the user has saved the latest recovery code, and deletes the backups that it replaces. */
+  confirmRecoveryCode(code: string): Promise<void>;
   /** Appends the changes to the backup now. This also happens automatically. */
   backUp(options?: TransferOptions): Promise<void>;
   /** Deletes the backup from the server. */

@@ -209,6 +209,9 @@ export interface ConversationRecord {
   confirmed?: { readonly upTo: number; readonly except: readonly Span[]; readonly read?: number } | undefined;
   /** Encrypted messages that arrived after the read mark had passed their placeholders. They count as unread. */
   unseen?: readonly Span[] | undefined;
+  /** The thread-only replies of that kind, which count in their threads; and the highest mark that this device has set in any thread. */
+  unseenReplies?: readonly UnseenReply[] | undefined;
+  threadRead?: number;
 
   /** The counts from which unread follows, as of the sequence `counted`. */
   ordinal: number;
@@ -405,4 +408,10 @@ export function isEmpty(c: Changes): boolean {
 /** Changes to be filled. */
 export function noChanges(): Changes {
   return { conversations: [], lanes: [], drafts: [], dropped: [], gone: [], cut: [], messages: [], amendments: [] };
+}
+
+/** A thread-only reply that became readable after a mark had passed its placeholder. */
+export interface UnseenReply {
+  readonly seq: number;
+  readonly root: number;
 }

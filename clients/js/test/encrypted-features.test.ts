@@ -131,6 +131,7 @@ describe("in the long form", { skip: !(process.env.LONG || process.env.PARLEY_LO
     await lost.c.close();
     const resent = await sent(ann, id, ann.c.sendPoll(id, "not in the backup", ["a", "b"]));
     for (const poll of [early, late, own, resent]) await cem.c.vote(id, poll, [1]);
+    await cem.c.close(); // or it would resend its votes
     for (const poll of [early, resent]) await ann.c.closePoll(id, poll);
     const restored = await device(lost.user);
     await restored.c.encryption.restore(code);

@@ -283,7 +283,7 @@ describe("a lost phone", { concurrency: 4 }, () => {
     const [ann, old, id] = await pair("merge");
     await ann.c.edit(id, 2, "draft");
     await ann.c.edit(id, 2, "final");
-    await ann.c.react(id, 2, "👍");
+    await old.c.react(id, 2, "👍"); // no device is left to resend it
     const shown = async (d: Device) => (await messages(d.c, id)).map((m) => [m.text, m.reactions.length]);
     await eventually(() => shown(old), [["final", 1]]);
     const code = await old.c.encryption.enableBackup();

@@ -246,8 +246,18 @@ export class Conv {
     };
   }
 
-  /** The unread threads, without those that the user has marked since the state. */
+  /** The unread threads, with the unseen replies, of which the server does not know. */
   get unreadThreads(): NonNullable<ConversationRecord["threads"]> {
+    const threads = new Map(this.statedThreads.map((t) => [t.root, t]));
+    for (const { seq, root } of (!this.r.left && this.r.unseenReplies) || []) {
+      const t = threads.get(root) ?? { root, first: seq, last: seq, unread: 0, mentions: 0 };
+      threads.set(root, { ...t, first: Math.min(t.first, seq), last: Math.max(t.last, seq), unread: t.unread + 1 });
+    }
+    return [...threads.values()];
+  }
+
+  /** The server's unread threads, without those that the user has marked since the state. */
+  get statedThreads(): NonNullable<ConversationRecord["threads"]> {
     const { left, threads = [], threadMarks = [] } = this.r;
     return left ? [] : threads.filter(({ root, last }) => !threadMarks.some((mark) => mark.thread === root && mark.read >= last));
   }

@@ -69,13 +69,18 @@ export class Marks {
     await this.#count(v, seq, behind);
   }
 
-  /** Takes the unseen messages up to a sequence out of the unread count. If the layer cannot store that, it counts them again. */
+  /** Takes the unseen messages up to a sequence out of the unread count. */
   async #see(v: Conv, seq: number): Promise<void> {
-    const { gate, o } = this.#core;
     const unseen = v.r.unseen ?? [];
     const seen = ranges.within(unseen, 1, seq);
     if (seen.length === 0) return;
     v.r.unseen = ranges.within(unseen, seq + 1, Infinity);
+    await this.seen(v, seen);
+  }
+
+  /** Stores that messages are no longer unseen. If the layer cannot store that, it counts them again. */
+  async seen(v: Conv, seen: readonly (readonly [number, number])[]): Promise<void> {
+    const { gate, o } = this.#core;
     this.#core.put(v);
     const layer = gate.layer ?? (o.encryption ? await gate.load().catch(() => undefined) : undefined);
     await Promise.all([this.#core.committed(), layer?.seen(v.r.id, seen).catch(() => {})]);

@@ -27,9 +27,24 @@ export class ThreadMarks {
   read(v: Conv, thread: number, seq: number): void {
     const marks = v.r.threadMarks ?? [];
     const read = Math.min(Math.floor(seq), v.r.last);
+    this.#see(v, thread, read);
     if (!(read > (marks.find((mark) => mark.thread === thread)?.read ?? thread))) return;
+    v.r.threadRead = Math.max(v.r.threadRead ?? 0, read);
     v.r.threadMarks = [...marks.filter((mark) => mark.thread !== thread), { thread, read }].slice(-marksMax);
     this.#core.put(v);
+  }
+
+  /** Stops counting a thread's unseen replies up to a sequence. */
+  #see(v: Conv, thread: number, read: number): void {
+    const seen = v.r.unseenReplies?.filter(({ seq, root }) => root === thread && seq <= read);
+    if (!seen?.length) return;
+    v.r.unseenReplies = v.r.unseenReplies!.filter((reply) => !seen.includes(reply));
+    this.#core.marks
+      .seen(
+        v,
+        seen.map(({ seq }) => [seq, seq]),
+      )
+      .catch(() => {}); // the store reports its own failure
   }
 
   /** Marks the threads that have no unread reply after a sequence. The watermark does that only if it rises. */
@@ -60,7 +75,7 @@ export class ThreadMarks {
         this.#retryAt = now() + Math.max(backoff(1), m?.error?.retryAfterMs ?? 0);
         this.#due.add(v);
       } else if (v.r === r) {
-        if (!m.error) r.threads = v.unreadThreads; // the new state can follow the reply
+        if (!m.error) r.threads = v.statedThreads; // the new state can follow the reply
         r.threadMarks = r.threadMarks!.filter((mark) => !marks.includes(mark));
         core.put(v);
       }

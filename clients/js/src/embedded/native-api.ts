@@ -109,6 +109,8 @@ export const direct = {
     "linkCode",
     "describeLink",
     "linkNumber",
+    "requireCodeConfirmation",
+    "confirmRecoveryCode",
     "disableBackup",
     "resendRequests",
     "approveResend",

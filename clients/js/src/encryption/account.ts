@@ -33,6 +33,8 @@ export interface Backup extends Export {
   beside?: string[];
   /** The roots of those that it has. Present until they are deleted, and the others are stopped. */
   replaced?: string[] | undefined;
+  /** Present until the recovery code is confirmed: the part of `beside` that is deleted then. */
+  superseded?: string[] | undefined;
 }
 
 /** The link code that this device shows. */
@@ -64,6 +66,8 @@ export interface AccountRecord {
   backup?: Backup | undefined;
   /** A backup whose recovery code the user gets once it is whole. */
   next?: (Backup & ReadKeys) | undefined;
+  /** The app confirms recovery codes. */
+  confirms?: boolean;
   /** A revoked device had the backup's secret. */
   exposed?: boolean;
   /** Another device has disabled or replaced the backup, and whether a logout has failed for that reason. */
@@ -109,6 +113,7 @@ export class AccountState {
       backup: !!backup,
       ...(backup?.at && { backedUpAt: new Date(backup.at) }),
       ...(exposed && canLink && !backup?.unread && { renewBackup: true }),
+      ...(backup?.superseded && { unconfirmedCode: true }),
       ...(stopped && { backupStopped: true }),
     };
   }

@@ -13,6 +13,7 @@ import { identityFor, partsMax, type Answer } from "./notes.js";
 import { keep, NONE, recordOf, recordsIn, type Plaintext } from "./plaintext.js";
 import { mark, owe, URGENT } from "./progress.js";
 import { fill, isWellFormed } from "./records.js";
+import { takeResponses } from "./responses.js";
 import { reopened, type Room } from "./room.js";
 import { ignorePermanent } from "./server.js";
 import { fromWire, intersect } from "./spans.js";
@@ -71,10 +72,14 @@ export async function accept(c: Context, room: Room, sender: string, records: re
   const own = sender === room.vault.hash(c.me);
   for (const { conversation, message: m } of records) {
     if (own && conversation) takeLedger(room, conversation);
+    if (m && !m.content) {
+      await takeResponses(c, room, sender, m);
+      continue;
+    }
     const p = m && run(room.r.want, m.seq) ? await recordOf(room, m.seq) : undefined;
     if (!m || !p?.waiting || p.sender !== sender) continue;
     mark(room, "refresh", [[m.seq, m.seq]]);
-    if (!m.content || !isWellFormed(m) || toHex(m.sender) !== sender || toHex(m.digest) !== p.digest) {
+    if (!isWellFormed(m) || toHex(m.sender) !== sender || toHex(m.digest) !== p.digest) {
       giveUp(room, m.seq, p);
       continue;
     }

@@ -3,7 +3,7 @@ import { ParleyError } from "../errors.js";
 import type { Backup } from "./account.js";
 import { BackupFiles, isOverQuota, rootOf } from "./backup-files.js";
 import { mayHaveLastCopies } from "./backup-keep.js";
-import { newKeys, recoveryCodeOf, type WriteKeys } from "./codes.js";
+import { newKeys, parseRecoveryCode, recoveryCodeOf, type WriteKeys } from "./codes.js";
 import type { Context } from "./context.js";
 import { checkParts, deleteOrphans, everything, readAll, writeIndex, writeParts } from "./export.js";
 import { notLinked } from "./identity.js";
@@ -116,10 +116,11 @@ export async function checkBackup(c: Context): Promise<BackupFiles> {
  * restored by the code that the user has seen last.
  */
 async function endEarlier({ account }: Context, backup: Backup, files: BackupFiles): Promise<void> {
-  if (!backup.replaced) return;
-  await files.stop(backup.replaced);
+  const { replaced } = backup;
+  if (!replaced) return;
+  await files.stop(replaced);
   for (const root of backup.beside ?? []) await files.mark(root);
-  backup.replaced = undefined;
+  if (backup.replaced === replaced) backup.replaced = undefined; // unless the code was confirmed meanwhile
   await account.save();
 }
 
@@ -217,13 +218,28 @@ export async function enableBackup(c: Context, transfer: Transfer): Promise<stri
   const files = await BackupFiles.list(server);
   if (!files.isWhole(backup.directory, namesOf(backup))) throw Refused.as("unavailable", "files of the new backup were deleted");
   for (const other of files.roots()) if (!files.exists(other)) await deleteFiles(server, other);
-  const replaced = r.backup && !keep ? [await rootOf(r.backup)] : [];
+  const earlier = r.backup && !keep ? [await rootOf(r.backup)] : [];
+  const replaced = r.confirms ? [] : earlier;
+  if (r.confirms) backup.superseded = [...(r.backup?.superseded ?? []), ...earlier];
   transfer.check(); // an app that has given up would not show the code
   Object.assign(backup, { replaced, beside: files.beside(root).filter((other) => !replaced.includes(other)) });
   Object.assign(r, { backup, next: undefined, exposed: false, stopped: undefined });
   await account.save();
   setTimeout(() => void endEarlier(c, backup, files).catch(() => {})); // or the next check does
   return code;
+}
+
+/** Records that the user has saved the latest recovery code, and deletes the backups that it replaces. */
+export async function confirmRecoveryCode(c: Context, code: string): Promise<void> {
+  const { recipient } = await parseRecoveryCode(code);
+  await checkBackup(c);
+  const { backup } = c.account.r;
+  if (backup?.recipient !== recipient) throw noBackup("this device has no backup for this recovery code; confirm the latest one");
+  const { superseded, beside } = backup;
+  if (!superseded) return;
+  Object.assign(backup, { replaced: superseded, superseded: undefined, beside: beside?.filter((root) => !superseded.includes(root)) });
+  await c.account.save();
+  await checkBackup(c);
 }
 
 export async function disableBackup(c: Context): Promise<void> {

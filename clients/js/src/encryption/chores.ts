@@ -7,9 +7,10 @@ import { askFormerAuthors, isAskingDue } from "./former-ask.js";
 import { reportMarked } from "./marked.js";
 import { askForEdits } from "./missed-edits.js";
 import { MlsError } from "./mls-errors.js";
-import { NOT_OWED, URGENT } from "./progress.js";
+import { isAsking, NOT_OWED, URGENT } from "./progress.js";
 import { refresh } from "./refresh.js";
 import { answerRequests, reconsider } from "./resender.js";
+import { askForResponses } from "./responses.js";
 import type { Room } from "./room.js";
 import { sendNote } from "./sender.js";
 import { isPermanent, Refused } from "./server.js";
@@ -46,7 +47,7 @@ const isBatched = (c: Context, room: Room): boolean =>
 
 async function sendStatus(c: Context, room: Room): Promise<void> {
   const { r } = room;
-  if (r.want.length > 0) r.requestKeys ??= await newKeys().then(({ identity, recipient }) => ({ identity, recipient }));
+  if (isAsking(r)) r.requestKeys ??= await newKeys().then(({ identity, recipient }) => ({ identity, recipient }));
   room.save();
   if (c.account.leaving) return;
   c.lists.updateStanding(); // a device that makes a new account key owes a note
@@ -56,6 +57,7 @@ async function sendStatus(c: Context, room: Room): Promise<void> {
   await sendNote(c, room, {
     have: toWire(subtract(have, union(unseen, outdated)).slice(-spansMax)),
     want: toWire(want),
+    wantResponses: toWire(r.wantResponses),
     unseen: toWire(covering(unseen)),
     read: Math.max(marked, 1), // 0 is from version 0.3, where all of `have` counts
     recipient: requestKeys?.recipient,
@@ -75,13 +77,17 @@ const chores: Record<string, Chore> = {
   answers: { due: (_, { r }) => when(r.answers), run: openAnswers },
   again: { due: ({ lists }, { r }) => when(lists.standing !== "" && lists.standing !== r.askedAs), run: askAgain },
   recount: {
-    due: (c, room) => when(room.r.recount || (room.r.want.length > 0 && !room.live(c.server).recounted)),
+    due: (c, room) => when(room.r.recount || (isAsking(room.r) && !room.live(c.server).recounted)),
     async run(c, room) {
       await recount(c, room);
       room.live(c.server).recounted = true;
     },
   },
   edits: { due: (_, { r }) => when(!!r.imported && r.joined), run: askForEdits },
+  responses: {
+    due: ({ lists }, { r }) => when(!!r.checkResponses && r.joined && r.surveyed >= r.seq && lists.standing !== ""),
+    run: askForResponses,
+  },
   status: {
     due(c, room) {
       const { r } = room;

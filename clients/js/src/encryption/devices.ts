@@ -6,7 +6,7 @@ import { ParleyError } from "../errors.js";
 import { refusal } from "../views.js";
 import { checkDevices } from "./account-key.js";
 import type { AccountState } from "./account.js";
-import { backUp, backupMissing, disableBackup, enableBackup, isBackupDue, keepBackup } from "./backup.js";
+import { backUp, backupMissing, confirmRecoveryCode, disableBackup, enableBackup, isBackupDue, keepBackup } from "./backup.js";
 import type { Context } from "./context.js";
 import { declineLink, describeLink, findOffer, link, linkCode, linkNumber, takeLink } from "./link.js";
 import { MlsError } from "./mls-errors.js";
@@ -56,6 +56,11 @@ export class Devices {
     describeLink: (id, code) => this.#track(id, (call) => this.#retry(call, (c) => describeLink(c, code))),
     link: (id, code) => this.#call(id, (c, transfer) => link(c, code, transfer)),
     enableBackup: (id) => this.#call(id, enableBackup),
+    requireCodeConfirmation: () => {
+      this.#account.r.confirms = true;
+      return this.#account.save();
+    },
+    confirmRecoveryCode: (id, code) => this.#call(id, (c) => confirmRecoveryCode(c, code)),
     backUp: (id) => this.#call(id, backUp),
     disableBackup: (id) => this.#call(id, disableBackup),
     restore: (id, code) => this.#call(id, (c, transfer) => c.lists.whileImporting(() => restore(c, code, transfer))),

@@ -141,7 +141,7 @@ export async function importHistory(
       if (amended > room.r.amended || room.r.archived) await c.reader(room).prune(amended);
       owe(room, URGENT); // contacts fetch the device list that has this device now
       room.news = true;
-      room.r.imported = true;
+      room.r.imported = room.r.checkResponses = true;
       room.save();
     });
   }

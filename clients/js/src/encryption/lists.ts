@@ -150,3 +150,10 @@ export class Lists {
     room.r.gained = [];
   }
 }
+
+/** Returns when this device last pinned a key of a user in an audience. */
+export async function lastPinnedAt(room: Room, audience: string): Promise<number> {
+  let last = 0;
+  for (const hash of room.vault.mls.addressees(room.id, audience) ?? []) last = Math.max(last, await pinnedAt(room, hash));
+  return last;
+}

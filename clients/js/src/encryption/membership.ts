@@ -11,6 +11,19 @@ export function membersAt({ membership: m }: Room, seq: number): Set<string> | u
   return m && seq >= m.from && seq <= m.to ? m.users : undefined;
 }
 
+/** A name that no user can have. In an audience, it says that some members may be missing. */
+export const UNKNOWN_MEMBERS = "\0";
+
+/** Returns the members at a sequence, with `UNKNOWN_MEMBERS` unless those are certainly all. */
+export function addresseesAt(room: Room, seq: number): string[] {
+  const users = membersAt(room, seq);
+  return users && room.membership!.to === Infinity ? [...users] : [...(users ?? []), UNKNOWN_MEMBERS];
+}
+
+/** Whether members may be missing from an audience. */
+export const isIncomplete = ({ vault, id }: Room, audience: string | undefined): boolean =>
+  !!audience && !!vault.mls.addressees(id, audience)?.includes(vault.hash(UNKNOWN_MEMBERS));
+
 /** Whether a range may stand for system messages, which never expire. */
 export const hidesEvents = (withheld: wire.Withheld): boolean => withheld.reason !== wire.EXPIRED;
 

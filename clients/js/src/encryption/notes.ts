@@ -13,7 +13,7 @@ import { isBadInput } from "./mls-errors.js";
 import type { Decrypted } from "./mls-types.js";
 import { mark } from "./progress.js";
 import { reopened, type Live, type Request, type Room } from "./room.js";
-import { fromWire, intersect, subtract, toWire, union } from "./spans.js";
+import { covering, fromWire, intersect, subtract, toWire, union } from "./spans.js";
 import { heldElsewhere } from "./unseen.js";
 import { padded } from "./vault.js";
 
@@ -87,11 +87,14 @@ function readStatus(room: Room, from: Decrypted, own: boolean, note: wire.Note, 
     room.putRequest({ ...q, rest: union(q.rest, q.asked) });
     room.news = true;
   }
-  takeRequest(room, from, own, note.recipient, note.recipient.length <= 100 ? subtract(want, have) : []);
+  const valid = note.recipient.length <= 100;
+  takeRequest(room, from, own, note.recipient, valid ? subtract(want, have) : [], valid ? fromWire(note.wantResponses, entry.after) : []);
 }
 
 /** Replaces a device's request. */
-function takeRequest(room: Room, { userHash, device, key }: Decrypted, own: boolean, recipient: string, want: Span[]): void {
+function takeRequest(room: Room, from: Decrypted, own: boolean, recipient: string, messages: Span[], responses: Span[]): void {
+  const { userHash, device, key } = from;
+  const want = union(messages, responses);
   const old = room.requests.get(toHex(key));
   if (want.length === 0 && !old?.want.length) return;
   let q: Request = {
@@ -105,10 +108,16 @@ function takeRequest(room: Room, { userHash, device, key }: Decrypted, own: bool
     recipient,
     want,
     rest: want,
-    asked: intersect(old?.asked ?? [], want),
+    asked: intersect(old?.asked ?? [], messages),
+    responses: covering(union(old?.responses ?? [], responses)),
+    held: subtract(responses, messages),
   };
+  const fresh = subtract(responses, old?.responses ?? []);
+  if (fresh.length > 0) {
+    q = { ...q, tries: q.tries.map((spans) => subtract(spans, fresh)), answeredAt: old?.responses?.length ? q.answeredAt : 0 };
+  }
   // A device asks again with a new recipient. One of the own user drops the answers that it gets before it has the account key.
   if (recipient !== old?.recipient) q = own ? { ...q, tries: [], answeredAt: 0 } : reopened(q);
   room.putRequest(q);
-  room.news ||= !!old && subtract(old.want, want).length > 0;
+  room.news ||= !!old && subtract(subtract(old.want, old.held ?? []), messages).length > 0;
 }

@@ -43,8 +43,13 @@ export interface Plaintext extends Authored {
   readonly wantedEdit?: string;
   idle?: number;
   edits: (Body & { readonly digest: string })[];
-  /** The newest of each user. */
-  reactions: (Authored & { readonly digest: string; readonly emoji: string })[];
+  /** The newest of each user. An own one has its time, and whom it was for. */
+  reactions: (Authored & {
+    readonly digest: string;
+    readonly emoji: string;
+    readonly at?: number;
+    readonly audience?: string | undefined;
+  })[];
   /** Of a poll: its votes and its closing. */
   annotations?: PollEntry[] | undefined;
 }

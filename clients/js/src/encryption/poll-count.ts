@@ -13,6 +13,8 @@ export interface PollEntry extends Authored {
   /** The fields of its `Content`. */
   readonly type: number;
   readonly data: Uint8Array;
+  /** Of an own vote: whom it was for. */
+  readonly audience?: string | undefined;
 }
 
 /** The part of a stored message that a count needs. */

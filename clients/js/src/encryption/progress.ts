@@ -1,5 +1,5 @@
 // Which messages of a conversation this device has, lacks, and has yet to report or back up.
-import type { Span } from "../store.js";
+import type { Span, UnseenReply } from "../store.js";
 import { covering, union } from "./spans.js";
 
 /** How soon a status note is owed. */
@@ -24,6 +24,9 @@ export interface Progress {
   outdated?: Span[];
   /** Imported messages have yet to be compared with the server's edits. */
   imported?: boolean;
+  /** The same for reactions and votes, and the messages that lack some; see responses.ts. */
+  checkResponses?: boolean;
+  wantResponses: Span[];
   /** Up to this sequence, everything that is not in `have` has been considered for `want`. */
   surveyed: number;
   /** A requested message has arrived, or is no longer needed. */
@@ -37,6 +40,8 @@ export interface Progress {
   /** The messages that the user has not been shown, and those that their other devices have shown; see unseen.ts. */
   unseen: Span[];
   elsewhere: Span[];
+  /** The unseen messages that have arrived, and are thread-only replies. */
+  unseenReplies?: UnseenReply[];
   /** How far the app has marked messages as read here, what the last note said of that, and up to where it matters; see marked.ts. */
   marked: number;
   markedReported: number;
@@ -78,6 +83,7 @@ export function blankProgress(seq: number): Progress {
   return {
     have: [],
     want: [],
+    wantResponses: [],
     surveyed: 0,
     recount: false,
     askedAs: "",
@@ -104,6 +110,9 @@ export function blankProgress(seq: number): Progress {
     unsaved: seq > 0 ? [[1, seq]] : [],
   };
 }
+
+/** Whether the device asks others to resend anything. */
+export const isAsking = (r: Progress): boolean => r.want.length + r.wantResponses.length > 0;
 
 /** Records that messages are readable or need nothing. */
 export function gain(room: Tracked, from: number, to: number): void {

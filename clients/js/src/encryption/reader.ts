@@ -5,8 +5,8 @@ import * as wire from "../wire/schema.js";
 import { authored, belongs, followEvent, type Authored } from "./authors.js";
 import { pin } from "./boundary.js";
 import { expiryOf } from "./expiry.js";
-import type { Lists } from "./lists.js";
-import { fetchMembership, followMembers, hidesEvents, membersAt } from "./membership.js";
+import { lastPinnedAt, type Lists } from "./lists.js";
+import { addresseesAt, fetchMembership, followMembers, hidesEvents, membersAt } from "./membership.js";
 import { isBadInput } from "./mls-errors.js";
 import { readNote } from "./notes.js";
 import { editsMax, emojiMax, forget, isMessage, isSecret, keep, recordOf, type Plaintext } from "./plaintext.js";
@@ -221,7 +221,13 @@ export class Reader {
   /** Returns whom a message of another own device was for. */
   #audience(seq: number): string | undefined {
     const room = this.#room;
-    return room.r.joined ? room.vault.mls.audience(room.id, [...(membersAt(room, seq) ?? [])], this.#server.now) : undefined;
+    return room.r.joined ? room.vault.mls.audience(room.id, addresseesAt(room, seq), this.#server.now) : undefined;
+  }
+
+  /** Returns whom a reaction or vote of another own device was for, unless a key was pinned since, which may be a thief's. */
+  async #copiedAudience({ after, at }: wire.Entry): Promise<string | undefined> {
+    const audience = this.#audience(after);
+    return audience && (await lastPinnedAt(this.#room, audience)) <= at ? audience : undefined;
   }
 
   /** Decrypts a ciphertext, or finds it among this device's own. */
@@ -271,6 +277,7 @@ export class Reader {
     const room = this.#room;
     const p = await this.target(entry.seq);
     const digest = room.vault.mls.digest(entry.data);
+    const copied = entry.from === this.#me && !room.unsent.has(digest) ? await this.#copiedAudience(entry) : undefined;
     const opened = this.#open(entry.from, entry.data, digest);
     this.#passed(entry);
     if (!p || typeof opened !== "object" || toHex(opened.content.target) !== p.digest) return;
@@ -279,6 +286,7 @@ export class Reader {
       stranger,
       content: { type, text, data, card },
     } = opened;
+    const own = sender === room.vault.hash(this.#me) && { at: entry.at, audience: opened.audience ?? copied };
     if (type === wire.CONTENT_EDIT && sender === p.sender && p.digest !== "") {
       // also if the message itself may be resent later
       p.edits = [...p.edits, { digest, text, data, card }].slice(-editsMax);
@@ -287,9 +295,9 @@ export class Reader {
         return keep(room, entry.seq, { ...p, waiting: false });
       }
     } else if (type === wire.CONTENT_REACTION && text !== "" && utf8(text).length <= emojiMax) {
-      p.reactions = [...p.reactions.filter((x) => x.sender !== sender), { digest, sender, stranger, emoji: text }];
+      p.reactions = [...p.reactions.filter((x) => x.sender !== sender), { digest, sender, stranger, emoji: text, ...own }];
     } else if (isPollEntry(opened.content) && p.digest !== "" && isUser(room, entry.from, sender)) {
-      p.annotations = withEntries(p.annotations, [{ digest, sender, stranger, at: entry.at, type, data }]);
+      p.annotations = withEntries(p.annotations, [{ digest, sender, stranger, at: entry.at, type, data, ...own }]);
     } else {
       return;
     }
@@ -312,6 +320,7 @@ export class Reader {
     const commit = !own && !tree && follows && (await this.#server.download(id, h.commit));
     // A restore gives sequences to other messages, so the cursor can be past the start of a new group.
     const starts = !!tree || (own && h.type !== wire.HANDSHAKE_COMMIT);
+    if (starts && entry.after > r.since) r.checkResponses = true;
     if (starts && r.seq > entry.after) {
       await forget(room, entry.after + 1, r.seq);
       rewind(room, entry.after);

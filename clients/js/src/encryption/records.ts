@@ -9,6 +9,7 @@ import { editsMax, emojiMax, isMessage, keep, type Plaintext } from "./plaintext
 import { isPollEntry, withEntries } from "./poll-count.js";
 import { gain } from "./progress.js";
 import type { Room } from "./room.js";
+import { placeUnseen } from "./unseen.js";
 
 /** A larger message loses its oldest edits. */
 const messageMax = 1024 * 1024;
@@ -26,12 +27,15 @@ export function encodeMessage(seq: number, p: Plaintext, confirmed = false): Uin
     ...p.reactions.map((r) => ({
       sender: fromHex(r.sender),
       digest: fromHex(r.digest),
+      at: r.at,
+      audience: fromHex(r.audience ?? ""),
       content: { type: wire.CONTENT_REACTION, text: r.emoji, target },
     })),
   ];
-  const annotations = p.annotations?.map(({ sender, digest, at, type, data }) => ({
+  const annotations = p.annotations?.map(({ sender, digest, at, type, data, audience }) => ({
     sender: fromHex(sender),
     digest: fromHex(digest),
+    audience: fromHex(audience ?? ""),
     at,
     content: { type, data, target },
   }));
@@ -61,9 +65,11 @@ export function isWellFormed(m: wire.ArchiveMessage): boolean {
     Number.isSafeInteger(m.seq) &&
     [m.sender, m.digest, m.audience].every(hash) &&
     (!m.content || (isMessage(m.content) && m.sender.length > 0 && m.digest.length > 0)) &&
-    [...m.amendments, ...m.annotations].every((a) => a.content && a.sender.length === 16 && a.digest.length === 16)
+    [...m.amendments, ...m.annotations].every((a) => a.content && a.sender.length === 16 && a.digest.length === 16 && hash(a.audience))
   );
 }
+
+const audienceOf = ({ audience }: wire.ArchiveAmendment) => (audience.length > 0 ? { audience: toHex(audience) } : {});
 
 /** Adds to a stored message what it lacks of a record, and returns whether that was anything. */
 export function fill(
@@ -86,12 +92,19 @@ export function fill(
     if (seen.has(toHex(a.digest)) || toHex(target) !== digest) continue;
     if (type === wire.CONTENT_EDIT && toHex(a.sender) === sender) edits.push({ digest: toHex(a.digest), text, data, card });
     if (type === wire.CONTENT_REACTION && text !== "" && utf8(text).length <= emojiMax) {
-      reactions.push({ digest: toHex(a.digest), sender: toHex(a.sender), emoji: text });
+      reactions.push({ digest: toHex(a.digest), sender: toHex(a.sender), emoji: text, ...(a.at > 0 && { at: a.at }), ...audienceOf(a) });
     }
   }
   const annotations = m.annotations
     .filter((a) => isPollEntry(a.content!) && toHex(a.content!.target) === digest && !seen.has(toHex(a.digest)))
-    .map((a) => ({ sender: toHex(a.sender), digest: toHex(a.digest), at: a.at, type: a.content!.type, data: a.content!.data }));
+    .map((a) => ({
+      sender: toHex(a.sender),
+      digest: toHex(a.digest),
+      at: a.at,
+      type: a.content!.type,
+      data: a.content!.data,
+      ...audienceOf(a),
+    }));
   const readable = m.content && !old?.content;
   if (!readable && earlier.length + edits.length + reactions.length + annotations.length === 0) return false;
   const at = known?.at ?? m.at;
@@ -107,6 +120,7 @@ export function fill(
   });
   if (readable) gain(room, m.seq - (known?.idle ?? 0), m.seq);
   if (readable) unmark(room, m.seq);
+  if (readable) placeUnseen(room, m.seq, m.content!);
   room.r.recount ||= !!known?.waiting;
   return true;
 }

@@ -9,10 +9,12 @@ import type * as wire from "../wire/schema.js";
 import { encodeRecord, encryptRecords } from "./archive.js";
 import { loadAge } from "./codes.js";
 import type { Context } from "./context.js";
-import { pinnedAt } from "./lists.js";
+import { lastPinnedAt, pinnedAt } from "./lists.js";
+import { isIncomplete } from "./membership.js";
 import { partMax, partsMax } from "./notes.js";
 import { hasExpired, isYoung, recordsIn, type Plaintext } from "./plaintext.js";
 import { encodeMessage } from "./records.js";
+import { ownResponses } from "./responses.js";
 import { reopened, type Request, type Room } from "./room.js";
 import { sendNote } from "./sender.js";
 import { append, covering, intersect, same, spansMax, subtract, toWire, union } from "./spans.js";
@@ -205,6 +207,8 @@ export async function plan(c: Context, room: Room, q: Request, spans: readonly S
   let declinedTo = -1;
   for await (const [seq, p] of recordsIn(room, spans)) {
     if (scanned++ >= scanMax || files.bytes >= bytesMax) return { ...pass, end: seq - 1 };
+    addResponses(c, room, q, seq, p, pass, files);
+    if (run(q.held ?? [], seq)) continue;
     if (!isOwn(room, c.me, p)) {
       if (seq === declinedTo + 1 && p.sender !== room.vault.hash(c.me)) declinedTo = seq;
       continue;
@@ -217,7 +221,7 @@ export async function plan(c: Context, room: Room, q: Request, spans: readonly S
     } else if (decision === "ask" && !allowed && !q.direct) {
       // a former member is not asked to approve
       append(pass.asked, seq);
-    } else if (!p.copied) {
+    } else if (!p.copied && !isIncomplete(room, p.audience)) {
       // the sending device may know a wider audience
       append(pass.declined, seq === declinedTo + 1 ? pass.declined.at(-1)![1] : seq, seq);
       declinedTo = seq;
@@ -226,8 +230,15 @@ export async function plan(c: Context, room: Room, q: Request, spans: readonly S
   return pass;
 }
 
+function addResponses(c: Context, room: Room, q: Request, seq: number, p: Plaintext, pass: Pass, files: Files): void {
+  if (!run(q.responses ?? [], seq)) return;
+  const { record, refused } = ownResponses(c, room, q, seq, p);
+  pass.refused ||= refused;
+  if (record && files.add(record)) append(pass.resent, seq);
+}
+
 function encodeResent(seq: number, p: Plaintext, audience: string | undefined, confirmed: boolean): Uint8Array {
-  const annotations = p.annotations?.filter((entry) => entry.sender === p.sender);
+  const annotations = p.annotations?.filter((entry) => entry.sender === p.sender).map((entry) => ({ ...entry, audience: undefined }));
   return encodeMessage(seq, { ...p, audience, edits: p.edits.slice(-1), reactions: [], annotations }, confirmed);
 }
 
@@ -246,7 +257,8 @@ async function planForSibling(c: Context, room: Room, q: Request, spans: readonl
       pass.end = seq - 1;
       break;
     }
-    if (!isOwn(room, c.me, p) || !isYoung(p.at, c.server.now)) continue;
+    addResponses(c, room, q, seq, p, pass, files);
+    if (run(q.held ?? [], seq) || !isOwn(room, c.me, p) || !isYoung(p.at, c.server.now)) continue;
     let { audience } = p;
     if (audience && p.copied) {
       // The other device would trust an audience for which `pinnedLater` holds.
@@ -264,10 +276,4 @@ async function planForSibling(c: Context, room: Room, q: Request, spans: readonl
     if (file.reduce((size, x) => size + x.length, record.length + overhead) <= partsMax * partMax) file.unshift(record);
   });
   return pass;
-}
-
-async function lastPinnedAt(room: Room, audience: string): Promise<number> {
-  let last = 0;
-  for (const hash of room.vault.mls.addressees(room.id, audience) ?? []) last = Math.max(last, await pinnedAt(room, hash));
-  return last;
 }

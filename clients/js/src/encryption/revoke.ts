@@ -81,6 +81,7 @@ export async function leave(c: Context, force: boolean, transfer: Transfer): Pro
   await tryBackUp(c, transfer).catch((e: unknown) => (force ? undefined : Promise.reject(e)));
   if (!force && (await reportStop(c))) throw backupMissing("another device has disabled or replaced the backup");
   if (!force && (await hasUnsavedKey(c))) throw backupMissing("this device has replaced the account key, and the backup lacks the new one");
+  if (!force && c.account.r.backup?.superseded) throw backupMissing("the recovery code is not confirmed");
   await abandonNext(c).catch(ignorePermanent);
   await unlist(c);
 }

@@ -74,6 +74,9 @@ export interface Request {
   readonly key: string;
   readonly recipient: string;
   readonly want: Span[];
+  /** The messages whose reactions and votes it has ever asked for, and the part of `want` of which it asks only for those. */
+  readonly responses?: Span[];
+  readonly held?: Span[];
   /** What has not been looked at since it was requested. */
   readonly rest: Span[];
   /** The own messages for which the user must decide, and those that they have approved. */
@@ -118,7 +121,7 @@ export interface Unsent {
   /** The message that it changes; or, with `at`, what a receipt reported. */
   seq: number;
   at: number;
-  /** Of a draft: whom it is for, as the module's ledger names them. */
+  /** Of a draft, a reaction or a vote: whom it is for, as the module's ledger names them. */
   readonly audience?: string | undefined;
 }
 
@@ -351,7 +354,8 @@ export class Room {
     const { r, people } = this;
     r.gained = [...new Set([...r.gained, ...changed, ...gained])].slice(-formerMax);
     // A new leaf has read none of the earlier notes.
-    const mayAnswer = r.want.length > 0 && (!r.wantsOwnOnly || gained.includes(this.vault.mls.device()!.userHash));
+    const mayAnswer =
+      r.wantResponses.length > 0 || (r.want.length > 0 && (!r.wantsOwnOnly || gained.includes(this.vault.mls.device()!.userHash)));
     if (gained.length > 0 && r.have.length > 0 && r.reportedAt > 0) owe(this, mayAnswer ? URGENT : BATCHED);
     if (gained.length > 0) r.disputed = Math.max(r.disputed, r.seq); // if it restores a backup, it must hear what is read later
     r.membersStale ||= !r.joined || !!people.unlisted?.length || changed.some((hash) => this.nameOf(hash) === undefined);

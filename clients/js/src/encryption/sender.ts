@@ -236,7 +236,9 @@ export function amend(
       if (!isPrepared(c, room)) await new Committer(c, room).prepare(true);
       const made = await content();
       if (!made) return DONE;
-      const u = stage(room, marshal("Content", made), 0n, 0, seq);
+      const isResponse = made.type === wire.CONTENT_REACTION || made.type === wire.CONTENT_VOTE;
+      const audience = isResponse ? room.vault.mls.audience(room.id, room.absent(), c.server.now) : undefined;
+      const u = stage(room, marshal("Content", made), 0n, 0, seq, audience);
       await room.vault.flush();
       const m = await c.server.write(request(u.ciphertext));
       const stale = m.error?.code === STALE_EPOCH;

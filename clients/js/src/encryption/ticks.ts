@@ -1,6 +1,7 @@
 // A watermark covers everything before it, so an own message counts as received only once each member has confirmed it.
 import type { Core } from "../core/core.js";
 import type { Span } from "../store.js";
+import { UNKNOWN_MEMBERS } from "./membership.js";
 import { recordsIn, type Plaintext } from "./plaintext.js";
 import type { Room } from "./room.js";
 import { append, covering, same, subtract, union } from "./spans.js";
@@ -12,7 +13,12 @@ const NO_AUDIENCE = "0".repeat(32);
 
 /** Returns the hashes of the present and former members who have not confirmed an own message. It runs within `Room.run`. */
 export function lackingOf(room: Room, me: string, seq: number, p: Plaintext | undefined): string[] {
-  return p?.audience || p?.sender === room.vault.hash(me) ? room.vault.mls.lacking(room.id, p.audience ?? NO_AUDIENCE, seq) : [];
+  const { vault, id } = room;
+  if (!p || (!p.audience && p.sender !== vault.hash(me))) return [];
+  const lacking = new Set(vault.mls.lacking(id, p.audience ?? NO_AUDIENCE, seq));
+  // If the audience is incomplete, whoever reports the message as unseen may have been a member.
+  if (lacking.delete(vault.hash(UNKNOWN_MEMBERS))) for (const hash of vault.mls.lacking(id, NO_AUDIENCE, seq)) lacking.add(hash);
+  return [...lacking];
 }
 
 /** Returns the members who joined after an own message. It runs within `Room.run`. */

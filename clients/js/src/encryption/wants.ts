@@ -5,11 +5,12 @@ import * as wire from "../wire/schema.js";
 import { newKeys } from "./codes.js";
 import type { Context } from "./context.js";
 import { isYoung, keep, recordsIn, recordsOf, type Plaintext } from "./plaintext.js";
-import { BATCHED, gain, mark, owe, URGENT } from "./progress.js";
+import { BATCHED, gain, isAsking, mark, owe, URGENT } from "./progress.js";
+import { recountResponses } from "./responses.js";
 import type { Room } from "./room.js";
 import { Refused } from "./server.js";
 import { append, covering, same, union } from "./spans.js";
-import { addUnread, dropUnseen } from "./unseen.js";
+import { addUnread, addUnseen, dropUnseen } from "./unseen.js";
 
 /** How many missed messages are looked at, the newest first. */
 const surveyMax = 10_000;
@@ -98,7 +99,10 @@ class Survey {
     if (!p) return;
     this.#above = { seq: w.seq, p: { ...p, waiting: true } };
     keep(room, w.seq, this.#above.p!);
-    if (!own) this.ofOthers.push([w.seq, w.seq]);
+    if (own) return;
+    this.ofOthers.push([w.seq, w.seq]);
+    const threads = c.core.conversations.get(room.id)?.r.threads;
+    if (w.threadOnly && threads?.some(({ root, first }) => root === w.thread && first <= w.seq)) addUnseen(room, [[w.seq, w.seq]]);
   }
 }
 
@@ -143,7 +147,8 @@ export async function recount(c: Context, room: Room, further: readonly Span[] =
   r.outdated = covering(outdated);
   r.wantsOwnOnly = ownOnly;
   r.recount = false;
-  if (want.length === 0) r.requestKeys = undefined;
+  if (r.wantResponses.length > 0) await recountResponses(c, room);
+  if (!isAsking(r)) r.requestKeys = undefined;
   room.save();
 }
 
@@ -174,6 +179,7 @@ export async function askAgain(c: Context, room: Room): Promise<void> {
     await recount(c, room, requested);
   }
   if (r.imported === false) r.imported = true; // an edit may have been declined
+  r.checkResponses ||= requested.length > 0;
   r.askedAs = standing;
   room.save();
 }

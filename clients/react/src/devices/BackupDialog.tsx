@@ -25,8 +25,9 @@ export function BackupDialog({ close }: { close: () => void }) {
   const back = () => setStep(null);
   const enable = () =>
     transfer.run(
-      (options) => {
+      async (options) => {
         unfinished.start({ kind: "backup" });
+        await encryption.requireCodeConfirmation();
         return encryption.enableBackup(options);
       },
       (code) => setRecovery({ code, previous: account?.renewBackup ? "uncertain" : account?.backup ? "ended" : "none" }),
@@ -130,6 +131,7 @@ function stateOf(account: Account | null): string {
   if (!account) return t("Encryption couldn’t start. Check your connection and reload the page.");
   if (account.state === "none") return t("Backups need a connection to a server that supports them.");
   if (account.renewBackup) return t("A device that was logged out had access to your backup, so you need a new recovery code.");
+  if (account.unconfirmedCode) return t("Your recovery code isn’t confirmed. Make a new one, or you may be unable to open your backup.");
   if (account.backupStopped) return t("Another device has turned off or replaced the backup, so this browser no longer adds to it.");
   if (account.backup)
     return t("Backup is on. New encrypted messages are added about once an hour while Parley is open, and when you log out.");

@@ -6,6 +6,7 @@ import { Confirm, Dialog } from "../ui/Dialog.tsx";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
+import { useTransfer } from "./use-transfer.ts";
 
 interface Props {
   code: string;
@@ -18,7 +19,8 @@ interface Props {
 
 /** Shows a new recovery code, which no device keeps, and has the user enter it to confirm that they saved it. */
 export function RecoveryCodeDialog({ code, previous, why, close }: Props) {
-  const { unfinished } = useLive();
+  const { client, unfinished } = useLive();
+  const transfer = useTransfer();
   const [confirming, setConfirming] = useState(false);
   const [leaving, setLeaving] = useState(false);
   const [mistake, setMistake] = useState<{ code: string; group: number | undefined }>();
@@ -30,8 +32,14 @@ export function RecoveryCodeDialog({ code, previous, why, close }: Props) {
     // If the first group after the prefix and the last one both differ, it is probably another code.
     const another = typed[1] !== groups[1] && typed.at(-1) !== groups.at(-1);
     if (wrong >= 0) return setMistake({ code: entered, group: another ? undefined : wrong + 1 });
-    unfinished.end();
-    close();
+    setMistake(undefined);
+    transfer.run(
+      () => client.encryption.confirmRecoveryCode(code),
+      () => {
+        unfinished.end();
+        close();
+      },
+    );
   }
 
   if (confirming) {
@@ -44,6 +52,7 @@ export function RecoveryCodeDialog({ code, previous, why, close }: Props) {
         <p className="lead">{t("Paste or type the code from where you saved it.")}</p>
         <CodeForm label={t("Recovery code")} action={t("Confirm")} submit={compare}>
           <p className="error-text" role="alert">
+            {!mistake && transfer.error}
             {mistake && t("This isn’t your new recovery code. Check what you saved.")}
             {mistake?.group && " " + t("Check group {group}.", { group: String(mistake.group) })}
           </p>
@@ -68,7 +77,7 @@ export function RecoveryCodeDialog({ code, previous, why, close }: Props) {
     >
       {why && <p className="lead">{why}</p>}
       <p className="lead">
-        {previous === "ended" && <b>{t("Your previous code no longer works.")} </b>}
+        {previous === "ended" && <b>{t("Your previous code stops working once you confirm this one.")} </b>}
         {previous === "uncertain" && <b>{t("Keep your previous code only if messages are missing in this browser.")} </b>}
         {t("Keep this code somewhere safe, such as a password manager. It is the only way to open your backup, and it is shown only once.")}
       </p>

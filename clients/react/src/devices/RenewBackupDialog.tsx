@@ -19,8 +19,9 @@ export function RenewBackupDialog({ atOnce, close }: { atOnce?: boolean; close: 
   const [code, setCode] = useState("");
   function renew() {
     setStarted(true);
-    transfer.run((options) => {
+    transfer.run(async (options) => {
       unfinished.start({ kind: "backup" });
+      await client.encryption.requireCodeConfirmation();
       return client.encryption.enableBackup(options);
     }, setCode);
   }

@@ -21,6 +21,7 @@ export function RevokeDialog({ device, account, close }: { device: Device; accou
         if (!keys || keys.state === "none") return void (await client.revoke(device.id));
         const remind = keys.backup && !unfinished.task;
         if (remind) unfinished.start({ kind: "backup" });
+        await client.encryption.requireCodeConfirmation();
         const replacement = await client.encryption.revokeDevice(device.id, options);
         if (replacement) unfinished.start({ kind: "backup" });
         else if (remind) unfinished.end();

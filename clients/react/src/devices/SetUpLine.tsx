@@ -20,7 +20,8 @@ export function SetUpLine() {
   const [open, setOpen] = useState<Task | "set up" | "renew" | null>(null);
   const line = useRef<HTMLDivElement>(null);
   const renew = !!account?.renewBackup;
-  const task = renew ? undefined : live.unfinished.task;
+  const unconfirmed: Task | undefined = account?.unconfirmedCode ? { kind: "backup" } : undefined;
+  const task = renew ? undefined : (live.unfinished.task ?? unconfirmed);
   const close = () => setOpen(null);
 
   // An open dialog may be renewing the backup itself, and a dialog in a hidden list would block the page unseen.
@@ -45,7 +46,7 @@ export function SetUpLine() {
               )}
             </span>
           </button>
-          {task && (
+          {task && task.kind !== unconfirmed?.kind && (
             <button className="icon-button" aria-label={t("Dismiss")} onClick={() => live.unfinished.end()}>
               <Icon name="close" />
             </button>

@@ -17,7 +17,7 @@ const reasons = (): Record<FailureReason, string> => ({
   oversized: t("A part of the history exceeds the size limit, so it can’t be transferred."),
   not_linked: t("This browser doesn’t have your account key. Link it from another device, or restore your backup, first."),
   unsent: t("Some messages couldn’t be sent."),
-  backup_missing: t("Your backup is no longer on the server. Turn it on again first, or the messages that only this browser has are lost."),
+  backup_missing: t("Your backup is missing, or its recovery code isn’t confirmed. Make a new backup first, or you may lose messages."),
   unfinished_import: t("This browser hasn’t read all of your backup yet. Finish restoring or linking first, or delete the backup."),
   untrusted_link: t("The history didn’t come from a device with your account key, so it wasn’t imported. Try again with a new code."),
   unconfirmed_link: t("Nothing was imported. Try again with a new code, and let nobody else see it."),

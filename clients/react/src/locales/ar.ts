@@ -1046,8 +1046,8 @@ export default {
     "تغيّر مفتاح حسابك، وتغيّر معه رقم الأمان. يحدث هذا بعد فقدان جهاز أو تسجيل الخروج دون نسخة احتياطية.",
   "Your backup is kept. Restore it or link this browser next: that replaces the account key, if the device had it.":
     "تبقى نسختك الاحتياطية. استعدها بعد ذلك أو اربط هذا المتصفح: فبذلك يُستبدل مفتاح الحساب إن كان الجهاز يملكه.",
-  "Your backup is no longer on the server. Turn it on again first, or the messages that only this browser has are lost.":
-    "لم تعد نسختك الاحتياطية على الخادم. فعّلها مجددًا أولًا، وإلا ضاعت الرسائل الموجودة في هذا المتصفح وحده.",
+  "Your backup is missing, or its recovery code isn’t confirmed. Make a new backup first, or you may lose messages.":
+    "نسختك الاحتياطية مفقودة، أو لم يتم تأكيد رمز استردادها. أنشئ نسخة جديدة أولًا، وإلا فقد تفقد رسائل.",
   "Your conversations": "محادثاتك",
   "Your devices": "أجهزتك",
   "Your devices changed, and one is unverified.": "تغيّرت أجهزتك، وأحدها غير موثّق.",
@@ -1061,8 +1061,10 @@ export default {
   "Your name is set by the app that you signed in with.": "يحدّد اسمَك التطبيقُ الذي سجّلت الدخول به.",
   "Keep your previous code only if messages are missing in this browser.":
     "احتفظ برمزك السابق فقط إذا كانت هناك رسائل مفقودة في هذا المتصفح.",
-  "Your previous code no longer works.": "لم يعد رمزك السابق يعمل.",
+  "Your previous code stops working once you confirm this one.": "يتوقف رمزك السابق عن العمل عند تأكيد هذا الرمز.",
   "Your profile": "ملفك الشخصي",
   "Your recovery code isn’t confirmed": "لم يتم تأكيد رمز الاسترداد",
+  "Your recovery code isn’t confirmed. Make a new one, or you may be unable to open your backup.":
+    "لم يتم تأكيد رمز الاسترداد. أنشئ رمزًا جديدًا، وإلا فقد يتعذر عليك فتح نسختك الاحتياطية.",
   yourself: "نفسك",
 } satisfies Translations;

@@ -939,9 +939,8 @@ export default {
   "Your backup is kept. Restore it or link this browser next: that replaces the account key, if the device had it.":
     "Dein Backup bleibt erhalten. Stelle es danach wieder her oder verknüpfe diesen Browser: Das ersetzt den " +
     "Kontoschlüssel, falls das Gerät ihn hatte.",
-  "Your backup is no longer on the server. Turn it on again first, or the messages that only this browser has are lost.":
-    "Dein Backup ist nicht mehr auf dem Server. Schalte es zuerst wieder ein, sonst gehen die Nachrichten " +
-    "verloren, die nur dieser Browser hat.",
+  "Your backup is missing, or its recovery code isn’t confirmed. Make a new backup first, or you may lose messages.":
+    "Dein Backup fehlt, oder sein Wiederherstellungscode ist nicht bestätigt. Erstelle ein neues, sonst kannst du Nachrichten verlieren.",
   "Your conversations": "Deine Unterhaltungen",
   "Your devices": "Deine Geräte",
   "Your devices changed, and one is unverified.": "Deine Geräte haben sich geändert, und eines ist nicht verifiziert.",
@@ -957,8 +956,10 @@ export default {
   "Your name is set by the app that you signed in with.": "Dein Name wird von der App festgelegt, mit der du dich angemeldet hast.",
   "Keep your previous code only if messages are missing in this browser.":
     "Behalte deinen bisherigen Code nur, wenn in diesem Browser Nachrichten fehlen.",
-  "Your previous code no longer works.": "Dein bisheriger Code gilt nicht mehr.",
+  "Your previous code stops working once you confirm this one.": "Dein bisheriger Code gilt nicht mehr, sobald du diesen bestätigst.",
   "Your profile": "Dein Profil",
   "Your recovery code isn’t confirmed": "Dein Wiederherstellungscode ist nicht bestätigt",
+  "Your recovery code isn’t confirmed. Make a new one, or you may be unable to open your backup.":
+    "Dein Wiederherstellungscode ist nicht bestätigt. Erstelle einen neuen, sonst kannst du dein Backup vielleicht nicht öffnen.",
   yourself: "dich selbst",
 } satisfies Translations;

@@ -929,9 +929,8 @@ export default {
   "Your backup is kept. Restore it or link this browser next: that replaces the account key, if the device had it.":
     "Tu copia de seguridad se conserva. Después, restáurala o vincula este navegador: así se reemplaza la clave de " +
     "cuenta, si el dispositivo la tenía.",
-  "Your backup is no longer on the server. Turn it on again first, or the messages that only this browser has are lost.":
-    "Tu copia de seguridad ya no está en el servidor. Actívala de nuevo primero, o se perderán los mensajes que " +
-    "solo tiene este navegador.",
+  "Your backup is missing, or its recovery code isn’t confirmed. Make a new backup first, or you may lose messages.":
+    "Falta tu copia de seguridad, o su código de recuperación no está confirmado. Haz una nueva primero, o podrías perder mensajes.",
   "Your conversations": "Tus conversaciones",
   "Your devices": "Tus dispositivos",
   "Your devices changed, and one is unverified.": "Tus dispositivos cambiaron, y uno no está verificado.",
@@ -947,8 +946,10 @@ export default {
   "Your name is set by the app that you signed in with.": "Tu nombre lo define la app con la que iniciaste sesión.",
   "Keep your previous code only if messages are missing in this browser.":
     "Conserva tu código anterior solo si faltan mensajes en este navegador.",
-  "Your previous code no longer works.": "Tu código anterior ya no funciona.",
+  "Your previous code stops working once you confirm this one.": "Tu código anterior dejará de funcionar cuando confirmes este.",
   "Your profile": "Tu perfil",
   "Your recovery code isn’t confirmed": "Tu código de recuperación no está confirmado",
+  "Your recovery code isn’t confirmed. Make a new one, or you may be unable to open your backup.":
+    "Tu código de recuperación no está confirmado. Crea uno nuevo, o quizá no puedas abrir tu copia de seguridad.",
   yourself: "ti",
 } satisfies Translations;

@@ -181,6 +181,10 @@ import Parley
     request in
     try await request.client().encryption.backUp()
   }
+  actions["encryption.confirmRecoveryCode"] = {
+    request in
+    try await request.client().encryption.confirmRecoveryCode(request.args[0].read(String.self))
+  }
   actions["encryption.describeLink"] = {
     request in
     try await request.client().encryption.describeLink(code: request.args[0].read(String.self))
@@ -218,6 +222,10 @@ import Parley
   actions["encryption.linkNumber"] = {
     request in
     try await request.client().encryption.linkNumber(code: request.args[0].read(String.self))
+  }
+  actions["encryption.requireCodeConfirmation"] = {
+    request in
+    try await request.client().encryption.requireCodeConfirmation()
   }
   actions["encryption.resendRequests"] = {
     request in

@@ -1487,6 +1487,12 @@ extension ParleyClient.Encryption {
     )
   }
 
+  /// Records that the user has saved the latest recovery code, and deletes the backups that it replaces.
+  public func confirmRecoveryCode(_ code: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = [code.wire]
+    _ = try await engine.call("encryption.confirmRecoveryCode", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// On an old device: checks a link code, and returns the device for the user to confirm.
   public func describeLink(code: String, isolation: isolated (any Actor)? = #isolation) async throws -> Device {
     let arguments: [Wire] = [code.wire]
@@ -1565,6 +1571,19 @@ extension ParleyClient.Encryption {
   public func linkNumber(code: String, isolation: isolated (any Actor)? = #isolation) async throws -> String {
     let arguments: [Wire] = [code.wire]
     return try await engine.call("encryption.linkNumber", arguments, isolation: isolation, as: String.self)
+  }
+
+  /// Makes every later recovery code of this device wait for `confirmRecoveryCode`. Until then, the account has
+  /// `unconfirmedCode`, the earlier code keeps working, and `logOut` fails. Call it before `enableBackup` and
+  /// `revokeDevice`. The setting is stored.
+  public func requireCodeConfirmation(isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = []
+    _ = try await engine.call(
+      "encryption.requireCodeConfirmation",
+      arguments,
+      isolation: isolation,
+      as: Wire.self
+    )
   }
 
   /// Returns the requests for resent messages that need the user's approval.

@@ -17,6 +17,9 @@ public struct Account: Sendable, Hashable {
   public let renewBackup: Bool
   /// Set if another device has disabled or replaced the backup to which this one appended.
   public let backupStopped: Bool
+  /// Set until `confirmRecoveryCode` gets the latest recovery code. If that is lost, call `enableBackup` for
+  /// another.
+  public let unconfirmedCode: Bool
 }
 
 extension Account: WireReadable {
@@ -27,6 +30,7 @@ extension Account: WireReadable {
     self.backedUpAt = try wire["backedUpAt"].read(Date?.self)
     self.renewBackup = try wire["renewBackup"].read(or: false)
     self.backupStopped = try wire["backupStopped"].read(or: false)
+    self.unconfirmedCode = try wire["unconfirmedCode"].read(or: false)
   }
 }
 
