@@ -128,7 +128,8 @@ func TestWhoGetsAndGivesResponses(t *testing.T) {
 		voter, d := mlswire.UserHash("bob"), digestOf([]byte("a vote"))
 		c.put(c.key(tableMissed, seqField(seq), d[:]), missed{Sender: voter[:]})
 		for _, x := range []struct{ from, named string }{{"cem", "cem"}, {"cem", "bob"}, {"bob", "cem"}, {"bob", "bob"}} {
-			named, vote := mlswire.UserHash(x.named), &wire.Content{Type: wire.ContentType_CONTENT_VOTE, Data: []byte{1, 0}}
+			named := mlswire.UserHash(x.named)
+			vote := &wire.Content{Type: wire.ContentType_CONTENT_VOTE, Data: []byte{1, 0}, Target: c.digestAt(seq)}
 			votes := []*wire.ArchiveAmendment{{Sender: named[:], Digest: d[:], Content: vote}}
 			c.takeResponses(mlswire.UserHash(x.from), &wire.ArchiveMessage{Seq: seq, Annotations: votes})
 			if p, _ := c.plaintext(seq, d[:]); (p != nil) != (x.from == "bob" && x.named == "bob") {
@@ -157,6 +158,8 @@ func TestTickBeforeHiddenMessage(t *testing.T) {
 	laptop.online().reads(id, "one")
 	others := []*device{laptop, laptop.link(w.device("ann"))}
 	for _, d := range others {
+		_, err := d.Members(w.ctx, id) // with their marks
+		check(t, err)
 		d.lacks(id, one, "dora")
 		d.ticks(id, one, client.Sent)
 	}
