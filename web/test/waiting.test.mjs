@@ -84,14 +84,6 @@ test("a buyer's thread reply gets a count, a push and a reminder; one click show
   const push = await receiver.payload((c) => c.body?.includes("Wrong address!"));
   const { badge, total, thread } = JSON.parse(push);
   assert.deepEqual([badge, total, thread], [1, 1, first.root]);
-  await seller.deliver(push);
-  await second.reply("Is it blue?");
-  await seller.deliver(await receiver.payload((c) => c.body?.includes("Is it blue?")));
-
-  page = await seller.sameUserTab();
-  await counts(2);
-  await badges("Order 1", 1);
-  await picture("list");
   const reminded = ({ data }) => data.conversation === first.id && data.users[0].user === "ann";
   let [cursor, reminder] = ["oldest"];
   for (let polls = 0; !reminder && polls < 30; polls++) {
@@ -99,6 +91,14 @@ test("a buyer's thread reply gets a count, a push and a reminder; one click show
     [cursor, reminder] = [feed.cursor, feed.events.find(reminded)];
   }
   assert.deepEqual([reminder?.data.total, reminder?.data.thread], [1, first.root]);
+
+  await seller.deliver(push); // only now, because Chromium removes a notification by itself before the reminder is due
+  await second.reply("Is it blue?");
+  await seller.deliver(await receiver.payload((c) => c.body?.includes("Is it blue?")));
+  page = await seller.sameUserTab();
+  await counts(2);
+  await badges("Order 1", 1);
+  await picture("list");
   await seller.shows("Order 1: bob: Wrong address!", "Order 2: bob: Is it blue?");
 
   await row(page, "Order 1").click();
@@ -151,6 +151,20 @@ test("reading the chat leaves a mention in a thread", async () => {
   await counts(0);
   await badges("Order 4");
   await closeThread();
+  await button("Back to chats").click();
+});
+
+test("a reply whose root is out of reach is read where the timeline shows it", async () => {
+  const { id } = await admin("POST /conversations", { kind: "group", title: "Handed over", users: [{ user: "bob" }] });
+  const send = (message) => admin(`POST /conversations/${id}/send`, { from: "bob", ...message });
+  const { seq } = await send({ text: "Before Ann joined" });
+  await admin(`POST /conversations/${id}/members`, { users: ["ann"] });
+  await send({ text: "Still open", thread: seq, thread_only: true });
+  await send({ text: "Hello?" });
+  await counts(2);
+  await open(page, "Handed over");
+  await bubble(page, "Still open").waitFor();
+  await counts(0);
   await button("Back to chats").click();
 });
 

@@ -95,10 +95,16 @@ export class Timeline {
   /** Reports whether `markRead` would change anything. */
   unreadUpTo(seq: number): boolean {
     const c = this.client.conversation(this.id);
-    const { thread, collapseThreads } = this.view;
+    const { thread } = this.view;
     if (!c) return false;
     if (thread) return !!c.unreadThreads?.some(({ root, first }) => root === thread && first <= seq);
-    return seq > c.read || (!collapseThreads && !!c.unreadThreads?.some(({ last }) => last <= seq));
+    return seq > c.read || this.shownThreads(seq).length > 0;
+  }
+
+  /** Returns the unread threads that the timeline shows up to a sequence. A collapsed one shows those whose root is out of reach. */
+  private shownThreads(seq: number) {
+    const shown = (last: number) => !this.view.collapseThreads || this.items.some((i) => i.type === "message" && i.seq === last);
+    return this.client.conversation(this.id)?.unreadThreads?.filter(({ last }) => last <= seq && shown(last)) ?? [];
   }
 
   /** Marks what this timeline shows as read, up to a sequence. It never rejects. */
@@ -106,7 +112,8 @@ export class Timeline {
     const { client, id } = this;
     const { thread, collapseThreads } = this.view;
     const marking = thread ? client.markThreadRead(id, thread, seq) : client.markRead(id, seq, { timelineOnly: !!collapseThreads });
-    await marking.catch(() => undefined);
+    const rootless = collapseThreads && !thread ? this.shownThreads(seq) : [];
+    await Promise.allSettled([marking, ...rootless.map(({ root, last }) => client.markThreadRead(id, root, last))]);
   }
 
   private async load(way: "older" | "newer", loading: Promise<void>): Promise<void> {
