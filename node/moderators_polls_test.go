@@ -12,12 +12,12 @@ func TestModeratorsLearnNoAnonymousVote(t *testing.T) {
 	m := startWithModerators(t, func(*Config) {})
 	moderator := m.signedIn("mod", nil)
 	for _, c := range []struct {
-		kind, members string
-		anonymous     bool
-		hidden        string
+		kind, field string
+		anonymous   bool
+		hidden      string
 	}{
 		{"group", `"members":[%q]`, true, `"mine"`},
-		{"channel", `"members":[%q]`, false, `"mine"`},
+		{"channel", `"title":%q`, false, `"mine"`},
 		{"direct", `"peer":%q`, true, `"count"`}, // the voter blocks the peer, and so sees only their own vote
 	} {
 		voter := c.kind + "-voter"
@@ -29,8 +29,11 @@ func TestModeratorsLearnNoAnonymousVote(t *testing.T) {
 		post := func(path, body string) {
 			m.check(json.Unmarshal([]byte(m.want(m.key, "POST "+path, body, http.StatusOK, "")), &made))
 		}
-		post("/admin/conversations", fmt.Sprintf(`{"as":"ann","kind":%q,`+c.members+"}", c.kind, voter))
+		post("/admin/conversations", fmt.Sprintf(`{"as":"ann","kind":%q,`+c.field+"}", c.kind, voter))
 		chat := "/admin/conversations/" + made.ID
+		if c.kind == "channel" {
+			m.want(m.key, "POST "+chat+"/members", `{"users":["`+voter+`"]}`, http.StatusNoContent, "")
+		}
 		card := fmt.Sprintf(`{"type":"poll","question":"Strike?","options":["Yes","No"],"anonymous":%t}`, c.anonymous)
 		post(chat+"/send", `{"from":"ann","text":"Strike?","card":`+card+"}")
 		poll, user := fmt.Sprint(chat, "/messages/", made.Seq), "/admin/users/"+voter

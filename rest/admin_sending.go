@@ -128,14 +128,8 @@ func (a *API) postMessage(ctx context.Context, tenant parley.TenantID, in *postM
 	if in.Key != "" {
 		l.key = newKeyID(in.Key, fmt.Append(nil, "post-message", b.Notice), from.User[:], c[:])
 	}
-	send := func() (err error) {
-		l.receipt, err = a.outboxes.send(ctx, l)
-		return err
-	}
-	if l.err == nil && b.Notice {
-		l.err = a.admin(tenant).UnlessErased(from.User, send)
-	} else if l.err == nil {
-		l.err = send()
+	if l.err == nil {
+		l.receipt, l.err = a.outboxes.send(ctx, l)
 	}
 	a.recognise(ctx, &l)
 	a.recogniseUploads(ctx, &l)

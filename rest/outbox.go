@@ -206,6 +206,20 @@ func (o *outboxes) unlock(boxes map[place]*outbox) {
 	}
 }
 
+// store appends a batch and waits for it. A notice is alone in its batch.
+func (o *outboxes) store(ctx context.Context, batch *chat.Batch, arrived chan struct{}, first *letter) error {
+	store := func() error {
+		if err := batch.Append(); err != nil {
+			return err
+		}
+		return o.service.Engine().Wait(ctx, arrived)
+	}
+	if first.draft.Notice {
+		return chat.Admin{Service: o.service, Tenant: first.from.Tenant}.UnlessErased(first.from.User, store)
+	}
+	return store()
+}
+
 // round numbers messages, writes down where their keys lead, and has the log take them
 // with one write.
 func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*letter) error {
@@ -251,10 +265,7 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 	if err := o.keys.put(sent, now); err != nil {
 		return err
 	}
-	if err := batch.Append(); err != nil {
-		return err
-	}
-	if err := o.service.Engine().Wait(ctx, arrived); err != nil {
+	if err := o.store(ctx, batch, arrived, sent[0]); err != nil {
 		return err
 	}
 	if err := batch.Err(); err != nil {
