@@ -41,6 +41,7 @@ func TestTextEditsTheCaption(t *testing.T) {
 			// These replace the body, as they do on released servers.
 			{paid, `{"data":"eA=="}`, "x"},
 			{paid, `{"text":"{\"files\":[{}]}"}`, `{"files":[{}]}`},
+			{`{"caption":"a","url":"x"}`, `{"text":"{\"caption\":\"b\"}"}`, `{"caption":"b"}`},
 			{"another format", `{"text":"x"}`, "x"},
 		} {
 			s.ask(token, prefix+s.sendDocument(group, c.before), c.edit).into(nil)

@@ -72,14 +72,17 @@ func fileOf(fields map[string]any) File {
 }
 
 // WithText returns a message's body after an edit of its text, which for a message with files is the caption.
-// The text replaces the whole body if that is in an application's own format, or if the text itself lists the files.
+// The text replaces the whole body if that is in an application's own format. So does a text that is a JSON object,
+// unless the list of files would be lost.
 func WithText(kind parley.Kind, body, text []byte) ([]byte, error) {
-	if _, listed := Read(kind, text); !hasFiles(kind) || len(listed) > 0 {
+	if !hasFiles(kind) {
 		return text, nil
 	}
-	var members map[string]json.RawMessage
+	var members, given map[string]json.RawMessage
 	isObject := len(body) == 0 || json.Unmarshal(body, &members) == nil
-	if !isObject || (len(members) > 0 && members["files"] == nil && members["caption"] == nil) {
+	ownFormat := !isObject || (len(members) > 0 && members["files"] == nil && members["caption"] == nil)
+	isBody := json.Unmarshal(text, &given) == nil && given != nil && (given["files"] != nil || members["files"] == nil)
+	if ownFormat || isBody {
 		return text, nil
 	}
 	if caption, _ := Read(kind, body); caption == string(text) {
