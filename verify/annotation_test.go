@@ -150,10 +150,11 @@ func TestLimitsOfAnnotationsAndThreadsAreDecidedAlike(t *testing.T) {
 func TestDamageToAnnotationsAndThreadsIsNamed(t *testing.T) {
 	x := newDiscussion(t)
 	root := x.poll(x.group)
-	x.reply(root)
+	x.send(x.group, parley.Extras{Thread: root, ThreadOnly: true, MentionsEveryone: true})
 	must(t, x.s.PinMessage(t.Context(), x.users[0].Identity, x.group, root, true))
 	x.checkpoint("before the damage")
 
+	const mention = 33        // the size of the row's last entry
 	const mark, vote = 14, 19 // the sizes of the block's last set, and of the value before it
 	block, thread := companion('a', x.group, [16]byte{}), companion('t', x.group, [16]byte{byte(root)})
 	for _, c := range []struct {
@@ -162,9 +163,11 @@ func TestDamageToAnnotationsAndThreadsIsNamed(t *testing.T) {
 		named string
 	}{
 		{x.group, rowAt + 71 + 2 + 3 + 1, "row has listed annotations"},
-		{x.group, -2, "row has unread threads"},
-		{x.group, -7, "row has unread threads"},
-		{x.group, -17, "does not follow it"},
+		{x.group, -2, "has a mention in reply 3"},
+		{x.group, -7, "has a mention in reply 3"},
+		{x.group, -mention - 2, "row has unread threads"},
+		{x.group, -mention - 7, "row has unread threads"},
+		{x.group, -mention - 17, "does not follow it"},
 		{block, -mark, "has the mark of a root=false"},
 		{block, -mark - 1, "has the invalid value"},
 		{block, -mark - 2, "but a recount gives"},

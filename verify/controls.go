@@ -173,8 +173,10 @@ func (f *folder) checkTagged(id parley.ConversationID, same func(string, any, an
 			f.report.flaw("%v: %v is silenced but was never a member", id, u)
 		}
 	}
+	hasMessages := f.report.Model.rules[partitionOf(f.report.Partitions, r.tenant, id)] >= rules7 // and not watermarks
 	for u, from := range x.reminded {
-		if who := conv.Members[u]; who == nil || conv.Kind == parley.Channel || parley.Seq(from) > conv.last() {
+		who, seq := conv.Members[u], parley.Seq(from)
+		if who == nil || conv.Kind == parley.Channel || seq > conv.last() || (!hasMessages && seq > who.Read+1) {
 			f.report.flaw("%v: invalid reminder of %v from message %d", id, u, from)
 		}
 	}

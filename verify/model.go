@@ -71,10 +71,11 @@ type Conversation struct {
 	own      map[parley.UserID][]parley.Seq // who sent which of those that count
 	mentions map[parley.UserID][]parley.Seq // which mention him
 
-	hasShares bool                      // its replies may be of rules version 7
-	edits     map[parley.Seq]parley.Seq // how many there were, by block of messages
-	deleted   []parley.Seq              // or expired, in the order in which they did
-	erased    map[parley.Seq]bool       // whose bodies have left the disk
+	hasShares bool                           // its replies may be of rules version 7
+	namedIn   map[parley.Seq][]parley.UserID // whom the replies in segments mention by name
+	edits     map[parley.Seq]parley.Seq      // how many there were, by block of messages
+	deleted   []parley.Seq                   // or expired, in the order in which they did
+	erased    map[parley.Seq]bool            // whose bodies have left the disk
 
 	created  int64
 	deletion *deletion // nil unless it is a direct conversation that was deleted

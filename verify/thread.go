@@ -126,14 +126,14 @@ func (m *Model) addReply(c *Command, conv *Conversation, b *Send) {
 	t.replies, conv.threaded = append(t.replies, conv.last()), true
 	conv.hasShares = m.allows(c, rules7)
 	if m.past {
+		if len(b.Mentions) > 0 {
+			put(&conv.namedIn, conv.last(), b.Mentions)
+		}
 		return
 	}
 	conv.markRoot(b.reply.root)
-	share, present := conv.share(), 0
-	for _, who := range conv.Members {
-		present += int(min(who.Role, 1))
-	}
-	allFollow := conv.Kind == parley.Direct || conv.Controls.FollowThreads || (conv.hasShares && present <= smallGroupMax)
+	share := conv.share()
+	allFollow := conv.Kind == parley.Direct || conv.Controls.FollowThreads || (conv.hasShares && conv.size() <= smallGroupMax)
 	for _, u := range slices.SortedFunc(maps.Keys(conv.Members), func(a, b parley.UserID) int { return bytes.Compare(a[:], b[:]) }) {
 		who := conv.member(u)
 		if who == nil || who.Blocked {

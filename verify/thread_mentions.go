@@ -81,8 +81,12 @@ func (who *Member) keepShare(share int, reply parley.Seq) {
 // mentionEntry checks a row's entry against its reply, and copies it into the model.
 func (j *judge) mentionEntry(who *Member, e unreadEntry) {
 	exists := slices.Contains(who.unreadReplies[e.Root], e.First) && slices.Contains(j.conv.mentions[e.user], e.First)
-	if !exists || e.Newest != e.First || e.Count > mentionByName {
-		j.flaw("%v has a mention in reply %d of thread %d, which is not unread or does not mention them", e.user, e.First, e.Root)
+	how := mentionOfEveryone
+	if slices.Contains(j.conv.namedIn[e.First], e.user) {
+		how = mentionByName
+	}
+	if !exists || e.Newest != e.First || e.Count != how {
+		j.flaw("%v has a mention in reply %d of thread %d, which is not unread or does not mention them in that way", e.user, e.First, e.Root)
 	}
 	put(&who.replyMentions, e.First, e.Count)
 }

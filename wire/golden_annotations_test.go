@@ -48,6 +48,11 @@ func withAnnotationMessages(all map[string]*ServerMessage) map[string]*ServerMes
 		}}},
 		"amendment_reply": {Amendment: &Amendment{Seq: 42, Deleted: true, Thread: 41}},
 		"badge_threads":   {ReplyTo: 1, Badge: &Badge{Threads: 2}},
+		"badge_total":     {ReplyTo: 1, Badge: &Badge{Unread: 1, Threads: 2, Total: 5}},
+		"state_thread_mentions": {State: &State{
+			Mentions: 1, Controls: &Controls{FollowThreads: true},
+			Threads: []*UnreadThread{{Root: 41, First: 42, Last: 42, Unread: 1, Mentions: 1}},
+		}},
 		"state_threads": {State: &State{
 			Conversation: conversation, Pins: []uint64{300, 41}, Threads: []*UnreadThread{{Root: 41, First: 42, Last: 43, Unread: 2}},
 		}},

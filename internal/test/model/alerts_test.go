@@ -159,7 +159,7 @@ func (x *alerts) hasReminders(user string, want int) error {
 		}
 	}
 	cursor := cmp.Or(x.cursor, "oldest")
-	err := x.server.decode(backend, &call{method: "GET", path: "/admin/events?types=conversation.unread&cursor=" + cursor}, &page)
+	err := x.server.decode(backend, &call{method: "GET", path: "/events?types=conversation.unread&cursor=" + cursor}, &page)
 	if err != nil {
 		return err
 	}

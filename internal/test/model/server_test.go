@@ -51,7 +51,7 @@ func serve(dir string) error {
 	c.Chat.Engine.Partitions, c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = 4, 256<<10, 1<<20
 	c.Media.ReserveBytes = 1 << 20
 	if l.FCM != nil {
-		c.Push.FCM, c.Events = *l.FCM, node.EventsConfig{Feed: true, RemindAfter: time.Millisecond}
+		c.Push.FCM, c.Events = *l.FCM, node.EventsConfig{RemindAfter: time.Millisecond}
 		c.Notify = node.NotifyConfig{After: time.Millisecond, Interval: time.Millisecond}
 	}
 	var later atomic.Int64
@@ -111,12 +111,15 @@ func (s *instance) start() error {
 		return err
 	}
 	if s.key == "" && s.cluster == nil {
-		if s.key, err = auth.CreateAPIKey(s.dir, "backend", parley.DefaultTenant, auth.Scopes...); err != nil {
+		s.key, err = auth.CreateAPIKey(s.dir, "backend", parley.DefaultTenant, auth.Scopes...)
+		if err != nil {
 			return err
 		}
 	}
 	s.Name, s.Binary = "server", os.Args[0]
-	s.Env = []string{serveFolder + "=" + s.dir, serveLimits + "=" + string(chosen), serveLater + "=" + s.later.String(), serveLayout + "=" + string(layout)}
+	s.Env = []string{
+		serveFolder + "=" + s.dir, serveLimits + "=" + string(chosen), serveLater + "=" + s.later.String(), serveLayout + "=" + string(layout),
+	}
 	s.Prepare = func(cmd *exec.Cmd) { s.input, _ = cmd.StdinPipe() } // it fails only without descriptors, and then so does Start
 	if err := s.Start(); err != nil || s.cluster == nil {
 		return err
