@@ -120,6 +120,8 @@ func (n *Creation) check(s *Service, by parley.Identity) error {
 		return fmt.Errorf("%w: only the application's backend can own a conversation, or create one with controls", parley.NotAllowed)
 	case (by.User.IsZero() || n.Controls != nil) && !s.has(rules.Version6):
 		return s.require(rules.Version6, "a conversation without a creator, or with controls")
+	case n.Controls != nil && n.Controls.FollowThreads != nil && !s.has(rules.Version7): // an older node would drop the field
+		return s.require(rules.Version7, "follow_threads")
 	case n.ExternalID != "" && !n.Backend:
 		return fmt.Errorf("%w: only the application's backend can set external_id", parley.NotAllowed)
 	case n.ExternalID != "" && !s.has(rules.Version2):

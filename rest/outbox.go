@@ -295,7 +295,8 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 
 // needsOnlySend reports whether no other permission than that to send can refuse the message.
 func (l *letter) needsOnlySend() bool {
-	return l.draft.Kind == parley.KindText && len(l.draft.Media) == 0 && !l.draft.MentionsEveryone
+	d := &l.draft
+	return d.Kind == parley.KindText && len(d.Media) == 0 && !d.MentionsEveryone && d.Thread == 0 && d.Card == ""
 }
 
 // refuseBehind has what an author sent behind a message that he may not send there refused like

@@ -1,7 +1,9 @@
 package notify
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
@@ -64,16 +66,52 @@ func (p *Planner) clearUnlessWaiting(ctx context.Context, to *recipient, r revie
 		if err != nil {
 			return err
 		}
-		earlier := parley.SeqRange{From: waitingFor(&state).First(), To: d.seq - 1}
-		if member && (state.Unread > 0 || state.Threads > 0) && !r.silences(d, &state) {
-			g := page{Planner: p, job: job{tenant: r.who.Tenant, conversation: r.conversation, messages: earlier}}
-			err := g.load(ctx)
-			if m, _ := g.choose(to, &state, 0); err != nil || m != nil {
+		if member && !r.silences(d, &state) {
+			if waits, err := p.waitsBefore(ctx, to, r, &state, d.seq); waits || err != nil {
 				return err
 			}
 		}
 	}
 	return p.addClear(ctx, to, r.conversation, through)
+}
+
+// The limits of waitsBefore: how many places it reads, and how many messages at each end of one.
+const (
+	placesReadMax = 8
+	endReadMax    = 8
+)
+
+// waitsBefore reports whether a message before a sequence is still worth a notification. It reads the oldest and
+// newest of those that wait in the timeline and in the latest threads. Old messages do not count, or an ignored
+// thread would keep every later notification.
+func (p *Planner) waitsBefore(ctx context.Context, to *recipient, r review, state *chat.Recipient, seq parley.Seq) (bool, error) {
+	var places []parley.SeqRange
+	if state.Unread > 0 {
+		places = append(places, parley.SeqRange{From: state.Read + 1, To: seq - 1})
+	}
+	for _, t := range state.UnreadThreads() {
+		if !state.Muted || t.Mentions > 0 {
+			places = append(places, parley.SeqRange{From: t.First, To: min(t.Newest, seq-1)})
+		}
+	}
+	places = slices.DeleteFunc(places, parley.SeqRange.Empty)
+	slices.SortFunc(places, func(a, b parley.SeqRange) int { return cmp.Compare(b.To, a.To) })
+	for _, in := range places[:min(len(places), placesReadMax)] {
+		ends := []parley.SeqRange{in}
+		if in.Len() > 2*endReadMax {
+			ends = []parley.SeqRange{{From: in.To - endReadMax + 1, To: in.To}, {From: in.From, To: in.From + endReadMax - 1}}
+		}
+		for _, end := range ends {
+			g := page{Planner: p, job: job{tenant: r.who.Tenant, conversation: r.conversation, messages: end}}
+			if err := g.load(ctx); err != nil {
+				return false, err
+			}
+			if m, _ := g.choose(to, state, 0); m != nil && p.opts.Now().Sub(m.at) < ageMax {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
 }
 
 // silences reports whether a new mute clears a notification. A read does not: a mention notifies in spite of a mute.
@@ -116,7 +154,7 @@ func (g *page) recheck(ctx context.Context, who parley.Identity) error {
 	}
 	to, member, err := g.recipients.Find(ctx, who, c)
 	d := g.showing(slot{who.User, c})
-	if !member {
+	if !member || (c.IsChannel() && to.Read >= g.job.gone) { // candidates filters all but followers
 		return err
 	}
 	g.badgeChanged(who.User) // also below the read watermark, where thread-only replies can wait

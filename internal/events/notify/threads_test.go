@@ -120,14 +120,15 @@ func TestReadingAThreadKeepsAMentionInAMutedConversation(t *testing.T) {
 func TestSeeingOneThingClearsNothingElse(t *testing.T) {
 	const timeline, thread, otherThread = 0, 2, 3
 	for name, c := range map[string]struct {
-		earlier, later  parley.Seq
-		silent, deleted bool // the earlier message
+		earlier, later       parley.Seq
+		silent, deleted, old bool // the earlier message
 	}{
 		"timeline, then thread": {earlier: timeline, later: thread},
 		"thread, then timeline": {earlier: thread, later: timeline},
 		"two threads":           {earlier: otherThread, later: thread},
 		"deleted message":       {earlier: timeline, later: thread, deleted: true},
 		"deleted reply":         {earlier: thread, later: timeline, deleted: true},
+		"old":                   {earlier: thread, later: timeline, old: true},
 		"silent":                {earlier: timeline, later: thread, silent: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -146,9 +147,13 @@ func TestSeeingOneThingClearsNothingElse(t *testing.T) {
 				s.check(s.mark(seq, root, scope))
 				s.quiet()
 			}
-			earlier, later := write(c.earlier, c.silent), write(c.later, false)
+			earlier := write(c.earlier, c.silent)
+			if c.old {
+				s.ahead.Add(int64(ageMax))
+			}
+			later := write(c.later, false)
 			s.take()
-			if see(c.later, later); c.silent {
+			if see(c.later, later); c.silent || c.old {
 				s.want("bob <- clear 6, badge 1")
 				return
 			}
