@@ -9,12 +9,12 @@ import (
 	"github.com/parleychat/parley/internal/mls"
 )
 
-// confirmsKey is present if the application confirms recovery codes.
+// confirmsKey is present if the next recovery code must be confirmed.
 var confirmsKey = []byte("account/confirms")
 
-// RequireCodeConfirmation makes every later recovery code of this device wait for ConfirmRecoveryCode. Until then,
+// RequireCodeConfirmation makes the next recovery code wait for ConfirmRecoveryCode. Until then,
 // [Account].UnconfirmedCode is true, the earlier code keeps working, and LogOut fails with ErrBackupMissing.
-// Call it before EnableBackup and RevokeDevice. The setting is stored.
+// Call it before each EnableBackup and RevokeDevice: it lasts until one of them succeeds.
 func (e *Encryption) RequireCodeConfirmation() error {
 	return e.vault.write(mls.DeviceScope, func(t *txn) error {
 		t.put(confirmsKey, true)

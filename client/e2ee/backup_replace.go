@@ -54,11 +54,18 @@ func (e *Encryption) withNewBackup(ctx context.Context, f func(*session, *newBac
 	next := &newBackup{}
 	err = e.supported(ctx, func(s *session) error { return f(s, next) })
 	s := next.written
+	if err == nil && s == nil {
+		err = e.vault.write(mls.DeviceScope, func(t *txn) error {
+			t.remove(confirmsKey)
+			return nil
+		})
+	}
 	if err != nil || s == nil {
 		return "", err
 	}
 	err = s.changeAccount(func(t *txn) {
 		t.commitBackup(next.state, s.ownBackupDir(next.keys.Recipient))
+		t.remove(confirmsKey)
 		t.remove(exposedKey)
 		t.remove(stoppedKey)
 		t.remove(spareKey)
@@ -160,6 +167,7 @@ func (s *session) writeNewBackup(ctx context.Context, next *newBackup, progress 
 		return err
 	}
 	if adds {
+		replaced = append(replaced, old.Superseded...)
 		keep, err := s.mayHaveLastCopies(ctx, old, files)
 		if err != nil {
 			return err
@@ -175,7 +183,7 @@ func (s *session) writeNewBackup(ctx context.Context, next *newBackup, progress 
 		return err
 	}
 	if b.Unconfirmed {
-		b.Superseded, b.Replaced = slices.Concat(old.Superseded, replaced), nil
+		b.Superseded, b.Replaced = replaced, nil
 	}
 	b.Beside = slices.DeleteFunc(others, func(dir string) bool { return slices.Contains(b.Replaced, dir) })
 	b, err = s.uploadBackup(ctx, b, true, files, progress)

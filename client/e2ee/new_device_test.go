@@ -25,6 +25,7 @@ func TestRecoveryCodeAwaitsConfirmation(t *testing.T) {
 			fails(t, "logging out", phone.logOut(), ErrBackupMissing)
 			other := w.device("ann").restoreWith(old)
 
+			check(t, phone.enc.RequireCodeConfirmation())
 			code := phone.enableBackup()
 			fails(t, "confirming an earlier code", phone.enc.ConfirmRecoveryCode(w.ctx, neverShown), ErrNoBackup)
 			check(t, phone.enc.ConfirmRecoveryCode(w.ctx, code))
@@ -33,6 +34,7 @@ func TestRecoveryCodeAwaitsConfirmation(t *testing.T) {
 				fails(t, "a replaced code", other.enc.Restore(w.ctx, ended, nil), ErrNoBackup)
 			}
 			other.stop()
+			code = phone.enableBackup() // which needs no confirmation
 			check(t, phone.logOut())
 			w.restores(code)
 		})
@@ -161,6 +163,9 @@ func TestTickBeforeHiddenMessage(t *testing.T) {
 		_, err := d.Members(w.ctx, id) // with their marks
 		check(t, err)
 		d.lacks(id, one, "dora")
+		if users, err := d.enc.Excluded(id, one); len(users) > 0 || err != nil {
+			t.Errorf("excluded: %q, %v", users, err)
+		}
 		d.ticks(id, one, client.Sent)
 	}
 

@@ -17,6 +17,7 @@ import (
 
 const (
 	missedMax          = 10_000 // responses that a device asks for in one conversation
+	comparedMax        = 10_000 // the newest messages, whose responses it looks at
 	answerResponsesMax = 100    // messages whose responses one answer has
 )
 
@@ -31,6 +32,7 @@ func isResponse(c *wire.Content) bool {
 }
 
 // listedResponses returns the user and digest of each encrypted response to a message.
+// It omits the votes of a poll with final counts, which a voter could otherwise overrule.
 func listedResponses(a *wire.Amendment) (all []*wire.EncryptedValue) {
 	for _, r := range a.Reactions {
 		if d := sealedEmoji(r.Emoji); d != nil && len(r.Users) > 0 {
@@ -38,7 +40,7 @@ func listedResponses(a *wire.Amendment) (all []*wire.EncryptedValue) {
 		}
 	}
 	for _, x := range a.Annotations {
-		if x.Type == wire.AnnotationType_ANNOTATION_VOTE {
+		if x.Type == wire.AnnotationType_ANNOTATION_VOTE && closingDigest(a.Annotations) == nil {
 			all = append(all, x.Encrypted...)
 		}
 	}
@@ -55,7 +57,7 @@ func (w *worker) askForResponses() error {
 	if !w.responsesDue() {
 		return nil
 	}
-	err := w.eachAmendments(1, w.state.Top, 0, func(page *wire.Amendments) error {
+	err := w.eachAmendments(max(w.state.Top, comparedMax)-comparedMax+1, w.state.Top, 0, func(page *wire.Amendments) error {
 		if !slices.ContainsFunc(page.Amendments, func(a *wire.Amendment) bool { return len(listedResponses(a)) > 0 }) {
 			return nil
 		}
@@ -84,12 +86,13 @@ func (c *change) wantResponses(amendments []*wire.Amendment) error {
 			continue
 		}
 		for _, v := range listedResponses(a) {
-			if p, _ := c.plaintext(a.Seq, v.Digest); p != nil || count >= missedMax {
+			key := c.key(tableMissed, seqField(a.Seq), v.Digest)
+			if p, _ := c.plaintext(a.Seq, v.Digest); p != nil || c.getBytes(key) != nil || count >= missedMax {
 				continue
 			}
 			count++
 			sender := mlswire.UserHash(v.User)
-			c.put(c.key(tableMissed, seqField(a.Seq), v.Digest), missed{Sender: sender[:], At: c.w.s.now().UnixMicro()})
+			c.put(key, missed{Sender: sender[:], At: c.w.s.now().UnixMicro()})
 			c.state.Untold, c.state.Urgent = true, true
 		}
 	}

@@ -32,7 +32,7 @@ func (e *Encryption) Lacking(id parley.ConversationID, seq parley.Seq) (users []
 func (e *Encryption) Excluded(id parley.ConversationID, seq parley.Seq) (users []string, err error) {
 	err = e.inGroup(id, func(t *txn) error {
 		p, _ := t.plaintext(uint64(seq), nil)
-		if p == nil || p.Audience == nil {
+		if p == nil || p.Audience == nil || t.incomplete(p.Audience) {
 			return nil
 		}
 		addressees, known, err := t.mls.Addressees(id, mls.Audience(p.Audience))

@@ -52,7 +52,7 @@ func (s *chatSession) accountError(err error) error {
 	case errors.Is(err, e2ee.ErrUnfinishedImport):
 		err = errors.New("this device has not read all of your backup; repeat /restore or /link first, or delete the backup with /backup off")
 	case errors.Is(err, e2ee.ErrBackupMissing):
-		err = errors.New("not logged out, because your backup is no longer on the server; use /backup on first, or /logout force")
+		err = errors.New("not logged out, because your backup is missing, or its code is unconfirmed; use /backup on first, or /logout force")
 	case errors.Is(err, e2ee.ErrUntrustedLink):
 		err = errors.New("nothing was imported, because the history did not come from a device with your account key; /link shows a new code")
 	case errors.Is(err, e2ee.ErrUnconfirmedLink):

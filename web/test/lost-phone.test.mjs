@@ -227,6 +227,6 @@ test("logging out is refused once the backup was turned off on another device", 
 
   await menu(first.page, "Log out");
   await choose(first.page, "Log out?", "Log out");
-  await first.page.getByText("Your backup is no longer on the server.").waitFor();
+  await first.page.getByText("Your backup is missing").waitFor();
   await dialog(first.page, "Log out?").getByRole("button", { name: "Back up first" }).waitFor();
 });

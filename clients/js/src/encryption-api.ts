@@ -164,8 +164,9 @@ export interface DevicesApi extends EncryptionApi {
   /** Writes a backup, which replaces the one that this device has read, and returns its recovery code. No device keeps the code. */
   enableBackup(options?: TransferOptions): Promise<string>;
   /**
-   * Makes every later recovery code of this device wait for `confirmRecoveryCode`. Until then, the account has `unconfirmedCode`,
-   * the earlier code keeps working, and `logOut` fails. Call it before `enableBackup` and `revokeDevice`. The setting is stored.
+   * Makes the next recovery code wait for `confirmRecoveryCode`. Until then, the account has `unconfirmedCode`,
+   * the earlier code keeps working, and `logOut` fails.
+   * Call it before each `enableBackup` and `revokeDevice`: it lasts until one of them succeeds.
    */
   requireCodeConfirmation(): Promise<void>;
   /** Records that the user has saved the latest recovery code, and deletes the backups that it replaces. */

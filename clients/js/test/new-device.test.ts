@@ -53,14 +53,16 @@ describe("a recovery code awaits confirmation", { concurrency: 2 }, () => {
       await assert.rejects(phone.c.logOut(), { reason: "backup_missing" });
       const other = await restored(phone.user, old);
 
+      await encryption.requireCodeConfirmation();
       const code = await encryption.enableBackup();
       await assert.rejects(encryption.confirmRecoveryCode(neverShown), { reason: "no_backup" });
       await encryption.confirmRecoveryCode(code);
       assert.equal((await encryption.account()).unconfirmedCode, undefined);
       for (const ended of [old, neverShown]) await assert.rejects(other.c.encryption.restore(ended), { reason: "no_backup" });
       await other.c.close();
+      const unchecked = await encryption.enableBackup(); // which needs no confirmation
       await phone.c.logOut();
-      const next = await restored(phone.user, code);
+      const next = await restored(phone.user, unchecked);
       await eventually(() => shown(next.c, id), ["one"]);
     });
   }
@@ -119,6 +121,7 @@ test("a message before a hidden one is not read while a member waits for it", as
   for (const d of others) {
     await eventually(() => d.c.encryption.lacking(id, one), [dora.user]);
     assert.equal(d.c.conversation(id)!.tick(one), "sent");
+    assert.deepEqual(await d.c.encryption.excluded(id, one), []);
   }
 
   await signIn(ann);

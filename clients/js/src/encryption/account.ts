@@ -66,7 +66,7 @@ export interface AccountRecord {
   backup?: Backup | undefined;
   /** A backup whose recovery code the user gets once it is whole. */
   next?: (Backup & ReadKeys) | undefined;
-  /** The app confirms recovery codes. */
+  /** The next recovery code must be confirmed. */
   confirms?: boolean;
   /** A revoked device had the backup's secret. */
   exposed?: boolean;

@@ -218,12 +218,12 @@ export async function enableBackup(c: Context, transfer: Transfer): Promise<stri
   const files = await BackupFiles.list(server);
   if (!files.isWhole(backup.directory, namesOf(backup))) throw Refused.as("unavailable", "files of the new backup were deleted");
   for (const other of files.roots()) if (!files.exists(other)) await deleteFiles(server, other);
-  const earlier = r.backup && !keep ? [await rootOf(r.backup)] : [];
+  const earlier = [...(r.backup?.superseded ?? []), ...(r.backup && !keep ? [await rootOf(r.backup)] : [])];
   const replaced = r.confirms ? [] : earlier;
-  if (r.confirms) backup.superseded = [...(r.backup?.superseded ?? []), ...earlier];
+  if (r.confirms) backup.superseded = earlier;
   transfer.check(); // an app that has given up would not show the code
   Object.assign(backup, { replaced, beside: files.beside(root).filter((other) => !replaced.includes(other)) });
-  Object.assign(r, { backup, next: undefined, exposed: false, stopped: undefined });
+  Object.assign(r, { backup, next: undefined, confirms: false, exposed: false, stopped: undefined });
   await account.save();
   setTimeout(() => void endEarlier(c, backup, files).catch(() => {})); // or the next check does
   return code;

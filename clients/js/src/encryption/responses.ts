@@ -5,6 +5,7 @@ import { fromHex, toHex } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
 import type { Context } from "./context.js";
 import { isSecret, isYoung, recordOf, type Plaintext } from "./plaintext.js";
+import { closingDigest } from "./poll-count.js";
 import { mark, owe, URGENT } from "./progress.js";
 import { encodeMessage, fill, isWellFormed } from "./records.js";
 import type { Request, Room } from "./room.js";
@@ -12,8 +13,9 @@ import { ignorePermanent } from "./server.js";
 import { append, covering, same } from "./spans.js";
 import { padded } from "./vault.js";
 
-/** How many responses one comparison asks for. */
+/** How many responses one comparison asks for, and at how many of the newest messages it looks. */
 const missedMax = 10_000;
+const comparedMax = 10_000;
 
 /** The responses to one message that this device asks for. */
 interface Missed {
@@ -27,7 +29,8 @@ const prefixOf = (room: Room): string => room.prefix + "missed/";
 
 /** Returns the user and digest of each encrypted response to a message. */
 function listedResponses({ reactions, annotations }: wire.Amendment): { user: string; digest: string }[] {
-  const votes = annotations.find((a) => a.type === wire.ANNOTATION_VOTE)?.encrypted ?? [];
+  // A voter could otherwise overrule the poll's final counts.
+  const votes = closingDigest(annotations) ? [] : (annotations.find((a) => a.type === wire.ANNOTATION_VOTE)?.encrypted ?? []);
   return [
     ...reactions.map(({ users, emoji }) => ({ user: users[0] ?? "", digest: /^🔒([0-9a-f]{32})$/u.exec(emoji)?.[1] ?? "" })),
     ...votes.map(({ user, digest }) => ({ user, digest: toHex(digest) })),
@@ -38,7 +41,7 @@ function listedResponses({ reactions, annotations }: wire.Amendment): { user: st
 export async function askForResponses(c: Context, room: Room): Promise<void> {
   const { r, vault, conversation } = room;
   let budget = missedMax;
-  for (let from = 1; r.first > 0 && from <= r.seq && budget > 0;) {
+  for (let from = Math.max(r.seq - comparedMax, 0) + 1; r.first > 0 && from <= r.seq && budget > 0;) {
     const page = await c.server.ask({ amendments: { conversation, from, to: r.seq } }, "amendments").catch(ignorePermanent);
     if (!page || page.to < from) break;
     const answered = page.amendments.filter((a) => listedResponses(a).length > 0);
@@ -49,7 +52,9 @@ export async function askForResponses(c: Context, room: Room): Promise<void> {
       const known = new Set([...(p?.reactions ?? []), ...(p?.annotations ?? [])].map(({ digest }) => digest));
       const lacking = listedResponses(a).filter(({ digest }) => !known.has(digest) && budget-- > 0);
       const senders = Object.fromEntries(lacking.map(({ user, digest }) => [digest, vault.hash(user)]));
-      if (lacking.length > 0) vault.put(prefixOf(room) + padded(a.seq), { senders, at: c.server.now * 1000 } satisfies Missed);
+      const key = prefixOf(room) + padded(a.seq);
+      const old = await vault.get<Missed>(key);
+      if (old || lacking.length > 0) vault.put(key, { senders, at: old?.at ?? c.server.now * 1000 } satisfies Missed);
     }
     from = page.to + 1;
   }
@@ -62,7 +67,9 @@ export async function askForResponses(c: Context, room: Room): Promise<void> {
 export async function recountResponses(c: Context, room: Room): Promise<void> {
   const lacking: Span[] = [];
   for await (const [key, { senders, at }] of room.vault.entries<Missed>(prefixOf(room))) {
-    if (isYoung(at, c.server.now) && Object.keys(senders).length > 0) append(lacking, Number(key.slice(-16)));
+    const seq = Number(key.slice(-16));
+    const deleted = isSecret(room, seq) && !(await recordOf(room, seq));
+    if (!deleted && isYoung(at, c.server.now) && Object.keys(senders).length > 0) append(lacking, seq);
     else room.vault.delete(key);
   }
   const want = covering(lacking);

@@ -53,7 +53,12 @@ export async function revokeDevice(c: Context, device: string, transfer: Transfe
     await server.ask({ revokeDevice: { device: fromHex(device) } }, "done");
     if (devices.some((d) => toHex(d.device) === device)) announce(c); // or the device would count as unverified until the next message
   }
-  return r.exposed && account.view().canLink ? renewBackup(c, transfer) : undefined;
+  const code = r.exposed && account.view().canLink ? await renewBackup(c, transfer) : undefined;
+  if (r.confirms) {
+    r.confirms = false;
+    await account.save();
+  }
+  return code;
 }
 
 async function renewBackup(c: Context, transfer: Transfer): Promise<string | undefined> {

@@ -24,7 +24,7 @@ export function lackingOf(room: Room, me: string, seq: number, p: Plaintext | un
 /** Returns the members who joined after an own message. It runs within `Room.run`. */
 export function excludedFrom({ vault, id, people }: Room, p: Plaintext | undefined): string[] {
   const addressees = p?.audience && vault.mls.addressees(id, p.audience);
-  if (!addressees) return [];
+  if (!addressees || addressees.includes(vault.hash(UNKNOWN_MEMBERS))) return [];
   const included = new Set([p.sender, ...addressees]);
   return people.members.filter((user) => !included.has(vault.hash(user)));
 }

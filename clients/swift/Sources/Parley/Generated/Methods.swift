@@ -1573,9 +1573,9 @@ extension ParleyClient.Encryption {
     return try await engine.call("encryption.linkNumber", arguments, isolation: isolation, as: String.self)
   }
 
-  /// Makes every later recovery code of this device wait for `confirmRecoveryCode`. Until then, the account has
-  /// `unconfirmedCode`, the earlier code keeps working, and `logOut` fails. Call it before `enableBackup` and
-  /// `revokeDevice`. The setting is stored.
+  /// Makes the next recovery code wait for `confirmRecoveryCode`. Until then, the account has `unconfirmedCode`,
+  /// the earlier code keeps working, and `logOut` fails. Call it before each `enableBackup` and `revokeDevice`: it
+  /// lasts until one of them succeeds.
   public func requireCodeConfirmation(isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = []
     _ = try await engine.call(
