@@ -59,7 +59,8 @@ func (s *Service) blocksOf(ctx context.Context, u parley.UserID) blockList {
 	return list
 }
 
-// BlocksDigest returns a number that changes with a user's blocks. A cache of Service.Waiting is valid for one such number.
+// BlocksDigest returns a number that changes with a user's blocks, and is 0 without any.
+// A cache of Service.Waiting is valid for one such number.
 func (d Directory) BlocksDigest(ctx context.Context, u parley.UserID) uint64 {
 	return d.s.blocksOf(ctx, u).digest()
 }
@@ -114,13 +115,24 @@ func (s *Service) needsBlocks(by parley.Identity, st *State) (needs bool) {
 	return needs
 }
 
-// applyBlocks corrects a state for the user's blocks. Messages that cannot be read keep counting, so that
+// loadBlocks loads a user's blocks if some states need them. A request calls it once, because it can wait for the user's home.
+func (s *Service) loadBlocks(ctx context.Context, u parley.UserID, states ...State) {
+	for i := 0; s.shards != nil && i < len(states); i++ {
+		if states[i].dependsOnBlocks() {
+			s.blocksOf(ctx, u)
+			return
+		}
+	}
+}
+
+// applyBlocks corrects a state for the user's loaded blocks. Messages that cannot be read keep counting, so that
 // a damaged segment or an unreachable archive does not fail the user's whole list.
 func (s *Service) applyBlocks(ctx context.Context, by parley.Identity, st *State) error {
 	if !st.dependsOnBlocks() {
 		return nil
 	}
-	x := blockedAuthors{service: s, blocks: s.blocksOf(ctx, by.User), reader: by.User, c: st.Conversation}
+	x := blockedAuthors{service: s, reader: by.User, c: st.Conversation}
+	x.blocks, _ = s.blocksNow(by.User)
 	if len(x.blocks) == 0 {
 		return nil
 	}

@@ -188,6 +188,7 @@ func (x *crowd) due() (due Badge) {
 		due.Mentions += st.Mentions
 		if !st.Archived && !st.MutedUntil.After(now) {
 			due.Unread += st.Unread()
+			due.UnreadBlocked += st.UnreadBlocked
 			if st.Unread() > 0 || st.MarkedUnread {
 				due.Conversations++
 			}

@@ -95,7 +95,6 @@ type Recipient struct {
 	Received parley.Seq
 	Muted    bool // or archived: the conversation does not count in the badge
 	Unread   uint64
-	Total    uint64 // see State.TotalUnread
 
 	Title    string
 	Lifetime time.Duration // of new messages; 0 if they do not expire
@@ -128,16 +127,11 @@ func (to *Recipient) UnreadReply(root, seq parley.Seq) bool {
 func (r Recipients) Find(ctx context.Context, who parley.Identity, c parley.ConversationID) (to Recipient, ok bool, err error) {
 	s := r.Addresses.service
 	var w Waits
-	var st *State // of a group or channel, if the user has blocked someone
-	blocks, _ := s.blocksNow(who.User)
 	now := s.now()
 	err = s.lookPlace(ctx, who, c, func(m rules.Member, last parley.Seq) {
 		ok = m.Role() != 0 && !m.Flag(rules.FlagBlocks)
 		if ok {
 			w = waitsOf(c, m, now)
-			if len(blocks) > 0 && !c.IsDirect() {
-				st = new(s.stateOf(c, m, last))
-			}
 			waiting := m.Waiting()
 			to = Recipient{
 				Received: max(m.Delivered(), m.Read(), m.Newest().From-1), Muted: w.muted,
@@ -165,11 +159,7 @@ func (r Recipients) Find(ctx context.Context, who parley.Identity, c parley.Conv
 	if err == nil {
 		err = s.recount(ctx, who, c, w.recount, &w.counts)
 	}
-	if err == nil && st != nil {
-		err = s.waitsAfterBlocks(ctx, who, &w, st)
-	}
 	to.Unread = w.counts.Unread()
-	to.Total = to.Unread - w.blocked + w.replies
 	return to, ok && err == nil, err
 }
 

@@ -149,6 +149,7 @@ func (s *Service) State(ctx context.Context, by parley.Identity, c parley.Conver
 		err = parley.NotMember
 	}
 	if err == nil {
+		s.loadBlocks(ctx, by.User, st)
 		err = s.settle(ctx, by, &st)
 	}
 	if err == nil && s.shards != nil {
@@ -164,14 +165,14 @@ var ErrOnDisk = errors.New("chat: conversation is not loaded in memory")
 
 // StateNow is State for callers that must not wait: where the row is not in memory
 // it is ErrOnDisk. What was just applied is. So it is for a direct conversation whose users
-// are not current; see Directory. If only the user's blocks need more reading, the state has its Role.
+// are not current; see Directory. If only the user's blocks need more reading, the error comes with the state as it is without them.
 func (s *Service) StateNow(by parley.Identity, c parley.ConversationID) (st State, err error) {
 	err = s.placeNow(by, c, func(m rules.Member, last parley.Seq) { st = s.stateOf(c, m, last) })
 	if err == nil && (st.recount.From != 0 || (st.Kind == parley.Direct && !DirectoryOf(s).Current(by.User, st.Peer.User))) {
 		return State{}, ErrOnDisk
 	}
 	if err == nil && s.needsBlocks(by, &st) {
-		return State{Role: st.Role}, ErrOnDisk
+		return st, ErrOnDisk
 	}
 	s.veilState(by, &st)
 	return st, err

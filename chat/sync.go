@@ -222,6 +222,7 @@ func (s *Service) states(ctx context.Context, by parley.Identity, told []place) 
 		}
 	})
 	if err == nil {
+		s.loadBlocks(ctx, by.User, states...)
 		err = s.loadPeers(ctx, by, states...)
 	}
 	return states, err

@@ -66,6 +66,7 @@ func TestBadgeNeverDrifts(t *testing.T) {
 		for user := range names {
 			b := h.ask(user, &wire.Request{Badge: &wire.GetBadge{}}).Badge
 			got := chat.Badge{Unread: b.GetUnread(), Conversations: int(b.GetConversations()), Mentions: int(b.GetMentions())}
+			got.UnreadBlocked = b.GetUnreadBlocked()
 			anew, err := h.service.Badge(t.Context(), h.users[user])
 			if err != nil {
 				t.Fatal(err)
@@ -99,6 +100,7 @@ func summed(states []*wire.State) (b chat.Badge) {
 			continue
 		}
 		b.Unread += st.Unread
+		b.UnreadBlocked += st.UnreadBlocked
 		if st.Unread > 0 || st.MarkedUnread {
 			b.Conversations++
 		}

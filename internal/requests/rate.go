@@ -30,6 +30,9 @@ type changer struct {
 // changersMax limits the pairs of one second. Beyond it, a user's further conversations share one count.
 const changersMax = 1 << 16
 
+// sharedLimitMin is the least limit for the zero conversation, so that an app can set up a device and open some chats at once.
+const sharedLimitMin = 10
+
 // NewRate returns nil for a limit of 0.
 func NewRate(limit int) *Rate {
 	if limit <= 0 {
@@ -60,9 +63,13 @@ func (r *Rate) Admit(u parley.UserID, c parley.ConversationID) error {
 	if r.counts[key] == 0 && len(r.counts) >= changersMax {
 		key = changer{user: u}
 	}
-	if r.counts[key] >= r.limit {
+	limit := r.limit
+	if key.conversation.IsZero() {
+		limit = max(limit, sharedLimitMin)
+	}
+	if r.counts[key] >= limit {
 		r.rejected.Add(1)
-		return fmt.Errorf("%w: more than %d changes in a second; retry later", parley.Overloaded, r.limit)
+		return fmt.Errorf("%w: more than %d changes in a second; retry later", parley.Overloaded, limit)
 	}
 	r.counts[key]++
 	return nil

@@ -129,7 +129,12 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) erro
 	subject, profile := m.author.Subject, m.author.Profile
 	content := push.Content{Type: push.TypeMessage, Seq: uint64(m.seq), From: subject, Unread: to.Unread, Mention: mentioned}
 	content.FromName, content.Thread = shorten(cmp.Or(profile.Name, subject), authorMax), uint64(m.thread)
-	content.Total = to.Total
+	content.Total = to.Unread + rules.UnreadReplies(to.UnreadThreads())
+	if !c.IsDirect() && chat.DirectoryOf(g.service).BlocksDigest(ctx, r.info.ID) != 0 { // only the state leaves out blocked authors
+		if st, err := g.service.State(ctx, parley.Identity{Tenant: r.info.Tenant, User: r.info.ID}, c); err == nil {
+			content.Total = st.TotalUnread()
+		}
+	}
 	line := ""
 	if !m.encrypts {
 		line = m.preview()

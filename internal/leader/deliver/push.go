@@ -46,6 +46,7 @@ type pendingState struct {
 	changed time.Time      // of a membership event, or zero
 	but     wire.SessionID // a session that knows the state already, or 0
 	pushed  bool
+	early   bool // see markEarly
 	deleted bool // the conversation, unless the user is a member again
 }
 
@@ -140,11 +141,14 @@ func (p *pusher) pushAuthorState(t *chat.Told) {
 	p.current, err = p.Service.StateNow(author, t.Conversation)
 	p.to = append(p.to[:0], author.User)
 	switch {
-	case errors.Is(err, chat.ErrOnDisk):
-		pushLost(p.Sockets, p.to, 0)
-	case err == nil: // the author of a notice need not be a member
+	case p.current.Role != 0: // the author of a notice need not be a member
 		p.encoder.SetState(&p.state, &p.peer, &p.current)
 		p.Sockets.Push(p.to, 0, &p.statePush)
+		if err != nil { // the state follows again, corrected for the author's blocks
+			p.markChanged(t, 0, author.User)
+		}
+	case errors.Is(err, chat.ErrOnDisk):
+		pushLost(p.Sockets, p.to, 0)
 	}
 }
 
@@ -203,6 +207,7 @@ func (p *pusher) markChanged(t *chat.Told, but wire.SessionID, users ...parley.U
 func (p *pusher) markEarly(t *chat.Told, users []parley.UserID) {
 	for _, u := range users {
 		if i, ok := p.index[stateKey{u, t.Conversation}]; ok {
+			p.pending[i].early = true
 			p.early[t.Conversation] = append(p.early[t.Conversation], i)
 		}
 	}
@@ -225,6 +230,8 @@ func (p *pusher) pushState(s *pendingState) {
 	var err error
 	p.current, err = p.Service.StateNow(parley.Identity{Tenant: s.tenant, User: s.user}, s.conversation)
 	switch {
+	case errors.Is(err, chat.ErrOnDisk) && s.early && p.current.Role != 0 && p.current.Amended >= s.version:
+		defer p.pushStateLater(*s) // it cannot wait for the correction for the user's blocks
 	case errors.Is(err, chat.ErrOnDisk):
 		p.pushStateLater(*s)
 		return

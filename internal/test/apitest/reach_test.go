@@ -165,7 +165,7 @@ func TestConversationRateCoversEveryChange(t *testing.T) {
 			continue
 		}
 		limited := false
-		for n := 0; n < 40 && !limited; n++ { // the helpers that the other tests use would wait and retry
+		for n := 0; n < 200 && !limited; n++ { // the helpers that the other tests use would wait and retry
 			if id, rest := strings.CutPrefix(a.name, "rest_"); rest {
 				r := routes[slices.IndexFunc(routes, func(r route) bool { return r.OperationID == id })]
 				limited = strings.Contains(r.sendOnce(w), "changes in a second")

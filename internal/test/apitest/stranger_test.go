@@ -103,3 +103,19 @@ func TestCreationFillsOnlyEmptyMetadata(t *testing.T) {
 		equal(t, "author of the metadata", b.get(c.admin()).get("metadata.by"), want)
 	}
 }
+
+func TestBlockerGetsTheirStateInOrder(t *testing.T) {
+	t.Parallel()
+	eve, bob, _ := newBackend(t, sharedServer(t)).trio()
+	c := eve.group(bob)
+	root := eve.say(c, "look")
+	bob.must("PUT /blocks/"+eve.name, nil)
+	s := bob.connect(wire.Binary)
+	bob.must("POST "+c.path("messages"), object{"text": "stop", "thread": root, "thread_only": true})
+	s.awaitText("stop")
+	s.await("the corrected state", func(m *wire.ServerMessage) bool { return m.GetState().GetUnreadBlocked() == 1 })
+	pushes := slices.DeleteFunc(s.pushed(), func(m *wire.ServerMessage) bool { return m.Message == nil && m.GetState().GetLast() <= root })
+	if pushes[0].State == nil {
+		t.Errorf("no state precedes the reply: %v", pushes)
+	}
+}
