@@ -109,6 +109,9 @@ func (p *parsed) addLines(lines []line) {
 		}
 		return
 	}
+	if len(lines) == 1 && len(withoutPadding(lines[0].cells)) > 1 {
+		p.warning = fmt.Sprintf("line %d is read as several entries; give each its own line, or put quotes around a phrase", lines[0].number)
+	}
 	counted := len(lines) > 1 && !slices.ContainsFunc(lines, func(l line) bool { return !spacedNumber.MatchString(l.text) })
 	for _, l := range lines {
 		switch cells := withoutPadding(l.cells); {

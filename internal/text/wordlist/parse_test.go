@@ -11,8 +11,8 @@ import (
 
 func TestListsAsTheyArePublished(t *testing.T) {
 	for _, text := range []string{
-		"spam,\nfree money,\n", "spam,\nfree money", "spam;\nfree money;", "spam;\nfree money,", "spam, free money", "spam；free money",
-		"\"spam\"\n\"free money\"", "'spam',\n'free money',", "“spam”\n“free money”", `"spam", "free money"`, "\tspam\nfree money\t",
+		"spam,\nfree money,\n", "spam,\nfree money", "spam;\nfree money;", "spam;\nfree money,",
+		"\"spam\"\n\"free money\"", "'spam',\n'free money',", "“spam”\n“free money”", "\tspam\nfree money\t",
 		`["spam","free\u0020money"]`, "[\n  \"spam\",\n  \"free money\"\n]", "[\n  \"spam\",\n  \"free money\",\n];",
 		"spam,3\nfree money,1.5", "spam\t-3\nfree money\t1", "1;spam;0,5\n2;free money;1,5", ",spam,,\n,,,\n,free money,,",
 		"Word,Category\nspam,\"mail, bulk\"\nfree money", "sep=;\nOur list\nkind;text\nmail;spam\n;\nfraud;free money",
@@ -21,6 +21,15 @@ func TestListsAsTheyArePublished(t *testing.T) {
 	} {
 		p, err := parse(text)
 		if err != nil || p.warning != "" || !slices.Equal(p.entries, []string{"spam", "free money"}) {
+			t.Errorf("%q: got %+v, %v", text, p, err)
+		}
+	}
+}
+
+func TestOneLineIsSplitWithAWarning(t *testing.T) {
+	for _, text := range []string{"spam, free money", "spam；free money", `"spam", "free money"`} {
+		p, err := parse(text)
+		if err != nil || !strings.Contains(p.warning, "several entries") || !slices.Equal(p.entries, []string{"spam", "free money"}) {
 			t.Errorf("%q: got %+v, %v", text, p, err)
 		}
 	}
