@@ -75,6 +75,9 @@ func (c *Client) do(ctx context.Context, q call, read func([]byte) *Error) error
 			return nil
 		}
 		failure.IdempotencyKey = q.key
+		if c.Deadline == 0 { // the default leaves time for the pauses that the server asks for
+			end = end.Add(failure.RetryAfter)
+		}
 		backoff := time.Second / 8 << min(attempt, 5)
 		pause := max(failure.RetryAfter, backoff+mathrand.N(backoff))
 		if !q.idempotent() || !failure.Temporary() || attempt >= attempts || pause > min(longestWait, time.Until(end)) {

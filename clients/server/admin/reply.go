@@ -14,10 +14,11 @@ import (
 )
 
 const (
-	appendEvery    = 50 * time.Millisecond // the pause after each append; the parts of a request and its pause are joined
-	replyKeepAlive = 2 * time.Second       // how often an idle writer keeps its reply open, and learns of a stop
-	replyGrace     = 5 * time.Second       // how long a canceled call may take to end its reply
-	replyBytesMax  = 512 << 10             // more than any server accepts
+	appendEvery     = 50 * time.Millisecond // the pause after each append; the parts of a request and its pause are joined
+	replyKeepAlive  = 2 * time.Second       // how often an idle writer keeps its reply open, and learns of a stop
+	replySilenceMax = 5 * time.Minute       // how long it does so; then the server's timeout ends the reply
+	replyGrace      = 5 * time.Second       // how long a canceled call may take to end its reply
+	replyBytesMax   = 512 << 10             // more than any server accepts
 )
 
 var (
@@ -109,6 +110,7 @@ func (w *replyWriter) partsSoFar() []string {
 // appendAll sends what the server lacks, and returns why it has stopped.
 func (w *replyWriter) appendAll(ctx context.Context) error {
 	offset, pause, heard := int64(0), appendEvery, time.Now()
+	lastPart := heard
 	for {
 		select {
 		case <-ctx.Done():
@@ -120,7 +122,9 @@ func (w *replyWriter) appendAll(ctx context.Context) error {
 		if offset > 0 {
 			missing = parts[w.accepted:]
 		}
-		if len(missing) == 0 && time.Since(heard) < replyKeepAlive {
+		if len(missing) > 0 {
+			lastPart = time.Now()
+		} else if time.Since(heard) < replyKeepAlive || time.Since(lastPart) > replySilenceMax {
 			continue
 		}
 		state, err := w.client.AppendReply(ctx, w.conversation, w.seq, AppendReplyRequest{Offset: offset, Text: strings.Join(missing, "")})

@@ -115,6 +115,7 @@ for (const [language, ...mode] of [["mjs"], ["py", "blocking"], ["py", "async"],
       }
     });
     await t.test("a request outlasts its wait but not its deadline, and names the address and the cause", () => {
+      assert.doesNotMatch(out.password ?? "", /secret/);
       assert.equal(out.slow, "success");
       assert.match(out.down, new RegExp(`^network: .*${addresses.down}: .*refused`, "i"));
       for (const got of [out.hang, out.trickle]) assert.match(got, new RegExp(`^network: .*${addresses.mock}.*(timed out|deadline)`));

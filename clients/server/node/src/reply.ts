@@ -7,6 +7,8 @@ import type { Sent, StartReplyRequest } from "./types.gen.js";
 const appendEveryMs = 50;
 /** How often an idle writer keeps its reply open, and learns of a stop. */
 const keepAliveMs = 2_000;
+/** How long it does so. Then the server's timeout ends the reply. */
+const silenceMaxMs = 300_000;
 /** How long an aborted call may take to end its reply. */
 const graceMs = 5_000;
 /** More than any server accepts. */
@@ -24,6 +26,7 @@ export class ReplyWriter {
   readonly #parts: string[] = [];
   /** How many parts the server has accepted. */
   #accepted = 0;
+  #lastPartAt = performance.now();
   readonly #ended = new AbortController();
   #failure?: { cause: unknown };
 
@@ -83,6 +86,7 @@ export class ReplyWriter {
       }
       length += part.length;
       if (length > textMax) throw new ParleyError("too_large", `the reply has more than ${textMax} bytes`);
+      this.#lastPartAt = performance.now();
       if (part) this.#parts.push(part);
       if (performance.now() - pausedAt > appendEveryMs) {
         await pause(0); // a source that never waits would keep the requests from running
@@ -99,6 +103,7 @@ export class ReplyWriter {
     let due = performance.now() + keepAliveMs;
     for (; !signal.aborted; await pause(appendEveryMs)) {
       const count = this.#parts.length;
+      if (performance.now() - this.#lastPartAt > silenceMaxMs) continue;
       if ((unavailable || count === this.#accepted) && performance.now() < due) continue;
       try {
         const text = this.#parts.slice(offset > 0 ? this.#accepted : 0).join("");

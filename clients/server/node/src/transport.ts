@@ -77,7 +77,7 @@ function reasonOf(error: unknown): string {
 export class Transport {
   /** The server's address. A ticket's `url` is relative to it. */
   readonly url: string;
-  readonly #options: Options & Record<"attempts" | "timeout" | "deadline", number>;
+  readonly #options: Options & Record<"attempts" | "timeout", number>;
 
   constructor(options: Options) {
     const { url, key, fetch } = fieldsOf("options", options, ["url", "key", "attempts", "timeout", "deadline", "fetch"]);
@@ -87,7 +87,7 @@ export class Transport {
     if (fetch && typeof fetch !== "function") throw wrong("fetch", "a function", fetch);
     const attempts = numberOf("attempts", options.attempts ?? 6);
     const timeout = numberOf("timeout", options.timeout ?? 30);
-    const deadline = numberOf("deadline", options.deadline ?? Math.max(10 * attempts, 2 * timeout));
+    const deadline = numberOf("deadline", options.deadline ?? 0);
     this.#options = { url, key: key.trim(), fetch, attempts, timeout, deadline };
   }
 
@@ -108,14 +108,15 @@ export class Transport {
     const request = { method: call.method, headers, body: call.file ?? body, signal };
     const wait = Math.max(Number((call.query as { wait?: number })?.wait) || 0, 0);
     const extra = wait + (call.file?.size ?? 0) / slowestBytesPerSecond;
-    const start = performance.now();
-    const remaining = () => deadline + extra - (performance.now() - start) / 1000;
+    let end = performance.now() / 1000 + (deadline || Math.max(10 * attempts, 2 * timeout)) + extra;
+    const remaining = () => end - performance.now() / 1000;
     for (let attempt = 1; ; attempt++) {
       try {
         return resultOf(call.id, ...(await this.#send(call.id, path, request, Math.min(timeout + extra, remaining())))) as Result;
       } catch (error) {
         if (!(error instanceof ParleyError)) throw error;
         error.idempotencyKey = key;
+        if (!deadline) end += error.retryAfter; // the default leaves time for the pauses that the server asks for
         const pause = Math.max(error.retryAfter, Math.min(2 ** attempt / 8, 4) * (1 + Math.random()));
         if (once || !error.temporary || attempt >= attempts || pause > Math.min(longestWaitSeconds, remaining())) throw error;
         await sleep(pause, signal);
@@ -135,8 +136,8 @@ export class Transport {
       return [response, await response.text()];
     } catch (cause) {
       request.signal?.throwIfAborted();
-      const address = this.url.replace(/\/\/.*@/, "//"); // without a password
-      throw new ParleyError("network", `${id} got no response from ${address}: ${reasonOf(cause)}`, cause);
+      const detail = `${id} got no response from ${this.url}: ${reasonOf(cause)}`;
+      throw new ParleyError("network", detail.replace(/\/\/[^/\s]*@/g, "//"), cause); // without a password
     } finally {
       clearTimeout(timer);
       request.signal?.removeEventListener("abort", abort);

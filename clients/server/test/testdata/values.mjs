@@ -66,6 +66,7 @@ for (const call of calls) {
 }
 
 out.slow = await outcome(() => via("slow", { timeout: 0.05, deadline: 0.05 }).events({ wait: 15 }));
+out.password = await outcome(() => new Parley({ url: down.replace("//", "//ann:secret@"), key, attempts: 1 }).getStats());
 out.down = await outcome(() => new Parley({ url: down, key, attempts: 1 }).getStats());
 for (const fault of ["hang", "trickle"]) out[fault] = await outcome(() => via(fault, { timeout: 3600, deadline: 0.2 }).getStats());
 console.log(JSON.stringify(out));

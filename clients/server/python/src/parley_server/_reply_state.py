@@ -8,6 +8,7 @@ from . import types as t
 from ._error import ParleyError
 
 KEEP_ALIVE_SECONDS = 2  # how often an idle writer keeps its reply open, and learns of a stop
+SILENCE_MAX_SECONDS = 300  # how long it does so; then the server's timeout ends the reply
 TEXT_MAX = 512 << 10  # more than any server accepts
 
 
@@ -20,6 +21,7 @@ class ReplyState:
         self.failure: BaseException | None = None
         self._parts: list[str] = []
         self._length = 0
+        self._last_part_at = monotonic()
 
         self._requested = 0  # parts up to the end of the last append
         self._accepted = 0  # parts that the server has accepted
@@ -32,6 +34,7 @@ class ReplyState:
         if not isinstance(part, str):
             raise ParleyError("bad_request", f"a part of a reply must be a string, not {type(part).__name__}")
         self._length += len(part)
+        self._last_part_at = monotonic()
         if self._length > TEXT_MAX:
             raise ParleyError("too_large", f"the reply has more than {TEXT_MAX} bytes")
         with self._lock:
@@ -47,6 +50,8 @@ class ReplyState:
 
     def next_append(self) -> dict[str, Any] | None:
         """Return the arguments of append_reply, if one is due."""
+        if monotonic() - self._last_part_at > SILENCE_MAX_SECONDS:
+            return None
         self._requested = len(self._parts)
         if (self._unavailable or self._requested == self._accepted) and monotonic() < self._due:
             return None

@@ -13,7 +13,9 @@ from .._call import Call
 from .._error import ParleyError
 from .._pages import Change
 from .._response import no_response, result_of
-from .._values import number_of, wrong
+from .._values import number_of, warn, wrong
+
+EXPORT_SECONDS = 3600  # the default deadline of an export, whose response can flow for minutes
 
 
 class Transport:
@@ -45,8 +47,11 @@ class Transport:
         self.url = url.rstrip("/")
         self._key = key.strip()
         self._attempts = number_of("attempts", 6 if attempts is None else attempts)
-        self._timeout = number_of("timeout", 30 if timeout is None else timeout)
-        self._deadline = number_of("deadline", max(10 * self._attempts, 2 * self._timeout) if deadline is None else deadline)
+        seconds = timeout.read if isinstance(timeout, httpx.Timeout) else timeout
+        if seconds is None:
+            warn("timeout is None, so it is 30 seconds")
+        self._timeout = number_of("timeout", 30 if seconds is None else seconds)
+        self._deadline = number_of("deadline", 0 if deadline is None else deadline)
         self._http, self._owns_http = http or httpx.Client(), http is None
 
     def close(self) -> None:
@@ -62,12 +67,15 @@ class Transport:
 
     def _call(self, call: Call) -> Any:
         arguments = call.arguments(self._key)
-        end = time.monotonic() + self._deadline + call.extra_seconds()
+        default = max(10 * self._attempts, 2 * self._timeout, EXPORT_SECONDS if call.id == "export-user" else 0)
+        end = time.monotonic() + (self._deadline or default) + call.extra_seconds()
         for attempt in itertools.count(1):
             try:
                 return result_of(call.id, *self._send(call, arguments, end))
             except ParleyError as error:
                 error.idempotency_key = call.key
+                if not self._deadline:  # the default leaves time for the pauses that the server asks for
+                    end += error.retry_after
                 pause = call.pause(error, attempt)
                 if pause is None or attempt >= self._attempts or time.monotonic() + pause > end:
                     raise
