@@ -117,7 +117,8 @@ const screens = {
     await message(page, "The pier this morning", "Delete");
   },
   poll: async (page) => {
-    await open(page, "Team offsite");
+    await page.locator(".conversation", { hasText: "Team offsite" }).click(); // its preview is a reply, so the thread opens
+    await page.getByRole("button", { name: "Close thread" }).click();
     await page.locator(".thread-summary").waitFor();
   },
   thread: async (page) => {

@@ -33,8 +33,8 @@ async function write([maya, daniel, priya, shop]) {
   await say(priya, await priya.createGroup("design", ["maya", "okafor"]), "The new icons are ready for review.");
   const general = await daniel.createGroup("general", ["maya", "priya.n"]);
   await say(daniel, general, "The office is closed on Monday.");
-  await daniel.pinMessage(general.id, 2, true);
   await say(daniel, general, "Your key card still works.", { thread: 2, threadOnly: true });
+  await daniel.pinMessage(general.id, 2, true);
   await say(daniel, await daniel.createDirect("maya"), "Lunch at noon?");
 
   const launch = await daniel.createGroup("launch", ["maya", "priya.n"]);
