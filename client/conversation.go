@@ -138,10 +138,10 @@ func (c *Client) tallyOf(m *Message, ordinal uint64) tally {
 		ordinal: parley.Ordinal(ordinal), counts: m.Kind.Counts() && !m.ThreadOnly, own: m.From == c.meta.User && m.From != "",
 		names: m.From != c.meta.User && (m.MentionsEveryone || slices.Contains(m.Mentions, c.meta.User)),
 	}
-	if c.blocks(m.From) {
+	if c.meta.Waiting && c.blocks(m.From) {
 		t.blocked, t.names = t.counts && !m.Deleted, false
 	}
-	if m.ThreadOnly && c.unsupported(FeatureWaiting) == nil {
+	if m.ThreadOnly && c.meta.Waiting {
 		t.names = false // its thread counts it
 	}
 	return t

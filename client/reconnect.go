@@ -172,6 +172,7 @@ func (c *Client) attach(s *session) error {
 	default:
 		c.restore(s, incarnation)
 	}
+	c.adoptWaiting(w.Features)
 	c.putMeta()
 	c.session, c.welcome = s, w
 	close(c.online)

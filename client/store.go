@@ -48,6 +48,8 @@ type Meta struct {
 	Encryption bool
 	// Controls is false in a file from before conversations had controls.
 	Controls bool
+	// Waiting is whether both the server and the SDK had FeatureWaiting at the last connection.
+	Waiting bool `json:",omitempty"`
 	// Stream is given to conversations that begin; Streams are all that this
 	// device has used, the newest last.
 	Stream    parley.StreamID

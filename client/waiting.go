@@ -1,6 +1,10 @@
 package client
 
-import "github.com/parleychat/parley"
+import (
+	"slices"
+
+	"github.com/parleychat/parley"
+)
 
 // TotalUnread is the number for a badge: Unread and the replies of UnreadThreads, without the messages of blocked users.
 func (c Conversation) TotalUnread() uint64 {
@@ -9,6 +13,16 @@ func (c Conversation) TotalUnread() uint64 {
 		n += uint64(t.Count)
 	}
 	return n
+}
+
+// adoptWaiting has everything synced once, because the states of an older server or SDK lack the permissions for threads and polls,
+// and the mentions in threads. c.mu is held.
+func (c *Client) adoptWaiting(features []string) {
+	offered := slices.Contains(features, FeatureWaiting)
+	if offered && !c.meta.Waiting {
+		c.meta.Cursor = nil
+	}
+	c.meta.Waiting = offered
 }
 
 // threadMentions is the part of Mentions that a read mark of the timeline leaves.
@@ -41,7 +55,13 @@ func (c *Client) blocks(user string) bool {
 // but not their versions, so the server pushes nothing. c.mu is held.
 func (c *Client) blocksChanged() {
 	c.blocked = nil
-	for _, v := range c.conversations {
+	if !c.meta.Waiting || c.session == nil {
+		return
+	}
+	for id, v := range c.conversations {
+		if c.session.seen[id] {
+			continue // the running sync has brought its state
+		}
 		affected := v.Last > v.Marks.Read || v.HasThreads || len(v.UnreadThreads) > 0 || v.Controls.Permissions[parley.MayLeave] != 0
 		if affected && v.Kind != parley.Direct && !v.Left {
 			c.refreshControls(v)

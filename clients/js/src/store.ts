@@ -349,6 +349,8 @@ export interface MetaRecord {
   pins?: readonly string[];
   /** What the server supported in the last session. Absent before the first. */
   features?: readonly string[];
+  /** Whether both the server and the SDK had the feature `waiting` at the last connection. */
+  waiting?: boolean;
   /** Edits and reactions that were made without a connection, oldest first. */
   changes?: readonly ChangeRecord[];
 }

@@ -132,8 +132,10 @@ async function attach(core: Core, s: Session, tenant: number): Promise<void> {
       core.put(v);
     }
   }
-  // The states of an older server lack the permissions for threads and polls, and the mentions in threads.
-  if (w.features.includes("waiting") && !meta.features?.includes("waiting")) meta.cursor = new Uint8Array();
+  // The states of an older server or SDK lack the permissions for threads and polls, and the mentions in threads.
+  const waiting = w.features.includes("waiting");
+  if (waiting && !meta.waiting) meta.cursor = new Uint8Array();
+  meta.waiting = waiting;
   meta.features = w.features;
   // An older SDK or server has left conversations without their permissions: sync everything once.
   if (w.features.includes("controls") && [...core.conversations.values()].some((v) => v.stated && !v.r.left && !v.r.may)) {

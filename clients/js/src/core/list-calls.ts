@@ -46,8 +46,7 @@ export function listCalls(core: Needs, asker: Asker) {
       const m = await asker.ask({ badge: {} }, true);
       const { unread = 0, conversations = 0, mentions = 0, threads = 0, total = 0 } = m.badge ?? {};
       // An older server sends no total.
-      const known = core.meta.features?.includes("waiting");
-      return { unread, conversations, mentions, ...(threads && { threads }), total: known ? total : unread + threads };
+      return { unread, conversations, mentions, ...(threads && { threads }), total: core.meta.waiting ? total : unread + threads };
     },
   };
 }

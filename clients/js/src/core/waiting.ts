@@ -16,7 +16,7 @@ export class Waiting {
   }
 
   get #supported(): boolean {
-    return !!this.#core.meta.features?.includes("waiting");
+    return !!this.#core.meta.waiting;
   }
 
   #blocks(user: string): boolean {
@@ -28,7 +28,7 @@ export class Waiting {
   shareOf(m: MessageRecord, sign: number): { mentions: number; unreadBlocked: number } {
     const { inbox, meta } = this.#core;
     const { counts, own } = inbox.tallyOf(m, 0);
-    const blocked = this.#blocks(m.from);
+    const blocked = this.#supported && this.#blocks(m.from);
     const mentioned = !own && !blocked && (m.mentionsEveryone || m.mentions?.includes(meta.user));
     return { mentions: mentioned && (counts || !this.#supported) ? sign : 0, unreadBlocked: counts && blocked ? sign : 0 };
   }
@@ -40,11 +40,14 @@ export class Waiting {
 
   /** A block changes the counts of groups and the right to leave them, but not their versions, so the server pushes no state. */
   blocksChanged(): void {
-    const { conversations, inbox } = this.#core;
+    const { conversations, inbox, session } = this.#core;
     this.#blocked = undefined;
+    if (!this.#supported) return;
     for (const v of conversations.values()) {
+      if (session?.seen?.has(v.r.id)) continue; // the running sync has brought its state
       const { kind, left, last, read, threaded, threads, controls } = v.r;
-      if (kind !== wire.CONVERSATION_DIRECT && !left && (last > read || threaded || threads?.length || controls)) inbox.askState(v);
+      const affected = last > read || threaded || threads?.length || controls?.permissions.leave;
+      if (affected && kind !== wire.CONVERSATION_DIRECT && !left) inbox.askState(v);
     }
   }
 }
