@@ -308,7 +308,7 @@ func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r par
 			// Without an actor, no delete window, block or membership applies.
 			target := rules.Target{Conversation: c, Seq: m.Seq, Author: author, At: m.Time, Kind: v.Kind}
 			deletions = append(deletions, e.command(c, rules.KindDelete, rules.AppendDelete(nil, &target, v.Thread)))
-			if len(v.Media) > 0 && e.Release != nil {
+			if len(v.Media) > 0 && e.Release != nil && !rules.HoldsCopies(c) { // a copy only names the original's files
 				withFiles = append(withFiles, parley.Message{Seq: m.Seq, Extras: parley.Extras{Media: v.Media}})
 			}
 		}

@@ -28,7 +28,8 @@ var (
 )
 
 // OnReportedFiles has hold called for each message with attachments in a new report, of which only Seq and By are set.
-func (s *Service) OnReportedFiles(hold func(*Report, *parley.Message)) { s.holdFiles.Store(&hold) }
+// The calls end when it returns false.
+func (s *Service) OnReportedFiles(hold func(*Report, *parley.Message) bool) { s.holdFiles.Store(&hold) }
 
 // storeReportWithFiles is storeReport that also has the files of the reported messages kept.
 func (s *Service) storeReportWithFiles(ctx context.Context, by parley.Identity, r *rules.Report, reported []parley.Message) error {
@@ -42,12 +43,18 @@ func (s *Service) storeReportWithFiles(ctx context.Context, by parley.Identity, 
 	if len(withFiles) == 0 || hold == nil || !s.has(rules.Version7) { // an older leader would drop the holds
 		return s.storeReport(ctx, by, body)
 	}
+	// The reports' leader may still run an earlier release. A call that changes nothing finds that out without risking a duplicate.
+	if _, err := s.awaitsReview(ctx, reportedMessage{Tenant: by.Tenant}); err != nil {
+		return s.storeReport(ctx, by, body)
+	}
 	seq, err := s.storeNumberedReport(ctx, reportRequest{by, body})
 	if err != nil {
 		return err
 	}
 	for _, m := range withFiles {
-		(*hold)(&Report{Seq: seq, By: r.By}, m)
+		if !(*hold)(&Report{Seq: seq, By: r.By}, m) {
+			break
+		}
 	}
 	return nil
 }
@@ -97,6 +104,9 @@ func (a Admin) ReportKeepsFiles(
 func (s *Service) awaitsReview(ctx context.Context, q reportedMessage) (bool, error) {
 	if p, foreign := s.elsewhere(q.Tenant, rules.ReportsOf(q.Tenant)); foreign {
 		return callAwaitsReview.Call(ctx, s.peers, p, q)
+	}
+	if q.Report == 0 {
+		return false, nil
 	}
 	closed, _, err := Admin{s, q.Tenant}.ClosedReports(ctx)
 	if err != nil || slices.ContainsFunc(closed, func(r parley.SeqRange) bool { return r.Contains(q.Report) }) {

@@ -134,7 +134,7 @@ type Service struct {
 
 	reports *ratelimit.PerUser // nil if there is no limit
 
-	holdFiles atomic.Pointer[func(*Report, *parley.Message)] // see OnReportedFiles
+	holdFiles atomic.Pointer[func(*Report, *parley.Message) bool] // see OnReportedFiles
 
 	listings listings
 	slow     slowMode

@@ -56,6 +56,9 @@ func (a Admin) suspendAgain(ctx context.Context, e *revocation.Entry) error {
 // EndSuspensions reinstates the users of this shard whose suspension is over, and returns the next end, or zero if there
 // is none. It looks at every user in memory.
 func (s *Service) EndSuspensions(ctx context.Context) (time.Time, error) {
+	if !s.has(rules.Version7) {
+		return time.Time{}, nil
+	}
 	var next int64
 	now, due := s.now().UnixMicro(), map[parley.Identity]int64{}
 	for p := range parley.PartitionID(s.engine.Partitions()) {

@@ -24,20 +24,23 @@ const holdsMax = 32
 var ErrHeld = errors.New("media: only a report keeps the file")
 
 // Hold adds a hold to a file's record. The file counts against the daily quota of account, as an upload would.
+// If the quota cannot be checked, the file is held, and that error is returned.
 func (f *Folder) Hold(id parley.MediaID, h Hold, account parley.UserID) error {
 	r, err := f.Find(id)
 	if err != nil {
 		return err
 	}
-	if err := f.charge(&File{Tenant: r.Tenant, By: account, Size: r.Size}); err != nil {
-		return err
+	uncharged := f.charge(&File{Tenant: r.Tenant, By: account, Size: r.Size})
+	if errors.Is(uncharged, parley.OverQuota) {
+		return uncharged
 	}
-	return f.changeRecord(id, func(r *Record) {
+	err = f.changeRecord(id, func(r *Record) {
 		if len(r.Holds) >= holdsMax {
 			r.Holds = slices.Delete(r.Holds, holdsMax/2, holdsMax/2+1)
 		}
 		r.Holds = append(r.Holds, h)
 	})
+	return errors.Join(err, uncharged)
 }
 
 // DownloadHeld is Download for a moderator; see ErrHeld.

@@ -20,7 +20,7 @@ const consolePath = "/console/"
 const consoleIndex = "console/index.html"
 
 // consolePolicy lets the console load only pictures from other origins, and makes the browser refuse HTML from strings.
-const consolePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' https:; media-src 'self'; " +
+const consolePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: https:; media-src 'self'; " +
 	"connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
 
 // withConsole serves the console's part of the bundle if it is enabled, and otherwise hides it.

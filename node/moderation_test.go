@@ -156,6 +156,9 @@ func TestModeratorLooksIntoAUser(t *testing.T) {
 		const terms = `{"until":"2999-01-01T00:00:00Z","reason":"spam"}`
 		w.must(w.key, suspend, terms)
 		w.wantIn(w.key, "GET "+user, `"suspended":true`, terms)
+		if status, export := w.try(w.key, "GET "+user+"/export", ""); status != http.StatusOK || strings.Contains(export, "spam") {
+			t.Errorf("the export is %d %s", status, export)
+		}
 		w.want("while suspended", http.StatusForbidden, token, "GET /profile", "")
 		testenv.Eventually(t, "a short suspension to arrive before its end", func() bool {
 			status, _ := w.try(w.key, suspend, fmt.Sprintf(`{"until":%q}`, time.Now().Add(time.Second).Format(time.RFC3339Nano)))

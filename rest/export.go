@@ -155,6 +155,7 @@ type exportReader struct {
 func (a *API) exportLines(ctx context.Context, reader exportReader, who parley.Identity, ids []parley.ConversationID, at progress, lines *json.Encoder) (Exported, error) {
 	if at.conversation.IsZero() {
 		user := a.user(who)
+		user.Suspension = nil // an export is handed to the user, and the reason can name a reporter
 		pushRoutes{a}.addAddresses(who.User, user.Devices)
 		if err := lines.Encode(Exported{User: &user}); err != nil {
 			return Exported{}, err

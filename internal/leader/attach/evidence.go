@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
@@ -12,17 +13,21 @@ import (
 	"github.com/parleychat/parley/media"
 )
 
+// heldTimeout limits how long a deletion waits for the shard of the reports. The file is then left to a sweep.
+const heldTimeout = 5 * time.Second
+
 // holder is implemented by a Store that can keep the files of reported messages.
 type holder interface {
 	Hold(id parley.MediaID, h media.Hold, account parley.UserID) error
 	DownloadHeld(id parley.MediaID) media.Ticket
 }
 
-// hold keeps the files of a reported message. The report stands even if that fails.
-func (f *Files) hold(r *chat.Report, m *parley.Message) {
+// hold keeps the files of a reported message. The report stands even if that fails, and no further file is
+// tried then, because each could wait for the same shard.
+func (f *Files) hold(r *chat.Report, m *parley.Message) bool {
 	store, ok := f.store.(holder)
 	if !ok {
-		return
+		return false
 	}
 	// The quota is apart from that of the reporter's uploads. The word list has one for each author.
 	reporter := cmp.Or(r.By, parley.UserID(rules.CopiesOf(m.From)))
@@ -30,9 +35,11 @@ func (f *Files) hold(r *chat.Report, m *parley.Message) {
 	for _, id := range m.Media {
 		err := store.Hold(id, media.Hold{Report: r.Seq, Message: m.Seq, Sent: m.At}, account)
 		if err != nil && !errors.Is(err, parley.OverQuota) && !errors.Is(err, parley.NoMedia) {
-			f.logger.Warn("cannot keep the attachment of a reported message", "report", r.Seq, "media", id, "err", err)
+			f.logger.Warn("cannot keep all attachments of a reported message", "report", r.Seq, "media", id, "err", err)
+			return false
 		}
 	}
+	return true
 }
 
 // held reports whether an open report keeps a file.
@@ -43,6 +50,8 @@ func (f *Files) held(ctx context.Context, r *media.Record) (bool, error) {
 	if erased, err := f.sentByErased(ctx, r); erased || err != nil {
 		return false, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
+	defer cancel()
 	admin := chat.Admin{Service: f.service, Tenant: r.Tenant}
 	for _, h := range slices.Backward(r.Holds) {
 		if keeps, err := admin.ReportKeepsFiles(ctx, h.Report, r.Conversation, h.Message, h.Sent); keeps || err != nil {
