@@ -14,7 +14,7 @@ import (
 // SuspensionTerms say how long a user is suspended, and why.
 type SuspensionTerms struct {
 	Until  time.Time // zero for no end; see Service.EndSuspensions
-	Reason string    // for moderators; at most 500 characters
+	Reason string    // for moderators; at most 1,000 characters
 }
 
 // SuspendWith suspends a user as Suspend does. The terms replace those of a current suspension.

@@ -46,7 +46,7 @@ func (a *API) suspend(on bool) func(context.Context, parley.TenantID, *OfUser) (
 // SuspensionTerms say how long a user is suspended, and why.
 type SuspensionTerms struct {
 	Until  *time.Time `json:"until,omitempty" doc:"When the user is reinstated. Without it, the suspension has no end."`
-	Reason string     `json:"reason,omitempty" maxLength:"500" doc:"A note for moderators. The user's apps do not get it."`
+	Reason string     `json:"reason,omitempty" maxLength:"1000" doc:"A note for moderators. The user's apps do not get it."`
 }
 
 type suspendWithInput struct {

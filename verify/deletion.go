@@ -63,7 +63,7 @@ func (f *fields) suspensionTerms() (until int64, present bool) {
 		return 0, false
 	}
 	until, reason := int64(f.num(8)), f.longText()
-	f.require(until >= 0 && len(reason) <= 2000 && (until != 0 || reason != ""))
+	f.require(until >= 0 && len(reason) <= 4000 && (until != 0 || reason != ""))
 	return until, true
 }
 

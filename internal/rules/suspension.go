@@ -10,7 +10,7 @@ import (
 )
 
 // SuspensionReasonMax limits the reason for a suspension, in characters.
-const SuspensionReasonMax = 500
+const SuspensionReasonMax = 1000
 
 // SuspensionTerms are the end of a suspension and the reason for it. They are stored only if one is set.
 //

@@ -138,7 +138,7 @@ export const suspend = (user: string): Action => ({
         <DurationField permanent />
         <label class="wide">
           Reason, for other moderators
-          <input name="reason" maxLength={500} autocomplete="off" />
+          <input name="reason" maxLength={1000} autocomplete="off" />
         </label>
       </>
     ),
