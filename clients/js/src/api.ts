@@ -367,8 +367,6 @@ export interface Message {
   readonly streaming?: boolean;
   /** Whether it was deleted for everyone. It then has no text, data or media. */
   readonly deleted: boolean;
-  /** True for a deleted message that an admin, a moderator or the backend removed, and not its author. */
-  readonly moderated?: boolean;
   readonly reactions: readonly Reaction[];
   /** With `number`, the idempotency key that the sender's device gave it. */
   readonly stream: bigint;
@@ -405,6 +403,8 @@ export interface Message {
   readonly threadOnly?: boolean;
   /** Set on the root of a thread that has replies, also after the root was deleted. */
   readonly replies?: ThreadSummary;
+  /** True for a deleted message that an admin, a moderator or the backend removed, and not its author. */
+  readonly moderated?: boolean;
 }
 
 /** Sequences that have nothing to show to this user. */

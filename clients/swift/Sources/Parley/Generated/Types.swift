@@ -1110,8 +1110,6 @@ public struct Message: Sendable, Hashable {
   public let streaming: Bool
   /// Whether it was deleted for everyone. It then has no text, data or media.
   public let deleted: Bool
-  /// True for a deleted message that an admin, a moderator or the backend removed, and not its author.
-  public let moderated: Bool
   public let reactions: [Reaction]
   /// With `number`, the idempotency key that the sender's device gave it.
   public let stream: UInt64
@@ -1149,6 +1147,8 @@ public struct Message: Sendable, Hashable {
   public let threadOnly: Bool
   /// Set on the root of a thread that has replies, also after the root was deleted.
   public let replies: ThreadSummary?
+  /// True for a deleted message that an admin, a moderator or the backend removed, and not its author.
+  public let moderated: Bool
 }
 
 extension Message: WireReadable {
@@ -1173,7 +1173,6 @@ extension Message: WireReadable {
     self.editedAt = try wire["editedAt"].read(Date?.self)
     self.streaming = try wire["streaming"].read(or: false)
     self.deleted = try wire["deleted"].read(Bool.self)
-    self.moderated = try wire["moderated"].read(or: false)
     self.reactions = try wire["reactions"].read([Reaction].self)
     self.stream = try wire["stream"].read(UInt64.self)
     self.number = try wire["number"].read(Int.self)
@@ -1193,6 +1192,7 @@ extension Message: WireReadable {
     self.thread = try wire["thread"].read(Int?.self)
     self.threadOnly = try wire["threadOnly"].read(or: false)
     self.replies = try wire["replies"].read(ThreadSummary?.self)
+    self.moderated = try wire["moderated"].read(or: false)
   }
 }
 
