@@ -25,7 +25,7 @@ func newList(entries []string) *List {
 	for _, entry := range entries {
 		if n := len(exceptionPrefix); len(entry) >= n && strings.EqualFold(entry[:n], exceptionPrefix) {
 			allowed = append(allowed, forms(unquote(entry[n:]))...)
-		} else {
+		} else if !hasWildcard(entry) { // s*** would block the s of "it's"
 			blocked = append(blocked, forms(entry)...)
 		}
 	}

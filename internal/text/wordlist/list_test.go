@@ -53,6 +53,7 @@ func TestOnlyTheListedWordsMatch(t *testing.T) {
 		{"мои\nграти\nіх\nеж", "МОИ|ёж", "мой|ґрати|їх"},
 		{"バカ", "ﾊﾞｶ|おバカ", "来たばかり|ハカ"},
 		{"كَلْب\nאִמָּא", "كلب|کلب|كـلب|אמא", "قلب"},
+		{"s***\nspam", "spam", "it's"},
 		{"큐", "큐", "ㅋㅠ"},
 		{"casino\nallow: Casino Royale", "casino|Casino Royale casino|casino royales", "CASINO ROYALE!|see *Casino* Royale"},
 		{"cu\nAllow:cú", "cu|cù|cú cu", "Cú"},
@@ -121,6 +122,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	}
 	for text, cause := range map[string]string{
 		"spam\r\ncaf\xe9": "line 2", utf16(unicode.LittleEndian, unicode.IgnoreBOM): "byte order mark", strings.Repeat("a\n", sizeMax): "limit",
+		"spam\ncaf*": "wildcards",
 	} {
 		if _, err := open(text); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%.20q: got %v, want an error with %q", text, err, cause)

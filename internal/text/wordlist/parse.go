@@ -32,6 +32,9 @@ var (
 	// noEntry matches a blank line, a comment, a code fence, the brackets of an array and Excel's hint of the delimiter.
 	noEntry = regexp.MustCompile(`^(#+(\s.*)?|//.*|---+|\x60{3}\w*|sep=.|[][,;\s]*)$`)
 
+	// veryCommon matches one letter, a small number, or two kana.
+	veryCommon = regexp.MustCompile(`^(\pL|\d{1,2}\.?|[\p{Hiragana}\p{Katakana}]{2})$`)
+
 	markup = regexp.MustCompile(`^\s*(\[?\s*\{|\[\s*['"]|<[\pL?!].*>)`)
 	bullet = regexp.MustCompile(`^([-•]|\d+[.)])\s+`)
 	remark = regexp.MustCompile(`\s+(#|//)\s.*`)
@@ -83,13 +86,20 @@ func splitLines(text string) ([]line, error) {
 		case strings.ContainsRune(content, utf8.RuneError) || strings.ContainsRune(content, 0):
 			return nil, fmt.Errorf("line %d is not valid text; save the file as UTF-8, or as UTF-16 with a byte order mark", i+1)
 		case noEntry.MatchString(content):
-		case strings.HasPrefix(content, "*") || strings.HasSuffix(content, "*"):
-			return nil, fmt.Errorf("line %d starts or ends with *, but there are no wildcards; list each form of the word", i+1)
 		default:
 			lines = append(lines, line{number: i + 1, text: remark.ReplaceAllString(raw, "")})
 		}
 	}
+	starred := slices.DeleteFunc(slices.Clone(lines), func(l line) bool { return !hasWildcard(l.text) })
+	if len(starred) > 0 && 2*len(starred) >= len(lines) {
+		return nil, fmt.Errorf("line %d starts or ends with *, but there are no wildcards; list each form of the word", starred[0].number)
+	}
 	return lines, nil
+}
+
+func hasWildcard(entry string) bool {
+	entry = strings.TrimSpace(entry)
+	return strings.HasPrefix(entry, "*") || strings.HasSuffix(entry, "*")
 }
 
 func (p *parsed) addArray(entries []string, lines []line) {
@@ -133,6 +143,9 @@ func (p *parsed) add(l line, entry string) {
 			p.addDoubtful(l, entry, other.cause)
 			return
 		}
+	}
+	if p.warning == "" && veryCommon.MatchString(entry) {
+		p.warning = fmt.Sprintf("line %d (%q) is so short that ordinary texts have it; remove it, or add exceptions", l.number, entry)
 	}
 	if entry != "" {
 		p.entries = append(p.entries, entry)

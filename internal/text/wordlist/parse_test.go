@@ -56,6 +56,8 @@ func TestUnclearListsStartWithAWarning(t *testing.T) {
 		{"\"spam\nscam\nfraud", "quotation mark", true},
 		{"spam, scam\nfraud, theft", "several values", false},
 		{"spam,scam,fraud\ntheft,lie", "several values", false},
+		{"s***\nspam\nscam", "wildcard", true},
+		{"性\nspam", "so short", true},
 		{"spam 3\nscam 1", "number", false},
 		{`\bspam\b`, "regular expression", false},
 		{`["spam*"]`, "wildcard", false},
