@@ -178,5 +178,9 @@ func (s *Service) React(ctx context.Context, by parley.Identity, c parley.Conver
 // his read watermark.
 func (s *Service) Hide(ctx context.Context, by parley.Identity, c parley.ConversationID, r parley.SeqRange) error {
 	b := rules.AppendActor(nil, c, by.User)
-	return s.appendTo(ctx, by, c, rules.KindHide, rules.AppendVarint(rules.AppendVarint(b, uint64(r.From)), uint64(r.To)))
+	err := s.appendTo(ctx, by, c, rules.KindHide, rules.AppendVarint(rules.AppendVarint(b, uint64(r.From)), uint64(r.To)))
+	if err != nil {
+		return err
+	}
+	return s.markHiddenReplies(ctx, by, c, r)
 }

@@ -2,8 +2,10 @@ package chat
 
 import (
 	"context"
+	"errors"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -38,4 +40,35 @@ func (s *Service) markThread(ctx context.Context, by parley.Identity, a Acknowle
 		return err
 	}
 	return s.appendTo(ctx, by, a.Conversation, rules.KindMarkThread, rules.AppendMarkThread(nil, a.Conversation, by.User, a.Thread, a.Read))
+}
+
+// markHiddenReplies reads each thread up to its last unread reply in a range that the user has deleted for themselves.
+// The timeline needs no such mark, because the range cannot pass the read watermark.
+func (s *Service) markHiddenReplies(ctx context.Context, by parley.Identity, c parley.ConversationID, r parley.SeqRange) error {
+	var threads []parley.UnreadThread
+	err := s.lookPlace(ctx, by, c, func(m rules.Member, _ parley.Seq) { threads = m.UnreadThreads() })
+	for _, e := range threads {
+		if err != nil || e.First > r.To || e.Newest < r.From {
+			continue
+		}
+		mark := Acknowledgement{Conversation: c, Thread: e.Root}
+		err = s.engine.Look(ctx, s.engine.Partition(by.Tenant, c), rules.ThreadOf(c, e.Root), func(_ *engine.View, at *engine.Conversation) {
+			if at == nil {
+				return
+			}
+			t := rules.Thread(at.Row())
+			for i, end := t.Search(max(e.First, r.From)), t.Search(r.To+1); i < end; i++ {
+				if reply := t.Reply(i); reply.Only && reply.Author != by.User {
+					mark.Read = reply.Seq
+				}
+			}
+		})
+		if err == nil {
+			err = s.markThread(ctx, by, mark)
+		}
+	}
+	if errors.Is(err, parley.NotMember) { // they have just left, so nothing is unread
+		return nil
+	}
+	return err
 }

@@ -280,6 +280,9 @@ func (w *world) hide(by string, q *wire.Delete) reasons {
 	for _, r := range q.Ranges {
 		for seq := r.From; seq <= r.To; seq++ {
 			m.hidden[seq] = true
+			if x := c.messages[seq-1]; x.unreadBy[by] && !x.isGone() {
+				c.markThread(by, x.root, seq)
+			}
 		}
 	}
 	return nil
