@@ -47,6 +47,8 @@ type device struct {
 	seen    []string                  // users whose presence was pushed to it
 	secrets *secrets                  // what it must never receive
 	shows   map[string]*held
+
+	blocksChanged bool // since followBlocks
 }
 
 func newDevice(user string, n byte) *device {
@@ -210,6 +212,9 @@ func (d *device) listen(atMost time.Duration) error {
 		if err := d.takeIn(len(d.waiting)); err != nil {
 			return err
 		}
+		if err := d.followBlocks(); err != nil {
+			return err
+		}
 		if len(d.waiting) > 0 {
 			continue
 		}
@@ -370,10 +375,11 @@ func (d *device) state(s *wire.State, synced bool) error {
 		return nil
 	}
 	if h == nil {
-		h = &held{amended: s.Amended}
+		h = &held{amended: s.Amended, blocks: d.blocks}
 		d.shows[string(s.Conversation)] = h
 	}
 	h.outdated = h.outdated || synced || h.state == nil || h.state.Peer.GetUser() != s.Peer.GetUser()
+	d.blocksChanged = d.blocksChanged || h.state.GetBlocked() != s.Blocked
 	h.state = s
 	err := d.fill(h, s.Last)
 	if err == nil {

@@ -14,6 +14,8 @@ type held struct {
 	members  map[string]*wire.Member
 	read     uint64 // what the device itself has said
 	outdated bool   // the members are to be asked for again
+
+	blocks func(user string) bool
 }
 
 // lose deletes messages of a range.
@@ -64,6 +66,10 @@ func (h *held) next(i *wire.Item, self string) {
 		s.Own++
 	case m.Deleted: // before it came
 		s.Gone++
+	case h.blocks(m.From):
+		if !m.ThreadOnly {
+			s.UnreadBlocked++
+		}
 	case mentions(m, self):
 		s.Mentions++
 	}
@@ -115,7 +121,10 @@ func (h *held) amend(a *wire.Amendment, self string) {
 		if !m.ThreadOnly {
 			s.Gone++
 		}
-		if mentions(m, self) {
+		if h.blocks(m.From) && !m.ThreadOnly {
+			s.UnreadBlocked--
+		}
+		if mentions(m, self) && !h.blocks(m.From) {
 			s.Mentions--
 		}
 	}
@@ -156,7 +165,7 @@ func (h *held) acknowledged(read uint64, self string) {
 		return
 	}
 	s.Read, s.Delivered, s.MarkedUnread = read, max(s.Delivered, read), false
-	s.ReadOrdinal, s.OwnAtRead, s.Gone, s.Mentions = h.ordinal(read), s.Own, 0, 0
+	s.ReadOrdinal, s.OwnAtRead, s.Gone, s.Mentions, s.UnreadBlocked = h.ordinal(read), s.Own, 0, 0, 0
 	for _, i := range h.items[read:] {
 		switch m := i.Message; {
 		case m == nil || m.Kind == wire.Kind_KIND_SYSTEM:
@@ -165,6 +174,10 @@ func (h *held) acknowledged(read uint64, self string) {
 			s.OwnAtRead--
 		case m.Deleted:
 			s.Gone++
+		case h.blocks(m.From):
+			if !m.ThreadOnly {
+				s.UnreadBlocked++
+			}
 		case mentions(m, self):
 			s.Mentions++
 		}

@@ -432,7 +432,7 @@ func (w *world) block(by string, q *wire.Block, got *wire.ServerMessage) *wire.S
 	m := c.members[by]
 	switch blocked := w.users[by].blocks[q.User]; {
 	case !q.Off && !blocked:
-		w.users[by].blocks[q.User], w.users[by].hasBlocked = true, true
+		w.users[by].blocks[q.User] = true
 		m.mine[len(m.mine)-1].to = c.last()
 		m.markedUnread, m.annotated = false, c.annotated
 		c.readThreads(by, open)

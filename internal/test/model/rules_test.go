@@ -50,8 +50,6 @@ func chars(text string) int { return utf8.RuneCountInString(text) }
 
 // user is somebody who has connected, or will.
 type user struct {
-	hasBlocked bool // someone, now or earlier
-
 	known   bool // he has connected
 	profile *wire.Profile
 	blocks  map[string]bool

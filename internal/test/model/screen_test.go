@@ -67,9 +67,6 @@ func (w *world) lasting(user string, s screen) {
 		}
 		w.lastingControls(c.State)
 		peer := c.State.Peer
-		if peer == nil && w.users[user].hasBlocked { // a block changes these without a push, and this device does not ask again
-			c.State.Mentions, c.State.Threads, c.State.UnreadBlocked = 0, nil, 0
-		}
 		quiet := c.State.Blocked || int(c.State.Members) >= w.limits.FanoutMax ||
 			slices.ContainsFunc(w.conversations, func(x *conversation) bool { return x.untold && x.name == string(c.State.Conversation) })
 		for _, m := range append(c.Members.Members, peer) {

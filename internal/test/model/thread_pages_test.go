@@ -149,7 +149,7 @@ func (p *play) readAll(d *device, c *conversation) error {
 	if h == nil || p.oneIn(2) {
 		return nil
 	}
-	apart := p.oneIn(2) && !p.world.users[d.user].hasBlocked // unblocking adds threads without a push
+	apart := p.oneIn(2)
 	marks := []*wire.Mark{{Conversation: c.id, Read: h.state.Last, TimelineOnly: apart, AllThreads: !apart}}
 	for _, t := range h.state.Threads {
 		if apart {

@@ -53,3 +53,26 @@ func (w *world) discountBlocked(s *wire.State, c *conversation, name string) {
 		}
 	}
 }
+
+// blocks reports what the device's direct conversations say.
+func (d *device) blocks(user string) bool {
+	for _, h := range d.shows {
+		if h.state.Blocked && h.state.Peer.GetUser() == user {
+			return true
+		}
+	}
+	return false
+}
+
+// followBlocks asks for the states of groups and channels, as the SDKs do, because a block changes them without a push.
+func (d *device) followBlocks() error {
+	for _, h := range d.shows {
+		if d.blocksChanged && h.state.Peer == nil {
+			if err := d.stands(h); err != nil {
+				return err
+			}
+		}
+	}
+	d.blocksChanged = false
+	return nil
+}
