@@ -173,6 +173,20 @@ func (s *Service) waitsAfterBlocks(ctx context.Context, by parley.Identity, w *W
 	return err
 }
 
+// blockedCounts returns what a reminder must leave out of a member's counts.
+func (s *Service) blockedCounts(ctx context.Context, by parley.Identity, c parley.ConversationID) (n rules.BlockedCounts, err error) {
+	if c.IsDirect() || !s.has(rules.Version7) || len(s.blocksOf(ctx, by.User)) == 0 {
+		return n, nil
+	}
+	var st State
+	if err := s.lookPlace(ctx, by, c, func(m rules.Member, last parley.Seq) { st = s.stateOf(c, m, last) }); err != nil {
+		return n, err
+	}
+	all := rules.UnreadReplies(st.UnreadThreads())
+	err = s.applyBlocks(ctx, by, &st)
+	return rules.BlockedCounts{Timeline: uint32(st.UnreadBlocked), Replies: uint32(all - rules.UnreadReplies(st.UnreadThreads()))}, err
+}
+
 // blockedAuthors finds the messages of blocked users in one conversation.
 type blockedAuthors struct {
 	blockedTraces

@@ -25,14 +25,14 @@ const (
 func (s *Service) Remind(ctx context.Context, changes []*Change, after time.Duration) (err error) {
 	oldest := s.now().Add(-after - reminderOverdueMax)
 	for len(changes) > 0 && err == nil && s.has(rules.Version6) {
-		changes, err = s.remindRound(ctx, changes, oldest)
+		changes, err = s.remindRound(ctx, changes, oldest, after)
 	}
 	return err
 }
 
 // remindRound appends the reminders of one message in each conversation, and returns the messages after it.
 // Whether those need one depends on what apply has accepted.
-func (s *Service) remindRound(ctx context.Context, changes []*Change, oldest time.Time) (later []*Change, _ error) {
+func (s *Service) remindRound(ctx context.Context, changes []*Change, oldest time.Time, after time.Duration) (later []*Change, _ error) {
 	var all []engine.Command
 	begun := make(map[parley.ConversationID]bool)
 	for _, c := range changes {
@@ -43,7 +43,7 @@ func (s *Service) remindRound(ctx context.Context, changes []*Change, oldest tim
 			later = append(later, c)
 			continue
 		}
-		cmds, err := s.remindersOf(ctx, c, oldest)
+		cmds, err := s.remindersOf(ctx, c, oldest, after)
 		if err != nil && !errors.Is(err, parley.NotMember) && !isDamage(err) { // those would block all later reminders
 			return nil, err
 		}
@@ -66,8 +66,9 @@ func (s *Service) remindRound(ctx context.Context, changes []*Change, oldest tim
 }
 
 // remindersOf returns a command for each member who is due a reminder of a message.
-func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time) (cmds []engine.Command, _ error) {
+func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time, after time.Duration) (cmds []engine.Command, _ error) {
 	due, err := s.dueReminder(ctx, c)
+	due = slices.DeleteFunc(due, func(d reminderDue) bool { return s.countedBy(ctx, c, d.reminded, after) })
 	if err != nil || len(due) == 0 {
 		return nil, err
 	}
@@ -89,13 +90,28 @@ func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time) 
 	}
 	users, err = s.acceptingReminders(ctx, users, c.Actor)
 	for _, u := range users {
+		blocked, err := s.blockedCounts(ctx, parley.Identity{Tenant: c.Tenant, User: u}, c.Conversation)
+		if err != nil && !errors.Is(err, parley.NotMember) {
+			return nil, err
+		}
 		t := rules.Target{Conversation: c.Conversation, Actor: u, Seq: c.Seq, Author: c.Actor, At: m.At.UnixMicro(), Kind: m.Kind}
 		cmds = append(cmds, engine.Command{
 			Partition: c.Partition, Kind: rules.KindRemind, Version: rules.CommandVersion, Tenant: c.Tenant,
-			Body: rules.AppendRemind(nil, &t, rules.WaitsIn(&m.Extras)),
+			Body: rules.AppendRemind(nil, &t, blocked, rules.WaitsIn(&m.Extras)),
 		})
 	}
 	return cmds, err
+}
+
+// countedBy reports whether a message was already there when the reminder of an earlier one was due, and so was in its counts.
+func (s *Service) countedBy(ctx context.Context, c *Change, earlier parley.Seq, after time.Duration) (counted bool) {
+	if earlier == 0 || !s.has(rules.Version7) {
+		return false
+	}
+	for m, err := range s.engine.Read(ctx, c.Partition, c.Conversation, parley.SeqRange{From: earlier, To: earlier}) {
+		counted = err == nil && c.Time < m.Time+after.Microseconds()
+	}
+	return counted
 }
 
 // answers reports whether a later message was written where an earlier one is shown. A notice is the backend's, whoever its author is.
@@ -108,6 +124,7 @@ func answers(later, m *parley.Message) bool {
 type reminderDue struct {
 	user            parley.UserID
 	thread, lastOwn parley.Seq
+	reminded        parley.Seq // see rules.Member.RemindedOf
 }
 
 // dueReminder reads only the conversation's row, so that most messages need not be read. Apply checks the row again.
@@ -118,7 +135,7 @@ func (s *Service) dueReminder(ctx context.Context, c *Change) (due []reminderDue
 			m := row.Place(i)
 			check := func(thread parley.Seq) {
 				if m.User() != c.Actor && m.NeedsReminder(thread, c.Seq, now, version7) {
-					due = append(due, reminderDue{m.User(), thread, m.LastOwn()})
+					due = append(due, reminderDue{m.User(), thread, m.LastOwn(), m.RemindedOf()})
 				}
 			}
 			check(0)

@@ -27,7 +27,8 @@ type (
 	}
 	remind struct {
 		Target
-		thread parley.Seq
+		blocked uint64 // two counts, which only the event uses
+		thread  parley.Seq
 	}
 )
 
@@ -141,7 +142,7 @@ func (b *remind) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if !m.allows(c, rules6) {
 		return 0, parley.Unsupported
 	}
-	if b.thread != 0 && !m.allows(c, rules7) {
+	if (b.thread != 0 || b.blocked != 0) && !m.allows(c, rules7) {
 		return 0, parley.BadRequest
 	}
 	_, _, code := m.amends(c, &b.Target)

@@ -121,7 +121,7 @@ func (x *lockstep) amend(id parley.ConversationID, actor parley.UserID) {
 	target := rules.AppendTarget(nil, facts)
 	switch x.IntN(8) {
 	case 0:
-		x.apply(rules.KindRemind, rules.AppendRemind(nil, facts, m.Root()))
+		x.apply(rules.KindRemind, rules.AppendRemind(nil, facts, rules.BlockedCounts{Timeline: uint32(facts.Seq % 2)}, m.Root()))
 	case 1:
 		x.apply(rules.KindDelete, rules.AppendDelete(nil, facts, m.Root()))
 	case 2:

@@ -230,7 +230,7 @@ func (f *fields) rules6Body(kind uint8) any {
 	case 89:
 		return &silence{f.conv(), f.user(), f.user(), int64(f.num(8))}
 	case 90:
-		return &remind{f.target(), f.optionalRoot()}
+		return f.remind()
 	case 95, 96:
 		return f.annotate(kind == 96)
 	case 97:
@@ -268,4 +268,14 @@ func (f *fields) revise() *Edit {
 	e.Hash, e.Size, f.b = crc32.Checksum(hashed, castagnoli), len(card)+len(f.b), nil
 	f.require(len(card) <= cardMax && (!e.revision.quiet || e.Actor.IsZero()))
 	return e
+}
+
+func (f *fields) remind() *remind {
+	b := &remind{Target: f.target()}
+	if len(f.b) >= 8 {
+		b.blocked = f.num(8)
+		f.require(b.blocked != 0)
+	}
+	b.thread = f.optionalRoot()
+	return b
 }

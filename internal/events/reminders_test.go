@@ -143,6 +143,20 @@ func TestReminderOfAThreadReply(t *testing.T) {
 	wantShown(t, s.remind(), "conversation.unread {from:3,thread:2,to:3,total:1,unread:0,users:[@bob]}")
 }
 
+func TestReminderLeavesOutBlockedAuthors(t *testing.T) {
+	s, ctx := openStore(t, vfs.NewMem(), "data", true, Options{}), t.Context()
+	ann, bob, eve := s.user(0, "ann"), s.user(0, "bob"), s.user(0, "eve")
+	g := must(s.CreateGroup(ctx, ann, "G", []parley.UserID{bob.User, eve.User}))
+	x := parley.Extras{Thread: s.send(bob, g, "root"), ThreadOnly: true}
+	for _, from := range []parley.Identity{eve, ann, eve} {
+		s.send(from, g, "message")
+		s.sendDraft(from, parley.Draft{Conversation: g, Kind: parley.KindText, Body: []byte("reply"), Extras: x})
+		s.check(s.Mute(ctx, from, g, time.Now().Add(time.Hour)))
+	}
+	s.check(s.Block(ctx, bob, eve.User, true))
+	wantShown(t, s.remind(), "conversation.unread {from:2,to:8,total:2,unread:1,users:[@bob]}")
+}
+
 // In each story ann writes and bob answers or reads, in the timeline or with ">" in a thread. A number is how many
 // reminders bob has had once all are due.
 func TestRemindersStartAfresh(t *testing.T) {
@@ -163,6 +177,12 @@ func TestRemindersStartAfresh(t *testing.T) {
 		">write 1 delete >write 2",
 		">write 1 >unfollow >write 1 write 2",
 		"write 1 >write >read write 1",
+		">write >write write read write 1 1 write 2",
+		">write answer write 1",
+		">write read hide 0 >write 1",
+		">write >write read hide 0",
+		">write write read hide 1",
+		">write read 1 hide >write 2",
 		"mute >write 0 >mention read 1",
 	} {
 		ann, bob := s.user(0, fmt.Sprint("ann", i)), s.user(0, fmt.Sprint("bob", i))
@@ -190,11 +210,14 @@ func TestRemindersStartAfresh(t *testing.T) {
 				s.check(s.Acknowledge(ctx, bob, mark))
 			case "delete":
 				s.check(s.Delete(ctx, ann, g, last))
+			case "hide":
+				s.check(s.Hide(ctx, bob, g, parley.SeqRange{From: last, To: last}))
 			case "unfollow":
 				s.check(s.FollowThread(ctx, bob, g, root, false))
 			case "mute":
 				s.check(s.Mute(ctx, bob, g, time.Now().Add(time.Hour)))
 			default:
+				s.ahead.Add(int64(time.Minute))
 				if got := slices.DeleteFunc(s.remind(), func(e cloudEvent) bool { return e.Subject != g.String() }); fmt.Sprint(len(got)) != step {
 					t.Errorf("%q: %d reminders at step %d", story, len(got), n)
 				}

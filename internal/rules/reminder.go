@@ -57,15 +57,38 @@ func (m Member) wasReminded(thread, seq parley.Seq) bool {
 	return seq <= last.seq || (m.Waiting().Has(last.thread, last.seq) && !answered && !passedOver)
 }
 
+// RemindedOf returns the message of the member's last reminder if that still waits, and otherwise 0.
+func (m Member) RemindedOf() parley.Seq {
+	if last := m.lastReminder(); m.Waiting().Has(last.thread, last.seq) {
+		return last.seq
+	}
+	return 0
+}
+
+// BlockedCounts are a member's unread messages whose authors they have blocked. Apply cannot read blocks, so the proposer counts them.
+type BlockedCounts struct{ Timeline, Replies uint32 }
+
+// blockedCounts reads them if they are there.
+func (d *Decoder) blockedCounts() (n BlockedCounts) {
+	if len(d.Rest) >= 8 && slices.Max(d.Rest[:8]) > 0 {
+		n = BlockedCounts{d.U32(), d.U32()}
+	}
+	return n
+}
+
 // AppendRemind appends the body of a remind command. The target's actor is the member, and thread is the result of WaitsIn.
-func AppendRemind(b []byte, t *Target, thread parley.Seq) []byte {
-	return appendRoot(AppendTarget(b, t), thread)
+func AppendRemind(b []byte, t *Target, blocked BlockedCounts, thread parley.Seq) []byte {
+	b = AppendTarget(b, t)
+	if blocked != (BlockedCounts{}) {
+		b = AppendU32(AppendU32(b, blocked.Timeline), blocked.Replies)
+	}
+	return appendRoot(b, thread)
 }
 
 // remind records that a member has left a message unread. No device shows the record, so the version stays.
 func (*Machine) remind(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
-	t, thread, version7 := d.Target(), d.root(), enabled(tx, Version7)
-	if !d.Whole() || (thread != 0 && !version7) {
+	t, _, thread, version7 := d.Target(), d.blockedCounts(), d.root(), enabled(tx, Version7)
+	if !d.Whole() || (len(c.Body) > TargetSize && !version7) {
 		return refuse(parley.BadRequest)
 	}
 	at, who, _, code := amends(tx, c, &t)
@@ -112,6 +135,14 @@ func reminded(x Change, a accepted) Change {
 	if enabled(a.tx, Version7) {
 		w := who.Waiting()
 		x.replies, x.thread = uint32(UnreadReplies(w.Threads)), who.lastReminder().thread
+		blocked := (&Decoder{Rest: a.Body[TargetSize:]}).blockedCounts()
+		x.value -= min(x.value, uint64(blocked.Timeline))
+		x.replies -= min(x.replies, blocked.Replies)
+		if x.thread == 0 { // the message itself counts, even if the member has read others since the proposer counted
+			x.value = max(x.value, 1)
+		} else {
+			x.replies = max(x.replies, 1)
+		}
 		if i, ok := unreadThreads(w.Threads).find(x.thread); ok {
 			x.Seq = min(x.Seq, w.Threads[i].First)
 		}

@@ -122,9 +122,10 @@ func TestGoldenWaiting(t *testing.T) {
 		withField(fieldReminderThreads, userValues(nil).with(goldenAnn, 2, nil))
 	unread := Change{Type: ConversationUnread, Conversation: goldenRoom, User: goldenAnn, Seq: 7, last: 9, thread: 2, replies: 2}
 	checkSamples(t, "testdata/waiting.golden", map[string][]byte{
-		"command control": ControlChange(nil).WithFollowThreads(true).AppendTo(AppendActor(nil, goldenRoom, backend)),
-		"command remind":  AppendRemind(nil, &goldenTarget, 2),
-		"row mentions":    own.appendTo(row, goldenAnn),
-		"change unread":   unread.appendTo(nil),
+		"command control":        ControlChange(nil).WithFollowThreads(true).AppendTo(AppendActor(nil, goldenRoom, backend)),
+		"command remind":         AppendRemind(nil, &goldenTarget, BlockedCounts{}, 2),
+		"command remind blocked": AppendRemind(nil, &goldenTarget, BlockedCounts{3, 1}, 2),
+		"row mentions":           own.appendTo(row, goldenAnn),
+		"change unread":          unread.appendTo(nil),
 	})
 }
