@@ -34,11 +34,14 @@ type Eraser struct {
 	// The position: the current conversation and its next message, or 0 before it is left.
 	Conversation parley.ConversationID
 	Seq          parley.Seq
+	// Search is the position before the first conversation, in the search for notices from before rules version 7.
+	Search []byte
 
 	// Deleted counts the messages that this Eraser has deleted. Kept counts those that it
 	// could not delete because their conversation has reached its limit of changes.
 	Deleted, Kept int
 
+	search  *noticeSearch // nil once it is over
 	todo    []parley.ConversationID
 	notices []parley.ConversationID // those that may have notices of the user, in erasureOrder
 }
@@ -60,6 +63,9 @@ func FindUser(s *Service, tenant parley.TenantID, subject string) (parley.Identi
 // The caller then closes their sockets.
 func (e *Eraser) Begin(ctx context.Context) error {
 	s := e.Service
+	if err := e.beginSearch(); err != nil {
+		return err
+	}
 	if s.shards != nil {
 		if err := s.shards.saveErasure(e.User, jobMessages*byte(one(e.Messages))); err != nil {
 			return err
@@ -126,6 +132,11 @@ func erasureOrder(a, b parley.ConversationID) int {
 
 // Step does the next piece of work, and reports whether it was the last.
 func (e *Eraser) Step(ctx context.Context) (done bool, err error) {
+	if e.search != nil {
+		if err := e.continueSearch(ctx); err != nil || e.search != nil {
+			return false, err
+		}
+	}
 	if len(e.todo) == 0 {
 		return true, e.retractReports(ctx)
 	}
@@ -138,18 +149,6 @@ func (e *Eraser) Step(ctx context.Context) (done bool, err error) {
 		e.todo = e.todo[1:]
 	}
 	return false, err
-}
-
-// Search deletes the user's messages in a part of any conversation, and returns where to continue, or 0 at its end. It
-// finds what Step does not: the notices that they wrote as a non-member before rules version 7. Call it after Begin.
-func (e *Eraser) Search(ctx context.Context, c parley.ConversationID, from parley.Seq) (next parley.Seq, err error) {
-	part := Eraser{Service: e.Service, User: e.User, Messages: true, Release: e.Release, Conversation: c, Seq: max(from, 1)}
-	more, err := part.step(ctx, true)
-	e.Deleted, e.Kept = e.Deleted+part.Deleted, e.Kept+part.Kept
-	if !more {
-		return 0, err
-	}
-	return part.Seq, err
 }
 
 // step works on the current conversation, and reports whether there is more to do in it.

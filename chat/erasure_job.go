@@ -73,6 +73,9 @@ func (x *shards) serveErasure() {
 		more, err := e.step(ctx, q.Notices)
 		return erasureStep{Seq: e.Seq, More: more, Deleted: e.Deleted, Kept: e.Kept}, err
 	})
+	handle(x, callSearchNotices, func(ctx context.Context, q noticeSearch) (noticeSearch, error) {
+		return x.eraser(q.User, true).searchHere(ctx, q)
+	})
 	perform(x, callRetract, func(ctx context.Context, who parley.Identity) error { return x.eraser(who, true).retractReports(ctx) })
 	perform(x, callEraseUploads, func(ctx context.Context, who parley.Identity) error {
 		if f := x.onErase.Load(); f != nil {

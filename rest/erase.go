@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -20,9 +21,8 @@ func (a *API) registerErasure() {
 
 type eraseInput struct {
 	OfUser
-	Messages   bool   `query:"messages" doc:"Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author."`
-	OldNotices bool   `query:"old_notices" doc:"Like messages, and also search all conversations for the notices that the user wrote as a non-member before rules version 7. This is slow."`
-	Cursor     string `query:"cursor" doc:"Cursor from the previous response."`
+	Messages bool   `query:"messages" doc:"Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author."`
+	Cursor   string `query:"cursor" doc:"Cursor from the previous response."`
 }
 
 // Erased says how far the erasure of a user is.
@@ -47,12 +47,16 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 	} else if by.user == who.User {
 		return nil, fmt.Errorf("%w: moderators cannot erase themselves, which would remove their name from the audit log", parley.NotAllowed)
 	}
-	in.Messages = in.Messages || in.OldNotices
-	search, at, err := erasureCursorOf(in)
+	position, searching, _ := strings.Cut(in.Cursor, ".")
+	at, err := progressOf(position)
 	if err != nil {
 		return nil, err
 	}
-	e := chat.Eraser{Service: a.service, User: who, Messages: in.Messages, Conversation: at.conversation, Seq: at.seq}
+	search, err := cursorOf(searching)
+	if err != nil {
+		return nil, err
+	}
+	e := chat.Eraser{Service: a.service, User: who, Messages: in.Messages, Conversation: at.conversation, Seq: at.seq, Search: search}
 	eraser, erasesFiles := a.sessions.(fileEraser)
 	e.Release = func(ctx context.Context, c parley.ConversationID, seq parley.Seq, files []parley.MediaID) error {
 		if erasesFiles {
@@ -73,11 +77,6 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 		return nil, err
 	}
 	until := time.Now().Add(patience)
-	if search != nil {
-		if cursor, err := a.searchNotices(ctx, &e, search, until); err != nil || cursor != "" {
-			return answer(Erased{cursor, e.Deleted, e.Kept}, err)
-		}
-	}
 	for {
 		done, err := e.Step(ctx)
 		if err != nil {
@@ -88,7 +87,11 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 		}
 		if time.Now().After(until) {
 			at = progress{conversation: e.Conversation, seq: e.Seq}
-			return answer(Erased{at.text(), e.Deleted, e.Kept}, nil)
+			cursor := at.text()
+			if len(e.Search) > 0 {
+				cursor += "." + cursorText(e.Search)
+			}
+			return answer(Erased{cursor, e.Deleted, e.Kept}, nil)
 		}
 	}
 	if erasesFiles {

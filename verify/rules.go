@@ -138,6 +138,9 @@ func (f *folder) readRules() error {
 func (f *folder) readRulesRow(p parley.PartitionID, id [16]byte, b []byte) error {
 	r, m := &fields{b: b}, f.report.Model
 	v, version := r.num(1), uint32(r.num(4))
+	if version >= rules7 && len(b) > 1+4 && r.num(8) == 0 {
+		return errors.New("rules row has an invalid time of the upgrade")
+	}
 	if err := r.end(b, v); err != nil {
 		return err
 	}

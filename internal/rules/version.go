@@ -34,17 +34,30 @@ const (
 func (*Machine) NewestRules() uint32 { return NewestRules }
 
 // rulesRow holds the rules version of one partition.
-type rulesRow struct{ version uint32 }
+type rulesRow struct {
+	version  uint32
+	upgraded int64 // see UpgradedTo7
+}
 
 // VersionKey is the key of the row with a partition's rules version.
 var VersionKey = engine.Key{Table: tableRules}
 
 // AppendTo implements engine.Row.
-func (r *rulesRow) AppendTo(b []byte) []byte { return AppendU32(append(b, rowVersion), r.version) }
+func (r *rulesRow) AppendTo(b []byte) []byte {
+	b = AppendU32(append(b, rowVersion), r.version)
+	if r.upgraded != 0 {
+		b = AppendU64(b, uint64(r.upgraded))
+	}
+	return b
+}
 
 func decodeRules(b []byte) (engine.Row, error) {
 	d := Decoder{Rest: b}
-	v, r := d.U8(), &rulesRow{d.U32()}
+	v, r := d.U8(), &rulesRow{version: d.U32()}
+	if r.version >= Version7 && len(d.Rest) > 0 {
+		r.upgraded = int64(d.U64())
+		d.Bad = d.Bad || r.upgraded == 0
+	}
 	if v != rowVersion || !d.Whole() || r.version < Version2 {
 		return nil, fmt.Errorf("%w: invalid rules row (%d bytes, version %d)", engine.ErrCorrupt, len(b), v)
 	}
@@ -60,6 +73,14 @@ func VersionOf(slot *engine.Slot) uint32 {
 		return Version1
 	}
 	return slot.Row().(*rulesRow).version
+}
+
+// UpgradedTo7 returns when the row at VersionKey was raised to Version7 or beyond. It is 0 if the row began there, or is still below.
+func UpgradedTo7(slot *engine.Slot) int64 {
+	if slot == nil {
+		return 0
+	}
+	return slot.Row().(*rulesRow).upgraded
 }
 
 // enabled reports whether a rules version applies to the current command.
@@ -79,9 +100,13 @@ func (*Machine) raiseRules(tx *engine.Tx, _ *engine.Command, d Decoder) engine.R
 		return engine.Result{Repeat: true}
 	}
 	if slot := tx.Find(VersionKey); slot != nil {
-		tx.Change(slot).(*rulesRow).version = version
+		row := tx.Change(slot).(*rulesRow)
+		if row.version < Version7 && version >= Version7 {
+			row.upgraded = tx.Time()
+		}
+		row.version = version
 	} else {
-		tx.Insert(VersionKey, &rulesRow{version})
+		tx.Insert(VersionKey, &rulesRow{version: version})
 	}
 	return engine.Result{}
 }

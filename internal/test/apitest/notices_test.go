@@ -214,22 +214,24 @@ func writeNotices(b backend) (all []conversation) {
 
 func TestErasureDeletesNotices(t *testing.T) {
 	t.Parallel()
-	for query, flags := range map[string][]string{"messages=true": nil, "old_notices=true": {"--rules-version", "6"}} {
-		b := newBackend(t, newServer(t, append(flags, "--events")))
+	for _, versions := range [][2]string{{"7", "7"}, {"6", "7"}, {"6", "6"}} {
+		b := newBackend(t, newServer(t, []string{"--events", "--rules-version", versions[0]}))
 		t.Cleanup(func() {
 			check(t, b.server.stop())
 			_, err := server.Run(context.Background(), "verify", b.server.Data)
 			check(t, err)
 		})
 		all := writeNotices(b)
-		b.server.restart(t, "--events")
-		r := b.must("DELETE /admin/users/courier?"+query, nil)
+		for range 2 { // the second start reads the stored time of the upgrade
+			b.server.restart(t, "--events", "--rules-version", versions[1])
+		}
+		r := b.must("DELETE /admin/users/courier?messages=true", nil)
 		deleted := r.number("deleted")
 		for r.text("cursor") != "" {
-			r = b.must("DELETE /admin/users/courier?"+query+"&cursor="+r.text("cursor"), nil)
+			r = b.must("DELETE /admin/users/courier?messages=true&cursor="+r.text("cursor"), nil)
 			deleted += r.number("deleted")
 		}
-		equal(t, "deleted with "+query, deleted, len(all))
+		equal(t, fmt.Sprint("deleted under rules versions ", versions), deleted, len(all))
 		for i, c := range all {
 			page := b.get(c.admin("messages")).body
 			equal(t, fmt.Sprint("conversation ", i), list{revealsSecret(page), strings.Contains(string(page), "Stays")}, "[false true]")

@@ -52,9 +52,9 @@ class AsyncParley(AsyncOperations):
                     yield line
             last = lines[-1]
 
-    async def erase_user(self, user: str, *, messages: bool = False, old_notices: bool | None = None) -> t.Erased:
+    async def erase_user(self, user: str, *, messages: bool = False) -> t.Erased:
         """Erase a user, with as many requests as that takes. With `messages`, also delete their messages for everyone."""
-        steps = [await self.erase_user_step(user, messages=messages, old_notices=old_notices)]
+        steps = [await self.erase_user_step(user, messages=messages)]
         while cursor := steps[-1].get("cursor"):
-            steps.append(await self.erase_user_step(user, messages=messages, old_notices=old_notices, cursor=cursor))
+            steps.append(await self.erase_user_step(user, messages=messages, cursor=cursor))
         return {"deleted": sum(step["deleted"] for step in steps), "kept": sum(step["kept"] for step in steps)}

@@ -53,9 +53,9 @@ class Parley(Operations):
                     yield line
             last = lines[-1]
 
-    def erase_user(self, user: str, *, messages: bool = False, old_notices: bool | None = None) -> t.Erased:
+    def erase_user(self, user: str, *, messages: bool = False) -> t.Erased:
         """Erase a user, with as many requests as that takes. With `messages`, also delete their messages for everyone."""
-        steps = [self.erase_user_step(user, messages=messages, old_notices=old_notices)]
+        steps = [self.erase_user_step(user, messages=messages)]
         while cursor := steps[-1].get("cursor"):
-            steps.append(self.erase_user_step(user, messages=messages, old_notices=old_notices, cursor=cursor))
+            steps.append(self.erase_user_step(user, messages=messages, cursor=cursor))
         return {"deleted": sum(step["deleted"] for step in steps), "kept": sum(step["kept"] for step in steps)}

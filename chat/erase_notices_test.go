@@ -1,0 +1,52 @@
+package chat
+
+import (
+	"testing"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+func TestErasureSearchesForUnlistedNotices(t *testing.T) {
+	w := open(t, Options{Rules: rules.Version6})
+	ctx, u := t.Context(), w.users(searchTogether+4)
+	courier, ann, peers := u[0], u[1], u[2:]
+	for i, peer := range peers {
+		c := w.direct(ann, peer)
+		for n := 0; i == 0 && n < eraseTogether; n++ {
+			w.say(ann, c, "Where is it?")
+		}
+		d := w.draft(courier, c, "At the door")
+		d.Notice = true
+		_, err := w.Send(ctx, courier.Identity, d)
+		w.check(err)
+	}
+	w.opts.Rules = 0
+	w.restart()
+	w.restart()
+
+	e := Eraser{Service: w.Service}
+	later, err := e.searchHere(ctx, noticeSearch{User: courier.Identity, Created: w.now().UnixMicro() + 2*searchClockSkew})
+	if err != nil || !later.ShardDone || later.Deleted != 0 {
+		t.Errorf("the search for a user from after the upgrade: %+v, %v", later, err)
+	}
+	deleted, steps := 0, 0
+	for ; e.Conversation.IsZero(); steps++ {
+		e = Eraser{Service: w.Service, User: courier.Identity, Messages: true, Search: e.Search}
+		w.check(e.Begin(ctx))
+		_, err := e.Step(ctx)
+		w.check(err)
+		deleted += e.Deleted
+	}
+	if deleted != len(peers) || steps < 2 {
+		t.Errorf("deleted %d of %d notices in %d steps", deleted, len(peers), steps)
+	}
+	want(t, (&Eraser{Service: w.Service, User: ann.Identity, Messages: true, Search: []byte{1}}).Begin(ctx), parley.BadRequest)
+}
+
+func TestNewStoreHasNoUnlistedNotices(t *testing.T) {
+	w := open(t, Options{})
+	if until := w.unlistedUntil(w.Service.own()); until != 0 {
+		t.Errorf("erasures search for notices from before %d", until)
+	}
+}
