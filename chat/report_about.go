@@ -23,3 +23,16 @@ func (a Admin) ReportsAbout(ctx context.Context, author parley.UserID, among par
 	}
 	return found, nil
 }
+
+// ReportedConversation returns the conversation of a report, or the zero ID if there is no such report.
+// It works only in the shard that owns ReportsPartition.
+func (a Admin) ReportedConversation(ctx context.Context, report parley.Seq) (parley.ConversationID, error) {
+	if report == 0 || report > rules.CountMax {
+		return parley.ConversationID{}, nil
+	}
+	list, err := readReports(ctx, a.Service, a.Tenant, report, 1)
+	if len(list) == 0 {
+		return parley.ConversationID{}, err
+	}
+	return list[0].Conversation, err
+}

@@ -66,6 +66,13 @@ func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run fu
 	if vote, ok := in.(*voteAsInput); ok && !a.namesVoters(ctx, tenant, &vote.OfMessage) {
 		named.users = nil
 	}
+	if closure, ok := in.(*closureInput); ok {
+		c, err := a.admin(tenant).ReportedConversation(ctx, parley.Seq(closure.Report))
+		if err != nil {
+			return nil, err
+		}
+		r.Conversation = c
+	}
 	unknown, err := a.findTargets(ctx, tenant, named, &r)
 	if err != nil {
 		return nil, err

@@ -169,3 +169,21 @@ func TestAuditRecordsReturnedConversations(t *testing.T) {
 		}
 	}
 }
+
+func TestAuditNamesTheConversationOfAReport(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, ownServer(t, "--audit"))
+	auditor := newAuditor(t, b.server)
+	ann, bob := b.user("ann"), b.user("bob")
+	other, c := ann.direct(bob), ann.group(bob)
+	for _, in := range []conversation{other, c} {
+		bob.must("POST "+in.path("reports"), object{"messages": list{ann.say(in, "spam")}})
+	}
+	for _, method := range []string{"PUT", "DELETE"} {
+		b.must(method+" /admin/reports/2/closure", nil)
+		equal(t, "an unknown report", b.call(method+" /admin/reports/3/closure", nil).status, 404)
+	}
+	for in, want := range map[conversation]string{c: "[close-report reopen-report]", other: "[]"} {
+		equal(t, "the records", auditor.get("/admin/audit?conversation="+string(in)).sorted("records.operation"), want)
+	}
+}
