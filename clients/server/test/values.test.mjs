@@ -80,7 +80,7 @@ for (const [language, ...mode] of [["mjs"], ["py", "blocking"], ["py", "async"],
     const calls = [...wrongCalls(language, untouched)];
     const addresses = { url: server.url, mock: `http://127.0.0.1:${mock.address().port}`, down: `http://127.0.0.1:${await freePort()}` };
     const keys = readFileSync(join(server.data, "dev.key"), "utf8");
-    writeFileSync(join(directory, "input.json"), JSON.stringify({ ...addresses, key, keys, chat, calls }));
+    writeFileSync(join(directory, "input.json"), JSON.stringify({ ...addresses, key, keys, chat, untouched, calls }));
     const command = { mjs: [process.execPath], py: ["python3"], go: ["go", "run"] }[language];
     const { stdout, stderr } = await run(...command, `values.${language}`, ...mode);
     const out = JSON.parse(stdout);

@@ -2,6 +2,7 @@ import { ParleyError } from "./error.js";
 import type { Operations } from "./operations.gen.js";
 import type { KeyedOptions } from "./transport.js";
 import type { Sent, StartReplyRequest } from "./types.gen.js";
+import { tagOf, wrong } from "./values.js";
 
 /** The pause after each append. The parts of a request and its pause are joined. */
 const appendEveryMs = 50;
@@ -18,6 +19,11 @@ type Source = AsyncIterable<string> | Iterable<string>;
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const hasCode = (error: unknown, code: string) => error instanceof ParleyError && error.code === code;
+
+function isSource(value: unknown): boolean {
+  const iterable = [Symbol.asyncIterator, Symbol.iterator].some((method) => typeof Reflect.get(Object(value), method) === "function");
+  return iterable && !ArrayBuffer.isView(value) && tagOf(value) !== "Map";
+}
 
 /** Writes one streamed reply. It reads its source while its requests are in flight. */
 export class ReplyWriter {
@@ -37,6 +43,7 @@ export class ReplyWriter {
 
   /** Starts, writes and ends the reply. */
   async write(source: Source, message: StartReplyRequest, { signal, ...options }: KeyedOptions = {}): Promise<Sent> {
+    if (!isSource(source)) throw wrong("parts", "an iterable or async iterable of strings", source);
     signal?.throwIfAborted();
     const grace = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;

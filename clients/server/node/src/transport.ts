@@ -92,6 +92,9 @@ export class Transport {
   }
 
   protected async call<Result>(call: Call, options: KeyedOptions = {}): Promise<Result> {
+    if (call.id === "suspend-user" && ["until", "reason"].some((term) => term in Object(options))) {
+      throw new ParleyError("bad_request", "options: suspendUser takes no until or reason; call suspendUserWith(user, { until, reason })");
+    }
     const { signal, idempotencyKey } = fieldsOf(`${call.id}: options`, options, ["signal", "idempotencyKey"]);
     if (signal && !signal.throwIfAborted) throw wrong("signal", "an AbortSignal", signal);
     const key = call.repeat === "keyed" ? keyOf(idempotencyKey) : undefined;

@@ -3,7 +3,7 @@ import { createReadStream, readFileSync } from "node:fs";
 import { Readable } from "node:stream";
 import { Parley, signToken, verifyWebhook } from "@parleychat/server";
 
-const { url, mock, down, key, keys, chat, calls } = JSON.parse(readFileSync("input.json", "utf8"));
+const { url, mock, down, key, keys, chat, untouched, calls } = JSON.parse(readFileSync("input.json", "utf8"));
 const via = (behaviour, options) => new Parley({ url: `${mock}/${behaviour}`, key, ...options });
 const special = { $unset: undefined, $stream: Readable.from([{}]), $nan: NaN, $function: () => "ann", $badTime: new Date(NaN) };
 
@@ -56,6 +56,12 @@ const optional = {
 for (const [field, use] of Object.entries({ ...required, ...optional })) {
   const values = [true, [1], Promise.resolve("x"), Readable.from([{}]), new Date(), ...(field in required ? [undefined, null] : [])];
   for (const value of values) out.refused.push([field, await outcome(() => use(value))]);
+}
+for (const parts of [undefined, null, 7, { text: "x" }, Promise.resolve(["x"]), function* () {}, new Map(), Buffer.from("x")]) {
+  out.refused.push(["parts", await outcome(() => parley.streamReply(untouched, parts, { from: "ann" }))]);
+}
+for (const terms of [{ until: new Date() }, { reason: "spam" }]) {
+  out.refused.push(["options: .* suspendUserWith", await outcome(() => parley.suspendUser("ann", terms))]);
 }
 out.refused.push(["headers", await outcome(() => verifyWebhook("whsec_c2VjcmV0", "[]"))]);
 

@@ -69,6 +69,8 @@ async def refusals(parley):
         for field in {*required, *optional} - {"from_"}:
             for value in [True, [1], object(), io.StringIO("x"), math.nan, *([None] if field in required else [])]:
                 yield field, await outcome(function, **{**required, field: value})
+    for parts in [None, 7, {"text": "x"}, {"x"}, b"x", print, refusals(parley) if CLIENT is Parley else ["x"]]:
+        yield "parts", await outcome(parley.stream_reply, INPUT["untouched"], parts, from_="ann")
     request = {"secrets": "whsec_c2VjcmV0", "body": "[]", "headers": {}}
     for field in request:
         yield field, await outcome(verify_webhook, **{**request, field: None})

@@ -7,13 +7,14 @@ does not wait for them, and an interruption of the caller leaves no reply open.
 import contextvars
 import threading
 import time
-from collections.abc import AsyncIterable, Iterable
+from collections.abc import AsyncIterable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 import anyio
 
 from . import types as t
 from ._reply_state import ReplyState
+from ._values import wrong
 
 if TYPE_CHECKING:
     from ._async.operations import AsyncOperations
@@ -33,6 +34,9 @@ class ReplyWriter:
         self._started, self._done = threading.Event(), threading.Event()
 
     def write(self, parts: Iterable[str], **message: Any) -> t.Sent:
+        iterable = isinstance(parts, Iterable) or hasattr(parts, "__getitem__")
+        if not iterable or isinstance(parts, Mapping | set | frozenset | bytes | bytearray | memoryview):
+            raise wrong("parts", "an ordered iterable of strings", parts)
         try:
             threading.Thread(target=contextvars.copy_context().run, args=(self._send, message), daemon=True).start()
             self._started.wait()
@@ -96,6 +100,8 @@ class AsyncReplyWriter:
         self._sending, self._appending = anyio.CancelScope(shield=True), anyio.CancelScope()
 
     async def write(self, parts: AsyncIterable[str], **message: Any) -> t.Sent:
+        if not isinstance(parts, AsyncIterable):
+            raise wrong("parts", "an async iterable of strings", parts)
         await anyio.sleep(0)  # a task that is already cancelled starts no reply
         interruption: BaseException | None = None
         async with anyio.create_task_group() as tasks:
