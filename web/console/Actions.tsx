@@ -9,6 +9,8 @@ export interface Action {
   label: string;
   method: "PUT" | "PATCH" | "DELETE";
   target: string;
+  /** Replaces `target` if the request has a body. */
+  targetWithBody?: string;
   scope: Scope;
   /** Set for a destructive action, which asks first. */
   confirm?: { question: ComponentChildren; effect: string; fields?: ComponentChildren };
@@ -44,7 +46,8 @@ export function Actions({ place, children }: { place: string; children: Componen
   }, [result]);
 
   async function run(action: Action, after: () => void, values = new FormData()) {
-    await api.change(action.method, action.target, action.body?.(values));
+    const body = action.body?.(values);
+    await api.change(action.method, (body && action.targetWithBody) ?? action.target, body);
     setAsking(undefined);
     setResult({ text: action.done });
     after();

@@ -3,7 +3,7 @@ const durations = { "1 hour": 1, "1 day": 24, "7 days": 168, "30 days": 720 };
 /** Asks how long a ban, a silence or a suspension lasts. */
 export function DurationField({ permanent }: { permanent?: boolean }) {
   return (
-    <label>
+    <label class="wide">
       Duration
       <select name="hours">
         {permanent && <option value="0">Until it is lifted</option>}

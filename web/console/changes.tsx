@@ -119,7 +119,8 @@ export const changeControls = (c: Conversation): Action => ({
 export const suspend = (user: string): Action => ({
   label: "Suspend",
   method: "PUT",
-  target: path`/users/${user}/suspension/terms`,
+  target: path`/users/${user}/suspension`, // also works while a cluster is being upgraded
+  targetWithBody: path`/users/${user}/suspension/terms`,
   scope: "users",
   done: (
     <>
@@ -143,7 +144,7 @@ export const suspend = (user: string): Action => ({
       </>
     ),
   },
-  body: (values) => ({ ...endOf(values), reason: values.get("reason") }),
+  body: (values) => (values.get("reason") ? { ...endOf(values), reason: values.get("reason") } : endOf(values)),
 });
 
 export const reinstate = (user: string): Action => ({
