@@ -28,6 +28,9 @@ type found struct {
 // of all, and everybody's commands wait meanwhile.
 const editsMax = 4096
 
+// errSystemMessage is targetOf's error for a system message that the user can see. The message is returned with it.
+var errSystemMessage = fmt.Errorf("%w: the target is a system message", parley.BadRequest)
+
 // targetOf finds a message that a user can see. What he can not is parley.BadRequest,
 // whether it is there or not, and parley.TooLate if its time is over.
 func (s *Service) targetOf(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq) (found, error) {
@@ -59,8 +62,11 @@ func (s *Service) targetIn(ctx context.Context, by parley.Identity, c parley.Con
 		f.Body = append([]byte{}, f.Body...)
 		f.first = f.Body
 	}
-	if f.Seq == 0 || o.hides(seq) || !f.Kind.BySender() {
-		return f, fmt.Errorf("%w: message %d not found, or is a system message", parley.BadRequest, seq)
+	if f.Seq == 0 || o.hides(seq) {
+		return f, fmt.Errorf("%w: message %d not found", parley.BadRequest, seq)
+	}
+	if !f.Kind.BySender() {
+		return f, fmt.Errorf("%w (message %d)", errSystemMessage, seq)
 	}
 	if a := o.of(&f.Message); a != nil {
 		f.edit, f.editsIn, f.streamed = a.Edit, a.EditsIn(c, seq), a.Streamed()

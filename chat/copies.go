@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/text/attached"
 )
 
 // A report keeps a copy of each reported message, so that its author cannot hide it from the
@@ -23,14 +23,17 @@ const ReportKeeps = 30 * 24 * time.Hour
 // copyMax is how many bytes of a message's body are copied.
 const copyMax = 8 << 10
 
-// storeCopies copies messages, but not deleted ones and not those of authors who are being
+// titleMark is the metadata of the copy of a title.
+const titleMark = `{"title":true}`
+
+// storeCopies copies messages, but not deleted ones, system messages or those of authors who are being
 // erased.
 func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messages []parley.Message) ([]rules.CopyRef, error) {
 	byAuthor := make(map[parley.UserID][]*parley.Message)
 	var authors []parley.UserID
 	for i := range messages {
 		m := &messages[i]
-		if m.Deleted || slices.ContainsFunc(byAuthor[m.From], func(o *parley.Message) bool { return o.Seq == m.Seq }) {
+		if m.Deleted || m.Kind == parley.KindSystem || indexOfVersion(messages, m) < i {
 			continue
 		}
 		if byAuthor[m.From] == nil {
@@ -38,19 +41,19 @@ func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messag
 		}
 		byAuthor[m.From] = append(byAuthor[m.From], m)
 	}
-	copied := make(map[parley.Seq]rules.CopyRef)
+	copied := make(map[*parley.Message]rules.CopyRef)
 	for _, author := range authors {
 		seqs, err := copyMessages(ctx, s, tenant, byAuthor[author])
 		if err != nil {
 			return nil, err
 		}
 		for i, seq := range seqs {
-			copied[byAuthor[author][i].Seq] = rules.CopyRef{Seq: seq, Author: author}
+			copied[byAuthor[author][i]] = rules.CopyRef{Seq: seq, Author: author}
 		}
 	}
 	refs := make([]rules.CopyRef, len(messages))
 	for i := range messages {
-		refs[i] = copied[messages[i].Seq]
+		refs[i] = copied[&messages[indexOfVersion(messages, &messages[i])]]
 	}
 	return refs, nil
 }
@@ -109,12 +112,15 @@ func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messa
 		add(rules.KindTimer, rules.AppendU32(rules.AppendActor(nil, c, keeper), uint32(ReportKeeps/time.Second)))
 	}
 	for _, m := range messages {
-		d.Number, d.Kind, d.Body = d.Number+1, m.Kind, m.Body[:min(len(m.Body), copyMax, s.bodyMax)]
+		d.Number, d.Kind, d.Body = d.Number+1, m.Kind, attached.Shorten(m.Kind, m.Body, min(copyMax, s.bodyMax))
 		d.Forwarded = m.Forwarded && s.has(rules.Version5) // it marks a quote, except when a shard of 0.2.0 asks
 		if m.Kind == parley.KindText {
 			d.Body = bytes.ToValidUTF8(d.Body, nil)
 		}
-		d.Card, d.Media = "", m.Media
+		d.Card, d.Media, d.Metadata = "", m.Media, ""
+		if m.Event != nil && s.has(rules.Version7) {
+			d.Metadata = titleMark
+		}
 		if len(d.Body)+len(m.Card) <= s.bodyMax && s.has(rules.Version6) {
 			d.Card = m.Card
 		}
@@ -146,18 +152,26 @@ func readCopies(ctx context.Context, s *Service, tenant parley.TenantID, r *Repo
 		}
 		for _, item := range page.Items {
 			if m := &item.Message; item.Withheld == 0 && !m.Deleted {
-				r.Copies = append(r.Copies, parley.Message{
+				kept := parley.Message{
 					Conversation: r.Conversation,
-					Seq:          r.Messages[i],
+					Seq:          r.entries[i],
 					From:         ref.Author,
 					Kind:         m.Kind,
 					Body:         m.Body,
-				})
-				r.Copies[len(r.Copies)-1].Extras = parley.Extras{Forwarded: m.Forwarded, Card: m.Card, Media: m.Media}
+					Extras:       parley.Extras{Forwarded: m.Forwarded, Card: m.Card, Media: m.Media},
+				}
+				if m.Metadata == titleMark {
+					kept.Event = &parley.Event{Title: string(m.Body)}
+				}
+				if i < len(r.Messages) {
+					r.Copies = append(r.Copies, kept)
+				} else {
+					r.Earlier = append(r.Earlier, kept)
+				}
 				size += len(m.Body) + len(m.Card)
 			}
 		}
 	}
-	r.refs = nil
+	r.refs, r.entries = nil, nil
 	return size, nil
 }

@@ -23,9 +23,14 @@ type Report struct {
 	// Copies are the reported messages as they were at the time, for ReportKeeps or until
 	// their author is erased with their messages. Only Conversation, Seq, From, Kind, Body, Card and Media are set,
 	// and Forwarded if the body is the reporter's quote of an encrypted message, which nobody has verified.
+	// The copy of a system message that set a title is that text, and has an Event with only the Title.
 	Copies []parley.Message
 
-	refs []rules.CopyRef // none, or one for each of Messages
+	// Earlier are copies of the versions that edits had replaced. Those of one message are in their order.
+	Earlier []parley.Message
+
+	refs    []rules.CopyRef // none, or one for each of entries
+	entries []parley.Seq    // Messages, and then the message of each earlier version
 }
 
 // Report tells the operator of up to 20 messages that the user can see, and why he does
@@ -52,14 +57,27 @@ func SubmitReport(ctx context.Context, s *Service, by parley.Identity, q Complai
 	if err := s.countReport(by.User); err != nil {
 		return err
 	}
+	earlier, err := s.earlierVersions(ctx, by, reported)
+	if err != nil {
+		return err
+	}
+	reported = append(reported, earlier...)
 	return s.fileReport(ctx, by, rules.Report{By: by.User, Conversation: q.Conversation, Messages: q.Messages, Reason: q.Reason}, reported)
 }
 
-// fileReport stores a report with copies of its messages.
+// fileReport stores a report with copies of reported: its messages, and then any earlier versions of them.
 func (s *Service) fileReport(ctx context.Context, by parley.Identity, r rules.Report, reported []parley.Message) (err error) {
 	if s.has(rules.Version2) {
-		if r.Refs, err = storeCopies(ctx, s, by.Tenant, reported); err != nil {
+		refs, err := storeCopies(ctx, s, by.Tenant, reported)
+		if err != nil {
 			return err
+		}
+		named := len(r.Messages)
+		r.Messages = nil
+		for i, ref := range refs {
+			if i < named || ref.Seq != 0 {
+				r.Messages, r.Refs = append(r.Messages, reported[i].Seq), append(r.Refs, ref)
+			}
 		}
 	}
 	err = s.storeReportWithFiles(ctx, by, &r, reported)
@@ -136,7 +154,7 @@ func readReports(ctx context.Context, s *Service, tenant parley.TenantID, from p
 		if !ok && !m.Erased {
 			return nil, fmt.Errorf("%w: cannot decode report %d", engine.ErrCorrupt, m.Seq)
 		}
-		list = append(list, Report{m.Seq, rules.TimeOf(m.Time), r.By, r.Conversation, r.Messages, r.Reason, nil, r.Refs})
+		list = append(list, Report{m.Seq, rules.TimeOf(m.Time), r.By, r.Conversation, namedMessages(&r), r.Reason, nil, nil, r.Refs, r.Messages})
 	}
 	if err := loadNamed(ctx, s, list, func(users []parley.UserID, r *Report) []parley.UserID { return append(users, r.By) }); err != nil {
 		return nil, err

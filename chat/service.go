@@ -135,6 +135,7 @@ type Service struct {
 	reports *ratelimit.PerUser // nil if there is no limit
 
 	holdFiles atomic.Pointer[func(*Report, *parley.Message) bool] // see OnReportedFiles
+	replyText atomic.Pointer[func(OpenReply) string]              // see OnReportedReply
 
 	listings listings
 	slow     slowMode

@@ -106,6 +106,9 @@ func (a *API) readReports(ctx context.Context, tenant parley.TenantID, seqs []pa
 			for j := range one[i].Copies {
 				size += len(one[i].Copies[j].Body)
 			}
+			for j := range one[i].Earlier {
+				size += len(one[i].Earlier[j].Body)
+			}
 		}
 		list = append(list, one...)
 		if size > reportPageBytes {

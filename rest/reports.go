@@ -66,13 +66,33 @@ type Copy struct {
 	From string `json:"from"`
 	Kind string `json:"kind" enum:"text,image,video,audio,document,ciphertext"`
 	Text string `json:"text,omitempty" doc:"The first 8 KiB of a text message."`
-	Data []byte `json:"data,omitempty" doc:"The first 8 KiB of any other kind of message, in base64."`
+	Data []byte `json:"data,omitempty" doc:"Any other kind of message, shortened to 8 KiB, in base64."`
 
 	Quoted bool `json:"quoted,omitempty" doc:"The text is the reporter's quote of an encrypted message. The server cannot verify it."`
 	Card   Card `json:"card,omitempty"`
 
 	Media []string `json:"media,omitempty" doc:"IDs of the attachments. While the report is open, the admin API can download them even if the message is deleted."`
 	Attached
+
+	Title   bool             `json:"title,omitempty" doc:"The text is the title that a system message gave the conversation."`
+	Earlier []EarlierVersion `json:"earlier,omitempty" doc:"The versions that edits had replaced, oldest first."`
+}
+
+// EarlierVersion is what a reported message said before an edit.
+type EarlierVersion struct {
+	Text string `json:"text,omitempty" doc:"The first 8 KiB of a text message."`
+	Data []byte `json:"data,omitempty" doc:"Any other kind of message, shortened to 8 KiB, in base64."`
+	Attached
+}
+
+func earlierVersions(r *chat.Report, seq parley.Seq) (list []EarlierVersion) {
+	for i := range r.Earlier {
+		if m := &r.Earlier[i]; m.Seq == seq {
+			text, data := textOrData(m.Kind, m.Body)
+			list = append(list, EarlierVersion{text, data, attachedOf(m.Kind, m.Body)})
+		}
+	}
+	return list
 }
 
 func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsInput) (*content[Reports], error) {
@@ -101,6 +121,7 @@ func (a *API) reportList(list []chat.Report, queue reportQueue) Reports {
 			text, data := textOrData(m.Kind, m.Body)
 			out.Reports[i].Copies = append(out.Reports[i].Copies, Copy{
 				uint64(m.Seq), a.subject(m.From), m.Kind.String(), text, data, m.Forwarded, Card(m.Card), files, attachedOf(m.Kind, m.Body),
+				m.Event != nil, earlierVersions(&r, m.Seq),
 			})
 		}
 	}

@@ -52,6 +52,7 @@ export function ReportDetails({ report }: { report: Report }) {
                     <p class="byline">
                       <UserLink user={copy.from} />
                       {copy.quoted && <span class="tag warn">Quoted by the reporter, not verified</span>}
+                      {copy.title && <span class="tag">Title of the conversation</span>}
                     </p>
                     <MessageText message={copy} />
                     {copy.media ? (
@@ -59,6 +60,14 @@ export function ReportDetails({ report }: { report: Report }) {
                     ) : (
                       attachments[copy.kind] && <ReportedAttachments conversation={id} seq={seq} />
                     )}
+                    {copy.earlier?.map((version, i) => (
+                      <div key={i}>
+                        <p class="byline">
+                          <span class="tag warn">Before an edit</span>
+                        </p>
+                        <MessageText message={{ ...version, seq, from: copy.from, kind: copy.kind }} />
+                      </div>
+                    ))}
                   </div>
                 )}
                 {messages.length > 1 && (

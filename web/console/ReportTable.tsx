@@ -10,7 +10,7 @@ function excerpt({ copies = [] }: Report, about?: string) {
   const { text, note } = contentOf(copy);
   return (
     <>
-      <UserLink user={copy.from} />
+      <UserLink user={copy.from} /> {copy.earlier && <span class="tag warn">Edited</span>}
       <p class="excerpt" dir="auto">
         {text || note}
       </p>

@@ -1,4 +1,5 @@
 // What a user sees when the server's moderation hook rejects a message, or a moderator removes one.
+import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -6,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { begin, bubble, launch, logIn, mark, message, open, row, write } from "./browser.mjs";
-import { backendOf } from "./console.mjs";
+import { backendOf, call, openConsole, tokenOf } from "./console.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -75,4 +76,32 @@ test("an author is told that a moderator removed their message, also after a rel
     await open(device, "Market");
     await bubble(device, removed).waitFor();
   }
+});
+
+test("a moderator on a phone sees a reported title and the text before an edit, and suspends their author", async () => {
+  const admin = await backendOf(server);
+  const { page } = await logIn(browser, server, "dora");
+  const eve = await tokenOf(server, "eve");
+  const { id } = await call(server, eve, "POST /conversations", { kind: "group", title: "Rude title", members: ["dora"] });
+  await open(page, "Rude title");
+  await page.getByRole("button", { name: /eve, you/ }).click();
+  await page.getByRole("button", { name: "Report", exact: true }).click();
+  await page.getByRole("dialog", { name: "Report" }).getByRole("button", { name: "Report" }).click();
+  await page.getByText("Report submitted. Thank you.").first().waitFor();
+  await call(server, eve, `POST /conversations/${id}/messages`, { text: "abuse" });
+  await call(server, eve, `PATCH /conversations/${id}/messages/2`, { text: "nice" });
+  await call(server, await tokenOf(server, "dora"), `POST /conversations/${id}/reports`, { messages: [2] });
+
+  const { page: phone, urls } = await openConsole(browser, server, { viewport: { width: 390, height: 760 } });
+  for (const [i, hasText] of [/Title of the conversation.*Rude title/, /nice.*Before an edit.*abuse/].entries()) {
+    await phone.goto(`${server.url}/console/#reports?id=${i + 1}`);
+    await phone.locator(".copies", { hasText }).waitFor();
+  }
+  await phone.getByRole("button", { name: "Suspend eve" }).click();
+  const widthOf = async (label) => (await phone.getByLabel(label).boundingBox()).width;
+  assert.equal(await widthOf("Duration"), await widthOf("Reason"));
+  await phone.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
+  await phone.getByText("was suspended.").waitFor();
+  assert.equal((await admin("GET /users/eve")).suspended, true);
+  assert.ok(urls.some((url) => url.endsWith("/users/eve/suspension")));
 });

@@ -68,12 +68,17 @@ func (x *Replies) Text(ctx context.Context, by parley.Identity, c parley.Convers
 	if !live {
 		return "", err
 	}
+	return x.shownText(id), nil
+}
+
+// shownText returns the text of a reply so far, unless it is withheld from all readers.
+func (x *Replies) shownText(id chat.OpenReply) string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if r := x.open[id]; r != nil && x.shown(r) {
-		return string(r.text), nil
+		return string(r.text)
 	}
-	return "", nil
+	return ""
 }
 
 // Stop asks the writer to finish. Only a reader who may send can ask, so a channel's followers cannot.

@@ -20,6 +20,7 @@ const (
 // Start sends merged hints and ends abandoned replies until the pool closes. A new leader gives each
 // writer the whole timeout.
 func (x *Replies) Start() {
+	x.opts.Service.OnReportedReply(x.shownText)
 	ctx, every := x.opts.Pool.Context(), min(x.opts.Timeout/2, sweepEvery)
 	x.mu.Lock() // a round may begin at once
 	defer x.mu.Unlock()

@@ -324,10 +324,7 @@ func (w *world) report(by string, q *wire.Report) reasons {
 	if m == nil {
 		return append(no, w.absent(by, q.Conversation)...)
 	}
-	no.when(slices.ContainsFunc(q.Seqs, func(seq uint64) bool {
-		x := c.message(m, seq)
-		return x == nil || !x.counts()
-	}), parley.BadRequest)
+	no.when(slices.ContainsFunc(q.Seqs, func(seq uint64) bool { return c.message(m, seq) == nil }), parley.BadRequest)
 	no.when(slices.ContainsFunc(q.Seqs, func(seq uint64) bool { return c.isOver(m, seq) }), parley.TooLate)
 	return no
 }

@@ -1,4 +1,4 @@
-import { useState, type SyntheticEvent } from "react";
+import { useEffect, useState, type SyntheticEvent } from "react";
 import type { Conversation, ConversationId, Failure, Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";
 import { Dialog } from "../ui/Dialog.tsx";
@@ -32,6 +32,13 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
   const peer = c.kind === "direct" && !c.blocked && c.peer?.user ? c.peer : undefined;
+  useEffect(() => {
+    if (message) return;
+    newest(live, c.id).then(
+      (named) => named.length === 0 && setError(t("There are no recent messages to report.")),
+      () => undefined, // submitting tries again, and shows the error
+    );
+  }, [live, c.id, message]);
 
   async function report(e: SyntheticEvent) {
     e.preventDefault();
@@ -44,7 +51,8 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
         setBusy(false);
         return setError(t("There are no recent messages to report."));
       }
-      const quotes = c.encrypted ? named.map((m) => m.text || attachedOf(m).caption || summary(m, live)) : undefined;
+      const quotes =
+        c.encrypted && named[0]?.kind !== "system" ? named.map((m) => m.text || attachedOf(m).caption || summary(m, live)) : undefined;
       await live.client.report(
         c.id,
         named.map((m) => m.seq),
@@ -122,11 +130,10 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
   );
 }
 
-/** newest are the last messages of others. The server takes no report that names a system
- * message, or one that the user can not see. */
+/** Returns the last messages of others. Without any, it returns their system messages: those that set a title, or else the last. */
 async function newest(live: Live, id: ConversationId): Promise<Message[]> {
   const { items } = await live.client.history(id);
-  return items
-    .flatMap((i) => (i.type === "message" && !i.own && !i.deleted && i.kind !== "system" && i.unreadable !== "history" ? [i] : []))
-    .slice(-5);
+  const all = items.flatMap((i) => (i.type === "message" && !i.own && !i.deleted && i.unreadable !== "history" ? [i] : []));
+  const choices = [all.filter((m) => m.kind !== "system"), all.filter((m) => m.event?.title)];
+  return (choices.find((list) => list.length > 0) ?? all).slice(-5);
 }

@@ -1145,6 +1145,8 @@ export interface AdminListProfilesQuery {
 }
 
 export interface Copy {
+  earlier?: Array<Pick<Copy, "caption" | "data" | "files" | "text">>;
+  title?: boolean;
   /** The caption of a message with files, decoded from data. */
   caption?: string;
   /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
