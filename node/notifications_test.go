@@ -229,7 +229,7 @@ func TestHalfOpenSocketIsNotifiedAndCleared(t *testing.T) {
 		w.check(err)
 		want := push.Content{
 			Type: push.TypeMessage, User: "bob", Conversation: c.String(), Seq: seq, Badge: uint64(i + 2),
-			Title: name, Body: text, From: "ann", FromName: name, Unread: seq,
+			Title: name, Body: text, From: "ann", FromName: name, Unread: seq, Total: seq,
 		}
 		if got := w.next(bob); got != want || got.Badge != badge.Unread {
 			t.Fatalf("notification = %+v, want %+v; the app's badge is %d", got, want, badge.Unread)

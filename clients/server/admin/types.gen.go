@@ -1369,6 +1369,18 @@ type AdminListProfilesQuery struct {
 	User []string `json:"user"`
 }
 
+// EarlierVersion is an object of the REST API or of its events.
+type EarlierVersion struct {
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
+	// Any other kind of message, shortened to 8 KiB, in base64.
+	Data []byte `json:"data,omitzero"`
+	// The files as the sender describes them in data, in the order of the message's media.
+	Files []AttachedFile `json:"files,omitzero"`
+	// The first 8 KiB of a text message.
+	Text string `json:"text,omitzero"`
+}
+
 // Copy is an object of the REST API or of its events.
 type Copy struct {
 	// The caption of a message with files, decoded from data.
@@ -1376,8 +1388,10 @@ type Copy struct {
 	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
 	// `shop.offer`.
 	Card Object `json:"card,omitzero"`
-	// The first 8 KiB of any other kind of message, in base64.
+	// Any other kind of message, shortened to 8 KiB, in base64.
 	Data []byte `json:"data,omitzero"`
+	// The versions that edits had replaced, oldest first.
+	Earlier []EarlierVersion `json:"earlier,omitzero"`
 	// The files as the sender describes them in data, in the order of the message's media.
 	Files []AttachedFile `json:"files,omitzero"`
 	From  string         `json:"from"`
@@ -1390,6 +1404,8 @@ type Copy struct {
 	Seq    int64 `json:"seq"`
 	// The first 8 KiB of a text message.
 	Text string `json:"text,omitzero"`
+	// The text is the title that a system message gave the conversation.
+	Title bool `json:"title,omitzero"`
 }
 
 // Report is an object of the REST API or of its events.
@@ -1630,9 +1646,6 @@ type Erased struct {
 type EraseUserQuery struct {
 	// Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author.
 	Messages bool `json:"messages,omitzero"`
-	// Like messages, and also search all conversations for the notices that the user wrote as a non-member before rules
-	// version 7. This is slow.
-	OldNotices bool `json:"old_notices,omitzero"`
 	// Cursor from the previous response.
 	Cursor string `json:"cursor,omitzero"`
 }
@@ -1773,6 +1786,17 @@ type InspectListQuery struct {
 	Archived bool `json:"archived,omitzero"`
 }
 
+// Edit is an object of the REST API or of its events.
+type Edit struct {
+	At time.Time `json:"at"`
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
+	Data    []byte `json:"data,omitzero"`
+	// The files as the sender describes them in data, in the order of the message's media.
+	Files []AttachedFile `json:"files,omitzero"`
+	Text  string         `json:"text,omitzero"`
+}
+
 // ExportedMessage is an object of the REST API or of its events.
 type ExportedMessage struct {
 	At time.Time `json:"at"`
@@ -1787,6 +1811,8 @@ type ExportedMessage struct {
 	// The message was deleted for everyone.
 	Deleted bool      `json:"deleted,omitzero"`
 	Edited  time.Time `json:"edited,omitzero"`
+	// The edit history of the user's own message. Absent in a moderator's export.
+	Edits []Edit `json:"edits,omitzero"`
 	// The event that a system message describes.
 	Event *SystemEvent `json:"event,omitzero"`
 	// The message is a streamed reply that ended incomplete or empty.
@@ -1841,7 +1867,7 @@ type ExportedMessage struct {
 
 // Exported is an object of the REST API or of its events.
 type Exported struct {
-	// True on the last line if the export is complete.
+	// True on the last line if no more data remains.
 	Complete     bool          `json:"complete,omitzero"`
 	Conversation *Conversation `json:"conversation,omitzero"`
 	// Set on the last line if more data remains. Repeat the request with this cursor.

@@ -347,7 +347,7 @@ export class Operations extends Transport {
 
   /** Erase a user. Requires an API key with the scope `users`. Locks the user out, removes them from their conversations, and deletes their subject, profile and devices. If the response has a cursor, repeat the request with it. After an error, repeat it with the same cursor. */
   async eraseUserStep(user: string, query: t.EraseUserQuery = {}, options?: CallOptions): Promise<t.Erased> {
-    return this.call({ id: "erase-user", method: "DELETE", path: `/v1/admin/users/${segment(user, "user")}`, repeat: "safe", query, parameters: { messages: "boolean", old_notices: "boolean", cursor: "other" } }, options);
+    return this.call({ id: "erase-user", method: "DELETE", path: `/v1/admin/users/${segment(user, "user")}`, repeat: "safe", query, parameters: { messages: "boolean", cursor: "other" } }, options);
   }
 
   /** Get a user. Requires an API key with the scope `read`. */

@@ -1144,15 +1144,26 @@ export interface AdminListProfilesQuery {
   user: Array<string>;
 }
 
+export interface EarlierVersion {
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
+  /** Any other kind of message, shortened to 8 KiB, in base64. */
+  data?: string;
+  /** The files as the sender describes them in data, in the order of the message's media. */
+  files?: Array<AttachedFile>;
+  /** The first 8 KiB of a text message. */
+  text?: string;
+}
+
 export interface Copy {
-  earlier?: Array<Pick<Copy, "caption" | "data" | "files" | "text">>;
-  title?: boolean;
   /** The caption of a message with files, decoded from data. */
   caption?: string;
   /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
-  /** The first 8 KiB of any other kind of message, in base64. */
+  /** Any other kind of message, shortened to 8 KiB, in base64. */
   data?: string;
+  /** The versions that edits had replaced, oldest first. */
+  earlier?: Array<EarlierVersion>;
   /** The files as the sender describes them in data, in the order of the message's media. */
   files?: Array<AttachedFile>;
   from: string;
@@ -1164,6 +1175,8 @@ export interface Copy {
   seq: number;
   /** The first 8 KiB of a text message. */
   text?: string;
+  /** The text is the title that a system message gave the conversation. */
+  title?: boolean;
 }
 
 export interface Report {
@@ -1383,8 +1396,6 @@ export interface Erased {
 export interface EraseUserQuery {
   /** Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author. */
   messages?: boolean;
-  /** Like messages, and also search all conversations for the notices that the user wrote as a non-member before rules version 7. This is slow. */
-  old_notices?: boolean;
   /** Cursor from the previous response. */
   cursor?: string;
 }
@@ -1516,6 +1527,16 @@ export interface InspectListQuery {
   archived?: boolean;
 }
 
+export interface Edit {
+  at: string;
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
+  data?: string;
+  /** The files as the sender describes them in data, in the order of the message's media. */
+  files?: Array<AttachedFile>;
+  text?: string;
+}
+
 export interface ExportedMessage {
   at: string;
   /** The caption of a message with files, decoded from data. */
@@ -1528,6 +1549,8 @@ export interface ExportedMessage {
   /** The message was deleted for everyone. */
   deleted?: boolean;
   edited?: string;
+  /** The edit history of the user's own message. Absent in a moderator's export. */
+  edits?: Array<Edit>;
   /** The event that a system message describes. */
   event?: SystemEvent;
   /** The message is a streamed reply that ended incomplete or empty. */
@@ -1580,7 +1603,7 @@ export interface ExportedMessage {
 }
 
 export interface Exported {
-  /** True on the last line if the export is complete. */
+  /** True on the last line if no more data remains. */
   complete?: boolean;
   conversation?: Conversation;
   /** Set on the last line if more data remains. Repeat the request with this cursor. */

@@ -813,6 +813,17 @@ class Profiles(TypedDict):
     profiles: list[Profile]
 
 
+class EarlierVersion(TypedDict):
+    # The caption of a message with files, decoded from data.
+    caption: NotRequired[str]
+    # Any other kind of message, shortened to 8 KiB, in base64.
+    data: NotRequired[str]
+    # The files as the sender describes them in data, in the order of the message's media.
+    files: NotRequired[list[AttachedFile]]
+    # The first 8 KiB of a text message.
+    text: NotRequired[str]
+
+
 Copy = TypedDict(
     "Copy",
     {
@@ -821,8 +832,10 @@ Copy = TypedDict(
         # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
         # `shop.offer`.
         "card": NotRequired[dict[str, Any]],
-        # The first 8 KiB of any other kind of message, in base64.
+        # Any other kind of message, shortened to 8 KiB, in base64.
         "data": NotRequired[str],
+        # The versions that edits had replaced, oldest first.
+        "earlier": NotRequired[list[EarlierVersion]],
         # The files as the sender describes them in data, in the order of the message's media.
         "files": NotRequired[list[AttachedFile]],
         "from": str,
@@ -834,6 +847,8 @@ Copy = TypedDict(
         "seq": int,
         # The first 8 KiB of a text message.
         "text": NotRequired[str],
+        # The text is the title that a system message gave the conversation.
+        "title": NotRequired[bool],
     },
 )
 
@@ -1121,6 +1136,16 @@ class List(TypedDict):
     pinned: list[Conversation]
 
 
+class Edit(TypedDict):
+    at: str
+    # The caption of a message with files, decoded from data.
+    caption: NotRequired[str]
+    data: NotRequired[str]
+    # The files as the sender describes them in data, in the order of the message's media.
+    files: NotRequired[list[AttachedFile]]
+    text: NotRequired[str]
+
+
 ExportedMessage = TypedDict(
     "ExportedMessage",
     {
@@ -1136,6 +1161,8 @@ ExportedMessage = TypedDict(
         # The message was deleted for everyone.
         "deleted": NotRequired[bool],
         "edited": NotRequired[str],
+        # The edit history of the user's own message. Absent in a moderator's export.
+        "edits": NotRequired[list[Edit]],
         # The event that a system message describes.
         "event": NotRequired[SystemEvent],
         # The message is a streamed reply that ended incomplete or empty.
@@ -1190,7 +1217,7 @@ ExportedMessage = TypedDict(
 
 
 class Exported(TypedDict):
-    # True on the last line if the export is complete.
+    # True on the last line if no more data remains.
     complete: NotRequired[bool]
     conversation: NotRequired[Conversation]
     # Set on the last line if more data remains. Repeat the request with this cursor.

@@ -1453,17 +1453,13 @@ class AsyncOperations(AsyncTransport):
         """Create users and set their profiles. Requires an API key with the scope `users`."""
         await self._call(Call("import-users", "POST", "/v1/admin/users", "safe", body={"users": users}))
 
-    async def erase_user_step(
-        self, user: str, *, messages: bool | None = None, old_notices: bool | None = None, cursor: str | None = None
-    ) -> t.Erased:
+    async def erase_user_step(self, user: str, *, messages: bool | None = None, cursor: str | None = None) -> t.Erased:
         """Erase a user. Requires an API key with the scope `users`. Locks the user out, removes them from their conversations, and
         deletes their subject, profile and devices. If the response has a cursor, repeat the request with it. After an error,
         repeat it with the same cursor.
 
         :param messages: Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without
         an author.
-        :param old_notices: Like messages, and also search all conversations for the notices that the user wrote as a non-member
-        before rules version 7. This is slow.
         :param cursor: Cursor from the previous response.
         """
         return cast(
@@ -1474,8 +1470,8 @@ class AsyncOperations(AsyncTransport):
                     "DELETE",
                     path("/v1/admin/users/{user}", user=user),
                     "safe",
-                    query={"messages": messages, "old_notices": old_notices, "cursor": cursor},
-                    kinds={"messages": "boolean", "old_notices": "boolean"},
+                    query={"messages": messages, "cursor": cursor},
+                    kinds={"messages": "boolean"},
                 )
             ),
         )

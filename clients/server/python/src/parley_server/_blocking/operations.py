@@ -1440,17 +1440,13 @@ class Operations(Transport):
         """Create users and set their profiles. Requires an API key with the scope `users`."""
         self._call(Call("import-users", "POST", "/v1/admin/users", "safe", body={"users": users}))
 
-    def erase_user_step(
-        self, user: str, *, messages: bool | None = None, old_notices: bool | None = None, cursor: str | None = None
-    ) -> t.Erased:
+    def erase_user_step(self, user: str, *, messages: bool | None = None, cursor: str | None = None) -> t.Erased:
         """Erase a user. Requires an API key with the scope `users`. Locks the user out, removes them from their conversations, and
         deletes their subject, profile and devices. If the response has a cursor, repeat the request with it. After an error,
         repeat it with the same cursor.
 
         :param messages: Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without
         an author.
-        :param old_notices: Like messages, and also search all conversations for the notices that the user wrote as a non-member
-        before rules version 7. This is slow.
         :param cursor: Cursor from the previous response.
         """
         return cast(
@@ -1461,8 +1457,8 @@ class Operations(Transport):
                     "DELETE",
                     path("/v1/admin/users/{user}", user=user),
                     "safe",
-                    query={"messages": messages, "old_notices": old_notices, "cursor": cursor},
-                    kinds={"messages": "boolean", "old_notices": "boolean"},
+                    query={"messages": messages, "cursor": cursor},
+                    kinds={"messages": "boolean"},
                 )
             ),
         )
