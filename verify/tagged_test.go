@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 func TestGoldenFields(t *testing.T) {
@@ -74,4 +75,14 @@ func TestGoldenFields(t *testing.T) {
 		silences: map[parley.UserID]int64{bob: end}, reminded: map[parley.UserID]int64{ann: 20},
 		backendSilences: map[parley.UserID]int64{bob: end},
 	}, nil)
+}
+
+func TestGoldenLeave(t *testing.T) {
+	g := goldenFile(t, "leave.golden")
+	if c, err := DecodeRecord(record(rules.KindRemove, g["command remove"])); err != nil || !c.afterBlock {
+		t.Errorf("the command is %+v: %v", c, err)
+	}
+	if r, err := decodeConversationRow(image{row: g["row controls"]}); err != nil || !r.tagged.leaveByBackend {
+		t.Errorf("the row is %+v: %v", r, err)
+	}
 }
