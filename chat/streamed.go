@@ -165,17 +165,6 @@ func (x Streamed) Abandon(ctx context.Context, r OpenReply, text []byte) error {
 	return err
 }
 
-// Withdraw deletes a reply whose text moderation has rejected, so that it no longer counts as unread.
-// It leaves one with attachments, and any below rules version 7, to Abandon.
-func (x Streamed) Withdraw(ctx context.Context, r OpenReply) error {
-	backend := parley.Identity{Tenant: r.Tenant}
-	f, err := x.Service.targetFor(ctx, backend, r.Conversation, r.Seq)
-	if err != nil || len(f.Body)+len(f.Media) > 0 || !x.Service.has(rules.Version7) {
-		return err
-	}
-	return x.Service.deleteFound(ctx, backend, &f)
-}
-
 func (x Streamed) finish(ctx context.Context, r *OpenReply, actor parley.UserID, end Ending) error {
 	kind := rules.KindFinish
 	if end.Failed && len(end.Text) > 0 && x.Service.has(rules.Version6) { // an empty reply has failed in any case

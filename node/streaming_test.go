@@ -311,16 +311,11 @@ func TestHookChecksTheFinalTextOfAReply(t *testing.T) {
 		}
 		bob.wantEnded(r, "good end")
 
-		total := func() uint64 { return bob.ask(&wire.Request{Badge: &wire.GetBadge{}}).Badge.Total }
-		before := total()
 		r = ann.startReply(room, 2)
 		ann.gets(r.add(0, "bad"), parley.OK)
 		ann.gets(r.finish("bad end"), parley.Rejected)
 		m.saw("", "bad end")
 		bob.wantEnded(r, "")
-		if got := total(); got != before || !bob.stored(r).Moderated {
-			t.Errorf("the rejected reply is %v, and the badge went from %d to %d", bob.stored(r), before, got)
-		}
 
 		bob.told = nil
 		path := fmt.Sprintf("POST /admin/conversations/%v/replies/%d", parley.ConversationID(room), ann.startReply(room, 3).seq)

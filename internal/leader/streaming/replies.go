@@ -211,7 +211,7 @@ func (x *Replies) End(ctx context.Context, by parley.Identity, c parley.Conversa
 	return x.finish(ctx, by, c, seq, func() error { return x.stored.End(ctx, by, c, seq, end) })
 }
 
-// EndInTurn is End through the moderation hook. A rejected reply is deleted, or ends without text.
+// EndInTurn is End through the moderation hook. A rejected reply ends without text.
 func (x *Replies) EndInTurn(
 	ctx context.Context, t *hook.Turn, by parley.Identity, c parley.ConversationID, seq parley.Seq, end chat.Ending,
 ) error {
@@ -231,7 +231,6 @@ func (x *Replies) finish(ctx context.Context, by parley.Identity, c parley.Conve
 		x.mu.Unlock()
 	case errors.Is(err, parley.Rejected) && refusal == nil:
 		x.endSoon(id)
-		_ = x.stored.Withdraw(ctx, id) // if that fails, end still closes it
 		x.end(ctx, id)
 	}
 	return err
