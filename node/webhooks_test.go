@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -315,7 +316,8 @@ func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	if status, _, body := do(t, "PUT", g.node.URL()+g.field("url", ticket), file, ""); status != http.StatusCreated {
 		t.Fatalf("upload: %d %s", status, body)
 	}
-	picture := g.do("POST", "/messages", `{"kind":"image","data":"e30=","media":["`+g.field("media", ticket)+`"]}`)
+	described := base64.StdEncoding.EncodeToString([]byte(`{"caption":"Menu","files":[{"kind":"image","name":"menu.gif"}]}`))
+	picture := g.do("POST", "/messages", `{"kind":"image","data":"`+described+`","media":["`+g.field("media", ticket)+`"]}`)
 	admin("POST /admin"+g.path+"/messages",
 		`{"after":`+g.field("seq", picture)+`,"messages":[{"from":"bob","at":"2024-05-01T12:00:00Z","text":"old"}]}`)
 	askHTTP(t, g.node, bob, "PUT "+g.path+"/marks", `{"read":`+seq+`}`)

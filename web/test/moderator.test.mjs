@@ -139,7 +139,7 @@ test("a moderator signs in, finds a person by name, looks at a reported photo an
   assert.deepEqual(
     rows.map((row) => row.replace(/[\s\d]+/g, " ")),
     [
-      "Ann Lee Close report report Done",
+      "Ann Lee Close report Harbour market report Done",
       "Ann Lee Suspend user Ben Marsh Done",
       "Ann Lee Delete message Harbour market message Done",
       "Ann Lee Sign in Done",

@@ -90,6 +90,7 @@ describe("pause", { concurrency: true }, () => {
           badge: 1,
           from: "ann1",
           unread: 1,
+          total: 1,
           mention: false,
         },
       ],
