@@ -366,10 +366,14 @@ func (h host) Held(id parley.ConversationID) []parley.SeqRange {
 }
 
 func (h host) Replace(id parley.ConversationID, messages []*wire.Message) error {
-	return h.ReplaceUnseen(id, messages, nil, nil)
+	return h.ReplaceUnseen(id, messages, nil)
 }
 
-func (h host) ReplaceUnseen(
+func (h host) ReplaceUnseen(id parley.ConversationID, messages []*wire.Message, unseen []parley.SeqRange) error {
+	return h.ReplaceInThreads(id, messages, unseen, nil)
+}
+
+func (h host) ReplaceInThreads(
 	id parley.ConversationID, messages []*wire.Message, unseen []parley.SeqRange, roots map[parley.Seq]parley.Seq,
 ) error {
 	if len(messages)+len(unseen) == 0 {

@@ -94,7 +94,7 @@ func (w *worker) replace(messages []*wire.Message, in spans) error {
 		return nil
 	})
 	if err == nil {
-		err = w.s.host.ReplaceUnseen(w.id, messages, arrived.ranges(), roots)
+		err = w.s.host.ReplaceInThreads(w.id, messages, arrived.ranges(), roots)
 	}
 	if err != nil || len(arrived) == 0 {
 		return err

@@ -140,8 +140,9 @@ type Host interface {
 	// until that is durable.
 	Replace(parley.ConversationID, []*wire.Message) error
 	// ReplaceUnseen is Replace, and counts the unseen messages as unread if the read mark has passed them.
-	// roots has the thread of each that is a thread-only reply.
-	ReplaceUnseen(id parley.ConversationID, messages []*wire.Message, unseen []parley.SeqRange, roots map[parley.Seq]parley.Seq) error
+	ReplaceUnseen(id parley.ConversationID, messages []*wire.Message, unseen []parley.SeqRange) error
+	// ReplaceInThreads is ReplaceUnseen with roots, which has the thread of each unseen message that is a thread-only reply.
+	ReplaceInThreads(id parley.ConversationID, messages []*wire.Message, unseen []parley.SeqRange, roots map[parley.Seq]parley.Seq) error
 	// Unseen stops counting the unseen messages outside keep, and returns those that still count.
 	Unseen(id parley.ConversationID, keep []parley.SeqRange) ([]parley.SeqRange, error)
 	// Fail stops the client.
