@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/parleychat/parley/internal/test/server"
@@ -228,6 +229,7 @@ func checkReads(t *testing.T, s *api, want *expected) {
 		}
 		var got any
 		must(t, json.Unmarshal(response, &got))
+		dropPermissions(got, laterPermissions[want.release])
 		if err := released.sameAnswer("body", read.Body, got); err != nil {
 			t.Fatalf("GET %s as %q: %v", read.Path, read.User, err)
 		}
@@ -238,6 +240,26 @@ func checkReads(t *testing.T, s *api, want *expected) {
 		status, content := request(t, "", "GET", s.URL()+ticket.URL, "")
 		if sum := fmt.Sprintf("%x", sha256.Sum256(content)); sum != a.SHA256 {
 			t.Errorf("attachment %s: status %d, SHA-256 %s, want %s", a.Path, status, sum, a.SHA256)
+		}
+	}
+}
+
+// laterPermissions has, for each release with `may`, the names that were added since. Like a new field, they break no program.
+var laterPermissions = map[string][]any{"0.4.0": {"thread", "poll"}}
+
+// dropPermissions removes names from each `may` in a JSON value.
+func dropPermissions(value any, names []any) {
+	switch value := value.(type) {
+	case map[string]any:
+		if may, ok := value["may"].([]any); ok {
+			value["may"] = slices.DeleteFunc(may, func(name any) bool { return slices.Contains(names, name) })
+		}
+		for _, member := range value {
+			dropPermissions(member, names)
+		}
+	case []any:
+		for _, item := range value {
+			dropPermissions(item, names)
 		}
 	}
 }
