@@ -62,9 +62,6 @@ func (p *progress) in(c parley.ConversationID) progress {
 func (p *progress) next(ctx context.Context, s *chat.Service, who parley.Identity) (chat.Page, error) {
 	p.seq = max(p.seq, 1)
 	page, err := s.History(ctx, who, p.conversation, parley.SeqRange{From: p.seq, To: ^parley.Seq(0)}, false)
-	if err == nil {
-		page, err = withOwnHidden(ctx, s, who, p.conversation, page)
-	}
 	if errors.Is(err, parley.NotMember) { // the list is of a moment before
 		p.over = true
 		return page, nil
@@ -81,14 +78,13 @@ type Exported struct {
 	Message      *ExportedMessage `json:"message,omitempty"`
 	Problem      *Problem         `json:"problem,omitempty" doc:"The error that ended the export early."`
 	Cursor       string           `json:"cursor,omitempty" doc:"Set on the last line if more data remains. Repeat the request with this cursor."`
-	Complete     bool             `json:"complete,omitempty" doc:"True on the last line if no more data remains."`
+	Complete     bool             `json:"complete,omitempty" doc:"True on the last line if the export is complete."`
 }
 
 // ExportedMessage is a message with its conversation.
 type ExportedMessage struct {
 	Conversation string `json:"conversation" format:"uuid"`
 	Message
-	Edits []Edit `json:"edits,omitempty" doc:"The edit history of the user's own message. Absent in a moderator's export."`
 }
 
 // patience is how long a request works that may have to be asked again.
@@ -185,13 +181,10 @@ func (a *API) exportLines(ctx context.Context, reader exportReader, who parley.I
 				return Exported{}, err
 			}
 			for i := range page.Messages {
-				m := ExportedMessage{Conversation: c.String(), Message: page.Messages[i]}
 				if reader.moderator {
-					m.hideOwnVote(c)
-				} else if i < len(page.Edits) {
-					m.Edits = page.Edits[i].Edits
+					page.Messages[i].hideOwnVote(c)
 				}
-				if err := lines.Encode(Exported{Message: &m}); err != nil {
+				if err := lines.Encode(Exported{Message: &ExportedMessage{c.String(), page.Messages[i]}}); err != nil {
 					return Exported{}, err
 				}
 			}
@@ -223,15 +216,10 @@ type exportPage struct {
 	Messages []Message
 	Next     parley.Seq
 	Over     bool
-	Edits    []Edits // one for each message; a shard of an earlier release sends none
 }
 
 func (a *API) exportHere(ctx context.Context, q exporting) (exportPage, error) {
 	at := progress{conversation: q.Conversation, seq: q.From}
 	page, err := at.next(ctx, a.service, q.Who)
-	out := exportPage{Messages: a.messages(&page).Messages, Next: at.seq, Over: at.over}
-	if err == nil {
-		err = a.addOwnEdits(ctx, q, &out)
-	}
-	return out, err
+	return exportPage{a.messages(&page).Messages, at.seq, at.over}, err
 }

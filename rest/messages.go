@@ -252,17 +252,13 @@ type Edit struct {
 
 func (a *API) edits(ctx context.Context, who parley.Identity, in *OfMessage) (*content[Edits], error) {
 	kind, list, err := a.service.Edits(ctx, who, in.id(), parley.Seq(in.Seq))
-	return answer(editsOf(kind, list), err)
-}
-
-func editsOf(kind parley.Kind, list []chat.Edit) Edits {
 	out := Edits{make([]Edit, len(list))}
 	for i, e := range list {
 		out.Edits[i].At = time.UnixMicro(e.At).UTC()
 		out.Edits[i].Text, out.Edits[i].Data = textOrData(kind, e.Body)
 		out.Edits[i].Attached = attachedOf(kind, e.Body)
 	}
-	return out
+	return answer(out, err)
 }
 
 type reactInput struct {

@@ -118,7 +118,7 @@ func TestWrongValuesInMessagesAreNamed(t *testing.T) {
 	}
 
 	for fields, warning := range map[string]string{
-		place + `,"adress":"x"}`: `"adress"`, link + `,"titel":"x"}`: `"titel"`, place + "}": "", `"card":{"type":"a.b","c":1}`: "",
+		place + `,"addr":"x"}`: `"addr"`, link + `,"titel":"x"}`: `"titel"`, place + "}": "", `"card":{"type":"a.b","c":1}`: "",
 	} {
 		r := send(fields)
 		r.into(nil)

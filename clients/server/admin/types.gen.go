@@ -1786,17 +1786,6 @@ type InspectListQuery struct {
 	Archived bool `json:"archived,omitzero"`
 }
 
-// Edit is an object of the REST API or of its events.
-type Edit struct {
-	At time.Time `json:"at"`
-	// The caption of a message with files, decoded from data.
-	Caption string `json:"caption,omitzero"`
-	Data    []byte `json:"data,omitzero"`
-	// The files as the sender describes them in data, in the order of the message's media.
-	Files []AttachedFile `json:"files,omitzero"`
-	Text  string         `json:"text,omitzero"`
-}
-
 // ExportedMessage is an object of the REST API or of its events.
 type ExportedMessage struct {
 	At time.Time `json:"at"`
@@ -1811,8 +1800,6 @@ type ExportedMessage struct {
 	// The message was deleted for everyone.
 	Deleted bool      `json:"deleted,omitzero"`
 	Edited  time.Time `json:"edited,omitzero"`
-	// The edit history of the user's own message. Absent in a moderator's export.
-	Edits []Edit `json:"edits,omitzero"`
 	// The event that a system message describes.
 	Event *SystemEvent `json:"event,omitzero"`
 	// The message is a streamed reply that ended incomplete or empty.
@@ -1867,7 +1854,7 @@ type ExportedMessage struct {
 
 // Exported is an object of the REST API or of its events.
 type Exported struct {
-	// True on the last line if no more data remains.
+	// True on the last line if the export is complete.
 	Complete     bool          `json:"complete,omitzero"`
 	Conversation *Conversation `json:"conversation,omitzero"`
 	// Set on the last line if more data remains. Repeat the request with this cursor.

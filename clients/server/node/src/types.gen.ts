@@ -1527,16 +1527,6 @@ export interface InspectListQuery {
   archived?: boolean;
 }
 
-export interface Edit {
-  at: string;
-  /** The caption of a message with files, decoded from data. */
-  caption?: string;
-  data?: string;
-  /** The files as the sender describes them in data, in the order of the message's media. */
-  files?: Array<AttachedFile>;
-  text?: string;
-}
-
 export interface ExportedMessage {
   at: string;
   /** The caption of a message with files, decoded from data. */
@@ -1549,8 +1539,6 @@ export interface ExportedMessage {
   /** The message was deleted for everyone. */
   deleted?: boolean;
   edited?: string;
-  /** The edit history of the user's own message. Absent in a moderator's export. */
-  edits?: Array<Edit>;
   /** The event that a system message describes. */
   event?: SystemEvent;
   /** The message is a streamed reply that ended incomplete or empty. */
@@ -1603,7 +1591,7 @@ export interface ExportedMessage {
 }
 
 export interface Exported {
-  /** True on the last line if no more data remains. */
+  /** True on the last line if the export is complete. */
   complete?: boolean;
   conversation?: Conversation;
   /** Set on the last line if more data remains. Repeat the request with this cursor. */

@@ -1136,16 +1136,6 @@ class List(TypedDict):
     pinned: list[Conversation]
 
 
-class Edit(TypedDict):
-    at: str
-    # The caption of a message with files, decoded from data.
-    caption: NotRequired[str]
-    data: NotRequired[str]
-    # The files as the sender describes them in data, in the order of the message's media.
-    files: NotRequired[list[AttachedFile]]
-    text: NotRequired[str]
-
-
 ExportedMessage = TypedDict(
     "ExportedMessage",
     {
@@ -1161,8 +1151,6 @@ ExportedMessage = TypedDict(
         # The message was deleted for everyone.
         "deleted": NotRequired[bool],
         "edited": NotRequired[str],
-        # The edit history of the user's own message. Absent in a moderator's export.
-        "edits": NotRequired[list[Edit]],
         # The event that a system message describes.
         "event": NotRequired[SystemEvent],
         # The message is a streamed reply that ended incomplete or empty.
@@ -1217,7 +1205,7 @@ ExportedMessage = TypedDict(
 
 
 class Exported(TypedDict):
-    # True on the last line if no more data remains.
+    # True on the last line if the export is complete.
     complete: NotRequired[bool]
     conversation: NotRequired[Conversation]
     # Set on the last line if more data remains. Repeat the request with this cursor.
