@@ -46,9 +46,13 @@ func withAnnotationMessages(all map[string]*ServerMessage) map[string]*ServerMes
 		"amendment_encrypted_vote": {Amendment: &Amendment{Seq: 41, Annotations: []*Annotation{
 			{Type: vote, Count: 1, Encrypted: []*EncryptedValue{{User: "bob", Digest: []byte("digest-of-a-vote")}}, Incomplete: true},
 		}}},
-		"amendment_reply": {Amendment: &Amendment{Seq: 42, Deleted: true, Thread: 41}},
-		"badge_threads":   {ReplyTo: 1, Badge: &Badge{Threads: 2}},
-		"badge_total":     {ReplyTo: 1, Badge: &Badge{Unread: 1, Threads: 2, Total: 5}},
+		"amendment_reply":     {Amendment: &Amendment{Seq: 42, Deleted: true, Thread: 41}},
+		"badge_threads":       {ReplyTo: 1, Badge: &Badge{Threads: 2}},
+		"badge_total":         {ReplyTo: 1, Badge: &Badge{Unread: 1, Threads: 2, Total: 5}},
+		"badge_blocked":       {ReplyTo: 1, Badge: &Badge{Unread: 3, UnreadBlocked: 2}},
+		"state_blocked":       {State: &State{UnreadBlocked: 2}},
+		"message_moderated":   {Message: &Message{Seq: 42, Deleted: true, Moderated: true}},
+		"amendment_moderated": {Amendment: &Amendment{Seq: 42, Deleted: true, Moderated: true}},
 		"state_thread_mentions": {State: &State{
 			Mentions: 1, Controls: &Controls{FollowThreads: true},
 			Threads: []*UnreadThread{{Root: 41, First: 42, Last: 42, Unread: 1, Mentions: 1}},
@@ -78,6 +82,20 @@ func TestArchivedPollGolden(t *testing.T) {
 	}
 	if want := "\x2a\x0a\x88\x01\x29\x92\x01\x01d\x98\x01\x01" + "\x4a\x06\x1a\x02\x08\x04\x20\x07"; string(b) != want {
 		t.Errorf("got %q, want %q", b, want)
+	}
+}
+
+func responseSamples() (*Note, *ArchiveAmendment) {
+	return &Note{WantResponses: []*Span{{From: 40, To: 42}}}, &ArchiveAmendment{Audience: []byte("a")}
+}
+
+func TestResentResponsesGolden(t *testing.T) {
+	request, vote := responseSamples()
+	if b, err := request.MarshalVT(); err != nil || string(b) != "\x42\x04\x08\x28\x10\x2a" {
+		t.Errorf("the request is %q, %v", b, err)
+	}
+	if b, err := vote.MarshalVT(); err != nil || string(b) != "\x2a\x01a" {
+		t.Errorf("the vote is %q, %v", b, err)
 	}
 }
 

@@ -289,6 +289,9 @@ func TestGoldenHoldsEveryField(t *testing.T) {
 	note(held, archiveSample().ProtoReflect())
 	note(held, resentSample().ProtoReflect())
 	note(held, archivedPollSample().ProtoReflect())
+	request, vote := responseSamples()
+	note(held, request.ProtoReflect())
+	note(held, vote.ProtoReflect())
 	var want func(messages protoreflect.MessageDescriptors)
 	want = func(messages protoreflect.MessageDescriptors) {
 		for i := range messages.Len() {
