@@ -59,6 +59,16 @@ func checkCardType(card string, members map[string]any, kind parley.Kind) error 
 	return nil
 }
 
+// cardType returns the type of a card, or "" if it has none.
+func cardType(card string) string {
+	var members map[string]any
+	if card == "" || json.Unmarshal([]byte(card), &members) != nil {
+		return ""
+	}
+	name, _ := members["type"].(string)
+	return name
+}
+
 func checkLocation(text string, card map[string]any) error {
 	latitude, hasLatitude := card["latitude"].(float64)
 	longitude, hasLongitude := card["longitude"].(float64)

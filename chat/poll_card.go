@@ -88,7 +88,7 @@ func checkPollMembers(card string) error {
 
 // checkPollEdit refuses an edit from or to a poll, which would change the meaning of votes.
 func checkPollEdit(oldCard, newCard string) error {
-	if rules.CardType(oldCard) == "poll" || rules.CardType(newCard) == "poll" {
+	if cardType(oldCard) == "poll" || cardType(newCard) == "poll" {
 		return fmt.Errorf("%w: a poll cannot be edited, and an edit cannot add one", parley.NotAllowed)
 	}
 	return nil

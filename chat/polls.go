@@ -45,7 +45,7 @@ func (f *found) pollTerms() (rules.Terms, error) {
 		return rules.Terms{}, fmt.Errorf("%w: message %d was deleted", parley.TooLate, f.Seq)
 	case f.isEncrypted():
 		return rules.Terms{}, fmt.Errorf("%w: the votes of an encrypted poll are MLS private messages, which devices count", parley.Encrypted)
-	case rules.CardType(f.Card) != "poll":
+	case cardType(f.Card) != "poll":
 		return rules.Terms{}, fmt.Errorf("%w: message %d is not a poll", parley.BadRequest, f.Seq)
 	}
 	poll, err := parsePoll(f.Card)

@@ -100,7 +100,7 @@ func (s *Service) Repeated(ctx context.Context, from parley.Identity, d *parley.
 	was := parley.Draft{Kind: first.Kind, Body: first.Body, Extras: first.Extras}
 	now := parley.Draft{Kind: d.Kind, Body: d.Body, Extras: d.Extras}
 	now.Markdown = was.Markdown // as in rules.SendHash
-	if was.Card == "" && now.Card != "" && rules.CardType(now.Card) == "link" {
+	if was.Card == "" && now.Card != "" && cardType(now.Card) == "link" {
 		now.Card = "" // the list of blocked words can remove a preview
 	}
 	if !first.Deleted && string(rules.AppendSend(nil, from.User, &was)) != string(rules.AppendSend(nil, from.User, &now)) {

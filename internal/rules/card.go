@@ -1,21 +1,9 @@
 package rules
 
 import (
-	"encoding/json"
-
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 )
-
-// CardType returns the type of a card, or "" if it has none.
-func CardType(card string) string {
-	var members map[string]any
-	if card == "" || json.Unmarshal([]byte(card), &members) != nil {
-		return ""
-	}
-	name, _ := members["type"].(string)
-	return name
-}
 
 // Revision is what a command for which IsEdit holds gives its message. It is the whole content, so
 // only a KindRevise leaves the message a card. After the Target, that command has:
