@@ -365,7 +365,8 @@ func (w *restWorld) checkNotifications() {
 
 	w.must(w.tokens[1], "PUT /v1/blocks/"+w.users[0], "", nil)
 	w.send(0, 0, "blocked")
-	badge := 4 // without the blocked user's five messages
+	// The blocked user's five messages do not count.
+	badge := 4
 	testenv.Eventually(w.t, "a complete badge", func() bool { // it is partial if a shard is slow
 		badge++
 		ring := fmt.Sprint("ring", badge)
