@@ -371,7 +371,7 @@ func (e *Engine) propose(b *Batch, from, n int) error {
 		return fmt.Errorf("append: %w", err)
 	}
 	e.pending.add(piece{b, from, n, now})
-	e.interval.proposed(cmds, now)
+	e.interval.proposed(b.Origin, cmds, now)
 	return nil
 }
 

@@ -29,12 +29,15 @@ type receipts interface{ IsReceipt(*Command) bool }
 type interval struct {
 	length   time.Duration
 	receipts receipts // may be nil
+	authors  authors  // may be nil
 
 	last      time.Duration // of the previous commit
 	collected int           // commands since then, without receipts
 	window    intervalWindow
 	applies   bool
 	restUntil time.Duration // it does not apply before this
+	commits   uint32
+	senders   waitingSenders
 
 	// For a log that is not replicated.
 	bytes int           // of the bodies that wait for the next write
@@ -57,6 +60,7 @@ func newInterval(o *Options, m Machine) interval {
 		v.length = min(max(o.CommitInterval, 0), commitIntervalMax)
 	}
 	v.receipts, _ = m.(receipts)
+	v.authors, _ = m.(authors)
 	return v
 }
 
@@ -68,8 +72,8 @@ func (v *interval) current() time.Duration {
 	return 0
 }
 
-// proposed counts commands.
-func (v *interval) proposed(cmds []Command, now time.Duration) {
+// proposed counts the commands of a batch with that Origin.
+func (v *interval) proposed(origin uint64, cmds []Command, now time.Duration) {
 	if v.length == 0 {
 		return
 	}
@@ -87,14 +91,36 @@ func (v *interval) proposed(cmds []Command, now time.Duration) {
 	w.shared = w.shared || (n > 0 && v.collected > 0)
 	w.commands += n
 	v.collected += n
-	if now-v.last > v.length/2 {
+	late := now-v.last > v.length/2
+	if late {
 		w.late += n
 	}
+	if v.applies && n > 0 && v.holdsUp(origin, &cmds[0], late) {
+		v.applies, v.restUntil = false, now+intervalRest
+	}
+}
+
+// holdsUp reports whether the sender of a command waits for each acknowledgement. Callers without an origin,
+// such as those of REST, are watched both together and by author.
+func (v *interval) holdsUp(origin uint64, c *Command, late bool) bool {
+	if v.senders.proposed(origin, v.commits, late) {
+		return true
+	}
+	return origin == 0 && v.authors != nil && v.senders.proposed(v.authors.AuthorOf(c), v.commits, late)
+}
+
+// countCommit tells the interval and the statistics of a commit.
+func (e *Engine) countCommit() {
+	if e.interval.applies {
+		e.stats.spacedCommits.Add(1)
+	}
+	e.interval.committed()
 }
 
 // committed counts a commit, and at the end of a window decides whether the interval applies in the next.
 func (v *interval) committed() {
 	v.last, v.collected = timing.Now(), 0
+	v.commits++
 	w := v.window
 	age := v.last - w.began
 	if age < busyWindow {
@@ -119,7 +145,7 @@ func (e *Engine) commitThenWait(c commit) {
 		return
 	}
 	e.intake.Lock()
-	v.committed()
+	e.countCommit()
 	wait := v.current()
 	e.intake.Unlock()
 	e.hand(c)

@@ -27,7 +27,7 @@ type pace struct {
 func (r *Replica) took() {
 	r.pace.timer.Stop()
 	r.pace.uncommitted++
-	r.e.interval.committed()
+	r.e.countCommit()
 }
 
 // collects reports whether the oldest proposal is to wait. If so, Consensus.Proposed follows.

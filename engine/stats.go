@@ -9,6 +9,7 @@ import (
 
 type counters struct {
 	applied, refused, groups, flushes     atomic.Uint64
+	spacedCommits                         atomic.Uint64
 	refusedFull, refusedDisk, refusedRows atomic.Uint64
 	refusedMemory, refusedWaiting         atomic.Uint64
 	headsWaiting                          atomic.Int64
@@ -26,6 +27,7 @@ type counters struct {
 type Stats struct {
 	Applied, Refused uint64 // commands, and those among them that apply refused
 	Groups           uint64 // of records that became durable together
+	SpacedCommits    uint64 // made while Options.CommitInterval applied
 	Flushes          uint64 // heads written as segments
 	RowsFlushed      uint64 // conversations written with them
 	LinesFlushed     uint64 // of users' lists written with them
@@ -100,6 +102,7 @@ func (e *Engine) Stats() Stats {
 	}
 	s.Erasing, s.EraseWithin = e.catalogue.erasing.Load(), e.opts.EraseWithin
 	s.EraseOldest, s.ErasedBytes = timeOf(older(older(e.rewrites.oldest.Load(), e.unflushed()), e.segments.undeleted.oldest.Load())), e.stats.erasedBytes.Load()
+	s.SpacedCommits = e.stats.spacedCommits.Load()
 	s.LinesFlushed = e.stats.linesFlushed.Load()
 	s.Stages = e.timings.stats()
 	s.FlushedBytes, s.BodyBytes = e.stats.flushedBytes.Load(), e.stats.bodyBytes.Load()

@@ -169,6 +169,7 @@ var exported = []metric[Stats]{
 	counter("parley_engine_flushes_total", "Heads (memtables) flushed to segments.", func(s *Stats) uint64 { return s.Engine.Flushes }),
 	counter("parley_engine_refused_full_total", "Batches rejected because too many heads are waiting for a flush.", func(s *Stats) uint64 { return s.Engine.RefusedFull }),
 	counter("parley_engine_refused_disk_total", "Batches rejected because the disk is nearly full.", func(s *Stats) uint64 { return s.Engine.RefusedDisk }),
+	counter("parley_engine_spaced_commits_total", "Commits made while the commit interval was in use (--commit-interval).", func(s *Stats) uint64 { return s.Engine.SpacedCommits }),
 	counter("parley_engine_refused_rows_total", "Batches rejected at the row limit (--rows-max).", func(s *Stats) uint64 { return s.Engine.RefusedRows }),
 	counter("parley_engine_refused_memory_total", "Batches rejected because unflushed conversations fill the row memory (--row-memory).", func(s *Stats) uint64 { return s.Engine.RefusedMemory }),
 	counter("parley_engine_refused_waiting_total", "Commands rejected because too many are waiting for conversations to load.", func(s *Stats) uint64 { return s.Engine.RefusedWaiting }),

@@ -276,6 +276,14 @@ func (*Machine) Knows(c *engine.Command) bool {
 // IsReceipt tells the engine's commit interval which commands are marks.
 func (*Machine) IsReceipt(c *engine.Command) bool { return c.Kind == KindMark }
 
+// AuthorOf tells the engine's commit interval which sends have the same author. It is 0 for other commands.
+func (*Machine) AuthorOf(c *engine.Command) uint64 {
+	if c.Kind != KindSend || len(c.Body) < 32 {
+		return 0
+	}
+	return binary.LittleEndian.Uint64(c.Body[16:]) ^ binary.LittleEndian.Uint64(c.Body[24:])
+}
+
 // Conversation implements engine.Machine.
 func (*Machine) Conversation(c *engine.Command) (id parley.ConversationID, ok bool) {
 	if commands[c.Kind].load == 0 || len(c.Body) < len(id) {
