@@ -19,7 +19,7 @@ const (
 	// A socket read with more than bulkSends sends is refused once work waits for bulkDelay, and
 	// any other at maxDelay.
 	bulkSends = 32
-	bulkDelay = 25 * time.Millisecond
+	bulkDelay = 100 * time.Millisecond
 	maxDelay  = 500 * time.Millisecond
 
 	// Queues are short below these lengths.
