@@ -26,6 +26,7 @@ import (
 //
 //	"m"                                          the store: format, partitions
 //	"v"                                          the rules version, in format 4
+//	"a"                                          the name of the machine, in format 6
 //	"c"                                          the cut
 //	"d" minute(4) partition(2) conversation(16)  a line of the agenda
 //	"e" partition(2) conversation(16) from(8)    messages whose bodies are to leave the disk
@@ -49,6 +50,7 @@ import (
 const (
 	keyStore   = 'm'
 	keyRules   = 'v'
+	keyMachine = 'a'
 	keyCut     = 'c'
 	keyDue     = 'd'
 	keyErasure = 'e'
@@ -71,6 +73,8 @@ const (
 	storeFormat   = 3
 	rulesFormat   = 4 // format 3 with a rules version; see RequireRules
 	replicaFormat = 5 // format 4, replicated; see Replicate
+
+	exclusiveFormat = 6 // format 4 with the name of its machine; see exclusive
 )
 
 type catalogue struct {
@@ -134,8 +138,8 @@ func (c *catalogue) store() (partitions int, err error) {
 	if len(v) != 8 {
 		return 0, fmt.Errorf("%w: invalid store record (%d bytes)", ErrCorrupt, len(v))
 	}
-	if f := binary.LittleEndian.Uint32(v); f < storeFormat || f > replicaFormat {
-		return 0, fmt.Errorf("engine: the store has format version %d, but this build supports versions %d to %d", f, storeFormat, replicaFormat)
+	if f := binary.LittleEndian.Uint32(v); f < storeFormat || f > exclusiveFormat {
+		return 0, fmt.Errorf("engine: the store has format version %d, but this build supports versions %d to %d", f, storeFormat, exclusiveFormat)
 	}
 	return int(binary.LittleEndian.Uint32(v[4:])), nil
 }

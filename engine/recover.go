@@ -123,9 +123,12 @@ func (e *Engine) load() error {
 			return ErrNotReplicated
 		}
 		partitions = e.opts.Partitions
-		if err := e.catalogue.makeStore(partitions); err != nil {
+		if err := e.catalogue.makeStoreFor(e.machine, partitions); err != nil {
 			return err
 		}
+	}
+	if err := e.catalogue.checkMachine(e.machine); err != nil {
+		return err
 	}
 	if err := e.checkRules(); err != nil {
 		return err
