@@ -133,7 +133,7 @@ npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(P
 .PHONY: bench bench-target bench-short bench-compare
 bench: bench-short
 
-bench-target: ## does it do 700,000 messages a second? About five minutes; DATA=DIR measures another disk
+bench-target: ## does it do 700,000 messages a second? About six minutes; DATA=DIR measures another disk
 	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
 	mkdir -p bin/results
 	bin/parley bench target --data $(or $(DATA),bin) $(if $(SCALE),--scale $(SCALE)) --json bin/results/target.json

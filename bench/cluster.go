@@ -79,6 +79,14 @@ func (n nodes) pids() (pids []int) {
 	return pids
 }
 
+// peakMemory returns the sum of each process's peak resident bytes.
+func (n nodes) peakMemory() (bytes uint64) {
+	for _, s := range n {
+		bytes += s.resident()
+	}
+	return bytes
+}
+
 // metrics returns the sum of each metric over all nodes.
 func (n nodes) metrics(ctx context.Context) map[string]float64 {
 	sum := map[string]float64{}

@@ -11,7 +11,7 @@ import (
 )
 
 // addCompressed adds the share of a run's messages whose compression the run has paid for. A busy
-// store compresses only in its second merge, and the newest messages are the last to get there.
+// store compresses only in a large merge, and the newest messages are the last to get there.
 // The store must be settled.
 func (t *trial) addCompressed(m map[string]float64) error {
 	if t.o.MergeRaw || t.o.Ciphertext == 1 || m["messages"] == 0 {

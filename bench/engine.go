@@ -238,19 +238,27 @@ func addCost(m map[string]float64, n float64, before, after selfUsage, stages ma
 	if peak, err := peakMemory(os.Getpid()); err == nil {
 		m["rss_mb"] = float64(peak) / (1 << 20)
 	}
+	if addStageCosts(m, stages) {
+		m["harness_cpu_us_per_msg"] = m["cpu_us_per_msg_harness"]
+		delete(m, "cpu_us_per_msg_harness")
+	}
+}
+
+// addStageCosts divides the CPU per message among the stages. It reports false for an empty profile.
+func addStageCosts(m map[string]float64, stages map[string]time.Duration) bool {
 	// The profile counts in samples; what getrusage says is shared out by them.
 	var sampled time.Duration
 	for _, d := range stages {
 		sampled += d
 	}
 	if sampled == 0 {
-		return
+		return false
 	}
 	for stage, d := range stages {
 		m["cpu_us_per_msg_"+stage] = m["cpu_us_per_msg"] * d.Seconds() / sampled.Seconds()
 	}
-	m["harness_cpu_us_per_msg"] = m["cpu_us_per_msg_harness"]
-	delete(m, "cpu_us_per_msg_harness")
+	addCaps(m)
+	return true
 }
 
 // foreign is the share of the machine, in per cent, that others took.

@@ -278,7 +278,7 @@ func (r *fleetRun) load(ctx context.Context, rate float64, operation fleetOperat
 	n, seconds, harness := float64(done-doneBefore), after[0].at.Sub(before[0].at).Seconds(), after[0].harness-before[0].harness
 	m := map[string]float64{
 		"msgs_per_s": n / seconds, "cpu_us_per_msg": float64(servers.Microseconds()) / n, "server_cores": servers.Seconds() / seconds,
-		"harness_cores": harness.Seconds() / seconds, "rss_mb": float64(footprintOf(r.servers.pids()).resident) / (1 << 20),
+		"harness_cores": harness.Seconds() / seconds, "rss_mb": float64(r.servers.peakMemory()) / (1 << 20),
 	}
 	addPercentiles(m, "deliver", l.latency)
 	redis -= redisBefore

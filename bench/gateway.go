@@ -147,6 +147,14 @@ func (o *GatewayOptions) params() map[string]any {
 		return p
 	}
 	p["size"], p["warmup_s"], p["in_flight"], p["together"] = o.Size, o.Warmup.Seconds(), o.InFlight, o.Together
+	if o.Messages > 0 {
+		p["messages"] = o.Messages
+		delete(p, "duration_s")
+		delete(p, "warmup_s")
+	}
+	if o.Singles > 0 {
+		p["singles"] = o.Singles
+	}
 	if o.Rate > 0 {
 		p["rate"] = o.Rate
 	}

@@ -62,14 +62,17 @@ type GatewayOptions struct {
 	Serve    []string      // more arguments of the server
 	Seed     uint64
 
+	Messages int  // replaces Duration and Warmup: the run lasts until so many are sent, flushed and merged
+	Singles  int  // more senders beside the load, with one message at a time and a latency of their own
+	Stages   bool // profiles the server for the CPU of each stage, if Duration is at least a second
+
 	Executable string    // of parley
 	Server     string    // another parley program to run as the server; empty is Executable
 	Peers      string    // the program of bench/peers
 	Data       string    // parent of the server's folders; empty is that of temporary files
 	Progress   io.Writer // where set, gets a line now and then
 
-	layout   layout // of one run, with Layouts
-	profiled bool   // measures how busy the applier is
+	layout layout // of one run, with Layouts
 }
 
 func (o GatewayOptions) withDefaults() GatewayOptions {
@@ -117,6 +120,7 @@ func (o *GatewayOptions) silent() bool { return o.Shape == ShapeIdle || o.Shape 
 // Check refuses, as ErrOptions, a run that makes no sense.
 func (o GatewayOptions) Check() error {
 	o = o.withDefaults()
+	serverOnly := o.Backend == BackendServer && !o.silent() && len(o.Baselines) == 0
 	switch {
 	case !slices.Contains(Shapes, o.Shape):
 		return fmt.Errorf("%w: unknown --shape %q; see --help for the shapes", ErrOptions, o.Shape)
@@ -140,6 +144,17 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --shape channel requires --backend server, one client process and no --baseline", ErrOptions)
 	case o.Trouble != "" && (!slices.Contains(Troubles, o.Trouble) || o.silent() || o.Backend != BackendServer || len(o.Baselines) > 0):
 		return fmt.Errorf("%w: --trouble %q must be a known fault, and requires a shape that sends messages, --backend server and no --baseline", ErrOptions, o.Trouble)
+	case o.Trouble == TroubleKill && o.Gateways > 0:
+		return fmt.Errorf("%w: --trouble kill cannot be combined with --gateways; use --trouble store", ErrOptions)
+	case o.Messages != 0 && (o.Messages < o.Clients || !serverOnly || o.Replicas > 0 || o.Deaf > 0 || o.Rate > 0 || o.Share > 0 || o.Trouble != ""):
+		return fmt.Errorf("%w: --messages must be at least --clients, requires a shape that sends to --backend server, "+
+			"and cannot be combined with --baseline, --replicas, --deaf, --rate, --share or --trouble", ErrOptions)
+	case o.Singles != 0 && (o.Singles < 0 || o.Singles > sockets.UsersMax/2 || !serverOnly || o.Shape != ShapePipelined || o.Users%2 != 0 || o.Messages > 0 || o.Trouble != ""):
+		return fmt.Errorf("%w: --singles must be between 1 and %d, requires --shape pipelined, even --users and --backend server, "+
+			"and cannot be combined with --baseline, --messages or --trouble", ErrOptions, sockets.UsersMax/2)
+	case o.Stages && (!serverOnly || o.Gateways > 0 || o.Replicas > 0 || o.Messages > 0):
+		return fmt.Errorf("%w: --stages requires a shape that sends to --backend server, "+
+			"and cannot be combined with --baseline, --gateways, --replicas or --messages", ErrOptions)
 	case o.Clients < 1 || o.Clients > 200:
 		return fmt.Errorf("%w: --clients (%d) must be between 1 and 200", ErrOptions, o.Clients)
 	}
@@ -178,6 +193,7 @@ func (o *GatewayOptions) crews(target string) []sockets.Options {
 		case target == BackendEcho:
 			crews[i].Serves = sockets.Requests
 		}
+		crews[i].Messages = (o.Messages + i) / o.Clients
 		crews[i].Answered = o.answered(target)
 		crews[i].Receipts = o.answered(target) && members == 2 // groups this large keep none
 		first += users

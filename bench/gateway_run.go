@@ -24,6 +24,7 @@ type gatewayRun struct {
 	server  *Server
 	nodes   nodes // the server, or all nodes of a cluster
 	crews   crews
+	singles crews // empty without Singles
 	metrics map[string]float64
 	flaws   []string // seen from here
 	count   int      // of them
@@ -61,7 +62,7 @@ func (o *GatewayOptions) run(ctx context.Context, target string) (*Report, error
 	if o.layout.nodes > 0 {
 		stop = r.nodes.kill
 	}
-	err = errors.Join(err, r.crews.end(), stop())
+	err = errors.Join(err, r.crews.end(), r.singles.end(), stop())
 	if err != nil {
 		return nil, err
 	}
@@ -118,6 +119,9 @@ func (r *gatewayRun) start(ctx context.Context) (err error) {
 		}
 	}
 	r.crews, err = startCrews(ctx, r.Executable, options)
+	if err == nil && r.Singles > 0 {
+		err = r.startSingles(ctx, options[0])
+	}
 	return err
 }
 
@@ -134,7 +138,7 @@ type glance struct {
 func (r *gatewayRun) read(ctx context.Context) glance {
 	machine, _ := machineCPU()
 	g := glance{
-		server: footprintOf(r.nodes.pids()), clients: footprintOf(r.crews.pids()),
+		server: footprintOf(r.nodes.pids()), clients: footprintOf(append(r.crews.pids(), r.singles.pids()...)),
 		gateways: footprintOf(r.processes("gateway")), machine: machine, kernel: kernelMemory(),
 	}
 	if r.layout.nodes == 0 {
@@ -174,6 +178,9 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	case ShapeConnect:
 		return r.connectAgain(ctx)
 	}
+	if r.Messages > 0 {
+		return r.loadPaid(ctx)
+	}
 	roles := r.layout.roles(ctx, r.nodes)
 	if _, err := r.ask("load"); err != nil {
 		return err
@@ -191,6 +198,9 @@ func (r *gatewayRun) load(ctx context.Context) error {
 			return err
 		}
 	}
+	if _, err := r.singles.ask("load"); err != nil {
+		return err
+	}
 	loaded := r.read(ctx)
 	steady := make(chan []float64, 1)
 	if r.layout.nodes > 0 {
@@ -198,14 +208,14 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	} else {
 		close(steady)
 	}
-	addApplier := r.profileApplier(ctx)
+	addStages := r.profileStages(ctx)
 	h, err := r.watch(ctx, &loaded)
 	if err != nil {
 		return err
 	}
 	after := r.read(ctx)
 	r.addLoad(h, &loaded, &after)
-	if err := addApplier(); err != nil {
+	if err := errors.Join(addStages(), r.stopSingles()); err != nil {
 		return err
 	}
 	if !slices.Equal(roles, r.layout.roles(ctx, r.nodes)) {
@@ -221,16 +231,20 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	}
 	h.join(troubled)
 	h.join(last)
-	r.metrics["messages"] = float64(h.Sent)
-	r.metrics["refused"] = float64(h.Refused)
-	r.metrics["again"] = float64(h.Again)
-	r.metrics["lost_connections"] = float64(h.Lost)
-	r.metrics["repaired"] = float64(h.Missed)
+	r.addCounts(h)
 	if r.Trouble != "" { // with the worst of it
 		addPercentiles(r.metrics, "deliver", h.deliver)
 		addPercentiles(r.metrics, "ack", h.ack)
 	}
 	return nil
+}
+
+func (r *gatewayRun) addCounts(h *heard) {
+	r.metrics["messages"] = float64(h.Sent)
+	r.metrics["refused"] = float64(h.Refused)
+	r.metrics["again"] = float64(h.Again)
+	r.metrics["lost_connections"] = float64(h.Lost)
+	r.metrics["repaired"] = float64(h.Missed)
 }
 
 func (r *gatewayRun) flaw(n int, format string, args ...any) {
@@ -384,7 +398,7 @@ func (r *gatewayRun) addLoad(h *heard, before, after *glance) {
 	server, clients := after.server.cpu-before.server.cpu, after.clients.cpu-before.clients.cpu
 	m["msgs_per_s"] = n / seconds
 	m["server_cores"], m["harness_cores"] = server.Seconds()/seconds, clients.Seconds()/seconds
-	m["rss_mb"] = float64(after.server.resident) / (1 << 20)
+	m["rss_mb"] = float64(r.nodes.peakMemory()) / (1 << 20)
 	if n > 0 {
 		m["cpu_us_per_msg"], m["harness_cpu_us_per_msg"] = float64(server.Microseconds())/n, float64(clients.Microseconds())/n
 	}

@@ -17,6 +17,7 @@ func addStore(m map[string]float64, messages float64, before, after *glance) {
 	m["log_write_share"] = since("wal_sync_seconds_sum") / after.server.at.Sub(before.server.at).Seconds()
 	segments := since("engine_flushed_bytes_total") + since("engine_merged_bytes_total")
 	m["engine_bytes_per_msg"] = (since("wal_bytes_total") + segments) / messages
+	m["merges"], m["merged_bytes_per_msg"] = since("engine_merges_total"), since("engine_merged_bytes_total")/messages
 	if written := after.server.written - before.server.written; written > 0 { // the kernel counts none for a memory disk
 		m["disk_bytes_per_msg"] = float64(written) / messages
 	}
@@ -25,11 +26,11 @@ func addStore(m map[string]float64, messages float64, before, after *glance) {
 	}
 }
 
-// profileApplier starts a CPU profile of the server for half of the measurement. The function that
-// it returns waits for the profile, and adds the share of the time in which the applier ran.
-func (r *gatewayRun) profileApplier(ctx context.Context) (add func() error) {
-	seconds := int(r.Duration / 2 / time.Second)
-	if !r.profiled || seconds == 0 {
+// profileStages starts a CPU profile of the server for the measurement. The function that it returns
+// waits for the profile, and divides the server's CPU per message among the stages.
+func (r *gatewayRun) profileStages(ctx context.Context) (add func() error) {
+	seconds := int(min(r.Duration, profileMax) / time.Second)
+	if !r.Stages || seconds == 0 {
 		return func() error { return nil }
 	}
 	var profile []byte
@@ -45,6 +46,8 @@ func (r *gatewayRun) profileApplier(ctx context.Context) (add func() error) {
 		}
 		stages, err := readStages(bytes.NewBuffer(profile))
 		r.metrics["apply_share"] = stages["apply"].Seconds() / float64(seconds)
+		r.metrics["poller_share"] = stages["poller"].Seconds() / float64(seconds)
+		addStageCosts(r.metrics, stages)
 		return err
 	}
 }

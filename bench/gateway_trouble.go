@@ -19,10 +19,11 @@ const (
 	TroubleGateway = "gateway" // a process with sockets is killed
 	TroubleUpgrade = "upgrade" // every process is replaced, one after the other
 	TroubleStore   = "store"   // the process with the store is killed
+	TroubleKill    = "kill"    // a single-process server is killed and started again
 )
 
 // Troubles are the names of all.
-var Troubles = []string{TroubleStorm, TroubleGateway, TroubleUpgrade, TroubleStore}
+var Troubles = []string{TroubleStorm, TroubleGateway, TroubleUpgrade, TroubleStore, TroubleKill}
 
 // trouble makes it, and waits until everybody is connected again. What is lost by
 // it must be sent again by the rules of the protocol, and nothing else.
@@ -36,6 +37,8 @@ func (r *gatewayRun) trouble(ctx context.Context) (*heard, error) {
 		command = "storm " + strconv.Itoa(sockets.UsersMax)
 	case TroubleGateway, TroubleStore:
 		err = r.kill(ctx, r.Trouble)
+	case TroubleKill:
+		err = r.crash(ctx)
 	case TroubleUpgrade:
 		err = r.upgrade(ctx)
 	}
@@ -52,6 +55,23 @@ func (r *gatewayRun) trouble(ctx context.Context) (*heard, error) {
 		r.flaw(int(h.Lost), "disconnected: %d connections were lost when the store was killed", h.Lost)
 	}
 	return h, nil
+}
+
+// crash kills the server, and measures the time until a new process is ready.
+func (r *gatewayRun) crash(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startMax)
+	defer cancel()
+	r.metrics["replay_mb"] = r.server.metrics(ctx)["parley_engine_checkpoint_debt_bytes"] / (1 << 20)
+	killed := time.Now()
+	err := r.server.Restart(ctx, syscall.SIGKILL)
+	for err == nil && !r.server.ready(ctx) {
+		err = sleep(ctx, 10*time.Millisecond)
+	}
+	if err != nil {
+		return fmt.Errorf("recover after the kill: %w", err)
+	}
+	r.metrics["recovery_s"] = time.Since(killed).Seconds()
+	return sleep(ctx, noticed)
 }
 
 // noticed is how long clients are given to see that their connection has ended.

@@ -86,6 +86,7 @@ var rows = []struct {
 	{"messages", []string{"msgs_per_s", "deliveries_per_s"}, "%.0f acknowledged/s, %.0f delivered/s"},
 	{"send→ack", []string{"ack_ms_p50", "ack_ms_p90", "ack_ms_p99", "ack_ms_p999", "ack_ms_max"}, "p50 %.3g, p90 %.3g, p99 %.3g, p99.9 %.3g, max %.3g ms"},
 	{"send→deliver", []string{"deliver_ms_p50", "deliver_ms_p90", "deliver_ms_p99", "deliver_ms_p999", "deliver_ms_max"}, "p50 %.3g, p90 %.3g, p99 %.3g, p99.9 %.3g, max %.3g ms"},
+	{"singles", []string{"single_ms_p50", "single_ms_p99", "single_refused"}, "send→deliver p50 %.3g, p99 %.3g ms; %.0f requests refused"},
 	{"overload", []string{"capacity_share", "refused_per_s", "accepted_ms_p50", "accepted_ms_p99"}, "%.2f of the capacity completed, %.0f sends/s refused; accepted send→deliver p50 %.3g, p99 %.3g ms"},
 	{"first→last", []string{"spread_ms_p50", "spread_ms_p99", "spread_ms_max"}, "p50 %.3g, p99 %.3g, max %.3g ms between a message's first and last recipient"},
 	{"availability", []string{"availability_pct", "available_seconds_pct"}, "%.4f %% of sends acknowledged within 1 s; %.4f %% of seconds met the 99.99 %% target"},
@@ -95,6 +96,7 @@ var rows = []struct {
 	{"gateways", []string{"gateway_cpu_us_per_msg"}, "%.2f µs of that in gateway processes, the rest in the store process"},
 	{"clients", []string{"harness_cpu_us_per_msg", "harness_cores", "lost_connections"}, "%.2f µs CPU/message, %.2f cores; %.0f connections lost"},
 	{"fault", []string{"back_ms", "lost_connections", "turned_away", "again"}, "all reconnected after %.0f ms; %.0f connections lost, %.0f handshakes deferred, %.0f messages resent"},
+	{"recovery", []string{"recovery_s", "replay_mb"}, "ready %.2f s after the kill, with at most %.0f MiB of log to replay"},
 	{"slow readers", []string{"outbox_kib_per_deaf", "rss_kib_per_deaf"}, "up to %.0f KiB queued and %.0f KiB of RSS growth per slow consumer"},
 	{"disk", []string{"disk_bytes_per_msg", "flushes"}, "%.0f bytes written/message, %.0f memtables flushed"},
 	{"harness", []string{"harness_cpu_us_per_msg", "harness_cores", "harness_allocs_per_msg"}, "%.2f µs CPU/message, %.2f cores, %.2f allocations/message"},
@@ -158,6 +160,7 @@ func (r *Report) WriteText(w io.Writer) error {
 	b.WriteString(growthWords(r.Metrics))
 	r.writeCompressed(&b)
 	r.writeStages(&b)
+	r.writeCaps(&b)
 	r.writeWay(&b)
 	r.writeRows(&b)
 	r.writeBaselines(&b)

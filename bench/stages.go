@@ -67,6 +67,8 @@ func stageOf(s *profile.Sample) string {
 		return "commit"
 	case runs(s, "parley/engine.(*Engine).applyLoop"):
 		return "apply"
+	case runs(s, "nbio.(*poller)."):
+		return "poller"
 	case runs(s, "cockroachdb/pebble/v2."):
 		return "pebble"
 	}

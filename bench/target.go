@@ -39,8 +39,8 @@ const (
 	// steadyMessages fill the 64 default heads that a second merge needs, with a tenth to spare. Each has two receipts.
 	steadyMessages = 17_000_000
 
-	targetTime  = 8 * time.Minute // for all workloads
-	targetSpace = 12 << 30        // for the largest workload and its merges, besides the reserve
+	targetTime  = 12 * time.Minute // for all workloads
+	targetSpace = 12 << 30         // for the largest workload and its merges, besides the reserve
 	memoryDisk  = "/dev/shm"
 )
 
@@ -57,6 +57,7 @@ const (
 	loadBare   = "engine, no receipts"
 	loadSteady = "engine, 2 receipts each, steady state"
 	loadBulk   = "WebSockets, bulk senders"
+	loadPaid   = "WebSockets, bulk senders, paid"
 	loadSingle = "WebSockets, one at a time"
 )
 
@@ -77,11 +78,14 @@ func (o *TargetOptions) loads() []targetLoad {
 	bare.NoReceipts, cumulative.ReceiptEvery = true, 6
 	steady.Duration, steady.Messages = 0, scaled(steadyMessages, 1000)
 
-	bulk := GatewayOptions{Backend: BackendServer, Duration: seconds(25), Warmup: seconds(2), Serve: serve, Seed: 1, profiled: true}
+	bulk := GatewayOptions{Backend: BackendServer, Duration: seconds(25), Warmup: seconds(2), Serve: serve, Seed: 1, Stages: true}
 	single := bulk
 	bulk.Shape, bulk.Together, bulk.Users, bulk.InFlight = ShapePipelined, true, 2*scaled(64, 2), 256
 	single.Shape, single.Users = ShapeSpread, 2*scaled(500, 20)
-	const bulkCommand = "gateway --shape pipelined --together --users 128 --inflight 256 --duration 25s"
+	paid := bulk
+	paid.Messages, paid.Stages = steady.Messages, false
+	const bulkShape = "gateway --shape pipelined --together --users 128 --inflight 256"
+	const bulkCommand = bulkShape + " --duration 25s --stages"
 	return []targetLoad{
 		{name: loadBare, command: "engine --duration 15s --no-receipts", engine: &bare},
 		{name: "engine, 1 receipt for 6", command: "engine --duration 15s --receipt-every 6", engine: &cumulative},
@@ -89,7 +93,8 @@ func (o *TargetOptions) loads() []targetLoad {
 		{name: loadSteady, command: fmt.Sprint("engine --messages ", steadyMessages), engine: &steady},
 		{name: loadBulk, command: bulkCommand, gateway: &bulk},
 		{name: loadBulk + ", memory disk", command: bulkCommand + " --data " + memoryDisk, gateway: &bulk, inMemory: true},
-		{name: loadSingle, command: "gateway --shape spread --duration 25s", gateway: &single},
+		{name: loadPaid, command: fmt.Sprint(bulkShape, " --messages ", steadyMessages), gateway: &paid},
+		{name: loadSingle, command: "gateway --shape spread --duration 25s --stages", gateway: &single},
 	}
 }
 

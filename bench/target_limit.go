@@ -29,6 +29,9 @@ func limitOf(r *Report, steady bool) string {
 	if share, profiled := m["apply_share"]; profiled {
 		stages = append(stages, resource{"the applier", share})
 	}
+	if share, profiled := m["poller_share"]; profiled {
+		stages = append(stages, resource{"the poller", share})
+	}
 	cores, refused := m["load_cores"], m["appends_again"]+m["sends_again"]
 	var parts []string
 	if _, sockets := m["server_cores"]; sockets {

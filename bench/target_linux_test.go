@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestTargetRunsEveryWorkload(t *testing.T) {
@@ -52,6 +53,7 @@ func TestLimitFollowsTheMeasurements(t *testing.T) {
 		"log writes.":             {"server_cores": 1, "harness_cores": 0.3, "log_write_share": 0.7, "apply_share": 0.4},
 		"the applier.":            {"server_cores": 1.2, "harness_cores": 0.3, "log_write_share": 0.1, "apply_share": 0.8},
 		"the generator's thread.": {"server_cores": 0.5, "harness_cores": 0.95, "log_write_share": 0.7},
+		"the poller.":             {"server_cores": 1.2, "harness_cores": 0.3, "apply_share": 0.2, "poller_share": 0.9},
 		"backpressure.":           {"load_cores": 1, "messages": 1000, "appends_again": 100},
 		"waiting for replies":     {"server_cores": 0.2, "harness_cores": 0.1, "log_write_share": 0.1},
 	} {
@@ -71,9 +73,22 @@ func TestAnswerFollowsTheRates(t *testing.T) {
 	} {
 		r := &Report{Workloads: []Workload{
 			{Name: loadBare, Rate: rates[0]}, {Name: loadBulk, Rate: rates[1]}, {Name: loadSteady, Rate: rates[2]},
+			{Name: loadPaid, Rate: rates[2]},
 		}}
 		if got := r.answer(1); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestTargetPrintsComputedCaps(t *testing.T) {
+	m := map[string]float64{"cpu_us_per_msg": 5}
+	addStageCosts(m, map[string]time.Duration{"apply": 2 * time.Second, "poller": time.Second, "merge": time.Second})
+	var b strings.Builder
+	(&Report{Workloads: []Workload{{Metrics: m}}}).writeWorkloads(&b)
+	for _, want := range []string{"(computed, not measured)", "applier 2.50 µs, cap 400,000/s; poller 1.25 µs, cap 800,000/s\n"} {
+		if !strings.Contains(b.String(), want) {
+			t.Errorf("no %q in:\n%s", want, &b)
 		}
 	}
 }

@@ -13,7 +13,11 @@ func (r *Report) answer(scale float64) string {
 		rates[w.Name], best = w.Rate, max(best, w.Rate)
 	}
 	verdict, burst := "No", ""
-	if rates[loadSteady] < targetRate { // the other workloads end before their compactions
+	paid := rates[loadSteady]
+	if rates[loadBulk] >= targetRate {
+		paid = rates[loadPaid]
+	}
+	if paid < targetRate { // the other workloads end before their compactions
 		burst = ", in a burst, before compaction"
 	}
 	switch {
@@ -28,8 +32,9 @@ func (r *Report) answer(scale float64) string {
 	case best >= targetRate:
 		verdict = "Only without sockets or without a disk" + burst
 	}
-	return fmt.Sprintf("%s. WebSockets: %s/s in bulk (%s), %s/s one at a time. Engine: %s/s without receipts, %s/s in the steady state.",
-		verdict, thousands(rates[loadBulk]), percent(rates[loadBulk]/targetRate), thousands(rates[loadSingle]),
+	return fmt.Sprintf("%s. WebSockets: %s/s in bulk (%s), %s/s with compactions paid, %s/s one at a time. "+
+		"Engine: %s/s without receipts, %s/s in the steady state.",
+		verdict, thousands(rates[loadBulk]), percent(rates[loadBulk]/targetRate), thousands(rates[loadPaid]), thousands(rates[loadSingle]),
 		thousands(rates[loadBare]), thousands(rates[loadSteady]))
 }
 
@@ -65,9 +70,14 @@ func (r *Report) writeWorkloads(b *strings.Builder) {
 	}
 	b.WriteString("\n" + footnote +
 		"Receipts and bytes are per message. Latency is to the delivery, or for the engine to the acknowledgement.\n" +
-		"Only the steady state's rate includes the compactions that a load leaves behind.\n\nWhat limits each:\n")
+		"Only the steady state and the paid run include the compactions that a load leaves behind.\n" +
+		"Neither is long enough for those of higher levels.\n\nWhat limits each:\n")
 	for _, w := range r.Workloads {
 		fmt.Fprintf(b, "%-38s %s\n", w.Name, cmp.Or(w.Limit, "-"))
+	}
+	b.WriteString("\nSerial stages: CPU per message, and the rate that would fill one core (computed, not measured):\n")
+	for _, w := range r.Workloads {
+		fmt.Fprintf(b, "%-38s %s\n", w.Name, cmp.Or(capsOf(w.Metrics), "-"))
 	}
 	fmt.Fprintf(b, "\n%s messages a second? %s\n", thousands(targetRate), r.Answer)
 }

@@ -26,7 +26,7 @@ type clients struct {
 	decoder wire.ServerMessageDecoder
 	random  *rand.Rand
 	run     uint64 // in every body
-	fill    []byte // of every body
+	pool    []byte // that bodies are taken from
 	server  unix.SockaddrInet4
 
 	all           []client
@@ -41,6 +41,7 @@ type clients struct {
 	made    int // and are there
 
 	loading bool
+	sent    int           // new messages since the start
 	hearing bool          // the deaf ones read after all
 	next    time.Duration // message of the schedule
 	lastIn  time.Duration // when somebody was last connected
@@ -57,7 +58,6 @@ type clients struct {
 	// Of writing.
 	output, payload []byte
 	masks           uint32
-	request         wire.Request       // a send
 	marks           wire.Request       // a receipt
 	handed          wire.ServerMessage // a message, for a server that hands it on
 
@@ -150,10 +150,7 @@ func (c *clients) prepare() (err error) {
 	}
 	c.random = rand.New(rand.NewPCG(c.Seed, uint64(c.First)))
 	c.run = rand.Uint64()
-	for len(c.fill) < c.Size-bodyHead {
-		c.fill = append(c.fill, byte(' '+c.random.IntN(95)))
-	}
-	c.request.Send, c.handed.Message = new(wire.Send), new(wire.Message)
+	c.pool, c.handed.Message = newPool(), new(wire.Message)
 	c.marks.Acknowledge = &wire.Acknowledge{Marks: []*wire.Mark{{}}}
 	c.ack, c.arrive, c.late = newLatency(), newLatency(), newLatency()
 	c.spread, c.taken = newLatency(), newLatency()
@@ -336,7 +333,7 @@ func (c *clients) obey(command string) error {
 			return fmt.Errorf("%q: %w", command, err)
 		}
 		c.resetSome(n)
-	case "make", "mark", "back":
+	case "make", "mark", "back", "finish":
 	default:
 		return fmt.Errorf("unknown command %q", command)
 	}
@@ -356,8 +353,8 @@ func (c *clients) settle() error {
 	case "make":
 		done = c.makeSome()
 		what = fmt.Sprintf("%d of %d conversations created", c.made, len(c.conversations))
-	case "stop":
-		done = c.in == len(c.all) && c.arrived()
+	case "stop", "finish":
+		done = !c.loading && c.in == len(c.all) && c.arrived()
 		what = fmt.Sprintf("%d of %d connected", c.in, len(c.all))
 	}
 	if !done && c.now-c.moved < c.Patience {

@@ -1,8 +1,6 @@
 package sockets
 
 import (
-	"bytes"
-	"encoding/binary"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -94,36 +92,6 @@ func (t *conversation) sendAgain(number uint32) {
 		t.next = number
 		t.turn = max(t.turn+1, 1)
 	}
-}
-
-// The body of a message, little-endian:
-//
-//	0      8              12       16   24
-//	+------+--------------+--------+----+------+
-//	| run  | conversation | number | at | fill |
-//	+------+--------------+--------+----+------+
-//
-// run is random for each process, conversation is an index in it, at is when the
-// message was to be sent, and fill is the same for all. So a message that is sent
-// again has the same body.
-const bodyHead = 24
-
-func (c *clients) appendBody(dst []byte, t *conversation, number uint32) []byte {
-	dst = binary.LittleEndian.AppendUint64(dst, c.run)
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(t.index))
-	dst = binary.LittleEndian.AppendUint32(dst, number)
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(t.flight(number).at))
-	return append(dst, c.fill...)
-}
-
-// fits reports whether a body is that of a message, and when that was to be sent.
-func (c *clients) fits(body []byte, t *conversation, number uint32) (at time.Duration, ok bool) {
-	if len(body) != bodyHead+len(c.fill) || binary.LittleEndian.Uint64(body) != c.run ||
-		binary.LittleEndian.Uint32(body[8:]) != uint32(t.index) || binary.LittleEndian.Uint32(body[12:]) != number ||
-		!bytes.Equal(body[bodyHead:], c.fill) {
-		return 0, false
-	}
-	return time.Duration(binary.LittleEndian.Uint64(body[16:])), true
 }
 
 // makingMax is how many conversations of a process are being made at once: each

@@ -21,6 +21,7 @@
 //	storm N   the same, and nobody waits for his turn to connect again
 //	back      answered when everybody is connected
 //	stop      nothing new is sent; answered when everything has arrived, or does not
+//	finish    as stop, once Options.Messages are sent
 //
 // Promises, for what one process sends and receives:
 //

@@ -38,6 +38,7 @@ type Options struct {
 	Marks    time.Duration // about so long after a message members of groups acknowledge what they have; 0 is never
 	InFlight int           // messages of a conversation that are on their way, at most
 	Rate     float64       // messages a second of all, at random moments; 0 is as many as InFlight allows
+	Messages int           // after which a load without a Rate ends; 0 is no limit
 	Size     int           // bytes of a body
 	Together bool          // requests that are ready together go in one WebSocket message
 	Deaf     int           // so many members of each conversation, the last ones, never read

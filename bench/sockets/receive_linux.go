@@ -55,6 +55,12 @@ func (c *clients) frame(u *client, h wire.Header, payload []byte) {
 		_, _ = send(u.fd, appendMasked(nil, wire.OpClose, payload, c.mask())) // he is going anyhow
 		c.dropped(u)
 	default:
+		if c.Serves == Chat && h.Fin && len(payload) > 0 {
+			payload = c.takeCommon(u, payload)
+			if len(payload) == 0 {
+				return
+			}
+		}
 		messages, err := c.decoder.Decode(wire.Binary, payload)
 		if err != nil || !h.Fin {
 			c.flaws.add(altered, "user %d: invalid frame %+v: %v", u.number, h, err)

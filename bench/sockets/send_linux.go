@@ -97,6 +97,10 @@ func (c *clients) sendAll(t *conversation) {
 		t.next++
 		*t.flight(t.top) = flight{at: at, left: int16(c.Members - 1 - c.Deaf)}
 		c.tally.Sent++
+		c.sent++
+		if c.sent == c.Messages {
+			c.loading = false
+		}
 		c.send(t, t.top)
 	}
 }
@@ -110,13 +114,12 @@ func (c *clients) send(t *conversation, number uint32) {
 		c.hand(&c.handed)
 		return
 	}
-	s := c.request.Send
-	s.Conversation, s.Stream, s.Number, s.Kind = t.id[:], t.stream, number, wire.Kind_KIND_CIPHERTEXT
-	s.Data = c.appendBody(s.Data[:0], t, number)
+	id := uint32(0)
 	if c.Answered {
-		c.request.Id = uint32(t.turn)<<24 | number&(idSends-1)
+		id = uint32(t.turn)<<24 | number&(idSends-1)
 	}
-	c.ask(&c.request)
+	c.payload = c.appendSend(c.payload, id, t, number)
+	c.endRequest()
 }
 
 // As in the SDKs, a receipt has a request ID if it is number confirmEvery, or if the oldest unconfirmed
@@ -151,6 +154,10 @@ const frameMax = 32 << 10
 
 func (c *clients) ask(r *wire.Request) {
 	c.payload = wire.AppendRequest(c.payload, wire.Binary, r)
+	c.endRequest()
+}
+
+func (c *clients) endRequest() {
 	if !c.Together || len(c.payload) > frameMax {
 		c.endFrame()
 	}

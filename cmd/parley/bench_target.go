@@ -18,9 +18,10 @@ func benchTargetCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "target",
 		Short: "Measure how close this machine comes to 700,000 messages a second",
-		Long: `Run seven workloads, from the storage engine alone to WebSocket clients who send
+		Long: `Run eight workloads, from the storage engine alone to WebSocket clients who send
 one message at a time. For each, report the rate, receipts, latency, bytes written
-and stored, and what limits it. Takes about five minutes and stops after eight.
+and stored, what limits it, and the CPU per message of each serial stage.
+Takes about six minutes and stops after twelve.
 Requires Linux and 13 GiB of free disk space.
 
 Exits with status 1 if a workload's verification fails.`,

@@ -1,0 +1,35 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"time"
+)
+
+// loadPaid sends a number of messages, and measures until the server has flushed and merged them.
+func (r *gatewayRun) loadPaid(ctx context.Context) error {
+	before, all := r.read(ctx), newHeard()
+	for _, command := range []string{"load", "finish"} {
+		h, err := r.ask(command)
+		if err != nil {
+			return err
+		}
+		all.join(h)
+	}
+	loaded := time.Now()
+	r.say("  %d messages sent; waiting for flushes and compactions", all.Sent)
+	settle := exec.CommandContext(ctx, r.server.command.Path, "tier", "run", "--data", r.server.Data())
+	if output, err := settle.CombinedOutput(); err != nil {
+		return fmt.Errorf("wait for compactions: %w: %s", err, output)
+	}
+	after := r.read(ctx)
+	r.addLoad(all, &before, &after)
+	r.addCounts(all)
+	r.metrics["load_msgs_per_s"] = float64(r.messages(all)) / loaded.Sub(before.server.at).Seconds()
+	r.metrics["drain_s"] = after.server.at.Sub(loaded).Seconds()
+	if all.Lost > 0 {
+		r.flaw(int(all.Lost), "disconnected: %d connections were lost", all.Lost)
+	}
+	return nil
+}
