@@ -14,6 +14,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -24,7 +25,7 @@ type options struct {
 	program          string
 	nodes, users     int
 	rate             float64
-	lone             bool
+	lone, rest       bool
 	warmup, duration time.Duration
 	seed             uint64
 }
@@ -36,6 +37,7 @@ func main() {
 	flag.IntVar(&o.users, "users", 300, "number of users, who chat in pairs")
 	flag.Float64Var(&o.rate, "rate", 600, "messages per second of all users, on a Poisson schedule")
 	flag.BoolVar(&o.lone, "lone", false, "instead of a schedule, one sender who waits for each acknowledgement")
+	flag.BoolVar(&o.rest, "rest", false, "beside the users, a backend sends in a loop through the REST API; in a cluster, to a follower")
 	flag.DurationVar(&o.warmup, "warmup", 2*time.Second, "load time before the measurement")
 	flag.DurationVar(&o.duration, "duration", 7*time.Second, "measurement time")
 	flag.Uint64Var(&o.seed, "seed", 1, "random seed of the schedule")
@@ -71,15 +73,25 @@ func (o options) run() (err error) {
 	if err := l.connect(ctx, servers); err != nil {
 		return err
 	}
+	var rest *backend
+	if o.rest {
+		rest, err = newBackend(ctx, servers[0], filepath.Join(dir, servers[0].Name))
+		if err != nil {
+			return err
+		}
+	}
 	l.from = time.Now().Add(o.warmup)
 	l.until = l.from.Add(o.duration)
 	l.running.Go(func() { l.send(ctx) })
 
 	sleepUntil(ctx, l.from)
 	before, beforeErr := cpuTime(servers)
+	if o.rest {
+		l.restRate, err = rest.loop(ctx, l.until)
+	}
 	sleepUntil(ctx, l.until)
 	after, afterErr := cpuTime(servers)
-	if err := errors.Join(beforeErr, afterErr, l.awaitTicks(ctx)); err != nil {
+	if err := errors.Join(err, beforeErr, afterErr, l.awaitTicks(ctx)); err != nil {
 		return err
 	}
 	return l.print(after - before)
@@ -91,6 +103,7 @@ type load struct {
 	all         []*user
 	from, until time.Time // the measurement window
 	fail        context.CancelCauseFunc
+	restRate    float64
 	running     sync.WaitGroup
 
 	mu                sync.Mutex // guards below, and the users' counts
@@ -129,6 +142,10 @@ func (l *load) print(cpu time.Duration) error {
 	result := map[string]float64{
 		"msgs_per_s":     float64(l.acknowledged) / l.duration.Seconds(),
 		"cpu_us_per_msg": float64(cpu.Microseconds()) / float64(l.acknowledged),
+	}
+	if l.rest {
+		result["rest_msgs_per_s"] = l.restRate
+		delete(result, "cpu_us_per_msg") // the CPU time includes the backend's sends
 	}
 	for name, times := range map[string][]time.Duration{"deliver": l.deliveries, "tick": l.ticks} {
 		slices.Sort(times)

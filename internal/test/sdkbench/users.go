@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/bench"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
 )
@@ -99,11 +102,14 @@ func (u *user) send(due time.Time) {
 	u.load.mu.Lock()
 	u.pending++
 	u.load.mu.Unlock()
-	_, err := u.client.SendText(u.conversation, fmt.Sprintf("%d %s", due.UnixNano(), filler)[:bodySize])
+	_, err := u.client.SendText(u.conversation, fmt.Sprintf("%d %s", due.UnixNano(), filler())[:bodySize])
 	u.check(err)
 }
 
-var filler = strings.Repeat("see you at noon ", bodySize/10)
+// prose is generated chat in ASCII, so that it can be cut anywhere.
+var prose = string(slices.DeleteFunc(slices.Clone(bench.Text()), func(b byte) bool { return b >= utf8.RuneSelf }))
+
+func filler() string { return prose[rand.IntN(len(prose)-bodySize):][:bodySize] }
 
 func (u *user) awaitAcknowledgement(ctx context.Context) {
 	select {
