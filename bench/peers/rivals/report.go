@@ -107,6 +107,12 @@ func writtenWords(f Figures) string {
 	return fmt.Sprintf("%.0f", written)
 }
 
+// chartNames replace the names that a reader of the chart alone would not know.
+var chartNames = map[string]string{
+	"parley": "Parley", "parley-receipts": "Parley with receipts", "postgresql": "PostgreSQL",
+	"redis": "Redis Streams", "redis-always": "Redis Streams", "nats": "NATS JetStream", "nats-always": "NATS JetStream",
+}
+
 // WriteSVG draws the messages a second and core, the most above.
 func (r *Report) WriteSVG(w io.Writer) error {
 	rows := slices.Clone(r.Rows)
@@ -125,11 +131,12 @@ func (r *Report) WriteSVG(w io.Writer) error {
 	for i, row := range rows {
 		f := row.Figures
 		picture.Bar(&b, picture.Top+i*(picture.BarHeight+picture.Gap), picture.Line{
-			Name: row.Name, Share: f["msgs_per_core_s"] / rows[0].Figures["msgs_per_core_s"],
+			Name: cmp.Or(chartNames[row.Name], row.Name), Share: f["msgs_per_core_s"] / rows[0].Figures["msgs_per_core_s"],
 			Figure: fmt.Sprintf("%.1f k/s, %s", f["msgs_per_core_s"]/1000, row.Promise), Ours: row.ours(),
 		})
 	}
-	picture.End(&b, height, r.Command)
+	picture.End(&b, height, fmt.Sprintf("make bench-peers: %v users in pairs, each with %v messages of %v bytes in flight",
+		r.Params["users"], r.Params["in_flight"], r.Params["bytes"]))
 	_, err := io.WriteString(w, b.String())
 	return err
 }
