@@ -29,7 +29,8 @@ var layers = [][]string{
 	// File formats, and adapters for other systems.
 	{
 		"auth", "presence", "spans", "tiering/*", "wal", "client/internal/*",
-		"internal/events/push", "internal/importer", "internal/kv", "internal/requests", "internal/shed", "internal/text/match",
+		"internal/events/push", "internal/importer", "internal/kv", "internal/requests", "internal/runs", "internal/shed",
+		"internal/text/match",
 		"internal/cluster/bus", "internal/cluster/directory", "internal/cluster/merge", "internal/cluster/registry",
 	},
 	// Components that need no storage engine.

@@ -109,11 +109,11 @@ func (r *relay) detach(s *Service) {
 func (r *relay) applied() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var to Deliverer
 	if s := r.to.Load(); s != nil {
-		to = watchedDeliverer{s}
+		s.deliver(r.effects)
+	} else {
+		r.effects.Deliver(nil, true)
 	}
-	r.effects.Deliver(to)
 }
 
 func (r *relay) completed() {

@@ -200,6 +200,12 @@ func (s *Service) reportToWatcher(b *engine.Batch) {
 	}
 }
 
+// deliver passes what was applied to the service's Deliverer.
+func (s *Service) deliver(x *rules.Effects) {
+	_, wholeRuns := s.opts.Deliverer.(rules.WholeRuns)
+	x.Deliver(watchedDeliverer{s}, wholeRuns)
+}
+
 // watchedDeliverer is a service's Deliverer that also reports the members of deleted conversations to
 // the watcher. Nothing else knows them afterwards.
 type watchedDeliverer struct{ s *Service }

@@ -161,7 +161,7 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 		opts.Engine.Applied, opts.Engine.Completed = s.relay.applied, s.relay.completed
 	} else if opts.Deliverer != nil {
 		applied := rules.Listen(s.machine)
-		opts.Engine.Applied = func() { applied.Deliver(watchedDeliverer{s}) }
+		opts.Engine.Applied = func() { s.deliver(applied) }
 		opts.Engine.Completed = opts.Deliverer.Delivered
 	}
 	e, err := engine.Open(fs, dir, s.machine, opts.Engine)

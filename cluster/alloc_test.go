@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/presence"
 	"github.com/parleychat/parley/wire"
 )
@@ -60,7 +61,7 @@ func TestSendsAllocateNothing(t *testing.T) {
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
 	r := New(out, verifyName, Options{Logger: quiet})
 	s, err := chat.Open(vfs.Default, t.TempDir(), chat.Options{
-		Deliverer: r, Engine: engine.Options{Partitions: 16, HeadSize: 64 << 20, Logger: quiet},
+		Deliverer: rules.WholeRuns{Deliverer: r}, Engine: engine.Options{Partitions: 16, HeadSize: 64 << 20, Logger: quiet},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/presence"
 	"github.com/parleychat/parley/wire"
@@ -167,7 +168,7 @@ func open(t testing.TB, opts Options, chatOpts chat.Options, names ...string) *h
 		chatOpts.Engine = engine.Options{Partitions: 4, HeadSize: 1 << 20}
 	}
 	chatOpts.Engine.Logger = opts.Logger
-	chatOpts.Deliverer = h.router
+	chatOpts.Deliverer = rules.WholeRuns{Deliverer: h.router}
 	chatOpts.PresenceToMembers = true // internal/test/apitest and internal/test/model test the default
 	var err error
 	if h.service, err = chat.Open(vfs.NewMem(), "data", chatOpts); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/runs"
 )
 
 // Options tune a router. The zero value is ready for production.
@@ -92,6 +93,10 @@ type Options struct {
 
 	// Logger receives events a human should see. Default slog.Default().
 	Logger *slog.Logger
+
+	// Runs, if set, gets the receipts of sends and the pushes of messages without extras in place of the Sockets:
+	// encoded, and many in one call. Set it to the Sockets if they are a gateway.Server or a link.Hub.
+	Runs runs.Sockets
 }
 
 func (o Options) withDefaults() Options {

@@ -38,7 +38,7 @@ func New(sockets Sockets, verify Verify, opts Options) *Router {
 func (r *Router) Start(s *chat.Service, p Presence) {
 	o := &r.opts
 	r.service, r.leader = s, leader.Start(leader.Options{
-		Service: s, Sockets: r.sockets, Registry: p, Verify: r.verify, Logger: o.Logger,
+		Service: s, Sockets: r.sockets, Runs: o.Runs, Registry: p, Verify: r.verify, Logger: o.Logger,
 		Media: o.Media, Push: o.Push, Hook: o.Hook, Leadership: o.Leadership, ProfileFromToken: o.ProfileFromToken,
 		Pool:           work.Options{Workers: o.Workers, QueueMax: o.QueueMax, UserQueueMax: o.UserQueueMax},
 		SubmissionsMax: o.SubmissionsMax, ConversationRate: o.ConversationRate, BodyMax: o.BodyMax,

@@ -130,9 +130,9 @@ func (e *Engine) admit(b *Batch) (waits, ends int, err error) {
 	crowded := e.waiting.Load() > int64(e.opts.WaitingMax)
 	ahead := placesAhead{e: e, cmds: b.Commands}
 	ahead.begin()
-	for i := range b.Commands {
-		if i%prefetchTogether == 0 {
-			ahead.next(i / prefetchTogether)
+	for i, group := 0, 0; i < len(b.Commands); i++ {
+		for ; group <= i/prefetchTogether; group++ { // each step needs the results of the previous one
+			ahead.next(group)
 		}
 		c := &b.Commands[i]
 		c.place, c.beside, c.standing = nil, nil, ready
@@ -162,9 +162,28 @@ func (e *Engine) admit(b *Batch) (waits, ends int, err error) {
 		} else if c.standing == ended {
 			ends++
 		}
+		for c.standing == ready && i+1 < len(b.Commands) && e.admitAfter(b, c, &b.Commands[i+1]) {
+			if i++; !e.prepare(p, b, i) {
+				ends++
+			}
+		}
 		p.mu.Unlock()
 	}
 	return waits, ends, nil
+}
+
+// admitAfter pins the conversation of a ready command for a later one, if that needs no other row.
+// A run thus takes one lock and one search. The partition is locked.
+func (e *Engine) admitAfter(b *Batch, first, c *Command) bool {
+	if c.Partition != first.Partition {
+		return false
+	}
+	if id, ok := e.machine.Conversation(c); !ok || id != first.place.id || (e.companions != nil && e.companions(c, &b.ids) > 0) {
+		return false
+	}
+	c.place, c.beside, c.standing = first.place, nil, ready
+	c.place.pins++
+	return true
 }
 
 // mustLoad reports whether a row that a command needs is on the disk, or on its way from

@@ -357,7 +357,7 @@ func TestCompressedWriteOwnsItsBytes(t *testing.T) {
 	want := wire.AppendHeader(nil, wire.Header{Fin: true, Opcode: wire.OpPing})
 	for range 2000 {
 		o := outbox{ping: true}
-		o.addEncoded(s, bytes.Repeat([]byte("text"), 500))
+		o.addEncoded(s, bytes.Repeat([]byte("text"), 500), 1)
 		w := d.shrink(o.seal(s, wire.Binary), wire.OpBinary)
 		if got := w.bytes(); !bytes.HasSuffix(got, want) {
 			t.Fatalf("a write ends with %x", got[len(got)-2:])

@@ -1,53 +1,56 @@
 package gateway
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
 
-// These are for a backend in another process, whose messages come encoded: each is
+// These are for a backend whose messages come encoded: each is
 // one item of the binary subprotocol, as wire.AppendServerMessage makes it. It is
 // only read, and the caller's again afterwards.
 
-// ReplyEncoded is Reply with an encoded message.
-func (s *Server) ReplyEncoded(session wire.SessionID, item []byte) error {
+// ReplyEncoded is Reply with one or more encoded messages.
+func (s *Server) ReplyEncoded(session wire.SessionID, items []byte) error {
 	c := s.registry.find(session)
 	if c == nil {
 		return nil
 	}
 	var e translation
-	b, err := e.of(item, c.protocol)
+	b, err := e.of(items, c.protocol)
 	if err != nil {
 		return err
 	}
+	n := runs.Count(items)
 	c.mu.Lock()
 	if c.takesAnswerLocked() {
-		c.outbox.addEncoded(s, b)
+		c.outbox.addEncoded(s, b, n)
 		c.markLocked()
 	}
 	c.mu.Unlock()
-	c.unanswered.Add(-1)
+	c.unanswered.Add(-int32(n))
 	return nil
 }
 
-// PushEncoded is Push with an encoded message.
-func (s *Server) PushEncoded(to []parley.UserID, but wire.SessionID, item []byte) error {
+// PushEncoded is Push with one or more encoded messages.
+func (s *Server) PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error {
 	var e translation
-	count, at := uint64(0), stampFor(len(to))
+	n, count, at := runs.Count(items), uint64(0), stampFor(len(to))
 	for _, user := range to {
 		for _, c := range s.registry.of(user) {
 			if c.id == but {
 				continue
 			}
-			b, err := e.of(item, c.protocol)
+			b, err := e.of(items, c.protocol)
 			if err != nil {
 				return err
 			}
-			c.push(b, at)
-			count++
+			c.push(b, n, at)
+			count += uint64(n)
 		}
 	}
 	s.counters.pushes.Add(count)
@@ -71,22 +74,33 @@ func (s *Server) HintEncoded(sessions []wire.SessionID, item []byte) error {
 	return nil
 }
 
-// translation is an encoded message for the sessions of both subprotocols.
+// translation has encoded messages for the sessions of both subprotocols.
 type translation struct{ json []byte }
 
-func (t *translation) of(item []byte, p wire.Subprotocol) ([]byte, error) {
+func (t *translation) of(items []byte, p wire.Subprotocol) (_ []byte, err error) {
 	if p == wire.Binary {
-		return item, nil
+		return items, nil
 	}
 	if t.json == nil {
-		var d wire.ServerMessageDecoder
-		m, err := d.Decode(wire.Binary, item)
-		if err != nil {
-			return nil, err
-		}
-		t.json = wire.AppendServerMessage(nil, p, m[0])
+		err = runs.Each(items, func(m *wire.ServerMessage) { t.json = wire.AppendServerMessage(t.json, p, m) })
 	}
-	return t.json, nil
+	return t.json, err
+}
+
+// itemsWithin returns the first n items, as many as fit in a limit that all together exceed.
+func itemsWithin(items []byte, p wire.Subprotocol, limit int) (first []byte, n int) {
+	for rest := items; len(rest) > 0; n++ {
+		if p == wire.Binary {
+			_, rest = runs.Cut(rest)
+		} else {
+			_, rest, _ = bytes.Cut(rest, []byte{'\n'})
+		}
+		if len(items)-len(rest) > limit {
+			break
+		}
+		first = items[:len(items)-len(rest)]
+	}
+	return first, n
 }
 
 // PushesLost says that pushes for anybody here may have been lost on their way to

@@ -84,7 +84,7 @@ type Options struct {
 
 	// ReplyBytesMax bounds what waits for a session when a reply comes; past it
 	// the session is closed with wire.CloseSlow. So a session never holds more
-	// than this and one reply. Default 1 MiB.
+	// than this and one reply, or the receipts of one read. Default 1 MiB.
 	ReplyBytesMax int
 
 	// OutboxBytesMax bounds what waits for all sessions; past it pushes and hints

@@ -69,10 +69,10 @@ const replyRoom = 256
 // goroutines share the count.
 const countStep = 256
 
-// grown takes back what bytes gave, with one more item.
-func (o *outbox) grown(s *Server, b []byte) {
+// grown takes back what bytes gave, with more items.
+func (o *outbox) grown(s *Server, b []byte, items int) {
 	o.b = b
-	o.frames++
+	o.frames += int32(items)
 	if more := o.payload() - o.count; more > 0 {
 		more = (more + countStep - 1) / countStep * countStep
 		o.count += more
@@ -82,12 +82,12 @@ func (o *outbox) grown(s *Server, b []byte) {
 
 // add appends a message.
 func (o *outbox) add(s *Server, p wire.Subprotocol, m *wire.ServerMessage) {
-	o.grown(s, wire.AppendServerMessage(o.bytes(replyRoom), p, m))
+	o.grown(s, wire.AppendServerMessage(o.bytes(replyRoom), p, m), 1)
 }
 
-// addEncoded appends a message that was encoded before.
-func (o *outbox) addEncoded(s *Server, item []byte) {
-	o.grown(s, append(o.bytes(len(item)), item...))
+// addEncoded appends n messages that were encoded before.
+func (o *outbox) addEncoded(s *Server, items []byte, n int) {
+	o.grown(s, append(o.bytes(len(items)), items...), n)
 }
 
 // answerPing keeps what a ping carried. Only the last ping is answered, as RFC

@@ -13,7 +13,7 @@ func TestOutboxBuffersFollowTheirContent(t *testing.T) {
 		var want []byte
 		for i := range items {
 			item := bytes.Repeat([]byte{byte(i)}, 100)
-			o.addEncoded(s, item)
+			o.addEncoded(s, item, 1)
 			want = append(want, item...)
 			if cap(o.b) > max(4*len(o.b), outboxSizes[0]) {
 				t.Fatalf("%d bytes hold a buffer of %d", len(o.b), cap(o.b))

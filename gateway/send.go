@@ -42,9 +42,9 @@ func (c *session) takesAnswerLocked() bool {
 	return true
 }
 
-// push puts a push in the outbox, or drops it. It is counted either way. What many get may
+// push puts n pushes in the outbox, or drops them. They are counted either way. What many get may
 // wait a little.
-func (c *session) push(item []byte, at crowdStamp) {
+func (c *session) push(items []byte, n int, at crowdStamp) {
 	s := c.server
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,17 +54,20 @@ func (c *session) push(item []byte, at crowdStamp) {
 	if c.pushes == c.told {
 		s.heart.checkPush(c)
 	}
-	c.pushes++
+	c.pushes += uint64(n)
+	if room := s.options.PushBytesMax - c.outbox.payload() - c.backlog; len(items) > room {
+		all := n
+		items, n = itemsWithin(items, c.protocol, room)
+		s.counters.outboxes.Add(uint64(all - n))
+	}
 	switch {
-	case mutant.On(mutant.PushDropped):
-	case c.outbox.payload()+c.backlog+len(item) > s.options.PushBytesMax:
-		s.counters.outboxes.Add(1)
+	case n == 0, mutant.On(mutant.PushDropped):
 	case c.backlog > 0 && s.heart.now.Load()-c.wroteAt > staleTicks:
-		s.counters.stale.Add(1)
+		s.counters.stale.Add(uint64(n))
 	case c.crowdedLocked():
-		s.counters.memory.Add(1)
+		s.counters.memory.Add(uint64(n))
 	default:
-		c.outbox.addEncoded(s, item)
+		c.outbox.addEncoded(s, items, n)
 		c.markPushLocked(at)
 	}
 }
@@ -113,7 +116,7 @@ func (c *session) hint(item []byte) {
 		s.counters.hintsDropped.Add(1)
 	default:
 		s.counters.hints.Add(1)
-		c.outbox.addEncoded(s, item)
+		c.outbox.addEncoded(s, item, 1)
 		c.markLocked()
 	}
 }
@@ -205,7 +208,7 @@ func (s *Server) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMess
 			if e == nil {
 				e = encodings.Get().(*encoding)
 			}
-			c.push(e.of(m, c.protocol), at)
+			c.push(e.of(m, c.protocol), 1, at)
 			count++
 		}
 	}

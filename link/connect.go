@@ -38,11 +38,15 @@ const connectTimeout = 5 * time.Second
 
 // ask upgrades a fresh connection to the process that holds the store. What
 // follows is read from the reader.
-func ask(conn net.Conn, protocol string) (from io.Reader, takesTokens bool, err error) {
+func ask(conn net.Conn, protocol string, takesRuns bool) (from io.Reader, takesTokens bool, err error) {
 	if err := conn.SetDeadline(time.Now().Add(connectTimeout)); err != nil {
 		return nil, false, err
 	}
-	_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: parley\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", Path, protocol)
+	offer := ""
+	if takesRuns {
+		offer = runsHeader + ": 1\r\n"
+	}
+	_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: parley\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s\r\n", Path, protocol, offer)
 	if err != nil {
 		return nil, false, err
 	}

@@ -33,6 +33,8 @@ func (l *Uplink) handle(o *outlet, k kind, f *fields) error {
 		return l.authenticated(f)
 	case kindReply:
 		return l.reply(f)
+	case kindReceipts:
+		return l.receipts(f)
 	case kindPush:
 		return l.push(f)
 	case kindHint:
@@ -93,17 +95,36 @@ func (l *Uplink) reply(f *fields) error {
 	if s == nil || id == 0 && s.watchAnswered(codeOf(item)) {
 		return nil
 	}
-	if l.holder != nil {
+	if err := l.settle(s, id, item); err != nil {
+		return err
+	}
+	return l.passReplies(s)
+}
+
+// settle marks a request as answered, and adds what its client is to get to l.replies.
+func (l *Uplink) settle(s *line, id uint32, item []byte) error {
+	switch {
+	case l.holder != nil:
 		return l.holder.reply(s, id, item)
+	case !s.answered(id):
+	case len(item) == 0:
+		l.gateway.Reply(s.session, nil)
+	default:
+		l.replies = append(l.replies, item...)
 	}
-	if !s.answered(id) {
+	return nil
+}
+
+// passReplies gives l.replies to a session.
+func (l *Uplink) passReplies(s *line) error {
+	items := l.replies
+	if len(items) == 0 {
 		return nil
 	}
-	if len(item) == 0 {
-		l.gateway.Reply(session, nil)
-		return nil
+	if l.replies = items[:0]; cap(items) > keptMax {
+		l.replies = nil
 	}
-	return l.gateway.ReplyEncoded(session, item)
+	return l.gateway.ReplyEncoded(s.session, items)
 }
 
 // codeOf is the code of an answer that is an error.

@@ -58,6 +58,7 @@ const (
 	kindReach      // which of its registry entries the leader cannot read
 	kindRelease    // yes to kindIdle
 	kindChecked    // the answer to kindCheck
+	kindReceipts   // the answers to successful sends; see runsHeader
 )
 
 var (

@@ -25,8 +25,6 @@ type holder struct {
 	bytes    atomic.Int64  // size of all unanswered requests
 	resent   atomic.Uint64 // requests that were in flight when a link ended, and were kept
 
-	item []byte // the reply being translated; owned by the goroutine that reads the link
-
 	mu      sync.Mutex    // guards below
 	stalled []*line       // lines with waiting requests
 	linked  chan struct{} // closed when the next link is up
@@ -258,9 +256,9 @@ func (h *holder) sweep() {
 	h.up.gateway.Flush()
 }
 
-// reply passes the leader's answer to the client, under the client's request ID.
+// reply adds the leader's answer to the uplink's replies, under the client's request ID.
 func (h *holder) reply(s *line, alias uint32, item []byte) error {
-	body, err := replyBody(item)
+	_, body, err := cutReply(item)
 	if err != nil {
 		return err
 	}
@@ -300,11 +298,8 @@ func (h *holder) reply(s *line, alias uint32, item []byte) error {
 		h.up.gateway.Reply(s.session, nil)
 		return nil
 	}
-	if cap(h.item) > keptMax {
-		h.item = nil
-	}
-	h.item = appendReply(h.item[:0], id, body)
-	return h.up.gateway.ReplyEncoded(s.session, h.item)
+	h.up.replies = appendReply(h.up.replies, id, body)
+	return nil
 }
 
 // The Protobuf tags of ServerMessage.reply_to, which is encoded first, and ServerMessage.error.
@@ -313,27 +308,27 @@ const (
 	errorTag   = 2<<3 | 2
 )
 
-// replyBody returns the fields of an encoded reply that follow reply_to.
-func replyBody(item []byte) ([]byte, error) {
+// cutReply returns the reply_to of an encoded reply, and the fields that follow it.
+func cutReply(item []byte) (uint32, []byte, error) {
 	if len(item) == 0 {
-		return nil, nil
+		return 0, nil, nil
 	}
 	size, n := binary.Uvarint(item)
 	if n <= 0 || size != uint64(len(item)-n) {
-		return nil, fmt.Errorf("%w: reply has the wrong length", errFrame)
+		return 0, nil, fmt.Errorf("%w: reply has the wrong length", errFrame)
 	}
 	body := item[n:]
 	if len(body) == 0 || body[0] != replyToTag {
-		return body, nil
+		return 0, body, nil
 	}
-	_, n = binary.Uvarint(body[1:])
+	id, n := binary.Uvarint(body[1:])
 	if n <= 0 {
-		return nil, fmt.Errorf("%w: reply has an invalid request ID", errFrame)
+		return 0, nil, fmt.Errorf("%w: reply has an invalid request ID", errFrame)
 	}
-	return body[1+n:], nil
+	return uint32(id), body[1+n:], nil
 }
 
-// appendReply is the inverse of replyBody.
+// appendReply is the inverse of cutReply.
 func appendReply(b []byte, id uint32, body []byte) []byte {
 	replyTo := make([]byte, 0, 1+binary.MaxVarintLen32)
 	if id != 0 {

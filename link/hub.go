@@ -196,6 +196,7 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p := newPort(h, conn, from)
+	p.takesRuns = r.Header.Get(runsHeader) != ""
 	if !h.begin(p) {
 		_ = conn.Close()
 		return

@@ -23,6 +23,7 @@ type port struct {
 	in          *inlet
 	id          [16]byte // of the gateway's process
 	name        string
+	takesRuns   bool               // see runsHeader
 	number      uint32             // from 1
 	incarnation parley.Incarnation // of the store
 	gone        chan struct{}      // closed when everything of it has ended

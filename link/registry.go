@@ -188,6 +188,6 @@ func (h hubLinks) Report(link uint32, down *registry.Buckets) {
 // Lost implements registry.Links.
 func (h hubLinks) Lost() {
 	for p := range h.all() {
-		p.dropped()
+		p.dropped(1)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -83,7 +84,7 @@ func (h *Hub) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage
 func (a *address) send(h *Hub, but wire.SessionID, item []byte) {
 	for _, number := range a.ports {
 		if p := h.ports.at(number - 1).Load(); p != nil {
-			p.push(a.users[number], but, item)
+			p.pushRun(a.users[number], but, item)
 		}
 		a.users[number] = a.users[number][:0]
 	}
@@ -117,12 +118,12 @@ func (a *address) addAt(number uint32, u parley.UserID) {
 // that heard of a newer change before would take the lost one as known.
 func (p *port) push(to []parley.UserID, but wire.SessionID, item []byte) {
 	if p.lost.Load() {
-		p.dropped()
+		p.dropped(runs.Count(item))
 		return
 	}
 	b, ok := p.out.begin(kindPush, p.hub.options.PushBytesMax)
 	if !ok {
-		p.dropped()
+		p.dropped(runs.Count(item))
 		return
 	}
 	except := wire.SessionID(0) // another gateway's session means nothing there
@@ -138,8 +139,8 @@ func (p *port) push(to []parley.UserID, but wire.SessionID, item []byte) {
 }
 
 // dropped notes that the clients of a gateway are to be told to sync.
-func (p *port) dropped() {
-	p.hub.pushesDropped.Add(1)
+func (p *port) dropped(pushes int) {
+	p.hub.pushesDropped.Add(uint64(pushes))
 	p.lost.Store(true)
 	p.out.beatLater()
 }

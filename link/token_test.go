@@ -69,7 +69,7 @@ func TestOlderStoreIsSentNoToken(t *testing.T) {
 			}
 		}()
 		defer func() { _ = gateway.Close() }()
-		_, takesTokens, err := ask(gateway, localProtocol)
+		_, takesTokens, err := ask(gateway, localProtocol, false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -53,6 +53,9 @@ type UplinkOptions struct {
 	// Registrant is set if the gateway keeps its users in the connection registry. It requires Hold.
 	Registrant Registrant
 
+	// Runs says that the Gateway's ReplyEncoded and PushEncoded take several items in one call, as those of a gateway.Server do.
+	Runs bool
+
 	// Stats, where set, is what the other process is told of this one, once a
 	// second, for its metrics.
 	Stats func() []byte
@@ -99,6 +102,7 @@ type Uplink struct {
 	incarnation uint64           // of the store
 	users       []parley.UserID  // whom a push is for
 	sessions    []wire.SessionID // whom a hint is for
+	replies     []byte           // settled, and not yet passed to the gateway
 
 	mu    sync.Mutex // guards below
 	calls map[uint32]chan<- authenticated
@@ -255,7 +259,7 @@ func (l *Uplink) connect(ctx context.Context) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	from, takesTokens, err := ask(conn, protocolOf(l.holder != nil))
+	from, takesTokens, err := ask(conn, protocolOf(l.holder != nil), l.options.Runs)
 	if err != nil {
 		return errors.Join(err, conn.Close())
 	}

@@ -134,7 +134,7 @@ func (l *Uplink) Take(s *Session) (held []Held) {
 // decodeOwn returns a copy of a request that this process has encoded.
 func decodeOwn(item []byte) *wire.Request {
 	q := new(wire.Request)
-	body, err := replyBody(item) // a request's ID has the tag of reply_to
+	_, body, err := cutReply(item) // a request's ID has the tag of reply_to
 	if err == nil {
 		err = q.UnmarshalVT(body)
 	}

@@ -123,7 +123,7 @@ type Config struct {
 	// none do. If the variables cannot be used, the node logs a warning and exports nothing.
 	TraceShare float64
 
-	// Chat, Gateway and Cluster tune the layers. Deliverer, Media, Logger, Failed,
+	// Chat, Gateway and Cluster tune the layers. Deliverer, Runs, Media, Logger, Failed,
 	// ArchiveLocalFree and what clients are told of limits belong to the node.
 	Chat    chat.Options
 	Gateway gateway.Options

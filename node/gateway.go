@@ -123,7 +123,7 @@ func OpenGateway(c GatewayConfig) (*Gateway, error) {
 	c.DrainTimeout, c.Logger = cmp.Or(c.DrainTimeout, 10*time.Second), cmp.Or(c.Logger, slog.Default())
 	c.Gateway.SessionsMax = cmp.Or(c.Gateway.SessionsMax, 16_000)
 	g := &Gateway{config: c, ports: newPorts(c.Logger)}
-	o := link.UplinkOptions{Name: c.Name, SessionsMax: c.Gateway.SessionsMax, Stats: g.report, Logger: c.Logger}
+	o := link.UplinkOptions{Name: c.Name, SessionsMax: c.Gateway.SessionsMax, Runs: true, Stats: g.report, Logger: c.Logger}
 	var dial hostDial
 	var start func()
 	if len(c.Peers) > 0 {

@@ -79,10 +79,12 @@ func (l *leader) build() {
 			}
 		}
 		l.hub = link.NewHub(o)
+		c.Cluster.Runs = l.hub
 		l.router = cluster.New(l.hub, l.verify, c.Cluster)
 		return
 	}
 	l.gateway = gateway.New(c.Gateway)
+	c.Cluster.Runs = l.gateway
 	l.router = cluster.New(l.gateway, l.verify, c.Cluster)
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/link"
 )
 
@@ -135,7 +136,7 @@ func (n *Node) closeListeners() (err error) {
 func (n *Node) open() error {
 	c := &n.config
 	options := c.Chat
-	options.Deliverer = n.router
+	options.Deliverer = rules.WholeRuns{Deliverer: n.router}
 	options.Engine.Failed = n.ports.fail
 	options.Engine.ArchiveLocalFree = 2 * uint64(n.media.Reserve())
 	if n.sampler != nil {

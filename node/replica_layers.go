@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/survivor"
 	"github.com/parleychat/parley/internal/cluster/term"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 // lead implements member.Options.Lead.
@@ -80,7 +81,7 @@ func (r *Replica) startLayers(s *term.Serving, own *settings.Leader) (*chat.Serv
 	c.Media.Shard, c.Media.Shared = s.Peers, s.Table
 	l.build()
 	o := c.Chat
-	o.Deliverer, o.Rules, o.Shard, o.Shared = l, t.Rules(), s.Peers, s.Table
+	o.Deliverer, o.Rules, o.Shard, o.Shared = rules.WholeRuns{Deliverer: l}, t.Rules(), s.Peers, s.Table
 	service, err := chat.Lead(t.Context, t.Store.Service, o)
 	if err != nil {
 		l.hook.close()

@@ -42,6 +42,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/streaming"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -79,6 +80,7 @@ type Options struct {
 	Logger   *slog.Logger
 
 	// These may be nil.
+	Runs       runs.Sockets
 	Media      attach.Store
 	Push       chat.PushRegistry
 	Hook       *hook.Gate
@@ -131,6 +133,9 @@ func Start(o Options) *Leader {
 	if chat.PeersOf(s) != nil {
 		sockets = &clusterSockets{o.Sockets, sessions}
 	}
+	if o.Runs == nil {
+		o.Runs = runs.Decoded{Reply: o.Sockets.Reply, Push: o.Sockets.Push}
+	}
 	l := &Leader{hook: o.Hook, Replies: work.NewReplier(sockets, o.Leadership, o.Logger)}
 	l.forwarder = forward.New(forward.Options{
 		Peers: chat.PeersOf(s), Partitions: s.Engine().Partitions(), Sessions: sessions, Replies: l.Replies,
@@ -179,7 +184,8 @@ func Start(o Options) *Leader {
 	l.Sessions.Profiles, l.Sessions.ProfileFromToken = l.Profiles, o.ProfileFromToken
 
 	l.Deliverer = deliver.New(deliver.Options{
-		Service: s, Sockets: o.Sockets, Pool: l.Pool, Audience: l.Audience, Watches: l.Watches, FirstMessage: l.Presence.FirstMessage,
+		Service: s, Sockets: o.Sockets, Runs: o.Runs, Pool: l.Pool, Audience: l.Audience, Watches: l.Watches,
+		FirstMessage: l.Presence.FirstMessage,
 	})
 	l.Requests = request.NewDispatcher(request.Options{
 		Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
@@ -187,7 +193,7 @@ func Start(o Options) *Leader {
 		Presence: l.Presence, Typing: l.Typing, Profiles: l.Profiles, Devices: l.Devices, Streams: l.Streaming,
 	})
 	l.Sends = send.NewPath(send.Options{
-		Service: s, Pool: l.Pool, Replies: l.Replies, Hook: o.Hook, Claim: l.Files.Claim,
+		Service: s, Pool: l.Pool, Replies: l.Replies, Runs: o.Runs, Hook: o.Hook, Claim: l.Files.Claim,
 		Finish: l.Streaming.EndInTurn, Other: l.Requests.Submit, Divert: l.forwarder.Divert,
 		SubmissionsMax: o.SubmissionsMax, QueueMax: o.Pool.QueueMax, ConversationRate: o.ConversationRate,
 	})

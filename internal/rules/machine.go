@@ -287,7 +287,7 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 	if woke || extras.Quiet { // the state alone
 		m.tell(tx, Told{Conversation: id, Version: row.Version(), command: c}, row)
 	}
-	if !extras.Quiet {
+	if !extras.Quiet && !m.effects.extendRun(tx, c, seq, row.Version()) {
 		if t := m.next(tx); t != nil {
 			t.Conversation, t.Seq, t.Ordinal, t.Version, t.First, t.command = id, seq, ordinal, row.Version(), first, c
 			t.ThreadReaders = readers

@@ -23,6 +23,8 @@ type rig struct {
 	id      parley.ConversationID
 	numbers map[parley.UserID]parley.Number
 	told    []Told // by the last command
+
+	wholeRuns bool
 }
 
 func newRig(t *testing.T, kind parley.ConversationKind) *rig { return newRigAt(t, kind, NewestRules) }
@@ -49,7 +51,7 @@ func (r *rig) open() {
 	machine := &Machine{}
 	effects := Listen(machine)
 	e, err := engine.Open(r.fs, "data", machine, engine.Options{
-		Partitions: 1, HeadSize: 4 << 20, Logger: slog.New(slog.DiscardHandler), Applied: func() { effects.Deliver(r) },
+		Partitions: 1, HeadSize: 4 << 20, Logger: slog.New(slog.DiscardHandler), Applied: func() { effects.Deliver(r, r.wholeRuns) },
 	})
 	if err != nil {
 		r.Fatal(err)
@@ -67,6 +69,7 @@ func (r *rig) crash() {
 func (r *rig) Deliver(told []Told) {
 	for _, t := range told {
 		t.To = slices.Clone(t.To)
+		DetachRun(&t)
 		r.told = append(r.told, t)
 	}
 }

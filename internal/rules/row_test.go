@@ -247,7 +247,7 @@ func TestRoomToTellIsGivenBack(t *testing.T) {
 		kept bool
 	}{{1000, true}, {40_000, false}} {
 		x.told = append(x.told, make([]Told, c.told)...)
-		x.Deliver(nil)
+		x.Deliver(nil, true)
 		if kept := cap(x.told) >= c.told; kept != c.kept {
 			t.Errorf("after a group of %d there is room for %d", c.told, cap(x.told))
 		}

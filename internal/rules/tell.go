@@ -53,6 +53,7 @@ type Told struct {
 	// Follows says of the only one in To that he follows the channel.
 	Follows bool
 
+	run       [][]byte        // see RunOf
 	command   *engine.Command // valid inside Apply
 	also      parley.UserID   // told, though no member any longer
 	only      parley.UserID   // told alone
@@ -78,6 +79,9 @@ type Effects struct {
 	users []parley.UserID
 	lists map[parley.ConversationID]list // of large conversations, among those
 	Off   atomic.Bool                    // nobody listens: the replica is a follower
+
+	bodies [][]byte // of all runs
+	open   openRun
 }
 
 // Listen makes a machine collect notifications. Call it before the first command is applied.
@@ -126,7 +130,9 @@ func (x *Effects) complete(tx *engine.Tx, t *Told, row Conversation) {
 		x.users = append(x.users, t.only)
 		t.to = len(x.users)
 	}
-	if t.Seq > 0 {
+	if t.Seq > 0 && t.command.Kind == KindSend && isPlain(t.command.Body) {
+		x.beginRun(tx, t)
+	} else if t.Seq > 0 {
 		t.Message, _ = MessageOf(t.Conversation, &engine.Message{Seq: t.Seq, Ordinal: t.Ordinal, Command: *t.command})
 		t.Message.At = TimeOf(tx.Time())
 	}
@@ -221,8 +227,8 @@ func (x *Effects) members(t *Told, row Conversation) (from, to int) {
 	return from, to
 }
 
-// Deliver hands over what was gathered, or drops it if to is nil.
-func (x *Effects) Deliver(to Deliverer) {
+// Deliver hands over what was gathered, or drops it if to is nil. See WholeRuns for wholeRuns.
+func (x *Effects) Deliver(to Deliverer, wholeRuns bool) {
 	if len(x.told) == 0 {
 		return
 	}
@@ -231,10 +237,18 @@ func (x *Effects) Deliver(to Deliverer) {
 		t.To = x.users[t.from:t.to:t.to]
 	}
 	if to != nil {
+		if !wholeRuns {
+			x.splitRuns()
+		}
 		to.Deliver(x.told)
 	}
 	clear(x.told)
 	clear(x.lists)
+	clear(x.bodies)
+	x.bodies, x.open.told = x.bodies[:0], 0
+	if cap(x.bodies) > toldKeptMax {
+		x.bodies = nil
+	}
 	if cap(x.told) > toldKeptMax {
 		x.told = nil
 	}

@@ -152,7 +152,7 @@ func (f *Fanout) needsLookup(u parley.UserID, down *Buckets) bool {
 	return !down.Has(BucketOf(u)) && f.Covers(u)
 }
 
-// Push sends or queues an encoded push. It does not wait, and only borrows its arguments.
+// Push sends or queues one or more encoded pushes. It does not wait, and only borrows its arguments.
 func (f *Fanout) Push(to []parley.UserID, but wire.SessionID, item []byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

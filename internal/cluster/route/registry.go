@@ -7,6 +7,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/registry"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -67,7 +68,7 @@ func (r *Router) RegistryStats() (RegistryStats, bool) {
 // PushEncoded implements link.Gateway.
 func (m *member) PushEncoded(to []parley.UserID, but wire.SessionID, item []byte) error {
 	if m.router.options.Registry != nil {
-		m.router.registration.pushes.Add(1)
+		m.router.registration.pushes.Add(uint64(runs.Count(item)))
 	}
 	return m.Sockets.PushEncoded(to, but, item)
 }

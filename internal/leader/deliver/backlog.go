@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 // backlog holds the changes that cannot be pushed until users are fetched from other shards.
@@ -236,7 +237,7 @@ func copyChange(t *chat.Told, to []parley.UserID) heldChange {
 	m := &h.Message
 	convert.Detach(&m.Body, &m.Extras)
 	const overhead = 1024 // the struct, and typical extras
-	size := overhead + len(m.Body) + len(m.Metadata) + len(to)*len(parley.UserID{})
+	size := overhead + len(m.Body) + len(m.Metadata) + len(to)*len(parley.UserID{}) + rules.DetachRun(&h.Told)
 	if t.Amendment != nil {
 		a := *t.Amendment
 		a.Body = bytes.Clone(a.Body)

@@ -10,6 +10,8 @@ import (
 	"github.com/parleychat/parley/internal/cluster/registry"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -35,6 +37,7 @@ type registered interface {
 type Options struct {
 	Service  *chat.Service
 	Sockets  Sockets
+	Runs     runs.Sockets
 	Pool     *work.Pool
 	Audience *Audience
 	Watches  *watch.Table
@@ -101,7 +104,7 @@ func (d *Deliverer) Deliver(changes []chat.Told) {
 		if t.Origin == 0 && !d.anyOnline(to) { // a change with an origin has an online author
 			continue
 		}
-		d.Delivered.Add(1)
+		d.Delivered.Add(uint64(max(len(rules.RunOf(t)), 1)))
 		if d.backlog == nil || !d.backlog.hold(t, to) {
 			d.pusher.push(t, to)
 		}

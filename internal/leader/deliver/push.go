@@ -8,6 +8,8 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -26,6 +28,7 @@ type pusher struct {
 	peer        wire.Member
 	current     chat.State
 	to          []parley.UserID
+	items       []byte // of a run
 
 	pending []pendingState
 	index   map[stateKey]int                // in pending
@@ -123,11 +126,27 @@ func (p *pusher) finish() {
 
 // pushMessage skips the sending session, which gets the receipt instead.
 func (p *pusher) pushMessage(t *chat.Told, to []parley.UserID) {
+	if bodies := rules.RunOf(t); bodies != nil {
+		p.pushRun(t, to, bodies)
+		return
+	}
 	w := &p.message
 	p.encoder.Message(w, &t.Message)
 	w.Conversation, w.Version = t.Conversation[:], uint64(t.Version)
 	p.Sockets.Push(to, wire.SessionID(t.Origin), &p.messagePush)
 	w.Conversation, w.Text, w.Data, w.Event = nil, "", nil, nil
+}
+
+// pushRun pushes one or more messages without extras.
+func (p *pusher) pushRun(t *chat.Told, to []parley.UserID, bodies [][]byte) {
+	m := &t.Message
+	p.items = runs.AppendPushes(p.items[:0], &runs.Header{
+		Conversation: t.Conversation, Seq: uint64(t.Seq), Ordinal: uint64(t.Ordinal), Version: uint64(t.Version),
+		From: p.encoder.Subject(m.From), Stream: uint64(m.Stream), Number: uint32(m.Number), Kind: wire.Kind(m.Kind), At: convert.Micros(m.At),
+	}, bodies)
+	if p.Runs.PushEncoded(to, wire.SessionID(t.Origin), p.items) != nil {
+		pushLost(p.Sockets, to, 0)
+	}
 }
 
 // pushAuthorState precedes a thread-only reply. Clients that know no threads would count the reply among

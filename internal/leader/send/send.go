@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/requests"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/internal/shed"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
@@ -27,6 +28,7 @@ type Options struct {
 	Service *chat.Service
 	Pool    *work.Pool
 	Replies *work.Replier
+	Runs    runs.Sockets
 	Hook    *hook.Gate // may be nil
 
 	// Claim durably keeps a draft's attachments from being deleted.

@@ -3,12 +3,14 @@ package send
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/streaming"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -28,8 +30,6 @@ type submission struct {
 	draft parley.Draft // the send that is being added
 	bytes int          // of the bodies in the batch
 
-	sent      wire.Sent
-	sentReply wire.ServerMessage
 	done      wire.Done
 	doneReply wire.ServerMessage
 }
@@ -53,7 +53,7 @@ func newSubmission(p *Path) *submission {
 	if p.rate != nil {
 		s.batch.Allows = func(c parley.ConversationID) bool { return p.rate.allows(c, s.second) }
 	}
-	s.sentReply.Sent, s.doneReply.Done = &s.sent, &s.done
+	s.doneReply.Done = &s.done
 	return s
 }
 
@@ -140,8 +140,8 @@ func (s *submission) complete(b *chat.Batch) {
 	if err := b.Err(); err != nil {
 		s.refuseAll(err)
 	} else {
-		for i := range s.entries {
-			if e := &s.entries[i]; e.send {
+		for rest := s.replyToRun(s.entries); len(rest) > 0; rest = s.replyToRun(rest[1:]) {
+			if e := &rest[0]; e.send {
 				s.replyToSend(e)
 			} else {
 				s.replyToMarks(e)
@@ -160,6 +160,34 @@ func (s *submission) refuseAll(err error) {
 	}
 }
 
+// receiptBuffers are shared by all submissions, so that the applier finds one in the CPU cache.
+var receiptBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// replyToRun sends the receipts of the new messages with which entries begin, and returns the other entries.
+func (s *submission) replyToRun(entries []entry) []entry {
+	if len(entries) == 0 || !entries[0].send {
+		return entries
+	}
+	buffer := receiptBuffers.Get().(*[]byte)
+	items := (*buffer)[:0]
+	for ; len(entries) > 0 && entries[0].send && entries[0].id != 0; entries = entries[1:] {
+		o := s.batch.Outcome(entries[0].first)
+		if o.Code != parley.OK || o.Repeat {
+			break
+		}
+		items = runs.AppendReceipt(items, entries[0].id, uint64(o.Seq), uint64(o.Version), o.At)
+	}
+	if len(items) > 0 {
+		if err := s.path.opts.Runs.ReplyEncoded(s.session, items); err != nil {
+			s.replies.Failed(err)
+		}
+	}
+	*buffer = items
+	receiptBuffers.Put(buffer)
+	return entries
+}
+
+// replyToSend replies to a send that replyToRun has left.
 func (s *submission) replyToSend(e *entry) {
 	o := s.batch.Outcome(e.first)
 	switch {
@@ -182,9 +210,8 @@ func (s *submission) replyToSend(e *entry) {
 		s.replies.Refuse(s.session, e.id, o.Code)
 	case o.Repeat:
 		s.queueRepeat(e)
-	default:
-		s.sent.Seq, s.sent.Version, s.sent.At = uint64(o.Seq), uint64(o.Version), o.At
-		s.replies.Reply(s.session, e.id, &s.sentReply)
+	default: // a send without an ID gets no receipt
+		s.replies.Reply(s.session, 0, nil)
 	}
 }
 

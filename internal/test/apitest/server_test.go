@@ -68,6 +68,7 @@ func run(m *testing.M) (code int, err error) {
 // instance is a standalone server, or a cluster of one node.
 type instance struct {
 	*server.Process
+	shards  string   // empty for a standalone server
 	common  []string // the arguments before the flags of a run
 	tenants atomic.Uint32
 }
@@ -94,9 +95,14 @@ func ownServer(t *testing.T, flags ...string) *instance {
 
 func newServer(t *testing.T, flags []string) *instance {
 	t.Helper()
+	return newShardedServer(t, shards, flags)
+}
+
+func newShardedServer(t *testing.T, shards string, flags []string) *instance {
+	t.Helper()
 	dir, err := os.MkdirTemp(workDir, "data")
 	check(t, err)
-	s := &instance{Process: server.Serve(dir)}
+	s := &instance{Process: server.Serve(dir), shards: shards}
 	if shards != "" {
 		c, err := server.NewCluster(dir)
 		check(t, err)
@@ -119,7 +125,7 @@ func (s *instance) setFlags(flags []string) {
 	if !slices.Contains(flags, "--dev") {
 		s.Args = append(s.Args, "--keys", keyFile)
 	}
-	if i := slices.Index(s.Args, "--gateways"); i >= 0 && shards != "" { // a node always has its own
+	if i := slices.Index(s.Args, "--gateways"); i >= 0 && s.shards != "" { // a node always has its own
 		s.Args = slices.Delete(s.Args, i, i+2)
 	}
 }
@@ -127,7 +133,7 @@ func (s *instance) setFlags(flags []string) {
 func (s *instance) start(t *testing.T) {
 	t.Helper()
 	check(t, s.Start())
-	if shards != "" {
+	if shards := s.shards; shards != "" {
 		testenv.Eventually(t, "the shards", func() bool { return s.Ready() == nil && fmt.Sprint(s.metric(t, "parley_replica_shards")) == shards })
 	}
 }

@@ -1,0 +1,66 @@
+// Package runs encodes the pushes and receipts of consecutive sends, and passes them to the sockets in one call.
+//
+// An item is a length-prefixed message of the binary subprotocol, as wire.AppendServerMessage writes it.
+package runs
+
+import (
+	"encoding/binary"
+	"sync"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/wire"
+)
+
+// Sockets take one or more items in a call, and only borrow them. They fail only if an item is malformed.
+// A gateway.Server and a link.Hub implement it.
+type Sockets interface {
+	ReplyEncoded(session wire.SessionID, items []byte) error
+	PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error
+}
+
+// Cut returns the first item, with its length prefix, and the rest. A malformed item extends to the end.
+func Cut(items []byte) (item, rest []byte) {
+	size, n := binary.Uvarint(items)
+	if n <= 0 || size > uint64(len(items)-n) {
+		return items, nil
+	}
+	return items[:n+int(size)], items[n+int(size):]
+}
+
+// Count returns the number of items.
+func Count(items []byte) (n int) {
+	for ; len(items) > 0; n++ {
+		_, items = Cut(items)
+	}
+	return n
+}
+
+// Decoded implements Sockets for sockets that take one decoded message at a time.
+type Decoded struct {
+	Reply func(session wire.SessionID, m *wire.ServerMessage)
+	Push  func(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage)
+}
+
+// ReplyEncoded implements Sockets.
+func (d Decoded) ReplyEncoded(session wire.SessionID, items []byte) error {
+	return Each(items, func(m *wire.ServerMessage) { d.Reply(session, m) })
+}
+
+// PushEncoded implements Sockets.
+func (d Decoded) PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error {
+	return Each(items, func(m *wire.ServerMessage) { d.Push(to, but, m) })
+}
+
+var decoders = sync.Pool{New: func() any { return new(wire.ServerMessageDecoder) }}
+
+// Each decodes the items and calls f for each message, which f must not keep.
+func Each(items []byte, f func(*wire.ServerMessage)) error {
+	d := decoders.Get().(*wire.ServerMessageDecoder)
+	messages, err := d.Decode(wire.Binary, items)
+	for _, m := range messages {
+		f(m)
+	}
+	d.Release()
+	decoders.Put(d)
+	return err
+}
