@@ -30,6 +30,7 @@ type Writer struct {
 
 	spare   *[]byte    // the other buffer; nil until the first is full
 	writing chan error // gets the outcome of the spare's write; nil for none
+	pair    *Pair      // holds both buffers of a long file
 }
 
 // output is what is asked of either kind of file.
@@ -88,6 +89,12 @@ func (w *Writer) flush() error {
 		_ = w.file.Preallocate(w.flushed, preallocateStep)
 		w.allocated = w.flushed + preallocateStep
 	}
+	if w.pair == nil && w.flushed >= LongFile {
+		pair := NewPair()
+		copy(pair.A, (*w.buf)[:w.n])
+		w.releaseBuffers()
+		w.pair, w.buf, w.spare = pair, &pair.A, &pair.B
+	}
 	full, done := (*w.buf)[:w.n], make(chan error, 1)
 	go func() {
 		_, err := w.file.Write(full)
@@ -143,11 +150,19 @@ func (w *Writer) rest() error {
 // Abort closes the file as it is; to remove it is the caller's.
 func (w *Writer) Abort() error {
 	_ = w.wait() // a file is not closed under a write; who aborts asks no more
+	w.releaseBuffers()
+	return w.file.Close()
+}
+
+func (w *Writer) releaseBuffers() {
+	if w.pair != nil {
+		w.pair.Release()
+		w.pair, w.buf, w.spare = nil, nil, nil
+	}
 	for _, b := range []*[]byte{w.buf, w.spare} {
 		if b != nil {
 			buffers.Put(b)
 		}
 	}
 	w.buf, w.spare = nil, nil
-	return w.file.Close()
 }

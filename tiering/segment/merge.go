@@ -33,6 +33,7 @@ type MergeOptions struct {
 
 	// Concurrency is the number of blocks that other goroutines may compress at once, at most 16.
 	// With 0 or 1, and for Pages, the caller compresses them. It does not change the file.
+	// Above 1, other goroutines also read ahead in large inputs.
 	Concurrency int
 
 	// Keep, where set, chooses the partitions whose rows and messages are written.
@@ -87,7 +88,7 @@ func Merge(w *Writer, inputs []*Reader, o MergeOptions) error {
 	}
 	w.filter.expect(keys)
 	w.setConcurrency(o.Concurrency)
-	m := merge{w: w, pace: o.Pace, pages: o.Pages, byCount: o.PagesByCount, eraser: o.Eraser, keeps: o.Keep}
+	m := merge{w: w, pace: o.Pace, pages: o.Pages, byCount: o.PagesByCount, eraser: o.Eraser, keeps: o.Keep, concurrent: o.Concurrency > 1}
 	if o.Pages != nil {
 		o.Pages.filter.expect(keys)
 	}
@@ -107,6 +108,9 @@ type merge struct {
 	paced   int64   // of the output
 	message Message // the one that is passed on
 	scratch []byte  // its body
+
+	concurrent bool
+	ahead      []*readAhead // of the open scans
 
 	// The beginning of a run of which it is not known yet where it belongs.
 	begun  []Message
@@ -132,11 +136,12 @@ type rowEraser interface {
 }
 
 func (m *merge) rows(inputs []*Reader) error {
+	defer m.endScans()
 	eraser, _ := m.eraser.(rowEraser)
 	var at []*rowCursor
 	var f front
 	for _, r := range inputs {
-		c := &rowCursor{scan: scan{r: r, limit: r.blocks, pace: m.pace}}
+		c := &rowCursor{scan: m.scan(r, 0, r.blocks)}
 		ok, err := c.next()
 		if err != nil {
 			return err
@@ -182,10 +187,11 @@ func (m *merge) rows(inputs []*Reader) error {
 }
 
 func (m *merge) runs(inputs []*Reader) error {
+	defer m.endScans()
 	var at []*runCursor
 	var f front
 	for _, r := range inputs {
-		c := &runCursor{scan: scan{r: r, limit: r.end, pace: m.pace}}
+		c := &runCursor{scan: m.scan(r, r.blocks, r.end)}
 		ok, err := c.next()
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ type scan struct {
 	buf      []byte
 	from, to int64
 	pace     func(bytes int) error // may be nil
+	ahead    *readAhead            // may be nil
 }
 
 // bytes is a stretch of the file, valid until the next call. Stretches must not
@@ -30,6 +31,13 @@ func (s *scan) bytes(at, size int64) ([]byte, error) {
 }
 
 func (s *scan) fill(at, size int64) error {
+	if s.ahead != nil {
+		return s.ahead.fill(s, at, size)
+	}
+	return s.read(at, size)
+}
+
+func (s *scan) read(at, size int64) error {
 	from := at &^ (direct.Align - 1)
 	to := min(max(from+scanSize, (at+size+direct.Align-1)&^(direct.Align-1)), s.limit)
 	if s.buf == nil {
