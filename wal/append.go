@@ -126,10 +126,11 @@ func (l *Log) makeRoom(need int) error {
 	if l.open.end+need > l.current.limit || l.leavesWorn() {
 		return l.rotateFor(need)
 	}
-	if l.open.count > 0 && l.open.end-l.open.start+need > l.opts.BatchMax {
+	if l.open.count > 0 && l.open.end-l.open.start+need > l.frameLimit() {
 		if alignUp(l.open.end)+frameHeaderSize+need > l.current.limit {
 			return l.rotateFor(need)
 		}
+		l.open.more = true
 		l.seal()
 	}
 	return nil

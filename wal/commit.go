@@ -124,6 +124,7 @@ func (l *Log) committed(f *frame) {
 	}
 	l.durable.Store(uint64(f.last()))
 	l.count(f)
+	l.timeFrame(f)
 	if l.elastic() {
 		l.noteWrite(f)
 	}

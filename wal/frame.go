@@ -14,6 +14,7 @@ type frame struct {
 	first LSN
 	count int
 	final bool          // the empty frame of a log closed in good order
+	more  bool          // see Group.More
 	began time.Duration // its write, as timing.Now has it
 	took  time.Duration // by its write
 
@@ -31,7 +32,7 @@ func (l *Log) newFrame(f *file, start int) *frame {
 		n = new(frame)
 	}
 	n.file, n.start, n.end = f, start, start+frameHeaderSize
-	n.first, n.count, n.final, n.waiters = 0, 0, false, nil
+	n.first, n.count, n.final, n.more, n.waiters = 0, 0, false, false, nil
 	return n
 }
 
@@ -80,6 +81,6 @@ func (f *frame) group() Group {
 	return Group{
 		First: f.first, Count: f.count, File: f.file.number,
 		Buffer: f.file.buffer, Offset: f.start + frameHeaderSize,
-		Began: f.began, Durable: f.began + f.took,
+		Began: f.began, Durable: f.began + f.took, More: f.more,
 	}
 }

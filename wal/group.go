@@ -24,6 +24,9 @@ type Group struct {
 	// Began and Durable are when the write of the group began and ended, as time since
 	// the process began. Zero at a replay.
 	Began, Durable time.Duration
+
+	// More reports to Commit that the frame ended at its size limit, so more records are already waiting.
+	More bool
 }
 
 // Last is the LSN of the group's last record.

@@ -56,6 +56,8 @@ type Log struct {
 	stuck    bool // the preparer is at the limit on files, or has failed
 	sizer    elastic.Sizer
 	waiting  int // the largest batch that an elastic log has refused since it rotated
+
+	shortWrite time.Duration // moving average; see slowWrite
 }
 
 // Close commits what was appended, marks the log as closed in good order and
