@@ -52,7 +52,8 @@ type storeBatch interface {
 func openStore(o *EngineOptions, fs vfs.FS, dir string) (store, error) {
 	tune := engine.Options{
 		HeadSize: o.HeadSize, HeadsMax: o.Heads, RowMemory: o.RowMemory, MergeRaw: o.MergeRaw,
-		RowsMax: math.MaxInt32, Logger: slog.New(slog.DiscardHandler),
+		HeadGrowth: 4, // as in a server with memory to spare
+		RowsMax:    math.MaxInt32, Logger: slog.New(slog.DiscardHandler),
 	}
 	if o.without("sync") {
 		fs, tune.Buffered = unsynced{fs}, true

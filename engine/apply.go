@@ -195,12 +195,12 @@ func (e *Engine) complete() {
 
 // applyGroup applies the records of one group.
 func (e *Engine) applyGroup(g wal.Group) error {
-	if e.closesHead(g) {
+	if e.closesHead(g) && !e.growHead(g) {
 		e.closeHead()
 	}
 	if e.head.empty() {
 		e.head.begin(g)
-	} else if e.replica != nil && len(g.Buffer) > len(e.head.buffer) {
+	} else if e.replica != nil && len(g.Buffer) > len(e.head.buffers[0]) {
 		e.followBuffer(g)
 	}
 	e.takePieces(g.Count)
@@ -396,6 +396,8 @@ func (e *Engine) closeHead() {
 	e.openHead(next)
 	e.flushed = h.flushed
 	e.stats.headsWaiting.Add(1)
+	e.growth.waiting.Add(int64(h.extra))
+	e.growth.open.Store(0)
 	e.handHead(h)
 }
 

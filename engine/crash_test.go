@@ -118,6 +118,7 @@ func (r *crashRun) options(partitions int) Options {
 		HeadSize:    []int{64 << 10, 100 << 10, 256 << 10}[r.rng.IntN(3)],
 		HeadRowsMax: []int{1, 4, 10, 500_000}[r.rng.IntN(4)],
 		HeadsMax:    2 + r.rng.IntN(3),
+		HeadGrowth:  1 + (partitions+r.cuts)%headGrowthMax,
 		RowMemory:   []int{0, 1500, 4000}[r.rng.IntN(3)],
 		Now:         r.now,
 		SealAfter:   []time.Duration{0, time.Hour}[partitions%2], // not drawn, so that seeds stay what they are

@@ -46,6 +46,7 @@ type Engine struct {
 	outbox    Outbox
 	loads     loadQueue
 	upkeep    upkeep
+	growth    growth
 	member    member
 	callers   sync.Pool   // of *caller, for AppendWait
 	commits   chan commit // to the applier

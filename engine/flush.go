@@ -134,6 +134,7 @@ func (e *Engine) flush(h *head) error {
 	}
 	e.retire(h)
 	e.stats.headsWaiting.Add(-1)
+	e.growth.waiting.Add(-int64(h.extra))
 	e.stats.flushes.Add(1)
 	e.stats.bodyBytes.Add(h.bodies)
 	if s != nil {
@@ -303,7 +304,7 @@ func (r *runs) write(o ordered) error {
 
 func (r *runs) message(x *linked) (err error) {
 	c := &r.command
-	if err = c.parse(wal.RecordAt(r.h.buffer, int(x.offset))); err != nil {
+	if err = c.parse(wal.RecordAt(r.h.buffers[x.buffer], int(x.offset))); err != nil {
 		return err
 	}
 	r.bodies += uint64(len(c.Body))

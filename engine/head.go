@@ -13,14 +13,15 @@ import (
 	"github.com/parleychat/parley/wal"
 )
 
-// head is the newest records in memory: those of one log file, with what changed
+// head is the newest records in memory: those of one log file (or several: see growth), with what changed
 // while it was open. The applier fills it; once closed, only the flusher and
 // readers look at it. Its number is that of the segment it becomes.
 type head struct {
-	number uint64
-	file   uint64
-	buffer []byte
-	last   wal.LSN // of the newest record applied
+	number  uint64
+	file    uint64                // the newest
+	buffers [headGrowthMax][]byte // of its files
+	extra   uint32                // files after the first
+	last    wal.LSN               // of the newest record applied
 
 	// entries and changes stand in blocks that never move: readers look at those
 	// of their own partition while the applier adds to another's.
@@ -113,18 +114,18 @@ func (h *head) touchOf(pair touch) (s stamp, ok bool) {
 // entry is the side array's line for a message: the log holds the bytes, apply
 // gave the rest.
 type entry struct {
-	offset  uint32 // of the record in buffer
+	offset  uint32 // of the record in its buffer
 	prev    uint32 // of the conversation, in entries, plus one; 0 for none
 	ordinal parley.Ordinal
 	change  uint32 // the conversation's, in changes
-	_       uint32
+	buffer  uint32 // in buffers
 }
 
 // linked is what a flush needs of an entry.
 type linked struct {
 	ordinal parley.Ordinal
 	offset  uint32
-	_       uint32
+	buffer  uint32
 }
 
 // change is a conversation that changed while the head was open, with its
@@ -251,9 +252,9 @@ const recordMin = recordShortSize + 4
 
 // begin gives a new head its file.
 func (h *head) begin(g wal.Group) {
-	h.file, h.buffer = g.File, g.Buffer
-	h.entries.prepare(len(g.Buffer) / recordMin)
-	h.changes.prepare(len(g.Buffer) / recordMin)
+	h.file, h.buffers[0] = g.File, g.Buffer
+	h.entries.prepare(headGrowthMax * len(g.Buffer) / recordMin)
+	h.changes.prepare(headGrowthMax * len(g.Buffer) / recordMin)
 }
 
 func (h *head) empty() bool { return h.last == 0 }
@@ -281,7 +282,7 @@ func (h *head) link(c *Conversation, ch *change, off uint32, ordinal parley.Ordi
 		c.newest = h.number
 	}
 	e, at := h.entries.add()
-	*e = entry{offset: off, prev: ch.last, ordinal: ordinal, change: c.change}
+	*e = entry{offset: off, prev: ch.last, ordinal: ordinal, change: c.change, buffer: h.extra}
 	ch.last = at + 1
 	ch.count++
 }
@@ -329,7 +330,8 @@ func (h *head) positions(ch *change, want parley.SeqRange, dst []uint32) []uint3
 
 // record is the record of an entry.
 func (h *head) record(at uint32) []byte {
-	return wal.RecordAt(h.buffer, int(h.entries.at(at).offset))
+	e := h.entries.at(at)
+	return wal.RecordAt(h.buffers[e.buffer], int(e.offset))
 }
 
 // sort puts the messages into the order of a segment. A conversation's stand in the
@@ -347,7 +349,7 @@ func (h *head) sort(order []ordered) {
 	h.sorted.fill(at)
 	for i := range h.entries.n {
 		e := h.entries.at(i)
-		*h.sorted.at(next[e.change]) = linked{ordinal: e.ordinal, offset: e.offset}
+		*h.sorted.at(next[e.change]) = linked{ordinal: e.ordinal, offset: e.offset, buffer: e.buffer}
 		next[e.change]++
 	}
 }

@@ -19,7 +19,7 @@ type localLog struct {
 func openLocalLog(fs vfs.FS, dir string, opts Options) OpenLog {
 	return func(from wal.LSN, sink Sink) (Log, error) {
 		w, err := wal.Open(fs, dir, wal.Options{
-			FileSize: opts.HeadSize, FilesMax: opts.HeadsMax + 2, From: from,
+			FileSize: opts.HeadSize, FilesMax: opts.logFilesMax(), From: from,
 			Replay: sink.Replay, Checked: sink.Checked, Commit: sink.Commit, Failed: sink.Failed,
 			Retain: true, Buffered: opts.Buffered, Logger: opts.Logger,
 			Manual: opts.Manual, Random: opts.Random,

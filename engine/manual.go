@@ -48,6 +48,7 @@ func (e *Engine) Step(p Piece) (worked bool) {
 		return e.merges.step(false) || e.merges.step(true)
 	case PieceRoom:
 		e.lookAtRoom()
+		e.shrinkHeads()
 	case PieceScrub:
 		return e.scrub.step()
 	}

@@ -234,7 +234,7 @@ func (m *merges) begin(quiet bool) (_ *segmentSet, from []*openSegment, merge fu
 
 // next finds what is to be merged where there is room.
 func (m *merges) next(set *segmentSet, quiet bool, free func(*openSegment) bool) (from []*openSegment, merge func(from []*openSegment) error) {
-	from = dueMerge(set.all, mergeWidth, m.opts.SealEvery, free)
+	from = dueMerge(set.all, m.opts, free)
 	switch {
 	case !quiet:
 		return from, m.merger.merge
@@ -287,29 +287,14 @@ func (m *merges) done(from []*openSegment, more bool) {
 	m.news.Broadcast()
 }
 
-// dueMerge is the oldest width neighbours of one level and one period, of the lowest
-// level that has so many; nil where none has.
-func dueMerge(all []*openSegment, width int, period time.Duration, free func(*openSegment) bool) []*openSegment {
-	var due []*openSegment
-	for from := 0; from < len(all); {
-		to := from
-		for to < len(all) && all[to].alike(all[from], period) && free(all[to]) {
-			to++
-		}
-		if to-from >= width && (due == nil || all[from].level < due[0].level) {
-			due = all[from : from+width]
-		}
-		from = max(to, from+1)
-	}
-	return due
-}
-
 // errMergeEnds says that the engine is closing.
 var errMergeEnds = errors.New("engine: closing")
 
 // flushesLag reports whether so many heads wait for their flush that the disk is
 // to be left to it.
-func (e *Engine) flushesLag() bool { return e.stats.headsWaiting.Load() >= int64(e.opts.HeadsMax-1) }
+func (e *Engine) flushesLag() bool {
+	return e.stats.headsWaiting.Load() >= int64(e.opts.HeadsMax-1) || e.growth.waiting.Load() > int64(e.opts.extraLogFiles()/2)
+}
 
 // run reports whether a merge does.
 func (m *merges) run() bool {
@@ -388,5 +373,5 @@ func (e *Engine) settleCatalogue(ctx context.Context) error {
 // due counts the segments of the next merge.
 func (m *merges) due() int {
 	set := m.segments.current.Load()
-	return len(dueMerge(set.all, mergeWidth, m.opts.SealEvery, mayMerge)) + len(m.sealer.due(set.all, mayMerge)) + m.rewrites.waiting(set, mayMerge)
+	return len(dueMerge(set.all, m.opts, mayMerge)) + len(m.sealer.due(set.all, mayMerge)) + m.rewrites.waiting(set, mayMerge)
 }

@@ -29,6 +29,7 @@ type activity struct {
 	at, cpu           time.Duration
 	messages, lookups uint64 // lookups of conversations that were not in memory
 	segments          int    // that wait for a merge
+	large             int    // of those, the segments of large heads
 	room              bool   // the disk has space for those twice more
 	congested         bool   // commands wait long for the log
 	erasing           bool   // an erasure is due, whose rewrite must wait neither itself nor for merges
@@ -36,6 +37,7 @@ type activity struct {
 
 const (
 	// debtMax limits the segments that wait. With the default heads, that is about 25 million messages.
+	// The segment of a large head counts as headGrowthMax.
 	debtMax = 128
 	// probesMax limits the filter probes per message. A lookup probes each segment, and beyond
 	// this the debt costs about half of what merging it would.
@@ -57,14 +59,14 @@ func (e *Engine) newThrottle() *throttle {
 	return &throttle{
 		cores: min(runtime.NumCPU(), initialProcs, runtime.GOMAXPROCS(0)), deferMax: min(deferMax, e.opts.EraseWithin/10),
 		sample: func() activity {
-			segments, bytes := mergeDebt(e.segments.current.Load().all, mergeWidth, e.opts.SealEvery)
+			owed := mergeDebt(e.segments.current.Load().all, &e.opts)
 			erased := e.rewrites.oldest.Load()
 			return activity{
 				erasing: erased != 0 && erased <= e.opts.Now().Add(-e.opts.eraseAfter()).UnixMicro(),
 
 				at: timing.Now(), cpu: processCPU(), congested: e.logDelay() > mergeWaitsAfter,
 				messages: e.stats.messages.Load(), lookups: e.stats.loads.Load() + e.stats.conversations.Load(),
-				segments: segments, room: e.diskFree.Load() > e.opts.ReserveBytes+2*uint64(bytes),
+				segments: owed.segments, large: owed.large, room: e.diskFree.Load() > e.opts.ReserveBytes+2*uint64(owed.bytes),
 			}
 		},
 	}
@@ -89,7 +91,8 @@ func (t *throttle) wait(at time.Duration) bool {
 	}
 	messages, probes := now.messages-t.last.messages, (now.lookups-t.last.lookups)*uint64(now.segments)
 	t.last = now
-	t.waits = t.budget < 0 && t.settling.Load() == 0 && now.segments < debtMax && now.room && !now.erasing &&
+	heads := now.segments + (headGrowthMax-1)*now.large
+	t.waits = t.budget < 0 && t.settling.Load() == 0 && heads < debtMax && now.room && !now.erasing &&
 		probes < probesMax*messages && (t.since == 0 || now.at-t.since < t.deferMax)
 	if t.waits && t.since == 0 {
 		t.since = now.at

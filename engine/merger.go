@@ -30,7 +30,7 @@ type merger struct {
 func (m *merger) merge(from []*openSegment) error {
 	defer m.throttle.merged()
 	first, id := from[0].first, from[len(from)-1].id
-	level := from[0].level + 1
+	level := mergedLevel(from)
 	if err := m.space.roomToMerge(from); err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func mergedAgainSoon(from []*openSegment) bool {
 	for _, o := range from {
 		size += o.size
 	}
-	return from[0].level == 0 && size >= rawMergeMin
+	return mergedLevel(from) == 1 && size >= rawMergeMin
 }
 
 // pacer lets what waits for senders go first: a merge sleeps while heads wait for their flush, or the throttle says so.

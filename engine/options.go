@@ -27,6 +27,12 @@ type Options struct {
 	// least 2.
 	HeadsMax int
 
+	// HeadGrowth is how many log files a head may span under sustained load, at most 4. Such heads
+	// need one merge less. Each step above 1 allows two more log files of HeadSize, in memory and
+	// on disk, until 30 seconds after the load. Default 1: heads do not grow. It is ignored with
+	// Replicated and with OpenLog.
+	HeadGrowth int
+
 	// HeadRowsMax closes a head, full or not, before the group that follows once
 	// so many rows have changed in it. Default 2 million.
 	HeadRowsMax int
@@ -211,6 +217,10 @@ func (o Options) withDefaults() Options {
 		o.HeadsMax = 4
 	}
 	o.HeadsMax = max(o.HeadsMax, headsMaxMin)
+	o.HeadGrowth = min(max(o.HeadGrowth, 1), headGrowthMax)
+	if o.Replicated || o.OpenLog != nil {
+		o.HeadGrowth = 1
+	}
 	if o.HeadRowsMax <= 0 {
 		o.HeadRowsMax = 2_000_000
 	}

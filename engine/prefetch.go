@@ -233,6 +233,7 @@ func (e *Engine) runsAhead(h *head, order []ordered, written int) {
 // recordAhead asks for the record of a message that a flush comes to soon.
 func (h *head) recordAhead(at uint32) {
 	if at += prefetchTogether; at < h.sorted.n {
-		prefetch.Lines(prefetch.Address(&h.buffer[h.sorted.at(at).offset]))
+		x := h.sorted.at(at)
+		prefetch.Lines(prefetch.Address(&h.buffers[x.buffer][x.offset]))
 	}
 }

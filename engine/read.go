@@ -79,7 +79,7 @@ func (v *View) Newest(c *Conversation, f func(m Message) bool) {
 				prefetch.Line(prefetch.Address(w.head.entries.at(at - 1)))
 			}
 			m.Ordinal = x.ordinal
-			if m.parse(wal.RecordAt(w.head.buffer, int(x.offset))) != nil || !f(m) {
+			if m.parse(wal.RecordAt(w.head.buffers[x.buffer], int(x.offset))) != nil || !f(m) {
 				return
 			}
 		}

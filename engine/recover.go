@@ -187,6 +187,7 @@ func (e *Engine) recover() error {
 		return err
 	}
 	e.evictReplayed()
+	e.inheritGrowth()
 	return errors.Join(e.sweep(paths), e.outbox.sweep())
 }
 

@@ -89,6 +89,10 @@ func (e *Engine) replayLog() error {
 		Indexes: func() []uint64 { late = e.replayGathered(); return e.indexes() },
 		Commit: func(g wal.Group) {
 			named.Do(func() { stage("commit") })
+			if g.More { // the next frame has nothing to collect
+				e.hand(commit{group: g})
+				return
+			}
 			e.commitThenWait(commit{group: g})
 		},
 		Lost:   e.lose,
@@ -180,7 +184,7 @@ func (e *Engine) piece(groups []wal.Group) (n, records int) {
 
 // replayPiece applies groups of one file to one head.
 func (e *Engine) replayPiece(groups []wal.Group, records int) error {
-	if e.closesHead(groups[0]) {
+	if e.closesHead(groups[0]) && !e.growHead(groups[0]) {
 		e.closeHead()
 	}
 	h, last := e.head, groups[len(groups)-1].Last()
@@ -343,7 +347,7 @@ func (x *replayer) apply(h *head, last wal.LSN) {
 func (x *replayer) decide(t *turn) (err error) {
 	e, tx := x.e, &x.tx
 	c := &tx.cmd
-	if *c, err = ParseRecord(wal.RecordAt(tx.head.buffer, int(t.offset))); err != nil {
+	if *c, err = ParseRecord(wal.RecordAt(tx.head.buffers[tx.head.extra], int(t.offset))); err != nil {
 		return err
 	}
 	p := e.partitions[c.Partition]

@@ -109,10 +109,12 @@ func (e *Engine) Stats() Stats {
 	size := int64(e.opts.HeadSize)
 	s.FlushDebt, s.FlushDebtMax = int64(s.HeadsWaiting)*size, int64(s.HeadsMax-1)*size
 	s.CheckpointDebt, s.CheckpointDebtMax = s.FlushDebt+size, int64(s.HeadsMax)*size // with the open one
+	e.growth.describe(&s, &e.opts)
 	e.segments.describe(&s)
 	e.scrub.describe(&s)
 	e.archive.describe(&s.Archive)
-	s.MergesDue, s.MergeDebt = mergeDebt(e.segments.current.Load().all, mergeWidth, e.opts.SealEvery)
+	owed := mergeDebt(e.segments.current.Load().all, &e.opts)
+	s.MergesDue, s.MergeDebt = owed.segments, owed.bytes
 	if s.BlockMax = e.blockLimit(); e.opts.Budget != nil {
 		blocks, limit := e.opts.Budget.BlockStats(&e.member)
 		s.BlockHits, s.BlockMisses, s.BlockBytes, s.BlockMax = blocks.Hits, blocks.Misses, blocks.Bytes, limit
@@ -169,22 +171,4 @@ func (s *segments) damaged() (n int) {
 		}
 	}
 	return n
-}
-
-// mergeDebt counts the segments that can be merged as they stand, width neighbours
-// of one level together, and their bytes.
-func mergeDebt(all []*openSegment, width int, period time.Duration) (segments int, bytes int64) {
-	for from := 0; from < len(all); {
-		to := from
-		for to < len(all) && all[to].alike(all[from], period) && mayMerge(all[to]) {
-			to++
-		}
-		n := (to - from) / width * width
-		for _, o := range all[from : from+n] {
-			bytes += o.size
-		}
-		segments += n
-		from = max(to, from+1)
-	}
-	return segments, bytes
 }

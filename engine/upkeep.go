@@ -42,6 +42,7 @@ func (e *Engine) startUpkeep() {
 		defer tick.Stop()
 		for {
 			e.lookAtRoom()
+			e.shrinkHeads()
 			e.startChores()
 			select {
 			case <-u.ctx.Done():

@@ -133,6 +133,7 @@ func serveWith(cmd *cobra.Command, c node.Config, supervised bool, open opener) 
 	addProcessors()
 	collectSooner()
 	fitStoreMemory(&c, cmd.Flags(), memoryLimit(), slog.Default())
+	chooseHeadGrowth(&c, cmd.Flags(), memoryLimit(), machineMemory())
 	ctx := untilTold(supervised)
 	c.Chat.Engine.Progress = longStart()
 	for {

@@ -49,6 +49,8 @@ func (s *storeFlags) checkRanges() error {
 		return usagef("--archive-after (%s) must be at least --seal-after (%s)", formatValue(e.ArchiveAfter), formatValue(e.SealAfter))
 	case c.Chat.Rules < 0 || c.Chat.Rules > node.NewestRules:
 		return usagef("--rules-version (%d) must be between 1 and %d", c.Chat.Rules, node.NewestRules)
+	case e.HeadGrowth < 0 || e.HeadGrowth > headGrowthMax:
+		return usagef("--head-growth (%d) must be between 1 and %d, or 0 to choose by the available memory", e.HeadGrowth, headGrowthMax)
 	case e.CommitInterval < 0 || e.CommitInterval > 40*time.Millisecond:
 		return usagef("--commit-interval (%s) must be between 0, which turns it off, and 40ms", formatValue(e.CommitInterval))
 	case c.Chat.Retention != 0 && c.Chat.Retention < time.Hour:

@@ -101,6 +101,8 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.DurationVar(&c.Chat.Engine.CommitInterval, "commit-interval", node.DefaultCommitInterval,
 		"how long a busy server or shard (from about 200 messages/s) collects messages for each sync, at most 40ms; "+
 			"0 turns that off, which lowers latency and costs more CPU")
+	f.IntVar(&c.Chat.Engine.HeadGrowth, "head-growth", 0, "how many times --head-size a head (memtable) of a standalone server "+
+		"may reach under sustained load, from 1 to 4; 0 means 4 if there is memory to spare and neither --head-size nor --heads is set")
 	f.IntVar(&c.Chat.Engine.HeadsMax, "heads", 4, "maximum heads (memtables) in memory, each of --head-size; at least 2, and more absorb longer disk stalls")
 	f.Var(&s.rowMemory, "row-memory", "memory for conversation state; conversations that do not fit are loaded from disk on demand; a container memory limit can lower the default")
 	f.IntVar(&c.Chat.Engine.RowsMax, "rows-max", 20_000_000, "maximum user, account and token rows, which all stay in memory (three per user); at the limit, new users are rejected")

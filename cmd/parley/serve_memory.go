@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"fmt"
 	"log/slog"
 	"os"
 
@@ -18,6 +20,10 @@ const (
 	// fittedMin is the lowest default for any of the sizes. A smaller head would also
 	// lower the maximum size of a batch.
 	fittedMin = 16 << 20
+
+	// Heads grow by default only if growthSpare is left when all caches are full.
+	headGrowthMax = 4
+	growthSpare   = 1 << 30
 )
 
 // memoryLimit returns the cgroup memory limit in bytes, or 0 if there is none.
@@ -50,10 +56,34 @@ func fitStoreMemory(c *node.Config, flags *pflag.FlagSet, limit int, log *slog.L
 	if len(lowered) > 0 {
 		log.Info("lowered defaults to fit the cgroup memory limit", lowered...)
 	}
-	if need := baseMemory + e.RowMemory + e.HeadsMax*e.HeadSize + e.BlockCache; need > limit {
+	heads := e.HeadsMax + 2*max(e.HeadGrowth-1, 0)
+	if need := baseMemory + e.RowMemory + heads*e.HeadSize + e.BlockCache; need > limit {
 		log.Warn("the server can exceed its cgroup memory limit and be killed; "+
-			"raise the limit, or lower --row-memory, --heads, --head-size or --block-cache",
+			"raise the limit, or lower --row-memory, --heads, --head-size, --head-growth or --block-cache",
 			"needed", size(need).String())
+	}
+}
+
+// machineMemory returns the machine's memory in bytes, or 0 if it is unknown.
+func machineMemory() int {
+	text, err := os.ReadFile("/proc/meminfo")
+	if err != nil {
+		return 0
+	}
+	var kib int
+	_, _ = fmt.Sscanf(string(text), "MemTotal: %d kB", &kib)
+	return kib << 10
+}
+
+// chooseHeadGrowth lets heads grow if the operator has not sized them, and there is memory to spare.
+func chooseHeadGrowth(c *node.Config, flags *pflag.FlagSet, limit, machine int) {
+	e := &c.Chat.Engine
+	if e.HeadGrowth != 0 || flags.Changed("head-size") || flags.Changed("heads") {
+		return
+	}
+	need := baseMemory + 2*e.RowMemory + e.HeadsMax*e.HeadSize + e.BlockCache
+	if min(cmp.Or(limit, machine), machine)-need >= growthSpare {
+		e.HeadGrowth = headGrowthMax
 	}
 }
 

@@ -53,3 +53,30 @@ func TestDefaultsFollowMemoryLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadsGrowOnlyWithMemoryToSpare(t *testing.T) {
+	for _, test := range []struct {
+		limit, machine int
+		flags          string
+		want           int
+	}{
+		{0, 8 << 30, "", 4},
+		{4 << 30, 8 << 30, "", 4},
+		{2 << 30, 8 << 30, "", 0},
+		{8 << 30, 2 << 30, "", 0},
+		{0, 2 << 30, "", 0},
+		{0, 0, "", 0},
+		{0, 8 << 30, "--head-size=64MiB", 0},
+		{0, 8 << 30, "--heads=2", 0},
+		{0, 8 << 30, "--row-memory=4GiB", 0},
+		{0, 8 << 30, "--head-growth=1", 1},
+		{1 << 30, 8 << 30, "--head-size=8MiB --head-growth=3", 3},
+	} {
+		c, flags := storeConfig(t, strings.Fields(test.flags)...)
+		fitStoreMemory(&c, flags, test.limit, slog.New(slog.DiscardHandler))
+		chooseHeadGrowth(&c, flags, test.limit, test.machine)
+		if got := c.Chat.Engine.HeadGrowth; got != test.want {
+			t.Errorf("%+v: got %d", test, got)
+		}
+	}
+}
