@@ -1,25 +1,22 @@
-// Command embedded is a durable event log in one file: package engine without the
-// chat around it. Events are appended to streams that have names, and are there
-// again after any restart; one that was acknowledged is never lost.
+// Command embedded keeps named, durable event logs in a directory, with package logs.
 //
 //	embedded DIR append NAME EVENT...
 //	embedded DIR read NAME
+//	embedded DIR delete NAME
+//	embedded DIR list
 package main
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/logs"
 )
+
+var errUsage = errors.New("usage: embedded DIR (append NAME EVENT... | read NAME | delete NAME | list)")
 
 func main() {
 	if err := run(context.Background(), os.Args[1:], os.Stdout); err != nil {
@@ -29,42 +26,42 @@ func main() {
 }
 
 func run(ctx context.Context, args []string, out io.Writer) (err error) {
-	if len(args) < 3 {
-		return errors.New("usage: embedded DIR append NAME EVENT... | embedded DIR read NAME")
+	if len(args) < 2 {
+		return errUsage
 	}
-	e, err := engine.Open(vfs.Default, args[0], engine.Plain{}, engine.Options{HeadSize: 4 << 20})
+	store, err := logs.Open(args[0], nil)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, e.Close()) }()
-	name := sha256.Sum256([]byte(args[2]))
-	id := parley.ConversationID(name[:16])
-	if args[1] == "read" {
-		for m, err := range e.Read(ctx, e.Partition(parley.DefaultTenant, id), id, parley.SeqRange{From: 1, To: math.MaxUint64}) {
+	defer func() { err = errors.Join(err, store.Close()) }()
+
+	switch command, args := args[1], args[2:]; {
+	case command == "append" && len(args) > 1:
+		for _, event := range args[1:] {
+			seq, err := store.Append(ctx, args[0], []byte(event))
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(out, "%d %s\n", m.Seq, engine.PlainBody(m))
+			fmt.Fprintf(out, "%s: %d is on disk\n", args[0], seq)
 		}
-		return nil
-	}
-	// The engine stores each number of a writer once. Which comes next it says
-	// itself, when it refuses one that does not. Here all is written by writer 1; where
-	// there are many, engine.Plain says what their ids need.
-	number := parley.Number(math.MaxUint32)
-	for events := args[3:]; len(events) > 0; {
-		results, err := e.AppendWait(ctx, engine.PlainAppend(e, id, 1, number, []byte(events[0])))
-		switch {
-		case err != nil:
-			return err // it may have become durable; the same number would find out
-		case results[0].Code == parley.RetryInOrder:
-			number = results[0].Expected
-		case results[0].Code != parley.OK:
-			return results[0].Code
-		default:
-			fmt.Fprintf(out, "%s: %d is on disk\n", args[2], results[0].Seq)
-			number, events = number+1, events[1:]
+	case command == "read" && len(args) == 1:
+		for record, err := range store.Read(ctx, args[0], logs.Oldest) {
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(out, "%d %s\n", record.Seq, record.Data)
 		}
+	case command == "delete" && len(args) == 1:
+		return store.Delete(ctx, args[0])
+	case command == "list" && len(args) == 0:
+		for name, err := range store.List(ctx) {
+			if err != nil {
+				return err
+			}
+			fmt.Fprintln(out, name)
+		}
+	default:
+		return errUsage
 	}
 	return nil
 }

@@ -31,6 +31,10 @@ func TestEventsOutliveTheProcess(t *testing.T) {
 	if got := embedded(t, dir, "read", "nothing"); got != "" {
 		t.Errorf("a stream that is not there: %q", got)
 	}
+	embedded(t, dir, "delete", "orders")
+	if got := embedded(t, dir, "list"); got != "visits\n" {
+		t.Errorf("list after a deletion: %q", got)
+	}
 	if err := run(t.Context(), []string{dir}, nil); err == nil || !strings.Contains(err.Error(), "usage") {
 		t.Errorf("without a command: %v", err)
 	}

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestEveryStoreReturnsWhatWasAppended(t *testing.T) {
+	for name := range openers {
+		table, err := compare(t.TempDir(), []string{name}, workload{logs: 500, rounds: 1, step: 10 * time.Millisecond})
+		if err != nil || !strings.Contains(table, "| "+name+" |") {
+			t.Errorf("%s: got %q, %v", name, table, err)
+		}
+	}
+}
+
+func TestMemoryIsReported(t *testing.T) {
+	if row, err := measureMemory(t.TempDir(), 10, 1000); err != nil || strings.Contains(row, " 0 MiB") {
+		t.Errorf("got %q, %v", row, err)
+	}
+}

@@ -1,0 +1,24 @@
+// Package logtuning sizes the engine for package logs. The benchmark gives engine.Plain the same options.
+package logtuning
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/parleychat/parley/engine"
+)
+
+// Options returns the engine's options for the sizes in logs.Options. Zero selects the default.
+func Options(writeBufferSize, cacheSize int) engine.Options {
+	head, cache := cmp.Or(writeBufferSize, 8<<20), cmp.Or(cacheSize, 64<<20)
+	return engine.Options{
+		Partitions:   32,
+		HeadSize:     head,
+		RowMemory:    cache / 4 * 3,
+		BlockCache:   cache / 4,
+		ReserveBytes: 8 * uint64(head),
+		// Callers wait for their results, which limits the queue. This limit would refuse single
+		// records of a batch, and let later ones of the same log pass them.
+		WaitingMax: math.MaxInt32,
+	}
+}
