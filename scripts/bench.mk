@@ -80,5 +80,14 @@ years: ## three years of history with MESSAGES (50,000,000) messages and an S3 a
 capacity: build ## regenerate docs/internals/capacity.md from the recorded results
 	bin/parley bench model --page docs/internals/capacity.md --svg docs/internals/capacity.svg
 
+.PHONY: bench-logs build-logbench
+bench-logs: build-logbench ## package logs beside SQLite, bbolt, Pebble and engine.Plain, and its memory; DATA=DIR measures another disk
+	bin/logbench -data $(or $(DATA),bin)
+	bin/logbench -data $(or $(DATA),bin) -memory 1000
+	bin/logbench -data $(or $(DATA),bin) -memory 1000000
+
+build-logbench: ## build bin/logbench; needs a C compiler
+	cd bench/peers && CGO_ENABLED=1 $(GO) build -o ../../bin/logbench ./logbench
+
 build-peers: ## build bin/parley-peers; needs a C compiler
 	cd bench/peers && CGO_ENABLED=1 $(GO) build -o ../../bin/parley-peers .

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
 
-packages=(./wal ./engine ./tiering/... ./internal/rules ./chat ./gateway ./rest ./node ./internal/cluster/replica ./internal/test/sim)
+packages=(./wal ./engine ./logs ./tiering/... ./internal/rules ./chat ./gateway ./rest ./node ./internal/cluster/replica ./internal/test/sim)
 flags=(-short -vet=off -timeout 30m) # make test-all runs vet
 
 if [ -n "${PARLEY_MUTANT-}" ]; then
