@@ -32,9 +32,9 @@ type Options struct {
 	// ColdAfter is the age after which records move to ColdLocation. Default 365 days, or WarmAfter if that is more.
 	ColdAfter time.Duration
 
-	// WriteBufferSize is the size in bytes of a memtable, and of a file of the write-ahead log. There are up to six
+	// WriteBufferSize is the size in bytes of a memtable, and of a file of the write-ahead log. There are up to four
 	// of each. Larger ones make sustained writing faster. Writes return ErrDiskFull while less than eight
-	// times this size is free. From 8 MiB, the default, to 1 GiB.
+	// times this size is free. From 6 MiB, the default, to 1 GiB.
 	WriteBufferSize int
 
 	// CacheSize is the memory in bytes for recently used logs and records. Default 64 MiB, at least 8 MiB.
@@ -59,7 +59,7 @@ func (o *Options) check() error {
 		checkRange("EraseWithin", o.EraseWithin, time.Second, century),
 		checkRange("WarmAfter", o.WarmAfter, time.Second, century),
 		checkRange("ColdAfter", o.ColdAfter, time.Second, century),
-		checkRange("WriteBufferSize", o.WriteBufferSize, 8<<20, 1<<30),
+		checkRange("WriteBufferSize", o.WriteBufferSize, 6<<20, 1<<30),
 		checkRange("CacheSize", o.CacheSize, 8<<20, math.MaxInt),
 	)
 }

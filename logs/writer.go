@@ -14,7 +14,7 @@ import (
 const (
 	// A batch for the engine ends at either limit. With one more record of MaxRecordSize, it still fits in
 	// a quarter of the smallest write buffer, as the engine requires.
-	batchBytes    = 768 << 10
+	batchBytes    = 384 << 10
 	batchCommands = 4096
 
 	pooledBytesMax = 64 << 10

@@ -10,10 +10,11 @@ import (
 
 // Options returns the engine's options for the sizes in logs.Options. Zero selects the default.
 func Options(writeBufferSize, cacheSize int) engine.Options {
-	head, cache := cmp.Or(writeBufferSize, 8<<20), cmp.Or(cacheSize, 64<<20)
+	head, cache := cmp.Or(writeBufferSize, 6<<20), cmp.Or(cacheSize, 64<<20)
 	return engine.Options{
 		Partitions:   32,
 		HeadSize:     head,
+		HeadsMax:     2, // the log keeps two more buffers
 		RowMemory:    cache / 4 * 3,
 		BlockCache:   cache / 4,
 		ReserveBytes: 8 * uint64(head),

@@ -88,16 +88,12 @@ func (s *subject) append(log int) error {
 	return s.store.append(logName(log), s.last[log], record(log, s.last[log]))
 }
 
-// fill gives every log three records, and between those gives the long logs tailSize more.
+// fill gives every log a record, and between those gives the long logs tailSize more.
 func (s *subject) fill() error {
 	return parallel(s.logs/logsPerLong, func(worker int) error {
 		long := worker * logsPerLong
-		for i := range 3 * logsPerLong {
-			err := s.append(long + i%logsPerLong)
-			if err == nil && i%3 != 0 {
-				err = s.append(long)
-			}
-			if err != nil {
+		for i := range logsPerLong {
+			if err := errors.Join(s.append(long+i), s.append(long), s.append(long)); err != nil {
 				return err
 			}
 		}
@@ -143,7 +139,7 @@ func (s *subject) measureAppends() (err error) {
 		return appends
 	}
 	measure(256, s.step) // warms the caches
-	s.concurrent = append(s.concurrent, measure(256, 2*s.step))
+	s.concurrent = append(s.concurrent, measure(256, 3*s.step))
 	s.alone = append(s.alone, measure(1, s.step))
 	return err
 }

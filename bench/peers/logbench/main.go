@@ -16,7 +16,7 @@ func main() {
 	data := flag.String("data", ".", "directory on the disk to measure")
 	stores := flag.String("stores", "logs engine.Plain SQLite bbolt Pebble", "stores to compare")
 	rounds := flag.Int("rounds", 3, "number of interleaved rounds")
-	step := flag.Duration("step", time.Second, "duration of a measurement; the one with 256 goroutines takes twice as long")
+	step := flag.Duration("step", 500*time.Millisecond, "duration of a measurement; the one with 256 goroutines takes three times as long")
 	memory := flag.Int("memory", 0, "only measure the memory after 1 GB of appends to this many logs")
 	flag.Parse()
 	if *rounds < 1 || *step <= 0 || *memory < 0 {
