@@ -39,7 +39,8 @@ var layers = [][]string{
 	// Storage, replication and the chat rules.
 	{"engine", "client/*", "internal/cluster/route"},
 	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog"},
-	{"backup", "chat", "internal/cluster/peer"},
+	{"backup", "chat", "internal/cluster/peer", "internal/logtuning"},
+	{"logs"},
 
 	// What the leader's features share, events, and cluster membership.
 	{
@@ -112,6 +113,11 @@ var neverLinks = []separation{
 		from: []string{"backup", "chat", "engine", "tiering/*", "wal", "internal/rules"},
 		to:   []string{"auth", "media", "presence", "verify", "wire"},
 		why:  "storage and the rules depend neither on the protocol, nor on the services around them, nor on their checker",
+	},
+	{
+		from: []string{"logs"},
+		to:   []string{"chat", "gateway", "presence", "wire", "internal/events/*", "internal/redisdial", "internal/rules"},
+		why:  "a program that embeds logs compiles no part of the chat server",
 	},
 	{
 		from: []string{"backup", "internal/cluster/member", "internal/cluster/peer", "internal/cluster/placement", "internal/cluster/replica"},
@@ -187,7 +193,7 @@ var libraries = map[string]struct {
 	},
 	fileSystem: {
 		in: []string{
-			"backup", "bench", "chat", "cmd/parley", "demo", "engine", "examples/embedded", "media", "node", "tiering/segment", "verify", "wal",
+			"backup", "bench", "chat", "cmd/parley", "demo", "engine", "logs", "media", "node", "tiering/segment", "verify", "wal",
 			"internal/budget", "internal/cluster/*", "internal/direct", "internal/durable", "internal/events/push", "internal/pebblecheck",
 			"internal/kv", "internal/cluster/backups/*", "internal/test/*",
 		},
