@@ -17,9 +17,12 @@ func (e *Engine) applyLoop() {
 	stage("apply")
 	for {
 		e.boundHead()
-		if c := e.nextCommit(); !e.take(c) {
+		c := e.nextCommit()
+		began := timing.Now()
+		if !e.take(c) {
 			return
 		}
+		e.stats.applierBusy.Add(int64(timing.Now() - began))
 	}
 }
 

@@ -17,6 +17,7 @@ type counters struct {
 	conversations                         atomic.Uint64
 	loads, loadErrors, evicted            atomic.Uint64
 	ioUring                               atomic.Bool
+	applierBusy                           atomic.Int64 // nanoseconds
 	linesFlushed                          atomic.Uint64
 	rowsFlushed                           atomic.Uint64
 	merges, mergedBytes, erasedBytes      atomic.Uint64
@@ -25,6 +26,8 @@ type counters struct {
 
 // Stats tells what an engine has done since Open, and how near its limits are.
 type Stats struct {
+	ApplierBusy time.Duration // in which the applier was not waiting for the log
+
 	Applied, Refused uint64 // commands, and those among them that apply refused
 	Groups           uint64 // of records that became durable together
 	SpacedCommits    uint64 // made while Options.CommitInterval applied
@@ -103,6 +106,7 @@ func (e *Engine) Stats() Stats {
 	s.Erasing, s.EraseWithin = e.catalogue.erasing.Load(), e.opts.EraseWithin
 	s.EraseOldest, s.ErasedBytes = timeOf(older(older(e.rewrites.oldest.Load(), e.unflushed()), e.segments.undeleted.oldest.Load())), e.stats.erasedBytes.Load()
 	s.SpacedCommits = e.stats.spacedCommits.Load()
+	s.ApplierBusy = time.Duration(e.stats.applierBusy.Load())
 	s.LinesFlushed = e.stats.linesFlushed.Load()
 	s.Stages = e.timings.stats()
 	s.FlushedBytes, s.BodyBytes = e.stats.flushedBytes.Load(), e.stats.bodyBytes.Load()

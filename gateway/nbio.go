@@ -245,6 +245,7 @@ func (p *poller) do(t task) {
 	case taskFlush:
 		p.server.flusher.flush()
 	case taskBarrier:
+		p.server.counters.pollerThread.CompareAndSwap(0, thisThread()) // the first task; the poller keeps its thread
 		close(t.done)
 	}
 }

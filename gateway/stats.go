@@ -1,6 +1,9 @@
 package gateway
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Stats are counters since Start, and levels of now.
 type Stats struct {
@@ -9,6 +12,8 @@ type Stats struct {
 	Handshakes  int   // now: those that wait until their token is checked
 
 	PartialBytes int64 // now: what came of messages that are not whole
+
+	PollerCPU time.Duration // of the thread that reads and writes all sockets; 0 except on Linux
 
 	Opened uint64 // sessions
 	Ended  uint64 // sessions
@@ -82,6 +87,7 @@ type counters struct {
 	frames, writes, bytes  atomic.Uint64
 	compressed, saved      atomic.Uint64
 	bombs                  atomic.Uint64
+	pollerThread           atomic.Int32 // 0 until the poller runs
 	panics                 atomic.Uint64
 	partialBytes           atomic.Int64
 	handshakes             atomic.Uint64
@@ -123,7 +129,7 @@ func (s *Server) Stats() Stats {
 		Compressed: c.compressed.Load(), Saved: c.saved.Load(),
 		Pushes: c.pushes.Load(), PushesDropped: outboxes + stale + memory,
 		Hints: c.hints.Load(), HintsDropped: c.hintsDropped.Load(),
-		Panics: c.panics.Load(),
+		Panics: c.panics.Load(), PollerCPU: threadCPU(c.pollerThread.Load()),
 		Stages: s.passages.stats(),
 		Refused: Refused{
 			Handshakes: c.handshakes.Load(), Authenticating: c.authenticating.Load(),

@@ -1,6 +1,10 @@
 package gateway
 
-import "golang.org/x/sys/unix"
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
 
 const (
 	// errNoNetwork stands in for ENONET, which macOS does not have.
@@ -8,3 +12,9 @@ const (
 	// ioctlUnreadBytes is FIONREAD, _IOR('f', 127, int) in <sys/filio.h>.
 	ioctlUnreadBytes = 0x4004667f
 )
+
+// macOS has no clock for another thread's CPU time.
+
+func thisThread() int32 { return 0 }
+
+func threadCPU(int32) time.Duration { return 0 }

@@ -1,6 +1,10 @@
 package gateway
 
-import "golang.org/x/sys/unix"
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
 
 const (
 	// errNoNetwork is a transient error of accept(2).
@@ -8,3 +12,15 @@ const (
 	// ioctlUnreadBytes returns the number of bytes in a socket's receive buffer.
 	ioctlUnreadBytes = unix.SIOCINQ
 )
+
+func thisThread() int32 { return int32(unix.Gettid()) }
+
+// threadCPU returns the CPU time of a thread of this process, or 0 if there is no such thread.
+func threadCPU(thread int32) time.Duration {
+	const perThread, scheduled = 4, 2 // the low bits of the clock ID that pthread_getcpuclockid(3) returns
+	var t unix.Timespec
+	if thread == 0 || unix.ClockGettime(^thread<<3|perThread|scheduled, &t) != nil {
+		return 0
+	}
+	return time.Duration(t.Nano())
+}

@@ -41,6 +41,11 @@ func counter[S any](name, help string, of func(*S) uint64) metric[S] {
 	return metric[S]{name: name, help: help, kind: "counter", of: func(s *S) float64 { return float64(of(s)) }}
 }
 
+// timeSpent is a counter of seconds.
+func timeSpent[S any](name, help string, of func(*S) time.Duration) metric[S] {
+	return metric[S]{name: name, help: help, kind: "counter", of: func(s *S) float64 { return of(s).Seconds() }}
+}
+
 // duration is a level in seconds.
 func duration(name, help string, of func(*Stats) time.Duration) metric[Stats] {
 	return level(name, help, func(s *Stats) float64 { return of(s).Seconds() })
@@ -164,6 +169,7 @@ func unixOf(t time.Time) int64 {
 // is generated from it by a test.
 var exported = []metric[Stats]{
 	counter("parley_engine_applied_total", "Commands applied.", func(s *Stats) uint64 { return s.Engine.Applied }),
+	timeSpent("parley_engine_applier_busy_seconds_total", "Time that the applier spent on commands, their replies and their pushes. At a rate near 1, it is saturated.", func(s *Stats) time.Duration { return s.Engine.ApplierBusy }),
 	counter("parley_engine_refused_total", "Commands rejected when they were applied.", func(s *Stats) uint64 { return s.Engine.Refused }),
 	counter("parley_engine_groups_total", "Group commits: sets of commands made durable by one log write.", func(s *Stats) uint64 { return s.Engine.Groups }),
 	counter("parley_engine_flushes_total", "Heads (memtables) flushed to segments.", func(s *Stats) uint64 { return s.Engine.Flushes }),
@@ -364,6 +370,7 @@ var exported = []metric[Stats]{
 var exportedOfSockets = []metric[SocketStats]{
 	level("parley_gateway_sessions", "Open WebSocket sessions.", func(s *SocketStats) int { return s.Gateway.Sessions }),
 	level("parley_gateway_outbox_bytes", "Bytes queued in all session outboxes.", func(s *SocketStats) int64 { return s.Gateway.OutboxBytes }),
+	timeSpent("parley_gateway_poller_cpu_seconds_total", "CPU time of the thread that reads and writes all sockets of a process (Linux only). At a rate near 1, it is saturated.", func(s *SocketStats) time.Duration { return s.Gateway.PollerCPU }),
 	level("parley_gateway_partial_bytes", "Bytes buffered for partially received messages.", func(s *SocketStats) int64 { return s.Gateway.PartialBytes }),
 	stage("parley_stage_in_seconds", "Time to read a message from its socket and decrypt it, including the wait for its batch of reads.", func(s *SocketStats) *timing.Histogram { return &s.Gateway.Stages.In }),
 	stage("parley_stage_decode_seconds", "Time to decode a message after it is read.", func(s *SocketStats) *timing.Histogram { return &s.Gateway.Stages.Decode }),
