@@ -6,6 +6,9 @@ data: /var/lib/parley
 listen: 0.0.0.0:8080
 admin-listen: 127.0.0.1:8081 # metrics and profiles; keep it private
 
+# For HTTPS on port 443 with a certificate from Let's Encrypt, replace `listen` with:
+# domain: chat.example.com
+
 # Separate processes for client connections, which `systemctl reload parley` needs.
 gateways: 2
 
@@ -37,7 +40,7 @@ keys: /etc/parley/keys.json
 # Web pages that may connect, besides the server's own:
 # origin: [https://app.example.com]
 
-# To terminate TLS here instead of at a proxy:
+# To terminate TLS with a certificate of your own:
 # tls-cert: /etc/parley/fullchain.pem
 # tls-key: /etc/parley/privkey.pem
 

@@ -27,6 +27,7 @@ type ListenerOptions struct {
 	// CertFile and KeyFile, where set, have the listener end TLS, 1.2 or later. The
 	// files are PEM, the chain of the server first. A change of them is seen within
 	// ten seconds; while they can not be used the last ones are.
+	// An ACME TLS-ALPN-01 challenge is answered with the key and certificate in CertFile + ".challenge".
 	CertFile, KeyFile string
 
 	// AddressMax bounds the connections of one client address, sessions among them;

@@ -39,13 +39,28 @@ func openCertificates(certFile, keyFile string, logger *slog.Logger) (*certifica
 // config offers HTTP/1.1 alone: a WebSocket needs it, and the page is small.
 func (c *certificates) config() *tls.Config {
 	return &tls.Config{
-		MinVersion:     tls.VersionTLS12,
-		NextProtos:     []string{"http/1.1"},
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.get(), nil },
+		MinVersion:         tls.VersionTLS12,
+		NextProtos:         []string{"http/1.1"},
+		GetCertificate:     func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.get(), nil },
+		GetConfigForClient: c.challenge,
 		// Records that fit a packet help a page that is shown while it loads, and
 		// cost a message of ours a record for each 1.3 KiB.
 		DynamicRecordSizingDisabled: true,
 	}
+}
+
+// challenge answers a certificate authority's TLS-ALPN-01 challenge (RFC 8737). It returns nil for other clients.
+// After the handshake, net/http closes a connection with this protocol.
+func (c *certificates) challenge(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	if len(hello.SupportedProtos) != 1 || hello.SupportedProtos[0] != "acme-tls/1" {
+		return nil, nil
+	}
+	file := c.certFile + ".challenge"
+	answer, err := tls.LoadX509KeyPair(file, file)
+	if err != nil {
+		return nil, fmt.Errorf("no ACME challenge is pending: %w", err)
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: hello.SupportedProtos, Certificates: []tls.Certificate{answer}}, nil
 }
 
 // get is the newest certificate that could be used.
@@ -57,7 +72,11 @@ func (c *certificates) get() *tls.Certificate {
 }
 
 func (c *certificates) lookLocked() {
-	if time.Since(c.looked) < lookEach {
+	interval := lookEach
+	if time.Now().After(c.current.Leaf.NotAfter) {
+		interval = time.Second // no client can connect meanwhile
+	}
+	if time.Since(c.looked) < interval {
 		return
 	}
 	if err := c.load(); err != nil {

@@ -6,9 +6,9 @@
 # and bin has a link to each.
 set -euo pipefail
 
-declare -A package=([strace]=strace [chromium]=chromium [chromium-headless-shell]=chromium-headless-shell [node]=nodejs [npm]=npm [protoc]=protobuf-compiler [redis-server]=redis-server [redis-cli]=redis-tools [cc]=build-essential [openssl]=openssl [python3]=python3 [pip3]=python3-pip [curl]=curl [jq]=jq [kcat]=kcat [haproxy]=haproxy [nats-server]=nats-server [age]=age [gpg]=gnupg [ip]=iproute2)
+declare -A package=([strace]=strace [chromium]=chromium [chromium-headless-shell]=chromium-headless-shell [node]=nodejs [npm]=npm [protoc]=protobuf-compiler [redis-server]=redis-server [redis-cli]=redis-tools [cc]=build-essential [openssl]=openssl [python3]=python3 [pip3]=python3-pip [curl]=curl [jq]=jq [kcat]=kcat [haproxy]=haproxy [pebble]=pebble [nats-server]=nats-server [age]=age [gpg]=gnupg [ip]=iproute2)
 all=
-[ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy nats-server age ip helm actionlint golangci-lint protoc jdk python-packages; }
+[ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy pebble nats-server age ip helm actionlint golangci-lint protoc jdk python-packages; }
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/parley/tools
 

@@ -30,8 +30,8 @@ func healthCommand() *cobra.Command {
 ready, and 1 if it is not ready or cannot be reached. Use it as a container health
 check.
 
-Without --url, the address comes from the server's own settings: listen, tls-cert
-and proxy-from, in the environment or the config file. A wildcard address such as
+Without --url, the address comes from the server's own settings: listen, domain,
+tls-cert and proxy-from, in the environment or the config file. An address such as
 0.0.0.0 means loopback. The TLS certificate is verified only if --url names a host
 other than loopback, because certificates are issued for a server's public name.`,
 		Example: `  parley health
@@ -79,7 +79,12 @@ func configuredProbe(cmd *cobra.Command) (probe, error) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.AddFlag(cmd.Flags().Lookup(config.FileFlag))
 	addSocketFlags(flags, &c)
+	var https httpsFlags
+	https.add(flags)
 	if _, err := config.Load(flags, configSchema(cmd)); err != nil {
+		return probe{}, err
+	}
+	if err := https.check(flags); err != nil {
 		return probe{}, err
 	}
 	host, port, err := net.SplitHostPort(c.Listen)
@@ -90,7 +95,7 @@ func configuredProbe(cmd *cobra.Command) (probe, error) {
 		host = "127.0.0.1" // Go's wildcard listeners accept IPv4, even on [::]
 	}
 	u := &url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: "/readyz"}
-	if c.Front.CertFile != "" {
+	if c.Front.CertFile != "" || https.enabled() {
 		u.Scheme = "https"
 	}
 	return probe{url: u, local: true, proxyFrom: c.Front.ProxyFrom}, nil

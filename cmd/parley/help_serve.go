@@ -21,8 +21,8 @@ Common flags:
   --check                 validate the settings, then exit
   --data DIRECTORY        data directory (default data)
   --listen ADDRESS        address for clients (default 127.0.0.1:8080)
-  --tls-cert FILE         PEM file with the TLS certificate and its chain
-  --tls-key FILE          PEM file with the TLS private key
+  --domain NAME           serve HTTPS on port 443, with an automatic certificate
+  --tls-cert FILE         your own TLS certificate and its chain, with --tls-key
   --origin URL,...        other browser origins that may connect
   --dev                   issue tokens to anyone; never use in production
   --issuer URL            identity provider whose tokens are accepted

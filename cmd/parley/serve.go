@@ -22,6 +22,7 @@ func serveCommand() *cobra.Command {
 	var store storeFlags
 	var sockets node.GatewayConfig
 	var cluster clusterFlags
+	var https httpsFlags
 	gateways := 0
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -76,6 +77,9 @@ failed. Acknowledged messages survive either way.`,
 			if gateways < 0 || gateways > gatewaysMax {
 				return usagef("--gateways (%d) must be between 0 and %d", gateways, gatewaysMax)
 			}
+			if err := https.check(cmd.Flags()); err != nil {
+				return err
+			}
 			if err := checkSocketFlags(&sockets); err != nil {
 				return err
 			}
@@ -90,31 +94,44 @@ failed. Acknowledged messages survive either way.`,
 				return checkOnly(cmd, c, &cluster)
 			}
 			logStart(cmd)
+			if err := https.prepare(cmd.Flags(), c.Data); err != nil {
+				return err
+			}
+			c.Front = sockets.Front
 			if gateways > 0 {
-				return supervise(cmd, gateways, &sockets)
+				return supervise(cmd, gateways, &sockets, https.start)
 			}
 			if len(cluster.config.Peers) > 0 {
 				return serveWith(cmd, c, false, cluster.open)
 			}
-			return serve(cmd, c, false)
+			return serveWith(cmd, c, false, func(ctx context.Context, c node.Config) (storeProcess, error) {
+				n, err := openStandalone(ctx, c)
+				if err == nil {
+					https.start(ctx)
+				}
+				return n, err
+			})
 		},
 	}
 	cmd.Flags().BoolVar(&store.check, config.CheckFlag, false,
 		"validate the settings and the files that they name, then exit; writes nothing, binds no port and contacts only --issuer")
 	store.add(cmd.Flags())
 	addSocketFlags(cmd.Flags(), &sockets)
+	https.add(cmd.Flags())
 	cluster.add(cmd.Flags())
 	cmd.Flags().IntVar(&gateways, "gateways", 0, "number of gateway processes for client connections, in addition to one store process; 0 runs everything in one process")
 	return configurable(cmd)
 }
 
 func serve(cmd *cobra.Command, c node.Config, supervised bool) error {
-	return serveWith(cmd, c, supervised, func(ctx context.Context, c node.Config) (storeProcess, error) {
-		if err := c.Prepare(ctx); err != nil {
-			return nil, err
-		}
-		return node.Open(c)
-	})
+	return serveWith(cmd, c, supervised, openStandalone)
+}
+
+func openStandalone(ctx context.Context, c node.Config) (storeProcess, error) {
+	if err := c.Prepare(ctx); err != nil {
+		return nil, err
+	}
+	return node.Open(c)
 }
 
 // storeProcess is a standalone server or a cluster node.

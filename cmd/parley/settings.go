@@ -103,7 +103,9 @@ func warnAboutSettings(cmd *cobra.Command) {
 }
 
 // singleFlags could be mistaken for lists. Repeating any flag is allowed, so that a script can override one.
-var singleFlags = []string{"issuer", "jwks-url", "keys", "tls-cert", "webhook-url", "hook-url", "nats", "apns-topic", "blocked-words"}
+var singleFlags = []string{
+	"domain", "issuer", "jwks-url", "keys", "tls-cert", "webhook-url", "hook-url", "nats", "apns-topic", "blocked-words",
+}
 
 // unsetConfigVariables keeps child processes from reading the environment and the
 // config file again. They get every setting from the supervisor, so a child that restarts

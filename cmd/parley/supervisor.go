@@ -34,6 +34,7 @@ type supervisor struct {
 	path     string // where the binary for an upgrade is
 	store    *place
 	gateways []*place
+	ready    func(context.Context) // called once all processes serve
 }
 
 // endTimeout is how long a process may take to end, beside the time that sessions are
@@ -41,7 +42,7 @@ type supervisor struct {
 const endTimeout = 10 * time.Second
 
 // supervise runs a server as many processes, until it is told to stop.
-func supervise(cmd *cobra.Command, gateways int, c *node.GatewayConfig) error {
+func supervise(cmd *cobra.Command, gateways int, c *node.GatewayConfig, ready func(context.Context)) error {
 	outliveReaders()
 	raiseDescriptors()
 	data := cmd.Flags().Lookup("data").Value.String()
@@ -56,7 +57,7 @@ func supervise(cmd *cobra.Command, gateways int, c *node.GatewayConfig) error {
 	if c.Front.CertFile != "" {
 		scheme = "https://"
 	}
-	s := &supervisor{url: scheme + sockets[0].Addr().String()}
+	s := &supervisor{url: scheme + sockets[0].Addr().String(), ready: ready}
 	if s.path, err = binaryPath(); err != nil {
 		return err
 	}
@@ -160,6 +161,7 @@ func (s *supervisor) run(cmd *cobra.Command) error {
 	gateways.Go(func() {
 		if s.awaitReady(gatewaysRun) {
 			sayListening(cmd, s.url)
+			s.ready(gatewaysRun)
 			s.upgradeOn(gatewaysRun, hangups, endsWithTerminal)
 			over <- nil
 		}

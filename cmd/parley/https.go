@@ -1,0 +1,78 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"path/filepath"
+
+	"github.com/spf13/pflag"
+
+	"github.com/parleychat/parley/internal/access/autotls"
+)
+
+// httpsFlags are the settings of automatic HTTPS.
+type httpsFlags struct {
+	manager autotls.Manager
+	started bool
+}
+
+func (h *httpsFlags) add(f *pflag.FlagSet) {
+	f.StringVar(&h.manager.Domain, "domain", "", "public domain `name` of a standalone server, for which it gets and renews a TLS "+
+		"certificate; accepts the authority's terms of service, and changes the default of --listen to 0.0.0.0:443")
+	f.StringVar(&h.manager.Directory, "acme-directory", autotls.LetsEncrypt, "ACME directory `URL` of the certificate authority for --domain")
+	group(f, groupNetwork)
+}
+
+func (h *httpsFlags) enabled() bool { return h.manager.Domain != "" }
+
+// check validates the settings, and sets the default of --listen.
+func (h *httpsFlags) check(f *pflag.FlagSet) error {
+	if !h.enabled() {
+		return nil
+	}
+	domain, err := autotls.ParseDomain(h.manager.Domain)
+	if err != nil {
+		return usagef("--domain (%q): %w", h.manager.Domain, err)
+	}
+	h.manager.Domain = domain
+	if u, err := url.Parse(h.manager.Directory); err != nil || u.Scheme != "https" || u.Host == "" {
+		return usagef("--acme-directory (%q) must be an https:// URL", h.manager.Directory)
+	}
+	for _, conflict := range []struct{ flag, advice string }{
+		{"tls-cert", "remove one"},
+		{"dev", "anyone on the internet could sign in as any user"},
+		{"peers", "give the nodes of a cluster --tls-cert, or terminate TLS at their load balancer"},
+	} {
+		if other := f.Lookup(conflict.flag); other != nil && other.Value.String() != other.DefValue {
+			return usagef("--domain cannot be combined with --%s; %s", conflict.flag, conflict.advice)
+		}
+	}
+	if f.Changed("listen") {
+		return nil
+	}
+	return f.Set("listen", "0.0.0.0:443")
+}
+
+// prepare points --tls-cert and --tls-key at the managed file, so that gateway processes get them too.
+func (h *httpsFlags) prepare(f *pflag.FlagSet, data string) error {
+	if !h.enabled() {
+		return nil
+	}
+	// For a restore, a data directory with only hidden entries is empty.
+	h.manager.Dir, h.manager.Logger = filepath.Join(data, ".tls"), slog.Default()
+	if err := h.manager.Prepare(); err != nil {
+		return fmt.Errorf("--domain: %w", err)
+	}
+	return cmp.Or(f.Set("tls-cert", h.manager.File()), f.Set("tls-key", h.manager.File()))
+}
+
+// start keeps the certificate valid until ctx ends. The server must be listening.
+func (h *httpsFlags) start(ctx context.Context) {
+	if h.enabled() && !h.started {
+		h.started = true
+		go h.manager.Run(ctx)
+	}
+}
