@@ -138,6 +138,10 @@ bench-target: ## does it do 700,000 messages a second? About five minutes; DATA=
 	mkdir -p bin/results
 	bin/parley bench target --data $(or $(DATA),bin) $(if $(SCALE),--scale $(SCALE)) --json bin/results/target.json
 
+.PHONY: bench-regions
+bench-regions: build ## delivery times between three regions with an 80 ms round trip, in under a minute
+	PARLEY_LONG=1 PARLEY_TEST_BINARY=$(CURDIR)/bin/parley $(GO) test ./internal/test/clustertest -count=1 -v -run TestLayoutLatency
+
 bench-short: ## the main benchmarks in five minutes, into bin/bench
 	$(GO) run ./internal/benchwatch $(if $(ROUNDS),--rounds $(ROUNDS))
 

@@ -76,6 +76,20 @@ func (l leaders) Close() {
 	l.regions.close()
 }
 
+// shardReasons never make a gateway unready, because it still serves the other shards.
+func (g *Gateway) shardReasons() []reason {
+	if g.cluster == nil {
+		return nil
+	}
+	lost := g.cluster.Leaderless()
+	if lost == 0 {
+		return nil
+	}
+	message := fmt.Sprintf("no leader is reachable for %d of %d shards; their users cannot sign in, and their conversations wait",
+		lost, max(lost, len(g.cluster.Map())))
+	return []reason{{"shards_unreachable", message, false}}
+}
+
 // DialLeader implements shard.Cluster.
 func (l leaders) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, electionHold) // http.Transport dials without a deadline

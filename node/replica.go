@@ -71,8 +71,11 @@ type ReplicaConfig struct {
 	// Replicas is the number of nodes that keep each shard. Default: all of Peers with one
 	// shard, and otherwise 3.
 	Replicas int
-	// Zone and Region say where this node runs. A shard's replicas are spread over zones.
+	// Zone and Region say where this node runs. A shard's replicas are spread over zones, and in a
+	// new cluster with nodes in three regions over regions.
 	Zone, Region string
+	// LeaderRegion is the preferred region for the leaders of a new cluster. It requires Region.
+	LeaderRegion string
 	// NATS carries the connections to other regions.
 	NATS NATSConfig
 
@@ -231,6 +234,8 @@ func (c *ReplicaConfig) prepare() (err error) {
 			c.Shards, cmp.Or(c.Chat.Engine.Partitions, 256))
 	case c.Replicas < 0 || c.Replicas > placement.ReplicasMax:
 		return fmt.Errorf("node: --replicas (%d) must be between 1 and %d", c.Replicas, placement.ReplicasMax)
+	case c.LeaderRegion != "" && c.Region == "":
+		return errors.New("node: --leader-region requires --region")
 	case c.Credentials == "" && !c.Dev:
 		return errors.New("node: --peers requires --cluster-credentials, except with --dev on loopback")
 	case c.wantsEvents() && c.Chat.Rules != 0 && c.Chat.Rules < eventsRules:

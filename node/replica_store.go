@@ -30,6 +30,9 @@ func (r *Replica) engine() (e *engine.Engine) {
 func (r *Replica) found(addresses []string) error {
 	ctx, c := context.Background(), &r.config
 	<-r.joined
+	if err := r.checkLayout(ctx); err != nil {
+		return err
+	}
 	if err := r.stores.sharing.Require(ctx, r.host.Client(), r.host.Address(), c.Peers); err != nil {
 		return err
 	}

@@ -152,5 +152,13 @@ func repairSection(plan *placement.Report) string {
 	} else if plan.Repair == nil { // it runs release 0.2.0
 		return ""
 	}
-	return "\n" + describeRepair(plan.Repair, plan.Shards)
+	return "\n" + strings.TrimPrefix(plan.DescribeLayout()+"\n", "\n") + describeRepair(plan.Repair, plan.Shards)
+}
+
+// withLayoutProblem adds a violation of the layout to the reasons why a cluster is degraded.
+func withLayoutProblem(degraded string, plan *placement.Report) string {
+	if plan.Repair == nil || plan.Repair.LayoutProblem == "" {
+		return degraded
+	}
+	return strings.TrimPrefix(degraded+"; "+plan.Repair.LayoutProblem, "; ")
 }

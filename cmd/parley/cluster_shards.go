@@ -181,8 +181,8 @@ func clusterDrainCommand() *cobra.Command {
 	return planned(&cobra.Command{
 		Use:   "drain NODE",
 		Short: "Move all replicas off a node",
-		Long: `Move the replicas of the node with the cluster address NODE to the other nodes of its
-region, and place none there until it is added again. The node may be down. It goes on
+		Long: `Move the replicas of the node with the cluster address NODE to other nodes that the layout
+allows, and place none there until it is added again. The node may be down. It goes on
 serving clients as a gateway; "parley cluster remove" then takes it out of the cluster.`,
 		Example: `  parley cluster drain 10.0.0.1:7400 --config /etc/parley/parley.yaml`,
 		Args:    exactly(1, "the cluster address of a node"),
@@ -199,15 +199,24 @@ func clusterRebalanceCommand() *cobra.Command {
 	change := placement.Change{Rebalance: true}
 	cmd := &cobra.Command{
 		Use:   "rebalance",
-		Short: "Spread replicas and leaders evenly over nodes and zones",
+		Short: "Spread replicas and leaders evenly over nodes, zones and regions",
 		Long: `Put the replicas of each shard in different zones, and give each node of a region about
-the same bytes and load to store and to lead. No shard leaves its region.`,
+the same bytes and load to store and to lead. The layout over regions stays as it is,
+unless --set-layout or --set-leader-region changes it; see docs/operate/regions.md.`,
 		Example: `  parley cluster rebalance --dry-run --config /etc/parley/parley.yaml`,
 		Args:    exactly(0, "no arguments"),
 	}
 	// Not --replicas, which the server's config file sets for a new cluster.
 	cmd.Flags().IntVar(&change.Replicas, "set-replicas", 0, "`number` of replicas that each shard should have (default: as many as it has)")
-	return planned(cmd, &change, func([]string) error { return nil })
+	cmd.Flags().StringVar(&change.Layout, "set-layout", "",
+		"`layout` over regions: spread keeps a replica of every shard in each of three; home moves all shards to the leaders' region")
+	leader := cmd.Flags().String("set-leader-region", "", "preferred `region` for the leaders of all shards; an empty value means any")
+	return planned(cmd, &change, func([]string) error {
+		if cmd.Flags().Changed("set-leader-region") {
+			change.LeaderRegion = leader
+		}
+		return nil
+	})
 }
 
 func clusterPauseCommand() *cobra.Command {

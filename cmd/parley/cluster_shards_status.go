@@ -39,6 +39,8 @@ type shardsReport struct {
 	Steps     []placement.Step `json:"steps"` // that remain of the plan
 	Paused    bool             `json:"paused,omitempty"`
 
+	Regions placement.Regions `json:"regions,omitzero"`
+
 	Repair *placement.RepairStatus `json:"repair,omitempty"`
 	repair string                  // as text
 }
@@ -69,6 +71,7 @@ func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map, awaitPlan f
 	r.repair = repairSection(plan)
 	if plan != nil {
 		r.Nodes, r.Steps, r.Paused, r.Repair = plan.Nodes, plan.Steps, plan.Paused, plan.Repair
+		r.Degraded, r.Regions = withLayoutProblem(r.Degraded, plan), plan.Regions
 	}
 	if r.Nodes == nil {
 		for _, n := range t.client.Nodes() {

@@ -56,6 +56,7 @@ or out of disk space, or that has too few voters, is shown as degraded.`,
 			if plan := awaitPlan(r.Available); plan != nil {
 				r.Repair, repair = plan.Repair, repairSection(plan)
 				r.countVoters(shard.Meta, plan)
+				r.Degraded, r.Regions = withLayoutProblem(r.Degraded, plan), plan.Regions
 			}
 		}
 		if err := t.print(r, "%s%s", r, repair); err != nil || r.Available {
@@ -80,7 +81,8 @@ type clusterReport struct {
 	Working   int          `json:"working_voters"` // those that take new log entries
 	Nodes     []nodeReport `json:"nodes"`
 
-	Repair *placement.RepairStatus `json:"repair,omitempty"` // of a cluster with one shard
+	Repair  *placement.RepairStatus `json:"repair,omitempty"` // of a cluster with one shard
+	Regions placement.Regions       `json:"regions,omitzero"` // likewise
 }
 
 type nodeReport struct {

@@ -41,12 +41,15 @@ func (s *clusterFlags) add(f *pflag.FlagSet) {
 		"`number` of nodes that hold each shard of a new cluster (default: all --peers with one shard, and otherwise 3)")
 	f.StringVar(&s.config.Zone, "zone", "",
 		"`name` of this node's availability zone or rack; the replicas of a shard are placed in different ones")
+	f.StringVar(&s.config.LeaderRegion, "leader-region", "",
+		"preferred `region` for the leaders of a new cluster; later, use \"parley cluster rebalance --set-leader-region\"")
 	addRegionFlags(f, &s.config.Region, &s.config.NATS)
 	group(f, groupCluster)
 }
 
 func addRegionFlags(f *pflag.FlagSet, region *string, c *node.NATSConfig) {
-	f.StringVar(region, "region", "", "`name` of this process's region; all replicas of a shard are in one region")
+	f.StringVar(region, "region", "",
+		"`name` of this process's region; a new cluster with nodes in three regions keeps a replica of every shard in each")
 	f.StringVar(&c.Servers, "nats", "",
 		"`URLs` of this region's NATS servers, separated by commas, through which other regions are reached; "+
 			"requires --region (default: direct connections)")
@@ -63,6 +66,8 @@ func (s *clusterFlags) check(f *pflag.FlagSet, gateways int) error {
 		return usagef("--shards, --replicas, --zone, --region and --nats require --peers, the cluster addresses of all nodes")
 	case len(c.Peers) == 0 && c.PreviousAddress != "":
 		return usagef("--cluster-previous-address requires --peers, the cluster addresses of all nodes")
+	case c.LeaderRegion != "" && c.Region == "":
+		return usagef("--leader-region requires --region, the region of this node")
 	case len(c.Peers) == 0 && c.Join:
 		return usagef("--cluster-join requires --peers, the cluster addresses of all nodes")
 	case len(c.Peers) == 0:

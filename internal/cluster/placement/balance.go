@@ -2,6 +2,7 @@ package placement
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 )
@@ -39,7 +40,7 @@ func (l *Layout) margin() int64 {
 // inZone counts the replicas in a zone, except the one at an address.
 func (l *Layout) inZone(s *Shard, zone, except string) (n int) {
 	for _, address := range s.Replicas {
-		if zone != "" && address != except && l.node(address).Zone == zone {
+		if zone != "" && address != except && l.zone(l.node(address)) == zone {
 			n++
 		}
 	}
@@ -47,48 +48,54 @@ func (l *Layout) inZone(s *Shard, zone, except string) (n int) {
 }
 
 // candidate returns the best node for a replica that replaces the one at an address, or nil. It
-// prefers a zone with few of the shard's replicas, then ample disk space, and then a low load.
-func (l *Layout) candidate(s *Shard, region, replaced string, load map[string]int64) (best *Node) {
+// prefers a region and a zone with few of the shard's replicas, then ample disk space, and then a low load.
+func (l *Layout) candidate(s *Shard, want target, replaced string, load map[string]int64) (best *Node) {
 	var zones []string // of the replicas that stay
 	for _, address := range s.Replicas {
-		if zone := l.node(address).Zone; zone != "" && address != replaced {
+		if zone := l.zone(l.node(address)); zone != "" && address != replaced {
 			zones = append(zones, zone)
 		}
 	}
-	var fewest, bestTight int
+	var cheapest, fewest, bestTight int
 	var lowest int64
 	for i := range l.Nodes {
 		n, neighbours, tight := &l.Nodes[i], 0, 0
-		if n.Region != region || n.Drained || n.Down || !l.hasRoom(n.Address, s, freeMin) {
+		if !l.admits(s, want, n, replaced) || n.Drained || n.Down || !l.hasRoom(n.Address, s, freeMin) {
 			continue
 		}
 		for _, zone := range zones {
-			if zone == n.Zone {
+			if zone == l.zone(n) {
 				neighbours++
 			}
 		}
 		if !l.hasRoom(n.Address, s, freeRoomy) {
 			tight = 1
 		}
-		better := best == nil || cmp.Or(neighbours-fewest, tight-bestTight, cmp.Compare(load[n.Address], lowest)) < 0
+		cost := l.regionCost(s, n, replaced)
+		better := best == nil || cmp.Or(cost-cheapest, neighbours-fewest, tight-bestTight, cmp.Compare(load[n.Address], lowest)) < 0
 		if better && !slices.Contains(s.Replicas, n.Address) {
-			best, fewest, bestTight, lowest = n, neighbours, tight, load[n.Address]
+			best, cheapest, fewest, bestTight, lowest = n, cost, neighbours, tight, load[n.Address]
 		}
 	}
 	return best
 }
 
-// fill gives a shard n replicas in a region, and keeps as many as it can.
+// fill gives a shard n replicas, in a region unless the layout is spread, and keeps as many as it can.
 func (l *Layout) fill(s *Shard, region string, n int) error {
-	s.Replicas = slices.DeleteFunc(s.Replicas, func(address string) bool {
-		return l.node(address).Drained || l.node(address).Region != region
-	})
-	s.Replicas = s.Replicas[:min(n, len(s.Replicas))]
+	want, had := target{region, n}, s.Replicas
+	s.Replicas = nil
+	for _, address := range had {
+		if node := l.node(address); len(s.Replicas) < n && !node.Drained && l.admits(s, want, node, "") {
+			s.Replicas = append(s.Replicas, address)
+		}
+	}
 	for len(s.Replicas) < n {
-		to := l.candidate(s, region, "", l.loads(l.keeping, NodesMax))
+		to := l.candidate(s, want, "", l.loads(l.keeping, NodesMax))
 		if to == nil {
 			where := ""
-			if region != "" {
+			if l.regions.Spread {
+				where = fmt.Sprintf(" with at most %d in each region", regionMax(n))
+			} else if region != "" {
 				where = " in the region " + region
 			}
 			return refuse(`shard %d needs %d nodes%s, but only %d are reachable, not drained and have disk space; `+
@@ -106,19 +113,22 @@ type improvement struct {
 	gain          int64 // for comparing moves
 }
 
-// improve finds a move that spreads a shard over more zones, or else frees a full disk or evens out
+// improve finds a move that spreads a shard over more regions or zones, or else frees a full disk or evens out
 // the load. The last is not a reason to move the replica at keep.
 func (l *Layout) improve(s *Shard, load map[string]int64, margin int64, keep string) (improvement, bool) {
 	busiest := slices.Clone(s.Replicas)
 	slices.Reverse(busiest) // among equals, leave the leader where it is
 	slices.SortStableFunc(busiest, func(a, b string) int { return cmp.Compare(load[b], load[a]) })
 	for _, from := range busiest {
-		to := l.candidate(s, l.region(s), from, load)
+		to := l.candidate(s, l.targetOf(s), from, load)
 		if to == nil || !l.hasRoom(to.Address, s, freeRoomy) {
 			continue
 		}
-		switch neighbours := l.inZone(s, to.Zone, from) - l.inZone(s, l.node(from).Zone, from); {
-		case neighbours > 0:
+		cost := l.regionCost(s, to, from) - l.regionCost(s, l.node(from), from)
+		switch neighbours := l.inZone(s, l.zone(to), from) - l.inZone(s, l.zone(l.node(from)), from); {
+		case cost < 0:
+			return improvement{from, to.Address, "the shard needs a replica in the region " + to.Region, math.MaxInt64}, true
+		case cost > 0, neighbours > 0:
 		case l.relieves(from, s):
 			return improvement{from, to.Address, from + " is short of disk space", math.MaxInt64}, true
 		case neighbours < 0:
@@ -146,7 +156,7 @@ func (l *Layout) moveLeader(s *Shard, to string, load map[string]int64) {
 }
 
 // balanceReplicas improves the layout while it can. It ends because no move fills a disk, and each
-// frees a full one, lowers the number of pairs in one zone, or lowers the sum of the squared loads.
+// frees a full one, lowers the cost of the regions or the number of pairs in one zone, or lowers the sum of the squared loads.
 func (l *Layout) balanceReplicas() {
 	load := l.loads(l.keeping, NodesMax)
 	for moved := true; moved; {
@@ -160,14 +170,17 @@ func (l *Layout) balanceReplicas() {
 	}
 }
 
-// balanceLeaders changes the leaders of some shards while that evens out the load of leading.
+// balanceLeaders changes the leaders of some shards while that brings them to the preferred region, or evens out the load.
 func (l *Layout) balanceLeaders(shards ...*Shard) {
 	load := l.loads(l.leading, 1)
 	for moved := true; moved; {
 		moved = false
 		for _, s := range shards {
 			for _, to := range s.Replicas {
-				if from := s.Replicas[0]; !l.node(to).Down && (l.node(from).Down || evens(load[from], load[to], l.leading(s), l.margin())) {
+				from := s.Replicas[0]
+				gain := l.preference(to) - l.preference(from)
+				better := gain > 0 || (gain == 0 && evens(load[from], load[to], l.leading(s), l.margin()))
+				if !l.node(to).Down && (l.node(from).Down || better) {
 					l.moveLeader(s, to, load)
 					moved = true
 				}

@@ -27,6 +27,10 @@ type Change struct {
 	Move  *Move  `json:"move,omitempty"`
 	Drain string `json:"drain,omitempty"` // the address of a node
 
+	// Both require Rebalance. With Home, all shards move to LeaderRegion, or else to the region of shard 0's leader.
+	Layout       string  `json:"layout,omitempty"`        // Home or Spread
+	LeaderRegion *string `json:"leader_region,omitempty"` // "" for no preference
+
 	Replicas  int  `json:"replicas,omitempty"` // of each shard; requires Rebalance
 	Rebalance bool `json:"rebalance,omitempty"`
 
@@ -67,7 +71,7 @@ func (c *Change) pin(pinned []shard.ID) []shard.ID {
 
 // apply changes the layout. After an error the layout must be discarded.
 func (c *Change) apply(l *Layout) error {
-	for _, part := range []func(*Layout) error{c.check, c.nodes, c.split, c.move, c.drain, c.rebalance, c.refill} {
+	for _, part := range []func(*Layout) error{c.check, c.nodes, c.split, c.move, c.drain, c.setRegions, c.rebalance, c.refill} {
 		if err := part(l); err != nil {
 			return err
 		}
@@ -131,7 +135,10 @@ func (c *Change) move(l *Layout) error {
 		return refuse(`there is no shard %d; "parley cluster status" lists them`, m.Shard)
 	}
 	s := &l.Shards[i]
-	if m.Region != "" {
+	if m.Region != "" && l.regions.Spread {
+		return refuse(`shard %d is spread over regions; move the leaders with "parley cluster rebalance --set-leader-region %s"`,
+			s.From, m.Region)
+	} else if m.Region != "" {
 		if err := l.fill(s, m.Region, len(s.Replicas)); err != nil {
 			return err
 		}
@@ -149,8 +156,12 @@ func (c *Change) move(l *Layout) error {
 		return refuse(`%q is not a node that may hold replicas; run "parley cluster add --spare %[1]s" first`, m.To)
 	case to.Down:
 		return refuse("%s does not answer", m.To)
-	case to.Region != l.region(s):
-		return refuse("%s is in the region %q, and shard %d in %q; move the whole shard with --region", m.To, to.Region, s.From, l.region(s))
+	case l.regions.Spread && !l.admits(s, l.targetOf(s), to, m.From):
+		return refuse("%s is in the region %q, but shard %d needs named regions with at most %d of its replicas in each",
+			m.To, to.Region, s.From, regionMax(len(s.Replicas)))
+	case !l.admits(s, l.targetOf(s), to, m.From):
+		return refuse(`%s is in the region %q, and shard %d in %q; move the whole shard with "parley cluster move %[3]d --to-region %[2]s"`,
+			m.To, to.Region, s.From, l.region(s))
 	default:
 		s.Replicas[from] = m.To
 	}
@@ -186,7 +197,11 @@ func (c *Change) rebalance(l *Layout) error {
 	all := make([]*Shard, len(l.Shards))
 	for i := range l.Shards {
 		all[i] = &l.Shards[i]
-		if err := l.fill(all[i], l.region(all[i]), cmp.Or(c.Replicas, len(all[i].Replicas))); err != nil {
+		replicas := cmp.Or(c.Replicas, len(all[i].Replicas))
+		if l.regions.Spread && replicas < spreadMin {
+			return refuse("a shard needs %d replicas to survive the loss of a region, not %d; use --set-replicas", spreadMin, replicas)
+		}
+		if err := l.fill(all[i], l.region(all[i]), replicas); err != nil {
 			return err
 		}
 	}

@@ -3,7 +3,6 @@ package placement
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -36,9 +35,11 @@ type Options struct {
 
 	// These describe a new cluster, and are ignored once it has a plan. If Shards is at most 1 and
 	// Replicas is 0, the cluster stays as it was founded.
-	Peers    []string
-	Shards   int
-	Replicas int
+	Peers        []string
+	Shards       int
+	Replicas     int
+	Region       string // of this node
+	LeaderRegion string
 }
 
 // planKey is the key of the plan in the table.
@@ -77,6 +78,9 @@ type plan struct {
 
 	// Replicas is the number for each shard that was last asked for, or 0. Releases up to 0.3.0 drop it.
 	Replicas int `json:"replicas,omitempty"`
+
+	// Unplanned says why the first plan was impossible, until an operator rebalances. Releases up to 0.4.0 drop it.
+	Unplanned string `json:"unplanned,omitempty"`
 }
 
 // setWanted sets State.Wanted. A completed layout cannot say that, because it follows what the shards have.
@@ -162,44 +166,25 @@ func (c *Controller) load() error {
 		return err
 	}
 	p, err := decodePlan(stored)
+	if err != nil {
+		return err
+	}
+	regions, from, err := c.loadRegions(stored != nil)
 	if err == nil {
 		err = c.loadSettings(stored == nil)
 	}
 	if err != nil {
 		return err
 	}
-	if p.Incarnation == o.Incarnation {
-		c.follow(p)
-		return nil
+	if p.Incarnation != o.Incarnation {
+		return c.storeFirstPlan(from, regions)
 	}
-	p = (&plan{Incarnation: o.Incarnation})
-	if o.Shards <= 1 && o.Replicas == 0 {
-		return c.store(p)
+	p.regions = regions
+	if o.LeaderRegion != "" && o.LeaderRegion != regions.Leader && !slices.Contains(p.homes(), o.LeaderRegion) {
+		o.Logger.Warn(`--leader-region only applies to a new cluster; use "parley cluster rebalance --set-leader-region"`,
+			"flag", o.LeaderRegion, "stored", regions.Leader)
 	}
-	p.include(o.Peers...)
-	seen := c.observe(c.ctx, &p.Layout)
-	states := seen.Shards
-	if i := slices.IndexFunc(states, func(s State) bool { return len(s.Joining) > 0 }); i >= 0 {
-		return fmt.Errorf("%s has not joined yet", states[i].Joining[0])
-	}
-	first := Change{Shards: max(o.Shards, len(states)), Replicas: cmp.Or(o.Replicas, min(3, len(o.Peers))), Rebalance: true}
-	p, err = changed(p, seen, nil, &first)
-	if err != nil {
-		return err
-	}
-	if i := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Down }); i >= 0 {
-		return fmt.Errorf("%s does not answer", p.Nodes[i].Address)
-	}
-	p.Founding = true
-	if len(states) == 1 {
-		p.groupLeaders(states[0].Replicas[0])
-	}
-	if err := c.store(p); err != nil {
-		return err
-	}
-	if len(p.Shards) > len(states) { // a restored cluster had its shards already
-		c.warn(FoundingWarning(len(p.Shards), len(o.Peers)))
-	}
+	c.follow(p)
 	return nil
 }
 
@@ -215,9 +200,10 @@ func changed(old *plan, seen *Observation, rates map[shard.ID]float64, change *C
 		Rate:        change.Rate,
 		Parallel:    change.Parallel,
 		Replicas:    old.Replicas,
+		Unplanned:   old.Unplanned,
 	}
 	if change.Rebalance {
-		p.Replicas = cmp.Or(change.Replicas, old.Replicas)
+		p.Replicas, p.Unplanned = cmp.Or(change.Replicas, old.Replicas), ""
 	}
 	if old.Pending {
 		p.Rate, p.Parallel = cmp.Or(p.Rate, old.Rate), cmp.Or(p.Parallel, old.Parallel)
@@ -251,11 +237,15 @@ func changed(old *plan, seen *Observation, rates map[shard.ID]float64, change *C
 
 // store replaces the plan.
 func (c *Controller) store(p *plan) error {
-	encoded, err := p.encode(c.opts.ValueMax)
+	regions, limit := p.regions.value(), c.opts.ValueMax
+	if limit > 0 {
+		limit = max(limit-len(regions.Key)-len(regions.Value)-valueOverhead, 1)
+	}
+	encoded, err := p.encode(limit)
 	if err != nil {
 		return err
 	}
-	if err := c.opts.Table.Set(values.Value{Key: planKey, Value: encoded}); err != nil {
+	if err := c.opts.Table.Set(values.Value{Key: planKey, Value: encoded}, regions); err != nil {
 		return err
 	}
 	c.follow(p)

@@ -27,6 +27,8 @@ type Report struct {
 	Pending bool    `json:"pending"` // the plan has not been completed
 	Paused  bool    `json:"paused"`
 
+	Regions Regions `json:"regions,omitzero"`
+
 	Repair *RepairStatus `json:"repair,omitempty"` // nil from release 0.2.0
 
 	Warning string `json:"warning,omitempty"` // about the change that was requested
@@ -81,6 +83,11 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 	if asked.refills != nil && len(p.Shards) == 0 && len(states) == 1 {
 		change = nil // one shard on all nodes, which has invited its former voters
 	}
+	if asked.Layout == Spread {
+		if err := checkSpreadSupport(seen); err != nil {
+			return nil, err
+		}
+	}
 	warning := ""
 	if change != nil {
 		var err error
@@ -91,6 +98,8 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 		}
 		if (change.Shards > 0 || change.SplitAt > 0) && len(p.Shards) > len(states) {
 			warning = splitWarning(&p.Layout, states, rates)
+		} else if change.Move != nil || change.Rebalance {
+			warning = p.homesWarning()
 		}
 		p.Pending = p.Pending && (len(p.steps(states)) > 0 || unknown(states))
 		if !change.DryRun {
@@ -107,7 +116,7 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 		l.include(states[i].Replicas...)
 	}
 	seen.Describe(l.Nodes)
-	report := &Report{Nodes: l.Nodes, Shards: states, Steps: []Step{}, Pending: p.Pending, Paused: p.Pending && p.Paused}
+	report := &Report{Nodes: l.Nodes, Shards: states, Steps: []Step{}, Pending: p.Pending, Paused: p.Pending && p.Paused, Regions: p.regions}
 	report.Repair, report.Warning = c.repairer.preview(p, settings, seen), warning
 	if p.Pending {
 		report.Steps = append(report.Steps, p.steps(states)...)

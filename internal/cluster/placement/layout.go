@@ -20,7 +20,8 @@ type Layout struct {
 	Nodes  []Node  `json:"nodes"`  // by address
 	Shards []Shard `json:"shards"` // by partition
 
-	usage *usage // set while replicas are placed
+	regions Regions // stored under its own key
+	usage   *usage  // set while replicas are placed
 }
 
 // Node is a machine that can hold replicas.
@@ -35,12 +36,12 @@ type Node struct {
 // Shard is a range of partitions and the nodes that hold it.
 type Shard struct {
 	shard.Range
-	// Replicas are the addresses of the voters. The first leads, and its region is the shard's.
+	// Replicas are the addresses of the voters. The first leads. In the home layout, its region is the shard's.
 	Replicas []string `json:"replicas"`
 }
 
 func (l *Layout) clone() *Layout {
-	c := &Layout{Nodes: slices.Clone(l.Nodes), Shards: slices.Clone(l.Shards)}
+	c := &Layout{Nodes: slices.Clone(l.Nodes), Shards: slices.Clone(l.Shards), regions: l.regions}
 	for i := range c.Shards {
 		c.Shards[i].Replicas = slices.Clone(c.Shards[i].Replicas)
 	}
@@ -97,7 +98,7 @@ func (l *Layout) within(r shard.Range) (shards []Shard) {
 // was planned. A shard without a leader is taken to be where l has it, and a member of l that has
 // lost its data to be returning.
 func (l *Layout) current(seen *Observation, jobs []Job) (*Layout, error) {
-	c := &Layout{Nodes: slices.Clone(l.Nodes)}
+	c := &Layout{Nodes: slices.Clone(l.Nodes), regions: l.regions}
 	for i := range seen.Shards {
 		s := &seen.Shards[i]
 		planned := l.within(s.Range)

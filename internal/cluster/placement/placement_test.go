@@ -57,7 +57,9 @@ func (f *fake) Map() shard.Map {
 }
 
 func (f *fake) Set(changes ...values.Value) error {
-	f.stored.Store(changes[0].Key, changes[0].Value)
+	for _, v := range changes {
+		f.stored.Store(v.Key, v.Value)
+	}
 	return nil
 }
 
@@ -81,7 +83,7 @@ func (f *fake) State(_ context.Context, id shard.ID) (State, error) {
 func (f *fake) Observe(ctx context.Context, _ []string) Observation {
 	o := Observation{Machines: map[string]Machine{}, Shards: States(f.Map(), func(id shard.ID) (State, error) { return f.State(ctx, id) })}
 	for _, n := range f.nodes {
-		o.Machines[n.Address] = Machine{Zone: n.Zone, Region: n.Region, Started: 1}
+		o.Machines[n.Address] = Machine{Zone: n.Zone, Region: n.Region, Started: 1, Rules: spreadRules}
 	}
 	return o
 }
@@ -308,7 +310,7 @@ func TestMoves(t *testing.T) {
 	testenv.Simulate(t, func(t *testing.T) {
 		f := newFake("a/eu", "b/eu", "c/eu", "a/eu", "x/us", "y/us", "z/us", "x/asia")
 		c := f.start(t, 2)
-		finish(t, c, nil)
+		finish(t, c, &Change{Layout: Home, LeaderRegion: new("eu"), Rebalance: true})
 		l := finish(t, c, &Change{Move: &Move{Shard: 128, Region: "us"}, Rebalance: true})
 		if got := slices.Sorted(slices.Values(l.Shards[1].Replicas)); fmt.Sprint(got) != "[n4 n5 n6]" {
 			t.Fatal(l.Shards)

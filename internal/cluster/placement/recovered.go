@@ -61,6 +61,9 @@ func (l *Layout) refill(s *Shard, r Refill) {
 	}
 	keep(false)
 	_ = l.fill(s, l.node(r.Survivor).Region, wanted) // it adds as many as it can
+	if l.regions.Spread {                            // a second copy in one region is better than none
+		keep(false)
+	}
 	keep(true)
 	if len(s.Replicas) == 0 {
 		s.Replicas = []string{r.Survivor}

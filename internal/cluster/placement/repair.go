@@ -21,6 +21,8 @@ type RepairStatus struct {
 	Oversized []shard.ID `json:"oversized"` // shards above the size limit
 	Largest   int64      `json:"largest_shard_bytes"`
 
+	LayoutProblem string `json:"layout_problem,omitempty"` // how the replicas violate the layout over regions
+
 	// Since this node has become the leader of shard 0.
 	Moves     uint64 `json:"moves"`
 	Transfers uint64 `json:"transfers"`
@@ -111,7 +113,7 @@ func (c *Controller) repairOnce(p *plan, settings Settings, seen *Observation) b
 	if err != nil {
 		d = Decision{Jobs: p.Jobs, Waiting: []string{"cannot store or confirm the plan: " + err.Error()}}
 	}
-	c.publish(p.Jobs, &d, settings, seen)
+	c.publish(p, &d, settings, seen)
 	c.takeSteps(d.Steps, settings.Rate)
 	return len(d.Steps) > 0
 }
@@ -133,8 +135,13 @@ func (c *Controller) takeSteps(steps []Step, rate int64) {
 }
 
 // publish logs and counts what a decision changes.
-func (c *Controller) publish(before []Job, d *Decision, settings Settings, seen *Observation) {
-	status := newRepairStatus(settings, d.Jobs, d.Waiting, seen, c.RepairStatus())
+func (c *Controller) publish(p *plan, d *Decision, settings Settings, seen *Observation) {
+	before, last := p.Jobs, c.RepairStatus()
+	status := newRepairStatus(settings, d.Jobs, d.Waiting, seen, last)
+	status.LayoutProblem = p.layoutProblem(seen)
+	if last == nil || last.LayoutProblem != status.LayoutProblem {
+		c.warn(status.LayoutProblem)
+	}
 	for _, j := range d.Jobs {
 		if !slices.Contains(before, j) {
 			c.opts.Logger.Info("self-repair is changing a shard", "job", j.String())
@@ -192,7 +199,9 @@ func (r *repairer) preview(p *plan, settings Settings, seen *Observation) *Repai
 	r.mu.Lock()
 	policy, last := r.policy.clone(), r.status
 	r.mu.Unlock()
-	return newRepairStatus(settings, p.Jobs, policy.Decide(time.Now(), p.situation(settings, seen)).Waiting, seen, last)
+	status := newRepairStatus(settings, p.Jobs, policy.Decide(time.Now(), p.situation(settings, seen)).Waiting, seen, last)
+	status.LayoutProblem = p.layoutProblem(seen)
+	return status
 }
 
 func (r *repairer) rates(delay time.Duration) map[shard.ID]float64 {

@@ -114,6 +114,9 @@ func (r *round) bestTransfer(leads map[string]int64) (best *Shard, to string) {
 			continue
 		}
 		for _, address := range s.Replicas[1:] {
+			if r.layout.preference(address) != r.layout.preference(s.Replicas[0]) { // see returnLeaders
+				continue
+			}
 			from := leads[s.Replicas[0]]
 			if gain := from - leads[address]; gain > most && evens(from, leads[address], r.layout.leading(s), margin()) && state.mayLead(address) {
 				best, to, most = s, address, gain

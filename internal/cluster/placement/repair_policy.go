@@ -42,6 +42,8 @@ type Policy struct {
 
 	uneven       time.Time              // since when the cluster is stable, and a move would balance it
 	moved, ceded map[shard.ID]time.Time // when balancing last moved a replica, and the leadership
+
+	successors map[successor]time.Time // see returnLeaders; each round makes a new map
 }
 
 type replicaAt struct {
@@ -104,6 +106,8 @@ func (p *Policy) Decide(now time.Time, s *Situation) Decision {
 }
 
 func (r *round) decide() {
+	successors := r.successors
+	r.successors = nil
 	actual, err := r.Planned.current(r.Observation, nil)
 	if meta := r.state(shard.Meta); err == nil && (meta == nil || !meta.hasMajority()) && !mutant.On(mutant.RepairWithoutMajority) {
 		err = fmt.Errorf("shard %d has no majority", shard.Meta)
@@ -142,7 +146,9 @@ func (r *round) decide() {
 			}
 		}
 	}
-	r.balance(r.rebuild())
+	healthy := r.rebuild()
+	r.returnLeaders(successors)
+	r.balance(healthy)
 	r.layout.usage = nil
 	r.Describe(r.layout.Nodes)
 }
@@ -193,7 +199,7 @@ func (r *round) rebuild() (healthy bool) {
 				continue
 			}
 			healthy = false
-			if _, held := r.outage[r.layout.region(planned)]; !held {
+			if _, held := r.outage[r.layout.outageRegion(planned, address)]; !held {
 				r.replace(s, planned, address)
 			}
 		}
@@ -221,10 +227,10 @@ func (r *round) replace(s *State, planned *Shard, address string) {
 		r.wait(s.From, "%s; the shards that were split off come first", why)
 	default:
 		r.excludeNodes(true)
-		to := r.layout.candidate(planned, r.layout.region(planned), address, r.load)
+		to := r.layout.candidate(planned, r.layout.targetOf(planned), address, r.load)
 		if to == nil {
 			r.excludeNodes(false)
-			to = r.layout.candidate(planned, r.layout.region(planned), address, r.load)
+			to = r.layout.candidate(planned, r.layout.targetOf(planned), address, r.load)
 		}
 		if to == nil {
 			r.wait(s.From, `%s, and no other node can take the replica; restart the node, or run "parley cluster add --spare"`, why)

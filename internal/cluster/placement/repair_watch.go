@@ -106,14 +106,14 @@ func (r *round) watchReplicas(actual *Layout) {
 	out := make(map[replicaAt]time.Time)
 	for i := range actual.Shards {
 		planned := &actual.Shards[i]
-		if _, held := r.outage[actual.region(planned)]; held {
-			continue
-		}
 		s, members := r.state(planned.From), planned.Replicas
 		if s != nil {
 			members = slices.Concat(s.Replicas, s.Joining)
 		}
 		for _, address := range members {
+			if _, held := r.outage[actual.outageRegion(planned, address)]; held {
+				continue
+			}
 			at := replicaAt{planned.From, address}
 			since, was := r.out[at]
 			_, answered := r.Machines[address]

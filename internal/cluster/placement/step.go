@@ -75,6 +75,10 @@ func (l *Layout) next(s State) (Step, bool) {
 		return step(Remove, unwanted[0])
 	}
 	missing, extra := without(want, s.Replicas), without(s.Replicas, want)
+	if l.regions.Spread { // the last goes first, and must not be the only replica of its region
+		crowd := func(address string) int { return l.inRegion(s.Replicas, l.regionOf(address), "") }
+		slices.SortStableFunc(extra, func(a, b string) int { return crowd(a) - crowd(b) })
+	}
 	down := without(extra, without(extra, s.Down))
 	mayLead := s.mayLead(want[0])
 	switch tooMany := len(s.Replicas) > len(want); {

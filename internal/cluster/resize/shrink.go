@@ -171,7 +171,7 @@ func (s shrinker) check(r report) error {
 			switch n, listed := r.node(address); {
 			case !listed:
 				unfit = append(unfit, address+" is not a node of the cluster, or does not vote yet")
-			case n.Region != leader.Region:
+			case n.Region != leader.Region && !r.Regions.Spread:
 				unfit = append(unfit, address+" is in another region")
 			case !n.Down && !slices.Contains(state.Down, address):
 				able, up = able+1, up+1

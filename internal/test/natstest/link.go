@@ -94,3 +94,12 @@ func (l *link) close() {
 	_ = l.listener.Close() // it is closed once
 	l.running.Wait()
 }
+
+// Delay returns the address of a proxy that adds a round trip to the connections to another address, and a function that stops it.
+func Delay(to string, roundTrip time.Duration) (address string, stop func(), err error) {
+	l, err := openLink(to, roundTrip/2)
+	if err != nil {
+		return "", nil, err
+	}
+	return l.address(), l.close, nil
+}

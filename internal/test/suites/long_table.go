@@ -88,6 +88,7 @@ var longGoTests = []struct{ name, dir, tests string }{
 	{"cluster-repair", clusterTests, "TestSelfRepair"},
 	{"cluster-restore", clusterTests, "TestRestore|TestStandaloneRestores|TestScheduleFollows"},
 	{"cluster-shards/grow", clusterTests, "TestGrow"},
+	{"cluster-shards/layouts", clusterTests, "TestLayout"},
 	{"cluster-shards/outages", clusterTests, "TestShardDown|TestRegions"},
 	{"cluster-shards/services", "node", "TestKafkaAcrossShards|TestHookAcrossShards|TestRegistryAcrossSplits"},
 	{"crash-events", "internal/test/crashtest", "TestEventsSurviveKills"},
