@@ -76,18 +76,20 @@ func (l leaders) Close() {
 	l.regions.close()
 }
 
-// shardReasons never make a gateway unready, because it still serves the other shards.
-func (g *Gateway) shardReasons() []reason {
+// clusterReasons never make a gateway unready, because it still serves some shards.
+func (g *Gateway) clusterReasons() (why []reason) {
 	if g.cluster == nil {
 		return nil
 	}
-	lost := g.cluster.Leaderless()
-	if lost == 0 {
-		return nil
+	if lost := g.cluster.Leaderless(); lost > 0 {
+		message := fmt.Sprintf("no leader is reachable for %d of %d shards; their users cannot sign in, and their conversations wait",
+			lost, max(lost, len(g.cluster.Map())))
+		why = append(why, reason{"shards_unreachable", message, false})
 	}
-	message := fmt.Sprintf("no leader is reachable for %d of %d shards; their users cannot sign in, and their conversations wait",
-		lost, max(lost, len(g.cluster.Map())))
-	return []reason{{"shards_unreachable", message, false}}
+	if s, _ := g.registryStats(); s.Evicts {
+		why = append(why, reason{"registry_evicts", "Redis may evict the connection registry; set its maxmemory-policy to noeviction", false})
+	}
+	return why
 }
 
 // DialLeader implements shard.Cluster.

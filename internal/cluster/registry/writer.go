@@ -71,6 +71,7 @@ type WriterStats struct {
 	Unreachable int    // buckets
 	Written     uint64 // entries written or removed
 	Rewrites    uint64 // buckets in which Redis had lost data
+	Evicts      bool   // Redis is configured to evict keys when it is full
 }
 
 type bucket struct {
@@ -127,6 +128,7 @@ func (w *Writer) Start(lost func(Buckets)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.lost, w.stop = lost, cancel
 	w.running.Go(func() { w.run(ctx) })
+	w.running.Go(func() { w.watchEviction(ctx) })
 }
 
 // Close stops a started writer. Its lease and its remaining entries expire.
