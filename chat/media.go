@@ -2,6 +2,7 @@ package chat
 
 import (
 	"context"
+	"errors"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -22,7 +23,9 @@ func (x Screen) Permits(ctx context.Context, by parley.Identity, d *parley.Draft
 	}
 	if err := s.ask(ctx, by, d.Conversation, func(m rules.Member) {
 		code, closed = m.SendRefusal(d.Kind, &d.Extras, s.now().UnixMicro()), m.Row.Closed()
-	}); err != nil {
+	}); errors.Is(err, parley.NotMember) && !d.Imported.IsZero() {
+		return s.mayImportFormer(ctx, by, d.Conversation)
+	} else if err != nil {
 		return err
 	}
 	if closed {
