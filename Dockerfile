@@ -6,9 +6,10 @@ COPY . .
 ARG TARGETOS TARGETARCH VERSION
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH \
     go build -trimpath -ldflags "-s -w -X main.buildVersion=$VERSION" -o /out/parley ./cmd/parley \
-    && mkdir /out/data
+    && mkdir /out/data /out/root && mkdir -m 1777 /out/root/tmp
 
 FROM scratch
+COPY --from=build /out/root/ /
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/parley /parley
 COPY mls/THIRD_PARTY_NOTICES /THIRD_PARTY_NOTICES

@@ -11,6 +11,7 @@ services:
     volumes:
       - data:/data
     read_only: true
+    tmpfs: [/tmp]
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     restart: unless-stopped

@@ -9,6 +9,7 @@ name: parley-cluster
 x-container: &container
   build: ../..
   read_only: true
+  tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	_ "time/tzdata" // the image has no time zone files
 )
 
 // Dates says how to read dates that are ambiguous by themselves. With the zero value, such

@@ -51,7 +51,7 @@ type record struct {
 func Run(ctx context.Context, in io.Reader, o Options) (result Result, err error) {
 	dir, err := os.MkdirTemp("", "parley-import-")
 	if err != nil {
-		return result, err
+		return result, fmt.Errorf("%w; set TMPDIR to a writable directory", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	spool, err := os.CreateTemp(dir, "messages-")

@@ -17,8 +17,8 @@ import (
 )
 
 // TestImage runs the Dockerfile's entry point and health check, with the compose file's
-// environment, as the image's user in a root directory that holds only the binary and
-// the volume. It needs no container engine.
+// environment, as the image's user in a root directory that holds only the binary, /tmp and
+// the volume, and then an operator's commands. It needs no container engine.
 func TestImage(t *testing.T) {
 	testenv.RequireUserNamespaces(t)
 	dockerfile := readFile(t, "../../../Dockerfile")
@@ -58,6 +58,10 @@ func TestImage(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(root, instruction(`VOLUME (.*)`)), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	instruction(`COPY --from=build (/out/root/) /`)
+	if err := os.Mkdir(filepath.Join(root, instruction(`.* mkdir -m 1777 /out/root(/\w+)`)), 0o755); err != nil {
+		t.Fatal(err)
+	}
 	inImage := func(port string, args ...string) *exec.Cmd {
 		return &exec.Cmd{
 			Path: args[0], Args: args, Dir: "/", Env: append(env, "PARLEY_LISTEN=127.0.0.1:"+port),
@@ -74,5 +78,32 @@ func TestImage(t *testing.T) {
 	port := awaitServer(t, server)
 	if out, err := inImage(port, arguments("HEALTHCHECK .* CMD")...).CombinedOutput(); err != nil {
 		t.Errorf("health check: %v\n%s", err, out)
+	}
+
+	run := func(input, command string) string {
+		t.Helper()
+		cmd := inImage(port, append(arguments("ENTRYPOINT"), strings.Fields(command)...)...)
+		var errors strings.Builder
+		cmd.Stdin, cmd.Stderr = strings.NewReader(input), &errors
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("parley %s: %v\n%s%s", command, err, out, &errors)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	key := run("", "key create test --data /data --scope users,conversations,messages,read")
+	admin := "admin --url http://127.0.0.1:" + port + " --key " + key
+	run("", admin+" profile alice --name Alice")
+	var group struct{ ID string }
+	if err := json.Unmarshal([]byte(run("", admin+" create --as alice --title Lunch")), &group); err != nil {
+		t.Fatal(err)
+	}
+	run(`{"from":"alice","at":"2024-05-01 14:00:00","text":"Pizza?"}`, admin+" import --timezone Europe/Berlin "+group.ID)
+	for _, command := range []string{
+		"version", "keygen /tmp/keys.json", "cluster credentials /tmp/credentials",
+		"backup create /tmp/backup --data /data", "backup verify /tmp/backup", "backup restore /tmp/backup /tmp/restored",
+		"verify /tmp/restored",
+	} {
+		run("", command)
 	}
 }
