@@ -84,7 +84,7 @@ func hasAnchor(text, anchor string) bool {
 			return true
 		}
 	}
-	return false
+	return strings.Contains(text, `<a id="`+anchor+`">`)
 }
 
 func read(t *testing.T, file string) string {

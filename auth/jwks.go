@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -55,6 +56,8 @@ type jwks struct {
 
 	body []byte // the response last published; owned by run
 
+	failing atomic.Bool // the last fetch failed
+
 	mu      sync.Mutex    // guards below; never held during a fetch
 	pending chan struct{} // closed when the requested or running fetch ends; nil if there is none
 	started uint64        // number of the latest fetch
@@ -75,7 +78,7 @@ func newJWKS(client *jwksClient, logger *slog.Logger, publish func([]*Key)) *jwk
 
 func (j *jwks) run(ctx context.Context) {
 	defer j.close()
-	retry, failing := jwksRetryMin, false
+	retry := jwksRetryMin
 	for {
 		err := j.fetch(ctx)
 		if ctx.Err() != nil {
@@ -85,11 +88,11 @@ func (j *jwks) run(ctx context.Context) {
 		if err != nil {
 			delay, retry = retry, min(2*retry, jwksRetryMax)
 			j.logger.Warn("JWKS fetch failed; keeping the previous keys, if any", "err", err, "retry_in", delay)
-		} else if failing {
+		} else if j.failing.Load() {
 			retry = jwksRetryMin
 			j.logger.Info("JWKS fetch succeeded after earlier failures")
 		}
-		failing = err != nil
+		j.failing.Store(err != nil)
 		select {
 		case <-ctx.Done():
 			return

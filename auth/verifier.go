@@ -64,6 +64,8 @@ type Stats struct {
 	Remembered uint64 // tokens that held, by memory
 	Refused    uint64
 	Entries    int // tokens in memory now
+
+	JWKSFailing bool // the last attempt to fetch the identity provider's keys failed
 }
 
 // Verifier checks tokens. Its methods may be called from any goroutine.
@@ -284,6 +286,7 @@ func (v *Verifier) Stats() Stats {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	s := v.stats
+	s.JWKSFailing = v.jwks != nil && v.jwks.failing.Load()
 	s.Entries = len(v.remembered.index)
 	return s
 }

@@ -23,7 +23,10 @@ func TestAlertsPointToTheirActions(t *testing.T) {
 		Groups []struct {
 			Rules []struct {
 				Alert       string
-				Annotations struct{ Runbook string }
+				Annotations struct {
+					Runbook string
+					URL     string `yaml:"runbook_url"`
+				}
 			}
 		}
 	}
@@ -36,8 +39,12 @@ func TestAlertsPointToTheirActions(t *testing.T) {
 	}
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
-			if !strings.Contains(sections[r.Annotations.Runbook], "| `"+r.Alert+"` |") {
-				t.Errorf("%s has the annotation runbook: %q, which is not its section of %s", r.Alert, r.Annotations.Runbook, page)
+			anchor := strings.ToLower(r.Alert)
+			if want := "https://github.com/parleychat/parley/blob/main/" + page + "#" + anchor; r.Annotations.URL != want {
+				t.Errorf("%s has the annotation runbook_url: %q, want %s", r.Alert, r.Annotations.URL, want)
+			}
+			if !strings.Contains(sections[r.Annotations.Runbook], `| <a id="`+anchor+"\"></a>`"+r.Alert+"` |") {
+				t.Errorf("%s has the annotation runbook: %q, but that section of %s has no row with its anchor", r.Alert, r.Annotations.Runbook, page)
 			}
 		}
 	}

@@ -68,7 +68,13 @@ func checkExpression(t *testing.T, names map[string]bool, where, expr string) {
 
 // What deploy/ asks of Prometheus is there.
 func TestDashboardShowsWhatIsExported(t *testing.T) {
-	b, err := os.ReadFile("../deploy/grafana/parley.json")
+	for _, file := range []string{"overview.json", "parley.json"} {
+		t.Run(file, func(t *testing.T) { checkDashboard(t, file) })
+	}
+}
+
+func checkDashboard(t *testing.T, file string) {
+	b, err := os.ReadFile("../deploy/grafana/" + file)
 	if err != nil {
 		t.Fatal(err)
 	}

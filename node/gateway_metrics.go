@@ -14,21 +14,17 @@ func (g *Gateway) collectLeaderless(to chan<- prometheus.Metric) {
 // gatewayCollector exports the metrics of one gateway's sockets.
 type gatewayCollector struct{ gateway *Gateway }
 
-// Describe implements prometheus.Collector.
-func (gatewayCollector) Describe(to chan<- *prometheus.Desc) {
-	to <- leaderless.desc()
-	for i := range exportedOfRegistryWriters {
-		to <- exportedOfRegistryWriters[i].desc()
-	}
-	for i := range exportedOfSockets {
-		to <- exportedOfSockets[i].desc()
-	}
-}
+// Describe implements prometheus.Collector. It is unchecked, because only a cluster's gateway has some of the metrics.
+func (gatewayCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (c gatewayCollector) Collect(to chan<- prometheus.Metric) {
 	c.gateway.collectRegistry(to)
 	c.gateway.collectLeaderless(to)
+	if c.gateway.cluster != nil {
+		c.gateway.collectOutages(to)
+		c.gateway.ports.rest.collect(to)
+	}
 	stats := c.gateway.Stats()
 	for i := range exportedOfSockets {
 		to <- exportedOfSockets[i].value(exportedOfSockets[i].desc(), &stats)

@@ -62,7 +62,7 @@ func told(t *testing.T, body string) (status string, codes []string) {
 // A node that is replaying says so to whoever asks for its health, and serves
 // nothing else yet.
 func TestStarting(t *testing.T) {
-	n := &Node{}
+	n := &Node{ports: newPorts(quiet())}
 	h := n.routes()
 	for path, want := range map[string]int{"/healthz": http.StatusOK, "/readyz": http.StatusServiceUnavailable} {
 		w := httptest.NewRecorder()

@@ -33,7 +33,7 @@ func (n *Node) routes() http.Handler {
 	mux := n.mux(n.config.messenger(n.verifier.ProviderOrigins))
 	mux.HandleFunc("GET /healthz", n.alive)
 	mux.HandleFunc("GET /readyz", n.ready)
-	routes := n.whenOpen(mux)
+	routes := n.ports.rest.counting(n.whenOpen(n.sampler.tracing(mux)))
 	if n.hub == nil { // else the gateways do it
 		routes = allowOrigins(n.config.Gateway.Origins, routes)
 	}
@@ -54,7 +54,11 @@ func (l *leader) mux(page http.Handler) *http.ServeMux {
 		mux.HandleFunc("POST /v1/dev/key", l.serveDevelopmentAPIKey)
 	}
 	l.addRelay(mux)
-	mux.HandleFunc("/v1/", func(w http.ResponseWriter, r *http.Request) { l.rest.ServeHTTP(w, r) }) // is there once the store is
+	var api http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { l.rest.ServeHTTP(w, r) }) // is there once the store is
+	if l.node != nil {                                                                                               // a standalone server traces in Node.routes
+		api = l.node.sampler.tracing(api)
+	}
+	mux.Handle("/v1/", api)
 	mux.Handle(media.Path, l.confirmed(paced(l.media)))
 	mux.Handle("/", withConsole(l.config.Console, page))
 	return mux

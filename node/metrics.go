@@ -349,7 +349,7 @@ var exported = []metric[Stats]{
 
 	counter("parley_spans_sent_total", "Trace spans exported to the collector.", func(s *Stats) uint64 { return s.Spans.Sent }),
 	counter("parley_spans_failed_total", "Trace spans that could not be exported.", func(s *Stats) uint64 { return s.Spans.Failed }),
-	counter("parley_spans_messages_dropped_total", "Sampled messages not traced because the export queue was full.", func(s *Stats) uint64 { return s.Spans.Dropped }),
+	counter("parley_spans_messages_dropped_total", "Sampled messages and REST requests not traced because the export queue was full.", func(s *Stats) uint64 { return s.Spans.Dropped }),
 
 	counter("parley_rest_requests_total", "REST API requests.", func(s *Stats) uint64 { return s.REST.Requests }),
 	counter("parley_rest_overloaded_total", "REST API requests rejected by the global or per-caller limit.", func(s *Stats) uint64 { return s.REST.Overloaded }),
@@ -502,7 +502,8 @@ func gatewaysByName(s *link.HubStats) map[string][]*SocketStats {
 }
 
 func (n *Node) metrics() *prometheus.Registry {
-	return newRegistry(newCollector(n.Stats, n.hub != nil), eventsCollector{func() *leader { return &n.leader }})
+	return newRegistry(newCollector(n.Stats, n.hub != nil), eventsCollector{func() *leader { return &n.leader }},
+		totals.Collector(n.ports.rest.collect), totals.Collector(n.collectOutages))
 }
 
 // newRegistry adds the metrics of every process to those of some collectors.

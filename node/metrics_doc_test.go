@@ -41,6 +41,8 @@ The admin port has no authentication and also serves Go profiles, so keep it pri
   are those of the worst replica. Only ~parley_replica_leader~, ~parley_replica_leader_changes_total~, shard 0's
   ~parley_link_gateways~ and, at a shard's leader, ~parley_replica_member_*~ keep the label. The dashboard and the alerts
   work with both forms.
+- The metrics under "REST routes" count each request once: at the standalone server, or at the node or gateway where it
+  enters a cluster. ~route~ is the path's template, or ~other~. Transfers of attachments are not counted.
 - A node has one block cache. The replica that was opened first reports it.
 - ~parley notifier~ exports the ~parley_notifier_*~ and ~parley_push_*~ metrics.
 - The standard ~go_*~ and ~process_*~ metrics are exported too, including garbage collection pauses
@@ -50,12 +52,19 @@ The admin port has no authentication and also serves Go profiles, so keep it pri
 
 ## Dashboard and alerts
 
-Import [parley.json](../../deploy/grafana/parley.json) into Grafana for a dashboard of traffic, latency, storage,
-sockets, presence and the Go runtime.
+Import these into Grafana, or let the [Helm chart](../operate/helm.md#dashboards) supply them:
+
+| Dashboard | Shows |
+|---|---|
+| [overview.json](../../deploy/grafana/overview.json) | Whether chat works: delivery latency, errors, shards, outside services and backups |
+| [parley.json](../../deploy/grafana/parley.json) | The details: traffic, latency, storage, sockets, presence and the Go runtime |
+
+The overview shows one Prometheus job. Its latency adds up a message's stages inside the processes. That includes
+replication, but neither the clients' networks nor the hops between a gateway and a leader.
 
 [parley.rules.yml](../../deploy/prometheus/parley.rules.yml) has Prometheus alerts of two severities: ~page~ for faults
 that affect users now, and ~ticket~ for those that will if nobody acts. [Alerts and health codes](alerts.md) gives the action
-for each alert.
+for each alert, and the annotation ~runbook_url~ links to it.
 `
 
 // metricSections lists the page's sections in order. Each takes the metrics in
@@ -94,6 +103,11 @@ func metricsPage() string {
 			}
 		}
 	}
+	section("REST routes")
+	row(restResponses.Name, "counter", restResponses.Help)
+	row(restDurations.Name, "histogram", restDurations.Help)
+	section("Outside services")
+	row(dependencyFailing.name, dependencyFailing.kind, dependencyFailing.help)
 	section("Events, notifications and the send hook")
 	for _, m := range exportedOfEvents {
 		row(m.name, m.kind, m.help)

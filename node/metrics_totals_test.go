@@ -75,7 +75,7 @@ func TestNodeWithSeveralShardsStaysSmall(t *testing.T) {
 			t.Errorf("a shard has %d series", n)
 		}
 		known := exposed(t)
-		for _, file := range []string{"prometheus/parley.rules.yml", "grafana/parley.json"} {
+		for _, file := range []string{"prometheus/parley.rules.yml", "grafana/parley.json", "grafana/overview.json"} {
 			b, err := os.ReadFile("../deploy/" + file)
 			w.check(err)
 			for _, name := range slices.Compact(slices.Sorted(slices.Values(figureName.FindAllString(string(b), -1)))) {

@@ -104,7 +104,7 @@ func askCluster(ctx context.Context, client *peer.Client, shards shard.Map) over
 				}
 			} else {
 				shown.Leader, shown.Term = s.Leader, s.Term
-				h := s.Health()
+				h := s.WithOutages(s.Health())
 				shown.Problem, shown.Cause, shown.Degraded = h.Problem, string(h.Cause), h.Degraded
 			}
 			note(s)

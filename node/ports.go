@@ -25,6 +25,7 @@ const (
 type ports struct {
 	logger *slog.Logger
 	failed chan error // what ended the process, the first of it
+	rest   restMetrics
 
 	public  *http.Server                     // nil until it is opened
 	inner   []*http.Server                   // for operators and their tools

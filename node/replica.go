@@ -121,6 +121,7 @@ type Replica struct {
 	followers settings.Followers
 	consumers sharedConsumers
 	totals    totals.Node
+	outages   outageWatch
 	stopping  atomic.Bool
 
 	revocations shipping.RevocationUpload
@@ -191,6 +192,7 @@ func (r *Replica) watch() {
 	ctx, cancel := context.WithCancel(context.Background())
 	r.stopWatching = cancel
 	r.watching.Go(func() { r.watcher.Run(ctx) })
+	r.watching.Go(func() { r.outages.run(ctx, r.findOutages) })
 	r.watching.Go(func() {
 		if err := r.secrets.Fetch(ctx, r.host); err != nil {
 			r.ports.fail(fmt.Errorf("node: %w", err))
@@ -304,6 +306,7 @@ func (r *Replica) open(public net.Listener) (err error) {
 		Previous: c.PreviousAddress, Dev: c.Dev, Dialer: r.regions.dialer(), Clock: r.clock.monitor, Ships: c.Backups != nil,
 		Open: r.openStore, Found: r.found, Lead: r.lead, Moved: r.moved, Hold: r.backups.gate.Holds,
 		Note:     func() string { return cmp.Or(r.backups.gate.Reason(), r.log.Stopped()) },
+		Failing:  r.outages.names,
 		Recovery: survivor.Store{Data: c.Data, Backups: c.Backups, Options: restore.Options{Logger: c.Logger, Archive: c.Chat.Engine.Archive}},
 	})
 	if err == nil {

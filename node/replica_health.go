@@ -46,6 +46,7 @@ func (r *Replica) health() health {
 		own = append(own, reason{"joining", "the node is joining the cluster", true})
 	}
 	others = append(others, r.layoutReasons()...)
+	others = append(others, r.unreachable().reasons()...)
 	others = append(others, r.clockStats().reasons(r.timestampsAhead())...)
 	return because(slices.Concat(own, r.gateway.health().Reasons, r.stores.stats().reasons(), others)...)
 }

@@ -66,6 +66,8 @@ func ofNode(name string) bool {
 func (r *Replica) collect(to chan<- prometheus.Metric) {
 	r.collectRegistry(to)
 	r.collectRepair(to)
+	r.findOutages().collect(to)
+	r.gateway.ports.rest.collect(to)
 	collectAll(to, exportedOfRevocationUploads, &r.revocations)
 	r.gateway.collectLeaderless(to)
 	node := r.nodeStats()

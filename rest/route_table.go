@@ -19,6 +19,13 @@ type routeTable struct {
 
 var sharedRoutes = sync.OnceValue(func() *routeTable { return newAPI().routeTable })
 
+// Pattern returns the method and path template of a request's operation, such as "GET /v1/conversations/{conversation}",
+// or "" if it has none.
+func (r *Routes) Pattern(q *http.Request) string {
+	_, pattern := r.table.mux.Handler(q)
+	return pattern
+}
+
 // servingKey has the *API that serves a request.
 type servingKey struct{}
 

@@ -18,6 +18,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,19 +48,20 @@ type Stage struct {
 type Stats struct {
 	Sent    uint64 // spans that the collector took
 	Failed  uint64 // spans that it did not take; they are not sent again
-	Dropped uint64 // messages that became no spans, because too many spans waited
+	Dropped uint64 // messages and requests that became no spans, because too many spans waited
 }
 
-// Exporter sends spans. Its methods may be called from any goroutine, but Add from one at
-// a time.
+// Exporter sends spans. Its methods may be called from any goroutine.
 type Exporter struct {
 	collector *collector
 	provider  *sdk.TracerProvider
 	tracer    trace.Tracer
 
 	waitingMax uint64 // spans that may wait for the collector
-	added      uint64 // spans
 	dropped    atomic.Uint64
+
+	mu    sync.Mutex // guards below
+	added uint64     // spans
 }
 
 // Wanted reports whether the environment names a collector.
@@ -95,6 +97,8 @@ func Open() (*Exporter, error) {
 // Add makes a span of a message, and below it one of each stage. It never waits: where
 // too many spans do, the message is dropped.
 func (e *Exporter) Add(m *Message) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	need := uint64(len(m.Stages) + 1)
 	if e.added-e.collector.sent.Load()-e.collector.failed.Load()+need > e.waitingMax { // else the library would drop some, and not say so
 		e.dropped.Add(1)

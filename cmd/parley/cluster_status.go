@@ -102,7 +102,7 @@ func newClusterReport(s *peer.Status) *clusterReport {
 		}
 		r.Nodes = append(r.Nodes, nodeReport{n, n.Votes(), slices.Contains(s.Invited, n.Address), s.Lag(&n), digest})
 	}
-	h := s.Health()
+	h := s.WithOutages(s.Health())
 	r.Voters, r.Reachable, r.Working = h.Voters, h.Reachable, h.Working
 	r.Available, r.Problem, r.Cause, r.Degraded = h.Cause == "", h.Problem, h.Cause, h.Degraded
 	if s.Cluster == 0 && s.Hold {
@@ -214,6 +214,7 @@ func (n *nodeReport) notes() string {
 	note(n.Unfit && n.Reachable && n.Fault == "" && !n.Clock.Far(), "cannot lead: stopping, low on disk space or damaged")
 	note(!n.CertificateExpires.IsZero() && time.Until(n.CertificateExpires) < expiryWarning,
 		"certificate expires on "+n.CertificateExpires.Format(time.DateOnly))
+	note(len(n.Failing) > 0, "cannot use "+strings.Join(n.Failing, ", "))
 	note(len(n.Relayed) > 0, "no direct link to "+strings.Join(n.Relayed, ", "))
 	note(n.Detail != "", strings.Join(strings.Fields(n.Detail), " "))
 	return strings.Join(notes, "; ")

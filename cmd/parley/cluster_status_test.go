@@ -65,3 +65,19 @@ func TestStatusDoesNotBlamePeersDuringARestore(t *testing.T) {
 		t.Errorf("available %v, problem %q", r.Available, r.Problem)
 	}
 }
+
+func TestStatusNamesFailingServices(t *testing.T) {
+	r := newClusterReport(&peer.Status{Cluster: 1, Self: "a", Leader: "a", Nodes: []peer.Node{
+		{Address: "a", Role: peer.RoleLeader, Reachable: true, Failing: []string{"Redis"}},
+		{Address: "b", Role: peer.RoleFollower, Reachable: true, Failing: []string{"Redis", "NATS"}},
+	}})
+	several := &shardsReport{Shards: []shardReport{{clusterReport: r}}}
+	several.sumUp()
+	for _, text := range []string{r.String(), several.String()} {
+		for _, want := range []string{"degraded: ", "NATS is failing for b; Redis is failing for a, b", "cannot use Redis, NATS"} {
+			if !r.Available || !strings.Contains(text, want) {
+				t.Errorf("%q is missing from:\n%s", want, text)
+			}
+		}
+	}
+}

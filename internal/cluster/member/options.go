@@ -57,6 +57,9 @@ type Options struct {
 	// Note, if not nil, returns what the node's status adds to its details, or "".
 	Note func() string
 
+	// Failing, if not nil, returns the names of the outside services that the node cannot use.
+	Failing func() []string
+
 	// Dev says that the node issues tokens to anyone. Nodes that differ in this refuse each other.
 	Dev bool
 

@@ -131,6 +131,9 @@ func (h *Host) describe(id shard.ID, p phase, s *session) *peer.Status {
 			self.Detail = strings.TrimPrefix(self.Detail+"; "+note, "; ")
 		}
 	}
+	if h.opts.Failing != nil {
+		self.Failing = h.opts.Failing()
+	}
 	self.Relayed = h.client.Relayed()
 	self.Zone, self.Region = h.opts.Zone, h.opts.Region
 	if p.progress.Total > 0 {

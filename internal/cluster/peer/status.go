@@ -85,6 +85,7 @@ type Node struct {
 	Shards             []Hosted  `json:"shards,omitempty"` // all its replicas, in order; only in the status of shard 0
 	State              string    `json:"state,omitempty"`
 	Relayed            []string  `json:"relayed,omitempty"`  // the nodes that it reaches only through another
+	Failing            []string  `json:"failing,omitempty"`  // the outside services that it cannot use
 	Snapshot           *Progress `json:"snapshot,omitempty"` // of the one that it fetches, or fetched last
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
 }

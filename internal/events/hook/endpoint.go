@@ -46,6 +46,8 @@ type Endpoint struct {
 
 	allowed, rejected, failed, overloaded atomic.Uint64
 
+	failing atomic.Bool // see Stats.Failing
+
 	logged atomic.Int64 // when a failure was last logged, in Unix nanoseconds
 }
 
@@ -82,6 +84,9 @@ func (e *Endpoint) ask(ctx context.Context, arrived time.Time, id string, body [
 	late := time.Since(arrived) > patience
 	refusal, err := e.post(call, id, body)
 	<-e.calls
+	if ctx.Err() == nil {
+		e.failing.Store(err != nil)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()

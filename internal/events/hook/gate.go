@@ -186,6 +186,7 @@ type Stats struct {
 	Rejected   uint64 // by the endpoint or the word list
 	Failed     uint64 // calls without a valid response in time, whether they failed open or closed
 	Overloaded uint64 // refused at a limit, after waiting too long, or for status 429
+	Failing    bool   // the last call had no valid response
 
 	InFlight, InFlightMax int // calls to the endpoint
 	Queue, QueueMax       int // waiting, being checked or being stored
@@ -201,6 +202,6 @@ func (g *Gate) Stats() Stats {
 	defer g.mu.Unlock()
 	return Stats{
 		Allowed: e.allowed.Load(), Rejected: e.rejected.Load(), Failed: e.failed.Load(), Overloaded: e.overloaded.Load() + g.overloaded.Load(),
-		InFlight: len(e.calls), InFlightMax: cap(e.calls), Queue: g.queued, QueueMax: queueMax,
+		InFlight: len(e.calls), InFlightMax: cap(e.calls), Queue: g.queued, QueueMax: queueMax, Failing: e.failing.Load(),
 	}
 }
