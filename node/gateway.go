@@ -326,7 +326,7 @@ func (g *Gateway) health() health {
 	if g.cluster != nil && g.cluster.CutOff(g.config.leads) {
 		return because(reason{"no_leader", "the gateway is cut off: it reaches neither a leader nor a majority of any shard", true})
 	}
-	reasons := g.registryReasons()
+	reasons := append(g.registryReasons(), g.clusterReasons()...)
 	if g.cluster != nil && len(g.cluster.Relayed()) > 0 {
 		reasons = append(reasons, reason{"link_down", "a cluster node is reachable only through another node; see the log", false})
 	}

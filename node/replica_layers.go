@@ -53,6 +53,7 @@ func (r *Replica) placementOptions() placement.Options {
 	}
 	return placement.Options{
 		Cluster: placement.Peers{Client: r.host.Client()}, Peers: c.Peers, Shards: c.Shards, Replicas: replicas, Logger: c.Logger,
+		Region: c.Region, LeaderRegion: c.LeaderRegion,
 	}
 }
 

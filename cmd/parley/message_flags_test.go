@@ -28,10 +28,10 @@ func TestMessagesNameRealFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 	checked := 0
-	check := func(at ast.Node, text string, cmd *cobra.Command, others ...string) {
+	check := func(at ast.Node, text string, cmd *cobra.Command) {
 		for _, m := range flagInMessage.FindAllStringSubmatch(strings.ReplaceAll(text, " ", "  "), -1) {
 			checked++
-			if !takesFlag(cmd, m[1]) && !slices.Contains(others, m[1]) {
+			if !takesFlag(cmd, m[1]) && !namesFamily(text, m[1]) {
 				t.Errorf("%v: %q has no flag --%s", files.Position(at.Pos()), cmd.CommandPath(), m[1])
 			}
 		}
@@ -70,6 +70,12 @@ func TestMessagesNameRealFlags(t *testing.T) {
 	if err != nil || checked == 0 {
 		t.Fatalf("checked %d flags: %v", checked, err)
 	}
+}
+
+// namesFamily reports whether a text uses a name as the prefix of several flags, as in "the other --apns flags".
+func namesFamily(text, name string) bool {
+	return slices.Contains([]string{"apns", "backup-keep", "restore"}, name) &&
+		(strings.Contains(text, "--"+name+" flag") || strings.Contains(text, "--"+name+" settings"))
 }
 
 // takesFlag reports whether a command or one below it has a flag.
