@@ -47,7 +47,7 @@ demo: build ## the same with sample users and history, stored in demo-data/
 cluster: build ## start three development nodes and the messenger on 127.0.0.1:8080 to 8082; NODES and SHARDS for more
 	scripts/cluster.sh
 
-dist: $(REACT_NATIVE_DEPS) ## build release archives, Debian packages, the SDKs and the Helm chart into dist/; SBOM=1 adds a bill of materials
+dist: $(WEB_DEPS) ## build release archives, Debian packages, the SDKs and the Helm chart into dist/; SBOM=1 adds a bill of materials
 	scripts/dist.sh
 
 release: ## guard COMMIT as the release VERSION: record its baselines, and set the next number

@@ -2,7 +2,7 @@
 # Builds the release files into dist/: an archive for each platform, Debian packages,
 # the SDKs, the Helm chart and their checksums. The version is $VERSION, else the
 # commit's tag, else the number in internal/release, such as 0.3.0-dev.COMMIT_TIME.gCOMMIT.
-# $PLATFORMS narrows the list, and SBOM=1 adds a bill of materials.
+# $PLATFORMS narrows the list, and SBOM=1 adds a bill of materials. PREVIEWS=optional leaves out a phone SDK that does not build.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -41,10 +41,18 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
 	fi
 done
 
-scripts/npm-pack.sh
+preview() {
+	"$@" && return
+	[ "${PREVIEWS-}" = optional ] || exit 1
+	echo "warning: $* failed; continuing without that preview SDK" >&2
+}
+
+scripts/npm-pack.sh js react server/node
 scripts/python-pack.sh
-scripts/kotlin-pack.sh
-scripts/swift-pack.sh
+preview make --no-print-directory --silent clients/react-native/node_modules/.package-lock.json
+preview scripts/npm-pack.sh react-native
+preview scripts/kotlin-pack.sh
+preview scripts/swift-pack.sh
 scripts/chart-pack.sh
 if [ -n "${SBOM-}" ]; then
 	servers=("$stage"/parley_*_linux_*/parley)

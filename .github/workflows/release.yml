@@ -1,5 +1,5 @@
 # Publishes a release for a tag. docs/internals/releasing.md lists the steps and the secrets.
-# To add a package: build it in scripts/dist.sh, write scripts/publish/NAME.sh, add a job, and list the job in "needs" of github.
+# To add a package: build it in scripts/dist.sh, write scripts/publish/NAME.sh, and add a job that needs github.
 name: Release
 
 on:
@@ -14,7 +14,7 @@ env:
   TAG: ${{ github.ref_name }}
 
 jobs:
-  # Only this job and the samples run the code of dependencies. They have no secrets and can write nothing.
+  # Only the builds and the samples run the code of dependencies. They have no secrets and can write nothing.
   # The runner's image sets ANDROID_NDK_HOME, with which `make dist` compiles the MLS module for Android.
   build:
     runs-on: ubuntu-24.04
@@ -31,9 +31,18 @@ jobs:
       - &node
         uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: {node-version: 24, package-manager-cache: false}
-      - run: make dist VERSION="$TAG" SBOM=1
+      - run: make dist VERSION="$TAG" SBOM=1 PREVIEWS=optional
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with: {name: dist, path: dist, if-no-files-found: error, overwrite: true}
+
+  image-build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions: {contents: read}
+    steps:
+      - *checkout
+      - run: docker buildx create --driver docker-container --use
+      - run: docker buildx build --platform linux/amd64,linux/arm64 --build-arg "VERSION=$TAG" --sbom=true .
 
   # These three jobs build the samples from the release files, with the Gradle and Xcode of the runners' images.
   # They have never run, and neither have their commands: try them with a release candidate first.
@@ -66,7 +75,6 @@ jobs:
           xcodegen
           xcodebuild -scheme ParleySample -destination 'generic/platform=iOS Simulator' CODE_SIGNING_ALLOWED=NO build
 
-  # No job waits for it, because the npm job also publishes the packages for the web and for servers.
   expo-sample:
     needs: build
     strategy:
@@ -82,7 +90,7 @@ jobs:
       - *checkout
       - *dist
       - *node
-      - run: npm install "$GITHUB_WORKSPACE"/dist/parleychat-{client,react}-*.tgz
+      - run: npm install "$GITHUB_WORKSPACE"/dist/parleychat-{client,react,react-native}-[0-9]*.tgz
       - run: npx expo prebuild --platform ${{ matrix.platform }}
       - if: matrix.platform == 'android'
         run: cd android && ./gradlew assembleDebug -PreactNativeArchitectures=arm64-v8a
@@ -92,8 +100,25 @@ jobs:
           xcodebuild -workspace "ios/$name.xcworkspace" -scheme "$name" \
             -destination 'generic/platform=iOS Simulator' CODE_SIGNING_ALLOWED=NO build
 
+  # The server is published first, once every build has ended. A failed sample withholds only its own SDK.
+  # Without its "if", each job from here on would be skipped after any earlier failure, even that of an indirect need.
+  github:
+    needs: [build, image-build, android-sample, ios-sample, expo-sample]
+    if: ${{ !cancelled() && needs.build.result == 'success' && needs.image-build.result == 'success' }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    environment: release
+    permissions: {contents: write}
+    steps:
+      - *checkout
+      - *dist
+      - run: scripts/publish/github.sh "$TAG"
+        env:
+          GH_TOKEN: ${{ github.token }}
+
   image:
-    needs: build
+    needs: [github]
+    if: ${{ !cancelled() && needs.github.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     environment: release
@@ -106,7 +131,8 @@ jobs:
       - run: scripts/publish/image.sh "$TAG"
 
   chart:
-    needs: image
+    needs: [image]
+    if: ${{ !cancelled() && needs.image.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -118,8 +144,10 @@ jobs:
         env: {TOKEN: "${{ github.token }}"}
       - run: scripts/publish/chart.sh "$TAG"
 
+  # This workflow is the packages' trusted publisher, so npm needs no token, and adds the provenance by itself.
   npm:
-    needs: build
+    needs: [github]
+    if: ${{ !cancelled() && needs.github.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -127,15 +155,27 @@ jobs:
     steps:
       - *checkout
       - *dist
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: {node-version: 24, package-manager-cache: false, registry-url: "https://registry.npmjs.org"}
+      - *node
       - run: scripts/publish/npm.sh "$TAG"
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
-          NPM_CONFIG_PROVENANCE: true
+        env: {PACKAGES: client react server}
+
+  npm-react-native:
+    needs: [npm, expo-sample]
+    if: ${{ !cancelled() && needs.npm.result == 'success' && needs.expo-sample.result == 'success' }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: release
+    permissions: {contents: read, id-token: write}
+    steps:
+      - *checkout
+      - *dist
+      - *node
+      - run: scripts/publish/npm.sh "$TAG"
+        env: {PACKAGES: react-native}
 
   pypi:
-    needs: build
+    needs: [github]
+    if: ${{ !cancelled() && needs.github.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -148,7 +188,8 @@ jobs:
           PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
 
   maven:
-    needs: android-sample
+    needs: [github, android-sample]
+    if: ${{ !cancelled() && needs.github.result == 'success' && needs.android-sample.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     environment: release
@@ -164,7 +205,8 @@ jobs:
           MAVEN_GPG_PASSPHRASE: ${{ secrets.MAVEN_GPG_PASSPHRASE }}
 
   swift:
-    needs: ios-sample
+    needs: [github, ios-sample]
+    if: ${{ !cancelled() && needs.github.result == 'success' && needs.ios-sample.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -178,23 +220,10 @@ jobs:
 
   # The tag itself publishes the Go module. Fetching it puts it into the module proxy, the checksum database and pkg.go.dev.
   go:
-    needs: build
+    needs: [github]
+    if: ${{ !cancelled() && needs.github.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
       - *go
       - run: go mod download -json "github.com/parleychat/parley@$TAG"
-
-  # Last, so that a release is announced only when all its packages exist.
-  github:
-    needs: [image, chart, npm, pypi, maven, swift, go]
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    environment: release
-    permissions: {contents: write}
-    steps:
-      - *checkout
-      - *dist
-      - run: scripts/publish/github.sh "$TAG"
-        env:
-          GH_TOKEN: ${{ github.token }}

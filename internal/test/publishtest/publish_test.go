@@ -112,6 +112,9 @@ func TestNPMContinuesAfterAFailure(t *testing.T) {
 	})
 	npmrc := fmt.Sprintf("registry=%s/\n%s/:_authToken=test\nupdate-notifier=false\n", url, strings.TrimPrefix(url, "http:"))
 	check(t, os.WriteFile(filepath.Join(w.dir, ".npmrc"), []byte(npmrc), 0o600))
+	w.env = append(w.env, "GITHUB_ACTIONS=true", "PACKAGES=react")
+	w.publish("npm", false, "cannot create @parleychat/react; publish it once by hand")
+	w.env = w.env[:len(w.env)-2]
 	w.publish("npm", false, "403")
 	w.publish("npm", true, "@parleychat/client@99.0.0 is already published")
 	w.publish("npm", true, "@parleychat/react@99.0.0 is already published")
