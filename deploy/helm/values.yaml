@@ -1,7 +1,20 @@
 # The guide is docs/operate/kubernetes.md. NAME below is the release's name, with "-parley" appended unless it contains "parley".
 
-# standalone (one server) or cluster. It cannot be changed after the installation.
+# nameOverride replaces "parley" in NAME and in the labels, and fullnameOverride replaces NAME. Neither can be changed later.
+nameOverride: ""
+fullnameOverride: ""
+commonLabels: {} # for all objects and pods; not for selectors and claims, which are immutable
+
+# For a parent chart's "condition: parley.enabled". This chart does not read it.
+enabled: true
+
+# standalone (one server), cluster, or gateways (only gateways, for a cluster that runs elsewhere). An upgrade cannot change it.
 mode: standalone
+
+# Runs "parley cluster init" on a standalone server's volume, in place of the servers. docs/operate/helm.md has the procedure.
+convert:
+  enabled: false
+  args: [] # such as [--copy-archive-from, /data/archive]
 
 # The number of server pods: 1 for a standalone server, and 3 (the default) or more for a cluster. With one shard, use 3 or 5.
 # Raising it adds nodes. Lowering it first moves all data off the pods that go, and fails the upgrade if that is not possible.
@@ -53,6 +66,7 @@ cluster:
 persistence:
   size: 50Gi
   storageClass: "" # default: that of the Kubernetes cluster; it must provide a local file system, not NFS
+  existingClaim: "" # a claim of your own, for a standalone server; the data is in its directory "parley"
 
 # The server sizes its caches to fit the memory limit, so one is required.
 resources:
@@ -66,6 +80,7 @@ archive:
   store: "" # old messages; default: they stay on the servers' volumes
 backup:
   location: "" # backups and the shipped log
+  keySecret: "" # a Secret with backup.key, the key file that encrypts backups and decrypts a restore
   every: "" # such as 24h; default: no scheduled backups
   # Nothing is pruned unless one of these is set.
   keepLast: null
@@ -126,8 +141,28 @@ gateways:
   resources:
     requests: {cpu: 500m, memory: 1Gi}
     limits: {memory: 1Gi}
+  peers: [] # with mode=gateways: the cluster's nodes, as HOST:PORT
+  # A HorizontalPodAutoscaler, in place of replicas. It turns the alert ParleyGatewayGone off.
+  autoscaling:
+    enabled: false
+    minReplicas: 2
+    maxReplicas: 10
+    targetCPUUtilizationPercentage: 70
+    targetMemoryUtilizationPercentage: null
+    metrics: [] # further ones, such as parley_gateway_sessions from a metrics adapter
+    behavior: # the clients of a removed pod reconnect, so pods go one at a time
+      scaleDown:
+        stabilizationWindowSeconds: 900
+        policies: [{type: Pods, value: 1, periodSeconds: 300}]
+  # As for the servers, at the end of this file.
   nodeSelector: {}
   tolerations: []
+  affinity: {}
+  topologySpreadConstraints: []
+  initContainers: []
+  extraContainers: []
+  extraVolumes: []
+  extraVolumeMounts: []
 
 # The Service NAME has only the client port. If a load balancer sends the PROXY protocol, list its addresses in
 # settings.proxy-from, but not those of the Kubernetes nodes, whose probes send no header.
@@ -136,6 +171,10 @@ service:
   port: 8080
   annotations: {}
   externalTrafficPolicy: "" # Local keeps the clients' addresses, for the limit on connections per address
+  nodePort: null
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  appProtocol: "" # kubernetes.io/ws, for a Gateway API controller that passes WebSockets only then
 
 tls:
   existingSecret: "" # a Secret with tls.crt and tls.key; the pods then terminate TLS themselves
@@ -150,6 +189,14 @@ ingress:
   tlsSecret: ""
   annotations: {}
 
+# An HTTPRoute for the Gateway API. The controller must allow the same as for an Ingress. With tls.existingSecret, add a BackendTLSPolicy.
+httpRoute:
+  enabled: false
+  parentRefs: [] # such as [{name: public, namespace: gateways, sectionName: https}]
+  hostnames: []
+  annotations: {}
+  timeouts: {request: 0s} # no limit, for WebSockets and uploads; null for a controller without timeouts
+
 metrics:
   # Opens port 8081 on the pods, with /metrics and /debug/pprof/. It has no authentication, and is in no Service.
   enabled: false
@@ -159,6 +206,11 @@ metrics:
   interval: 15s
   labels: {} # by which your Prometheus selects the PodMonitor and the PrometheusRule
   disabledAlerts: [] # such as [ParleyBackupOld]
+  # The ConfigMap NAME-dashboards, for the sidecar of Grafana's chart. Enable it in one release for each Grafana.
+  dashboards:
+    enabled: false
+    labels: {grafana_dashboard: "1"}
+    annotations: {}
 
 networkPolicy:
   # Leaves the client port open, and limits the cluster port to this release's pods.
@@ -182,6 +234,8 @@ onePodPerMachine: true
 disruptionBudget: true
 
 serviceAccount:
+  create: true
+  name: "" # default: NAME, or "default" without create
   annotations: {}
 
 # Set the IDs to null on OpenShift, which assigns its own.
@@ -197,3 +251,12 @@ podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
+dnsConfig: {}
+
+# These are for the servers' pods, as in a pod's spec. Gateways have their own.
+affinity: {} # onePodPerMachine adds its rule to these
+topologySpreadConstraints: [] # in place of those of zones.spread
+initContainers: []
+extraContainers: []
+extraVolumes: []
+extraVolumeMounts: [] # one at /tmp replaces the chart's emptyDir

@@ -3,7 +3,8 @@
 {{- $v := .Values }}
 {{- $name := include "parley.name" . }}
 {{- if gt (len $name) 52 }}
-  {{- fail (printf "the name %s has %d characters, and a StatefulSet's can have 52; use a shorter release name" $name (len $name)) }}
+  {{- fail (printf "the name %s has %d characters, and a StatefulSet's can have 52; use a shorter release name or fullnameOverride"
+        $name (len $name)) }}
 {{- else if not (regexMatch "^[a-z][a-z0-9-]*$" $name) }}
   {{- fail (printf "the name %s is not valid for a Service; use a release name that starts with a letter and has no dots" $name) }}
 {{- end }}
@@ -20,6 +21,18 @@
   {{- fail "ingress.enabled needs ingress.host, such as chat.example.com" }}
 {{- else if and $v.service.externalTrafficPolicy (eq $v.service.type "ClusterIP") }}
   {{- fail "service.externalTrafficPolicy needs service.type LoadBalancer or NodePort" }}
+{{- else if and $v.service.nodePort (eq $v.service.type "ClusterIP") }}
+  {{- fail "service.nodePort needs service.type LoadBalancer or NodePort" }}
+{{- else if and (or $v.service.loadBalancerClass $v.service.loadBalancerSourceRanges) (ne $v.service.type "LoadBalancer") }}
+  {{- fail "service.loadBalancerClass and service.loadBalancerSourceRanges need service.type LoadBalancer" }}
+{{- else if and ($v.httpRoute).enabled (not $v.httpRoute.parentRefs) }}
+  {{- fail "httpRoute.enabled needs httpRoute.parentRefs, such as [{name: my-gateway}]" }}
+{{- else if and $v.persistence.existingClaim (ne $v.mode "standalone") }}
+  {{- fail (printf "persistence.existingClaim needs mode=standalone; a cluster adopts claims named data-%s-0 and so on" $name) }}
+{{- else if and ($v.convert).enabled (or (ne $v.mode "cluster") (gt (int $v.shards) 1) (include "parley.hasGateways" .)) }}
+  {{- fail "convert.enabled needs mode=cluster with one shard and no gateways; split it and add gateways afterwards" }}
+{{- else if and $v.backup.keySecret (regexMatch "^v?0\\.[34]\\.[0-9]+" $v.image.tag) }}
+  {{- fail (printf "image.tag %s ignores backup.keySecret and would not encrypt; use 0.5.0 or later" $v.image.tag) }}
 {{- else if and (or $v.metrics.podMonitor $v.metrics.rules) (not $v.metrics.enabled) }}
   {{- fail "metrics.podMonitor and metrics.rules need metrics.enabled=true" }}
 {{- else if regexMatch "^v?0\\.[12]\\.[0-9]+" $v.image.tag }}
@@ -43,11 +56,23 @@
 {{- $replicas := include "parley.replicas" . | int }}
 {{- $copies := int $v.shardReplicas }}
 {{- $partitions := $v.settings.partitions | default 256 | int }}
-{{- if eq $v.mode "standalone" }}
+{{- $scaling := $v.gateways.autoscaling | default dict }}
+{{- if and $scaling.enabled (or (not $scaling.minReplicas) (gt (int $scaling.minReplicas) (int $scaling.maxReplicas))) }}
+  {{- fail "gateways.autoscaling.minReplicas must be between 1 and maxReplicas" }}
+{{- else if eq $v.mode "gateways" }}
+  {{- if not (and $v.gateways.peers $v.cluster.existingSecret (include "parley.hasGateways" .)) }}
+    {{- fail "mode=gateways needs gateways.peers, cluster.existingSecret, and gateways.replicas or gateways.autoscaling.enabled" }}
+  {{- else if or $v.replicas (gt (int $v.shards) 1) $copies $v.media.store $v.archive.store $v.backup.location $v.restore.from
+        $v.kafka.brokers }}
+    {{- fail "mode=gateways runs no server; set replicas, shards, media, archive, backup, restore and kafka in the cluster's release" }}
+  {{- end }}
+{{- else if $v.gateways.peers }}
+  {{- fail "gateways.peers needs mode=gateways" }}
+{{- else if eq $v.mode "standalone" }}
   {{- if ne $replicas 1 }}
     {{- fail (printf "replicas is %d, but a standalone server is one pod; for 3 or more, install with mode=cluster" $replicas) }}
-  {{- else if or (gt (int $v.shards) 1) $copies $v.gateways.replicas $v.cluster.existingSecret }}
-    {{- fail "shards, shardReplicas, gateways.replicas and cluster.existingSecret need mode=cluster" }}
+  {{- else if or (gt (int $v.shards) 1) $copies (include "parley.hasGateways" .) $v.cluster.existingSecret }}
+    {{- fail "shards, shardReplicas, gateways and cluster.existingSecret need mode=cluster" }}
   {{- end }}
 {{- else if lt $replicas 3 }}
   {{- fail (printf "replicas is %d, but a cluster needs at least 3 nodes to keep a majority when one stops" $replicas) }}
@@ -155,10 +180,20 @@
 {{- range dig "spec" "template" "spec" "containers" list $set }}
   {{- $oldImage = $oldImage | default (regexFind ":v?0\\.3\\.[0-9]+" .image | trimPrefix ":") }}
 {{- end }}
-{{- if and $component (ne $component (include "parley.component" .)) }}
-  {{- fail (printf "mode is %s, but %s and its volumes were installed in the other mode, which cannot be changed; use another release name"
+{{- if and .Release.IsUpgrade (not $set) (ne $v.mode "gateways") }}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- if and (dig "annotations" "parley/persistence" "" .metadata)
+          (eq (dig "labels" "app.kubernetes.io/instance" "" .metadata) $.Release.Name) }}
+      {{- fail (printf "the name cannot be changed from %s to %s, because the servers would start empty" .metadata.name $name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- if ($v.convert).enabled }}
+  {{- if $set }}{{ fail "convert.enabled needs a stopped server; run helm uninstall first, which keeps the volume" }}{{ end }}
+{{- else if and $component (ne $component (include "parley.component" .)) }}
+  {{- fail (printf "mode is %s, but %s and its volumes were installed in the other mode; see docs/operate/helm.md#from-standalone-to-a-cluster"
         $v.mode $name) }}
-{{- else if and $persistence (ne $persistence (toJson $v.persistence)) }}
+{{- else if and $persistence (ne $persistence (include "parley.persistence" .)) }}
   {{- fail (printf "persistence cannot be changed from %s; to get more space, edit the claims data-%s-0 and so on" $persistence $name) }}
 {{- else if and (eq $v.mode "cluster") $claim (not $set) (gt $installed $replicas) }}
   {{- fail (printf "replicas is %d, but the retained volumes belong to %d nodes; install with that number, and lower it afterwards"
@@ -167,7 +202,7 @@
   {{- fail (printf "the ConfigMap %s-size is missing, so no data would be moved; upgrade with replicas=%d first" $name $running) }}
 {{- else if and $oldImage $set $installed (ne $installed $replicas) }}
   {{- fail (printf "image.tag %s cannot add or remove nodes by itself; change the image and replicas in separate upgrades" $oldImage) }}
-{{- else if and $set $v.gateways.replicas $v.gateways.serve
+{{- else if and $set (include "parley.hasGateways" .) $v.gateways.serve
       (not (lookup "apps/v1" "Deployment" .Release.Namespace (print $name "-gateway"))) }}
   {{- fail "the Service would point at gateways that do not run yet; upgrade with gateways.serve=false first" }}
 {{- end }}

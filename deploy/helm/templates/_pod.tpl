@@ -17,6 +17,9 @@ imagePullSecrets:
   - name: {{ quote . }}
   {{- end }}
 {{- end }}
+{{- with .Values.dnsConfig }}
+dnsConfig: {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- with .Values.priorityClassName }}
 priorityClassName: {{ quote . }}
 {{- end }}
@@ -50,14 +53,14 @@ items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}, {key: tls.ke
 {{- $directories := keys $configuration.secrets | sortAlpha }}
 {{- $scheme := empty $v.tls.existingSecret | ternary "HTTP" "HTTPS" -}}
 metadata:
-  labels: {{- merge (fromYaml $selector) $v.podLabels | toYaml | nindent 4 }}
+  labels: {{- include "parley.podLabels" . | nindent 4 }}
   {{- with $v.podAnnotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   {{- include "parley.podDefaults" $ | nindent 2 }}
-  {{- if $server }}
-  serviceAccountName: {{ include "parley.name" $ }}
+  {{- if or $server (eq $v.mode "gateways") }}
+  serviceAccountName: {{ include "parley.account" $ | quote }}
   {{- end }}
   terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
   {{- with $own.nodeSelector }}
@@ -66,15 +69,19 @@ spec:
   {{- with $own.tolerations }}
   tolerations: {{- toYaml . | nindent 4 }}
   {{- end }}
+  {{- $affinity := $own.affinity | default dict | deepCopy }}
   {{- if and (eq $component "node") $v.onePodPerMachine }}
-  affinity:
-    podAntiAffinity:
-      requiredDuringSchedulingIgnoredDuringExecution:
-        - topologyKey: kubernetes.io/hostname
-          labelSelector:
-            matchLabels: {{- $selector | nindent 14 }}
+    {{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+    {{- $anti := $affinity.podAntiAffinity | default dict }}
+    {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (fromYaml $selector)) }}
+    {{- $_ := set $affinity "podAntiAffinity" (set $anti $required (append (get $anti $required | default list) $term)) }}
   {{- end }}
-  {{- if ne $component "standalone" }}
+  {{- with $affinity }}
+  affinity: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- if $own.topologySpreadConstraints }}
+  topologySpreadConstraints: {{- toYaml $own.topologySpreadConstraints | nindent 4 }}
+  {{- else if ne $component "standalone" }}
   topologySpreadConstraints:
     - topologyKey: kubernetes.io/hostname
       maxSkew: 1
@@ -88,6 +95,9 @@ spec:
       labelSelector:
         matchLabels: {{- $selector | nindent 10 }}
     {{- end }}
+  {{- end }}
+  {{- with $own.initContainers }}
+  initContainers: {{- toYaml . | nindent 4 }}
   {{- end }}
   containers:
     - {{ include "parley.containerDefaults" $ | indent 6 | trim }}
@@ -146,8 +156,14 @@ spec:
         httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
         periodSeconds: 2
         timeoutSeconds: 2
+        failureThreshold: 2 # a pod that is cut off must leave the Service before it sends its clients away
       resources: {{- toYaml $own.resources | nindent 8 }}
+      {{- $tmp := true }}
+      {{- range $own.extraVolumeMounts }}{{ if eq (clean .mountPath) "/tmp" }}{{ $tmp = false }}{{ end }}{{ end }}
       volumeMounts:
+        {{- if $tmp }}
+        - {name: parley-tmp, mountPath: /tmp}
+        {{- end }}
         {{- if $server }}
         - {name: data, mountPath: /data}
         {{- if $v.sharedVolume }}
@@ -157,8 +173,16 @@ spec:
         {{- range $i, $directory := $directories }}
         - {name: secret-{{ $i }}, mountPath: /etc/parley/{{ $directory }}, readOnly: true}
         {{- end }}
-  {{- if or $directories $v.sharedVolume }}
+        {{- with $own.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
+    {{- with $own.extraContainers }}{{ toYaml . | nindent 4 }}{{ end }}
   volumes:
+    {{- if $tmp }}
+    - {name: parley-tmp, emptyDir: {}}
+    {{- end }}
+    {{- with $v.persistence.existingClaim }}
+    - name: data
+      persistentVolumeClaim: {claimName: {{ quote . }}}
+    {{- end }}
     {{- if and $server $v.sharedVolume }}
     - name: shared
       {{- toYaml $v.sharedVolume | nindent 6 }}
@@ -172,5 +196,5 @@ spec:
         {{ include "parley.clusterItems" $ }}
         {{- end }}
     {{- end }}
-  {{- end }}
+    {{- with $own.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}

@@ -44,6 +44,7 @@ zone: zones.label
 media-store: media.store
 archive: archive.store
 backup-location: backup.location
+backup-key-file: backup.keySecret
 backup-every: backup.every
 backup-keep-last: backup.keepLast
 backup-keep-daily: backup.keepDaily
@@ -83,9 +84,9 @@ Settings are passed as variables, because an older image ignores those that it d
   {{- $_ := set $secrets "tls" . }}
   {{- $_ := merge $own (dict "tls-cert" "/etc/parley/tls/tls.crt" "tls-key" "/etc/parley/tls/tls.key") }}
 {{- end }}
-{{- if eq $v.mode "cluster" }}
+{{- if ne $v.mode "standalone" }}
   {{- $_ := set $secrets "cluster" (include "parley.clusterSecret" $) }}
-  {{- $_ := merge $own (dict "peers" (include "parley.peers" $) "cluster-credentials" "/etc/parley/cluster") }}
+  {{- $_ := merge $own (dict "peers" ($v.gateways.peers | default (include "parley.peers" $)) "cluster-credentials" "/etc/parley/cluster") }}
 {{- end }}
 {{- if eq (last .) "node" }}
   {{- $_ := merge $own (dict "cluster-listen" "0.0.0.0:7400" "cluster-join" true "replicas" $v.shardReplicas) }}
@@ -96,6 +97,10 @@ Settings are passed as variables, because an older image ignores those that it d
   {{- with include "parley.keysSecret" $ }}
     {{- $_ := set $secrets "keys" . }}
     {{- $_ := set $own "keys" "/etc/parley/keys/keys.json" }}
+  {{- end }}
+  {{- with $v.backup.keySecret }}
+    {{- $_ := set $secrets "backup" . }}
+    {{- $_ := set $own "backup-key-file" "/etc/parley/backup/backup.key" }}
   {{- end }}
   {{- range $name, $location := dict "media-store" $v.media.store "archive" $v.archive.store "backup-location" $v.backup.location }}
     {{- $_ := set $own $name (include "parley.location" (list $ $location)) }}

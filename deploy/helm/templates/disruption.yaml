@@ -1,5 +1,5 @@
-{{- if and .Values.disruptionBudget (eq .Values.mode "cluster") }}
-{{- range $component := empty .Values.gateways.replicas | ternary (list "node") (list "node" "gateway") }}
+{{- if .Values.disruptionBudget }}
+{{- range $component := list (and (eq .Values.mode "cluster") "node") (and (include "parley.hasGateways" .) "gateway") | compact }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -18,11 +18,13 @@ spec:
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
 {{- end }}
 {{- if .Values.metrics.rules }}
+{{- /* An autoscaler removes gateways on purpose. */}}
+{{- $disabled := append .Values.metrics.disabledAlerts (and (.Values.gateways.autoscaling).enabled "ParleyGatewayGone") }}
 {{- $groups := list }}
 {{- range $group := (.Files.Get "files/parley.rules.yml" | fromYaml).groups }}
   {{- $rules := list }}
   {{- range $rule := $group.rules }}
-    {{- if not (has $rule.alert $.Values.metrics.disabledAlerts) }}
+    {{- if not (has $rule.alert $disabled) }}
       {{- /* Every metric gets the job as a matcher, which is then joined with the matchers that it had. */}}
       {{- $matcher := printf "{job=%q}" $job }}
       {{- $expr := regexReplaceAll "\\b((parley|process|go)_\\w+|up)\\b" $rule.expr (print "${1}" $matcher) }}

@@ -7,7 +7,7 @@ server refuses the new content from a tool that renders without lookup.
 {{- $name := print (include "parley.name" $) .suffix }}
 {{- $existing := lookup "v1" "Secret" $.Release.Namespace $name }}
 {{- $claim := printf "data-%s-0" (include "parley.name" $) }}
-{{- if and (not $existing) (or (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim)
+{{- if and (not $existing) (not .first) (or (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim)
       (lookup "apps/v1" "StatefulSet" $.Release.Namespace (include "parley.name" $))) }}
   {{- fail (printf "the Secret %s is missing, but the servers or their volumes exist, and a new one would %s; restore it, or set %s"
         $name .harm .value) }}
@@ -45,5 +45,5 @@ tls.key: {{ b64enc $certificate.Key }}
 {{- if and (eq .Values.mode "cluster") (not .Values.cluster.existingSecret) }}
 ---
 {{ include "parley.generatedSecret" (dict "root" . "suffix" "-cluster" "generate" "parley.newCredentials"
-     "value" "cluster.existingSecret" "harm" "cut restarted nodes off from the others") }}
+     "value" "cluster.existingSecret" "harm" "cut restarted nodes off from the others" "first" (.Values.convert).enabled) }}
 {{- end }}

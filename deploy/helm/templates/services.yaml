@@ -1,5 +1,5 @@
 {{- $component := include "parley.component" . }}
-{{- $gateways := and (gt (int .Values.gateways.replicas) 0) .Values.gateways.serve -}}
+{{- $gateways := and (not (empty (include "parley.hasGateways" .))) .Values.gateways.serve -}}
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,14 +9,23 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
-  {{- with .Values.service.externalTrafficPolicy }}
-  externalTrafficPolicy: {{ . }}
+  {{- range $name := list "externalTrafficPolicy" "loadBalancerClass" "loadBalancerSourceRanges" }}
+  {{- with get $.Values.service $name }}
+  {{ $name }}: {{ toJson . }}
+  {{- end }}
   {{- end }}
   selector: {{- include "parley.selector" (list . ($gateways | ternary "gateway" $component)) | nindent 4 }}
   ports:
     - name: {{ empty .Values.tls.existingSecret | ternary "http" "https" }}
       port: {{ int .Values.service.port }}
       targetPort: http
+      {{- with .Values.service.nodePort }}
+      nodePort: {{ int . }}
+      {{- end }}
+      {{- with .Values.service.appProtocol }}
+      appProtocol: {{ quote . }}
+      {{- end }}
+{{- if ne .Values.mode "gateways" }}
 ---
 apiVersion: v1
 kind: Service
@@ -29,3 +38,4 @@ spec:
   ports:
     - {name: cluster, port: 7400, targetPort: cluster}
   {{- end }}
+{{- end }}

@@ -31,7 +31,7 @@ spec:
   backoffLimit: 0
   template:
     metadata:
-      labels: {{- merge (include "parley.selector" (list . "shrink") | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      labels: {{- include "parley.podLabels" (list . "shrink") | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -43,6 +43,10 @@ spec:
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with (.Values.affinity).nodeAffinity }}
+      affinity:
+        nodeAffinity: {{- toYaml . | nindent 10 }}
       {{- end }}
       containers:
         - {{ include "parley.containerDefaults" . | indent 10 | trim }}

@@ -23,6 +23,7 @@ func TestOnAPIServer(t *testing.T) {
 	kubeconfig := startControlPlane(t)
 	for name, test := range map[string]func(*testing.T, namespace){
 		"cluster": clusterLifecycle, "standalone": standaloneLifecycle, "everything": installEverything, "manifest": replaceManifest,
+		"convert": convertStandalone, "conventions": installConventions,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, newNamespace(t, kubeconfig)) })
 	}
@@ -101,6 +102,34 @@ func standaloneLifecycle(_ *testing.T, n namespace) {
 	// Without the volume, it is a new server.
 	n.kubectl("delete", "persistentvolumeclaim/data-parley-0")
 	n.helm(install("mode=standalone")...)
+}
+
+// convertStandalone follows "From standalone to a cluster" in docs/operate/helm.md.
+func convertStandalone(_ *testing.T, n namespace) {
+	const convert, kept, uids = "mode=cluster,convert.enabled=true", "secret/parley-keys pvc/data-parley-0", "{.items[*].metadata.uid}"
+	n.helm(install("mode=standalone")...)
+	n.awaitNames("pods", "parley-0")
+	before := n.kubectl(strings.Fields("get --output=jsonpath=" + uids + " " + kept)...)
+	n.refuses("the name cannot be changed", upgrade("fullnameOverride=chat")...)
+	n.refuses("needs a stopped server", upgrade(convert)...)
+	n.helm("uninstall", "parley")
+	n.awaitNames("pods", "")
+	n.helm(install(convert)...)
+	n.await("pods", "{.items[*].spec.volumes[*].persistentVolumeClaim.claimName}", "data-parley-0")
+	n.refuses("installed in the other mode", upgrade("mode=cluster")...)
+	n.kubectl("label", "pvc", "data-parley-0", "app.kubernetes.io/component=node", "--overwrite")
+	n.helm(upgrade("mode=cluster")...)
+	n.awaitNames("pods", threePods)
+	n.await(kept, uids, before)
+}
+
+func installConventions(_ *testing.T, n namespace) {
+	n.helm("install", "parley", chart, conventions, "--set=httpRoute.enabled=false,metrics.rules=false") // their kinds are not installed
+	n.awaitNames(nodePods, "talk-0 talk-1 talk-2")
+	n.helm("install", "edge", chart, gatewaysOnly)
+	n.await("pods --selector=app.kubernetes.io/instance=edge", "{.items[*].spec.containers[0].args[0]}", "gateway gateway")
+	n.helm("install", "own", chart, "--set=persistence.existingClaim=mine")
+	n.await("pod/own-parley-0", "{.spec.volumes[*].persistentVolumeClaim.claimName}", "mine")
 }
 
 func installEverything(t *testing.T, n namespace) {

@@ -3,6 +3,7 @@ package clustertest
 import (
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,14 +21,12 @@ func TestHelm(t *testing.T) {
 	if _, err := server.Binary(); err != nil { // the namespaces have no network for a build
 		t.Fatal(err)
 	}
-	if _, err := server.Output(exec.Command(repository+"scripts/released-server.sh", "0.3.0")); err != nil {
-		t.Fatal(err)
-	}
 	for _, scenario := range []struct {
 		name string
 		run  func(*testing.T)
 	}{
 		{"upgrade", helmUpgrade},
+		{"convert", helmConvert},
 		{"shuffle", helmShuffle},
 		{"resize", func(t *testing.T) { helmResize(t, 1) }},
 		{"resize-shards", func(t *testing.T) { helmResize(t, 4) }},
@@ -36,6 +35,11 @@ func TestHelm(t *testing.T) {
 		{"standalone", func(t *testing.T) { helmRestore(t, 0, map[string]any{"mode": "standalone"}) }},
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
+			if scenario.name == "upgrade" {
+				if _, err := server.Output(exec.Command(repository+"scripts/released-server.sh", "0.3.0")); err != nil {
+					t.Fatal(err)
+				}
+			}
 			if pods.Isolate(t) {
 				scenario.run(t)
 			}
@@ -72,6 +76,45 @@ func (r *release) expectRelease(old bool) {
 			r.t.Fatalf("%s runs release %s", a.Address, own.Release)
 		}
 	}
+}
+
+// helmConvert follows "From standalone to a cluster" in docs/operate/helm.md.
+func helmConvert(t *testing.T) {
+	const location = "s3://" + s3test.Bucket + "/backups"
+	r := install(t, map[string]any{"mode": "standalone", "backup.location": location, "backup.every": "20s"})
+	r.signIn(r.ingress, "bob")
+	ann := r.signIn(r.ingress, "ann")
+	room := ann.createIn(evenShards(1)[0], "bob")
+	before := ann.say(room, "before")
+
+	r.pods.Uninstall()
+	r.upgrade(map[string]any{"mode": "cluster", "convert.enabled": true})
+	for range 2 { // as after an interruption
+		r.must(r.pods.RunJob(pods.Release + "-convert"))
+	}
+	r.upgrade(map[string]any{"convert.enabled": false})
+	r.openClient(r.pods.Secret(pods.Release + "-cluster"))
+	r.compareDigests(r.awaitMembers(3, 1).Shards[0])
+	converted := time.Now()
+
+	var history struct{ Messages []struct{ Text string } }
+	ann.must("GET /conversations/"+room.String()+"/messages", "", &history)
+	if after := ann.say(room, "after"); after.seq != before.seq+1 || !slices.Contains(history.Messages, struct{ Text string }{"before"}) {
+		t.Errorf("message %d follows %d, and the history is %v", after.seq, before.seq, history)
+	}
+	r.await("a backup of the cluster in the same location", func() bool { return r.lastBackup(location).After(converted) })
+}
+
+// lastBackup returns the zero time if there is none.
+func (r *release) lastBackup(location string) time.Time {
+	out, err := r.pods.Exec(pods.Release+"-0", "backup", "list", location+"?style=path&endpoint=http://"+s3Address)
+	rows := regexp.MustCompile(`(?m)^\S+ +(\d{4}-\S+) `).FindAllStringSubmatch(out, -1)
+	if err != nil || len(rows) == 0 {
+		return time.Time{}
+	}
+	last, err := time.Parse(time.RFC3339, rows[len(rows)-1][1])
+	r.must(err)
+	return last
 }
 
 func helmShuffle(t *testing.T) {
@@ -148,13 +191,7 @@ func helmRestore(t *testing.T, shards int, values map[string]any) {
 	d.progress(r.cluster)
 	loaded := time.Now()
 	r.await("a scheduled backup under load, and a log after it", func() bool {
-		out, err := r.pods.Exec(pods.Release+"-0", "backup", "list", location+"?style=path&endpoint=http://"+s3Address)
-		rows := regexp.MustCompile(`(?m)^\S+ +(\d{4}-\S+) `).FindAllStringSubmatch(out, -1)
-		if err != nil || len(rows) == 0 {
-			return false
-		}
-		last, err := time.Parse(time.RFC3339, rows[len(rows)-1][1])
-		r.must(err)
+		last := r.lastBackup(location)
 		return last.After(loaded) && time.Since(last) > 2*lostMax
 	})
 	d.progress(r.cluster)

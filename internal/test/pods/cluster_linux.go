@@ -171,6 +171,25 @@ func (k *Cluster) prepare(values map[string]any) ([]*object, error) {
 	return objects, err
 }
 
+// Uninstall deletes the release's workloads, and waits until their pods are gone. Volumes and Secrets stay.
+func (k *Cluster) Uninstall() {
+	k.replace(func(*pod) bool { return true }, false, func([]*pod) {
+		maps.DeleteFunc(k.objects, func(_ string, o *object) bool { return o.revision != "" })
+		k.installed = false
+	})
+}
+
+// RunJob runs an applied Job to its end.
+func (k *Cluster) RunJob(name string) error {
+	k.mu.Lock()
+	job := k.objects["Job/"+name]
+	k.mu.Unlock()
+	if job == nil {
+		return fmt.Errorf("there is no Job %s", name)
+	}
+	return k.runJob(job)
+}
+
 func (k *Cluster) runJob(job *object) error {
 	k.mu.Lock()
 	p := k.create(job, job.Metadata.Name)
@@ -182,7 +201,7 @@ func (k *Cluster) runJob(job *object) error {
 		<-p.gone
 	}
 	if p.status != 0 {
-		return fmt.Errorf("the hook %s ended with status %d:\n%s", p.name, p.status, p.log)
+		return fmt.Errorf("the Job %s ended with status %d:\n%s", p.name, p.status, p.log)
 	}
 	return nil
 }

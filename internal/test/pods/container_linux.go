@@ -35,6 +35,11 @@ func (p *pod) volumeDir(name string) string {
 			return filepath.Join(p.k.dir, "volumes", name+"-"+p.name)
 		}
 	}
+	for _, v := range p.owner.template.Spec.Volumes {
+		if v.Name == name && v.Claim != nil {
+			return filepath.Join(p.k.dir, "volumes", v.Claim.Name)
+		}
+	}
 	return filepath.Join(p.dir, name)
 }
 
@@ -75,8 +80,10 @@ func (p *pod) share(path string, mode os.FileMode) error {
 }
 
 func (p *pod) writeSecret(v volume) (err error) {
-	if v.Secret == nil {
-		return fmt.Errorf("volume %s: the runner supports only Secrets and claim templates", v.Name)
+	if v.EmptyDir != nil || v.Claim != nil {
+		return nil
+	} else if v.Secret == nil {
+		return fmt.Errorf("volume %s: the runner supports only Secrets, claims and empty directories", v.Name)
 	}
 	data := p.k.Secret(v.Secret.Name)
 	if data == nil {

@@ -93,7 +93,11 @@ type variable struct {
 type reference struct{ Name, Key string }
 
 type volume struct {
-	Name   string
+	Name     string
+	EmptyDir *struct{} `yaml:"emptyDir"`
+	Claim    *struct {
+		Name string `yaml:"claimName"`
+	} `yaml:"persistentVolumeClaim"`
 	Secret *struct {
 		Name  string `yaml:"secretName"`
 		Mode  uint32 `yaml:"defaultMode"`
