@@ -74,13 +74,8 @@ func TestImage(t *testing.T) {
 		}
 	}
 
-	server := inImage("0", append(arguments("ENTRYPOINT"), arguments("CMD")...)...)
-	port := awaitServer(t, server)
-	if out, err := inImage(port, arguments("HEALTHCHECK .* CMD")...).CombinedOutput(); err != nil {
-		t.Errorf("health check: %v\n%s", err, out)
-	}
-
-	run := func(input, command string) string {
+	port := "0"
+	run := func(t *testing.T, input, command string) string {
 		t.Helper()
 		cmd := inImage(port, append(arguments("ENTRYPOINT"), strings.Fields(command)...)...)
 		var errors strings.Builder
@@ -91,19 +86,28 @@ func TestImage(t *testing.T) {
 		}
 		return strings.TrimSpace(string(out))
 	}
-	key := run("", "key create test --data /data --scope users,conversations,messages,read")
-	admin := "admin --url http://127.0.0.1:" + port + " --key " + key
-	run("", admin+" profile alice --name Alice")
-	var group struct{ ID string }
-	if err := json.Unmarshal([]byte(run("", admin+" create --as alice --title Lunch")), &group); err != nil {
-		t.Fatal(err)
-	}
-	run(`{"from":"alice","at":"2024-05-01 14:00:00","text":"Pizza?"}`, admin+" import --timezone Europe/Berlin "+group.ID)
+	t.Run("serving", func(t *testing.T) {
+		server := inImage("0", append(arguments("ENTRYPOINT"), arguments("CMD")...)...)
+		port = awaitServer(t, server)
+		if out, err := inImage(port, arguments("HEALTHCHECK .* CMD")...).CombinedOutput(); err != nil {
+			t.Errorf("health check: %v\n%s", err, out)
+		}
+
+		key := run(t, "", "key create test --data /data --scope users,conversations,messages,read")
+		admin := "admin --url http://127.0.0.1:" + port + " --key " + key
+		run(t, "", admin+" profile alice --name Alice")
+		var group struct{ ID string }
+		if err := json.Unmarshal([]byte(run(t, "", admin+" create --as alice --title Lunch")), &group); err != nil {
+			t.Fatal(err)
+		}
+		run(t, `{"from":"alice","at":"2024-05-01 14:00:00","text":"Pizza?"}`, admin+" import --timezone Europe/Berlin "+group.ID)
+	})
+	// The server has stopped. A backup of a running one needs /proc, which a container engine mounts and this root lacks.
 	for _, command := range []string{
 		"version", "keygen /tmp/keys.json", "cluster credentials /tmp/credentials",
 		"backup create /tmp/backup --data /data", "backup verify /tmp/backup", "backup restore /tmp/backup /tmp/restored",
 		"verify /tmp/restored",
 	} {
-		run("", command)
+		run(t, "", command)
 	}
 }
