@@ -87,12 +87,7 @@ func (n *Node) unreachable() outages {
 	return outages{}.withProvider(n.verifier).with(redisService, !n.presence.Stats().DegradedSince.IsZero())
 }
 
-func (g *Gateway) unreachable() outages {
-	if g.cluster == nil {
-		return nil
-	}
-	return g.cluster.regions.unreachable()
-}
+func (g *Gateway) unreachable() outages { return g.cluster.regions.unreachable() }
 
 func (r *Replica) unreachable() outages {
 	if keys := r.keys.Load(); keys != nil {

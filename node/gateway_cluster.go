@@ -89,7 +89,7 @@ func (g *Gateway) clusterReasons() (why []reason) {
 	if s, _ := g.registryStats(); s.Evicts {
 		why = append(why, reason{"registry_evicts", "Redis may evict the connection registry; set its maxmemory-policy to noeviction", false})
 	}
-	return why
+	return append(why, g.unreachable().reasons()...)
 }
 
 // DialLeader implements shard.Cluster.
