@@ -37,7 +37,7 @@ var layers = [][]string{
 
 	// Storage, replication and the chat rules.
 	{"engine", "client/*", "internal/cluster/route"},
-	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog"},
+	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog", "internal/cluster/backups/encrypted"},
 	{"backup", "chat", "internal/cluster/peer"},
 
 	// What the leader's features share, events, and cluster membership.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -83,6 +84,11 @@ func (r *run) create(ctx context.Context, from Source, tell func(done, total int
 	if err != nil {
 		return err
 	}
+	state, err := encrypted.Of(r.store).State(ctx)
+	if err != nil {
+		return err
+	}
+	r.backup.Key, r.known.key = state.Key, state.Key
 	if err := r.known.recall(ctx, r.store, r.backup.Time); err != nil {
 		return err
 	}
@@ -106,6 +112,9 @@ func (r *run) create(ctx context.Context, from Source, tell func(done, total int
 	}
 	if err == nil && from.Cluster != nil {
 		err = r.checkNotForked(ctx)
+	}
+	if err == nil {
+		err = r.checkKeyUnchanged(ctx)
 	}
 	if err == nil && from.Member == "" {
 		_ = writeOffer(from.FS, from.Data, offerFile, offer{r.backup.Incarnation, r.backup.Record}) // a full disk must not stop backups

@@ -17,6 +17,7 @@
 //	log/…                pieces of the log, which SendLog sends; see piece
 //	shard-log/…          the log of a cluster; see docs/internals/format/shard-log.md
 //	schedule/…           notes of servers that back themselves up; see docs/internals/decisions/0068-unattended-backups.md
+//	encryption/…         which keys the location uses; see docs/internals/format/backup-encryption.md
 //	files/…              files that these need, by their paths in the data folder
 //
 // A backup of a cluster with several shards is one list too, of format 2. Its paths are those of a

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -25,7 +26,7 @@ func (f *sending) sendFiles() error {
 	f.files = slices.Compact(f.files)
 	return each(f.ctx, len(f.files), func(ctx context.Context, i int) error {
 		err := f.sendFile(ctx, f.files[i])
-		if err == nil || errors.Is(err, object.ErrUnavailable) || ctx.Err() != nil {
+		if err == nil || errors.Is(err, object.ErrUnavailable) || errors.Is(err, encrypted.ErrKey) || ctx.Err() != nil {
 			return err
 		}
 		if !errors.Is(err, fs.ErrNotExist) { // it was deleted, or is kept elsewhere
@@ -46,8 +47,8 @@ func (f *sending) sendFile(ctx context.Context, name string) error {
 		return err
 	}
 	if !isRecord(name) { // a file does not change
-		there, err := f.store.Stat(ctx, files+name)
-		if err == nil && there.Size == info.Size() || err != nil && !errors.Is(err, object.ErrNotFound) {
+		there, err := hasCurrent(ctx, encrypted.Of(f.store), files+name, info.Size())
+		if err == nil && there || err != nil && !errors.Is(err, object.ErrNotFound) {
 			return err
 		}
 	}

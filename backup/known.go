@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 
 // known is what a run need not send.
 type known struct {
+	store  *encrypted.Store
+	key    string           // only objects with this key are used again
 	newest string           // id of the newest backup; "" without one
 	sizes  map[string]int64 // of the objects that are there
 	files  map[knownFile]File
@@ -35,6 +38,7 @@ const partialLife = 7 * 24 * time.Hour
 // recall reads the newest backup, and what runs have sent that did not end. From a list that is
 // damaged nothing is known, and of an object that is gone or has another size.
 func (k *known) recall(ctx context.Context, s object.Store, now time.Time) (err error) {
+	k.store = encrypted.Of(s)
 	k.files, k.runs = make(map[knownFile]File), make(map[string]string)
 	if k.sizes, err = sizesOf(ctx, s); err != nil {
 		return err
@@ -47,7 +51,7 @@ func (k *known) recall(ctx context.Context, s object.Store, now time.Time) (err 
 			continue
 		}
 		b, err := read(ctx, s, partials, strings.TrimPrefix(info.Name, partials))
-		if err := k.add(b, err); err != nil {
+		if err := k.add(b, err); err != nil && !errors.Is(err, encrypted.ErrKey) {
 			return err
 		}
 	}
@@ -75,11 +79,11 @@ func (k *known) add(b *Backup, err error) error {
 	if errors.Is(err, ErrNone) || isDamaged(err) {
 		return nil
 	}
-	if err != nil {
+	if err != nil || b.Key != k.key {
 		return err
 	}
 	for _, f := range b.Files {
-		if size, ok := k.sizes[f.object()]; !ok || size != f.Size {
+		if size, ok := k.sizes[f.object()]; !ok || size != k.store.StoredSize(b.Key, f.Size) {
 			continue
 		}
 		k.files[knownFile{b.Incarnation, b.memberOf(f.Path), f.Path, f.Size, f.Modified}] = f

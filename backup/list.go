@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -26,6 +27,9 @@ type Backup struct {
 	Record      uint64             `json:"record"` // the last one of the log that it has
 	Newest      time.Time          `json:"newest"` // the stamp of its newest command
 	Files       []File             `json:"files"`  // by their paths
+
+	// Key is the ID of the key with which the backup is encrypted, or "".
+	Key string `json:"key,omitempty"`
 
 	// Member is as in Source.
 	Member string `json:"member,omitempty"`
@@ -111,7 +115,7 @@ func timeOf(id string) (time.Time, error) {
 	return at, nil
 }
 
-// List returns all backups, oldest first. If manifests are corrupt, it returns the other backups and an error.
+// List returns all backups, oldest first. If manifests are corrupt or lack their key, it returns the other backups and an error.
 func List(ctx context.Context, s object.Store) ([]*Backup, error) {
 	ids, err := idsOf(ctx, s, backups)
 	if err != nil {
@@ -124,7 +128,7 @@ func List(ctx context.Context, s object.Store) ([]*Backup, error) {
 		if errors.Is(err, ErrNone) {
 			continue // it was taken away meanwhile
 		}
-		if isDamaged(err) {
+		if isDamaged(err) || errors.Is(err, encrypted.ErrKey) {
 			corrupt = errors.Join(corrupt, err)
 			continue
 		}
@@ -177,7 +181,7 @@ func IsEmpty(ctx context.Context, s object.Store) (bool, error) {
 }
 
 func read(ctx context.Context, s object.Store, prefix, id string) (*Backup, error) {
-	r, err := s.Get(ctx, prefix+id, 0, -1)
+	r, err := encrypted.Of(s).Get(ctx, prefix+id, 0, -1)
 	if errors.Is(err, object.ErrNotFound) || errors.Is(err, object.ErrName) {
 		return nil, fmt.Errorf("%w: %s", ErrNone, id)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wal"
 )
@@ -94,7 +95,7 @@ type sending struct {
 
 func newSending(ctx context.Context, s object.Store, disk vfs.FS, dir string, o LogOptions) *sending {
 	o.Every, o.Logger = cmp.Or(o.Every, 2*time.Second), cmp.Or(o.Logger, slog.Default())
-	return &sending{ctx: ctx, store: s, fs: disk, dir: dir, o: o, notices: noticeSender{store: s, fs: disk, dir: dir}}
+	return &sending{ctx: ctx, store: encrypted.Of(s), fs: disk, dir: dir, o: o, notices: noticeSender{store: s, fs: disk, dir: dir}}
 }
 
 // pieceMax is from which size on a piece is sent while there is more.

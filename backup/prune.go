@@ -74,7 +74,7 @@ func Prune(ctx context.Context, s object.Store, k Keep, o PruneOptions) (*Pruned
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	p := &pruning{store: s, o: o}
+	p := &pruning{store: s, o: o, decided: make(map[string]bool)}
 	if err := p.prune(ctx, k); err != nil {
 		return nil, fmt.Errorf("prune: %w", err)
 	}
@@ -87,10 +87,16 @@ type pruning struct {
 	o     PruneOptions
 	done  Pruned
 
-	reaches []time.Time // for each backup that stays, from when on a restore of it repeats revocations
+	reaches []time.Time     // for each backup that stays, from when on a restore of it repeats revocations
+	kept    []*Backup       // those backups, oldest first and without their files
+	decided map[string]bool // their objects, and those that a dry run would have deleted
 }
 
 func (p *pruning) prune(ctx context.Context, k Keep) error {
+	keys, err := p.checkKeys(ctx)
+	if err != nil {
+		return err
+	}
 	ids, err := idsOf(ctx, p.store, backups)
 	if err != nil {
 		return err
@@ -113,7 +119,10 @@ func (p *pruning) prune(ctx context.Context, k Keep) error {
 	if err := p.sweepRevocations(ctx); err != nil {
 		return err
 	}
-	return p.sweepLog(ctx)
+	if err := p.sweepLog(ctx); err != nil {
+		return err
+	}
+	return p.retireKeys(ctx, keys)
 }
 
 // sweepLog takes away the pieces of the log that are old, and not behind the newest backup.
@@ -171,6 +180,7 @@ func (p *pruning) drop(ctx context.Context, info object.Info) error {
 
 func (p *pruning) delete(ctx context.Context, name string) error {
 	if p.o.DryRun {
+		p.decided[name] = true
 		return nil
 	}
 	return p.store.Delete(ctx, name)
@@ -222,10 +232,15 @@ func (p *pruning) need(ctx context.Context, needed map[string]bool, prefix, id s
 	}
 	if prefix == backups {
 		p.reaches = append(p.reaches, oldestShard(b, b.Newest))
+		p.kept = append(p.kept, b)
 	}
 	for i := range b.Files {
 		needed[b.Files[i].object()] = true
+		if prefix == backups {
+			p.decided[b.Files[i].object()] = true
+		}
 	}
+	b.Files = nil
 	return nil
 }
 

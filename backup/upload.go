@@ -133,6 +133,9 @@ func (r *run) upload(ctx context.Context, i *item) (err error) {
 		if _, err := i.shard.Upload(ctx, i.at, q); err != nil {
 			return err
 		}
+		if err := r.checkEncrypted(ctx, &f); err != nil {
+			return err
+		}
 	}
 	r.progress.add(f.Size)
 	return r.took(ctx, f)

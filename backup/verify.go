@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -36,7 +37,7 @@ type Report struct {
 
 // Verify holds all backups to what is there. An error says that it could not be found out.
 func Verify(ctx context.Context, s object.Store, o VerifyOptions) (*Report, error) {
-	v := &verification{store: s, needed: make(map[string]*File), by: make(map[string]string)}
+	v := &verification{store: s, needed: make(map[string]*File), by: make(map[string]string), stored: make(map[string]int64)}
 	if err := v.readLists(ctx); err != nil {
 		return nil, err
 	}
@@ -58,6 +59,7 @@ type verification struct {
 	store   object.Store
 	needed  map[string]*File  // by object
 	by      map[string]string // the newest backup that needs it
+	stored  map[string]int64  // its size at the location
 	shipped []*Backup         // the newest backup of each cluster that ships its log
 	report  Report
 }
@@ -84,6 +86,7 @@ func (v *verification) readLists(ctx context.Context) error {
 		for i := range b.Files {
 			f := &b.Files[i]
 			v.needed[f.object()], v.by[f.object()] = f, id
+			v.stored[f.object()] = encrypted.Of(v.store).StoredSize(b.Key, f.Size)
 		}
 	}
 	v.report.Objects = len(v.needed)
@@ -96,11 +99,11 @@ func (v *verification) checkSizes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for name, f := range v.needed {
+	for name, want := range v.stored {
 		if size, ok := sizes[name]; !ok {
 			v.flaw(name, errors.New("missing"))
-		} else if size != f.Size {
-			v.flaw(name, fmt.Errorf("size is %d bytes, expected %d", size, f.Size))
+		} else if size != want {
+			v.flaw(name, fmt.Errorf("size is %d bytes, expected %d", size, want))
 		}
 	}
 	return nil

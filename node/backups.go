@@ -9,9 +9,12 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -87,6 +90,7 @@ func (c *Config) unreadyDuring(start *unattended.Start, work func() error) error
 // replicaBackups is a node's part in what Config.Backup asks for.
 type replicaBackups struct {
 	gate   unattended.Gate
+	keys   encrypted.Keys
 	keeper *unattended.Keeper // nil without a location
 	opened object.Store       // nil unless the node has opened ReplicaConfig.Backups itself
 }
@@ -94,12 +98,31 @@ type replicaBackups struct {
 func (r *Replica) openBackups() (err error) {
 	c, b := &r.config, &r.backups
 	b.gate.Config, b.gate.Data, b.gate.Logger = unattended.Config(c.Backup), c.Data, c.Logger
+	b.gate.Shared = func(ctx context.Context) error {
+		return r.stores.sharing.Require(ctx, r.host.Client(), r.host.Address(), c.Peers)
+	}
+	b.keys, err = encrypted.Load(c.Backup.KeyFile)
+	if err != nil {
+		return fmt.Errorf("node: %w", err)
+	}
+	r.revocations.Keys, r.stores.sharing.Settings.Values = b.keys, r.sharedSettings
 	if c.Backups == nil && c.Backup.Location != "" {
 		b.opened, err = unattended.Open(c.Backup.Location)
 		if err != nil {
 			return fmt.Errorf("node: --backup-location: %w", err)
 		}
 		c.Backups = b.opened
+		if b.gate.InDirectory() {
+			r.stores.sharing.Watch(backupLocationSetting, b.opened)
+		}
+	}
+	if c.Backups != nil {
+		c.Backups = b.keys.Wrap(c.Backups, c.Data)
+		r.log, r.uploader = shipping.NewLog(c.Backups, &r.replicas, c.Logger), backup.NewUploader(c.Backups)
+		r.log.Scheduled = c.Backup.Every > 0
+	}
+	if c.Backup.Location != "" {
+		b.keeper = r.newKeeper()
 	}
 	return nil
 }
@@ -117,11 +140,15 @@ func (r *Replica) watchBackups(ctx context.Context) {
 			r.ports.fail(err)
 		}
 	})
-	if c.Backup.Location == "" {
-		return
+	if b.keeper != nil {
+		r.watching.Go(func() { b.keeper.Run(ctx) })
 	}
-	b.keeper = unattended.NewKeeper(unattended.KeeperOptions{
-		Config: unattended.Config(c.Backup), Data: c.Data, Store: c.Backups, Logger: c.Logger,
+}
+
+func (r *Replica) newKeeper() *unattended.Keeper {
+	c := &r.config
+	return unattended.NewKeeper(unattended.KeeperOptions{
+		Config: unattended.Config(c.Backup), Data: c.Data, Store: c.Backups, Logger: c.Logger, AllHaveKey: r.allHaveBackupKey,
 		Leads: func() bool { return r.leaderOf(shard.Meta) != nil }, Gaps: func() uint64 { return r.log.Notes().Gaps },
 		Incarnation: func() (own parley.Incarnation) {
 			for _, s := range r.replicas.All() {
@@ -132,7 +159,6 @@ func (r *Replica) watchBackups(ctx context.Context) {
 			return own
 		},
 	})
-	r.watching.Go(func() { b.keeper.Run(ctx) })
 }
 
 // closeToReopen closes the node on the gate's request.

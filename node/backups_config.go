@@ -28,6 +28,9 @@ type BackupConfig struct {
 	RestoreTo time.Time
 	// RestoreAllowIncomplete restores as far as the log goes, although later data is known to be missing.
 	RestoreAllowIncomplete bool
+
+	// KeyFile has age keys, one on each line. The last encrypts what is written to Location, and all of them decrypt.
+	KeyFile string
 }
 
 // ScheduleStats describe the backups that a server makes itself.

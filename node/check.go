@@ -51,6 +51,7 @@ func (c ReplicaConfig) Check() error {
 
 // checkFiles reads the keys and certificates.
 func (c *Config) checkFiles() error {
+	c.checkRequirements()
 	var errs []error
 	if info, err := os.Stat(c.Data); err == nil && !info.IsDir() {
 		errs = append(errs, fmt.Errorf("--data (%s) is not a directory", c.Data))

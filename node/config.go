@@ -294,6 +294,8 @@ type Stats struct {
 	Stores   StoreStats
 	Clock    ClockStats
 
+	Misconfigured int // the reasons with the code "misconfigured" in /readyz
+
 	TimestampsAhead time.Duration // of the clock; 0 unless a store needs RepairClock
 
 	Presence presence.Stats
@@ -318,6 +320,7 @@ func (n *Node) Stats() Stats {
 	}
 	s.Clock, s.TimestampsAhead = n.clock.stats(), n.timestampsAhead()
 	s.Schedule = ScheduleStats(n.backups.Stats(&s.Backups))
+	s.Misconfigured = len(n.breaches())
 	n.addStats(&s)
 	return s
 }

@@ -25,9 +25,10 @@ var (
 	identityService = dependency{"identity_provider", "the identity provider"}
 	mediaService    = dependency{"media_store", "the attachment store"}
 	archiveService  = dependency{"archive", "the archive"}
+	backupService   = dependency{"backup_location", "the backup location"}
 
 	dependencies = []dependency{
-		redisService, natsService, kafkaService, webhookService, hookService, identityService, mediaService, archiveService,
+		redisService, natsService, kafkaService, webhookService, hookService, identityService, mediaService, archiveService, backupService,
 	}
 )
 
@@ -84,16 +85,18 @@ func (r regions) unreachable() outages {
 
 // unreachable returns the outages that have no other health code.
 func (n *Node) unreachable() outages {
-	return outages{}.withProvider(n.verifier).with(redisService, !n.presence.Stats().DegradedSince.IsZero())
+	return outages{}.withProvider(n.verifier).with(redisService, !n.presence.Stats().DegradedSince.IsZero()).
+		with(backupService, n.backups.Unreachable())
 }
 
 func (g *Gateway) unreachable() outages { return g.cluster.regions.unreachable() }
 
 func (r *Replica) unreachable() outages {
+	o := r.regions.unreachable().with(backupService, r.backups.keeper.Unreachable())
 	if keys := r.keys.Load(); keys != nil {
-		return r.regions.unreachable().withProvider(keys.verifier)
+		return o.withProvider(keys.verifier)
 	}
-	return r.regions.unreachable()
+	return o
 }
 
 func (n *Node) collectOutages(to chan<- prometheus.Metric) {

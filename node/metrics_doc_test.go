@@ -75,6 +75,7 @@ var metricSections = []struct{ title, prefix string }{
 	{"Message latency in the store", "stage"},
 	{"Archive", "archive"},
 	{"Backups", "backup"},
+	{"Configuration", "config"},
 	{"Clocks", "clock"},
 	{"Attachments", "media"},
 	{"Request routing", "cluster"},

@@ -87,6 +87,10 @@ type ReplicaConfig struct {
 	// Only the few that alerts need for each shard keep it.
 	MetricsByNode bool
 
+	// SharedSettings, if not nil, returns settings by name. The node is degraded while another has a different value for one.
+	// It may be called from any goroutine.
+	SharedSettings func() map[string]string
+
 	registryIdle time.Duration // for tests
 	shipEvery    time.Duration // likewise
 }
@@ -146,10 +150,6 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r.secrets = &secrets.Files{Data: c.Data, Dev: c.Dev, Logger: c.Logger, Open: r.useSecrets}
 	if err := r.openBackups(); err != nil {
 		return nil, err
-	}
-	if to := r.config.Backups; to != nil {
-		r.log, r.uploader = shipping.NewLog(to, &r.replicas, c.Logger), backup.NewUploader(to)
-		r.log.Scheduled = c.Backup.Every > 0
 	}
 	r.stores.share(&r.config.Config)
 	r.stores.wrap(&r.config.Config)
@@ -305,9 +305,11 @@ func (r *Replica) open(public net.Listener) (err error) {
 		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(), Rules: NewestRules, Release: release.Version(), Logger: c.Logger,
 		Previous: c.PreviousAddress, Dev: c.Dev, Dialer: r.regions.dialer(), Clock: r.clock.monitor, Ships: c.Backups != nil,
 		Open: r.openStore, Found: r.found, Lead: r.lead, Moved: r.moved, Hold: r.backups.gate.Holds,
-		Note:     func() string { return cmp.Or(r.backups.gate.Reason(), r.log.Stopped()) },
-		Failing:  r.outages.names,
-		Recovery: survivor.Store{Data: c.Data, Backups: c.Backups, Options: restore.Options{Logger: c.Logger, Archive: c.Chat.Engine.Archive}},
+		Note:    func() string { return cmp.Or(r.backups.gate.Reason(), r.log.Stopped()) },
+		Failing: r.outages.names, Breaches: r.breaches,
+		Recovery: survivor.Store{
+			Data: c.Data, Backups: c.Backups, Keys: r.backups.keys, Options: restore.Options{Logger: c.Logger, Archive: c.Chat.Engine.Archive},
+		},
 	})
 	if err == nil {
 		r.calls = term.OpenCalls(r.host.Address(), r.host.Client(), &r.replicas, r.stores.sharing.Routes())

@@ -45,6 +45,7 @@ func (r *Replica) health() health {
 	if len(members) == 0 && (!r.secrets.InUse() || r.host.Status(shard.Meta).Cluster == 0) {
 		own = append(own, reason{"joining", "the node is joining the cluster", true})
 	}
+	others = append(others, misconfigured(r.breaches())...)
 	others = append(others, r.layoutReasons()...)
 	others = append(others, r.unreachable().reasons()...)
 	others = append(others, r.clockStats().reasons(r.timestampsAhead())...)

@@ -36,6 +36,7 @@ func (r *Replica) nodeStats() Stats {
 		s.Backups.Log = r.log.Notes()
 	}
 	s.Schedule = ScheduleStats(r.backups.keeper.Stats(&s.Backups))
+	s.Misconfigured = len(r.breaches())
 	s.Clock, s.TimestampsAhead = r.clockStats(), r.timestampsAhead()
 	if keys := r.keys.Load(); keys != nil {
 		s.Auth = keys.verifier.Stats()
@@ -59,6 +60,7 @@ func (r *Replica) metrics() *prometheus.Registry { return newRegistry(totals.Col
 func ofNode(name string) bool {
 	return slices.ContainsFunc([]string{
 		"parley_auth_", "parley_backup_", "parley_clock_", "parley_spans_", "parley_archive_failing", "parley_media_store_failing",
+		"parley_config_breaches",
 	}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 

@@ -20,6 +20,8 @@ type storeMonitors struct {
 	media, archive *object.Monitor // nil if not configured
 	sharing        sharing.Checker // empty outside a cluster
 
+	breaches []string // see Config.checkRequirements
+
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }
@@ -31,6 +33,7 @@ func (s *storeMonitors) share(c *Config) {
 
 // wrap replaces the stores in c with monitored ones.
 func (s *storeMonitors) wrap(c *Config) {
+	s.breaches = c.checkRequirements()
 	if c.Media.Store != nil {
 		s.media = object.NewMonitor(c.Media.Store)
 		c.Media.Store = s.media

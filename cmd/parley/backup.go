@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"text/tabwriter"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/tiering/object"
@@ -36,15 +38,24 @@ Use a separate location for each data directory. See docs/operate/backup.md.`,
 		Example: `  parley backup create /mnt/backups --data /var/lib/parley
   parley backup list /mnt/backups
   parley backup restore /mnt/backups /var/lib/parley-restored`,
-		Args: exactly(0, "create, log, list, verify, restore or prune"),
+		Args: exactly(0, "create, log, list, verify, restore, prune or keygen"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(backupCreateCommand(), backupLogCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupPruneCommand())
+	for _, sub := range cmd.Commands() {
+		withBackupKey(sub)
+	}
+	cmd.AddCommand(backupKeygenCommand())
 	return cmd
 }
 
 // withBackups opens the place of backups, and ends what is done there when the user wants it.
 func withBackups(cmd *cobra.Command, at string, do func(ctx context.Context, s object.Store) error) error {
+	keys, err := loadBackupKeys(cmd)
+	if err != nil {
+		return err
+	}
+	scratch, _ := cmd.Flags().GetString("data") // the commands that upload files have the flag
 	s, err := object.Open(at)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
@@ -56,7 +67,7 @@ func withBackups(cmd *cobra.Command, at string, do func(ctx context.Context, s o
 	} else if err != nil {
 		return errors.Join(fmt.Errorf("cannot use the backup location: %w", err), s.Close())
 	}
-	return errors.Join(do(ctx, s), s.Close())
+	return errors.Join(do(ctx, keys.Wrap(s, scratch)), s.Close())
 }
 
 // tellBytes logs how far something is, each ten seconds.
@@ -118,6 +129,9 @@ latest backup there belongs to another store.`,
 					b.ID, len(b.Files), inUnits(b.Size()), files, inUnits(bytes), b.Newest.Format(time.RFC3339))
 				if len(b.Shards) > 0 && err == nil {
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "shards   %d\n", len(b.Shards))
+				}
+				if b.Key != "" && err == nil {
+					_, err = fmt.Fprintf(cmd.OutOrStdout(), "key      %s\n", b.Key)
 				}
 				if n := unattended.Shipping(b); n > 0 && err == nil {
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "log      shipped for %d of %d shards\n", n, len(b.Shards))
@@ -211,6 +225,9 @@ revocations. Use that if the server itself cannot write to the location, and wit
 				}
 				rival, err := backup.Rival(ctx, s, vfs.Default, from)
 				if err = unattended.CheckRival(from, rival, err); err == nil {
+					err = errors.Join(encrypted.Of(s).Adopt(ctx, nil))
+				}
+				if err == nil {
 					err = backup.SendLog(ctx, s, vfs.Default, from, o)
 				}
 				return errors.Join(err, lock.Close())
@@ -237,10 +254,14 @@ func backupListCommand() *cobra.Command {
 					return corrupt
 				}
 				out := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
-				_, err := fmt.Fprintln(out, "ID\tTIME\tFILES\tSIZE\tSENT")
+				keyColumn := func(string) string { return "" }
+				if slices.ContainsFunc(all, func(b *backup.Backup) bool { return b.Key != "" }) {
+					keyColumn = func(key string) string { return "\t" + orDash(key) }
+				}
+				_, err := fmt.Fprintln(out, "ID\tTIME\tFILES\tSIZE\tSENT"+keyColumn("KEY"))
 				for _, b := range all {
 					_, sent := b.Sent()
-					_, failed := fmt.Fprintf(out, "%s\t%s\t%d\t%s\t%s\n", b.ID, b.Time.Format(time.RFC3339), len(b.Files), inUnits(b.Size()), inUnits(sent))
+					_, failed := fmt.Fprintf(out, "%s\t%s\t%d\t%s\t%s\n", b.ID, b.Time.Format(time.RFC3339), len(b.Files), inUnits(b.Size()), inUnits(sent)+keyColumn(b.Key))
 					err = errors.Join(err, failed)
 				}
 				if err = errors.Join(err, out.Flush(), corrupt); err != nil || len(all) == 0 {

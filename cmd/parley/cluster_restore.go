@@ -48,7 +48,7 @@ See docs/reference/backups.md.`,
 		"do not repeat later revocations of devices and invitations, bans, blocks, leaves, removals, demotions and stricter settings; "+
 			"erased users and revoked API keys still stay out")
 	f.DurationVar(&c.Timeout, "timeout", 10*time.Minute, "how long to wait for a node that does not take part")
-	return t.local(cmd, func(ctx context.Context, args []string) (err error) {
+	return t.local(withBackupKey(cmd), func(ctx context.Context, args []string) (err error) {
 		if moment != "" {
 			c.To, err = time.Parse(time.RFC3339, moment)
 			if err != nil {

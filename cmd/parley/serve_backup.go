@@ -19,6 +19,8 @@ type backupFlags struct {
 func (s *backupFlags) add(f *pflag.FlagSet, c *node.BackupConfig) {
 	f.StringVar(&c.Location, "backup-location", "",
 		"`location` of the backups, to which the server also ships its log: s3://BUCKET/PREFIX or a directory; set it on all nodes of a cluster")
+	f.StringVar(&c.KeyFile, backupKeyFlag, "",
+		"`file` of age keys (see \"parley backup keygen\"); the last encrypts backups and the shipped log, and all decrypt them")
 	f.DurationVar(&c.Every, "backup-every", 0, "make a backup whenever the latest one in --backup-location is this old (default: never)")
 	f.Var(&s.rate, "backup-rate", "maximum bytes per second that a scheduled backup reads; 0 means no limit")
 	const prune = "after each scheduled backup, delete those that no --backup-keep flag selects; this one keeps "

@@ -79,6 +79,7 @@ func (s *clusterFlags) check(f *pflag.FlagSet, gateways int) error {
 	case c.Credentials == "" && !dev:
 		return usagef(`--peers requires --cluster-credentials, except with --dev on loopback; create them with "parley cluster credentials"`)
 	}
+	s.config.SharedSettings = sharedSettings(f, s.config.Region)
 	return positive("snapshot-rate", s.snapshotRate)
 }
 

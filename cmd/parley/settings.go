@@ -82,6 +82,7 @@ func logStart(cmd *cobra.Command) {
 
 // warnAboutSettings logs settings that are valid but probably mistakes.
 func warnAboutSettings(cmd *cobra.Command) {
+	warnAboutMediaEndpoint(cmd.Flags())
 	for variable, nearest := range config.Unknown(configSchema(gatewayCommand())) {
 		if variable != keyVariable {
 			slog.Warn("ignoring unknown environment variable", "variable", variable, "nearest", nearest)

@@ -248,6 +248,15 @@ groups:
           runbook: docs/reference/alerts.md#dependency-alerts
           runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleynatsunreachable
 
+      - alert: ParleyMisconfigured
+        expr: parley_config_breaches > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} fails a configuration check."
+          description: Its /readyz names the setting, and its log has the details.
+          runbook: docs/reference/alerts.md#dependency-alerts
+          runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleymisconfigured
       - alert: ParleyIdentityProviderUnreachable
         expr: parley_dependency_failing{dependency="identity_provider"} == 1
         for: 5m

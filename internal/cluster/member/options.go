@@ -60,6 +60,9 @@ type Options struct {
 	// Failing, if not nil, returns the names of the outside services that the node cannot use.
 	Failing func() []string
 
+	// Breaches, if not nil, describes the configuration checks that the node fails.
+	Breaches func() []string
+
 	// Dev says that the node issues tokens to anyone. Nodes that differ in this refuse each other.
 	Dev bool
 

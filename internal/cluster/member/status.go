@@ -131,6 +131,9 @@ func (h *Host) describe(id shard.ID, p phase, s *session) *peer.Status {
 			self.Detail = strings.TrimPrefix(self.Detail+"; "+note, "; ")
 		}
 	}
+	if h.opts.Breaches != nil {
+		self.Breaches = h.opts.Breaches()
+	}
 	if h.opts.Failing != nil {
 		self.Failing = h.opts.Failing()
 	}

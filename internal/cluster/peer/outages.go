@@ -6,19 +6,23 @@ import (
 	"strings"
 )
 
-// WithOutages adds the outside services that the nodes cannot use to Health.Degraded, for an operator to read.
+// WithOutages adds the outside services that the nodes cannot use, and their Breaches, to Health.Degraded.
 func (s *Status) WithOutages(h Health) Health {
 	if h.Cause != "" {
 		return h
 	}
 	nodes := map[string][]string{}
+	add := func(fault string, n *Node) { nodes[fault] = append(nodes[fault], n.Address) }
 	for i := range s.Nodes {
 		for _, service := range s.Nodes[i].Failing {
-			nodes[service] = append(nodes[service], s.Nodes[i].Address)
+			add(service+" is failing for ", &s.Nodes[i])
+		}
+		for _, breach := range s.Nodes[i].Breaches {
+			add(breach+", as reported by ", &s.Nodes[i])
 		}
 	}
-	for _, service := range slices.Sorted(maps.Keys(nodes)) {
-		h.Degraded = strings.TrimPrefix(h.Degraded+"; "+service+" is failing for "+strings.Join(nodes[service], ", "), "; ")
+	for _, fault := range slices.Sorted(maps.Keys(nodes)) {
+		h.Degraded = strings.TrimPrefix(h.Degraded+"; "+fault+strings.Join(nodes[fault], ", "), "; ")
 	}
 	return h
 }

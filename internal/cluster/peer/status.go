@@ -86,6 +86,7 @@ type Node struct {
 	State              string    `json:"state,omitempty"`
 	Relayed            []string  `json:"relayed,omitempty"`  // the nodes that it reaches only through another
 	Failing            []string  `json:"failing,omitempty"`  // the outside services that it cannot use
+	Breaches           []string  `json:"breaches,omitempty"` // the configuration checks that it fails
 	Snapshot           *Progress `json:"snapshot,omitempty"` // of the one that it fetches, or fetched last
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
 }

@@ -33,6 +33,9 @@ const (
 	repeatEvery = 15 * time.Second
 
 	storeTimeout = 15 * time.Second
+
+	// stopWithin keeps a directory that hangs from blocking a shutdown.
+	stopWithin = 3 * time.Second
 )
 
 // Nodes is the part of a peer.Client that reaches the other nodes.
@@ -44,6 +47,8 @@ type Nodes interface {
 
 // Checker checks the stores of one node. The zero value has none.
 type Checker struct {
+	Settings Settings // compared if they have Values
+
 	stores      map[string]object.Store // by flag
 	directories []*directory
 }
@@ -62,6 +67,23 @@ func (c *Checker) Add(flag string, s object.Store) object.Store {
 	return d
 }
 
+// Watch is Add for a directory that stays in use although it is not shared: a backup on one node's disk is better than none.
+func (c *Checker) Watch(flag string, dir object.Store) {
+	c.Add(flag, nil)
+	c.stores[flag] = dir
+	c.directories = append(c.directories, &directory{Store: dir, flag: flag, watched: true, shares: make(map[string]bool)})
+}
+
+// Unshared returns the flags of the directories that some reachable node does not share.
+func (c *Checker) Unshared() (flags []string) {
+	for _, d := range c.directories {
+		if d.apart.Load() {
+			flags = append(flags, d.flag)
+		}
+	}
+	return flags
+}
+
 // Fault returns Cause while the directory of a flag is isolated, and otherwise "".
 func (c *Checker) Fault(flag string) string {
 	if slices.ContainsFunc(c.directories, func(d *directory) bool { return d.flag == flag && d.isolated.Load() }) {
@@ -74,6 +96,9 @@ func (c *Checker) Fault(flag string) string {
 func (c *Checker) Routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+route, c.answer)
+	if c.Settings.Values != nil {
+		mux.HandleFunc("GET "+settingsRoute, c.Settings.answer)
+	}
 	return mux
 }
 
@@ -161,7 +186,22 @@ func (c *Checker) Run(ctx context.Context, nodes Nodes, self string, logger *slo
 	for _, d := range c.directories {
 		running.Go(func() { d.watch(ctx, nodes, self, logger) })
 	}
-	running.Wait()
+	if c.Settings.Values != nil {
+		running.Go(func() { c.Settings.watch(ctx, nodes, self, logger) })
+	}
+	done := make(chan struct{})
+	go func() {
+		running.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-time.After(stopWithin):
+	}
 }
 
 func (d *directory) watch(ctx context.Context, nodes Nodes, self string, logger *slog.Logger) {
@@ -196,7 +236,8 @@ func (d *directory) watch(ctx context.Context, nodes Nodes, self string, logger 
 // that differs from the last, and returns it.
 func (d *directory) decide(logger *slog.Logger, last string) (result string) {
 	against, err := d.unshared(d.shares)
-	isolated := 2*against > len(d.shares)
+	isolated := 2*against > len(d.shares) && !d.watched
+	d.apart.Store(against > 0)
 	d.isolated.Store(isolated)
 	if err != nil {
 		result = fmt.Sprint(isolated, err)

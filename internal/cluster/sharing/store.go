@@ -1,7 +1,7 @@
 // Package sharing checks that the directories which all nodes must share, such as that of the
 // attachments, are really one. A node writes a file with a new name, and asks the others whether they
 // see it. Nothing stays in the directory, so a copy of it passes or fails like the original. No cache
-// of a network file system can have an entry for a name that was never used.
+// of a network file system can have an entry for a name that was never used. The package also compares the nodes' settings.
 package sharing
 
 import (
@@ -23,6 +23,8 @@ type directory struct {
 	object.Store
 	flag     string
 	isolated atomic.Bool
+	apart    atomic.Bool // from any reachable node
+	watched  bool        // it is never isolated
 
 	shares map[string]bool // the last result for each other node; only Checker.Run uses it
 }

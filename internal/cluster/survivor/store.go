@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/backups/shipping"
@@ -31,6 +32,7 @@ type Store struct {
 	Data    string
 	Backups object.Store // the node's backup location; may be nil
 	Options restore.Options
+	Keys    encrypted.Keys // for other locations
 }
 
 // Prepare implements member.Recovery.
@@ -73,6 +75,7 @@ func (r Store) withLocation(ctx context.Context, location string, store parley.I
 	if err != nil {
 		return err
 	}
+	s = r.Keys.Wrap(s, r.Data)
 	b, err := backup.Read(ctx, s, "")
 	if err == nil && b.Incarnation != store {
 		err = fmt.Errorf("the latest backup there (%s) belongs to another store", b.ID)

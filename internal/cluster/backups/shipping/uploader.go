@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
@@ -37,6 +38,8 @@ const (
 
 // RevocationUpload is a node's upload of erasures and revocations. The zero value is ready to use.
 type RevocationUpload struct {
+	Keys encrypted.Keys // set them before Run
+
 	failingSince atomic.Int64 // in microseconds; 0 while it does not fail
 }
 
@@ -51,7 +54,7 @@ func (r *RevocationUpload) FailingFor() time.Duration {
 // Run uploads until stop ends, and then once more.
 func (r *RevocationUpload) Run(stop context.Context, data string, client *peer.Client, stores *term.Stores, logger *slog.Logger) {
 	finishAfter(stop, func(ctx context.Context) {
-		u := revocationUploader{data: data, client: client, stores: stores}
+		u := revocationUploader{data: data, keys: r.Keys, client: client, stores: stores}
 		defer u.disconnect()
 		for last, warned := false, (time.Time{}); !last; {
 			select {
@@ -77,6 +80,7 @@ func (r *RevocationUpload) Run(stop context.Context, data string, client *peer.C
 // revocationUploader belongs to one goroutine.
 type revocationUploader struct {
 	data   string
+	keys   encrypted.Keys
 	client *peer.Client
 	stores *term.Stores
 
@@ -187,7 +191,7 @@ func (u *revocationUploader) connect(ctx context.Context, info Revocations) (err
 		return err
 	}
 	u.store = s
-	b, err := backup.Read(ctx, s, "")
+	b, err := backup.Read(ctx, u.keys.Wrap(s, u.data), "")
 	if err == nil && b.Incarnation != info.Incarnation {
 		return fmt.Errorf("the latest backup there (%s) belongs to another store", b.ID)
 	}

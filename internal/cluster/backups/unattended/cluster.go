@@ -1,6 +1,7 @@
 package unattended
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,9 @@ const (
 // Gate decides for an empty node whether a new cluster may be founded.
 type Gate struct {
 	Start
+	// Shared returns an error if the nodes do not share a directory. Each would then decide differently.
+	Shared func(context.Context) error
+
 	open atomic.Bool
 }
 
@@ -61,6 +65,9 @@ func (g *Gate) Run(ctx context.Context, host *member.Host, peers []string) error
 			continue
 		}
 		restores, err := g.firstStart(ctx, g.checkShards)
+		if g.InDirectory() && !isMissing(g.Location) {
+			err = cmp.Or(g.Shared(ctx), err)
+		}
 		switch {
 		case ctx.Err() != nil || !host.Empty():
 		case errors.Is(err, object.ErrUnavailable):
@@ -120,7 +127,7 @@ func (s *Start) Cluster(ctx context.Context, c restore.Config) error {
 		s.report("restoring from the backup location")
 		began := time.Now()
 		var done *restore.Result
-		err := withLocation(s.RestoreFrom, func(from object.Store) (err error) {
+		err := s.withSource(func(from object.Store) (err error) {
 			c.From = from
 			done, err = restore.Attempt(ctx, c, s.RestoreFrom)
 			return err

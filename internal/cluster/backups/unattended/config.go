@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 )
 
 // DefaultKeepLog is how long pruning keeps the shipped log, unless it is told otherwise.
@@ -23,6 +24,7 @@ type Config struct {
 	RestoreFrom            string
 	RestoreTo              time.Time
 	RestoreAllowIncomplete bool
+	KeyFile                string
 }
 
 // Check returns an error for settings that cannot work. It names them by their flags.
@@ -56,7 +58,24 @@ func (c *Config) Check() error {
 	case c.RestoreFrom == "" && c.RestoreAllowIncomplete:
 		return errors.New("--restore-allow-incomplete requires --restore-from")
 	}
-	return nil
+	_, err := encrypted.Load(c.KeyFile)
+	return err
+}
+
+// InDirectory reports whether Location is a directory.
+func (c *Config) InDirectory() bool { return c.Location != "" && isDirectory(c.Location) }
+
+// KeptFor returns about the greatest age that a scheduled backup reaches, up to a century. It is 0 if the server prunes none.
+func (c *Config) KeptFor() (longest time.Duration) {
+	const day, century = 24 * time.Hour, 36500 * 24 * time.Hour
+	counts := []int{c.Keep.Last, c.Keep.Daily, c.Keep.Weekly, c.Keep.Monthly, c.Keep.Yearly}
+	for i, period := range []time.Duration{time.Second, day, 7 * day, 30 * day, 365 * day} {
+		period = max(period, c.Every)
+		if counts[i] > 0 { // the first that a rule selects is the latest backup
+			longest = max(longest, c.Every+period*min(time.Duration(counts[i]-1), century/period))
+		}
+	}
+	return longest
 }
 
 // pruning returns the arguments of backup.Prune, and whether to call it at all.

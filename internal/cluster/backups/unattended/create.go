@@ -64,6 +64,9 @@ func (o *CreateOptions) createOnce(ctx context.Context, s object.Store) (b *back
 		rival, failed := taken.Rival(ctx, s) // only here, because a copy that was never started begins its incarnation with the snapshot
 		err = CheckRival(o.Data, rival, failed)
 	}
+	if err == nil && !o.scheduled {
+		err = o.adoptKey(ctx, s, &taken.Source)
+	}
 	if err == nil && o.scheduled && taken.Cluster != nil {
 		err = awaitForkCheck(ctx, s, &taken.Source)
 	}
@@ -129,8 +132,8 @@ func CheckMounted(ctx context.Context, s object.Store, location, data string) er
 	}
 	empty, err := backup.IsEmpty(ctx, s)
 	if err == nil && empty {
-		err = fmt.Errorf(`%s is empty, but %s was backed up at %s; check that the location is mounted, `+
-			`or run "parley backup create --new" to start using it`, location, data, last.Format(time.RFC3339))
+		err = fmt.Errorf(`%s is empty, but %s was backed up at %s; %w, `+
+			`or run "parley backup create --new" to start using it`, location, data, last.Format(time.RFC3339), errUnmounted)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -54,7 +55,10 @@ func (c *Config) firstStart(ctx context.Context, check func(context.Context, obj
 		return false, fmt.Errorf("--backup-location has other backups (the latest is %s) than --restore-from (%s); to restore those, "+
 			"set --restore-from to --backup-location, and otherwise choose an empty --backup-location", latest, source)
 	}
-	err = withLocation(c.RestoreFrom, func(s object.Store) error {
+	err = c.withSource(func(s object.Store) error {
+		if _, err := encrypted.Of(s).State(ctx); err != nil {
+			return err
+		}
 		if err := check(ctx, s); err != nil || c.RestoreTo.IsZero() {
 			return err
 		}
@@ -68,6 +72,15 @@ func (c *Config) firstStart(ctx context.Context, check func(context.Context, obj
 		return false, fmt.Errorf("--restore-from: %w", err)
 	}
 	return true, nil
+}
+
+// withSource opens RestoreFrom with the keys.
+func (c *Config) withSource(f func(object.Store) error) error {
+	keys, err := encrypted.Load(c.KeyFile)
+	if err != nil {
+		return err
+	}
+	return withLocation(c.RestoreFrom, func(s object.Store) error { return f(keys.Wrap(s, "")) })
 }
 
 func withLocation(location string, f func(object.Store) error) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
@@ -63,6 +64,9 @@ type KeeperOptions struct {
 	Leads func() bool
 	// Gaps counts the gaps in the log that this server has shipped.
 	Gaps func() uint64
+	// AllHaveKey, in a cluster, returns an error unless all nodes have the same newest key. Before the first backup,
+	// those that are down do not count.
+	AllHaveKey func(ctx context.Context, first bool) error
 }
 
 // Keeper makes and prunes backups. On every node of a cluster it also follows the age of the latest one.
@@ -87,13 +91,17 @@ type Keeper struct {
 	pruneDue       bool
 	work, pruning  backoff
 	former         former
+	key            string // the ID of the one that the location uses
+	postponed      string // why that is not the newest
 
 	newest       atomic.Int64  // when this store's latest backup began, in microseconds
 	record       atomic.Uint64 // the last one in that backup
 	failures     atomic.Uint64
 	pruneFailing atomic.Bool
 	foreign      atomic.Bool
-	writable     atomic.Bool // the location was found to be this store's, or free
+	keyPending   atomic.Bool
+	lastErr      atomic.Pointer[error] // of keep
+	writable     atomic.Bool           // the location was found to be this store's, or free
 }
 
 // backoff doubles the time between failed attempts.
@@ -154,6 +162,7 @@ func (k *Keeper) step(ctx context.Context) {
 		k.led, k.read, k.work, k.pruneDue = leads, time.Time{}, backoff{}, false
 		k.leading, k.followed = time.Now(), time.Now().Add(-followFor/4)
 		k.foreign.Store(false)
+		k.keyPending.Store(false)
 		k.pruneFailing.Store(false)
 	}
 	if gaps := k.Gaps(); gaps != k.gaps {
@@ -168,7 +177,9 @@ func (k *Keeper) step(ctx context.Context) {
 	if !k.work.over() {
 		return
 	}
-	switch err := k.keep(ctx); {
+	err := k.keep(ctx)
+	k.lastErr.Store(&err)
+	switch {
 	case ctx.Err() != nil:
 	case err != nil && leads && k.Every > 0:
 		k.work.fail(limit)
@@ -239,6 +250,9 @@ func (k *Keeper) keep(ctx context.Context) error {
 
 // due reports whether this server should make a backup, by what it has last read.
 func (k *Keeper) due() bool {
+	if k.keyPending.Load() && k.latest == nil && time.Since(k.leading) < readEvery {
+		return false // a node that is slow to start must not cause plaintext at a new location
+	}
 	return k.led && k.Every > 0 && (k.old() || (k.gapOpen() && k.gapBackups.over()))
 }
 
@@ -249,7 +263,7 @@ func (k *Keeper) gapOpen() bool {
 
 // old reports whether the schedule calls for a backup.
 func (k *Keeper) old() bool {
-	if k.latest == nil || k.corrupt != "" || k.latest.Incarnation != k.Incarnation() {
+	if k.latest == nil || k.corrupt != "" || k.latest.Incarnation != k.Incarnation() || k.latest.Key != k.key {
 		return true
 	}
 	age := time.Since(k.latest.Time)
@@ -258,6 +272,9 @@ func (k *Keeper) old() bool {
 
 // look reads the latest backup. On the server that leads, it fails unless that may write to the location.
 func (k *Keeper) look(ctx context.Context) error {
+	if _, err := encrypted.Of(k.Store).State(ctx); err != nil {
+		return err
+	}
 	ids, err := backupIDs(ctx, k.Store)
 	if err != nil {
 		return err
@@ -288,6 +305,9 @@ func (k *Keeper) look(ctx context.Context) error {
 			err = k.checkOwner(ctx, own)
 		}
 		k.compared = k.compared || err == nil
+		if err == nil {
+			err = k.adoptKey(ctx)
+		}
 		k.foreign.Store(errors.Is(err, errForeign) || errors.Is(err, errAhead))
 		k.writable.Store(err == nil)
 	}

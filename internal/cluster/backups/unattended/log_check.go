@@ -31,6 +31,9 @@ func (k *Keeper) following() bool {
 // readInterval is the time between two looks at the location.
 func (k *Keeper) readInterval() time.Duration {
 	interval := min(cmp.Or(k.Every, readEvery), readEvery)
+	if k.keyPending.Load() {
+		interval = min(interval, 5*tick)
+	}
 	if k.following() {
 		return min(interval, max(time.Since(k.followed)/2, 2*tick))
 	}

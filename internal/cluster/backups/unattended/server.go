@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/peer"
 )
@@ -52,6 +53,10 @@ func StartServer(c Config, data string, files func(*engine.Command) []string, li
 	if err != nil {
 		return nil, err
 	}
+	keys, err := encrypted.Load(c.KeyFile)
+	if err != nil {
+		return nil, err
+	}
 	store, err := Open(c.Location)
 	if err != nil {
 		return nil, fmt.Errorf("--backup-location: %w", err)
@@ -60,7 +65,7 @@ func StartServer(c Config, data string, files func(*engine.Command) []string, li
 	s.endLimit = cmp.Or(limit, endWithin)
 	notes := func() backup.LogNotes { return backup.ReadNotes(vfs.Default, data).Log }
 	s.keeper = NewKeeper(KeeperOptions{
-		Config: c, Data: data, Store: store, Logger: logger,
+		Config: c, Data: data, Store: keys.Wrap(store, data), Logger: logger,
 		Incarnation: func() parley.Incarnation { return own }, Leads: func() bool { return true }, Gaps: func() uint64 { return notes().Gaps },
 	})
 	if notes().Sent.IsZero() { // no log follows the earlier backups

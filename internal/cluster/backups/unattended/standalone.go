@@ -64,7 +64,7 @@ func (s *Start) Standalone(ctx context.Context, rules backup.Rules) error {
 	if err := s.dropOtherThan(chosen.ID); err != nil {
 		return err
 	}
-	return withLocation(s.RestoreFrom, func(from object.Store) error { return s.restoreStore(ctx, from, rules) })
+	return s.withSource(func(from object.Store) error { return s.restoreStore(ctx, from, rules) })
 }
 
 func (s *Start) restoreStore(ctx context.Context, from object.Store, rules backup.Rules) error {

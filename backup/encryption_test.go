@@ -1,0 +1,55 @@
+package backup
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/tiering/object"
+)
+
+func TestANewKeyForcesOneFullBackup(t *testing.T) {
+	s, file := newShop(t), filepath.Join(t.TempDir(), "key")
+	first := s.mustBack()
+	for range 2 {
+		keys, err := encrypted.Generate(file)
+		place := keys.Wrap(s.place, "")
+		if err := errors.Join(err, errors.Join(place.Adopt(t.Context(), nil))); err != nil {
+			t.Fatal(err)
+		}
+		for _, full := range []bool{true, false} {
+			b, err := s.back(t.Context(), place)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if reuses := slices.ContainsFunc(b.Files, func(f File) bool { return f.Run != b.ID }); reuses == full || b.Key != keys.Newest() {
+				t.Errorf("the backup has key %q, and reuses objects: %v", b.Key, reuses)
+			}
+		}
+		s.restored(place, first.ID, s.sent)
+		s.restored(keys[len(keys)-1:].Wrap(s.place, ""), "", s.sent)
+		if r, err := Verify(t.Context(), place, VerifyOptions{Sample: 1}); err != nil || len(r.Flaws) > 0 {
+			t.Errorf("verify: %+v, %v", r, err)
+		}
+	}
+	keys, err := encrypted.Load(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := s.objects("")
+	for _, place := range []object.Store{s.place, keys[:1].Wrap(s.place, ""), keys[1:].Wrap(s.place, "")} {
+		if _, err := Prune(t.Context(), place, Keep{Last: 1}, PruneOptions{}); !errors.Is(err, encrypted.ErrKey) {
+			t.Errorf("pruning without a key: %v", err)
+		}
+	}
+	dry, err := Prune(t.Context(), keys.Wrap(s.place, ""), Keep{Last: 1}, PruneOptions{DryRun: true})
+	if err != nil || !slices.Equal(before, s.objects("")) {
+		t.Fatalf("the location has changed, or a dry run has failed: %v", err)
+	}
+	if done, err := Prune(t.Context(), keys.Wrap(s.place, ""), Keep{Last: 1}, PruneOptions{}); err != nil || done.Objects != dry.Objects {
+		t.Errorf("pruned %+v after a dry run with %+v: %v", done, dry, err)
+	}
+	s.restored(keys[1:].Wrap(s.place, ""), "", s.sent)
+}

@@ -1,0 +1,169 @@
+// Package encrypted encrypts the objects of a backup location with age. The location records which key is in use, so
+// all its writers agree, and one without that key writes nothing. docs/internals/format/backup-encryption.md has the format.
+package encrypted
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/text/textfile"
+)
+
+const (
+	keysMax  = 1000
+	idLength = 16
+
+	// stanzaType names the first stanza of each header. Other programs ignore it.
+	stanzaType = "parley-backup"
+)
+
+// ErrKey reports a key that the key file lacks. It never means that an object is corrupt.
+var ErrKey = errors.New("missing backup key")
+
+// Keys are those of a key file, oldest first. They are empty without a file.
+type Keys []*key
+
+type key struct {
+	id        string
+	identity  age.Identity
+	recipient age.Recipient
+	header    int64 // the bytes before the first chunk
+}
+
+// Wrap implements age.Recipient.
+func (k *key) Wrap(fileKey []byte) ([]*age.Stanza, error) {
+	stanzas, err := k.recipient.Wrap(fileKey)
+	return append([]*age.Stanza{{Type: stanzaType, Args: []string{k.id}}}, stanzas...), err
+}
+
+// Load reads an age identity file. The path "" gives no keys.
+func Load(path string) (Keys, error) {
+	if path == "" {
+		return nil, nil
+	}
+	text, err := textfile.Read(path)
+	if err != nil {
+		return nil, fmt.Errorf("--backup-key-file: %w", err)
+	}
+	keys, err := parse(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("--backup-key-file (%s): %w", path, err)
+	}
+	return keys, nil
+}
+
+// parse never quotes a line, which may be a secret. A byte order mark can start any line of files that were joined.
+func parse(text string) (keys Keys, err error) {
+	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(text), "\n") {
+		line, comment, _ := strings.Cut(line, "#")
+		line = strings.TrimSpace(line)
+		switch {
+		case line == "":
+			continue
+		case strings.Contains(comment, "AGE-SECRET-KEY-"):
+			return nil, fmt.Errorf("line %d has several keys; put each on its own line", i+1)
+		case len(keys) == keysMax:
+			return nil, fmt.Errorf("it has more than %d keys; remove those that no backup needs", keysMax)
+		}
+		k, err := parseKey(strings.ToUpper(line))
+		if err != nil {
+			return nil, fmt.Errorf("line %d %w", i+1, err)
+		}
+		keys = append(keys, k)
+	}
+	if len(keys) == 0 {
+		return nil, errors.New(`it has no key; create one with "parley backup keygen"`)
+	}
+	return keys, nil
+}
+
+func parseKey(line string) (*key, error) {
+	k := new(key)
+	if x, err := age.ParseX25519Identity(line); err == nil {
+		k.identity, k.recipient = x, x.Recipient()
+	} else if x, err := age.ParseHybridIdentity(line); err == nil {
+		k.identity, k.recipient = x, x.Recipient()
+	}
+	switch {
+	case k.identity != nil:
+	case strings.HasPrefix(line, "AGE1"):
+		return nil, errors.New("is a public key; backups are also read, so use the secret key, which starts with AGE-SECRET-KEY-")
+	case strings.HasPrefix(line, "AGE-SECRET-KEY-"):
+		return nil, errors.New("has a key that is incomplete, mistyped or followed by other text")
+	default:
+		return nil, errors.New("does not start with AGE-SECRET-KEY- or #; passphrases, SSH keys and plugins are not supported")
+	}
+	sum := sha256.Sum256(fmt.Append(nil, k.recipient))
+	k.id = hex.EncodeToString(sum[:idLength/2])
+	var header bytes.Buffer
+	if _, err := age.Encrypt(&header, k); err != nil {
+		return nil, fmt.Errorf("has a key that cannot encrypt: %w", err)
+	}
+	k.header = int64(header.Len())
+	return k, nil
+}
+
+// Newest returns the ID of the last key, or "".
+func (keys Keys) Newest() string {
+	if len(keys) == 0 {
+		return ""
+	}
+	return keys[len(keys)-1].id
+}
+
+// find returns the key with which something is encrypted, or ErrKey. The ID "" gives nil.
+func (keys Keys) find(id, what string) (k *key, err error) {
+	switch i := slices.IndexFunc(keys, func(k *key) bool { return k.id == id }); {
+	case i >= 0:
+		k = keys[i]
+	case id == "":
+	case len(keys) == 0:
+		err = fmt.Errorf("%w: %s is encrypted with key %s; set --backup-key-file", ErrKey, what, id)
+	default:
+		err = fmt.Errorf("%w: %s is encrypted with key %s, which is not in --backup-key-file; add it before any newer key", ErrKey, what, id)
+	}
+	return k, err
+}
+
+// Generate appends a new key to a key file, which it creates if necessary, and returns all keys.
+func Generate(path string) (Keys, error) {
+	old, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		return nil, err
+	}
+	k, err := parseKey(identity.String())
+	if err != nil {
+		return nil, err
+	}
+	entry := fmt.Sprintf("# Parley backup key %s, created %s\n%s\n", k.id, time.Now().UTC().Format(time.RFC3339), identity)
+	if len(old) > 0 {
+		entry = "\n" + entry
+	}
+	keys, err := parse(string(old) + entry)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a backup key file in UTF-8, and was not changed: %w", path, err)
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	_, err = f.WriteString(entry)
+	return keys, errors.Join(err, f.Sync(), f.Close(), durable.SyncDir(vfs.Default, filepath.Dir(path)))
+}

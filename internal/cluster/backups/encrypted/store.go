@@ -1,0 +1,143 @@
+package encrypted
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+
+	"filippo.io/age"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/tiering/object"
+)
+
+const (
+	// The age format adds a tag to each chunk.
+	chunkSize = 64 << 10
+	tagSize   = 16
+
+	// memoryMax is the largest object that is encrypted in memory. A piece of the log is smaller.
+	memoryMax = 8 << 20
+
+	// diskSpare is the space that a temporary file leaves for the server.
+	diskSpare = 256 << 20
+
+	// The objects with the files of backups, and with the attachments of the shipped log; see package backup.
+	backupFiles  = "data/"
+	shippedFiles = "files/"
+)
+
+// Store is a backup location. Empty objects stay empty, and Stat and List report the stored sizes.
+type Store struct {
+	object.Store
+	keys    Keys
+	scratch string
+	large   chan struct{} // held while a backup has a temporary file
+
+	mu    sync.Mutex // guards state
+	state State
+}
+
+// Wrap returns a location that uses the keys. scratch is a directory for temporary files, or "" for the system's.
+func (keys Keys) Wrap(s object.Store, scratch string) *Store {
+	return &Store{Store: s, keys: keys, scratch: scratch, large: make(chan struct{}, 1)}
+}
+
+// Of returns s if it is a Store, and otherwise wraps it without keys.
+func Of(s object.Store) *Store {
+	if wrapped, ok := s.(*Store); ok {
+		return wrapped
+	}
+	return Keys(nil).Wrap(s, "")
+}
+
+// StoredSize returns the size of an object that was written with one of the store's keys, or with none.
+func (s *Store) StoredSize(id string, size int64) int64 {
+	k, _ := s.keys.find(id, "") // the caller has read a manifest with that key
+	if k == nil || size == 0 {
+		return size
+	}
+	return k.header + size + (size+chunkSize-1)/chunkSize*tagSize
+}
+
+// Put implements object.Store. A store reads a body several times, and age never gives the same bytes twice, so the
+// whole object is encrypted first.
+func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int64, o object.PutOptions) (object.Info, error) {
+	if size == 0 { // an erasure must be recorded even without the key
+		return s.Store.Put(ctx, name, body, size, o)
+	}
+	id, err := s.Current(ctx)
+	if err != nil {
+		return object.Info{}, err
+	}
+	if id == "" {
+		return s.Store.Put(ctx, name, body, size, o)
+	}
+	stored := s.StoredSize(id, size)
+	if size <= memoryMax {
+		b := bytes.NewBuffer(make([]byte, 0, stored))
+		if err := s.encrypt(ctx, b, id, body, size); err != nil {
+			return object.Info{}, fmt.Errorf("encrypt %s: %w", name, err)
+		}
+		return s.Store.Put(ctx, name, bytes.NewReader(b.Bytes()), int64(b.Len()), o)
+	}
+	if strings.HasPrefix(name, backupFiles) { // the log does not wait for these
+		select {
+		case s.large <- struct{}{}:
+			defer func() { <-s.large }()
+		case <-ctx.Done():
+			return object.Info{}, ctx.Err()
+		}
+	}
+	f, err := s.temporary(stored)
+	if err == nil {
+		defer func() { _ = f.Close() }() // it has no name
+		err = s.encrypt(ctx, f, id, body, size)
+	}
+	if err != nil {
+		return object.Info{}, fmt.Errorf("encrypt %s: %w", name, err)
+	}
+	return s.Store.Put(ctx, name, f, stored, o)
+}
+
+// temporary returns a file without a name, so that a crash leaves nothing.
+func (s *Store) temporary(size int64) (*os.File, error) {
+	if disk, err := vfs.Default.GetDiskUsage(s.scratch); err == nil && disk.AvailBytes < uint64(size+diskSpare) {
+		return nil, fmt.Errorf("a temporary file needs %d free bytes in %s, which has %d", size+diskSpare, s.scratch, disk.AvailBytes)
+	}
+	f, err := os.CreateTemp(s.scratch, "backup-*.tmp")
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+func (s *Store) encrypt(ctx context.Context, to io.Writer, id string, body io.ReaderAt, size int64) error {
+	k, err := s.keys.find(id, "the backup location")
+	if err != nil {
+		return err
+	}
+	w, err := age.Encrypt(to, k)
+	if err != nil {
+		return err
+	}
+	r, buffer := io.NewSectionReader(body, 0, size), make([]byte, min(size, 4*chunkSize))
+	for left := size; left > 0; left -= int64(len(buffer)) {
+		buffer = buffer[:min(left, int64(len(buffer)))]
+		if _, err := io.ReadFull(r, buffer); err != nil || ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
+		}
+		if _, err := w.Write(buffer); err != nil {
+			return err
+		}
+	}
+	return w.Close()
+}

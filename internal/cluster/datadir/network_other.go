@@ -1,0 +1,6 @@
+//go:build !linux
+
+package datadir
+
+// NetworkFileSystem returns "": only Linux is supported in production.
+func NetworkFileSystem(string) string { return "" }
