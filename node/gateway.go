@@ -19,8 +19,10 @@ import (
 
 	"github.com/parleychat/parley/gateway"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/cluster/rotation"
 	"github.com/parleychat/parley/internal/cluster/route"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/handover"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/presence"
@@ -106,6 +108,7 @@ type Gateway struct {
 	ports    *ports
 	front    *gateway.Listener
 	stopping atomic.Bool
+	balancer rotation.Balancer // sees no checks without GatewayConfig.Peers
 }
 
 // OpenGateway starts a gateway: when it returns, the port is open. The store may
@@ -225,9 +228,14 @@ var ErrLast = errors.New("node: this is the last process listening on the port")
 
 // Run serves until ctx ends, and then closes the gateway. When its port fails it
 // closes it and returns what failed.
+//
+// A cluster's gateway sends its clients elsewhere while it is cut off. If a load balancer checks
+// its /readyz, it fails that check and serves on for up to DrainTimeout before it closes.
 func (g *Gateway) Run(ctx context.Context) error {
+	defer g.evacuateWhenCutOff(ctx)()
 	select {
 	case <-ctx.Done():
+		g.balancer.Leave(ctx, g.config.DrainTimeout, g.config.Logger)
 		return g.close(errors.Is(context.Cause(ctx), ErrLast))
 	case err := <-g.ports.failed:
 		g.config.Logger.Error("stopping", "err", err)
@@ -278,7 +286,11 @@ func (g *Gateway) routes() http.Handler {
 	mux.Handle("/ws", g.gateway)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { g.health().answer(w, http.StatusOK) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		if h := g.health(); h.Status != "ok" || g.cluster != nil { // one node's faults must not take all gateways out of rotation
+		if g.cluster != nil { // one node's faults must not take all gateways out of rotation
+			g.answerReady(w, r, g.health())
+			return
+		}
+		if h := g.health(); h.Status != "ok" {
 			h.answer(w, http.StatusServiceUnavailable)
 			return
 		}
@@ -290,10 +302,13 @@ func (g *Gateway) routes() http.Handler {
 	mux.Handle(rest.SpecPath, g.proxy(g.pages))
 	mux.Handle("/", g.proxy(g.pages))
 	routes := http.Handler(mux)
+	if g.cluster != nil { // else the store counts them
+		routes = g.ports.rest.counting(routes)
+	}
 	if g.config.wrapRoutes != nil {
 		routes = g.config.wrapRoutes(routes)
 	}
-	return deadlines(allowOrigins(g.config.Gateway.Origins, hideInternal(routes)))
+	return deadlines(allowOrigins(g.config.Gateway.Origins, hideInternal(g.balancer.Track(routes))))
 }
 
 // hideInternal answers 404 for the routes that only gateways and cluster tools may use. It checks
@@ -385,6 +400,7 @@ func (g *Gateway) proxy(t *http.Transport) http.Handler {
 		},
 	}
 	if g.cluster != nil {
+		proxy.Transport = &handover.Transport{Next: t, Hold: electionHold, Stream: t != g.api}
 		return awaitLeader(g.shards, proxy)
 	}
 	return proxy

@@ -32,6 +32,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/survivor"
 	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/internal/cluster/totals"
+	"github.com/parleychat/parley/internal/handover"
 	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/rest"
@@ -352,17 +353,17 @@ func isNodeGateway(g link.GatewayStats) bool { return strings.HasPrefix(g.Name, 
 // routes answers what needs no leader, and leaves the rest to the gateway.
 func (r *Replica) routes(gateway http.Handler) http.Handler {
 	own := func(h http.Handler) http.Handler { return safeHeaders(r.config.Login, h) }
-	health := func(unready int) http.Handler {
-		return own(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	health := func(answer http.HandlerFunc) http.Handler {
+		return own(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 			<-r.opened
-			r.health().answer(w, unready)
+			answer(w, q)
 		}))
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/ws", gateway)
 	mux.Handle("/v1/", gateway)
-	mux.Handle("GET /healthz", health(http.StatusOK))
-	mux.Handle("GET /readyz", health(http.StatusServiceUnavailable))
+	mux.Handle("GET /healthz", health(func(w http.ResponseWriter, _ *http.Request) { r.health().answer(w, http.StatusOK) }))
+	mux.Handle("GET /readyz", health(func(w http.ResponseWriter, q *http.Request) { r.gateway.answerReady(w, q, r.health()) }))
 	mux.Handle("/", own(withConsole(r.config.Console, r.page)))
 	return mux
 }
@@ -401,10 +402,13 @@ func (r *Replica) AdminURL() string {
 }
 
 // Run serves until ctx ends, and then closes the node. If the node cannot go on, for example
-// because it was removed from the cluster, Run closes it and returns why.
+// because it was removed from the cluster, Run closes it and returns why. It treats load
+// balancers and the loss of the cluster as Gateway.Run does.
 func (r *Replica) Run(ctx context.Context) (err error) {
+	defer r.gateway.evacuateWhenCutOff(ctx)()
 	select {
 	case <-ctx.Done():
+		r.gateway.balancer.Leave(ctx, r.gateway.config.DrainTimeout, r.config.Logger)
 		return r.Close()
 	case err = <-r.host.Failed():
 	case err = <-r.ports.failed:
@@ -429,9 +433,14 @@ func (r *Replica) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
 	defer cancel()
 	r.replicas.PrepareHandOver(ctx)
+	resume := r.replicas.Quiesce(ctx)
 	if err := r.host.Leave(ctx); err != nil {
 		r.config.Logger.Warn("stopping without a successor as the leader", "err", err)
 	}
+	if r.gateway.balancer.Leaving() {
+		time.Sleep(handover.Grace)
+	}
+	resume() // for the shards without a successor
 	r.stores.stop()
 	r.clock.stop()
 	r.stopWatching()

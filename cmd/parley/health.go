@@ -106,6 +106,7 @@ func (p probe) check(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	request.URL.RawQuery = "once" // not a load balancer, so a stopping server need not wait for it
 	// A bare transport uses no HTTP proxy and follows no redirects.
 	transport := http.Transport{DialContext: p.dial, DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: p.local}}
 	response, err := transport.RoundTrip(request)

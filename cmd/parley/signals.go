@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/parleychat/parley/internal/cluster/rotation"
 	"github.com/parleychat/parley/node"
 )
 
@@ -22,8 +23,17 @@ func outliveReaders() { signal.Ignore(syscall.SIGPIPE) }
 // all processes at once; they are for him.
 func untilTold(supervised bool) context.Context {
 	if !supervised {
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		context.AfterFunc(ctx, stop)
+		ctx, cancel := context.WithCancelCause(context.Background())
+		signals := make(chan os.Signal, 1)
+		signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+		go func() {
+			var cause error
+			if <-signals == os.Interrupt {
+				cause = rotation.ErrInterrupted
+			}
+			signal.Stop(signals)
+			cancel(cause)
+		}()
 		return ctx
 	}
 	signal.Ignore(os.Interrupt, syscall.SIGHUP)

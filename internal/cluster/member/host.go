@@ -74,7 +74,7 @@ func Start(o Options) (*Host, error) {
 	h.server, err = peer.Listen(peer.ServerOptions{
 		Listen: o.Listen, Address: address, Zone: o.Zone, Region: o.Region, Credentials: o.Credentials, Release: o.Release, Logger: o.Logger,
 		Dev: o.Dev, Clock: o.Clock, Dialer: o.Dialer, Listener: o.Listener,
-		Status: h.Status, Survey: h.surveyor(), Snapshot: h.sendSnapshot, Order: h.order,
+		Status: h.Status, Survey: h.surveyor(), Snapshot: h.sendSnapshot, Order: h.order, Quiesce: h.quiesce,
 	})
 	if err != nil {
 		return nil, errors.Join(err, h.data.close())

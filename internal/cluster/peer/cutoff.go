@@ -20,9 +20,17 @@ func (c *Client) CutOff(local func(shard.ID) bool) bool {
 	for _, w := range t.watches {
 		silent = silent || (!w.silent.IsZero() && time.Since(w.silent) >= cutOffGrace)
 	}
-	if !silent {
-		return false
-	}
+	return silent && t.inMinority(local)
+}
+
+// InMinority is CutOff whether the missing nodes are silent or refuse connections.
+func (c *Client) InMinority(local func(shard.ID) bool) bool {
+	c.tracker.mu.Lock()
+	defer c.tracker.mu.Unlock()
+	return c.tracker.inMinority(local)
+}
+
+func (t *tracker) inMinority(local func(shard.ID) bool) bool {
 	for id, g := range t.groups {
 		for _, v := range g.views {
 			if v.Leads && v.Term == g.term.number && (local == nil || !local(id)) {

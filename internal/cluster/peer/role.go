@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/handover"
 )
 
 // role is the listener of the leader role's HTTP server in one term.
@@ -28,11 +29,13 @@ type role struct {
 func (t *Transport) ServeLeader(term *replica.Term, h http.Handler) (stop func()) {
 	s := t.server
 	ctx, cancel := context.WithCancel(s.ctx)
-	r := &role{term: term, addr: s.listener.Addr(), ctx: ctx, conns: make(chan net.Conn), closed: make(chan struct{})}
+	connected, disconnect := context.WithCancel(s.ctx)
+	r := &role{term: term, addr: s.listener.Addr(), ctx: connected, conns: make(chan net.Conn), closed: make(chan struct{})}
 	server := &http.Server{
 		Handler: h, ReadHeaderTimeout: time.Minute, BaseContext: func(net.Listener) context.Context { return ctx },
 		ErrorLog: slog.NewLogLogger(s.opts.Logger.Handler(), slog.LevelWarn),
 	}
+	idle := handover.Follow(server)
 	t.role.Store(r)
 	t.Publish()
 	var running sync.WaitGroup
@@ -44,11 +47,13 @@ func (t *Transport) ServeLeader(term *replica.Term, h http.Handler) (stop func()
 		}
 		t.role.CompareAndSwap(r, nil)
 		t.Publish()
-		_ = r.Close()                      // it never fails
-		server.SetKeepAlivesEnabled(false) // closes the idle connections
+		idle.Dismiss()
 	})
 	return func() {
 		cancel()
+		Sleep(s.ctx, handover.Grace)
+		disconnect()
+		_ = r.Close() // it never fails
 		running.Wait()
 	}
 }

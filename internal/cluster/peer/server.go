@@ -43,6 +43,9 @@ type ServerOptions struct {
 
 	// Order carries out one from the node at an address, or from a tool.
 	Order func(ctx context.Context, caller string, o *Order) (Result, error)
+
+	// Quiesce, if set, precedes a requested transfer of a shard's leadership, and resume follows the attempt.
+	Quiesce func(ctx context.Context, id shard.ID) (resume func())
 }
 
 // Server is the cluster port of a node.
@@ -253,6 +256,9 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 func (s *Server) change(t *Transport, h *hello) error {
 	if t == nil {
 		return replica.ErrNotLeader
+	}
+	if h.Purpose == forTransfer && h.Target != s.opts.Address && s.opts.Quiesce != nil {
+		defer s.opts.Quiesce(t.ctx, h.Shard)()
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, handshakeTimeout/2)
 	defer cancel()

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/handover"
 	"github.com/parleychat/parley/media"
 )
 
@@ -23,7 +23,11 @@ func (t *Term) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s := t.Await(r.Context())
 	if s == nil {
-		controlapi.Unavailable(w, "this node is no longer the leader")
+		handover.Refuse(w, r)
+		return
+	}
+	if gate := t.gateOf(r); gate != nil {
+		gate.Serve(w, r, s.handler)
 		return
 	}
 	s.handler.ServeHTTP(w, r)

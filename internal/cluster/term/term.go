@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shared"
 	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/handover"
 )
 
 // Options are what a term needs of its node.
@@ -47,6 +48,8 @@ type Term struct {
 	options Options
 	cancel  context.CancelFunc
 	local   *controlapi.Listener // for the node's own gateway and leaders
+
+	requests, calls handover.Gate // of the REST API, and of other shards
 
 	upkeep  chan struct{} // holds one while maintain has work; see Stores.Tend
 	changes chan change
@@ -86,6 +89,7 @@ func (t *Term) Run(layers Start, serve func(http.Handler)) {
 		defer t.Placement.Close()
 	}
 	server := t.options.Server(t)
+	idle := handover.Follow(server)
 	var running sync.WaitGroup
 	running.Go(func() { _ = server.Serve(t.local) }) // it ends only when it is closed
 	running.Go(func() {
@@ -98,8 +102,8 @@ func (t *Term) Run(layers Start, serve func(http.Handler)) {
 	<-t.Done()
 	t.Store.term.Store(nil)
 	t.cancel()
-	_ = t.local.Close()                // it never fails
-	server.SetKeepAlivesEnabled(false) // requests in flight get their answers
+	_ = t.local.Close() // it never fails
+	idle.Dismiss()      // requests in flight get their answers
 	running.Wait()
 	_ = server.Close() // its listener is closed already
 }

@@ -42,6 +42,11 @@ func (c *cluster) check(l *load) {
 // stopLoad stops the load, waits until all users have all messages, and returns their number.
 func (c *cluster) stopLoad(l *load) (total int) {
 	c.await("every kind of request to succeed", l.complete)
+	return c.drainLoad(l)
+}
+
+// drainLoad is stopLoad for a load that only sends.
+func (c *cluster) drainLoad(l *load) (total int) {
 	l.cancel()
 	l.running.Wait()
 	for _, u := range l.users {

@@ -52,6 +52,13 @@ type node struct {
 }
 
 func newCluster(t *testing.T) *cluster {
+	c := newUnwatchedCluster(t)
+	c.watch = startWatch(t)
+	return c
+}
+
+// newUnwatchedCluster does not check that outages show in the status and the alerts.
+func newUnwatchedCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, slowdown: testenv.Size[time.Duration](4, 4, 3), gentle: !testenv.Long(), pauses: make(map[string][]time.Duration)}
 	var err error
 	c.Cluster, err = server.NewCluster(t.TempDir())
@@ -60,7 +67,7 @@ func newCluster(t *testing.T) *cluster {
 		c.isolated.Store(nil)
 		c.Close()
 	})
-	c.watch = startWatch(t)
+	c.watch = &watch{t: t, runs: make(map[*server.Process]*run)}
 	return c
 }
 

@@ -127,12 +127,17 @@ func (c *cluster) startLoad(rooms int, over shard.Map, at ...*node) *load {
 // connect signs a user in, and records what their device receives.
 func (c *cluster) connect(u *user) *user {
 	u.token = c.token(u.address, u.name)
+	c.watch.follow(c.record(u, c.openDevice(u, u.address)))
+	return u
+}
+
+// record makes a device the user's, and waits until it has synced.
+func (c *cluster) record(u *user, device *client.Client) *user {
 	u.pending, u.received, u.arrived = make(map[uint64]*send), make(map[place]string), make(map[place]time.Time)
 	u.marked, u.answered = make(map[parley.ConversationID]parley.Seq), make(map[parley.ConversationID]time.Time)
-	c.watch.follow(u)
 	var receiving sync.WaitGroup
 	c.t.Cleanup(receiving.Wait)
-	u.Client = c.openDevice(u, u.address)
+	u.Client = device
 	receiving.Go(func() {
 		for e := range u.Events(c.t.Context()) {
 			if err := u.handle(e); err != nil {

@@ -19,6 +19,7 @@ type partition struct {
 	node    *node
 	pid     int
 	only    *partition // if set, only the link to that node is broken
+	rejects bool       // connections across it are closed, as by a firewall, instead of falling silent
 	callers sync.Map   // whether the node opened a connection
 }
 
@@ -50,6 +51,10 @@ func (c *cluster) forwardTo(n *node, conn net.Conn) {
 	}
 	forward(conn, n.listen, func() {
 		if p := c.isolated.Load(); p != nil && p.separates(conn, n) {
+			if p.rejects {
+				_ = conn.Close() // it may be closed already
+				return
+			}
 			for c.isolated.Load() == p {
 				time.Sleep(10 * time.Millisecond)
 			}

@@ -64,9 +64,9 @@ func (p *Process) URL() string { return "http://" + p.Address }
 // SocketURL returns the URL for WebSocket connections.
 func (p *Process) SocketURL() string { return "ws://" + p.Address + "/ws" }
 
-// Ready asks the readiness probe once.
+// Ready asks the readiness probe once. The process does not take that for a load balancer, which would delay its stop.
 func (p *Process) Ready() error {
-	return Request(context.Background(), Web, http.MethodGet, p.URL()+"/readyz", "", "", nil)
+	return Request(context.Background(), Web, http.MethodGet, p.URL()+"/readyz?once", "", "", nil)
 }
 
 // AwaitReady waits until the readiness probe passes.

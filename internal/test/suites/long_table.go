@@ -80,6 +80,7 @@ const (
 var longGoTests = []struct{ name, dir, tests string }{
 	{"chart-pods", clusterTests, "TestHelm"},
 	{"chart-test", "internal/test/charttest", "Test"},
+	{"cluster-balancer", clusterTests, "TestBalancer"},
 	{"cluster-disks", clusterTests, "TestEveryLossOfDisks|TestRolledBackDisk"},
 	{"cluster-faults", clusterTests, "TestFaults"},
 	{"cluster-fleet/idle", "internal/cluster/replica", "TestIdleCostsFollowNodes"},

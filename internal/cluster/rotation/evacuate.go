@@ -1,0 +1,56 @@
+package rotation
+
+import (
+	"context"
+	"log/slog"
+	"time"
+)
+
+// Reach says how much of its cluster a process reaches.
+type Reach int
+
+const (
+	// Connected means a leader or a majority of some shard. No other process would serve its clients better.
+	Connected Reach = iota
+	// Silent means neither, and that nodes have stopped answering: the process is probably cut off.
+	Silent
+	// Refused means neither, and that nodes refuse connections. They are probably down, but a firewall can do the same.
+	Refused
+)
+
+const (
+	lookEvery = 250 * time.Millisecond
+	// perLook makes 1,000 sessions a second, the rate of reconnects after a graceful shutdown.
+	perLook = 250
+	// silentWait lets the balancer remove the process first, so that its clients do not come back.
+	silentWait = 3 * time.Second
+	// refusedWait also lets the nodes restart.
+	refusedWait = 6 * time.Second
+)
+
+// Evacuate sends sessions away while the process is not Connected, until ctx ends. sendAway ends up to the given
+// number, and returns how many it has ended. While the process is Refused and has no balancer, they stay.
+func (b *Balancer) Evacuate(ctx context.Context, reach func() Reach, sendAway func(int) int, logger *slog.Logger) {
+	ticker := time.NewTicker(lookEvery)
+	defer ticker.Stop()
+	var lost time.Duration // counted in ticks, so that a pause of this process adds nothing
+	var balanced, logged bool
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		now := reach()
+		if now == Connected {
+			lost, balanced, logged = 0, b.notice() > 0, false
+			continue
+		}
+		lost += lookEvery
+		due := (now == Silent && lost > silentWait) || (balanced && lost > refusedWait)
+		if due && sendAway(perLook) > 0 && !logged {
+			logged = true
+			logger.Warn("cannot reach a leader or a majority of any shard; asking clients to reconnect elsewhere")
+		}
+	}
+}
