@@ -19,7 +19,7 @@ func (c *cluster) restartWith(n *node, flags ...string) {
 
 func (c *cluster) awaitStatusText(text string) {
 	c.await("the status to say: "+text, func() bool {
-		out, _ := c.tool("status") // it fails during an election
+		out, _ := c.tool("cluster", "status") // it fails during an election
 		return strings.Contains(out, text)
 	})
 }

@@ -54,6 +54,7 @@ func backupObjects(t *testing.T, dir string, key age.Identity) (all []object.Inf
 }
 
 func TestBackupKeysByCommand(t *testing.T) {
+	testenv.LongOnly(t)
 	t.Parallel()
 	dir, want := unpack(t, "0.4.0", "data")
 	with := func(file string, args ...string) []string {
