@@ -47,7 +47,7 @@ demo: build ## the same with sample users and history, stored in demo-data/
 cluster: build ## start three development nodes and the messenger on 127.0.0.1:8080 to 8082; NODES and SHARDS for more
 	scripts/cluster.sh
 
-dist: $(REACT_NATIVE_DEPS) ## build release archives, Debian packages, the SDKs and the Helm chart into dist/; SBOM=1 adds a bill of materials
+dist: $(WEB_DEPS) ## build release archives, Debian packages, the SDKs and the Helm chart into dist/; SBOM=1 adds a bill of materials
 	scripts/dist.sh
 
 release: ## guard COMMIT as the release VERSION: record its baselines, and set the next number
@@ -137,6 +137,10 @@ bench-target: ## does it do 700,000 messages a second? About six minutes; DATA=D
 	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
 	mkdir -p bin/results
 	bin/parley bench target --data $(or $(DATA),bin) $(if $(SCALE),--scale $(SCALE)) --json bin/results/target.json
+
+.PHONY: bench-regions
+bench-regions: build ## delivery times between three regions with an 80 ms round trip, in under a minute
+	PARLEY_LONG=1 PARLEY_TEST_BINARY=$(CURDIR)/bin/parley $(GO) test ./internal/test/clustertest -count=1 -v -run TestLayoutLatency
 
 bench-short: ## the main benchmarks in five minutes, into bin/bench
 	$(GO) run ./internal/benchwatch $(if $(ROUNDS),--rounds $(ROUNDS))

@@ -38,7 +38,7 @@ var layers = [][]string{
 
 	// Storage, replication and the chat rules.
 	{"engine", "client/*", "internal/cluster/route"},
-	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog"},
+	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog", "internal/cluster/backups/encrypted"},
 	{"backup", "chat", "internal/cluster/peer", "internal/logtuning"},
 	{"logs"},
 

@@ -76,6 +76,22 @@ func (l leaders) Close() {
 	l.regions.close()
 }
 
+// clusterReasons never make a gateway unready, because it still serves some shards.
+func (g *Gateway) clusterReasons() (why []reason) {
+	if g.cluster == nil {
+		return nil
+	}
+	if lost := g.cluster.Leaderless(); lost > 0 {
+		message := fmt.Sprintf("no leader is reachable for %d of %d shards; their users cannot sign in, and their conversations wait",
+			lost, max(lost, len(g.cluster.Map())))
+		why = append(why, reason{"shards_unreachable", message, false})
+	}
+	if s, _ := g.registryStats(); s.Evicts {
+		why = append(why, reason{"registry_evicts", "Redis may evict the connection registry; set its maxmemory-policy to noeviction", false})
+	}
+	return append(why, g.unreachable().reasons()...)
+}
+
 // DialLeader implements shard.Cluster.
 func (l leaders) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, electionHold) // http.Transport dials without a deadline

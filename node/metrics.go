@@ -289,6 +289,8 @@ var exported = []metric[Stats]{
 	counter("parley_media_refused_uploads_total", "Uploads rejected because too many are in progress.", func(s *Stats) uint64 { return s.Media.RefusedUploads }),
 	counter("parley_media_refused_bytes_total", "Uploads rejected because the content does not match what was declared.", func(s *Stats) uint64 { return s.Media.RefusedBytes }),
 
+	level("parley_config_breaches", "Configuration checks that fail; /readyz names them.", func(s *Stats) int { return s.Misconfigured }),
+
 	level("parley_backup_newest_seconds", "Unix time at which the newest backup of this server or cluster started, as far as this process has made it or can see it in --backup-location; 0 if there is none.", func(s *Stats) int64 { return unixOf(s.Backups.Newest) }),
 	level("parley_backup_interval_seconds", "The value of --backup-every; 0 without a schedule.", func(s *Stats) float64 { return s.Schedule.Every.Seconds() }),
 	counter("parley_backup_failures_total", "Attempts at a scheduled backup that failed.", func(s *Stats) uint64 { return s.Schedule.Failures }),
@@ -356,7 +358,7 @@ var exported = []metric[Stats]{
 
 	counter("parley_spans_sent_total", "Trace spans exported to the collector.", func(s *Stats) uint64 { return s.Spans.Sent }),
 	counter("parley_spans_failed_total", "Trace spans that could not be exported.", func(s *Stats) uint64 { return s.Spans.Failed }),
-	counter("parley_spans_messages_dropped_total", "Sampled messages not traced because the export queue was full.", func(s *Stats) uint64 { return s.Spans.Dropped }),
+	counter("parley_spans_messages_dropped_total", "Sampled messages and REST requests not traced because the export queue was full.", func(s *Stats) uint64 { return s.Spans.Dropped }),
 
 	counter("parley_rest_requests_total", "REST API requests.", func(s *Stats) uint64 { return s.REST.Requests }),
 	counter("parley_rest_overloaded_total", "REST API requests rejected by the global or per-caller limit.", func(s *Stats) uint64 { return s.REST.Overloaded }),
@@ -510,7 +512,8 @@ func gatewaysByName(s *link.HubStats) map[string][]*SocketStats {
 }
 
 func (n *Node) metrics() *prometheus.Registry {
-	return newRegistry(newCollector(n.Stats, n.hub != nil), eventsCollector{func() *leader { return &n.leader }})
+	return newRegistry(newCollector(n.Stats, n.hub != nil), eventsCollector{func() *leader { return &n.leader }},
+		totals.Collector(n.ports.rest.collect), totals.Collector(n.collectOutages))
 }
 
 // newRegistry adds the metrics of every process to those of some collectors.

@@ -32,6 +32,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/survivor"
 	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/internal/cluster/totals"
+	"github.com/parleychat/parley/internal/handover"
 	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/rest"
@@ -71,8 +72,11 @@ type ReplicaConfig struct {
 	// Replicas is the number of nodes that keep each shard. Default: all of Peers with one
 	// shard, and otherwise 3.
 	Replicas int
-	// Zone and Region say where this node runs. A shard's replicas are spread over zones.
+	// Zone and Region say where this node runs. A shard's replicas are spread over zones, and in a
+	// new cluster with nodes in three regions over regions.
 	Zone, Region string
+	// LeaderRegion is the preferred region for the leaders of a new cluster. It requires Region.
+	LeaderRegion string
 	// NATS carries the connections to other regions.
 	NATS NATSConfig
 
@@ -83,6 +87,10 @@ type ReplicaConfig struct {
 	// MetricsByNode exports the metrics of the node's replicas as totals, without the label "shard".
 	// Only the few that alerts need for each shard keep it.
 	MetricsByNode bool
+
+	// SharedSettings, if not nil, returns settings by name. The node is degraded while another has a different value for one.
+	// It may be called from any goroutine.
+	SharedSettings func() map[string]string
 
 	registryIdle time.Duration // for tests
 	shipEvery    time.Duration // likewise
@@ -118,6 +126,7 @@ type Replica struct {
 	followers settings.Followers
 	consumers sharedConsumers
 	totals    totals.Node
+	outages   outageWatch
 	stopping  atomic.Bool
 
 	revocations shipping.RevocationUpload
@@ -142,10 +151,6 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r.secrets = &secrets.Files{Data: c.Data, Dev: c.Dev, Logger: c.Logger, Open: r.useSecrets}
 	if err := r.openBackups(); err != nil {
 		return nil, err
-	}
-	if to := r.config.Backups; to != nil {
-		r.log, r.uploader = shipping.NewLog(to, &r.replicas, c.Logger), backup.NewUploader(to)
-		r.log.Scheduled = c.Backup.Every > 0
 	}
 	r.stores.share(&r.config.Config)
 	r.stores.wrap(&r.config.Config)
@@ -188,6 +193,7 @@ func (r *Replica) watch() {
 	ctx, cancel := context.WithCancel(context.Background())
 	r.stopWatching = cancel
 	r.watching.Go(func() { r.watcher.Run(ctx) })
+	r.watching.Go(func() { r.outages.run(ctx, r.findOutages) })
 	r.watching.Go(func() {
 		if err := r.secrets.Fetch(ctx, r.host); err != nil {
 			r.ports.fail(fmt.Errorf("node: %w", err))
@@ -231,6 +237,8 @@ func (c *ReplicaConfig) prepare() (err error) {
 			c.Shards, cmp.Or(c.Chat.Engine.Partitions, 256))
 	case c.Replicas < 0 || c.Replicas > placement.ReplicasMax:
 		return fmt.Errorf("node: --replicas (%d) must be between 1 and %d", c.Replicas, placement.ReplicasMax)
+	case c.LeaderRegion != "" && c.Region == "":
+		return errors.New("node: --leader-region requires --region")
 	case c.Credentials == "" && !c.Dev:
 		return errors.New("node: --peers requires --cluster-credentials, except with --dev on loopback")
 	case c.wantsEvents() && c.Chat.Rules != 0 && c.Chat.Rules < eventsRules:
@@ -298,8 +306,11 @@ func (r *Replica) open(public net.Listener) (err error) {
 		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(), Rules: NewestRules, Release: release.Version(), Logger: c.Logger,
 		Previous: c.PreviousAddress, Dev: c.Dev, Dialer: r.regions.dialer(), Clock: r.clock.monitor, Ships: c.Backups != nil,
 		Open: r.openStore, Found: r.found, Lead: r.lead, Moved: r.moved, Hold: r.backups.gate.Holds,
-		Note:     func() string { return cmp.Or(r.backups.gate.Reason(), r.log.Stopped()) },
-		Recovery: survivor.Store{Data: c.Data, Backups: c.Backups, Options: restore.Options{Logger: c.Logger, Archive: c.Chat.Engine.Archive}},
+		Note:    func() string { return cmp.Or(r.backups.gate.Reason(), r.log.Stopped()) },
+		Failing: r.outages.names, Breaches: r.breaches,
+		Recovery: survivor.Store{
+			Data: c.Data, Backups: c.Backups, Keys: r.backups.keys, Options: restore.Options{Logger: c.Logger, Archive: c.Chat.Engine.Archive},
+		},
 	})
 	if err == nil {
 		r.calls = term.OpenCalls(r.host.Address(), r.host.Client(), &r.replicas, r.stores.sharing.Routes())
@@ -342,17 +353,17 @@ func isNodeGateway(g link.GatewayStats) bool { return strings.HasPrefix(g.Name, 
 // routes answers what needs no leader, and leaves the rest to the gateway.
 func (r *Replica) routes(gateway http.Handler) http.Handler {
 	own := func(h http.Handler) http.Handler { return safeHeaders(r.config.Login, h) }
-	health := func(unready int) http.Handler {
-		return own(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	health := func(answer http.HandlerFunc) http.Handler {
+		return own(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 			<-r.opened
-			r.health().answer(w, unready)
+			answer(w, q)
 		}))
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/ws", gateway)
 	mux.Handle("/v1/", gateway)
-	mux.Handle("GET /healthz", health(http.StatusOK))
-	mux.Handle("GET /readyz", health(http.StatusServiceUnavailable))
+	mux.Handle("GET /healthz", health(func(w http.ResponseWriter, _ *http.Request) { r.health().answer(w, http.StatusOK) }))
+	mux.Handle("GET /readyz", health(func(w http.ResponseWriter, q *http.Request) { r.gateway.answerReady(w, q, r.health()) }))
 	mux.Handle("/", own(withConsole(r.config.Console, r.page)))
 	return mux
 }
@@ -391,10 +402,13 @@ func (r *Replica) AdminURL() string {
 }
 
 // Run serves until ctx ends, and then closes the node. If the node cannot go on, for example
-// because it was removed from the cluster, Run closes it and returns why.
+// because it was removed from the cluster, Run closes it and returns why. It treats load
+// balancers and the loss of the cluster as Gateway.Run does.
 func (r *Replica) Run(ctx context.Context) (err error) {
+	defer r.gateway.evacuateWhenCutOff(ctx)()
 	select {
 	case <-ctx.Done():
+		r.gateway.balancer.Leave(ctx, r.gateway.config.DrainTimeout, r.config.Logger)
 		return r.Close()
 	case err = <-r.host.Failed():
 	case err = <-r.ports.failed:
@@ -419,9 +433,14 @@ func (r *Replica) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
 	defer cancel()
 	r.replicas.PrepareHandOver(ctx)
+	resume := r.replicas.Quiesce(ctx)
 	if err := r.host.Leave(ctx); err != nil {
 		r.config.Logger.Warn("stopping without a successor as the leader", "err", err)
 	}
+	if r.gateway.balancer.Leaving() {
+		time.Sleep(handover.Grace)
+	}
+	resume() // for the shards without a successor
 	r.stores.stop()
 	r.clock.stop()
 	r.stopWatching()

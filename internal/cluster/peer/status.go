@@ -85,6 +85,8 @@ type Node struct {
 	Shards             []Hosted  `json:"shards,omitempty"` // all its replicas, in order; only in the status of shard 0
 	State              string    `json:"state,omitempty"`
 	Relayed            []string  `json:"relayed,omitempty"`  // the nodes that it reaches only through another
+	Failing            []string  `json:"failing,omitempty"`  // the outside services that it cannot use
+	Breaches           []string  `json:"breaches,omitempty"` // the configuration checks that it fails
 	Snapshot           *Progress `json:"snapshot,omitempty"` // of the one that it fetches, or fetched last
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
 }

@@ -80,6 +80,7 @@ const (
 var longGoTests = []struct{ name, dir, tests string }{
 	{"chart-pods", clusterTests, "TestHelm"},
 	{"chart-test", "internal/test/charttest", "Test"},
+	{"cluster-balancer", clusterTests, "TestBalancer"},
 	{"cluster-disks", clusterTests, "TestEveryLossOfDisks|TestRolledBackDisk"},
 	{"cluster-faults", clusterTests, "TestFaults"},
 	{"cluster-fleet/idle", "internal/cluster/replica", "TestIdleCostsFollowNodes"},
@@ -88,6 +89,7 @@ var longGoTests = []struct{ name, dir, tests string }{
 	{"cluster-repair", clusterTests, "TestSelfRepair"},
 	{"cluster-restore", clusterTests, "TestRestore|TestStandaloneRestores|TestScheduleFollows"},
 	{"cluster-shards/grow", clusterTests, "TestGrow"},
+	{"cluster-shards/layouts", clusterTests, "TestLayout"},
 	{"cluster-shards/outages", clusterTests, "TestShardDown|TestRegions"},
 	{"cluster-shards/services", "node", "TestKafkaAcrossShards|TestHookAcrossShards|TestRegistryAcrossSplits"},
 	{"crash-events", "internal/test/crashtest", "TestEventsSurviveKills"},
