@@ -281,6 +281,7 @@ func (a *applying) apply(record []byte) (err error) {
 	p.time = advance(p.time, c)
 	tx.p, tx.time = p, p.time
 	a.ahead.next()
+	logAhead(record)
 	b := a.pieces[0].batch
 	asked := &b.Commands[a.pieces[0].from+a.at]
 	tx.origin, tx.place, tx.beside = b.Origin, asked.place, asked.beside

@@ -116,6 +116,7 @@ type rowsAhead struct {
 	at     int // in the first of them
 	ring   [2 * prefetchTogether]*Conversation
 	turn   int
+	last   *Conversation // of the previous command
 }
 
 // begin goes ahead.
@@ -139,7 +140,13 @@ func (a *rowsAhead) next() {
 	*slot = nil
 	if len(a.pieces) > 0 {
 		x := &a.pieces[0]
-		if *slot = x.batch.Commands[x.from+a.at].place; *slot != nil {
+		c := &x.batch.Commands[x.from+a.at]
+		if a.at+prefetchTogether < x.n {
+			prefetch.Line(prefetch.Address(&x.batch.Commands[x.from+a.at+prefetchTogether].place))
+		}
+		prefetch.Line(prefetch.Address(&x.batch.Results[x.from+a.at]))
+		if c.place != nil && c.place != a.last { // a run needs its row once
+			*slot, a.last = c.place, c.place
 			prefetch.Line(prefetch.Address(*slot))
 		}
 		if a.at++; a.at == x.n {
@@ -154,6 +161,12 @@ func (a *rowsAhead) next() {
 	if uint64(c.head) == a.head.number {
 		prefetch.Line(prefetch.Address(a.head.changes.at(c.change)))
 	}
+}
+
+// logAhead asks for the log's bytes a few records after this one. They have left the CPU cache during the commit.
+func logAhead(record []byte) {
+	const distance = 2 << 10
+	prefetch.Lines(prefetch.Address(&record[0]) + distance)
 }
 
 // prefetchPlaces asks for the places of conversations.
