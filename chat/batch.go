@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/prefetch"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -205,6 +206,9 @@ func (b *Batch) earlierMark(id *parley.Identity, c *parley.ConversationID) int {
 // markRoom is the space for the numbers of a mark, which are 0 at first.
 var markRoom [rules.MarkSizeMax - 32]byte
 
+// writeAhead is how many bytes ahead of its lists a batch prefetches.
+const writeAhead = 256
+
 // add adds a command whose body is the newest of bodies. Commands are given their
 // bodies by Append: until then bodies may move.
 func (b *Batch) add(kind uint8, tenant parley.TenantID, id *parley.ConversationID, from int, asked parley.Watermarks) (at int) {
@@ -213,6 +217,12 @@ func (b *Batch) add(kind uint8, tenant parley.TenantID, id *parley.ConversationI
 	b.items = slices.Grow(b.items, 1)[:n+1]
 	b.batch.Commands = slices.Grow(b.batch.Commands, 1)[:n+1] // Reset has cleared it
 	it, c := &b.items[n], &b.batch.Commands[n]
+	if n > 0 { // more commands are likely, and a reused batch has left the CPU cache
+		prefetch.Lines(prefetch.Address(&b.bodies[from]) + 4*writeAhead)
+		prefetch.Lines(prefetch.Address(c) + writeAhead)
+		prefetch.Line(prefetch.Address(it) + writeAhead)
+		prefetch.Line(prefetch.Address(&b.calls[len(b.calls)-1]) + writeAhead)
+	}
 	it.from, it.to, it.asked, it.calls = from, len(b.bodies), asked, 1
 	it.scope, it.thread = parley.ReadFlat, false
 	c.Partition, c.Kind, c.Version, c.Tenant = b.service.engine.Partition(tenant, *id), kind, rules.CommandVersion, tenant

@@ -1,6 +1,9 @@
 package wire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"unsafe"
+)
 
 // arena is memory for messages of one kind that a decoder uses again. The zero value is
 // ready.
@@ -24,12 +27,11 @@ func (a *arena[T]) next() *T {
 // release empties those in use, so that nothing keeps what they point to. Where empty is
 // nil, nothing in them is used again.
 func (a *arena[T]) release(empty func(*T)) {
-	var zero T
 	for _, x := range a.all[:a.used] {
 		if empty != nil {
 			empty(x)
 		} else {
-			*x = zero
+			clear(unsafe.Slice(x, 1)) // faster than assigning a large zero value
 		}
 	}
 	a.used = 0

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"crypto/subtle"
 	"encoding/binary"
 	"math/bits"
 )
@@ -15,6 +16,10 @@ func Mask(b []byte, key [4]byte) { maskFrom(b, key, 0) }
 func maskFrom(b []byte, key [4]byte, offset int) {
 	k := bits.RotateLeft32(binary.LittleEndian.Uint32(key[:]), -8*(offset&3))
 	k8 := uint64(k)<<32 | uint64(k)
+	if len(b) >= maskLongMin {
+		maskLong(b, k8)
+		return
+	}
 	for len(b) >= 32 {
 		q := b[:32:len(b)]
 		binary.LittleEndian.PutUint64(q[0:], binary.LittleEndian.Uint64(q[0:])^k8)
@@ -29,5 +34,19 @@ func maskFrom(b []byte, key [4]byte, offset int) {
 	}
 	for i := range b {
 		b[i] ^= byte(k8 >> (8 * i))
+	}
+}
+
+// maskLongMin is the length from which maskLong makes up for its preparation.
+const maskLongMin = 4 << 10
+
+// maskLong masks with the CPU's vector instructions.
+func maskLong(b []byte, key uint64) {
+	var keys [1 << 10]byte
+	for i := 0; i < len(keys); i += 8 {
+		binary.LittleEndian.PutUint64(keys[i:], key)
+	}
+	for len(b) > 0 {
+		b = b[subtle.XORBytes(b, b, keys[:]):]
 	}
 }

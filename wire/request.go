@@ -77,7 +77,7 @@ func (d *RequestDecoder) DecodeMore(p Subprotocol, payload []byte) ([]*Request, 
 		if err == nil {
 			r, err = d.decode(item)
 		}
-		if errors.Is(err, errNotUTF8) {
+		if err != nil && errors.Is(err, errNotUTF8) {
 			err = fmt.Errorf("%s: %w", invalidText(r.ProtoReflect()), err)
 		}
 		if err != nil {

@@ -140,6 +140,8 @@ func (p *Path) route(s *submission, session wire.SessionID, who parley.Identity,
 		return moderated{p, session, who, q.Id}.send(q.Send)
 	case len(q.Send.Media) > 0 || q.Send.Thread != 0 || p.held.has(session):
 		return p.held.add(session, q)
+	case len(q.Send.Mentions) == 0:
+		return s.addSend(q, nil)
 	}
 	mentions, cached, err := p.mentionsNow(who.Tenant, q.Send.Mentions)
 	switch {
@@ -172,8 +174,6 @@ func (p *Path) Dispatch(session wire.SessionID, who parley.Identity, q *wire.Req
 // mentionsNow finds the mentioned users, unless that would wait for another shard.
 func (p *Path) mentionsNow(tenant parley.TenantID, subjects []string) (users []parley.UserID, cached bool, err error) {
 	switch s := p.opts.Service; {
-	case len(subjects) == 0:
-		return nil, true, nil
 	case chat.PeersOf(s) == nil:
 		users, err = p.mentions(tenant, subjects)
 		return users, true, err
