@@ -53,7 +53,8 @@ func testRun(t *testing.T, o UplinkOptions) {
 	receipt := func(id uint32, seq uint64) []byte { return runs.AppendReceipt(nil, id, seq, seq, 1) }
 	receipts := slices.Concat(receipt(<-ids, 1), receipt(<-ids, 2))
 	pushes := runs.AppendPushes(nil, &runs.Header{Seq: 1}, [][]byte{{1}, {2}})
-	err := errors.Join(p.hub.PushEncoded([]parley.UserID{ann.User}, 0, pushes), p.hub.ReplyEncoded(p.hub.Sessions(ann.User, nil)[0], receipts))
+	atHub := p.hub.Sessions(ann.User, nil)[0]
+	err := errors.Join(p.hub.PushEncoded([]parley.UserID{ann.User}, 0, pushes), p.hub.ReplyEncoded(atHub, receipts))
 	if owed := p.hub.owed.at(0).Load(); err != nil || owed != 0 {
 		t.Fatalf("%v, with %d replies owed", err, owed)
 	}

@@ -67,7 +67,8 @@ func (x *Effects) extendRun(tx *engine.Tx, c *engine.Command, seq parley.Seq, ve
 	}
 	r, t, body := &x.open, &x.told[len(x.told)-1], c.Body[SendHeaderSize:]
 	n := len(t.run)
-	next := c.Partition == r.partition && c.Index == r.index+uint64(n) && seq == t.Seq+parley.Seq(n) && version == t.Version+parley.Version(n)
+	next := c.Partition == r.partition && c.Index == r.index+uint64(n) &&
+		seq == t.Seq+parley.Seq(n) && version == t.Version+parley.Version(n)
 	if !next || n == runMessagesMax || r.bytes+len(body) > runBytesMax || tx.Time() != r.time || tx.Origin() != t.Origin ||
 		c.Body[SendHeaderSize-1] != byte(t.Message.Kind) || !bytes.HasPrefix(c.Body, r.sender[:]) {
 		return false

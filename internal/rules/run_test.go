@@ -28,7 +28,8 @@ func TestRuns(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			commands := make([]engine.Command, c.sends)
 			for i := range commands {
-				d := parley.Draft{Conversation: goldenRoom, Stream: 1, Number: parley.Number(i + 1), Kind: parley.KindText, Body: []byte{byte(i)}}
+				d := parley.Draft{Conversation: goldenRoom, Stream: 1, Number: parley.Number(i + 1), Kind: parley.KindText}
+				d.Body = []byte{byte(i)}
 				commands[i] = engine.Command{Kind: KindSend, Version: CommandVersion, Time: start}
 				if i == 2 {
 					c.third(&d, &commands[i])

@@ -142,7 +142,8 @@ func (p *pusher) pushRun(t *chat.Told, to []parley.UserID, bodies [][]byte) {
 	m := &t.Message
 	p.items = runs.AppendPushes(p.items[:0], &runs.Header{
 		Conversation: t.Conversation, Seq: uint64(t.Seq), Ordinal: uint64(t.Ordinal), Version: uint64(t.Version),
-		From: p.encoder.Subject(m.From), Stream: uint64(m.Stream), Number: uint32(m.Number), Kind: wire.Kind(m.Kind), At: convert.Micros(m.At),
+		From: p.encoder.Subject(m.From), Stream: uint64(m.Stream), Number: uint32(m.Number),
+		Kind: wire.Kind(m.Kind), At: convert.Micros(m.At),
 	}, bodies)
 	if p.Runs.PushEncoded(to, wire.SessionID(t.Origin), p.items) != nil {
 		pushLost(p.Sockets, to, 0)

@@ -38,8 +38,8 @@ var interruptions = []interruption{
 	{func(s *wire.Send) { s.Data = []byte{1} }, parley.BadRequest, false},
 	// A reply to nothing.
 	{func(s *wire.Send) { s.ReplyTo = 1 << 20 }, parley.BadRequest, false},
-	// A long body.
-	{func(s *wire.Send) { s.Text = strings.Repeat("x", 65<<10) }, parley.TooLarge, false},
+	// Long metadata.
+	{func(s *wire.Send) { s.Metadata = `{"a":"` + strings.Repeat("x", 3<<10) + `"}` }, parley.TooLarge, false},
 	// An unknown conversation.
 	{func(s *wire.Send) { s.Conversation[15]++ }, parley.NotMember, false},
 	// Extras.
