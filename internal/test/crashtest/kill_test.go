@@ -70,7 +70,11 @@ func (k *killer) folder(dir string) error {
 
 // kill starts a server, kills it, and judges what is left.
 func (k *killer) kill(c *crowd, judged *verify.Report) (*verify.Report, error) {
-	s, err := launch{dir: c.dir}.start()
+	l := launch{dir: c.dir}
+	if k.done%3 == 1 { // with files so small that heads grow before the kill
+		l.flags = []string{"--head-size", "256KiB", "--head-growth", "4"}
+	}
+	s, err := l.start()
 	if err != nil {
 		return nil, err
 	}

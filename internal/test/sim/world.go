@@ -118,13 +118,18 @@ func (w *world) options() chat.Options {
 	if w.bodyMax == 300 { // not drawn, so that seeds stay what they are
 		sealAfter, eraseWithin = time.Millisecond, 100*time.Millisecond
 	}
-	return chat.Options{BodyMax: w.bodyMax, Rules: w.rules, ReportRate: -1, Engine: engine.Options{
+	o := chat.Options{BodyMax: w.bodyMax, Rules: w.rules, ReportRate: -1, Engine: engine.Options{
 		SealAfter: sealAfter, SealEvery: 100 * time.Millisecond, EraseWithin: eraseWithin,
 		Partitions: partitions, HeadSize: (64 << w.rng.IntN(3)) << 10, HeadsMax: 2 + w.rng.IntN(3),
 		HeadRowsMax: 5 + w.rng.IntN(200), RowMemory: []int{0, 3000, 20_000}[w.rng.IntN(3)],
 		MergeRaw: w.rng.IntN(2) == 0, ScrubEvery: time.Hour,
 		Now: w.now, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	}}
+	if e := &o.Engine; e.HeadSize == 64<<10 {
+		// Log files stay at their minimum of 64 KiB, but more segments count as large and get a wide merge.
+		e.HeadSize, e.HeadGrowth = 4<<10, 2+e.HeadRowsMax%3
+	}
+	return o
 }
 
 // chooseRules sets the rules version of a life, counted from 0. Every third seed begins
