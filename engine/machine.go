@@ -127,6 +127,14 @@ func (tx *Tx) Conversation(id parley.ConversationID) *Conversation {
 	return c
 }
 
+// ConversationID returns the ID that Machine.Conversation returned for the command, or zero if it returned none.
+func (tx *Tx) ConversationID() parley.ConversationID {
+	if tx.place == nil {
+		return parley.ConversationID{}
+	}
+	return tx.place.id
+}
+
 func (tx *Tx) placeOf(id parley.ConversationID) *Conversation {
 	if c := tx.place; c != nil && c.id == id {
 		return c

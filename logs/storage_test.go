@@ -7,11 +7,13 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/test/simdisk"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -95,6 +97,20 @@ func TestBackupAndRestore(t *testing.T) {
 		is(t, Restore(ctx, location, id, dir), nil)
 		equal(t, text(openOn(t, vfs.Default, dir, tiny(Options{})).Read(ctx, "log", Oldest)), want)
 	}
+}
+
+func TestAnAppendHashesItsNameOnce(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s := openOn(t, fs, "data", tiny(Options{}))
+	var hashes atomic.Int64
+	s.machine.id = func(name []byte) parley.ConversationID {
+		hashes.Add(1)
+		return hashName(name)
+	}
+	add(t, s, "log", "a b c d e")
+	equal(t, hashes.Load(), 5)
+	replayed := openOn(t, fs.CrashClone(vfs.CrashCloneCfg{}), "data", tiny(Options{}))
+	equal(t, text(replayed.Read(t.Context(), "log", Oldest)), "1a 2b 3c 4d 5e")
 }
 
 func TestStoredBytes(t *testing.T) {

@@ -65,10 +65,9 @@ func (s *Store) encode(w *writer, commands []command, results []Result) (n int) 
 			results[n].Err = err
 			continue
 		}
-		start := len(w.bodies)
-		w.bodies = c.appendBody(w.bodies)
-		encoded := engine.Command{Kind: c.kind, Version: commandVersion, Body: w.bodies[start:]}
-		id, _ := s.machine.Conversation(&encoded)
+		bodies, body, id := s.machine.encode(w.bodies, c)
+		w.bodies = bodies
+		encoded := engine.Command{Kind: c.kind, Version: commandVersion, Body: body}
 		encoded.Partition = s.engine.Partition(parley.DefaultTenant, id)
 		w.batch.Commands, w.indexes = append(w.batch.Commands, encoded), append(w.indexes, n)
 	}
