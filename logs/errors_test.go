@@ -74,6 +74,7 @@ func TestBadOptions(t *testing.T) {
 	for _, o := range []Options{
 		{EraseWithin: 60}, {WarmAfter: -day}, {ColdAfter: day}, {WriteBufferSize: 1 << 20}, {WriteBufferSize: 1<<30 + 1}, {CacheSize: 64},
 		{ColdLocation: t.TempDir(), ColdAfter: day, WarmAfter: 2 * day}, {ColdLocation: "unknown://"},
+		{ColdKeep: day}, {ColdLocation: t.TempDir(), ColdKeep: -day},
 	} {
 		is(t, errOf(Open(t.TempDir(), &o)), ErrInvalidOptions)
 	}

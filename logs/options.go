@@ -18,6 +18,7 @@ import (
 type Options struct {
 	// EraseWithin is how soon the data of trimmed and deleted records leaves the disk. Erasing rewrites files in
 	// the background, so it needs an open store and free space, and a shorter time costs more I/O. Default 7 days.
+	// In the cold tier it takes ColdKeep longer.
 	EraseWithin time.Duration
 
 	// WarmAfter is the age after which records move to the warm tier: compressed local files that are no
@@ -31,6 +32,11 @@ type Options struct {
 
 	// ColdAfter is the age after which records move to ColdLocation. Default 365 days, or WarmAfter if that is more.
 	ColdAfter time.Duration
+
+	// ColdKeep is how long a file stays in ColdLocation after erasing has replaced it. Backups refer to these
+	// files, so an older backup may be unable to read its cold records. If you keep no backups, a second is
+	// enough. Default 30 days.
+	ColdKeep time.Duration
 
 	// WriteBufferSize is the size in bytes of a memtable, and of a file of the write-ahead log. There are up to four
 	// of each. Larger ones make sustained writing faster. Writes return ErrDiskFull while less than eight
@@ -52,6 +58,8 @@ func (o *Options) check() error {
 	switch {
 	case o.ColdAfter != 0 && o.ColdLocation == "":
 		return fmt.Errorf("%w: ColdAfter needs ColdLocation", ErrInvalidOptions)
+	case o.ColdKeep != 0 && o.ColdLocation == "":
+		return fmt.Errorf("%w: ColdKeep needs ColdLocation", ErrInvalidOptions)
 	case o.ColdAfter > 0 && o.ColdAfter < o.WarmAfter:
 		return fmt.Errorf("%w: ColdAfter (%v) must be at least WarmAfter (%v)", ErrInvalidOptions, o.ColdAfter, o.WarmAfter)
 	}
@@ -59,6 +67,7 @@ func (o *Options) check() error {
 		checkRange("EraseWithin", o.EraseWithin, time.Second, century),
 		checkRange("WarmAfter", o.WarmAfter, time.Second, century),
 		checkRange("ColdAfter", o.ColdAfter, time.Second, century),
+		checkRange("ColdKeep", o.ColdKeep, time.Second, century),
 		checkRange("WriteBufferSize", o.WriteBufferSize, 6<<20, 1<<30),
 		checkRange("CacheSize", o.CacheSize, 8<<20, math.MaxInt),
 	)
@@ -82,6 +91,7 @@ func (o *Options) forEngine() (e engine.Options, err error) {
 	e = logtuning.Options(o.WriteBufferSize, o.CacheSize)
 	e.EraseWithin = cmp.Or(min(o.EraseWithin, math.MaxInt64/4), 7*day) // the engine multiplies it
 	e.ArchiveAfter = cmp.Or(o.ColdAfter, max(365*day, o.WarmAfter))
+	e.ArchiveKeep = cmp.Or(o.ColdKeep, 30*day)
 	e.SealAfter = cmp.Or(o.WarmAfter, min(30*day, e.ArchiveAfter))
 	e.SealEvery = min(7*day, e.SealAfter/4)
 	e.Logger = cmp.Or(o.Logger, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})))

@@ -73,6 +73,29 @@ func TestRecordsMoveThroughTheTiers(t *testing.T) {
 	})
 }
 
+func TestRemovedDataLeavesTheColdTierInTime(t *testing.T) {
+	testenv.Simulate(t, func(t *testing.T) {
+		ctx := t.Context()
+		o := Options{EraseWithin: 10 * time.Minute, ColdAfter: time.Minute, ColdKeep: 20 * time.Minute, ColdLocation: t.TempDir()}
+		s := openOn(t, vfs.NewMem(), "data", tiny(o))
+		add(t, s, "log", strings.Repeat("a b c ", 100))
+		is(t, s.engine.Checkpoint(ctx), nil)
+		time.Sleep(15 * time.Minute)
+
+		is(t, s.Trim(ctx, "log", 10), nil)
+		time.Sleep(o.EraseWithin)
+		replaced := must(s.engine.Leaving())
+		equal(t, len(replaced), 1)
+		time.Sleep(o.ColdKeep)
+		for _, file := range must(collect(s.cold.List(ctx, ""))) {
+			if _, ok := replaced[file.Name]; ok {
+				t.Errorf("%s is still in the cold tier", file.Name)
+			}
+		}
+		equal(t, len(must(collect(s.Read(ctx, "log", Oldest)))), 290)
+	})
+}
+
 func TestBackupAndRestore(t *testing.T) {
 	ctx, location := t.Context(), t.TempDir()
 	s := openOn(t, vfs.Default, t.TempDir(), tiny(Options{}))
