@@ -113,7 +113,7 @@ func (r *Replica) openBackups() (err error) {
 		}
 		c.Backups = b.opened
 		if b.gate.InDirectory() {
-			r.stores.sharing.Watch(backupLocationSetting, b.opened)
+			r.stores.sharing.Watch(backupLocationSetting, unattended.ForProbes(b.opened, c.Backup.Location))
 		}
 	}
 	if c.Backups != nil {
