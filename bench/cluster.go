@@ -66,8 +66,9 @@ func (s *Server) votes(ctx context.Context, voters int) bool {
 	return s.ready(ctx) && int(s.metrics(ctx)["parley_replica_voters_reachable"]) == voters
 }
 
+// ready adds "once", or a node would take the checks for a load balancer, and delay its stop.
 func (s *Server) ready(ctx context.Context) bool {
-	_, err := get(ctx, http.MethodGet, "http://"+s.address+"/readyz", nil)
+	_, err := get(ctx, http.MethodGet, "http://"+s.address+"/readyz?once", nil)
 	return err == nil
 }
 

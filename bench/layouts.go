@@ -132,7 +132,7 @@ func (l layout) ready(ctx context.Context, s *Server) bool {
 	if l.clientTLS == nil {
 		return s.ready(ctx)
 	}
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+s.address+"/readyz", nil)
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+s.address+"/readyz?once", nil)
 	if err != nil {
 		return false
 	}

@@ -24,7 +24,7 @@ var parleyCluster = Rival{
 func (s *parleyServer) formed(ctx context.Context) error {
 	return attempts(ctx, func(ctx context.Context) error {
 		for node, admin := range s.admins {
-			if err := s.pageHas(ctx, s.url("http", node, "/readyz"), ""); err != nil {
+			if err := s.pageHas(ctx, s.url("http", node, "/readyz?once"), ""); err != nil {
 				return err
 			}
 			if err := s.pageHas(ctx, "http://"+admin+"/metrics", fmt.Sprintf("\nparley_replica_voters_reachable %d\n", s.size)); err != nil {
