@@ -203,7 +203,8 @@ func addSocketFlags(f *pflag.FlagSet, c *node.GatewayConfig) {
 	f.BoolVar(&c.Gateway.Compression, "compression", false, "enable WebSocket compression (permessage-deflate) for clients that support it")
 	f.IntVar(&c.Gateway.SessionsMax, "sessions", 16_000, "maximum WebSocket sessions per process; each uses a file descriptor")
 	f.DurationVar(&c.Gateway.Heartbeat, "heartbeat", 30*time.Second, "interval between pings; a session that is silent for two intervals is closed")
-	f.DurationVar(&c.DrainTimeout, "drain-timeout", 10*time.Second, "how long a graceful shutdown waits for sessions to receive pending responses")
+	f.DurationVar(&c.DrainTimeout, "drain-timeout", 10*time.Second,
+		"how long a graceful shutdown waits for sessions to receive pending responses; in a cluster, also the longest wait for a load balancer")
 	group(f, groupNetwork)
 }
 
