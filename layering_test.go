@@ -188,7 +188,7 @@ var libraries = map[string]struct {
 		why: "one package decides what a collector learns about messages",
 	},
 	"github.com/klauspost/compress": {
-		in:  []string{"gateway", "tiering/segment", "internal/test/e2eetest"},
+		in:  []string{"gateway", "tiering/segment", "internal/test/e2eetest", "bench/sockets"},
 		why: "only segments and sockets are compressed",
 	},
 	fileSystem: {

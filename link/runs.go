@@ -63,7 +63,8 @@ func (l *Uplink) receipts(f *fields) error {
 		var item []byte
 		var id uint32
 		item, items = runs.Cut(items)
-		if id, _, err = cutReply(item); err == nil {
+		id, _, err = cutReply(item)
+		if err == nil {
 			err = l.settle(s, id, item)
 		}
 	}

@@ -88,7 +88,8 @@ func AppendPushes(b []byte, h *Header, bodies [][]byte) []byte {
 		item := 1 + protowire.SizeBytes(size)
 		b = binary.AppendUvarint(slices.Grow(b, binary.MaxVarintLen32+item), uint64(item))
 		b = append(appendField(b, tagMessage, uint64(size)), header...)
-		if left--; left > 0 {
+		left--
+		if left > 0 {
 			for _, at := range counters {
 				header[at]++
 			}

@@ -26,7 +26,8 @@ func (o *Options) CheckFounding(nodes []Node) error {
 // chooseLayout returns the layout of a new cluster, and the region of its leaders. founder is the region of its first leader.
 func (o *Options) chooseLayout(nodes nodesByRegion, founder string) (layout, leader string, err error) {
 	replicas := o.replicas()
-	switch leader = o.LeaderRegion; {
+	leader = o.LeaderRegion
+	switch {
 	case replicas > len(o.Peers):
 		return "", "", fmt.Errorf("--replicas (%d) is more than the %d nodes of --peers", replicas, len(o.Peers))
 	case leader != "" && nodes[leader] == 0:

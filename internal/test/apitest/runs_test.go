@@ -107,7 +107,8 @@ func playRun(t *testing.T, c conversation, size int, sender *socket, readers ...
 	times := map[uint64]int64{}
 	for i, m := range replies {
 		equal(t, fmt.Sprintf("the code of %.100v", sends[i]), parley.Code(m.GetError().GetCode()), codes[i])
-		if m.ReplyTo = 0; m.Sent != nil {
+		m.ReplyTo = 0
+		if m.Sent != nil {
 			times[m.Sent.Seq], m.Sent.At = m.Sent.At, 0
 		}
 		transcript = append(transcript, m.String())

@@ -37,7 +37,8 @@ func backupObjects(t *testing.T, dir string, key age.Identity) (all []object.Inf
 		if info.Size == 0 {
 			continue
 		}
-		if all = append(all, info); key == nil {
+		all = append(all, info)
+		if key == nil {
 			continue
 		}
 		r, err := s.Get(t.Context(), info.Name, 0, -1)

@@ -91,7 +91,8 @@ func (s *Store) Adopt(ctx context.Context, ready func() error) (postponed, err e
 		return fmt.Errorf("key %s has been replaced by %s; move that to the end of --backup-key-file", id, state.Key), nil
 	}
 	if ready != nil {
-		if postponed = ready(); postponed != nil {
+		postponed = ready()
+		if postponed != nil {
 			return postponed, nil
 		}
 	}
