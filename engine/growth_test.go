@@ -150,9 +150,9 @@ func TestCrashWithGrownHeads(t *testing.T) {
 		}
 		return nil
 	}), 4)
-	g.fill(60, 0)
+	g.fill(72, 0)
 	all := g.segments.current.Load().all
-	if s := g.Stats(); s.Merges != 1 || all[0].level != wideMergeLevel || all[0].id != wideMergeWidth || s.MergedBytes > s.FlushedBytes/2 {
+	if s := g.Stats(); s.Merges != 1 || all[0].level != wideMergeLevel || all[0].id < 16 || s.MergedBytes > s.FlushedBytes/2 {
 		t.Errorf("%d merges made %+v, want one that compresses", s.Merges, all[0].listed)
 	}
 	g.check(g.sent)

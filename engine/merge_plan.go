@@ -6,9 +6,10 @@ import (
 )
 
 const (
-	// A wide merge takes up to wideMergeWidth segments of levels 0 and 1 straight to wideMergeLevel.
-	// Sixteen grown heads hold as much as the 64 ordinary ones that reach that level in two merges.
-	wideMergeWidth = 2 * mergeWidth
+	// A wide merge takes segments of levels 0 and 1 straight to wideMergeLevel. It waits until they hold as many
+	// ordinary heads as reach that level in two merges, which 16 grown heads do, or until they are wideMergeWidth.
+	wideMergeHeads = mergeWidth * mergeWidth
+	wideMergeWidth = 3 * mergeWidth
 	wideMergeLevel = 2
 
 	// largeSegmentMin is one and a half heads of the default size.
@@ -22,6 +23,25 @@ func (o *Options) isLarge(s *openSegment) bool {
 		least = min(least, int64(o.HeadSize)*3/2)
 	}
 	return s.level == 0 && s.size >= least
+}
+
+// wideInputs returns how many of the segments one wide merge takes, and whether it could take no more.
+func (o *Options) wideInputs(segments []*openSegment) (n int, full bool) {
+	heads := 0
+	for i, s := range segments {
+		switch {
+		case s.level == 1:
+			heads += mergeWidth
+		case o.isLarge(s):
+			heads += headGrowthMax
+		default:
+			heads++
+		}
+		if (heads >= wideMergeHeads && i >= mergeWidth) || i+1 == wideMergeWidth {
+			return i + 1, true
+		}
+	}
+	return len(segments), false
 }
 
 // mergedLevel returns the level of a merge's output.
@@ -51,10 +71,11 @@ func plannedMerges(all []*openSegment, o *Options) iter.Seq[[]*openSegment] {
 					period(all[from-1].until, o.SealEvery) == period(all[at].until, o.SealEvery) {
 					from--
 				}
-				if to == len(all) && to-from < wideMergeWidth {
+				n, full := o.wideInputs(all[from:to])
+				if to == len(all) && !full {
 					return // more flushes can still join
 				}
-				to = min(to, from+wideMergeWidth)
+				to = from + n
 			default:
 				to = at + mergeWidth
 			}
