@@ -75,3 +75,14 @@ func TestCommitIntervalEndsForASenderWhoWaits(t *testing.T) {
 		})
 	}
 }
+
+// In a cluster, a commit can take more than half of the interval.
+func TestASenderWithSlowCommitsIsRecognised(t *testing.T) {
+	var senders waitingSenders
+	for commit := uint32(1); commit <= waitsAfter; commit++ {
+		known, unknown := senders.proposed(1, commit, true), senders.proposed(0, commit, true)
+		if known != (commit == waitsAfter) || unknown {
+			t.Errorf("after %d commits, the session waits: %v, and the callers without one: %v", commit, known, unknown)
+		}
+	}
+}
