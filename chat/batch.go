@@ -225,7 +225,12 @@ func (b *Batch) add(kind uint8, tenant parley.TenantID, id *parley.ConversationI
 	}
 	it.from, it.to, it.asked, it.calls = from, len(b.bodies), asked, 1
 	it.scope, it.thread = parley.ReadFlat, false
-	c.Partition, c.Kind, c.Version, c.Tenant = b.service.engine.Partition(tenant, *id), kind, rules.CommandVersion, tenant
+	c.Kind, c.Version, c.Tenant = kind, rules.CommandVersion, tenant
+	if n > 0 && b.batch.Commands[n-1].Tenant == tenant && parley.ConversationID(b.bodies[b.items[n-1].from:]) == *id {
+		c.Partition = b.batch.Commands[n-1].Partition
+	} else {
+		c.Partition = b.service.engine.Partition(tenant, *id)
+	}
 	return len(b.calls) - 1
 }
 
@@ -318,6 +323,7 @@ func (b *Batch) Err() error { return b.batch.Err }
 // from done to Reset, if Err is nil.
 func (b *Batch) Outcome(at int) Outcome {
 	at = b.calls[at].command
+	prefetch.Line(prefetch.Address(&b.items[at]) + writeAhead) // outcomes are read in order
 	if b.items[at].facts {
 		return Outcome{Facts: true}
 	}

@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/prefetch"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -282,6 +283,7 @@ func (h *head) link(c *Conversation, ch *change, off uint32, ordinal parley.Ordi
 		c.newest = h.number
 	}
 	e, at := h.entries.add()
+	prefetch.Line(prefetch.Address(e) + 512) // for the entries that follow
 	*e = entry{offset: off, prev: ch.last, ordinal: ordinal, change: c.change, buffer: h.extra}
 	ch.last = at + 1
 	ch.count++

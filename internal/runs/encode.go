@@ -43,15 +43,25 @@ func appendField(b []byte, tag byte, v uint64) []byte {
 
 // AppendReceipt appends the reply to a successful send as an item.
 func AppendReceipt(b []byte, id uint32, seq, version uint64, at int64) []byte {
-	b = append(b, 0) // both lengths fit in one byte
-	item := len(b)
-	b = append(appendField(b, tagReplyTo, uint64(id)), tagSent, 0)
-	sent := len(b)
-	b = appendField(b, tagSentSeq, seq)
-	b = appendField(b, tagSentVersion, version)
-	b = appendField(b, tagSentAt, uint64(at))
-	b[item-1], b[sent-1] = byte(len(b)-item), byte(len(b)-sent)
-	return b
+	b = slices.Grow(b, receiptMax)
+	item := (*[receiptMax]byte)(b[len(b):cap(b)])
+	sent := putField(item, 1, tagReplyTo, uint64(id)) + 2
+	end := putField(item, sent, tagSentSeq, seq)
+	end = putField(item, end, tagSentVersion, version)
+	end = putField(item, end, tagSentAt, uint64(at))
+	item[0], item[sent-2], item[sent-1] = byte(end-1), tagSent, byte(end-sent) // both lengths fit in one byte
+	return b[:len(b)+end]
+}
+
+const receiptMax = 3 + 4*(1+binary.MaxVarintLen64)
+
+// putField is appendField for a receipt, whose size is limited. It returns the next offset.
+func putField(item *[receiptMax]byte, at int, tag byte, v uint64) int {
+	if v == 0 {
+		return at
+	}
+	item[at] = tag
+	return at + 1 + binary.PutUvarint(item[at+1:], v)
 }
 
 // Header has the fields of a run's first message. Seq, Ordinal, Version and Number rise by one with each further message.
