@@ -5,10 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -17,7 +21,11 @@ import (
 //
 // The location is a directory or a URL, as in [Options.ColdLocation], and each store needs its own. A backup refers to
 // the files of the cold tier, and does not copy them. Trim and Delete do not change existing backups.
+// A location within the store's directory is refused with [ErrInvalidOptions].
 func (s *Store) Backup(ctx context.Context, location string) (id string, err error) {
+	if location, err = resolveLocation("the backup location", location, s.dir); err != nil {
+		return "", err
+	}
 	select {
 	case s.backingUp <- struct{}{}:
 		defer func() { <-s.backingUp }()
@@ -63,26 +71,55 @@ func (s *Store) backUp(ctx context.Context, to object.Store) (id string, err err
 func (s *Store) snapshotDir() string { return s.fs.PathJoin(s.dir, "snapshot") }
 
 // Restore copies a backup from a location into a directory that is missing or empty, and verifies its checksums.
-// An empty id selects the newest backup. If a restore is interrupted, [Open] refuses the directory until another
+// An empty id selects the newest backup. If a restore is interrupted, [Open] returns [ErrRestoring] until another
 // call has completed it.
 //
 // Each log continues from its last sequence in the backup, so the sequences of later records are used again.
+//
+// It returns [ErrNoBackup] if the location lacks the backup, and [ErrNotEmpty] if the directory has other files.
 func Restore(ctx context.Context, location, id, dir string) error {
+	dir, err := resolve(dir)
+	if err != nil {
+		return err
+	}
+	if location, err = resolveLocation("the backup location", location, dir); err != nil {
+		return err
+	}
+	if err := checkRestoreTarget(dir, id); err != nil {
+		return err
+	}
+	if filepath.IsAbs(location) { // opening would create it
+		if _, err := os.Stat(location); errors.Is(err, os.ErrNotExist) {
+			return fmt.Errorf("%w: the location %s does not exist", ErrNoBackup, location)
+		}
+	}
 	from, err := openLocation(location)
 	if err != nil {
 		return err
 	}
 	_, err = backup.Restore(ctx, from, id, vfs.Default, dir, backup.RestoreOptions{})
-	return translate(errors.Join(err, from.Close()))
+	if err := errors.Join(err, from.Close()); err != nil {
+		return translate(fmt.Errorf("location %s: %w", location, err))
+	}
+	return nil
 }
 
-func openLocation(location string) (object.Store, error) {
-	if location == "" {
-		return nil, fmt.Errorf("%w: the location is empty; name a directory or an s3:// URL", ErrInvalidOptions)
+// checkRestoreTarget gives this package's errors for the directories that backup.Restore refuses.
+func checkRestoreTarget(dir, id string) error {
+	if dir == "" {
+		return fmt.Errorf("%w: the directory's name is empty", ErrInvalidOptions)
 	}
-	store, err := object.Open(location)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrInvalidOptions, err)
+	if mark, err := os.ReadFile(filepath.Join(dir, engine.RestoringFile)); err == nil {
+		if begun := strings.TrimSpace(string(mark)); begun != "" && id != "" && begun != id {
+			return fmt.Errorf("%w: %s contains a partial restore of backup %s", ErrNotEmpty, dir, begun)
+		}
+		return nil
 	}
-	return store, nil
+	names, _ := vfs.Default.List(dir) // backup.Restore reports an unreadable directory
+	for _, name := range names {
+		if name != "lost+found" && name != engine.RestoringFile+".lock" && !strings.HasPrefix(name, ".") {
+			return fmt.Errorf("%w: %s contains %q", ErrNotEmpty, dir, name)
+		}
+	}
+	return nil
 }

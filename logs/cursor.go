@@ -66,11 +66,15 @@ func (c *cursor) noticeTrims(ctx context.Context) error {
 }
 
 // seek sets where forward starts.
-func (c *cursor) seek(from uint64) {
+func (c *cursor) seek(from uint64) error {
 	c.next, c.floating = from, from == Oldest || from == Newest
 	if from == Newest {
 		c.next = c.last
 	}
+	if c.next > c.last+1 {
+		return fmt.Errorf("%w: wanted sequence %d of %q, which ends at %d", ErrBeyondEnd, from, c.name, c.last)
+	}
+	return nil
 }
 
 // forward yields the records from c.next to c.last, and reports whether the loop wants more.

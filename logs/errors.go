@@ -3,11 +3,13 @@ package logs
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/kv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"
@@ -27,6 +29,10 @@ var (
 
 	// ErrTrimmed means that the next record of Read or Follow was trimmed or deleted.
 	ErrTrimmed = errors.New("logs: record was trimmed")
+
+	// ErrBeyondEnd means that Read or Follow was to start after the log's next sequence. The caller has then seen
+	// records that the store lacks, as after a restore, and new records will get their sequences.
+	ErrBeyondEnd = errors.New("logs: sequence is beyond the end of the log")
 
 	// ErrDiskFull means that the disk is full, or nearly so. Reads still work, and writes resume once there is space.
 	ErrDiskFull = errors.New("logs: disk is full")
@@ -51,6 +57,12 @@ var (
 
 	// ErrNoBackup means that Restore did not find the backup.
 	ErrNoBackup = errors.New("logs: no such backup")
+
+	// ErrNotEmpty means that the directory for Restore has other files.
+	ErrNotEmpty = errors.New("logs: directory is not empty")
+
+	// ErrRestoring means that a restore into the directory has not finished. If it was interrupted, call Restore again.
+	ErrRestoring = errors.New("logs: restore is incomplete")
 )
 
 var translations = []struct{ from, to error }{
@@ -65,16 +77,23 @@ var translations = []struct{ from, to error }{
 	{object.ErrCorrupt, ErrCorrupt},
 	{backup.ErrDamaged, ErrCorrupt},
 	{backup.ErrNone, ErrNoBackup},
+	{engine.ErrRestoring, ErrRestoring},
 	{engine.ErrFailed, ErrFailed},
 }
 
 // translate adds this package's errors to one from a lower package.
 func translate(err error) error {
 	switch {
+	case err == nil:
+		return nil
 	case errors.Is(err, engine.ErrClosed):
 		return ErrClosed
 	case errors.Is(err, engine.ErrNoArchive):
 		return fmt.Errorf("%w: the store has records in the cold tier; set ColdLocation", ErrInvalidOptions)
+	case errors.Is(err, wal.ErrCorrupt):
+		err = walError{err}
+	case kv.IsCorruption(err) && !errors.Is(err, ErrCorrupt):
+		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	for _, t := range translations {
 		if errors.Is(err, t.from) && !errors.Is(err, t.to) {
@@ -82,6 +101,27 @@ func translate(err error) error {
 		}
 	}
 	return err
+}
+
+// walError omits the advice to run a command that reads only a chat server's data.
+type walError struct{ cause error }
+
+// Error implements error.
+func (e walError) Error() string {
+	return strings.ReplaceAll(e.cause.Error(), "check it with `parley verify`, then ", "")
+}
+
+// Unwrap returns the original error.
+func (e walError) Unwrap() error { return e.cause }
+
+// catalogueDamaged reports whether engine.Open failed on a missing or invalid file of the catalogue, and not on a
+// system call. Pebble has no error value that covers these cases.
+func catalogueDamaged(err error) bool {
+	if err == nil || !strings.Contains(err.Error(), ": catalogue: ") {
+		return false
+	}
+	errno, system := errors.AsType[syscall.Errno](err)
+	return !system || errno == syscall.ENOENT
 }
 
 func checkName(name string) error {

@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/internal/test/simdisk"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/wal"
 )
 
 func everyCallFails(ctx context.Context, t *testing.T, s *Store, log string, want error) {
@@ -49,7 +50,7 @@ func TestBadCalls(t *testing.T) {
 		{Log: ""},
 		{Log: "log", IfLast: new(uint64(0))},
 		{Log: "other", IfLast: new(uint64(1))},
-		{Log: "log", Data: []byte("b"), IfLast: new(uint64(1))},
+		{Log: "log", Data: []byte("b")},
 	})
 	is(t, err, ErrTooLarge)
 	for i, want := range []Result{{1, nil}, {0, ErrTooLarge}, {0, ErrInvalidName}, {0, ErrConflict}, {0, ErrConflict}, {2, nil}} {
@@ -68,6 +69,51 @@ func TestBadCalls(t *testing.T) {
 	everyCallFails(ctx, t, s, "log", ErrClosed)
 	is(t, errOf(collect(s.List(ctx))), ErrClosed)
 	is(t, errOf(s.Backup(ctx, t.TempDir())), ErrClosed)
+}
+
+func TestAFailedConditionalEntryFailsTheLaterOnes(t *testing.T) {
+	fs, ctx := vfs.NewCrashableMem(), t.Context()
+	s := openOn(t, fs, "data", quiet(Options{}))
+	chain := func(log, data string, n uint64) (entries []Entry) {
+		for i := range n {
+			entries = append(entries, Entry{Log: log, Data: []byte(data), IfLast: new(i)})
+		}
+		return entries
+	}
+	add(t, s, "plain", "a a")
+	must(s.AppendBatch(ctx, chain("chained", "a", 2)))
+	for _, log := range []string{"plain", "chained"} {
+		results, err := s.AppendBatch(ctx, chain(log, "stale", 4))
+		is(t, err, ErrConflict)
+		for _, r := range results {
+			is(t, r.Err, ErrConflict)
+		}
+		equal(t, text(s.Read(ctx, log, Oldest)), "1a 2a")
+		replayed := openOn(t, fs.CrashClone(vfs.CrashCloneCfg{}), "data", quiet(Options{}))
+		equal(t, text(replayed.Read(ctx, log, Oldest)), "1a 2a")
+	}
+	is(t, s.Close(), nil)
+	equal(t, strings.Join(names(t, openOn(t, fs, "data", quiet(Options{}))), " "), "chained plain")
+}
+
+func TestADamagedCatalogue(t *testing.T) {
+	for _, damage := range []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 0) }} {
+		dir := t.TempDir()
+		s := openOn(t, vfs.Default, dir, tiny(Options{}))
+		add(t, s, "log", "a")
+		is(t, s.Close(), nil)
+		for _, path := range must(filepath.Glob(filepath.Join(dir, "catalogue", "MANIFEST-*"))) {
+			is(t, damage(path), nil)
+		}
+		is(t, errOf(open(vfs.Default, dir, tiny(Options{}))), ErrCorrupt)
+	}
+}
+
+func TestAdviceForADamagedWAL(t *testing.T) {
+	err := translate(&wal.CorruptError{})
+	is(t, err, ErrCorrupt)
+	says(t, err, "restore from a backup")
+	equal(t, strings.Contains(err.Error(), "parley verify"), false)
 }
 
 func TestBadOptions(t *testing.T) {

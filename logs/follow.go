@@ -8,13 +8,15 @@ import (
 
 // Follow is like [Store.Read], but at the end of the log it waits for new records. It yields each record once and in
 // order, until the loop ends, the context ends or the store is closed. The log need not exist yet. To resume
-// later, pass the last sequence that was handled plus one.
+// later, pass the last sequence that was handled plus one. A start after the log's next sequence yields [ErrBeyondEnd].
 //
 // A follower reads from the store at its own pace, so a slow one delays no writer and builds up no queue. It gets
 // [ErrTrimmed] if a trim or deletion removes a record that it has yet to read, and otherwise keeps following.
 func (s *Store) Follow(ctx context.Context, log string, from uint64) iter.Seq2[Record, error] {
 	return s.iterate(ctx, log, func(c *cursor, yield func(Record, error) bool) error {
-		c.seek(from)
+		if err := c.seek(from); err != nil {
+			return err
+		}
 		for {
 			if more, err := c.forward(ctx, yield); !more {
 				return err

@@ -42,15 +42,20 @@ func (m *machine) Apply(tx *engine.Tx, c *engine.Command) engine.Result {
 		}
 		last = log.Last()
 	}
+	conditional := c.Kind == kindAppendIf || hasTag(c.Kind)
 	switch {
-	case c.Kind == kindAppendIf && parley.Seq(seq) != last:
+	case conditional && parley.Seq(seq) != last,
+		c.Kind == kindChainNext && (log == nil || !row(log.Row()).tagIs(tagOf(c)-1)):
 		return engine.Result{Code: codeConflict, Seq: last}
-	case c.Kind == kindAppend || c.Kind == kindAppendIf:
+	case c.Kind == kindAppend || conditional:
 		if log == nil {
 			var empty [rowHeaderSize + MaxNameSize]byte
 			log = tx.Create(id, append(empty[:rowHeaderSize], name...))
 		} else if row(log.Row()).deleted() {
 			row(tx.Alter(log)).setDeleted(false)
+		}
+		if hasTag(c.Kind) {
+			row(tx.Resize(log, rowHeaderSize+len(name)+tagSize)).setTag(tagOf(c))
 		}
 		m.followers.wake(name) // they cannot read the log before Apply returns
 		return engine.Result{Seq: tx.Link(log, parley.Ordinal(last+1))}

@@ -18,7 +18,7 @@ import (
 type Options struct {
 	// EraseWithin is how soon the data of trimmed and deleted records leaves the disk. Erasing rewrites files in
 	// the background, so it needs an open store and free space, and a shorter time costs more I/O. Default 7 days.
-	// In the cold tier it takes ColdKeep longer.
+	// In the cold tier it takes ColdKeep longer, and up to two minutes more.
 	EraseWithin time.Duration
 
 	// WarmAfter is the age after which records move to the warm tier: compressed local files that are no
@@ -27,7 +27,7 @@ type Options struct {
 
 	// ColdLocation enables the cold tier, to which warm files move. It is a directory, or a URL such as
 	// "s3://bucket/prefix?region=eu-central-1" that is used with the usual AWS credentials. Cold records
-	// are read like any others. Once there are some, Open needs this option.
+	// are read like any others. Once there are some, Open needs this option. It must be outside the store's directory.
 	ColdLocation string
 
 	// ColdAfter is the age after which records move to ColdLocation. Default 365 days, or WarmAfter if that is more.
@@ -96,7 +96,11 @@ func (o *Options) forEngine() (e engine.Options, err error) {
 	e.SealEvery = min(7*day, e.SealAfter/4)
 	e.Logger = cmp.Or(o.Logger, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})))
 	if o.ColdLocation != "" {
-		e.Archive, err = openLocation(o.ColdLocation)
+		cold, err := openLocation(o.ColdLocation)
+		if err != nil {
+			return e, fmt.Errorf("cannot open ColdLocation: %w", err)
+		}
+		e.Archive = coldStore{cold, o.ColdLocation}
 	}
-	return e, err
+	return e, nil
 }

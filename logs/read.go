@@ -34,9 +34,12 @@ func (s *Store) Last(ctx context.Context, log string) (uint64, error) {
 
 // Read yields a log's records in order, from the sequence from to the one that is last when the loop starts.
 // Pass [Oldest] to read them all. It never skips a record: if the next one was trimmed, it yields [ErrTrimmed].
+// A start after the log's next sequence yields [ErrBeyondEnd].
 func (s *Store) Read(ctx context.Context, log string, from uint64) iter.Seq2[Record, error] {
 	return s.iterate(ctx, log, func(c *cursor, yield func(Record, error) bool) error {
-		c.seek(from)
+		if err := c.seek(from); err != nil {
+			return err
+		}
 		_, err := c.forward(ctx, yield)
 		return err
 	})

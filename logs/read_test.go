@@ -27,9 +27,16 @@ func TestWhereReadsStart(t *testing.T) {
 		Newest: {"4d", "4d 3c 2b"},
 	} {
 		equal(t, [2]string{text(s.Read(ctx, "log", from)), text(s.ReadBackward(ctx, "log", from))}, want)
-		equal(t, text(s.Read(ctx, "missing", from))+text(s.ReadBackward(ctx, "missing", from)), "")
+		equal(t, text(s.ReadBackward(ctx, "missing", from)), "")
 	}
 	is(t, errOf(collect(s.Read(ctx, "log", 1))), ErrTrimmed)
+	for _, from := range []uint64{Oldest, 1, Newest} {
+		equal(t, text(s.Read(ctx, "missing", from)), "")
+	}
+	for log, from := range map[string]uint64{"log": 6, "missing": 2} {
+		is(t, errOf(collect(s.Read(ctx, log, from))), ErrBeyondEnd)
+		is(t, errOf(collect(s.Follow(ctx, log, from))), ErrBeyondEnd)
+	}
 }
 
 func TestATrimReachesRunningLoops(t *testing.T) {

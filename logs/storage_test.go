@@ -67,6 +67,10 @@ func TestRecordsMoveThroughTheTiers(t *testing.T) {
 		}
 		is(t, s.Close(), nil)
 		is(t, errOf(open(fs, "data", tiny(Options{}))), ErrInvalidOptions)
+		wrong := t.TempDir()
+		s = openOn(t, fs, "data", tiny(Options{ColdLocation: wrong}))
+		says(t, errOf(collect(s.Read(ctx, "log", Oldest))), "ColdLocation ("+wrong)
+		is(t, s.Close(), nil)
 		s = openOn(t, fs, "data", tiny(o))
 		equal(t, text(s.Read(ctx, "log", Oldest)), want)
 		equal(t, len(names(t, s)), 1)
@@ -112,9 +116,7 @@ func TestBackupAndRestore(t *testing.T) {
 	add(t, s, "log", "c")
 	is(t, errOf(os.Stat(s.snapshotDir())), os.ErrNotExist)
 	is(t, errOf(inMemory(t).Backup(ctx, location)), ErrInvalidOptions)
-	if Restore(ctx, location, "", s.dir) == nil {
-		t.Fatal("restored over an existing store")
-	}
+	is(t, Restore(ctx, location, "", s.dir), ErrNotEmpty)
 	for id, want := range map[string]string{first: "1a", "": "1a 2b"} {
 		dir := t.TempDir()
 		is(t, Restore(ctx, location, id, dir), nil)
@@ -140,7 +142,9 @@ func TestStoredBytes(t *testing.T) {
 	s, ctx := inMemory(t), t.Context()
 	got := fmt.Sprintf("id %x\n", [16]byte(hashName([]byte("abc"))))
 	for _, c := range []command{
-		{kindAppend, "abc", 0, []byte("hi")}, {kindAppendIf, "abc", 1, []byte("hi")}, {kindTrim, "abc", 1, nil}, {kindDelete, "abc", 0, nil},
+		{kindAppend, "abc", 0, []byte("hi"), 0}, {kindAppendIf, "abc", 1, []byte("hi"), 0},
+		{kindTrim, "abc", 1, nil, 0}, {kindDelete, "abc", 0, nil, 0},
+		{kindChainFirst, "abc", 2, []byte("hi"), 7}, {kindChainNext, "abc", 3, []byte("hi"), 8},
 	} {
 		must(s.writeOne(ctx, c))
 		at := must(s.cursor(ctx, "abc"))
@@ -152,13 +156,15 @@ func TestStoredBytes(t *testing.T) {
 }
 
 func FuzzParseBody(f *testing.F) {
-	for kind := range uint8(6) {
+	for kind := range uint8(8) {
+		f.Add(kind, []byte("\x03abc1234567812345678hi"))
 		f.Add(kind, []byte("\x03abc12345678hi"))
 		f.Add(kind, []byte("\x03ab"))
 	}
 	f.Fuzz(func(t *testing.T, kind uint8, body []byte) {
-		if name, seq, data, ok := parseBody(&engine.Command{Kind: kind, Version: commandVersion, Body: body}); ok {
-			equal(t, string((&command{kind, string(name), seq, data}).appendBody(nil)), string(body))
+		c := &engine.Command{Kind: kind, Version: commandVersion, Body: body}
+		if name, seq, data, ok := parseBody(c); ok {
+			equal(t, string((&command{kind, string(name), seq, data, tagOf(c)}).appendBody(nil)), string(body))
 		}
 	})
 }

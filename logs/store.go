@@ -41,11 +41,19 @@ type Store struct {
 }
 
 // Open opens the store in a directory, or creates one if the directory is missing or empty. After a crash it
-// recovers every acknowledged write. Pass nil for the default options.
+// recovers every acknowledged write. Pass nil for the default options. Relative paths are resolved once, by this call.
 //
 // It returns [ErrLocked] if the directory is already open, and [ErrNotStore] if it holds something else.
 func Open(dir string, options *Options) (*Store, error) {
-	o, err := cmp.Or(options, &Options{}).forEngine()
+	dir, err := resolve(dir)
+	if err != nil {
+		return nil, err
+	}
+	resolved := *cmp.Or(options, &Options{})
+	if resolved.ColdLocation, err = resolveLocation("ColdLocation", resolved.ColdLocation, dir); err != nil {
+		return nil, err
+	}
+	o, err := resolved.forEngine()
 	if err != nil {
 		return nil, err
 	}
@@ -62,6 +70,9 @@ func open(fs vfs.FS, dir string, o engine.Options) (*Store, error) {
 	err := checkDirectory(fs, dir)
 	if err == nil {
 		s.engine, err = engine.Open(fs, dir, &s.machine, o)
+		if catalogueDamaged(err) {
+			err = fmt.Errorf("%w: %w", ErrCorrupt, err)
+		}
 	}
 	if err == nil {
 		err = fs.RemoveAll(s.snapshotDir()) // one that a crash left would keep erased records

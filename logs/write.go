@@ -1,6 +1,9 @@
 package logs
 
-import "context"
+import (
+	"context"
+	"math/rand/v2"
+)
 
 // Append adds a record to a log, which it creates if necessary. It returns the record's sequence once the record
 // is synced to disk. It does not keep data.
@@ -22,7 +25,8 @@ type Entry struct {
 	Log  string
 	Data []byte
 
-	// IfLast, unless it is nil, is the last sequence that the log must have, as in AppendIf.
+	// IfLast, unless it is nil, is the last sequence that the log must have, as in AppendIf. The entry also fails with
+	// ErrConflict if an earlier conditional entry of the batch failed for the same log.
 	IfLast *uint64
 }
 
@@ -35,14 +39,22 @@ type Result struct {
 // AppendBatch appends any number of records to any logs, and shares syncs between them. It always returns one result
 // for each entry, and also the first of their errors.
 //
-// A batch is not atomic: each entry succeeds or fails by itself, and a crash can keep only some. Entries for the
+// A batch is not atomic: each entry has its own result, and a crash can keep only some. Entries for the
 // same log are appended in order, but records of other callers can come between them.
 func (s *Store) AppendBatch(ctx context.Context, entries []Entry) ([]Result, error) {
 	commands, results := make([]command, len(entries)), make([]Result, len(entries))
+	var previous map[string]*command // the latest conditional entry of each log
 	for i, e := range entries {
 		commands[i] = command{kind: kindAppend, name: e.Log, data: e.Data}
 		if e.IfLast != nil {
 			commands[i].kind, commands[i].seq = kindAppendIf, *e.IfLast
+			if previous == nil {
+				previous = make(map[string]*command)
+			}
+			if p := previous[e.Log]; p != nil {
+				commands[i].chainTo(p)
+			}
+			previous[e.Log] = &commands[i]
 		}
 	}
 	s.write(ctx, commands, results)
@@ -52,6 +64,14 @@ func (s *Store) AppendBatch(ctx context.Context, entries []Entry) ([]Result, err
 		}
 	}
 	return results, nil
+}
+
+// chainTo makes a conditional append depend on the success of an earlier one.
+func (c *command) chainTo(previous *command) {
+	if previous.kind == kindAppendIf {
+		previous.kind, previous.tag = kindChainFirst, rand.Uint64()
+	}
+	c.kind, c.tag = kindChainNext, previous.tag+1
 }
 
 // Trim removes a log's records up to and including the sequence through. They are unreadable when it returns, and

@@ -121,6 +121,9 @@ func (c *command) result(r *engine.Result) Result {
 	case parley.OK:
 		return Result{Seq: uint64(r.Seq)}
 	case codeConflict:
+		if uint64(r.Seq) == c.seq {
+			return Result{Err: fmt.Errorf("%w: an earlier entry for %q failed, or another writer came between", ErrConflict, c.name)}
+		}
 		return Result{Err: fmt.Errorf("%w: the last sequence of %q is %d, not %d", ErrConflict, c.name, r.Seq, c.seq)}
 	case codeCollision:
 		return Result{Err: fmt.Errorf("%w: %q has the same hash as another log's name", ErrInvalidName, c.name)}

@@ -294,10 +294,17 @@ func (f *folder) each(prefix byte, visit func(key, value []byte)) error {
 	return errors.Join(it.Error(), it.Close())
 }
 
+// embeddedFormat is the store format of package logs.
+const embeddedFormat = 6
+
 func (f *folder) readStore() error {
 	v, err := f.get('m')
 	if err != nil || v == nil {
 		return err
+	}
+	if len(v) == 8 && binary.LittleEndian.Uint32(v) == embeddedFormat {
+		return errors.New(`this is a store of the Go package logs, and only a chat server's data can be verified; ` +
+			`check it by opening it and reading its logs, and check its backups with "parley backup verify"`)
 	}
 	if len(v) != 8 || binary.LittleEndian.Uint32(v) < 3 || binary.LittleEndian.Uint32(v) > replicaFormat {
 		return fmt.Errorf("store record % x: unknown format", v)
