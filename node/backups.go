@@ -78,6 +78,10 @@ func (c *Config) unreadyDuring(start *unattended.Start, work func() error) error
 	}
 	p := newPorts(c.Logger)
 	p.openPublic(front, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isREST(r.URL.Path) {
+			answerUnavailable(w, r, "restoring")
+			return
+		}
 		status := http.StatusServiceUnavailable
 		if r.URL.Path == "/healthz" {
 			status = http.StatusOK

@@ -290,11 +290,15 @@ func (g *Gateway) routes() http.Handler {
 			g.answerReady(w, r, g.health())
 			return
 		}
-		if h := g.health(); h.Status != "ok" {
+		if h := g.health(); h.Status == "unready" {
 			h.answer(w, http.StatusServiceUnavailable)
 			return
 		}
 		r.Body, r.ContentLength = http.NoBody, 0 // whatever he sends, and when
+		r.Header.Del(expiredHeader)
+		if len(g.ports.certificateReasons()) > 0 {
+			r.Header.Set(expiredHeader, "1")
+		}
 		ready.ServeHTTP(w, r)
 	})
 	mux.Handle(media.Path, paced(g.proxy(g.files)))
@@ -342,6 +346,7 @@ func (g *Gateway) health() health {
 		return because(reason{"no_leader", "the gateway is cut off: it reaches neither a leader nor a majority of any shard", true})
 	}
 	reasons := append(g.registryReasons(), g.clusterReasons()...)
+	reasons = append(reasons, g.ports.certificateReasons()...)
 	if g.cluster != nil && len(g.cluster.Relayed()) > 0 {
 		reasons = append(reasons, reason{"link_down", "a cluster node is reachable only through another node; see the log", false})
 	}
@@ -392,12 +397,9 @@ func (g *Gateway) proxy(t *http.Transport) http.Handler {
 				r.Header.Set("Connection", "close")
 				r.ContentLength = -1
 			}
-			return nil
+			return checkPlainRefusal(r)
 		},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
-			w.Header().Set("Retry-After", "1")
-			http.Error(w, "the store is unreachable", http.StatusServiceUnavailable)
-		},
+		ErrorHandler: answerProxyError,
 	}
 	if g.cluster != nil {
 		proxy.Transport = &handover.Transport{Next: t, Hold: electionHold, Stream: t != g.api}

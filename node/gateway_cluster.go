@@ -11,7 +11,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/gateway"
-	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/route"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -133,7 +132,7 @@ func awaitLeader(shards *route.Router, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, err := shards.AnyShard(r.Context())
 		if err != nil {
-			controlapi.Unavailable(w, "the cluster has no reachable leader")
+			answerUnavailable(w, r, "the cluster has no reachable leader; the request was not executed")
 			return
 		}
 		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), shardKey{}, id)))

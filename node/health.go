@@ -42,6 +42,7 @@ func (n *Node) health() health {
 	}
 	why := append(diskReasons(n.service.Engine().Health(), n.config.SlowSync), n.stores.stats().reasons()...)
 	why = append(why, misconfigured(n.breaches())...)
+	why = append(why, n.ports.certificateReasons()...)
 	why = append(why, n.unreachable().reasons()...)
 	return because(append(why, n.clock.stats().reasons(n.timestampsAhead())...)...)
 }
@@ -95,6 +96,10 @@ func (h health) answer(w http.ResponseWriter, unready int) {
 func (n *Node) alive(w http.ResponseWriter, _ *http.Request) { n.health().answer(w, http.StatusOK) }
 
 // ready says whether clients should be sent here.
-func (n *Node) ready(w http.ResponseWriter, _ *http.Request) {
-	n.health().answer(w, http.StatusServiceUnavailable)
+func (n *Node) ready(w http.ResponseWriter, r *http.Request) {
+	h := n.health()
+	if n.hub != nil && r.Header.Get(expiredHeader) != "" {
+		h = because(append(h.Reasons, certificateExpired)...)
+	}
+	h.answer(w, http.StatusServiceUnavailable)
 }

@@ -69,8 +69,7 @@ func (l *leader) mux(page http.Handler) *http.ServeMux {
 func (n *Node) whenOpen(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !n.opened.Load() && r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
-			w.Header().Set("Retry-After", "1")
-			http.Error(w, "starting", http.StatusServiceUnavailable)
+			answerUnavailable(w, r, "starting")
 			return
 		}
 		next.ServeHTTP(w, r)
