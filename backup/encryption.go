@@ -104,12 +104,7 @@ func (p *pruning) retireKeys(ctx context.Context, state encrypted.State) error {
 			return err
 		}
 		for _, info := range outdated {
-			if !p.stillNeeds(info) {
-				err = p.drop(ctx, info)
-			} else if !p.o.DryRun {
-				err = rewrite(ctx, p.store, info.Name)
-			}
-			if err != nil && !errors.Is(err, object.ErrNotFound) {
+			if err := p.retire(ctx, info, state); err != nil && !errors.Is(err, object.ErrNotFound) {
 				return err
 			}
 		}
@@ -119,6 +114,33 @@ func (p *pruning) retireKeys(ctx context.Context, state encrypted.State) error {
 	}
 	_, err := p.store.Put(ctx, onlyKey+state.Key, bytes.NewReader(nil), 0, object.PutOptions{})
 	return err
+}
+
+// retire deletes or rewrites an object that was outdated when it was listed.
+func (p *pruning) retire(ctx context.Context, info object.Info, state encrypted.State) error {
+	if strings.HasPrefix(info.Name, files) { // it may have been shipped again since
+		key, err := encrypted.Of(p.store).KeyOf(ctx, info.Name)
+		if err != nil || !isRetired(key, state) {
+			return err
+		}
+		latest, err := p.store.Stat(ctx, info.Name)
+		if err != nil {
+			return err
+		}
+		info.Time = latest.Time
+	}
+	switch {
+	case !p.stillNeeds(info):
+		return p.drop(ctx, info)
+	case p.o.DryRun:
+		return nil
+	}
+	return rewrite(ctx, p.store, info.Name)
+}
+
+// isRetired reports whether a key is an earlier one of a location, or none.
+func isRetired(key string, state encrypted.State) bool {
+	return key != state.Key && (key == "" || slices.Contains(state.Earlier, key))
 }
 
 // outdated lists the objects below a prefix that are unencrypted or have an earlier key. A later key may be in use by now.
@@ -133,7 +155,7 @@ func (p *pruning) outdated(ctx context.Context, prefix string, state encrypted.S
 	}
 	err = each(ctx, len(all), func(ctx context.Context, i int) error {
 		key, err := encrypted.Of(p.store).KeyOf(ctx, all[i].Name)
-		if err != nil || key == state.Key || (key != "" && !slices.Contains(state.Earlier, key)) {
+		if err != nil || !isRetired(key, state) {
 			all[i].Name = ""
 		}
 		if isGone(err) {

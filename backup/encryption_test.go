@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
@@ -52,4 +53,21 @@ func TestANewKeyForcesOneFullBackup(t *testing.T) {
 		t.Errorf("pruned %+v after a dry run with %+v: %v", done, dry, err)
 	}
 	s.restored(keys[1:].Wrap(s.place, ""), "", s.sent)
+}
+
+func TestRetiringSparesAFileShippedAgain(t *testing.T) {
+	s, ctx := newShop(t), t.Context()
+	keys, err := encrypted.Generate(filepath.Join(t.TempDir(), "key"))
+	place := keys.Wrap(s.place, "")
+	if err := errors.Join(err, errors.Join(place.Adopt(ctx, nil))); err != nil {
+		t.Fatal(err)
+	}
+	p, listed := &pruning{store: place}, object.Info{Name: files + "record.json"}
+	_, err = place.Put(ctx, listed.Name, strings.NewReader("{}"), 2, object.PutOptions{})
+	if err := errors.Join(err, p.retire(ctx, listed, encrypted.State{Key: keys.Newest()})); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := place.Stat(ctx, listed.Name); err != nil {
+		t.Errorf("the record with the new key: %v", err)
+	}
 }

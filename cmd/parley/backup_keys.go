@@ -45,6 +45,9 @@ without it. See docs/operate/backup-encryption.md.`,
 			if err != nil {
 				return err
 			}
+			if info, err := os.Stat(args[0]); err == nil && info.Mode().Perm()&0o004 != 0 {
+				cmd.PrintErrf("warning: every user can read %s; restrict it with chmod 600\n", args[0])
+			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "added key %s to %s; keep a copy of the file elsewhere\n", keys.Newest(), args[0])
 			return err
 		},

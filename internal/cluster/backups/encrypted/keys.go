@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +34,9 @@ const (
 // ErrKey reports a key that the key file lacks. It never means that an object is corrupt.
 var ErrKey = errors.New("missing backup key")
 
+// secretKey finds a key that was given in place of a path, which no error may quote.
+var secretKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]{20}`)
+
 // Keys are those of a key file, oldest first. They are empty without a file.
 type Keys []*key
 
@@ -53,6 +57,9 @@ func (k *key) Wrap(fileKey []byte) ([]*age.Stanza, error) {
 func Load(path string) (Keys, error) {
 	if path == "" {
 		return nil, nil
+	}
+	if secretKey.MatchString(path) {
+		return nil, errors.New("--backup-key-file is a secret key; put the key into a file, and give that file's path")
 	}
 	text, err := textfile.Read(path)
 	if err != nil {
@@ -133,13 +140,17 @@ func (keys Keys) find(id, what string) (k *key, err error) {
 	case len(keys) == 0:
 		err = fmt.Errorf("%w: %s is encrypted with key %s; set --backup-key-file", ErrKey, what, id)
 	default:
-		err = fmt.Errorf("%w: %s is encrypted with key %s, which is not in --backup-key-file; add it before any newer key", ErrKey, what, id)
+		err = fmt.Errorf("%w: %s is encrypted with key %s, which is not in --backup-key-file; add it, and keep the newest key last",
+			ErrKey, what, id)
 	}
 	return k, err
 }
 
 // Generate appends a new key to a key file, which it creates if necessary, and returns all keys.
 func Generate(path string) (Keys, error) {
+	if secretKey.MatchString(path) {
+		return nil, errors.New("the file name is a secret key; give a path")
+	}
 	old, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

@@ -26,6 +26,9 @@ func (k *Keeper) Fault() string {
 		return "--backup-location has become empty, and may not be mounted"
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOTDIR):
 		return "--backup-location is not a directory that the server can write to"
+	case k.keyPending.Load() && k.newest.Load() == 0:
+		return "there is no backup yet, so a cluster ships no log; backups are not encrypted with the last key of --backup-key-file " +
+			"until all nodes have it, and this node's log names one that does not"
 	case k.keyPending.Load():
 		return "backups are not encrypted with the last key of --backup-key-file yet"
 	}
