@@ -148,7 +148,7 @@ func (t *clusterTool) askPlan(ctx context.Context) func(wait bool) *placement.Re
 // repairSection returns the end of the text of parley cluster status.
 func repairSection(plan *placement.Report) string {
 	if plan == nil {
-		return "\nself-repair: the leader of shard 0 does not answer\n"
+		return "\nself-repair: no report; shard 0 is unavailable, or some node did not answer within --timeout\n"
 	} else if plan.Repair == nil { // it runs release 0.2.0
 		return ""
 	}

@@ -209,6 +209,7 @@ func (r *round) rebuild() (healthy bool) {
 
 // replace begins a job for a replica that its leader does not hear, or says why not.
 func (r *round) replace(s *State, planned *Shard, address string) {
+	const noTarget = `%s, and no other node can take the replica; restart the node, or run "parley cluster add --spare"`
 	why := address + " is unreachable"
 	if slices.Contains(s.Failed, address) {
 		why = "the replica on " + address + " has failed"
@@ -217,6 +218,8 @@ func (r *round) replace(s *State, planned *Shard, address string) {
 	switch {
 	case !out:
 		r.wait(s.From, "%s runs, but the leader does not hear it; it is catching up, or the network has a fault", address)
+	case left > 0 && !r.layout.hasSpare(planned, address):
+		r.wait(s.From, noTarget, why)
 	case left > 0 && r.mixed:
 		r.wait(s.From, "%s; the nodes run different releases, so rebuilding begins in %v", why, left.Round(time.Second))
 	case left > 0:
@@ -233,11 +236,22 @@ func (r *round) replace(s *State, planned *Shard, address string) {
 			to = r.layout.candidate(planned, r.layout.targetOf(planned), address, r.load)
 		}
 		if to == nil {
-			r.wait(s.From, `%s, and no other node can take the replica; restart the node, or run "parley cluster add --spare"`, why)
+			r.wait(s.From, noTarget, why)
 		} else if !r.begin(planned, Job{Shard: s.From, From: address, To: to.Address, Why: why}) {
 			r.wait(s.From, "%s; other copies come first", why)
 		}
 	}
+}
+
+// hasSpare reports whether the layout lets any other node take a replica, whatever that node's health.
+func (l *Layout) hasSpare(s *Shard, replaced string) bool {
+	want := l.targetOf(s)
+	for i := range l.Nodes {
+		if n := &l.Nodes[i]; !n.Drained && !slices.Contains(s.Replicas, n.Address) && l.admits(s, want, n, replaced) {
+			return true
+		}
+	}
+	return false
 }
 
 // due returns how long a replica must still be out before it is replaced, and false if it is not out.

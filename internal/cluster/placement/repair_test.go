@@ -121,6 +121,12 @@ func TestRepairWithdrawsCopies(t *testing.T) {
 	m.waits(10, "") // one shard stays where it is
 }
 
+func TestRepairPromisesNothingWithoutASpare(t *testing.T) {
+	m := newModel(t, 3, 3, 4)
+	m.dead[name(2)] = true
+	m.waits(0.9, "no other node can take the replica")
+}
+
 func TestRepairOfAFailedReplica(t *testing.T) {
 	m := newModel(t, 3, 3, 4)
 	m.shards[2].Failed = []string{m.shards[2].Replicas[1]}
