@@ -244,6 +244,7 @@ podSecurityContext:
   runAsGroup: 65532
   fsGroup: 65532
 
+# A value below 40 counts as 40, which covers the longest graceful stop with the default drain timeout.
 terminationGracePeriodSeconds: 60
 priorityClassName: ""
 # These also apply to the Job NAME-shrink, which cannot complete beside an injected sidecar unless that is a native one.

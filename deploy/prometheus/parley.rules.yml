@@ -74,13 +74,22 @@ groups:
           runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleyflushesneverrest
 
       - alert: ParleyRefusesSends
-        expr: rate(parley_engine_refused_full_total[5m]) + rate(parley_wal_refused_total[5m]) > 0
+        expr: rate(parley_engine_refused_full_total[5m]) > 0 or rate(parley_wal_refused_total[5m]) > 0
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is rejecting writes because the disk cannot keep up."
           runbook: docs/reference/alerts.md#disk-alerts
           runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleyrefusessends
+
+      - alert: ParleyRESTFailing
+        expr: sum by (job, instance) (rate(parley_rest_responses_total{status=~"5.."}[5m])) / sum by (job, instance) (rate(parley_rest_responses_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} answers over 5% of REST requests with a 5xx status."
+          runbook: docs/reference/alerts.md#process-alerts
+          runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleyrestfailing
 
       - alert: ParleyRowsNearBound
         expr: parley_engine_rows > 0.9 * parley_engine_rows_max
@@ -515,6 +524,16 @@ groups:
           description: It is paused, too many nodes are down, or no node can take the replicas. Run parley cluster status, which says why.
           runbook: docs/reference/alerts.md#cluster-alerts
           runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleyrepairwaiting
+
+      - alert: ParleyLayoutViolated
+        expr: max by (job) (parley_repair_layout_violated) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The replicas of {{ $labels.job }} violate its layout over regions."
+          description: The loss of one region may stop some shards. Run parley cluster status, which says what to do.
+          runbook: docs/reference/alerts.md#cluster-alerts
+          runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleylayoutviolated
 
       - alert: ParleyShardTooLarge
         expr: max by (job) (parley_repair_oversized_shards) > 0

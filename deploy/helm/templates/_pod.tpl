@@ -62,7 +62,7 @@ spec:
   {{- if or $server (eq $v.mode "gateways") }}
   serviceAccountName: {{ include "parley.account" $ | quote }}
   {{- end }}
-  terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
+  terminationGracePeriodSeconds: {{ max 40 (int $v.terminationGracePeriodSeconds) }}
   {{- with $own.nodeSelector }}
   nodeSelector: {{- toYaml . | nindent 4 }}
   {{- end }}
