@@ -70,7 +70,7 @@ func (e *Engine) startChores() {
 	if isClosed(e.ended) {
 		return
 	}
-	if u.ticks%mergeLookTicks == mergeLookTicks-1 {
+	if (u.ticks+1)%lookTicks(o.SealAfter, mergeLookTicks) == 0 {
 		e.merges.wake()
 	}
 	scrubTicks := 1
@@ -80,7 +80,7 @@ func (e *Engine) startChores() {
 	if o.ScrubEvery > 0 && u.ticks%scrubTicks == 0 {
 		u.start(&u.scrub, e.scrub.catchUp)
 	}
-	if o.Archive != nil && u.ticks%archiveLookTicks == 0 {
+	if o.Archive != nil && u.ticks%lookTicks(min(o.EraseWithin, o.ArchiveAfter, o.ArchiveKeep), archiveLookTicks) == 0 {
 		u.start(&u.archive, e.archive.catchUp)
 	}
 	if o.Archive != nil && o.ArchiveLocal > 0 &&
@@ -88,6 +88,11 @@ func (e *Engine) startChores() {
 		u.start(&u.copies, e.archive.makeRoom)
 	}
 	u.ticks++
+}
+
+// lookTicks returns how often to look for work that is due after a duration.
+func lookTicks(after time.Duration, most int) int {
+	return int(min(max(after/20/budget.Tick, 1), time.Duration(most)))
 }
 
 func (u *upkeep) start(running *atomic.Bool, chore func(context.Context)) {

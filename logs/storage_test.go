@@ -100,6 +100,24 @@ func TestRemovedDataLeavesTheColdTierInTime(t *testing.T) {
 	})
 }
 
+func TestShortDurationsInTheColdTier(t *testing.T) {
+	testenv.Simulate(t, func(t *testing.T) {
+		ctx := t.Context()
+		o := Options{EraseWithin: time.Second, ColdAfter: time.Second, ColdKeep: time.Second, ColdLocation: t.TempDir()}
+		s := openOn(t, vfs.NewMem(), "data", tiny(o))
+		add(t, s, "log", strings.Repeat("a b c ", 100))
+		is(t, s.engine.Checkpoint(ctx), nil)
+		time.Sleep(10 * time.Second)
+		files := must(collect(s.cold.List(ctx, "")))
+		equal(t, len(files), 1)
+		is(t, s.Delete(ctx, "log"), nil)
+		time.Sleep(10 * time.Second)
+		for _, file := range must(collect(s.cold.List(ctx, ""))) {
+			equal(t, file.Name == files[0].Name, false)
+		}
+	})
+}
+
 func TestBackupAndRestore(t *testing.T) {
 	ctx, location := t.Context(), t.TempDir()
 	s := openOn(t, vfs.Default, t.TempDir(), tiny(Options{}))
