@@ -44,8 +44,8 @@ type subject struct {
 	store     store
 	last      []uint64 // by log
 
-	bytes                    int64
-	reads, alone, concurrent []float64 // calls a second, by round
+	bytes                           int64
+	reads, alone, concurrent, first []float64 // calls a second, by round
 }
 
 func compare(dir string, names []string, w workload) (string, error) {
@@ -68,9 +68,11 @@ func compare(dir string, names []string, w workload) (string, error) {
 			}
 		}
 	}
-	table := "| Store | Appends/s, 1 goroutine | Appends/s, 256 goroutines | Reads/s of the last 50 | Disk, MB |\n|---|---|---|---|---|\n"
+	table := "| Store | Appends/s, 1 goroutine | Appends/s, 256 goroutines | The same, after opening | " +
+		"Reads/s of the last 50 | Disk, MB |\n|---|---|---|---|---|---|\n"
 	for _, s := range subjects {
-		table += fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %d |\n", s.name, median(s.alone), median(s.concurrent), median(s.reads), s.bytes/1e6)
+		table += fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f | %d |\n",
+			s.name, median(s.alone), median(s.concurrent), median(s.first), median(s.reads), s.bytes/1e6)
 	}
 	return table, nil
 }
@@ -129,6 +131,21 @@ func (s *subject) measureReads() error {
 	return err
 }
 
+// measureFirstAppends appends once to every log, in random order. That also warms the caches.
+func (s *subject) measureFirstAppends() error {
+	order, start := rand.Perm(s.logs), time.Now()
+	err := parallel(256, func(worker int) error {
+		for i := worker; i < len(order); i += 256 {
+			if err := s.append(order[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	s.first = append(s.first, float64(s.logs)/time.Since(start).Seconds())
+	return err
+}
+
 func (s *subject) measureAppends() (err error) {
 	measure := func(workers int, d time.Duration) float64 {
 		appends, failed := rate(workers, d, func(worker int) error {
@@ -138,7 +155,9 @@ func (s *subject) measureAppends() (err error) {
 		err = errors.Join(err, failed)
 		return appends
 	}
-	measure(256, s.step) // warms the caches
+	if err := s.measureFirstAppends(); err != nil {
+		return err
+	}
 	s.concurrent = append(s.concurrent, measure(256, 3*s.step))
 	s.alone = append(s.alone, measure(1, s.step))
 	return err
