@@ -88,7 +88,7 @@ func restartInTurn(b *balanced) {
 	var total, failed atomic.Int64
 	repeat := func(client *http.Client, method, path, token, body string, done *atomic.Int64) {
 		calling.Go(func() {
-			for peer.Sleep(ctx, time.Duration(len(b.rooms))*25*time.Millisecond) {
+			for peer.Sleep(ctx, time.Duration(len(b.rooms))*75*time.Millisecond) { // within the user's rate limit
 				total.Add(1)
 				done.Add(1)
 				if err := server.Request(b.t.Context(), client, method, "http://"+b.address+"/v1"+path, token, body, nil); err != nil {
