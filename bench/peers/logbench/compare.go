@@ -158,7 +158,7 @@ func (s *subject) measureAppends() (err error) {
 	if err := s.measureFirstAppends(); err != nil {
 		return err
 	}
-	s.concurrent = append(s.concurrent, measure(256, 3*s.step))
+	s.concurrent = append(s.concurrent, measure(256, 12*s.step)) // long enough for several compactions
 	s.alone = append(s.alone, measure(1, s.step))
 	return err
 }
