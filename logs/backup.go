@@ -23,7 +23,8 @@ import (
 // the files of the cold tier, and does not copy them. Trim and Delete do not change existing backups.
 // A location within the store's directory is refused with [ErrInvalidOptions].
 func (s *Store) Backup(ctx context.Context, location string) (id string, err error) {
-	if location, err = resolveLocation("the backup location", location, s.dir); err != nil {
+	location, err = resolveLocation("the backup location", location, s.dir)
+	if err != nil {
 		return "", err
 	}
 	select {
@@ -82,7 +83,8 @@ func Restore(ctx context.Context, location, id, dir string) error {
 	if err != nil {
 		return err
 	}
-	if location, err = resolveLocation("the backup location", location, dir); err != nil {
+	location, err = resolveLocation("the backup location", location, dir)
+	if err != nil {
 		return err
 	}
 	if err := checkRestoreTarget(dir, id); err != nil {

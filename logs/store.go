@@ -50,7 +50,8 @@ func Open(dir string, options *Options) (*Store, error) {
 		return nil, err
 	}
 	resolved := *cmp.Or(options, &Options{})
-	if resolved.ColdLocation, err = resolveLocation("ColdLocation", resolved.ColdLocation, dir); err != nil {
+	resolved.ColdLocation, err = resolveLocation("ColdLocation", resolved.ColdLocation, dir)
+	if err != nil {
 		return nil, err
 	}
 	o, err := resolved.forEngine()
