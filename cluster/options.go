@@ -5,8 +5,9 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/wire"
 )
 
 // Options tune a router. The zero value is ready for production.
@@ -96,7 +97,10 @@ type Options struct {
 
 	// Runs, if set, gets the receipts of sends and the pushes of messages without extras in place of the Sockets:
 	// encoded, and many in one call. Set it to the Sockets if they are a gateway.Server or a link.Hub.
-	Runs runs.Sockets
+	Runs interface {
+		ReplyEncoded(session wire.SessionID, items []byte) error
+		PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error
+	}
 }
 
 func (o Options) withDefaults() Options {

@@ -48,7 +48,7 @@ func (d Decoded) ReplyEncoded(session wire.SessionID, items []byte) error {
 
 // PushEncoded implements Sockets.
 func (d Decoded) PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error {
-	return Each(items, func(m *wire.ServerMessage) { d.Push(to, but, m) })
+	return Each(lasting(items), func(m *wire.ServerMessage) { d.Push(to, but, m) })
 }
 
 var decoders = sync.Pool{New: func() any { return new(wire.ServerMessageDecoder) }}
@@ -63,4 +63,21 @@ func Each(items []byte, f func(*wire.ServerMessage)) error {
 	d.Release()
 	decoders.Put(d)
 	return err
+}
+
+const chunkSize = 256 << 10
+
+var chunks = sync.Pool{New: func() any { return new([]byte) }}
+
+// lasting copies items to memory that is never overwritten. Decoded strings point into it, and proto.Clone does not copy strings.
+func lasting(items []byte) []byte {
+	free := chunks.Get().(*[]byte)
+	defer chunks.Put(free)
+	if len(*free) < len(items) {
+		*free = make([]byte, max(len(items), chunkSize))
+	}
+	n := copy(*free, items)
+	kept := (*free)[:n:n]
+	*free = (*free)[n:]
+	return kept
 }
