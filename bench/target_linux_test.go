@@ -104,7 +104,7 @@ func TestEngineBytesHaveAFootnote(t *testing.T) {
 }
 
 func TestEngineSaysWhetherCompressionIsPaid(t *testing.T) {
-	for want, messages := range map[string]int{"NOT PAID": 3000, "paid for": 20_000} {
+	for want, messages := range map[string]int{"NOT PAID": 3000, "paid for": 120_000} {
 		o := brief(t, SemanticsFull, LocalityHot)
 		o.HeadSize, o.Messages, o.ReceiptEvery = 256<<10, messages, 6
 		r := runEngine(t, o)

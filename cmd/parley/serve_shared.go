@@ -71,6 +71,9 @@ func sharedSettings(f *pflag.FlagSet, region string) func() map[string]string {
 
 // comparedValue leaves out what can differ without harm: the order of a list, and the way to an object store.
 func comparedValue(f *pflag.Flag) string {
+	if f == nil { // the command has no such flag
+		return ""
+	}
 	if list, ok := f.Value.(interface{ GetSlice() []string }); ok {
 		return strings.Join(slices.Sorted(slices.Values(list.GetSlice())), "\n")
 	}
