@@ -56,7 +56,9 @@ func sharedSettings(f *pflag.FlagSet, region string) func() map[string]string {
 		}
 	}
 	for _, name := range fileFlags {
-		files["--"+name] = f.Lookup(name).Value.String()
+		if flag := f.Lookup(name); flag != nil {
+			files["--"+name] = flag.Value.String()
+		}
 	}
 	return func() map[string]string {
 		values := maps.Clone(fixed)
