@@ -161,7 +161,7 @@ func sentAt(m *Message) time.Time {
 // take adds a message if it matches and is new.
 func (s *search) take(m *Message) bool {
 	content := parley.Message{Kind: m.Kind, Body: m.Body}
-	content.Markdown = m.Markdown
+	content.Markdown, content.Card = m.Markdown, m.Card
 	switch o := &s.o; {
 	case m.Deleted, m.Streaming, o.Sender != "" && m.From != o.Sender, o.Kind != 0 && m.Kind != o.Kind:
 		return false

@@ -38,17 +38,22 @@ export function limitedDetails({ title, description, image }: LinkDetails | Card
 
 /** Consumes code and the start of each link, so that a URL inside either is skipped. */
 const codeOrLink = /```[^]*?```|`[^`\n]+`|https?:\/\/[\w./?=&#%:+~-]*/gi;
+/** Also consumes words, paths and e-mail addresses, so that a host inside one is skipped. */
+const codeOrWord = /```[^]*?```|`[^`\n]+`|https?:\/\/[\w./?=&#%:+~-]*|[a-z\d\u00c0-\u052f@./-][\w./?=&#%+~@-]*/gi;
 /** More of a URL. Punctuation and formatting markers alone are not. */
 const continuation = /^[.,;:!?*_~'(]*[\p{L}\p{N}/#%&=+@$-]/u;
 
 /** Reports whether a URL is a whole link of the text, outside code. The Go package internal/text/textlink has the same rules. */
 export function hasLink(text: string, url: string): boolean {
   const endsWithHost = /^\w+:\/\/[^/?#]+$/.test(url);
-  return [...text.matchAll(codeOrLink)].some(({ index }) => {
-    if (!text.startsWith(url, index)) return false;
-    const rest = text.slice(index + url.length);
-    return !continuation.test(rest) || (endsWithHost && unspaced.test(rest.charAt(0)));
-  });
+  const occurs = (written: string, starts: RegExp) =>
+    [...text.matchAll(starts)].some(({ index }) => {
+      if (!text.startsWith(written, index)) return false;
+      const rest = text.slice(index + written.length);
+      return !continuation.test(rest) || (endsWithHost && unspaced.test(rest.charAt(0)));
+    });
+  const [, bare] = /^https:\/\/([\w-]+\..+)$/.exec(url) ?? []; // a link without a scheme opens with https
+  return occurs(url, codeOrLink) || (!!bare && occurs(bare, codeOrWord));
 }
 
 /** Returns what to show of a link card, or undefined if it is invalid or its URL is not a link of the text. */

@@ -65,6 +65,9 @@ for (const [name, encrypted, deviceOnly] of [
     assert.deepEqual(await found(bob, "cafe", { ...o, until: file!.at }), ["😀 Café one"]);
     assert.deepEqual(await found(bob, "juice", { deviceOnly }), ["now juice"]);
     assert.equal(asked(bob) > 0, !encrypted && !deviceOnly);
+
+    await ann.c.send(id, "www.a.example", { card: { type: "link", url: "https://www.a.example", title: "Lake trail" } });
+    await eventually(() => found(bob, "trail", o), ["www.a.example\nLake trail"]);
   });
 }
 

@@ -23,6 +23,9 @@ const (
 // chunk is how many messages are read at once. The engine reads forwards, and a search backwards.
 const chunk = 256
 
+// cardBytesPerWork discounts a card, most of which is an image that a search only copies.
+const cardBytesPerWork = 16
+
 // scanner does one part.
 type scanner struct {
 	service *chat.Service
@@ -161,7 +164,7 @@ func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.Seq
 	}
 	x.found = candidates{list: x.found.list[:0]}
 	err = history.Read(ctx, parley.SeqRange{From: from, To: want.To}, func(m *parley.Message) {
-		x.pace.worked(ctx, messageWork+len(m.Body))
+		x.pace.worked(ctx, messageWork+len(m.Body)+len(m.Card)/cardBytesPerWork)
 		if m.At.Before(q.Since) {
 			last = true // an older message has a later time only if the clock was wrong
 		} else if x.wants(m) {

@@ -8,8 +8,13 @@ import (
 )
 
 // Finds reports whether a message matches as it is shown, or as it was written. The second finds
-// a link's destination, and a query with markers. It allocates only for a text that has formatting.
+// a link's destination, and a query with markers. A link preview counts as part of the text.
+// It allocates only for a text that has formatting or a preview.
 func (m *Matcher) Finds(message *parley.Message) bool {
+	return m.findsBody(message) || m.findsPreview(message)
+}
+
+func (m *Matcher) findsBody(message *parley.Message) bool {
 	if m.Message(message.Kind, message.Body) {
 		return true
 	}
@@ -33,6 +38,9 @@ func (m *Matcher) Found(message *parley.Message) string {
 	}
 	if text := shown(message); m.Match(text) {
 		return Text(parley.KindText, text)
+	}
+	if !m.Message(message.Kind, message.Body) && m.findsPreview(message) {
+		return Text(parley.KindText, m.text)
 	}
 	return Text(message.Kind, message.Body)
 }

@@ -1,4 +1,5 @@
 // The steps of a search that need the core. Their arguments and results can be posted to another tab.
+import { cardView } from "../card.js";
 import { ParleyError } from "../errors.js";
 import { isDirect } from "../ids.js";
 import { attachedText, partsOf, rangesOf } from "../match.js";
@@ -184,8 +185,13 @@ async function scan(
     const written = searchedText(m, f);
     const [preferred, other] = m.markdown ? [shown, written] : [written, shown]; // as on the server
     let found = rangesOf(parts, preferred);
-    const text = found.length > 0 ? preferred : other;
+    let text = found.length > 0 ? preferred : other;
     if (text !== preferred) found = rangesOf(parts, text);
+    const link = found.length === 0 && written && cardView(m)?.link;
+    if (link) {
+      text = [written, link.title, link.description].filter(Boolean).join("\n");
+      found = rangesOf(parts, text);
+    }
     if (found.length > 0 && out.hits.push(hitOf(core, m, text, found)) === f.limit) return { ...out, to: m.seq - 1 };
   }
   return out;

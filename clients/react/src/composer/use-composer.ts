@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from "react";
-import type { Failure, Message } from "@parleychat/client";
+import { linkPreviewOf, type Card, type Failure, type Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";
 import { useConversationId } from "../state/use-conversation-id.ts";
 import { bytesOf } from "../base/format.ts";
@@ -65,7 +65,7 @@ export function useComposer(conversation: string | null | undefined, options: Us
   const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : (live?.begun(input, stored) ?? ""));
   const text = current();
   const setError = (text: string) => setFailure({ input, text });
-  const { link, card } = useLinkPreview(c, input, options.linkPreviews && !editing ? text : "");
+  const { link, takeCard } = useLinkPreview(c, input, options.linkPreviews && !editing ? text : "");
 
   useEffect(
     () => () => {
@@ -105,10 +105,11 @@ export function useComposer(conversation: string | null | undefined, options: Us
         return true;
       }
       const extras = { ...mentionsFor(body, c, live), ...live.placement(id, thread) };
-      const fits = card && excess + bytesOf(JSON.stringify(card)) <= 0; // the card counts towards the limit
+      const fits = (card: Card) => excess + bytesOf(JSON.stringify(card)) <= 0; // the card counts towards the limit
+      const preview = takeCard?.().then((card) => (card && fits(card) && linkPreviewOf(card, body) ? { card } : {}));
       live.client.typing(id, false);
       live.answer(input, undefined);
-      await live.leave(id, body, fits ? { ...extras, card } : extras);
+      await live.leave(id, body, extras, preview);
       return true;
     } catch (e) {
       if (!editing) {

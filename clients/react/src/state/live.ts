@@ -354,13 +354,13 @@ export class Live {
 
   /** leave sends a text. Until it is safe in the outbox it is kept as one that was
    * begun, in case the page goes before that. */
-  async leave(id: ConversationId, text: string, extras: SendOptions): Promise<void> {
+  async leave(id: ConversationId, text: string, extras: SendOptions, late?: Promise<SendOptions>): Promise<void> {
     const input = inputKey(id, extras.thread);
     const { leaving } = this.begunOf(input);
     leaving.push(text);
     this.begin(input, "");
     try {
-      await this.uploads.send(id, [], text, extras);
+      await this.uploads.send(id, [], text, extras, late);
     } finally {
       leaving.splice(leaving.indexOf(text), 1);
       this.keepBegun(input);

@@ -6,14 +6,15 @@ const outgoing = (files: readonly Prepared[]) => files.map(({ blob, about }) => 
 
 /** Uploads puts the composer's texts and prepared files into the SDK's outbox, after those that an older version has left. */
 export class Uploads {
-  private migrating: Promise<void> | undefined;
+  /** What the next message must wait for, to keep the order. */
+  private turn: Promise<SendOptions | void>;
   private storing = 0;
 
   constructor(
     private readonly client: Client,
     store: UploadStore,
   ) {
-    if (client.durable && globalThis.indexedDB) this.migrating = this.migrate(store);
+    this.turn = client.durable && globalThis.indexedDB ? this.migrate(store) : Promise.resolve();
   }
 
   /** volatile reports whether a message would be lost with the page. */
@@ -22,12 +23,12 @@ export class Uploads {
     return this.storing > 0 || (!client.durable && client.conversations().some(({ id }) => client.drafts(id).some((d) => d.upload)));
   }
 
-  /** send resolves when the message is in the outbox. */
-  async send(id: ConversationId, files: readonly Prepared[], caption: string, extras: SendOptions): Promise<void> {
+  /** send resolves when the message is in the outbox. `late` has more options, and must resolve soon: later messages wait too. */
+  async send(id: ConversationId, files: readonly Prepared[], caption: string, extras: SendOptions, late?: Promise<SendOptions>): Promise<void> {
     this.storing++;
     try {
-      await this.migrating;
-      await this.enter(id, files, caption, extras);
+      this.turn = this.turn.then(() => late);
+      await this.enter(id, files, caption, { ...extras, ...(await this.turn) });
     } finally {
       this.storing--;
     }
