@@ -106,7 +106,7 @@ export class Client implements ClientApi {
       },
       events: (...events: AnyEvent[]) => c.#emitter.emit(events),
     };
-    if (options.store === undefined && canShare()) {
+    if (options.store === undefined && await canShare()) {
       const name = storeName(new URL(core.url).host, owner);
       c.#link = await Tabs.open({ core, name, owner, makeStore: () => new IndexedDBStore(name), told });
     } else {
@@ -121,7 +121,7 @@ export class Client implements ClientApi {
    * logging out where `open` rejects, so that there is no client to `erase`. */
   static async erase(options: Pick<Options, "url" | "token" | "encryption" | "subjectClaim">): Promise<void> {
     if (typeof options.encryption === "object") await (await providerOf(options.encryption)).erase(undefined);
-    if (!canShare()) return; // then nothing is kept
+    if (!await canShare()) return; // then nothing is kept
     const name = storeName(new URL(options.url ?? pageURL()).host, ownerOf(await fetchToken(options), options.subjectClaim));
     await Tabs.erase(name, new IndexedDBStore(name));
   }
@@ -695,8 +695,12 @@ export class Client implements ClientApi {
 }
 
 /** Whether tabs can share a device: IndexedDB, and locks, which only secure pages have. */
-function canShare(): boolean {
-  return Boolean(globalThis.indexedDB && globalThis.BroadcastChannel && globalThis.navigator?.locks);
+async function canShare(): Promise<boolean> {
+  try {
+    return Boolean(globalThis.indexedDB && globalThis.BroadcastChannel && await globalThis.navigator?.locks?.query());
+  } catch (e) {
+    return (e as Error).name !== "SecurityError"; // the user has blocked the site's storage
+  }
 }
 
 function coreOptions(o: Options, token: Options["token"]): CoreOptions {

@@ -22,6 +22,8 @@ const takeAfter = 8_000;
 /** A tab that is looked at calls the leader after so much silence: who shows what comes, and
  * calls nothing, would not notice that nothing comes any more. */
 const callAfter = 15_000;
+/** How long a tab waits after the browser has refused it the lock, as WebKit does while a page unloads. */
+const refusedWait = 1_000;
 /** How many calls of a tab may wait for the leader. */
 const callsMax = 1_000;
 
@@ -146,7 +148,7 @@ export class Tabs implements Link {
       void navigator.locks.request(this.#tabLock(this.#id), () => new Promise<void>((resolve) => {
         this.#releaseOwn = resolve;
         held();
-      }));
+      })).catch(() => held());
     });
   }
 
@@ -191,7 +193,11 @@ export class Tabs implements Link {
       : navigator.locks.request(this.#o.name, { signal: queue.signal }, held);
     granted.catch((e: unknown) => {
       // Somebody took the lock, or this tab does not want it any more.
-      if (!this.#closed && !queue.signal.aborted) this.#stepDown(e);
+      if (this.#closed || queue.signal.aborted) return;
+      if (this.#leads) return this.#stepDown(e);
+      // The request was refused. Repeating it at once would keep the page from ever running another task.
+      queue.abort();
+      setTimeout(() => { if (this.#queue === queue && !this.#failed) this.#stepDown(e); }, refusedWait);
     });
   }
 
@@ -349,7 +355,7 @@ export class Tabs implements Link {
     if (p.kind === "hello") {
       if (!this.#followers.has(p.from)) {
         this.#followers.add(p.from);
-        void navigator.locks.request(this.#tabLock(p.from), () => this.#left(p.from));
+        void navigator.locks.request(this.#tabLock(p.from), () => this.#left(p.from)).catch(() => {});
       }
       this.#post({ kind: "snapshot", to: p.from, patch: core.snapshot(), durable: this.durable });
     } else if (p.kind === "bye") {

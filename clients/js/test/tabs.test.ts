@@ -44,3 +44,24 @@ test("a tab that is only looked at does not stay behind a leader that is frozen"
     performance.now = real;
   }
 }));
+
+for (const name of ["InvalidStateError", "AbortError"]) {
+  test(`a lock that is refused with ${name} is requested again only after other tasks have run`, withFake(async (fake) => {
+    let refusing = true;
+    let refused = 0;
+    const request = async (_name: string, o: object | Held, held = o as Held) => {
+      if (refusing && ++refused < 100) throw new DOMException("refused", name);
+      return held();
+    };
+    Object.defineProperty(globalThis, "navigator", { value: { locks: { request } }, configurable: true });
+    setTimeout(() => (refusing = false));
+    const tab = await Tabs.open({
+      core: { url: fake.url, token: () => tokenOf("ann"), device: { name: "", platform: "" }, subprotocol: "proto", webSocket, messagesMax: 1, catchUpMax: 1 },
+      name: "refused", owner: { user: "ann", tenant: 0 }, makeStore: () => new MemoryStore(),
+      told: { replace: () => {}, apply: () => {}, events: () => {} },
+    });
+    const leader = tab.leader;
+    await tab.close();
+    assert.deepEqual({ refused, leader }, { refused: 2, leader: true }); // the tab's own lock, and the leader's
+  }));
+}
