@@ -136,7 +136,7 @@ func TestSearchQueriesAreNotLogged(t *testing.T) {
 	_, token := askToken(t, n, "application/json", `{"user":"ann"}`)
 	for query, code := range map[string]parley.Code{
 		"private": parley.OK, "": parley.BadRequest, strings.Repeat("private", 5000): parley.BadRequest,
-		"private a b c d e f g h i j k l m n o p": parley.BadRequest,
+		"private a b c d e f g h i j k l m n o p": parley.OK,
 	} {
 		m := ann.ask(&wire.Request{SearchMessages: &wire.SearchMessages{Query: query}})
 		if wantCode(t, m, code); strings.Contains(m.String(), "private") {

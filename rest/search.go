@@ -28,7 +28,7 @@ func (a *API) registerSearch() {
 
 // SearchParameters are the query and the filters of a message search.
 type SearchParameters struct {
-	Query        string    `query:"q" required:"true" maxLength:"256" doc:"Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the parts, except within double quotes." example:"lunch"`
+	Query        string    `query:"q" required:"true" maxLength:"1024" doc:"Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the parts, except within double quotes." example:"lunch"`
 	Conversation string    `query:"conversation" maxLength:"137" doc:"Search only this conversation: its ID, or external: followed by its external ID."`
 	Sender       string    `query:"sender" maxLength:"128" doc:"Return only this user's messages."`
 	Kind         string    `query:"kind" enum:"text,image,video,audio,document" doc:"Return only messages of this kind."`

@@ -176,7 +176,7 @@ func TestSearchBeforeEncryption(t *testing.T) {
 func TestSearchRefusesBadInput(t *testing.T) {
 	w := newWorld(t)
 	ann := w.plainDevice("ann")
-	for query, kind := range map[string]parley.Kind{"": 0, strings.Repeat("a", 257): 0, "a": parley.KindSystem} {
+	for query, kind := range map[string]parley.Kind{"": 0, strings.Repeat("a", 1025): 0, "a": parley.KindSystem} {
 		if _, err := ann.Search(w.ctx, query, client.SearchOptions{Kind: kind}); !errors.Is(err, parley.BadRequest) {
 			t.Errorf("the query %.9q of kind %v: %v", query, kind, err)
 		}

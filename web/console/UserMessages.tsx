@@ -27,7 +27,7 @@ export function UserMessages({ name }: { name: string }) {
       >
         <label class="wide">
           Words in their messages
-          <input name="q" type="search" required maxLength={256} autocomplete="off" />
+          <input name="q" type="search" required maxLength={1024} autocomplete="off" />
         </label>
         <button>Search</button>
         <label class="check">

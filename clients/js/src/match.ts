@@ -2,8 +2,8 @@
 import { ParleyError } from "./errors.js";
 import type { MatchRange } from "./search-api.js";
 
-const queryMax = 256;
-const partsMax = 16;
+const queryMax = 1024;
+const partsMax = 64;
 const rangesMax = 32;
 const cacheMax = 65_536;
 
@@ -75,17 +75,18 @@ export function fold(text: string, sources?: [number, number][]): string {
 export function partsOf(query: string): string[] {
   const bad = (why: string) => new ParleyError("bad_request", "the query " + why);
   if (query.length > 2 * queryMax || [...query].length > queryMax) throw bad(`is longer than ${queryMax} characters`);
+  const folded = fold(query);
+  const quoted = folded.replace(/[«»‹›「」『』《》〈〉〝〞〟‟]/g, '"');
   const parts = [
     ...new Set(
-      fold(query)
+      (/[^" ]/.test(quoted) ? quoted : folded) // a query of only such marks searches for them
         .split('"')
         .flatMap((s, i) => (i % 2 ? s.trim() : s.split(" ")))
         .filter(Boolean),
     ),
   ];
   if (parts.length === 0) throw bad("is empty");
-  if (parts.length > partsMax) throw bad(`has ${parts.length} parts, and the limit is ${partsMax}; put a phrase in double quotes`);
-  return parts;
+  return parts.slice(0, partsMax);
 }
 
 /** Returns where the parts occur in a text, or nothing unless all of them do. */

@@ -3,3 +3,4 @@ export type { Alignment, Block, Inline, Link, Mentionable, TextOptions } from ".
 export { isBlank } from "./text/characters.js";
 export { plainText } from "./text/formatting.js";
 export { mentionedUsers, parseText } from "./text/parse.js";
+export { taskOf, type Task } from "./text/task.js";

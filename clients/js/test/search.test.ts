@@ -143,8 +143,7 @@ test("the server searches the part from before encryption, and its word on the r
 test("bad input and an aborted signal end a search before it is sent", async () => {
   const ann = await device("ann-bad");
   await ann.c.createGroup("g", []);
-  const many = Array.from({ length: 17 }, (_, i) => "w" + i).join(" ");
-  for (const query of ["", ' "" ', "a".repeat(257), many]) await assert.rejects(ann.c.search(query), { code: "bad_request" });
+  for (const query of ["", ' "" ', "a".repeat(1025)]) await assert.rejects(ann.c.search(query), { code: "bad_request" });
   for (const o of [{ kind: "system" }, { since: new Date(NaN) }] as const)
     await assert.rejects(ann.c.search("a", o), { code: "bad_request" });
   await assert.rejects(ann.c.search("a", { conversation: "0".repeat(32) }), { code: "unknown" });

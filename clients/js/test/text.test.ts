@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parseMarkdown, plainMarkdown } from "../src/markdown.js";
-import { isBlank, mentionedUsers, parseText, plainText, type Block, type Inline, type Mentionable } from "../src/text.js";
+import { isBlank, mentionedUsers, parseText, plainText, taskOf, type Block, type Inline, type Mentionable } from "../src/text.js";
 import { Parley } from "./parley.js";
 import { eventually } from "./wait.js";
 
@@ -68,6 +68,13 @@ test("a marker in a mentioned name closes no style", () => {
   assert.equal(print(parseText("_hi @bo_b_ there_", { people: [{ user: "u", name: "bo_b_" }] })), "em[hi mention(u)[@bo_b_] there]");
 });
 
+test("an item that starts with a box is a task", () => {
+  const [list] = parseMarkdown("- [x] a\n- [ ] **b**\n  - c\n- [X] d\n- [y] e\n- [x]f\n- `[x] g`");
+  assert.ok(list?.type === "list");
+  const tasks = list.items.map(taskOf).map((task) => task && [task.done, print(task.blocks)]);
+  assert.deepEqual(tasks, [[true, "a"], [false, "strong[b]¶list[c]"], [true, "d"], undefined, undefined, undefined]);
+});
+
 test("a name without a visible character is blank", () => {
   for (const { name, blank } of vectors.names) assert.equal(isBlank(name), blank, JSON.stringify(name));
 });
@@ -90,7 +97,7 @@ test("while Markdown streams, no marker shows and no block changes its type", ()
 });
 
 test("while Markdown streams, addresses and formulas stay as typed, and reference links stay links", () => {
-  for (const text of ["https://example.com/_a b", "\\(a^*b\\) c", "\\[a=b\\]"]) {
+  for (const text of ["https://example.com/_a b", "\\(a^*b\\) c", "\\[a=b\\]", "COUNT(*) is"]) {
     assert.deepEqual(parseMarkdown(text, { streaming: true }), parseMarkdown(text));
   }
   assert.match(print(parseMarkdown("[a] [b].\n\n[a]: https://example.com\n[b]: htt", { streaming: true })), /^link/);

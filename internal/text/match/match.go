@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -15,9 +16,9 @@ import (
 
 // Limits.
 const (
-	QueryMax  = 256 // characters of a query
-	PartsMax  = 16  // different parts of a query
-	RangesMax = 32  // ranges reported for one text
+	QueryMax  = 1024 // characters of a query
+	PartsMax  = 64   // different parts of a query that are matched
+	RangesMax = 32   // ranges reported for one text
 )
 
 // Matcher matches messages against one query. It reuses its buffers, so it is not safe for
@@ -29,8 +30,8 @@ type Matcher struct {
 	markers      int // in the text that was matched last
 }
 
-// New parses a query. Spaces separate its parts, except within double quotes; a quote that is not
-// closed runs to the end. The error wraps parley.BadRequest.
+// New parses a query. Spaces separate its parts, except within quotation marks; a quote that is not
+// closed runs to the end. Parts after the first PartsMax are ignored. The error wraps parley.BadRequest.
 func New(query string) (*Matcher, error) {
 	if len(query) > utf8.UTFMax*QueryMax || utf8.RuneCountInString(query) > QueryMax {
 		return nil, fmt.Errorf("%w: the query is longer than %d characters", parley.BadRequest, QueryMax)
@@ -39,7 +40,7 @@ func New(query string) (*Matcher, error) {
 		return nil, fmt.Errorf("%w: the query is not valid UTF-8", parley.BadRequest)
 	}
 	m := new(Matcher)
-	for i, piece := range bytes.Split(appendFold(nil, []byte(query)), []byte{'"'}) {
+	for i, piece := range bytes.Split(withPlainQuotes(appendFold(nil, []byte(query))), []byte{'"'}) {
 		parts := [][]byte{bytes.Trim(piece, " ")}
 		if i%2 == 0 {
 			parts = bytes.Split(piece, []byte{' '})
@@ -53,11 +54,22 @@ func New(query string) (*Matcher, error) {
 	if len(m.parts) == 0 {
 		return nil, fmt.Errorf("%w: the query is empty", parley.BadRequest)
 	}
-	if len(m.parts) > PartsMax {
-		return nil, fmt.Errorf("%w: the query has %d parts, and the limit is %d; put a phrase in double quotes",
-			parley.BadRequest, len(m.parts), PartsMax)
-	}
+	m.parts = m.parts[:min(len(m.parts), PartsMax)]
 	return m, nil
+}
+
+// withPlainQuotes replaces the quotation marks of other languages, unless the query is a search for the marks themselves.
+func withPlainQuotes(query []byte) []byte {
+	const marks = "«»‹›「」『』《》〈〉〝〞〟‟"
+	if len(bytes.Trim(query, marks+`" `)) == 0 {
+		return query
+	}
+	return bytes.Map(func(r rune) rune {
+		if strings.ContainsRune(marks, r) {
+			return '"'
+		}
+		return r
+	}, query)
 }
 
 // Message reports whether Text(kind, body) matches. It does not allocate once its buffers have grown.

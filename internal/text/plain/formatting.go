@@ -84,6 +84,11 @@ func unstyled(text string) string {
 
 func (s *styles) addCode(at int) int {
 	code, size := codeAt(s.text[at:])
+	before, _ := utf8.DecodeLastRuneInString(s.text[:at])
+	after, _ := utf8.DecodeRuneInString(s.text[at+size:])
+	if size == len(code)+2 && apostrophes(before, after) {
+		return 0
+	}
 	for i := range (size - len(code)) / 2 {
 		s.dropped[at+i], s.dropped[at+size-1-i] = true, true
 	}
@@ -95,10 +100,11 @@ func (s *styles) addMarker(at int) {
 	after, afterSize := utf8.DecodeRuneInString(s.text[at+1:])
 	same := slices.IndexFunc(s.open, func(i int) bool { return s.text[i] == s.text[at] })
 	switch {
-	case same >= 0 && !unicode.IsSpace(before) && !inWord(after):
+	case enclosed(before, after):
+	case same >= 0 && !unicode.IsSpace(before) && !inWord(after) && !isPattern(s.text[s.open[same]+1:at]):
 		s.dropped[s.open[same]], s.dropped[at] = true, true
 		s.open = s.open[:same]
-	case afterSize > 0 && !unicode.IsSpace(after) && !endsInWord(s.text[:at]):
+	case afterSize > 0 && !unicode.IsSpace(after) && !endsInWord(s.text[:at]) && !endsInExpression(s.text[:at]) && !opensNothing(s.text[at:]):
 		if same >= 0 {
 			s.open = s.open[:same]
 		}

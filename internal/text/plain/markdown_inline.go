@@ -73,7 +73,7 @@ func (formula) Parse(parent ast.Node, block text.Reader, _ parser.Context) ast.N
 }
 
 // parseDelimiter follows CommonMark, except beside a CJK character: there, only a space keeps
-// asterisks and tildes from opening or closing a style.
+// asterisks and tildes from opening or closing a style. It also skips a marker that stands for itself.
 func parseDelimiter(block text.Reader, minimum int, processor parser.DelimiterProcessor, pc parser.Context) ast.Node {
 	line, segment := block.PeekLine()
 	size := 1
@@ -83,6 +83,10 @@ func parseDelimiter(block text.Reader, minimum int, processor parser.DelimiterPr
 	before, after := block.PrecedingCharacter(), ' '
 	if size < len(line) {
 		after, _ = utf8.DecodeRune(line[size:])
+	}
+	canOnlyOpen := unicode.IsSpace(before) || before == '('
+	if size == 1 && (enclosed(before, after) || (canOnlyOpen && opensNothing(line))) {
+		return nil
 	}
 	if line[0] == '_' || size < minimum || (!unicode.Is(unspaced, before) && !unicode.Is(unspaced, after)) {
 		return parser.ParseDelimiter(block, minimum, processor, pc)

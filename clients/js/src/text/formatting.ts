@@ -1,6 +1,7 @@
 // The markers that people type: *bold*, _italic_, ~strike~, `code` and ```blocks```. The time is linear in the text's length.
 // internal/text/plain has the same rules, and wire/testdata/text-vectors.json the expected results.
 import { lengthAt, preceding, withoutBidiControls } from "./characters.js";
+import { apostrophes, enclosed, inExpression, isPattern, opensNothing } from "./literal.js";
 import type { MentionFinder } from "./mentions.js";
 import { joined, textOf, type Inline } from "./tree.js";
 
@@ -28,20 +29,20 @@ export function splitAtBlocks(text: string): string[] {
 /** Finds the styles and the code in prose. Markers inside code, addresses, mentions and words stay. No style nests in itself. */
 export function styled(text: string, mentionAt?: MentionFinder): Inline[] {
   const pieces: Inline[] = [];
-  const open: { marker: string; piece: number }[] = [];
+  const open: { marker: string; piece: number; at: number }[] = [];
   const filled = (index: number) => /\P{White_Space}/u.test(text[index] ?? "");
 
   function addMarker(marker: string, at: number) {
     const same = open.findIndex((o) => o.marker === marker);
-    if (same >= 0 && filled(at - 1) && lengthAt(beforeWord, text, at + 1) < 0) {
+    if (same >= 0 && filled(at - 1) && lengthAt(beforeWord, text, at + 1) < 0 && !isPattern(text, open[same]!.at, at)) {
       const children = joined(pieces.splice(open[same]!.piece).slice(1));
       pieces.push({ type: styles[marker]!, children });
       open.length = same;
       return;
     }
-    if (filled(at + 1) && !afterWord.test(preceding(text, at))) {
+    if (filled(at + 1) && !afterWord.test(preceding(text, at)) && !inExpression(text, at) && !opensNothing(text, at)) {
       if (same >= 0) open.length = same;
-      open.push({ marker, piece: pieces.length });
+      open.push({ marker, piece: pieces.length, at });
     }
     pieces.push(marker);
   }
@@ -51,7 +52,9 @@ export function styled(text: string, mentionAt?: MentionFinder): Inline[] {
   for (let match = tokens.exec(text); match; match = tokens.exec(text)) {
     const { 0: token, index } = match;
     const codeText = match[1] ?? match[2];
-    if (codeText || styles[token]) {
+    if (match[2] && apostrophes(text, index, tokens.lastIndex)) {
+      tokens.lastIndex = index + 1;
+    } else if (codeText || (styles[token] && !enclosed(text, index))) {
       pieces.push(text.slice(done, index));
       done = tokens.lastIndex;
       if (codeText) pieces.push({ type: "code", text: codeText });

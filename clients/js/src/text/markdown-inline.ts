@@ -1,6 +1,7 @@
 // Departures from CommonMark within a paragraph: addresses and formulas keep their markers, and styles need no spaces in CJK text.
 import type { MarkdownIt, StateInline } from "markdown-it/browser";
 import { lengthAt, unspaced } from "./characters.js";
+import { enclosed, opensNothing } from "./literal.js";
 
 /** An address from its `://` or its top-level domain. It ends before a bracket, and before a marker that can close a style around it. */
 export const address = /(?::\/\/|\.[a-z]{2,12}[/?#])(?:[-._?#%+:@&,()]*[/=\p{L}\p{N}\p{M}];?|[*~][/a-zA-Z\d])*/uy;
@@ -22,6 +23,10 @@ const escapedBrackets = /^\\\[[^\\^_=*+\n]*\\\]$/;
 const ordinary = /[^\n!$&*.:<[\\\]_`~]+/y;
 const widePunctuation = /[\u3001-\u303f\uff01-\uff9f]/;
 
+/** Reports whether the single marker at an index neither opens nor closes a style. */
+export const isLiteral = (text: string, at: number): boolean =>
+  enclosed(text, at) || (/[\p{White_Space}(]/u.test(text[at - 1] ?? " ") && opensNothing(text, at));
+
 /** A markdown-it plugin with these rules. */
 export function inlineRules(parser: MarkdownIt): void {
   parser.inline.ruler.at("text", textOrAddress);
@@ -32,6 +37,7 @@ export function inlineRules(parser: MarkdownIt): void {
       const run = super.scanDelims(start, canSplitWord);
       const before = this.src[start - 1] ?? " ";
       const after = this.src[start + run.length] ?? " ";
+      if (run.length === 1 && isLiteral(this.src, start)) return { length: 1, can_open: false, can_close: false };
       if (!canSplitWord || !(unspaced.test(before + after) || widePunctuation.test(before + after))) return run;
       return { length: run.length, can_open: /\P{White_Space}/u.test(after), can_close: /\P{White_Space}/u.test(before) };
     }

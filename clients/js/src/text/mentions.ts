@@ -5,10 +5,10 @@ import type { Inline, Mentionable } from "./tree.js";
 /** Returns the mention that starts with the @ at an index, if there is one. */
 export type MentionFinder = (text: string, at: number) => Extract<Inline, { type: "mention" }> | undefined;
 
-const wordOrDomain = /[\p{L}\p{N}]|\.[a-z]{2}/uy;
+const wordOrDomain = /[\p{L}\p{N}\p{M}]|_{1,8}[\p{L}\p{N}]|[-.+][\p{Lu}\p{Ll}\p{N}]/uy;
 
 const afterWord = (text: string, at: number) => /[\p{L}\p{N}]$/u.test(preceding(text, at)) && !unspaced.test(text[at - 1]!);
-/** Reports whether a name that ends here is only the start of a longer word, or of a domain. */
+/** Reports whether a name that ends here is only the start of a longer word, a user name or a domain. */
 const continues = (text: string, at: number) => lengthAt(wordOrDomain, text, at) > 0 && !unspaced.test(text[at]!);
 
 /** Of two names that start alike the longer one counts, and of two equal ones the user ID. */

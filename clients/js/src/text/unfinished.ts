@@ -1,6 +1,6 @@
 // Completes Markdown that is still being written, so that markers do not appear and then vanish.
 import type { StateCore } from "markdown-it/browser";
-import { address, formula } from "./markdown-inline.js";
+import { address, formula, isLiteral } from "./markdown-inline.js";
 
 /** Only this many characters at the end are examined. */
 const tailMax = 1000;
@@ -34,6 +34,7 @@ function closed(text: string, whole: boolean): string {
   for (const { 0: marker, index } of whole ? text.matchAll(markers) : []) {
     const innermost = open[open.length - 1] ?? "";
     const end = index + marker.length;
+    if ((marker === "*" || marker === "_") && isLiteral(text, index)) continue;
     if (marker === innermost) open.pop();
     else if (end === text.length && innermost.startsWith(marker)) open[open.length - 1] = innermost.slice(marker.length);
     else if (innermost.startsWith("`") || !/^(?:[`*_]|~~)/.test(marker)) continue;
