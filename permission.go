@@ -97,4 +97,7 @@ type Controls struct {
 
 	// FollowThreads makes all members follow each thread, also in a group above SmallGroupMax. Only the backend sets it.
 	FollowThreads bool
+
+	// Public lets any user of the tenant follow a channel without an invitation.
+	Public bool
 }

@@ -150,12 +150,17 @@ func (s *Service) Delete(ctx context.Context, by parley.Identity, c parley.Conve
 }
 
 func (s *Service) deleteFound(ctx context.Context, by parley.Identity, f *found) error {
+	return s.appendTo(ctx, by, f.Conversation, rules.KindDelete, s.deletionOf(by, f))
+}
+
+// deletionOf returns the body of a delete command.
+func (s *Service) deletionOf(by parley.Identity, f *found) []byte {
 	t := f.target(by.User)
 	body := rules.AppendDelete(nil, &t, f.Thread)
 	if by.User.IsZero() && !f.Notice && s.has(rules.Version7) { // a notice is the backend's own message
 		body = rules.MarkModerated(body)
 	}
-	return s.appendTo(ctx, by, f.Conversation, rules.KindDelete, body)
+	return body
 }
 
 // React answers a message with an emoji, of up to 64 bytes, in place of the one that the

@@ -31,10 +31,7 @@ func (a Admin) BanUntil(ctx context.Context, c parley.ConversationID, u parley.U
 }
 
 func (a Admin) setTimedBan(ctx context.Context, c parley.ConversationID, u parley.UserID, until time.Time) error {
-	if err := a.Service.require(rules.Version6, "a ban with an end"); err != nil {
-		return err
-	}
-	return a.Service.appendTo(ctx, a.Identity(), c, rules.KindBan, rules.AppendU64(append(rules.AppendActor(nil, c, u), 1), endOf(until)))
+	return a.Service.appendBan(ctx, a.Identity(), rules.Ban{Conversation: c, User: u, On: true, Until: max(int64(endOf(until)), 1)})
 }
 
 func (a Admin) expel(ctx context.Context, c parley.ConversationID, u parley.UserID) error {
@@ -45,7 +42,7 @@ func (a Admin) expel(ctx context.Context, c parley.ConversationID, u parley.User
 }
 
 func (a Admin) setBan(ctx context.Context, c parley.ConversationID, u parley.UserID, on bool) error {
-	return a.Service.appendTo(ctx, a.Identity(), c, rules.KindBan, append(rules.AppendActor(nil, c, u), byte(one(on))))
+	return a.Service.appendBan(ctx, a.Identity(), rules.Ban{Conversation: c, User: u, On: on})
 }
 
 func (a Admin) revokeInvitations(ctx context.Context, c parley.ConversationID, by parley.UserID) error {

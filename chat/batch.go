@@ -28,7 +28,7 @@ type Batch struct {
 	// where it says no. It must not wait. May be nil.
 	Allows func(c parley.ConversationID) bool
 
-	// Backend says that the sends are the backend's, which slow mode does not limit.
+	// Backend says that the sends are the backend's, which slow mode and a room's rate do not limit.
 	Backend bool
 
 	service *Service
@@ -263,7 +263,14 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 			}
 			return r
 		}
-		if !ok || row.Member(user).None() && rules.ImportedAuthor(row, c.Body).None() {
+		if !ok {
+			return engine.Result{Code: parley.NotMember}
+		}
+		sender := row.Member(user)
+		if sender.None() && row.Kind() == parley.Channel { // the engine has loaded the follower row
+			sender = userRows{row: row, user: user, follower: followerIn(v.Conversation(rules.FollowerOf(at.ID(), user)))}.sender(c.Body)
+		}
+		if sender.None() && rules.ImportedAuthor(row, c.Body).None() {
 			return engine.Result{Code: parley.NotMember}
 		}
 		if row.Dormant() && b.service.opts.BackendCreates { // it exists only to hold a block
@@ -274,9 +281,9 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 				return r
 			}
 		}
-		if row.SlowMode() != 0 && !b.Backend {
-			if m := row.Member(user); !m.None() && m.Role() < parley.RoleAdmin {
-				if r := b.service.slow.admit(m, c.Body, b.service.now()); r.Code != parley.OK {
+		if (row.SlowMode() != 0 || row.Kind() == parley.Channel) && !b.Backend {
+			if limits := b.service.limitsOf(sender); limits.own != 0 {
+				if r := b.service.slow.admit(sender, limits, c.Body, b.service.now()); r.Code != parley.OK {
 					return r
 				}
 			}

@@ -80,6 +80,9 @@ type blockedTraces struct {
 
 func (l blockList) tracesIn(row rules.Conversation, u parley.UserID) (t blockedTraces) {
 	t.theirs, _ = row.Notices() // anyone can be their author
+	if row.Room() {             // the row does not know its followers' messages
+		t.theirs = rules.CountMax
+	}
 	t.others, t.frees = t.theirs, slices.ContainsFunc(row.Keepers(u), l.has)
 	for i := range row.Members() {
 		switch m := row.Place(i); {

@@ -19,7 +19,10 @@ func (s *Service) Features() []string {
 	}
 	features := []string{"cards", "controls", "pins", "polls", "threads"}
 	if s.has(rules.Version7) {
-		features = append(features, "waiting")
+		features = append(features, "waiting", "rooms")
+	}
+	if s.has(rules.Version7) && s.opts.OwnerRooms {
+		features = append(features, "owner_rooms")
 	}
 	if s.opts.LinkPreviews {
 		features = append(features, "link_previews")
@@ -37,6 +40,7 @@ type ControlChange struct {
 	Permissions map[parley.Permission]parley.Role
 
 	FollowThreads *bool // only for the backend
+	Public        *bool // of a channel; see Options.OwnerRooms
 }
 
 // encode checks and encodes everything but the freeze.
@@ -46,6 +50,9 @@ func (to *ControlChange) encode(s *Service, kind parley.ConversationKind) (x rul
 	}
 	if to.FollowThreads != nil {
 		x = x.WithFollowThreads(*to.FollowThreads)
+	}
+	if to.Public != nil {
+		x = x.WithPublic(*to.Public)
 	}
 	if d := to.SlowMode; d != nil {
 		if *d < 0 || *d > parley.SlowModeMax || *d%time.Second != 0 {
@@ -60,7 +67,9 @@ func (to *ControlChange) encode(s *Service, kind parley.ConversationKind) (x rul
 		}
 		x = x.WithPermission(p, to.Permissions[p])
 	}
-	if x.NeedsVersion7() {
+	if to.Public != nil || x.Opens(kind) {
+		err = s.require(rules.Version7, "a room or a public channel")
+	} else if x.NeedsVersion7() {
 		err = s.require(rules.Version7, "follow_threads, or the permission thread or poll,")
 	}
 	return x, err
@@ -80,6 +89,11 @@ func (s *Service) Control(ctx context.Context, by parley.Identity, c parley.Conv
 		return err
 	case change == nil && to.Frozen == nil:
 		return fmt.Errorf("%w: the request sets no control", parley.BadRequest)
+	}
+	if to.Public != nil || change.Opens(parley.Channel) {
+		if err := s.checkRoomControls(ctx, by, c, &to); err != nil {
+			return err
+		}
 	}
 	if change != nil {
 		err = s.appendTo(ctx, by, c, rules.KindControl, change.AppendTo(rules.AppendActor(nil, c, by.User)))

@@ -248,8 +248,9 @@ func (e *Eraser) deleteNext(ctx context.Context, notices bool) (more bool, err e
 		author = parley.UserID(c)
 	}
 	var lastOwn, lastReacted, lastEntry parley.Seq
-	err = s.lookRow(ctx, e.User.Tenant, c, func(row rules.Conversation, last parley.Seq) {
-		if m, _, ok := row.Find(author); ok {
+	err = s.lookUser(ctx, parley.Identity{Tenant: e.User.Tenant, User: author}, c, func(rows userRows) {
+		row, last := rows.row, rows.last
+		if m := rows.author(); !m.None() {
 			lastOwn = m.LastOwn()
 		}
 		if lastNotice, _ := row.Notices(); notices {

@@ -7,12 +7,13 @@ import (
 	"github.com/parleychat/parley/internal/rules"
 )
 
-// mayImportFormer returns nil for a user whom rules.ImportedAuthor accepts although they have left the conversation.
+// mayImportFormer returns nil for a user whose imports apply accepts although they have left the conversation.
 func (s *Service) mayImportFormer(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
 	former := false
-	err := s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) {
-		m, _, found := row.Find(by.User)
-		former = found && !m.Flag(rules.FlagErased) && row.Kind() != parley.Direct
+	err := s.lookUser(ctx, by, c, func(x userRows) {
+		m, _, found := x.row.Find(by.User)
+		former = found && !m.Flag(rules.FlagErased) && x.row.Kind() != parley.Direct
+		former = former || (x.follower != nil && x.row.MayImportFormer(by.User, x.follower))
 	})
 	if err == nil && !former {
 		return parley.NotMember

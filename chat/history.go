@@ -49,6 +49,9 @@ type Page struct {
 	Version parley.Version
 	Range   parley.SeqRange // what the page covers; less than asked for if it was full
 	Items   []Item
+
+	Room  bool            // the conversation is a channel whose followers can send
+	Staff []parley.UserID // of a room
 }
 
 // PageMax bounds the messages of a page.
@@ -99,7 +102,12 @@ func (s *Service) HistoryInto(
 }
 
 func (s *Service) page(ctx context.Context, items []Item, by parley.Identity, c parley.ConversationID, sees *sight, want parley.SeqRange, limit int, backward bool) (Page, error) {
-	page := Page{Last: sees.last, Version: sees.version, Items: items[:0]}
+	page := Page{Last: sees.last, Version: sees.version, Items: items[:0], Room: sees.room}
+	if page.Room {
+		if err := s.addStaff(ctx, by.Tenant, c, &page); err != nil {
+			return Page{}, err
+		}
+	}
 	page.Range = window(want, page.Last, uint64(limit), backward)
 	o, err := s.overlay(ctx, by, c, sees, page.Range)
 	if err != nil {
@@ -246,28 +254,18 @@ func (p *Page) cutFront() {
 // lookPlace shows a user's place in a conversation, if he is a member or was one.
 // It may wait for the row.
 func (s *Service) lookPlace(ctx context.Context, by parley.Identity, c parley.ConversationID, f func(m rules.Member, last parley.Seq)) error {
-	p := s.engine.Partition(by.Tenant, c)
-	var row rules.Conversation // of a channel that he may follow
-	var last parley.Seq
-	hides := false // he did so while he had a role there, which his place in the row still says
-	err := s.engine.Look(ctx, p, c, func(_ *engine.View, at *engine.Conversation) {
-		if showPlace(at, by, f) || !c.IsChannel() {
-			return
-		}
-		if channel, ok := rules.RowOf(at, by.Tenant); ok {
-			row, last = append(row, channel[:channel.Places()]...), at.Last()
-			was, _, known := channel.Find(by.User)
-			hides = known && was.Flag(rules.FlagHides)
-		}
-	})
-	if err != nil || row == nil {
-		return err
+	if !c.IsChannel() {
+		return s.engine.Look(ctx, s.engine.Partition(by.Tenant, c), c, func(_ *engine.View, at *engine.Conversation) { showPlace(at, by, f) })
 	}
-	return s.engine.Look(ctx, p, rules.FollowerOf(c, by.User), func(_ *engine.View, at *engine.Conversation) {
-		showFollower(row, last, at, by.User, func(m rules.Member, last parley.Seq) {
-			m.SetFlag(rules.FlagHides, hides)
-			f(m, last)
-		})
+	return s.lookUser(ctx, by, c, func(x userRows) {
+		switch was, _, known := x.row.Find(by.User); {
+		case known && was.Role() != 0:
+			f(was, x.last)
+		case x.follower != nil && x.follower.Follows():
+			m := x.row.Following(by.User, x.follower)
+			m.SetFlag(rules.FlagHides, known && was.Flag(rules.FlagHides)) // from when they had a role
+			f(m, x.last)
+		}
 	})
 }
 
@@ -284,14 +282,4 @@ func showPlace(at *engine.Conversation, by parley.Identity, f func(m rules.Membe
 	}
 	f(m, at.Last())
 	return true
-}
-
-// showFollower shows the place of a user who follows a channel, whose companion is at.
-func showFollower(channel rules.Conversation, last parley.Seq, at *engine.Conversation, u parley.UserID, f func(m rules.Member, last parley.Seq)) {
-	if at == nil {
-		return
-	}
-	if row, err := rules.DecodeFollower(at.Row()); err == nil && row.Flags&rules.FlagFollows != 0 {
-		f(channel.Following(u, &row), last)
-	}
 }

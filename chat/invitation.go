@@ -127,7 +127,7 @@ func (s *Service) LookAt(ctx context.Context, by parley.Identity, code string) (
 	now := s.now().UnixMicro()
 	err = s.engine.Look(ctx, s.engine.Partition(by.Tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
 		row, ok := rules.RowOf(at, by.Tenant)
-		if !ok || row.FindInvite(secret, now) < 0 || row.Present() == 0 && !row.BackendOwned() && s.has(rules.Version2) {
+		if !ok || !row.Admits(secret, now) || row.Present() == 0 && !row.BackendOwned() && s.has(rules.Version2) {
 			return
 		}
 		i := row.Info()

@@ -102,6 +102,7 @@ func (s *Service) operatorSight(ctx context.Context, tenant parley.TenantID, c p
 		if row, ok := rules.RowOf(at, tenant); ok {
 			all := []parley.SeqRange{{From: row.Floor() + 1}}
 			sees = sight{belongs: all, last: at.Last(), version: row.Version(), amended: row.Amends(), timers: row.Timers(), threads: row.HasThreads()}
+			sees.room = row.Room()
 		}
 	})
 	if err == nil && sees.belongs == nil {

@@ -26,13 +26,14 @@ type sight struct {
 	logEnd         rules.LogEnd
 	deletion       rules.Deletion
 	threads        bool // some message has a thread
+	room           bool
 }
 
 func sightOf(m rules.Member, last parley.Seq) sight {
 	s := sight{belongs: m.Belongs(), last: last, version: m.Row.Version(), amended: m.Row.Amends(), hides: m.Flag(rules.FlagHides), former: m.Role() == 0, blocker: m.Flag(rules.FlagBlocks), cutoff: m.Cutoff(), timers: m.Row.Timers()}
 	s.encryptedSince, s.logEnd = m.Encryption()
 	s.deletion = m.Row.Deletion()
-	s.threads = m.Row.HasThreads()
+	s.threads, s.room = m.Row.HasThreads(), m.Row.Room()
 	switch {
 	case s.former || s.blocker: // what came after is not his to know
 		s.last, s.version = m.Newest().To, m.Left()

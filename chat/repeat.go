@@ -8,9 +8,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // Apply recognises a repeated request before it validates it. The checks before the log cannot: they
@@ -44,14 +42,10 @@ func (x Screen) FirstReceipt(ctx context.Context, from parley.Identity, d *parle
 		return parley.Receipt{}, refusal
 	}
 	s, used := x.service, false
-	err := s.engine.Look(ctx, s.engine.Partition(from.Tenant, d.Conversation), d.Conversation, func(_ *engine.View, at *engine.Conversation) {
-		row, ok := rules.RowOf(at, from.Tenant)
-		if !ok {
-			return
-		}
-		if last, _ := row.Notices(); d.Notice {
+	err := s.lookUser(ctx, from, d.Conversation, func(rows userRows) {
+		if last, _ := rows.row.Notices(); d.Notice {
 			used = last != 0
-		} else if m, _, ok := row.Find(from.User); ok { // also a former member, or the refusal would hide that it is stored
+		} else if m := rows.author(); !m.None() { // also a former member, or the refusal would hide that it is stored
 			r := m.Streams().Decide(d.Stream, d.Number, 0)
 			used = r.Repeat || r.Code == parley.NumberReused || r.Code == parley.ResendUnknown
 		}

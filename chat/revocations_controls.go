@@ -24,6 +24,11 @@ func controlEntries(c *engine.Command) (entries []revocation.Entry) {
 	add := func(kind revocation.Kind, target [16]byte, value int64) {
 		entries = append(entries, revocation.Entry{Tenant: c.Tenant, Kind: kind, Of: id, Target: target, Value: value})
 	}
+	if c.Kind == rules.KindControl {
+		if on, set := rules.PublicOf(c.Body); set { // also by an owner, because it decides who can read
+			add(revocation.Public, [16]byte{}, int64(one(on)))
+		}
+	}
 	switch {
 	case !actor.IsZero():
 	case c.Kind == rules.KindFreeze:
@@ -60,6 +65,8 @@ func (s *Service) tightenControl(ctx context.Context, e *revocation.Entry) error
 		case revocation.SlowMode:
 			change.SlowMode = new(time.Duration(e.Value) * time.Second)
 			stricter = *change.SlowMode > row.SlowMode()
+		case revocation.Public:
+			change.Public, stricter = new(false), e.Value == 0 && row.Public()
 		case revocation.Lock:
 			change.Locked = new(true)
 		default:

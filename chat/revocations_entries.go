@@ -22,9 +22,8 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 		e.Kind, e.Target = [...]revocation.Kind{revocation.Unblock, revocation.Block}[b[32]], [16]byte(b[16:])
 	case rules.KindBan:
 		e.Kind, e.Target = [...]revocation.Kind{revocation.Unban, revocation.Ban}[b[32]], [16]byte(b[16:])
-		if d := (rules.Decoder{Rest: b[33:]}); len(d.Rest) > 0 {
-			e.Value = int64(d.U64())
-		}
+		ban, _ := rules.BanOf(b)
+		e.Value = ban.Until
 	case rules.KindSuspend:
 		e.Kind = [...]revocation.Kind{revocation.Reinstatement, revocation.Suspension}[b[16]]
 		e.Value = rules.SuspendedUntil(b)
@@ -59,6 +58,7 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 func (s *Service) watchRevocations(ctx context.Context, c *engine.Command) (list func(revocationTurn) error, err error) {
 	var more []revocation.Entry
 	d, wasOwner := rules.Decoder{Rest: c.Body}, false
+	viewerLeaves := false // a public channel, which they could join again, so a restore gives them no access
 	switch c.Kind {
 	case rules.KindAdd:
 		id, _, users := d.Conversation(), d.User(), d.Users()
@@ -67,10 +67,11 @@ func (s *Service) watchRevocations(ctx context.Context, c *engine.Command) (list
 		id, user := d.Conversation(), d.User()
 		more, err = s.rejoins(ctx, c.Tenant, id, []parley.UserID{user})
 	case rules.KindRemove:
-		id, _, who := d.Conversation(), d.User(), d.User()
+		id, actor, who := d.Conversation(), d.User(), d.User()
 		err = s.lookRow(ctx, c.Tenant, id, func(row rules.Conversation, _ parley.Seq) {
 			m := row.Member(who)
 			wasOwner = !m.None() && m.Role() == parley.RoleOwner
+			viewerLeaves = actor == who && m.None() && row.Public()
 		})
 	case rules.KindProfile:
 		if u, what := d.User(), d.U8(); what&(rules.ChangePrivacy|rules.ChangeHideReads) != 0 {
@@ -81,7 +82,7 @@ func (s *Service) watchRevocations(ctx context.Context, c *engine.Command) (list
 		return nil, err
 	}
 	return func(turn revocationTurn) error {
-		if e, ok := revocationOf(c); ok {
+		if e, ok := revocationOf(c); ok && !viewerLeaves {
 			more = append(more, e)
 		}
 		more = append(more, controlEntries(c)...)
@@ -106,7 +107,9 @@ func (s *Service) rejoins(
 		entries = append(entries, revocation.Entry{Tenant: tenant, Kind: revocation.Rejoin, Of: c, Target: u})
 	}
 	var outside []parley.UserID // of a channel, who have no role in it
+	public := false
 	err = s.lookRow(ctx, tenant, c, func(row rules.Conversation, _ parley.Seq) {
+		public = row.Public()
 		for _, u := range users {
 			m, _, known := row.Find(u)
 			switch {
@@ -124,6 +127,9 @@ func (s *Service) rejoins(
 				return
 			}
 			f, _ := rules.DecodeFollower(at.Row()) // the engine has checked the row
+			if public && !f.Removed() {            // their leaving was not listed
+				return
+			}
 			if !f.Follows() || v.Time()-f.Changed() < followRetryWindow.Microseconds() {
 				add(outside[i])
 			}

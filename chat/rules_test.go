@@ -745,3 +745,7 @@ func TestNamedTwice(t *testing.T) {
 		}
 	}
 }
+
+func sendCommand(p parley.PartitionID, from parley.Identity, body []byte) engine.Command {
+	return engine.Command{Partition: p, Kind: rules.KindSend, Version: rules.CommandVersion, Tenant: from.Tenant, Body: body}
+}

@@ -35,23 +35,21 @@ func (x Screen) Unnumbered(ctx context.Context, from parley.Identity, d parley.D
 // send makes the checks of Batch.prepare and Machine.send, in their order.
 func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft, numbered bool) (repeat bool, err error) {
 	s := x.service
-	c := sendCommand(s.engine.Partition(from.Tenant, d.Conversation), from, nil)
 	if err := s.check(d, s.now().Unix()); err != nil {
 		return false, err
 	}
 	body := rules.AppendSend(nil, from.User, d)
-	var r engine.Result
-	err = s.engine.Look(ctx, c.Partition, d.Conversation, func(v *engine.View, at *engine.Conversation) {
-		row, ok := rules.RowOf(at, from.Tenant)
-		if !ok || row.Member(from.User).None() {
-			r.Code = parley.NotMember
+	r := engine.Result{Code: parley.NotMember}
+	err = s.lookUser(ctx, from, d.Conversation, func(rows userRows) {
+		row, sender := rows.row, rows.sender(body)
+		if sender.None() {
 			return
 		}
-		sender := row.Member(from.User)
+		r.Code = parley.OK
 		switch {
 		case row.Dormant() && s.opts.BackendCreates:
 			r.Code = parley.NotAllowed
-		case d.ReplyTo > at.Last():
+		case d.ReplyTo > rows.last:
 			r.Code = parley.BadRequest
 		case numbered:
 			r = sender.Streams().Decide(d.Stream, d.Number, rules.SendHash(body))
@@ -64,7 +62,7 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 			r.Code = parley.NotAllowed
 		case refused != parley.OK:
 			r.Code = refused
-		case rules.SettingsIn(v).RefuseBlocked && sender.IsBlocked():
+		case rules.SettingsIn(rows.view).RefuseBlocked && sender.IsBlocked():
 			r.Code = parley.Blocked
 		case row.Encrypted():
 			r.Code = row.Group().CheckSend(body)

@@ -79,10 +79,6 @@ func (s *Service) Send(ctx context.Context, from parley.Identity, d parley.Draft
 	}, nil
 }
 
-func sendCommand(p parley.PartitionID, from parley.Identity, body []byte) engine.Command {
-	return engine.Command{Partition: p, Kind: rules.KindSend, Version: rules.CommandVersion, Tenant: from.Tenant, Body: body}
-}
-
 // Repeated is the first receipt of a send that was applied before, read from
 // the conversation; its version is 0. If another body was sent then, it is
 // parley.NumberReused, unless that is erased. Where much of the conversation must be
@@ -127,12 +123,9 @@ func (s *Service) sent(ctx context.Context, q *search, from parley.Identity, c p
 	defer q.end()
 	within := parley.SeqRange{From: 1}
 	var newest engine.Stream
-	err := s.engine.Look(ctx, q.p, c, func(_ *engine.View, at *engine.Conversation) {
-		row, ok := rules.RowOf(at, from.Tenant)
-		if !ok {
-			return
-		}
-		if m, _, ok := row.Find(from.User); ok {
+	err := s.lookUser(ctx, from, c, func(rows userRows) {
+		row := rows.row
+		if m := rows.author(); !m.None() {
 			within.To, q.floor = m.LastOwn(), row.Floor()
 			newest, _ = m.Streams().Known(stream)
 		}

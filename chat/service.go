@@ -76,6 +76,13 @@ type Options struct {
 	// ReportRate limits the reports of a user in an hour. Default DefaultReportRate; negative for no limit.
 	ReportRate int
 
+	// RoomRate limits the messages that a room takes from its followers in a second. Each follower can send one a second.
+	// Default DefaultRoomRate; negative for neither limit.
+	RoomRate int
+
+	// OwnerRooms lets a channel's owner make it public, and let its followers write. Default: only the backend can.
+	OwnerRooms bool
+
 	// UserSearch enables SearchUsers.
 	UserSearch bool
 

@@ -21,7 +21,7 @@ func (e *SlowModeError) Error() string {
 // Unwrap returns parley.SlowMode.
 func (e *SlowModeError) Unwrap() error { return parley.SlowMode }
 
-// slowMode remembers each member's last send to a conversation with slow mode. It is only in the
+// slowMode remembers each member's last send to a conversation with slow mode, or to a room. It is only in the
 // leader's memory, so a flood causes no writes, and a failover allows each member one early message.
 type slowMode struct {
 	mu sync.Mutex // guards below
@@ -44,7 +44,7 @@ type slowSend struct {
 }
 
 // admit decides whether a member's send goes to the log. With parley.SlowMode, Expected is the wait in milliseconds.
-func (x *slowMode) admit(m rules.Member, body []byte, now time.Time) engine.Result {
+func (x *slowMode) admit(m rules.Member, limits sendLimits, body []byte, now time.Time) engine.Result {
 	from, stream, number, kind := rules.SendOf(body)
 	key := slowSender{parley.ConversationID(body), from}
 	stored := m.Streams().Decide(stream, number, rules.SendHash(body))
@@ -53,12 +53,9 @@ func (x *slowMode) admit(m rules.Member, body []byte, now time.Time) engine.Resu
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	last, known := x.current[key]
-	if !known {
-		last = x.previous[key]
-	}
+	last := x.last(key)
 	extras, _, _ := rules.ContentOf(body)
-	code, interval := m.SendRefusal(kind, &extras, now.UnixMicro()), m.Row.SlowMode()
+	code, interval := m.SendRefusal(kind, &extras, now.UnixMicro()), limits.own
 	switch wait := last.at.Add(interval).Sub(now); {
 	case last.stream == stream && last.number == number: // it is in flight, or apply has refused it
 	case stored.Code == parley.ResendUnknown:
@@ -66,13 +63,32 @@ func (x *slowMode) admit(m rules.Member, body []byte, now time.Time) engine.Resu
 	case stored.Code == parley.OK && code != parley.OK:
 		return engine.Result{Code: code}
 	case wait > 0 && wait <= interval+time.Second: // a longer wait means that the clock was set back
-		return engine.Result{Code: parley.SlowMode, Expected: parley.Number((wait + time.Millisecond - 1) / time.Millisecond)}
+		return retryAfter(wait)
 	case stored.Code != parley.OK:
 		return stored
+	case limits.room != 0:
+		if wait := x.takeRoomTurn(key.conversation, limits.room, now.Sub(last.at), now); wait > 0 {
+			return retryAfter(wait)
+		}
 	}
+	x.remember(key, slowSend{now, stream, number}, now)
+	return engine.Result{}
+}
+
+func retryAfter(wait time.Duration) engine.Result {
+	return engine.Result{Code: parley.SlowMode, Expected: parley.Number((wait + time.Millisecond - 1) / time.Millisecond)}
+}
+
+func (x *slowMode) last(key slowSender) slowSend {
+	if last, known := x.current[key]; known {
+		return last
+	}
+	return x.previous[key]
+}
+
+func (x *slowMode) remember(key slowSender, send slowSend, now time.Time) {
 	if x.current == nil || len(x.current) >= slowSendersMax || now.Sub(x.since) > parley.SlowModeMax {
 		x.previous, x.current, x.since = x.current, make(map[slowSender]slowSend), now
 	}
-	x.current[key] = slowSend{now, stream, number}
-	return engine.Result{}
+	x.current[key] = send
 }

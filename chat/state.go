@@ -57,6 +57,8 @@ type State struct {
 	Left bool
 	// Deleted, with Left, says that the backend has deleted the conversation. Nothing of it is readable.
 	Deleted bool
+	// Removed, with Left, says that somebody else has removed or banned the user from a room or a public channel.
+	Removed bool
 
 	recount parley.SeqRange // see member.recount
 }
@@ -74,7 +76,7 @@ func (s *Service) settle(ctx context.Context, by parley.Identity, st *State) (er
 		return s.engine.Look(ctx, p, rules.FollowerOf(st.Conversation, by.User), func(_ *engine.View, at *engine.Conversation) {
 			if at != nil {
 				f, _ := rules.DecodeFollower(at.Row()) // CheckConversation has read it
-				st.Version = f.Version
+				st.Version, st.Removed = f.Version, f.Removed()
 			}
 		})
 	}

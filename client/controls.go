@@ -64,7 +64,7 @@ func (c *Client) Silence(ctx context.Context, id parley.ConversationID, user str
 func controlsOf(w *wire.Controls) parley.Controls {
 	x := parley.Controls{
 		Frozen: w.GetFrozen(), FrozenByBackend: w.GetFrozenByBackend(), Locked: w.GetLocked(),
-		SlowMode: time.Duration(w.GetSlowMode()) * time.Second, FollowThreads: w.GetFollowThreads(),
+		SlowMode: time.Duration(w.GetSlowMode()) * time.Second, FollowThreads: w.GetFollowThreads(), Public: w.GetPublic(),
 	}
 	for _, o := range w.GetPermissions() {
 		switch p := int(o.Permission); {

@@ -157,6 +157,9 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 	if e := m.Event; e != nil && (e.Type == parley.EventPinned || e.Type == parley.EventUnpinned) && m.Seq > v.Counted {
 		c.refreshControls(v)
 	}
+	if e := m.Event; e != nil && e.Type == parley.EventPolicy && v.Kind == parley.Channel && m.Seq > v.Counted {
+		c.refreshControls(v)
+	}
 	if joins(&m, c.meta.User) {
 		v.joined(m.Seq)
 	}

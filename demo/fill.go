@@ -100,7 +100,7 @@ func fill(ctx context.Context, dir string, plan *world, o Options) (err error) {
 		ctx: ctx, o: o, plan: plan, rooms: make([]filledRoom, len(plan.rooms)), free: make(chan *parcel, pendingMax),
 	}
 	f.clock.Store(o.start().UnixMicro())
-	f.service, err = chat.Open(vfs.Default, dir, chat.Options{Engine: engine.Options{
+	f.service, err = chat.Open(vfs.Default, dir, chat.Options{RoomRate: -1, Engine: engine.Options{
 		Now:    func() time.Time { return time.UnixMicro(f.clock.Load()) },
 		Logger: o.Logger,
 	}})
@@ -196,6 +196,9 @@ func (f *filler) history() error {
 		if err := f.happen(&e); err != nil {
 			return err
 		}
+	}
+	if err := f.lobby(); err != nil {
+		return err
 	}
 	if err := f.offsite(); err != nil {
 		return err

@@ -247,6 +247,7 @@ func TestListHasEverything(t *testing.T) {
 		found["an unread thread"] = found["an unread thread"] || len(st.UnreadThreads()) > 0
 		found["archived"] = found["archived"] || st.Archived
 		found["a channel"] = found["a channel"] || st.Kind == parley.Channel
+		found["a room"] = found["a room"] || (st.Controls.Public && st.ExternalID == "lobby" && newest.From != main.User)
 		found["muted"] = found["muted"] || !st.MutedUntil.IsZero()
 		found["marked unread"] = found["marked unread"] || st.MarkedUnread
 		if st.Kind != parley.Direct || newest == nil {

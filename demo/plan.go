@@ -160,7 +160,7 @@ func plan(o Options) (*world, error) {
 	}
 	for i := range stages {
 		sum += stages[i].share
-		upTo := int(math.Round(sum / all * float64(o.Messages-len(offsiteLines(o)))))
+		upTo := int(math.Round(sum / all * float64(o.Messages-len(offsiteLines(o))-len(lobbyLines(o)))))
 		p.build(&stages[i], upTo-given)
 		given = upTo
 	}

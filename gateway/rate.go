@@ -53,7 +53,7 @@ func named(requests []*wire.Request) (n int) {
 		case r.Create != nil:
 			n += len(r.Create.Members)
 		case r.ChangeMembers != nil:
-			n += len(r.ChangeMembers.Add) + len(r.ChangeMembers.Remove)
+			n += len(r.ChangeMembers.Add) + len(r.ChangeMembers.Remove) + len(r.ChangeMembers.Ban) + len(r.ChangeMembers.Unban)
 		case r.Presence != nil:
 			n += len(r.Presence.Users)
 		case r.Profiles != nil:

@@ -35,6 +35,9 @@ const DefaultCommitInterval = 15 * time.Millisecond
 // DefaultReportRate is the default of Config.Chat.ReportRate.
 const DefaultReportRate = chat.DefaultReportRate
 
+// DefaultRoomRate is the default of Config.Chat.RoomRate.
+const DefaultRoomRate = chat.DefaultRoomRate
+
 // NewestRules is the highest value of Config.Chat.Rules.
 const NewestRules = chat.NewestRules
 

@@ -34,7 +34,7 @@ func (a *API) registerAdminConversations() {
 	asBackend(a, toConversation.get(one+"/bans", "list-bans", "List the users who are banned from a conversation"), a.listBans)
 	ban := toConversation.put(one+"/bans/{user}", "ban", "Ban a user from a group or channel")
 	ban.Description = "Removes the user, who cannot join or be added until the ban is lifted, and revokes their invitations. " +
-		"A user who has not signed in yet is created."
+		"A user who has not signed in yet is created. `delete_messages` also needs the scope `messages`."
 	asBackend(a, ban, a.ban)
 	asBackend(a, toConversation.delete(one+"/bans/{user}", "unban", "Lift a ban"), a.unban)
 }
@@ -125,8 +125,8 @@ type Bans struct {
 	Until map[string]time.Time `json:"until,omitempty" doc:"When each ban that has an end lapses, by user."`
 }
 
-func (a *API) listBans(ctx context.Context, backend parley.Identity, in *OfConversation) (*content[Bans], error) {
-	ends, err := a.admin(backend.Tenant).BanEnds(ctx, in.id())
+func (a *API) listBans(ctx context.Context, by parley.Identity, in *OfConversation) (*content[Bans], error) {
+	ends, err := a.service.BanEnds(ctx, by, in.id())
 	out := Bans{[]string{}, map[string]time.Time{}}
 	for u, end := range ends {
 		name := a.subject(u)
@@ -146,27 +146,55 @@ type banInput struct {
 	OfMember
 	Body *struct {
 		Until *time.Time `json:"until,omitempty" doc:"When the ban ends. Omit it for a permanent ban."`
+
+		DeleteMessages bool `json:"delete_messages,omitempty" doc:"Also delete what the user has sent to the conversation in the last 24 hours."`
 	}
 }
 
 func (a *API) ban(ctx context.Context, backend parley.Identity, in *banInput) (*nothing, error) {
+	if in.Body != nil && in.Body.DeleteMessages {
+		key, err := a.keyOf(ctx)
+		if err == nil {
+			err = key.authorize("delete-any-message", auth.ScopeMessages)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 	who, err := a.known(backend.Tenant, in.User)
 	if !in.id().IsDirect() {
 		who, err = a.userFor(ctx, backend.Tenant, in.id(), in.User)
 	}
-	switch {
-	case err != nil:
-		return nil, err
-	case in.Body != nil && in.Body.Until != nil:
-		return done(a.admin(backend.Tenant).BanUntil(ctx, in.id(), who.User, *in.Body.Until))
-	}
-	return done(a.admin(backend.Tenant).Ban(ctx, in.id(), who.User, true))
-}
-
-func (a *API) unban(ctx context.Context, backend parley.Identity, in *OfMember) (*nothing, error) {
-	u, err := usecase.User(a.service, backend.Tenant, in.User)
 	if err != nil {
 		return nil, err
 	}
-	return done(a.admin(backend.Tenant).Ban(ctx, in.id(), u, false))
+	return done(a.banUser(ctx, backend, who.User, in))
+}
+
+// banUser bans a user for the backend or for staff.
+func (a *API) banUser(ctx context.Context, by parley.Identity, u parley.UserID, in *banInput) error {
+	c, until := in.id(), time.Time{}
+	if in.Body != nil && in.Body.Until != nil {
+		until = *in.Body.Until
+		if until.IsZero() {
+			return fmt.Errorf("%w: until is in the past", parley.BadRequest)
+		}
+	}
+	if err := a.service.Ban(ctx, by, c, u, until); err != nil || in.Body == nil || !in.Body.DeleteMessages {
+		return err
+	}
+	return a.service.DeleteRecent(ctx, by, c, u, func(seq parley.Seq) error {
+		if by.User.IsZero() {
+			return a.sessions.DeleteAny(ctx, by.Tenant, c, seq)
+		}
+		return a.sessions.Delete(ctx, by, c, seq)
+	})
+}
+
+func (a *API) unban(ctx context.Context, by parley.Identity, in *OfMember) (*nothing, error) {
+	u, err := usecase.User(a.service, by.Tenant, in.User)
+	if err != nil {
+		return nil, err
+	}
+	return done(a.service.Unban(ctx, by, in.id(), u))
 }

@@ -8,6 +8,7 @@ var rateLimited = map[string]bool{
 	"vote": true, "close-poll": true, "pin-message": true, "unpin-message": true,
 	"describe-conversation": true, "control": true, "silence": true, "unsilence": true,
 	"add-members": true, "remove-member": true, "set-role": true, "join": true,
+	"join-room": true, "ban-from-room": true, "unban-from-room": true,
 	"create-conversation": true, "set-profile": true, "block": true, "unblock": true,
 }
 

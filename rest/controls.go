@@ -33,8 +33,9 @@ type Controls struct {
 	FrozenByBackend bool        `json:"frozen_by_backend,omitempty" doc:"Only the backend can lift the freeze."`
 	SlowMode        int         `json:"slow_mode,omitempty" doc:"Seconds between two messages of a member."`
 	Permissions     Permissions `json:"permissions,omitempty"`
-	Locked          bool        `json:"locked,omitempty" doc:"Only the backend can change permissions, slow_mode, the policy and encryption."`
+	Locked          bool        `json:"locked,omitempty" doc:"Only the backend can change permissions, public, slow_mode, the policy and encryption."`
 	FollowThreads   bool        `json:"follow_threads,omitempty" doc:"All members follow each thread, as in a group of up to 8."`
+	Public          bool        `json:"public,omitempty" doc:"Any user can follow the channel without an invitation."`
 }
 
 // Permissions maps the name of a permission to the least role that has it.
@@ -59,7 +60,7 @@ func controlsOf(c *parley.Controls) *Controls {
 	if *c == (parley.Controls{}) {
 		return nil
 	}
-	out := &Controls{c.Frozen, c.FrozenByBackend, int(c.SlowMode / time.Second), Permissions{}, c.Locked, c.FollowThreads}
+	out := &Controls{c.Frozen, c.FrozenByBackend, int(c.SlowMode / time.Second), Permissions{}, c.Locked, c.FollowThreads, c.Public}
 	for p, role := range c.Permissions {
 		if role != 0 {
 			out.Permissions[parley.Permission(p).String()] = role.String()
@@ -72,13 +73,15 @@ func controlsOf(c *parley.Controls) *Controls {
 type NewControls struct {
 	SlowMode    *int        `json:"slow_mode,omitempty" minimum:"0" maximum:"3600" doc:"Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt."`
 	Permissions Permissions `json:"permissions,omitempty"`
-	Locked      *bool       `json:"locked,omitempty" doc:"Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend."`
+	Locked      *bool       `json:"locked,omitempty" doc:"Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend."`
 
 	FollowThreads *bool `json:"follow_threads,omitempty" doc:"Make all members follow each thread, as in a group of up to 8. Only for the backend."`
+	Public        *bool `json:"public,omitempty" doc:"Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with --owner-rooms for an owner."`
 }
 
 func (n *NewControls) change() (*chat.ControlChange, error) {
 	to := &chat.ControlChange{Locked: n.Locked, FollowThreads: n.FollowThreads, Permissions: make(map[parley.Permission]parley.Role)}
+	to.Public = n.Public
 	if n.SlowMode != nil {
 		to.SlowMode = new(time.Duration(*n.SlowMode) * time.Second)
 	}

@@ -62,6 +62,9 @@ func (p *progress) in(c parley.ConversationID) progress {
 func (p *progress) next(ctx context.Context, s *chat.Service, who parley.Identity) (chat.Page, error) {
 	p.seq = max(p.seq, 1)
 	page, err := s.History(ctx, who, p.conversation, parley.SeqRange{From: p.seq, To: ^parley.Seq(0)}, false)
+	if errors.Is(err, parley.NotMember) && p.conversation.IsChannel() {
+		page, err = chat.Admin{Service: s, Tenant: who.Tenant}.RoomMessagesOf(ctx, p.conversation, who.User, p.seq)
+	}
 	if errors.Is(err, parley.NotMember) { // the list is of a moment before
 		p.over = true
 		return page, nil

@@ -116,7 +116,7 @@ func (a *API) messages(p *chat.Page) Messages {
 	for i := range p.Items {
 		switch it := &p.Items[i]; it.Withheld {
 		case 0:
-			out.Messages = append(out.Messages, a.message(&it.Message))
+			out.Messages = append(out.Messages, a.pageMessage(p, &it.Message))
 		default:
 			out.Withheld = append(out.Withheld, Withheld{uint64(it.Range.From), uint64(it.Range.To), reasons[it.Withheld]})
 		}

@@ -55,6 +55,7 @@ func (a *API) registerAll() {
 	a.registerSearch()
 	a.registerMedia()
 	a.registerControls()
+	a.registerRooms()
 	a.registerAdminSending()
 	a.registerLinkPreviews()
 	a.registerPins()

@@ -115,6 +115,10 @@ type Message struct {
 	Thread     uint64 `json:"thread,omitempty" doc:"Sequence number of the root of the thread in which this is a reply."`
 	ThreadOnly bool   `json:"thread_only,omitempty" doc:"The reply is shown and unread only in its thread, and notifies only the thread's followers."`
 
+	FromName    string `json:"from_name,omitempty" doc:"In the history of a room: the author's current display name."`
+	FromPicture string `json:"from_picture,omitempty" doc:"In the history of a room: the author's current picture."`
+	FromStaff   bool   `json:"from_staff,omitempty" doc:"In the history of a room: the author is an admin or an owner."`
+
 	Stream string `json:"stream,omitempty" doc:"ID of the stream on which the author sent the message."`
 	Number uint32 `json:"number,omitempty" doc:"Number of the message in that stream."`
 }

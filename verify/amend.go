@@ -101,7 +101,7 @@ func (conv *Conversation) fits(s parley.Seq, more int) bool {
 
 // amends finds the conversation and who changes a message of it.
 func (m *Model) amends(c *Command, t *Target) (*Conversation, *Member, parley.Code) {
-	conv, by := m.conversation(c, t.Conversation, t.Actor)
+	conv, by := m.amender(c, t)
 	switch {
 	case conv == nil:
 		return nil, nil, parley.NotMember

@@ -13,6 +13,8 @@ type Ban struct {
 	User         parley.UserID
 	On           bool
 	Until        int64 // from rules version 6 on; 0 for a ban without an end
+
+	actor parley.UserID // zero for the backend
 }
 
 const (
@@ -22,14 +24,20 @@ const (
 
 func (b *Ban) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	conv, code := m.ofRules2(c, b.Conversation)
+	if code == parley.OK {
+		code = b.staffRefusal(m, c, conv)
+	}
+	byStaff := !b.actor.IsZero()
 	switch {
+	case code != parley.Unsupported && byStaff && !m.allows(c, rules7):
+		return 0, parley.BadRequest
 	case code != parley.Unsupported && b.Until != 0 && (b.Until <= c.Time || !m.allows(c, rules6)):
 		return 0, parley.BadRequest
 	case code != parley.OK:
 		return 0, code
 	case conv.Kind == parley.Direct, b.On && conv.needs(b.User):
 		return 0, parley.NotAllowed
-	case b.On == conv.isBanned(b.User, c.Time) && (!b.On || conv.banEnds[b.User] == b.Until):
+	case b.On == conv.isBanned(b.User, c.Time) && (!b.On || (conv.banEnds[b.User] == b.Until && conv.staffBans[b.User] == byStaff)):
 		return 0, parley.OK
 	}
 	var lapsed []parley.UserID
@@ -48,6 +56,7 @@ func (b *Ban) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	conv.banEnds = ends
 	if b.On {
 		conv.ban(b.User)
+		put(&conv.staffBans, b.User, byStaff)
 	}
 	return 0, parley.OK
 }
@@ -68,6 +77,7 @@ func (conv *Conversation) ban(u parley.UserID) {
 type bansRow struct {
 	users []parley.UserID
 	ends  map[parley.UserID]int64
+	staff []byte // a bit for each user, or nil
 }
 
 func decodeBans(b []byte) (*bansRow, error) {
@@ -83,7 +93,9 @@ func decodeBans(b []byte) (*bansRow, error) {
 	}
 	r := &bansRow{users: users}
 	if len(f.b) > 0 {
-		r.ends = f.userValues(f.tagged(1)[1], timedBansMax)
+		v := f.tagged(2)
+		r.ends, r.staff = f.userValues(v[1], timedBansMax), v[2]
+		f.require(r.staff == nil || len(r.staff) == (len(users)+7)/8)
 	}
 	return r, f.left(b)
 }
@@ -102,7 +114,8 @@ func (j *judge) bans() {
 		j.flaw("invalid list of bans: %v", err)
 		return
 	}
-	for _, u := range r.users {
+	for i, u := range r.users {
+		put(&j.conv.staffBans, u, r.staff != nil && r.staff[i/8]>>(i%8)&1 == 1)
 		j.conv.ban(u)
 	}
 	j.conv.banEnds = r.ends

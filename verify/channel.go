@@ -18,6 +18,9 @@ type Follower struct {
 	reacted map[parley.Seq]string
 
 	annotated ownAnnotations
+
+	sends  rowMember // as a row has them: own, lastOwn and the streams
+	erased bool
 }
 
 // Follows reports whether he does now.
@@ -43,6 +46,9 @@ func (conv *Conversation) follower(u parley.UserID) *Follower {
 func (conv *Conversation) follow(u parley.UserID) {
 	w := conv.follower(u)
 	w.flags, w.Muted, w.Read = flagFollows, 0, conv.last()
+	if conv.isRoom() {
+		w.Muted = mutedInRooms
+	}
 }
 
 func (b *Follow) apply(m *Model, c *Command) (parley.Seq, parley.Code) {

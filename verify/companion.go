@@ -82,6 +82,7 @@ func (f *folder) checkCompanions() {
 		j.bans()
 		if conv.Kind == parley.Channel {
 			j.followers(followers[id])
+			j.followerSends()
 			j.reactions()
 		}
 		j.annotationTotals()

@@ -135,6 +135,7 @@ func decodeFollower(b []byte) (*Follower, error) {
 	w.Read, w.ordinal = parley.Seq(f.num(5)), parley.Ordinal(f.num(5))
 	f.num(5) // its version
 	w.settled = parley.Seq(f.num(5))
+	f.followerFields(w)
 	w.reacted = make(map[parley.Seq]string)
 	for before := w.settled; len(f.b) > 0; {
 		s := parley.Seq(f.num(5))

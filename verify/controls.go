@@ -61,7 +61,7 @@ func (b *freeze) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 
 func (b *control) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	needed := parley.MaySetSlowMode
-	if b.change[tagPermissions] != nil {
+	if b.change[tagPermissions] != nil || b.change[tagPublic] != nil {
 		needed = parley.MaySetPermissions
 	}
 	conv, by, code := m.controller(c, b.conversation, b.actor, needed)
@@ -79,9 +79,9 @@ func (b *control) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if m.allows(c, rules7) && !by.isBackend() && changed.Permissions[parley.MayLeave] > max(before, parley.RoleMember) {
 		changed.Permissions[parley.MayLeave] = before
 	}
-	conv.Controls = changed
+	seq := m.setControls(c, conv, b.actor, changed)
 	m.noteLeaveRule(c, conv, b.change, by.isBackend())
-	return 0, parley.OK
+	return seq, parley.OK
 }
 
 // noteLeaveRule records, after a change of the controls, whether the backend has restricted leaving.

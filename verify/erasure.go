@@ -61,7 +61,9 @@ func (b *Evict) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, code
 	}
 	switch who := conv.Members[b.User]; {
-	case who == nil || who.Erased:
+	case who == nil:
+		return 0, conv.evictFollower(b.User)
+	case who.Erased:
 	case conv.Kind == parley.Direct:
 		who.Erased, who.Role, conv.Closed = true, 0, true
 		who.unreadReplies = nil

@@ -14,8 +14,9 @@ const intervalsMax = 200
 func (conv *Conversation) join(u parley.UserID, r parley.Role, seq parley.Seq) {
 	who := conv.Members[u]
 	if who == nil {
-		who = &Member{}
+		who = conv.streamsOf(u)
 		conv.Members[u] = who
+		delete(conv.writers, u)
 	}
 	who.Role = r
 	if conv.Policy&parley.OpenHistory != 0 {
@@ -402,7 +403,7 @@ func (b *Join) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch {
 	case conv.member(b.User) != nil, conv.Kind == parley.Channel && conv.follows(b.User):
 		return 0, parley.OK
-	case at < 0 && !m.past, m.enforces(c, rules2) && conv.size() == 0 && !conv.BackendOwned:
+	case at < 0 && !m.past && (b.Code != [16]byte{} || !conv.Controls.Public), m.enforces(c, rules2) && conv.size() == 0 && !conv.BackendOwned:
 		return 0, parley.BadInvite
 	case conv.Controls.FrozenByBackend:
 		return 0, parley.Frozen

@@ -8,6 +8,9 @@ func (m *Model) sender(c *Command, b *Send) (*Conversation, *Member) {
 	if b.tagged.notice && m.allows(c, rules6) {
 		return m.noticeSender(c, b)
 	}
+	if conv := m.of(c, b.Conversation); m.sendsAsFollower(c, b) {
+		return conv, conv.streamsOf(b.From)
+	}
 	if conv := m.of(c, b.Conversation); conv != nil && conv.Kind != parley.Direct && b.Imported && m.allows(c, rules2) {
 		if who := conv.Members[b.From]; who != nil && !who.Erased {
 			return conv, who

@@ -68,6 +68,9 @@ type Conversation struct {
 	notices    Member                  // has only the streams, which all notices share
 	lastNotice parley.Seq
 
+	writers   map[parley.UserID]*Member // only the streams, of followers who never had a role
+	staffBans map[parley.UserID]bool    // those in Banned whom the backend has not banned
+
 	own      map[parley.UserID][]parley.Seq // who sent which of those that count
 	mentions map[parley.UserID][]parley.Seq // which mention him
 
@@ -300,7 +303,10 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if !m.allowsTagged(c, b) || b.reply.root != 0 && !m.allows(c, rules6) {
 		return 0, parley.BadRequest
 	}
-	refusal := m.sendRefusal(c, conv, from, b)
+	refusal, follower := m.sendRefusal(c, conv, from, b), m.sendsAsFollower(c, b)
+	if follower {
+		refusal = m.followerRefusal(c, conv, b)
+	}
 	at := slices.IndexFunc(from.streams, func(s stream) bool { return s.id == b.Stream })
 	switch {
 	case at < 0 && from.forgotten != 0 && b.Stream.Birth() <= from.forgotten:
@@ -342,6 +348,10 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	}
 	from.streams = append(from.streams, stream{b.Stream, b.Number, conv.last(), b.Hash})
 	m.takePart(c, from)
+	if follower && !m.past {
+		w := conv.Followers[b.From]
+		w.Read, w.flags = conv.last(), w.flags&^flagUnread
+	}
 	conv.wake()
 	if b.reply.root != 0 {
 		m.addReply(c, conv, b)

@@ -43,7 +43,7 @@ func defaultRole(kind parley.ConversationKind, policy parley.Policy, p parley.Pe
 
 func canOverride(kind parley.ConversationKind, p parley.Permission, role parley.Role) bool {
 	return ((p >= parley.MaySend && p <= parley.MayLeave) || (p >= parley.MayPin && p <= parley.MayPoll)) && role <= parley.RoleNobody &&
-		(role == 0 || kind == parley.Group || role >= defaultRole(kind, 0, p))
+		(role == 0 || kind == parley.Group || role >= defaultRole(kind, 0, p) || givesFollowers(kind, p, role))
 }
 
 // least is the least role for a permission. Segments do not store changes of overrides, so for

@@ -45,9 +45,13 @@ func (f *fields) rulesBody(kind uint8) any {
 		b := &Ban{Conversation: f.conv(), User: f.user()}
 		on := f.num(1)
 		b.On, f.short = on == 1, f.short || on > 1
-		if b.On && len(f.b) > 0 {
+		if b.On && len(f.b)%16 != 0 {
 			b.Until = int64(f.num(8))
 			f.short = f.short || b.Until == 0
+		}
+		if len(f.b) > 0 {
+			b.actor = f.user()
+			f.require(!b.actor.IsZero())
 		}
 		return b
 	case 43, 44, 45, 46:

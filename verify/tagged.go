@@ -108,13 +108,14 @@ func withoutMarkdown(send []byte) []byte {
 
 func (f *fields) changeFields(e *event) {
 	const (
-		tagSilent, tagLast, tagExternalID, tagVote, tagThreads = 1, 2, 3, 4, 5
+		tagSilent, tagLast, tagExternalID, tagVote, tagThreads, tagByFollower = 1, 2, 3, 4, 5, 6
 
 		conversationDeleted, pollVoted = 22, 31 // types of change
 
 		seqSize = 5
 	)
-	v := f.tagged(tagThreads)
+	v := f.tagged(tagByFollower)
+	f.marker(v[tagByFollower])
 	f.require(v[tagThreads] == nil || (v[tagLast] != nil && len(v[tagThreads]) == 4+seqSize))
 	if v[tagVote] != nil {
 		f.require(e.kind == pollVoted && !e.actor.IsZero()) // an anonymous vote has no value
@@ -168,12 +169,13 @@ func (f *fields) controls(value []byte, kind parley.ConversationKind) parley.Con
 	r := &fields{b: value}
 	flags := r.num(1)
 	x := parley.Controls{Frozen: flags&1 != 0, FrozenByBackend: flags&2 != 0, Locked: flags&4 != 0, SlowMode: seconds(r.next(2))}
-	x.FollowThreads = flags&16 != 0
+	x.FollowThreads, x.Public = flags&16 != 0, flags&32 != 0
+	f.require(!x.Public || kind == parley.Channel)
 	for p, role := range r.next(32) {
 		x.Permissions[p] = parley.Role(role)
 		f.require(role == 0 || canOverride(kind, parley.Permission(p), parley.Role(role)))
 	}
-	f.require(r.left(value) == nil && flags < 32 && x.SlowMode <= slowModeMax && x != parley.Controls{})
+	f.require(r.left(value) == nil && flags < 64 && x.SlowMode <= slowModeMax && x != parley.Controls{})
 	return x
 }
 
@@ -187,10 +189,12 @@ const (
 	tagSlowMode
 	tagPermissions
 	tagFollowThreads
+	tagPublic
 )
 
 func (f *fields) controlChange() controlChange {
-	v := f.tagged(tagFollowThreads)
+	v := f.tagged(tagPublic)
+	f.require(v[tagPublic] == nil || (len(v[tagPublic]) == 1 && v[tagPublic][0] <= 1))
 	f.require(v[tagFollowThreads] == nil || (len(v[tagFollowThreads]) == 1 && v[tagFollowThreads][0] <= 1))
 	f.require(v[tagLocked] == nil || (len(v[tagLocked]) == 1 && v[tagLocked][0] <= 1))
 	f.require(v[tagSlowMode] == nil || (len(v[tagSlowMode]) == 2 && seconds(v[tagSlowMode]) <= slowModeMax))
@@ -209,11 +213,20 @@ func (v controlChange) applyTo(x parley.Controls, kind parley.ConversationKind, 
 	if v[tagFollowThreads] != nil {
 		x.FollowThreads = v[tagFollowThreads][0] == 1
 	}
+	if v[tagPublic] != nil {
+		x.Public = v[tagPublic][0] == 1
+		if !version7 || (x.Public && kind != parley.Channel) {
+			return x, false
+		}
+	}
 	if v[tagSlowMode] != nil {
 		x.SlowMode = seconds(v[tagSlowMode])
 	}
 	for pair := range slices.Chunk(v[tagPermissions], 2) {
 		if p := parley.Permission(pair[0]); !canOverride(kind, p, parley.Role(pair[1])) || (p > parley.MayPin && !version7) {
+			return x, false
+		}
+		if givesFollowers(kind, parley.Permission(pair[0]), parley.Role(pair[1])) && !version7 {
 			return x, false
 		}
 		x.Permissions[pair[0]] = parley.Role(pair[1])

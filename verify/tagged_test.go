@@ -37,7 +37,7 @@ func TestGoldenFields(t *testing.T) {
 		Conversation: room, Kind: parley.Group, Title: "order", Users: []parley.UserID{bob},
 		Backend: true, ExternalID: "order-1", controls: change,
 	})
-	command(36, "ban", &Ban{room, bob, true, end})
+	command(36, "ban", &Ban{room, bob, true, end, parley.UserID{}})
 	command(87, "freeze", &freeze{room, ann, true})
 	command(88, "control", &control{room, parley.UserID{}, change})
 	command(89, "silence", &silence{room, ann, bob, end})
@@ -52,7 +52,7 @@ func TestGoldenFields(t *testing.T) {
 	})
 
 	bans, err := decodeBans(g["companion bans"])
-	same(bans, &bansRow{[]parley.UserID{ann, bob}, map[parley.UserID]int64{bob: end}}, err)
+	same(bans, &bansRow{[]parley.UserID{ann, bob}, map[parley.UserID]int64{bob: end}, nil}, err)
 	account, err := decodeAccountRow(g["row account"])
 	same(account.service, true, err)
 	var silent, unread, deleted event

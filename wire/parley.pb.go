@@ -277,7 +277,7 @@ const (
 	EventType_EVENT_ROLE             EventType = 5  // from gave users the role
 	EventType_EVENT_RENAMED          EventType = 6  // from named it title
 	EventType_EVENT_DESCRIBED        EventType = 7  // from gave it another description, picture or metadata
-	EventType_EVENT_POLICY           EventType = 8  // from gave it the policy
+	EventType_EVENT_POLICY           EventType = 8  // from gave it the policy; in a channel, from changed its controls, so read the state again
 	EventType_EVENT_JOINED           EventType = 9  // from came by an invitation
 	EventType_EVENT_TIMER            EventType = 10 // from has messages disappear after timer; 0 for never
 	EventType_EVENT_ENCRYPTED        EventType = 11 // from turned on end-to-end encryption
@@ -2300,13 +2300,18 @@ func (x *ListMembers) GetConversation() []byte {
 // ChangeMembers adds and removes members of a group, in this order. Removing
 // oneself is leaving. The reply is Done.
 type ChangeMembers struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	Add           []string               `protobuf:"bytes,2,rep,name=add,proto3" json:"add,omitempty"`
-	Remove        []string               `protobuf:"bytes,3,rep,name=remove,proto3" json:"remove,omitempty"`
-	ShareHistory  bool                   `protobuf:"varint,4,opt,name=share_history,json=shareHistory,proto3" json:"share_history,omitempty"` // those who are added can read the earlier messages
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Conversation []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Add          []string               `protobuf:"bytes,2,rep,name=add,proto3" json:"add,omitempty"`
+	Remove       []string               `protobuf:"bytes,3,rep,name=remove,proto3" json:"remove,omitempty"`
+	ShareHistory bool                   `protobuf:"varint,4,opt,name=share_history,json=shareHistory,proto3" json:"share_history,omitempty"` // those who are added can read the earlier messages
+	// For the staff of a room or a public channel. These changes follow the others.
+	Ban            []string `protobuf:"bytes,5,rep,name=ban,proto3" json:"ban,omitempty"`                                              // removes the users, and keeps them out
+	Unban          []string `protobuf:"bytes,6,rep,name=unban,proto3" json:"unban,omitempty"`                                          // only the backend can lift its own bans
+	BanUntil       int64    `protobuf:"varint,7,opt,name=ban_until,json=banUntil,proto3" json:"ban_until,omitempty"`                   // when the new bans end; 0 is never
+	DeleteMessages bool     `protobuf:"varint,8,opt,name=delete_messages,json=deleteMessages,proto3" json:"delete_messages,omitempty"` // also deletes what the users in ban have sent in the last 24 hours
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ChangeMembers) Reset() {
@@ -2363,6 +2368,34 @@ func (x *ChangeMembers) GetRemove() []string {
 func (x *ChangeMembers) GetShareHistory() bool {
 	if x != nil {
 		return x.ShareHistory
+	}
+	return false
+}
+
+func (x *ChangeMembers) GetBan() []string {
+	if x != nil {
+		return x.Ban
+	}
+	return nil
+}
+
+func (x *ChangeMembers) GetUnban() []string {
+	if x != nil {
+		return x.Unban
+	}
+	return nil
+}
+
+func (x *ChangeMembers) GetBanUntil() int64 {
+	if x != nil {
+		return x.BanUntil
+	}
+	return 0
+}
+
+func (x *ChangeMembers) GetDeleteMessages() bool {
+	if x != nil {
+		return x.DeleteMessages
 	}
 	return false
 }
@@ -2868,7 +2901,8 @@ func (x *LookAtInvite) GetCode() string {
 // Join makes the user a member by a code. The reply is State.
 type Join struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                               // that of a public channel is its ID and 16 zero bytes, in unpadded base64url
+	ExternalId    string                 `protobuf:"bytes,2,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"` // instead of code: the ID that the application's backend gave a public channel
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2906,6 +2940,13 @@ func (*Join) Descriptor() ([]byte, []int) {
 func (x *Join) GetCode() string {
 	if x != nil {
 		return x.Code
+	}
+	return ""
+}
+
+func (x *Join) GetExternalId() string {
+	if x != nil {
+		return x.ExternalId
 	}
 	return ""
 }
@@ -4883,13 +4924,17 @@ type Message struct {
 	Thread           uint64                 `protobuf:"varint,30,opt,name=thread,proto3" json:"thread,omitempty"`                           // the root of its thread, if it is a reply; also after its deletion
 	ThreadOnly       bool                   `protobuf:"varint,31,opt,name=thread_only,json=threadOnly,proto3" json:"thread_only,omitempty"` // it does not count in State.unread, and has the ordinal of the previous message
 	// What was changed since it was sent.
-	Amended       uint64        `protobuf:"varint,18,opt,name=amended,proto3" json:"amended,omitempty"` // version with the newest change, 0 for none
-	EditedAt      int64         `protobuf:"varint,19,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
-	Deleted       bool          `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"` // for everyone: text and data are empty
-	Reactions     []*Reaction   `protobuf:"bytes,21,rep,name=reactions,proto3" json:"reactions,omitempty"`
-	Failed        bool          `protobuf:"varint,29,opt,name=failed,proto3" json:"failed,omitempty"`          // a streamed reply that ended incomplete or empty, and was not edited since
-	Annotations   []*Annotation `protobuf:"bytes,32,rep,name=annotations,proto3" json:"annotations,omitempty"` // at most one of each type; not in previews
-	Moderated     bool          `protobuf:"varint,33,opt,name=moderated,proto3" json:"moderated,omitempty"`    // with deleted: an admin, a moderator or the backend removed it, and not its author
+	Amended     uint64        `protobuf:"varint,18,opt,name=amended,proto3" json:"amended,omitempty"` // version with the newest change, 0 for none
+	EditedAt    int64         `protobuf:"varint,19,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
+	Deleted     bool          `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"` // for everyone: text and data are empty
+	Reactions   []*Reaction   `protobuf:"bytes,21,rep,name=reactions,proto3" json:"reactions,omitempty"`
+	Failed      bool          `protobuf:"varint,29,opt,name=failed,proto3" json:"failed,omitempty"`          // a streamed reply that ended incomplete or empty, and was not edited since
+	Annotations []*Annotation `protobuf:"bytes,32,rep,name=annotations,proto3" json:"annotations,omitempty"` // at most one of each type; not in previews
+	Moderated   bool          `protobuf:"varint,33,opt,name=moderated,proto3" json:"moderated,omitempty"`    // with deleted: an admin, a moderator or the backend removed it, and not its author
+	// The sender's current profile, in the pushes and the history of a room.
+	FromName      string `protobuf:"bytes,34,opt,name=from_name,json=fromName,proto3" json:"from_name,omitempty"`
+	FromPicture   string `protobuf:"bytes,35,opt,name=from_picture,json=fromPicture,proto3" json:"from_picture,omitempty"`
+	FromStaff     bool   `protobuf:"varint,36,opt,name=from_staff,json=fromStaff,proto3" json:"from_staff,omitempty"` // the sender has a role there
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5151,6 +5196,27 @@ func (x *Message) GetAnnotations() []*Annotation {
 func (x *Message) GetModerated() bool {
 	if x != nil {
 		return x.Moderated
+	}
+	return false
+}
+
+func (x *Message) GetFromName() string {
+	if x != nil {
+		return x.FromName
+	}
+	return ""
+}
+
+func (x *Message) GetFromPicture() string {
+	if x != nil {
+		return x.FromPicture
+	}
+	return ""
+}
+
+func (x *Message) GetFromStaff() bool {
+	if x != nil {
+		return x.FromStaff
 	}
 	return false
 }
@@ -6600,6 +6666,7 @@ type State struct {
 	Pins            []uint64               `protobuf:"varint,42,rep,packed,name=pins,proto3" json:"pins,omitempty"`                                         // up to 50 pinned messages within the user's membership, the latest pin first
 	Threads         []*UnreadThread        `protobuf:"bytes,43,rep,name=threads,proto3" json:"threads,omitempty"`                                           // up to 100
 	UnreadBlocked   uint64                 `protobuf:"varint,44,opt,name=unread_blocked,json=unreadBlocked,proto3" json:"unread_blocked,omitempty"`         // those of unread whose authors the user has blocked; totals leave them out
+	Removed         bool                   `protobuf:"varint,45,opt,name=removed,proto3" json:"removed,omitempty"`                                          // with left, in a room or a public channel: somebody else has removed or banned the user
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6940,6 +7007,13 @@ func (x *State) GetUnreadBlocked() uint64 {
 		return x.UnreadBlocked
 	}
 	return 0
+}
+
+func (x *State) GetRemoved() bool {
+	if x != nil {
+		return x.Removed
+	}
+	return false
 }
 
 // Member is what members see of each other.
@@ -7600,7 +7674,7 @@ type Welcome struct {
 	TokenExpiresInMs int64                  `protobuf:"varint,9,opt,name=token_expires_in_ms,json=tokenExpiresInMs,proto3" json:"token_expires_in_ms,omitempty"` // 0 is never
 	CannotEncrypt    bool                   `protobuf:"varint,10,opt,name=cannot_encrypt,json=cannotEncrypt,proto3" json:"cannot_encrypt,omitempty"`             // the operator does not let users turn on end-to-end encryption
 	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
-	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews"
+	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "rooms", "owner_rooms"
 	CannotCreate     bool                   `protobuf:"varint,13,opt,name=cannot_create,json=cannotCreate,proto3" json:"cannot_create,omitempty"`                // only the application's backend creates conversations
 	EditWindowMs     uint64                 `protobuf:"varint,14,opt,name=edit_window_ms,json=editWindowMs,proto3" json:"edit_window_ms,omitempty"`              // how long after sending an author can edit a message; 0 is no limit
 	DeleteWindowMs   uint64                 `protobuf:"varint,15,opt,name=delete_window_ms,json=deleteWindowMs,proto3" json:"delete_window_ms,omitempty"`        // the same for deleting it for everyone
@@ -11112,6 +11186,7 @@ type Control struct {
 	Frozen        *bool                  `protobuf:"varint,2,opt,name=frozen,proto3,oneof" json:"frozen,omitempty"`
 	SlowMode      *uint32                `protobuf:"varint,3,opt,name=slow_mode,json=slowMode,proto3,oneof" json:"slow_mode,omitempty"` // seconds between two messages of a member, up to 3,600; 0 ends it
 	Permissions   []*Override            `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	Public        *bool                  `protobuf:"varint,5,opt,name=public,proto3,oneof" json:"public,omitempty"` // for a channel's owner, with the feature "owner_rooms"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11172,6 +11247,13 @@ func (x *Control) GetPermissions() []*Override {
 		return x.Permissions
 	}
 	return nil
+}
+
+func (x *Control) GetPublic() bool {
+	if x != nil && x.Public != nil {
+		return *x.Public
+	}
+	return false
 }
 
 // Silence stops a member of a lower role from writing until a time. The reply is Done.
@@ -11244,6 +11326,7 @@ type Controls struct {
 	Permissions     []*Override            `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
 	Locked          bool                   `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"`                                    // only the backend can change permissions and slow_mode
 	FollowThreads   bool                   `protobuf:"varint,6,opt,name=follow_threads,json=followThreads,proto3" json:"follow_threads,omitempty"` // all members follow each thread, as they do in a group of up to 8; only the backend sets it
+	Public          bool                   `protobuf:"varint,7,opt,name=public,proto3" json:"public,omitempty"`                                    // any user can follow the channel without an invitation
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -11316,6 +11399,13 @@ func (x *Controls) GetLocked() bool {
 func (x *Controls) GetFollowThreads() bool {
 	if x != nil {
 		return x.FollowThreads
+	}
+	return false
+}
+
+func (x *Controls) GetPublic() bool {
+	if x != nil {
+		return x.Public
 	}
 	return false
 }
@@ -12523,12 +12613,16 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bmetadata\x18\x06 \x01(\tR\bmetadata\x12!\n" +
 	"\fopen_history\x18\a \x01(\bR\vopenHistory\"1\n" +
 	"\vListMembers\x12\"\n" +
-	"\fconversation\x18\x01 \x01(\fR\fconversation\"\x82\x01\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\"\xf0\x01\n" +
 	"\rChangeMembers\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03add\x18\x02 \x03(\tR\x03add\x12\x16\n" +
 	"\x06remove\x18\x03 \x03(\tR\x06remove\x12#\n" +
-	"\rshare_history\x18\x04 \x01(\bR\fshareHistory\"f\n" +
+	"\rshare_history\x18\x04 \x01(\bR\fshareHistory\x12\x10\n" +
+	"\x03ban\x18\x05 \x03(\tR\x03ban\x12\x14\n" +
+	"\x05unban\x18\x06 \x03(\tR\x05unban\x12\x1b\n" +
+	"\tban_until\x18\a \x01(\x03R\bbanUntil\x12'\n" +
+	"\x0fdelete_messages\x18\b \x01(\bR\x0edeleteMessages\"f\n" +
 	"\aSetRole\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12#\n" +
@@ -12576,9 +12670,11 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\vListInvites\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\"\"\n" +
 	"\fLookAtInvite\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\tR\x04code\"\x1a\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\";\n" +
 	"\x04Join\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\tR\x04code\"S\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x1f\n" +
+	"\vexternal_id\x18\x02 \x01(\tR\n" +
+	"externalId\"S\n" +
 	"\aGetList\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\fR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1a\n" +
@@ -12730,7 +12826,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\"\x06\n" +
-	"\x04Done\"\xb6\a\n" +
+	"\x04Done\"\x95\b\n" +
 	"\aMessage\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -12766,7 +12862,11 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\treactions\x18\x15 \x03(\v2\x13.parley.v1.ReactionR\treactions\x12\x16\n" +
 	"\x06failed\x18\x1d \x01(\bR\x06failed\x127\n" +
 	"\vannotations\x18  \x03(\v2\x15.parley.v1.AnnotationR\vannotations\x12\x1c\n" +
-	"\tmoderated\x18! \x01(\bR\tmoderated\"`\n" +
+	"\tmoderated\x18! \x01(\bR\tmoderated\x12\x1b\n" +
+	"\tfrom_name\x18\" \x01(\tR\bfromName\x12!\n" +
+	"\ffrom_picture\x18# \x01(\tR\vfromPicture\x12\x1d\n" +
+	"\n" +
+	"from_staff\x18$ \x01(\bR\tfromStaff\"`\n" +
 	"\bReaction\x12\x14\n" +
 	"\x05emoji\x18\x01 \x01(\tR\x05emoji\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x12\n" +
@@ -12884,7 +12984,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\xdc\n" +
+	"\aEXPIRED\x10\x03\"\xf6\n" +
 	"\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
@@ -12933,7 +13033,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x11may_after_silence\x18) \x01(\rR\x0fmayAfterSilence\x12\x12\n" +
 	"\x04pins\x18* \x03(\x04R\x04pins\x121\n" +
 	"\athreads\x18+ \x03(\v2\x17.parley.v1.UnreadThreadR\athreads\x12%\n" +
-	"\x0eunread_blocked\x18, \x01(\x04R\runreadBlocked\"\xe2\x01\n" +
+	"\x0eunread_blocked\x18, \x01(\x04R\runreadBlocked\x12\x18\n" +
+	"\aremoved\x18- \x01(\bR\aremoved\"\xe2\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +
@@ -13262,26 +13363,29 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12,\n" +
 	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x1a\n" +
-	"\baudience\x18\x05 \x01(\fR\baudience\"\xbc\x01\n" +
+	"\baudience\x18\x05 \x01(\fR\baudience\"\xe4\x01\n" +
 	"\aControl\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x1b\n" +
 	"\x06frozen\x18\x02 \x01(\bH\x00R\x06frozen\x88\x01\x01\x12 \n" +
 	"\tslow_mode\x18\x03 \x01(\rH\x01R\bslowMode\x88\x01\x01\x125\n" +
-	"\vpermissions\x18\x04 \x03(\v2\x13.parley.v1.OverrideR\vpermissionsB\t\n" +
+	"\vpermissions\x18\x04 \x03(\v2\x13.parley.v1.OverrideR\vpermissions\x12\x1b\n" +
+	"\x06public\x18\x05 \x01(\bH\x02R\x06public\x88\x01\x01B\t\n" +
 	"\a_frozenB\f\n" +
 	"\n" +
-	"_slow_mode\"W\n" +
+	"_slow_modeB\t\n" +
+	"\a_public\"W\n" +
 	"\aSilence\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x03R\x05until\"\xe1\x01\n" +
+	"\x05until\x18\x03 \x01(\x03R\x05until\"\xf9\x01\n" +
 	"\bControls\x12\x16\n" +
 	"\x06frozen\x18\x01 \x01(\bR\x06frozen\x12*\n" +
 	"\x11frozen_by_backend\x18\x02 \x01(\bR\x0ffrozenByBackend\x12\x1b\n" +
 	"\tslow_mode\x18\x03 \x01(\rR\bslowMode\x125\n" +
 	"\vpermissions\x18\x04 \x03(\v2\x13.parley.v1.OverrideR\vpermissions\x12\x16\n" +
 	"\x06locked\x18\x05 \x01(\bR\x06locked\x12%\n" +
-	"\x0efollow_threads\x18\x06 \x01(\bR\rfollowThreads\"~\n" +
+	"\x0efollow_threads\x18\x06 \x01(\bR\rfollowThreads\x12\x16\n" +
+	"\x06public\x18\a \x01(\bR\x06public\"~\n" +
 	"\bOverride\x125\n" +
 	"\n" +
 	"permission\x18\x01 \x01(\x0e2\x15.parley.v1.PermissionR\n" +

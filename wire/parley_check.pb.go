@@ -120,6 +120,22 @@ func (m *ChangeMembers) check() error {
 			return err
 		}
 	}
+	if err := checkLength(len(m.Ban)); err != nil {
+		return err
+	}
+	for _, v := range m.Ban {
+		if err := checkText(v); err != nil {
+			return err
+		}
+	}
+	if err := checkLength(len(m.Unban)); err != nil {
+		return err
+	}
+	for _, v := range m.Unban {
+		if err := checkText(v); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -354,6 +370,11 @@ func (m *LookAtInvite) check() error {
 func (m *Join) check() error {
 	if m.Code != "" {
 		if err := checkText(m.Code); err != nil {
+			return err
+		}
+	}
+	if m.ExternalId != "" {
+		if err := checkText(m.ExternalId); err != nil {
 			return err
 		}
 	}

@@ -63,6 +63,10 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&c.Chat.RefuseBlocked, "refuse-blocked", false, "return a \"blocked\" error to blocked senders instead of a normal receipt")
 	f.BoolVar(&c.Chat.FreeTextReactions, "free-text-reactions", false, "accept any text as a reaction (default: an emoji or a short code)")
 	f.IntVar(&c.Chat.ReportRate, "report-rate", node.DefaultReportRate, "maximum reports per hour from one user; -1 for no limit")
+	f.IntVar(&c.Chat.RoomRate, "room-rate", node.DefaultRoomRate,
+		"maximum messages per second from all followers of one room, each of whom can send one per second; -1 for neither limit")
+	f.BoolVar(&c.Chat.OwnerRooms, "owner-rooms", false,
+		"let a channel's owner make it public and let its followers write (default: only your backend can, with an API key)")
 	f.DurationVar(&c.Cluster.StreamTimeout, "stream-timeout", time.Minute, "how long a streamed reply stays open without an append; the server then finishes it with the text so far")
 	f.IntVar(&c.Cluster.ConversationRate, "conversation-rate", 0, "maximum WebSocket sends per second to one conversation, and as many edits, reactions and other changes for each user; clients retry the excess (default: only the per-user rate limit)")
 	f.Var(choice{&c.Chat.BackendCreates, "anyone", "backend"}, "create-conversations", "`who` can create conversations: anyone, or only your backend, with an API key")

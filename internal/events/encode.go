@@ -218,6 +218,7 @@ func (e *encoder) controls(c *parley.Controls) {
 	e.flag("frozen_by_backend", c.FrozenByBackend)
 	e.flag("locked", c.Locked)
 	e.flag("follow_threads", c.FollowThreads)
+	e.flag("public", c.Public)
 	if c.SlowMode != 0 {
 		e.number("slow_mode", uint64(c.SlowMode/time.Second))
 	}

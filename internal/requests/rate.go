@@ -94,7 +94,8 @@ func (r *Rate) AdmitRequest(u parley.UserID, q *wire.Request) error {
 			return err
 		}
 	}
-	if q.Create != nil || q.SetProfile != nil || q.Block != nil || q.PublishKeys != nil || q.SetDeviceList != nil {
+	if q.Create != nil || q.SetProfile != nil || q.Block != nil || q.PublishKeys != nil || q.SetDeviceList != nil ||
+		q.Join.GetExternalId() != "" {
 		return r.Admit(u, parley.ConversationID{})
 	}
 	return nil

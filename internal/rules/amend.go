@@ -99,6 +99,9 @@ func (d *Decoder) Target() Target {
 // command that changes more.
 func amends(tx *engine.Tx, c *engine.Command, t *Target) (*engine.Conversation, Member, change, parley.Code) {
 	at, by := conversationOf(tx, c, t.Conversation, t.Actor)
+	if by.None() && at != nil {
+		by = amendingFollower(tx, c, at.Row(), t)
+	}
 	switch {
 	case by.None():
 		return nil, Member{}, change{}, parley.NotMember

@@ -10,7 +10,7 @@ import (
 )
 
 // rowBans starts the companion row that lists a conversation's banned users, in ascending order.
-// Fields follow if a ban has an end.
+// Fields follow if a ban has an end, or is not the backend's.
 const rowBans = 'b'
 
 // BansMax is part of the rules, so it never changes.
@@ -28,6 +28,9 @@ const TimedBansMax = 2000
 const fieldBanEnds uint8 = 1
 
 func validBanField(tag uint8, value []byte) bool {
+	if tag == fieldStaffBans {
+		return len(value) > 0 && len(value) <= BansMax/8
+	}
 	return tag == fieldBanEnds && userValues(value).valid(TimedBansMax)
 }
 
@@ -45,15 +48,20 @@ func decodeBans(row []byte) ([]parley.UserID, error) {
 
 // cutBans returns the two parts of a BansOf companion, which may be nil, without copying them.
 func cutBans(at *engine.Conversation) (users []byte, ends userValues) {
+	users, list := splitBans(at)
+	return users, list.get(fieldBanEnds)
+}
+
+func splitBans(at *engine.Conversation) (users []byte, list fields) {
 	if at == nil {
 		return nil, nil
 	}
 	d := Decoder{Rest: at.Row()[1:]}
 	users = d.take(16 * int(d.U16()))
 	if len(d.Rest) > 0 {
-		ends = fields(d.Rest[2:]).get(fieldBanEnds)
+		list = d.Rest[2:]
 	}
-	return users, ends
+	return users, list
 }
 
 // BanEnd returns when a user's ban in a BansOf companion ends, or 0 if it does not.
@@ -85,31 +93,31 @@ func anyBanned(tx *engine.Tx, c parley.ConversationID, users ...parley.UserID) b
 }
 
 // ban changes the list, and drops the bans that have lapsed. A separate command removes the member.
-//
-//	conversation (16)  user (16)  on (1)  [until (8)]
-func (*Machine) ban(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
-	id, user, on, until := d.Conversation(), d.User(), d.U8(), int64(0)
-	if on == 1 && len(d.Rest) > 0 && enabled(tx, Version6) {
-		until = int64(d.U64())
-		d.Bad = d.Bad || until <= tx.Time()
-	}
-	if !d.Whole() || on > 1 {
+func (*Machine) ban(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Result {
+	x, ok := BanOf(c.Body)
+	id, user, until, byStaff := x.Conversation, x.User, x.Until, !x.Actor.IsZero()
+	badEnd := until != 0 && (until <= tx.Time() || !enabled(tx, Version6))
+	if !ok || badEnd || (byStaff && !enabled(tx, Version7)) {
 		return refuse(parley.BadRequest)
 	}
 	at, row := conversationIn(tx, c, id)
-	switch {
-	case at == nil:
+	if at == nil {
 		return refuse(parley.NotMember)
-	case row.Kind() == parley.Direct, on == 1 && row.needs(user):
-		return refuse(parley.NotAllowed)
 	}
 	list := tx.Conversation(BansOf(id))
+	ofStaff := staffBansIn(list)
+	switch code := x.staffRefusal(tx, row, ofStaff[user]); {
+	case code != parley.OK:
+		return refuse(code)
+	case row.Kind() == parley.Direct, x.On && row.needs(user):
+		return refuse(parley.NotAllowed)
+	}
 	_, before := cutBans(list)
 	banned, ends := BansIn(list, tx.Time()), before.with(user, until, endsAfter(tx.Time()))
 	switch i, is := slices.BinarySearchFunc(banned, user, CompareUsers); {
-	case on == 0 && !is, on == 1 && is && before.get(user) == until:
+	case !x.On && !is, x.On && is && before.get(user) == until && ofStaff[user] == byStaff:
 		return engine.Result{Repeat: true}
-	case on == 0:
+	case !x.On:
 		banned = slices.Delete(banned, i, i+1)
 	case ends.len() > TimedBansMax, !is && len(banned) == BansMax:
 		return refuse(parley.TooLarge)
@@ -117,8 +125,9 @@ func (*Machine) ban(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 		banned = slices.Insert(banned, i, user)
 	}
 	b := appendUsers([]byte{rowBans}, banned)
-	if ends != nil {
-		b = fields(nil).with(fieldBanEnds, ends).appendTo(b)
+	ofStaff[user] = byStaff
+	if f := fields(nil).with(fieldBanEnds, ends).with(fieldStaffBans, staffBits(banned, ofStaff)); len(f) > 0 {
+		b = f.appendTo(b)
 	}
 	if list == nil {
 		tx.Create(BansOf(id), b)

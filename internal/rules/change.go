@@ -73,8 +73,9 @@ type Change struct {
 	value uint64        // the edit's sequence in its companion, a bit for each expired message, or see HasSettings
 	heir  parley.UserID // has become the owner, because there would be none
 
-	silent bool       // see parley.Extras.Silent
-	last   parley.Seq // of the conversation, in a ConversationUnread
+	silent     bool       // see parley.Extras.Silent
+	byFollower bool       // see IsByFollower
+	last       parley.Seq // of the conversation, in a ConversationUnread
 
 	thread  parley.Seq // see Unread
 	replies uint32     // that are unread in all threads
@@ -109,6 +110,7 @@ const (
 	changeExternalID uint8 = 3
 	changeAnnotation uint8 = 4 // a personal value, which may be empty
 	changeThreads    uint8 = 5 // unread replies (4), and a root or 0 (5)
+	changeByFollower uint8 = 6 // no value
 )
 
 func validChangeField(tag uint8, value []byte) bool {
@@ -118,11 +120,14 @@ func validChangeField(tag uint8, value []byte) bool {
 	if tag == changeExternalID {
 		return len(value) > 0 && len(value) <= KeyMax
 	}
-	return (tag == changeSilent && len(value) == 0) || (tag == changeLast && len(value) == 5) || tag == changeAnnotation
+	return ((tag == changeSilent || tag == changeByFollower) && len(value) == 0) || (tag == changeLast && len(value) == 5) || tag == changeAnnotation
 }
 
 // IsSilent reports whether a change is the creation of a message that causes no notification.
 func IsSilent(c *Change) bool { return c.silent }
+
+// IsByFollower reports whether a change is the creation of a message in a room by a user without a role.
+func IsByFollower(c *Change) bool { return c.byFollower }
 
 // DeletedExternalID returns the external ID that the conversation of a ConversationDeleted had.
 func DeletedExternalID(c *Change) string { return c.externalID }
@@ -168,6 +173,9 @@ func (c *Change) appendTo(b []byte) []byte {
 	if c.replies != 0 {
 		f = f.with(changeThreads, append40(AppendU32(nil, c.replies), uint64(c.thread)))
 	}
+	if c.byFollower {
+		f = f.with(changeByFollower, present)
+	}
 	if f != nil {
 		b = f.appendTo(b)
 	}
@@ -211,6 +219,7 @@ func DecodeChange(c *Change, b []byte) (opens, ok bool) {
 	if len(d.Rest) > 0 {
 		f := d.fields(validChangeField)
 		c.silent, c.externalID = f.has(changeSilent), string(f.get(changeExternalID))
+		c.byFollower = f.has(changeByFollower)
 		c.annotation, c.hasAnnotation = string(f.get(changeAnnotation)), f.has(changeAnnotation)
 		if threads := (Decoder{Rest: f.get(changeThreads)}); threads.Rest != nil {
 			c.replies, c.thread = threads.U32(), parley.Seq(threads.u40())

@@ -26,10 +26,11 @@ const (
 	controlLocked
 	controlLeaveByBackend // see leave.go
 	controlFollowThreads
+	controlPublic
 )
 
 func validControls(b []byte) bool {
-	return len(b) == controlsSize && slices.Max(b) > 0 && b[0] < 2*controlFollowThreads &&
+	return len(b) == controlsSize && slices.Max(b) > 0 && b[0] < 2*controlPublic &&
 		binary.LittleEndian.Uint16(b[atSlowMode:]) <= slowModeMax && slices.Max(b[atOverrides:]) <= byte(nobody)
 }
 
@@ -41,6 +42,7 @@ func (c Conversation) Controls() (x parley.Controls) {
 	}
 	x.Frozen, x.FrozenByBackend, x.Locked = b[0]&controlFrozen != 0, b[0]&controlFrozenByBackend != 0, b[0]&controlLocked != 0
 	x.SlowMode, x.FollowThreads = c.SlowMode(), b[0]&controlFollowThreads != 0
+	x.Public = b[0]&controlPublic != 0
 	for p, role := range b[atOverrides:] {
 		x.Permissions[p] = parley.Role(role)
 	}
@@ -67,7 +69,7 @@ func (c Conversation) withControls(x parley.Controls) Conversation {
 	}
 	flags := flagIf(controlFrozen, x.Frozen) | flagIf(controlFrozenByBackend, x.FrozenByBackend) | flagIf(controlLocked, x.Locked)
 	flags |= flagIf(controlLeaveByBackend, c.controlFlag(controlLeaveByBackend) && x.Permissions[parley.MayLeave] > parley.RoleMember)
-	flags |= flagIf(controlFollowThreads, x.FollowThreads)
+	flags |= flagIf(controlFollowThreads, x.FollowThreads) | flagIf(controlPublic, x.Public)
 	b := AppendU16([]byte{flags}, uint16(x.SlowMode/time.Second))
 	for _, role := range x.Permissions {
 		b = append(b, byte(role))
@@ -83,6 +85,7 @@ const (
 	changeSlowMode      uint8 = 2 // seconds (2)
 	changePermissions   uint8 = 3 // each: permission (1) and role (1), where 0 restores the default
 	changeFollowThreads uint8 = 4 // 0 or 1
+	changePublic        uint8 = 5 // 0 or 1
 )
 
 // WithLocked adds the lock to a change.
@@ -95,6 +98,28 @@ func (x ControlChange) WithFollowThreads(on bool) ControlChange {
 	return ControlChange(fields(x).with(changeFollowThreads, []byte{byte(one(on))}))
 }
 
+// WithPublic adds parley.Controls.Public to a change.
+func (x ControlChange) WithPublic(on bool) ControlChange {
+	return ControlChange(fields(x).with(changePublic, []byte{byte(one(on))}))
+}
+
+// PublicOf returns what an accepted control command sets parley.Controls.Public to, and whether it does.
+func PublicOf(body []byte) (on, set bool) {
+	d := Decoder{Rest: body[16+16:]}
+	b := d.fields(validControlChange).get(changePublic)
+	return b != nil && b[0] == 1, b != nil
+}
+
+// Opens reports whether the change gives the followers of a channel one of FollowerPermissions. That needs Version7.
+func (x ControlChange) Opens(kind parley.ConversationKind) bool {
+	for pair := range slices.Chunk(fields(x).get(changePermissions), 2) {
+		if parley.Role(pair[1]) == parley.RoleMember && FollowerPermissions.Has(parley.Permission(pair[0])) {
+			return kind == parley.Channel
+		}
+	}
+	return false
+}
+
 // NeedsVersion7 reports whether the change has a part that older rules do not know.
 func (x ControlChange) NeedsVersion7() bool {
 	for pair := range slices.Chunk(fields(x).get(changePermissions), 2) {
@@ -102,7 +127,7 @@ func (x ControlChange) NeedsVersion7() bool {
 			return true
 		}
 	}
-	return fields(x).has(changeFollowThreads)
+	return fields(x).has(changeFollowThreads) || fields(x).has(changePublic)
 }
 
 // WithSlowMode adds an interval of at most parley.SlowModeMax to a change.
@@ -147,7 +172,7 @@ func (c Conversation) Relaxes(p parley.Permission, role parley.Role) bool {
 
 func validControlChange(tag uint8, value []byte) bool {
 	switch tag {
-	case changeLocked, changeFollowThreads:
+	case changeLocked, changeFollowThreads, changePublic:
 		return len(value) == 1 && value[0] <= 1
 	case changeSlowMode:
 		return len(value) == 2 && binary.LittleEndian.Uint16(value) <= slowModeMax
@@ -163,6 +188,9 @@ func (x ControlChange) applyTo(c parley.Controls, kind parley.ConversationKind) 
 	if b := fields(x).get(changeFollowThreads); b != nil {
 		c.FollowThreads = b[0] == 1
 	}
+	if b := fields(x).get(changePublic); b != nil {
+		c.Public = b[0] == 1
+	}
 	if b := fields(x).get(changeSlowMode); b != nil {
 		c.SlowMode = time.Duration(binary.LittleEndian.Uint16(b)) * time.Second
 	}
@@ -173,11 +201,11 @@ func (x ControlChange) applyTo(c parley.Controls, kind parley.ConversationKind) 
 		}
 		c.Permissions[p] = role
 	}
-	return c, true
+	return c, !c.Public || kind == parley.Channel
 }
 
 // CanOverride reports whether a kind of conversation can have a least role for a permission. The followers
-// of a channel have no place in its row, so they cannot be given more than they have.
+// of a channel have no place in its row, so they can be given only FollowerPermissions.
 func CanOverride(kind parley.ConversationKind, p parley.Permission, role parley.Role) bool {
 	switch {
 	case !p.Overridable() || role > nobody:
@@ -187,17 +215,17 @@ func CanOverride(kind parley.ConversationKind, p parley.Permission, role parley.
 	case kind == parley.Direct:
 		return role >= authority[p].direct
 	}
-	return role >= authority[p].channel
+	return role >= authority[p].channel || FollowerPermissions.Has(p)
 }
 
 // control applies a ControlChange: conversation (16) actor (16) fields.
 func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, change := d.Conversation(), d.User(), d.fields(validControlChange)
-	if !d.Whole() || (change.has(changeFollowThreads) && !enabled(tx, Version7)) {
+	if !d.Whole() || ((change.has(changeFollowThreads) || change.has(changePublic)) && !enabled(tx, Version7)) {
 		return refuse(parley.BadRequest)
 	}
 	needs := parley.MaySetSlowMode
-	if change.has(changePermissions) {
+	if change.has(changePermissions) || change.has(changePublic) {
 		needs = parley.MaySetPermissions
 	}
 	at, by, code := controller(tx, c, id, actor, needs)
@@ -209,7 +237,7 @@ func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	switch {
 	case (change.has(changeLocked) || change.has(changeFollowThreads)) && !by.None():
 		return refuse(parley.NotAllowed)
-	case !ok, ControlChange(change).NeedsVersion7() && !enabled(tx, Version7):
+	case !ok, (ControlChange(change).NeedsVersion7() || ControlChange(change).Opens(by.Row.Kind())) && !enabled(tx, Version7):
 		return refuse(parley.BadRequest)
 	}
 	current := enabled(tx, Version7)
@@ -222,6 +250,10 @@ func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	}
 	if slices.Equal(row.fields(), by.Row.fields()) {
 		return engine.Result{Repeat: true, Version: by.Row.Version()}
+	}
+	if announces(row.Kind(), before, now) {
+		seq := tx.Link(at, row.Ordinal())
+		return m.altered(tx, replace(tx, at, row), Told{Conversation: id, Seq: seq, command: c})
 	}
 	row = replace(tx, at, row)
 	m.changed(tx, id, row)

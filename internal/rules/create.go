@@ -55,7 +55,8 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		return refuse(parley.BadRequest)
 	}
 	controls, valid := ControlChange(x.controls).applyTo(parley.Controls{}, kind)
-	valid = valid && (!ControlChange(x.controls).NeedsVersion7() || enabled(tx, Version7))
+	needs7 := ControlChange(x.controls).NeedsVersion7() || ControlChange(x.controls).Opens(kind)
+	valid = valid && (!needs7 || enabled(tx, Version7))
 	owned := actor.IsZero() && enabled(tx, Version6) // by the backend
 	badOwner := owned && (direct || x.Flags&CreateByBackend == 0)
 	if !valid || (x.controls != "" && !enabled(tx, Version6)) || badOwner {

@@ -133,6 +133,7 @@ func sent(x Change, a accepted) Change {
 	x.Type, x.Size, x.opens = MessageCreated, len(a.Body), !a.wasOpen
 	f, what := peekExtras(a.Body)
 	x.Quiet, x.silent = what&extraQuiet != 0, f.has(extraSilent)
+	x.byFollower = a.row.Room() && !IsNotice(a.Body) && a.row.Member(x.Actor).None()
 	x.Blocked = a.blocked(&x)
 	if x.opens {
 		a.openDirect(&x)
@@ -175,12 +176,10 @@ func roleChanged(x Change, a accepted) Change {
 }
 
 func banChanged(x Change, a accepted) Change {
-	x.Type, x.User, x.Actor = MemberUnbanned, x.Actor, parley.UserID{}
-	if a.rest.U8() == 1 {
+	ban, _ := BanOf(a.Body)
+	x.Type, x.User, x.Actor, x.value = MemberUnbanned, ban.User, ban.Actor, uint64(ban.Until)
+	if ban.On {
 		x.Type = MemberBanned
-	}
-	if len(a.rest.Rest) > 0 {
-		x.value = a.rest.U64()
 	}
 	return x
 }

@@ -41,6 +41,8 @@ func (m *Machine) evict(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 	}
 	who, _, ok := row.Find(u)
 	switch {
+	case !ok && id.IsChannel():
+		return evictFollower(tx, id, row, u)
 	case !ok || who.Flag(FlagErased):
 		return engine.Result{Repeat: true, Version: row.Version()}
 	case row.Full() || (who.Role() != 0 && row.Kind() != parley.Direct):

@@ -15,7 +15,7 @@ import (
 // Follower is the row of somebody who follows a channel, or did:
 //
 //	'f'  flags (1)  muted until (8)  changed (8)  read (5)  ordinal at read (5)
-//	version (5)  settled (5)  reactions, each sequence (5) and emoji (text)
+//	version (5)  settled (5)  [fields]  reactions, each sequence (5) and emoji (text)
 //
 // Its version is added to the channel's; of who left it is the whole one with which he
 // did. The reactions are those to the newest messages, in their order; to the ones up to
@@ -32,6 +32,9 @@ type Follower struct {
 
 	Annotated          []OwnAnnotation
 	annotationsSettled parley.Seq
+
+	sends           sends
+	removed, erased bool
 }
 
 // Reacted is a follower's reaction to one message.
@@ -56,6 +59,7 @@ func FollowerOf(c parley.ConversationID, u parley.UserID) parley.ConversationID 
 func (f *Follower) encode() []byte {
 	b := AppendU64(AppendU64([]byte{rowFollower, f.Flags}, uint64(f.muted)), uint64(f.changed))
 	b = append40(append40(append40(append40(b, uint64(f.read)), uint64(f.ordinal)), uint64(f.Version)), uint64(f.settled))
+	b = f.appendFields(b)
 	for _, r := range f.Reacted {
 		b = AppendText(append40(b, uint64(r.Seq)), r.Emoji)
 	}
@@ -70,6 +74,7 @@ func DecodeFollower(b []byte) (f Follower, err error) {
 		Flags: d.U8(), muted: int64(d.U64()), changed: int64(d.U64()), read: parley.Seq(d.u40()), ordinal: parley.Ordinal(d.u40()),
 		Version: parley.Version(d.u40()), settled: parley.Seq(d.u40()),
 	}
+	f.readFields(&d)
 	last := f.settled
 	for len(d.Rest) > 0 && !d.Bad {
 		seq := parley.Seq(d.u40())
@@ -137,21 +142,23 @@ func (m *Machine) follow(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	return m.begin(tx, c, at, by.Row, who)
 }
 
-// joinChannel has a user follow a channel who came by its n-th invite, below 0 by none that
-// is good.
-func (m *Machine) joinChannel(tx *engine.Tx, c *engine.Command, at *engine.Conversation, who parley.UserID, n int) engine.Result {
+// joinChannel has a user follow a channel who has the secret of an invitation code.
+func (m *Machine) joinChannel(tx *engine.Tx, c *engine.Command, at *engine.Conversation, who parley.UserID, secret [16]byte) engine.Result {
 	row, f := Conversation(at.Row()), followingOf(tx, at.ID(), who)
 	switch {
 	case f.Follows():
 		return engine.Result{Repeat: true, Version: row.Version() + f.Version}
-	case n < 0, row.Present() == 0 && !row.BackendOwned() && enabled(tx, Version2): // it has no owner
+	case !row.Admits(secret, tx.Time()), row.Present() == 0 && !row.BackendOwned() && enabled(tx, Version2): // it has no owner
 		return refuse(parley.BadInvite)
 	case row.controlFlag(controlFrozenByBackend):
 		return refuse(parley.Frozen)
 	case row.Full() || anyBanned(tx, at.ID(), who):
 		return refuse(parley.NotAllowed)
 	}
-	return m.begin(tx, c, at, replace(tx, at, row.used(n)), who)
+	if n := row.FindInvite(secret, tx.Time()); n >= 0 {
+		row = replace(tx, at, row.used(n))
+	}
+	return m.begin(tx, c, at, row, who)
 }
 
 // begin has a user follow a channel. What was there before counts as read.
@@ -160,7 +167,10 @@ func (m *Machine) begin(tx *engine.Tx, c *engine.Command, at *engine.Conversatio
 	if f.Follows() {
 		return engine.Result{Repeat: true, Version: row.Version() + f.Version}
 	}
-	f.Flags, f.muted = FlagFollows, 0
+	f.Flags, f.muted, f.removed = FlagFollows, 0, false
+	if row.Room() {
+		f.muted = mutedAlways
+	}
 	f.read, f.ordinal = at.Last(), row.Ordinal()
 	f.Version -= min(f.Version, row.Version()) // the sum is above the one with which he left
 	row = tx.Alter(at)
@@ -183,7 +193,7 @@ func (m *Machine) followed(
 		tx.Leave(who, id)
 	}
 	f.store(tx)
-	m.tell(tx, Told{Conversation: id, Version: version, command: c, only: who, Follows: f.Follows()}, row)
+	m.tell(tx, Told{Conversation: id, Version: version, command: c, only: who, Follows: f.Follows(), Removed: f.removed}, row)
 	return engine.Result{Version: version}
 }
 
@@ -217,7 +227,7 @@ func (m *Machine) unfollow(
 	}
 	row = tx.Alter(at)
 	row.setFollowers(row.Followers() - 1)
-	f.Flags = 0
+	f.Flags, f.removed = 0, actor != who && row.Open()
 	tx.Leave(parley.UserID(id), parley.ConversationID(who))
 	return m.followed(tx, c, id, who, row, f), true
 }
@@ -249,7 +259,8 @@ func (m *Machine) staff(
 	seq := tx.Link(at, row.Ordinal())
 	switch {
 	case target.None():
-		row = replace(tx, at, Conversation(at.Row()).joinedDated([]parley.UserID{who}, seq, dated))
+		row = Conversation(at.Row()).joinedDated([]parley.UserID{who}, seq, dated)
+		row = replace(tx, at, row.Member(who).withReadSends(f.sends).Row)
 		target = row.Member(who)
 		target.setMuted(f.muted)
 		target.setRole(role)
@@ -259,7 +270,7 @@ func (m *Machine) staff(
 		}
 		row.setFollowers(row.Followers() - 1)
 		row.setVersion(row.Version() + f.Version) // his own does not fall
-		f.Flags, f.Version = 0, 0
+		f.Flags, f.Version, f.sends = 0, 0, sends{}
 		f.store(tx)
 		tx.Leave(parley.UserID(id), parley.ConversationID(who))
 	case role == parley.RoleMember:
@@ -429,7 +440,10 @@ func (c Conversation) Following(u parley.UserID, f *Follower) Member {
 	m.setMuted(f.muted)
 	m.setDelivered(f.read)
 	m.setRead(f.read, f.ordinal, 0)
-	return m
+	if place, _, ok := c.Find(u); ok && c.Open() {
+		return m.withReadSends(place.sends())
+	}
+	return m.withReadSends(f.sends)
 }
 
 // Recount is where it must be looked up how many messages were deleted that the member has

@@ -131,7 +131,7 @@ func (m *Machine) join(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	case !row.Member(user).None():
 		return engine.Result{Repeat: true, Version: row.Version()}
 	case row.Kind() == parley.Channel:
-		return m.joinChannel(tx, c, at, user, n)
+		return m.joinChannel(tx, c, at, user, code)
 	case n < 0, row.Present() == 0 && !row.BackendOwned() && enabled(tx, Version2): // it would have no owner
 		return refuse(parley.BadInvite)
 	case row.controlFlag(controlFrozenByBackend):

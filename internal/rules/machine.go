@@ -194,6 +194,11 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 	from, stream, number, kind := SendOf(c.Body)
 	at, sender := conversationOf(tx, c, id, from)
 	if sender.None() && at != nil && enabled(tx, Version2) {
+		if id.IsChannel() {
+			if r, ok := m.sendFollowing(tx, c, at); ok {
+				return r
+			}
+		}
 		sender = ImportedAuthor(at.Row(), c.Body)
 	}
 	if sender.None() {

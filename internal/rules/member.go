@@ -138,12 +138,13 @@ func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		gone.Row.handOver()
 	}
 	tx.Leave(who, id)
+	removed := actor != who && gone.Row.Open()
 	if id.IsChannel() {
 		f := followingOf(tx, id, who)
-		f.Version = gone.Left()
+		f.Version, f.removed = gone.Left(), removed
 		f.store(tx)
 	}
-	return m.altered(tx, gone.Row, Told{Conversation: id, Seq: seq, command: c, also: who, regrouped: true})
+	return m.altered(tx, gone.Row, Told{Conversation: id, Seq: seq, command: c, also: who, regrouped: true, Removed: removed})
 }
 
 // handOver finds a group an owner when it has none: the member of the highest

@@ -61,7 +61,7 @@ func (m Member) SendRefusal(kind parley.Kind, x *parley.Extras, now int64) parle
 		attaches := len(x.Media) > 0 || (kind != parley.KindText && kind != parley.KindCiphertext)
 		forbiddenPoll := x.Card != "" && !m.May(parley.MayPoll) && isPollCard(x.Card)
 		forbiddenReply := x.Thread != 0 && !m.May(parley.MayThread)
-		if (attaches && !m.May(parley.MayAttach)) || forbiddenPoll || forbiddenReply {
+		if (attaches && !m.May(parley.MayAttach)) || forbiddenPoll || forbiddenReply || (x.Streaming && m.Row.Alone()) {
 			return parley.NotAllowed
 		}
 	}

@@ -153,8 +153,9 @@ func init() {
 		KindUninvite: {name: "uninvite", load: loadRow, apply: (*Machine).shut},
 		KindJoin: {name: "join", load: loadRow | loadOwnFollower | loadBans,
 			apply: (*Machine).join, event: joined, system: showJoin},
-		KindEdit:   {name: "edit", load: loadRow | loadTarget, apply: (*Machine).edit, event: edited, stays: TargetSize},
-		KindDelete: {name: "delete", load: loadRow | loadTarget | loadGroupLog | loadThread, apply: (*Machine).delete, event: deleted},
+		KindEdit: {name: "edit", load: loadRow | loadTarget | loadOwnFollower, apply: (*Machine).edit, event: edited, stays: TargetSize},
+		KindDelete: {name: "delete", load: loadRow | loadTarget | loadOwnFollower | loadGroupLog | loadThread,
+			apply: (*Machine).delete, event: deleted},
 		KindReact:  {name: "react", load: loadRow | loadTarget | loadOwnFollower, apply: (*Machine).react, event: reactionChanged},
 		KindHide:   {name: "hide", load: loadRow | loadHidden, apply: (*Machine).hide},
 		KindFollow: {name: "follow", load: loadRow | loadFollower | loadBans, apply: (*Machine).follow, event: withUser(MemberAdded)},
@@ -166,7 +167,7 @@ func init() {
 		KindRules:  {name: "rules", apply: (*Machine).raiseRules},
 
 		KindRetire: {name: "retire", since: Version2, apply: (*Machine).retire, changesUser: true},
-		KindEvict:  {name: "evict", since: Version2, load: loadRow, apply: (*Machine).evict},
+		KindEvict:  {name: "evict", since: Version2, load: loadRow | loadOwnFollower, apply: (*Machine).evict},
 		KindUnreact: {name: "unreact", since: Version2, load: loadRow | loadTarget | loadOwnFollower | loadGroupLog,
 			apply: (*Machine).unreact, event: reactionChanged},
 		KindRetract: {name: "retract", since: Version2, load: loadInternal, apply: (*Machine).retract},
@@ -217,10 +218,11 @@ func init() {
 		KindEndPurge:      {name: "end-purge", since: Version5, load: loadRow | loadRoster | loadGroupLog, apply: (*Machine).endPurge},
 
 		KindFreeze:  {name: "freeze", since: Version6, load: loadRow, apply: (*Machine).freeze, event: freezeChanged, system: showFreeze},
-		KindControl: {name: "control", since: Version6, load: loadRow, apply: (*Machine).control, event: controlsChanged},
+		KindControl: {name: "control", since: Version6, load: loadRow, apply: (*Machine).control, event: controlsChanged, system: showControl},
 		KindSilence: {name: "silence", since: Version6, load: loadRow | loadFollower, apply: (*Machine).silence, event: silenceChanged},
 		KindRemind:  {name: "remind", since: Version6, load: loadRow | loadTarget, apply: (*Machine).remind, event: reminded},
-		KindRevise:  {name: "revise", since: Version6, load: loadRow | loadTarget, apply: (*Machine).edit, event: edited, stays: TargetSize},
+		KindRevise: {name: "revise", since: Version6, load: loadRow | loadTarget | loadOwnFollower,
+			apply: (*Machine).edit, event: edited, stays: TargetSize},
 
 		KindAudit:       {name: "audit", since: Version6, load: loadInternal, apply: (*Machine).audit, stays: auditHeaderSize},
 		KindExpireAudit: {name: "expire-audit", since: Version6, load: loadInternal, apply: (*Machine).expireAudit},
@@ -304,6 +306,9 @@ func (*Machine) WideCompanions(c *engine.Command, ids *[engine.WideCompanionsMax
 	load := commands[c.Kind].load
 	if c.Kind == KindSend && isReply(c.Body) {
 		load |= loadThread
+	}
+	if c.Kind == KindSend && len(c.Body) >= SendHeaderSize && (*parley.ConversationID)(c.Body).IsChannel() {
+		load |= loadOwnFollower
 	}
 	lacksTarget := load&loadTarget != 0 && len(c.Body) < TargetSize
 	if load <= loadInternal || len(c.Body) < 32 || lacksTarget {

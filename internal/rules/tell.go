@@ -52,6 +52,10 @@ type Told struct {
 	Public bool
 	// Follows says of the only one in To that he follows the channel.
 	Follows bool
+	// Room says, with Public, that the channel's followers can send.
+	Room bool
+	// Removed says that the user who has just left a room or a public channel did not choose to.
+	Removed bool
 
 	run       [][]byte        // see RunOf
 	command   *engine.Command // valid inside Apply
@@ -130,13 +134,14 @@ func (x *Effects) complete(tx *engine.Tx, t *Told, row Conversation) {
 		x.users = append(x.users, t.only)
 		t.to = len(x.users)
 	}
-	if t.Seq > 0 && t.command.Kind == KindSend && isPlain(t.command.Body) {
+	t.Public = t.only.IsZero() && row.Kind() == parley.Channel
+	t.Room = t.Public && row.Room() // its pushes have the sender's profile, which a run lacks
+	if t.Seq > 0 && t.command.Kind == KindSend && isPlain(t.command.Body) && !t.Room {
 		x.beginRun(tx, t)
 	} else if t.Seq > 0 {
 		t.Message, _ = MessageOf(t.Conversation, &engine.Message{Seq: t.Seq, Ordinal: t.Ordinal, Command: *t.command})
 		t.Message.At = TimeOf(tx.Time())
 	}
-	t.Public = t.only.IsZero() && row.Kind() == parley.Channel
 	t.Tenant, t.Origin, t.command = row.Tenant(), tx.Origin(), nil
 }
 

@@ -50,11 +50,12 @@ const (
 	Permission Kind = "permission" // conversation, the permission (1) and zeros; by the backend; Value is the least role, or 0
 	SlowMode   Kind = "slowmode"   // conversation, zero; by the backend; Value is in seconds
 	Lock       Kind = "lock"       // conversation, zero; Value is 0 if it was lifted
+	Public     Kind = "public"     // conversation, zero; Value is 0 if it was turned off
 )
 
 var kinds = []Kind{
 	Device, Logout, Block, Unblock, Ban, Unban, Removal, Invitation, Suspension, Reinstatement, Deletion,
-	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze, Silence, Permission, SlowMode, Lock,
+	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze, Silence, Permission, SlowMode, Lock, Public,
 }
 
 // Left is the Value of a Removal by the member themselves. Release 0.3.0 repeats it like any other.
@@ -103,7 +104,7 @@ func (e *Entry) OfSetting() bool {
 
 // OfControl reports whether the entry has a control that the backend has set in a conversation.
 func (e *Entry) OfControl() bool {
-	return slices.Contains([]Kind{Freeze, Silence, Permission, SlowMode, Lock}, e.Kind)
+	return slices.Contains([]Kind{Freeze, Silence, Permission, SlowMode, Lock, Public}, e.Kind)
 }
 
 // Before reports whether the stored form of an entry starts with a time before the given one.
@@ -176,6 +177,8 @@ func (e *Entry) Describe() string {
 		what = fmt.Sprintf("change of the slow mode of conversation %v", conversation)
 	case Policy, Timer, Encryption, Freeze, Lock:
 		what = fmt.Sprintf("change of the %s of conversation %v", e.Kind, conversation)
+	case Public:
+		what = fmt.Sprintf("change of the public access to conversation %v", conversation)
 	case Privacy:
 		what = fmt.Sprintf("change of the privacy settings of user %v", user)
 	case Suspension, Reinstatement:

@@ -273,6 +273,8 @@ func (p *Planner) collect(l lane, batch []events.Event) {
 		case e.Type == chat.MemberRemoved || e.Type == chat.MemberRoleChanged: // in a channel, a new role moves the read watermark
 			p.reviews = append(p.reviews, review{parley.Identity{Tenant: e.Tenant, User: e.User}, e.Conversation, causeEvent})
 		case e.Conversation.IsChannel() != (l == laneChannels):
+		case rules.IsByFollower(&e.Change): // a job would list all followers; the sender has read up to their message
+			p.reviews = append(p.reviews, review{parley.Identity{Tenant: e.Tenant, User: e.Actor}, e.Conversation, causeEvent})
 		case l == laneUnread:
 			if !quiet && e.Time >= oldest {
 				j.overdue = one

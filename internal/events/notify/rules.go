@@ -218,6 +218,7 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 			m := &read.Items[i].Message
 			switch {
 			case !exists(&read.Items[i]):
+			case read.Room && !m.Notice && !slices.Contains(read.Staff, m.From):
 			case m.Event != nil && m.Event.Type == parley.EventEncrypted && m.At.After(oldest):
 				list = append(list, message{seq: m.Seq, at: m.At, author: &authors[i], encrypts: true, byBackend: m.From.IsZero()})
 			case rules.Alerts(m, oldest):

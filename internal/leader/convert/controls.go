@@ -14,7 +14,7 @@ func controls(c *parley.Controls) *wire.Controls {
 		return nil
 	}
 	w := &wire.Controls{Frozen: c.Frozen, FrozenByBackend: c.FrozenByBackend, Locked: c.Locked, SlowMode: uint32(c.SlowMode / time.Second)}
-	w.FollowThreads = c.FollowThreads
+	w.FollowThreads, w.Public = c.FollowThreads, c.Public
 	for p, role := range c.Permissions {
 		if role == parley.RoleNobody {
 			w.Permissions = append(w.Permissions, &wire.Override{Permission: wire.Permission(p), Nobody: true})
@@ -27,7 +27,7 @@ func controls(c *parley.Controls) *wire.Controls {
 
 // ControlChange parses a request to change a conversation's controls.
 func ControlChange(q *wire.Control) (chat.ControlChange, error) {
-	to := chat.ControlChange{Frozen: q.Frozen, Permissions: make(map[parley.Permission]parley.Role)}
+	to := chat.ControlChange{Frozen: q.Frozen, Public: q.Public, Permissions: make(map[parley.Permission]parley.Role)}
 	if q.SlowMode != nil {
 		to.SlowMode = new(time.Duration(*q.SlowMode) * time.Second)
 	}

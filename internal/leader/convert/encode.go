@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"slices"
 	"time"
 	"unsafe"
 
@@ -50,6 +51,12 @@ func (e *Encoder) Message(w *wire.Message, m *parley.Message) {
 	default:
 		w.Data = m.Body
 	}
+}
+
+// Sender completes a message of a room, whose thousands of readers would otherwise each ask for the profile.
+func (e *Encoder) Sender(w *wire.Message, from parley.UserID, staff []parley.UserID) {
+	_, p := e.Person(from)
+	w.FromName, w.FromPicture, w.FromStaff = p.Name, p.Picture, slices.Contains(staff, from)
 }
 
 func (e *Encoder) reactions(list []parley.Reaction) (out []*wire.Reaction) {
@@ -114,7 +121,7 @@ func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.EncryptedSince, w.GroupEntries = uint64(st.EncryptedSince), st.GroupEntries
 	w.BackendOwned, w.Controls = st.BackendOwned, controls(&st.Controls)
 	w.May, w.SilencedUntil, w.MayAfterSilence = uint32(st.May), Micros(st.SilencedUntil), uint32(st.MayAfterSilence)
-	w.Peer, w.Left, w.Deleted = nil, st.Left, st.Deleted
+	w.Peer, w.Left, w.Deleted, w.Removed = nil, st.Left, st.Deleted, st.Removed
 	w.Pins, w.Threads = sequences(st.Pins()), unreadThreads(st.UnreadThreads())
 	if st.Kind == parley.Direct {
 		e.Member(peer, &st.Peer)
@@ -140,6 +147,9 @@ func (e *Encoder) Page(c parley.ConversationID, p *chat.Page) *wire.Page {
 		}
 		items[i].Message = &messages[i]
 		e.Message(&messages[i], &it.Message)
+		if p.Room {
+			e.Sender(&messages[i], it.Message.From, p.Staff)
+		}
 	}
 	return out
 }

@@ -51,6 +51,7 @@ type pendingState struct {
 	pushed  bool
 	early   bool // see markEarly
 	deleted bool // the conversation, unless the user is a member again
+	removed bool // see chat.State.Removed
 }
 
 func newPusher(opts Options) *pusher {
@@ -132,9 +133,13 @@ func (p *pusher) pushMessage(t *chat.Told, to []parley.UserID) {
 	}
 	w := &p.message
 	p.encoder.Message(w, &t.Message)
+	if t.Room {
+		p.encoder.Sender(w, t.Message.From, t.To)
+	}
 	w.Conversation, w.Version = t.Conversation[:], uint64(t.Version)
 	p.Sockets.Push(to, wire.SessionID(t.Origin), &p.messagePush)
 	w.Conversation, w.Text, w.Data, w.Event = nil, "", nil, nil
+	w.FromName, w.FromPicture, w.FromStaff = "", "", false
 }
 
 // pushRun pushes one or more messages without extras.
@@ -214,7 +219,7 @@ func (p *pusher) markChanged(t *chat.Told, but wire.SessionID, users ...parley.U
 		if s.but != but {
 			s.but = 0
 		}
-		s.version, s.deleted = t.Version, s.deleted || t.Deleted
+		s.version, s.deleted, s.removed = t.Version, s.deleted || t.Deleted, t.Removed
 		if t.Seq > 0 {
 			s.changed = t.Message.At
 		}
@@ -257,6 +262,7 @@ func (p *pusher) pushState(s *pendingState) {
 		return
 	case err != nil:
 		p.current = chat.State{Conversation: s.conversation, Version: s.version, Changed: s.changed, Left: true, Deleted: s.deleted}
+		p.current.Removed = s.removed
 	}
 	p.encoder.SetState(&p.state, &p.peer, &p.current)
 	p.to = append(p.to[:0], s.user)

@@ -120,12 +120,15 @@ func (h conversations) HandleMembers(ctx context.Context, j *work.Job) (*wire.Se
 // removeMax limits the members that one request removes, because each is a command.
 const removeMax = 500
 
-// HandleChangeMembers adds, then removes. An error stops it, and the earlier changes stay.
+// HandleChangeMembers adds, removes, and then changes bans. An error stops it, and the earlier changes stay.
 func (h conversations) HandleChangeMembers(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q, who, c := j.Request.ChangeMembers, j.Who, j.Conversation
-	if len(q.Add)+len(q.Remove) == 0 || len(q.Remove) > removeMax {
+	if len(q.Ban) == 0 && (q.BanUntil != 0 || q.DeleteMessages) {
+		return nil, fmt.Errorf("%w: ban_until and delete_messages need a user in ban", parley.BadRequest)
+	}
+	if removals := len(q.Remove) + len(q.Ban) + len(q.Unban); len(q.Add)+removals == 0 || removals > removeMax {
 		return nil, fmt.Errorf("%w: request adds %d members and removes %d; it must change at least one and remove at most %d",
-			parley.BadRequest, len(q.Add), len(q.Remove), removeMax)
+			parley.BadRequest, len(q.Add), removals, removeMax)
 	}
 	added, err := h.service.Users(who.Tenant, q.Add)
 	if err != nil {
@@ -145,7 +148,7 @@ func (h conversations) HandleChangeMembers(ctx context.Context, j *work.Job) (*w
 			return nil, err
 		}
 	}
-	return work.Done(nil)
+	return work.Done(h.changeBans(ctx, j))
 }
 
 func (h conversations) HandleSetRole(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {

@@ -65,7 +65,12 @@ func (h invitations) HandleLookAtInvite(ctx context.Context, j *work.Job) (*wire
 }
 
 func (h invitations) HandleJoin(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
-	c, err := h.service.Join(ctx, j.Who, j.Request.Join.Code)
+	q := j.Request.Join
+	join, name := h.service.Join, q.Code
+	if q.Code == "" && q.ExternalId != "" {
+		join, name = h.service.JoinRoom, q.ExternalId
+	}
+	c, err := join(ctx, j.Who, name)
 	if err != nil {
 		return nil, err
 	}

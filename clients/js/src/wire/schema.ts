@@ -365,6 +365,14 @@ export interface ChangeMembers {
   remove: string[];
   /** those who are added can read the earlier messages */
   shareHistory: boolean;
+  /** removes the users, and keeps them out */
+  ban: string[];
+  /** only the backend can lift its own bans */
+  unban: string[];
+  /** when the new bans end; 0 is never */
+  banUntil: number;
+  /** also deletes what the users in ban have sent in the last 24 hours */
+  deleteMessages: boolean;
 }
 
 /** SetRole gives a member of a group a role. The reply is Done. */
@@ -445,7 +453,10 @@ export interface LookAtInvite {
 
 /** Join makes the user a member by a code. The reply is State. */
 export interface Join {
+  /** that of a public channel is its ID and 16 zero bytes, in unpadded base64url */
   code: string;
+  /** instead of code: the ID that the application's backend gave a public channel */
+  externalId: string;
 }
 
 /**
@@ -816,6 +827,10 @@ export interface Message {
   annotations: Annotation[];
   /** with deleted: an admin, a moderator or the backend removed it, and not its author */
   moderated: boolean;
+  fromName: string;
+  fromPicture: string;
+  /** the sender has a role there */
+  fromStaff: boolean;
 }
 
 /** Reaction is one emoji, and who answered a message with it. */
@@ -1091,6 +1106,8 @@ export interface State {
   threads: UnreadThread[];
   /** those of unread whose authors the user has blocked; totals leave them out */
   unreadBlocked: number;
+  /** with left, in a room or a public channel: somebody else has removed or banned the user */
+  removed: boolean;
 }
 
 /** Member is what members see of each other. */
@@ -1210,7 +1227,7 @@ export interface Welcome {
   cannotEncrypt: boolean;
   /** only the application's backend sets display names */
   cannotSetName: boolean;
-  /** what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews" */
+  /** what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "rooms", "owner_rooms" */
   features: string[];
   /** only the application's backend creates conversations */
   cannotCreate: boolean;
@@ -1778,6 +1795,8 @@ export interface Control {
   /** seconds between two messages of a member, up to 3,600; 0 ends it */
   slowMode?: number | undefined;
   permissions: Override[];
+  /** for a channel's owner, with the feature "owner_rooms" */
+  public?: boolean | undefined;
 }
 
 /** Silence stops a member of a lower role from writing until a time. The reply is Done. */
@@ -1800,6 +1819,8 @@ export interface Controls {
   locked: boolean;
   /** all members follow each thread, as they do in a group of up to 8; only the backend sets it */
   followThreads: boolean;
+  /** any user can follow the channel without an invitation */
+  public: boolean;
 }
 
 /** Override sets the least role that has a permission. */
@@ -2007,7 +2028,7 @@ export const messages: readonly string[] = [
   "cursor y,limit u", // 11 Sync
   "peer s,title s,members *s,channel b,key s,metadata s,openHistory b", // 12 Create
   "conversation y", // 13 ListMembers
-  "conversation y,add *s,remove *s,shareHistory b", // 14 ChangeMembers
+  "conversation y,add *s,remove *s,shareHistory b,ban *s,unban *s,banUntil l,deleteMessages b", // 14 ChangeMembers
   "conversation y,user s,role e1", // 15 SetRole
   "conversation y,muteUntil ?l,markUnread ?b,archive ?b,pin ?b", // 16 Prefer
   "conversation y,description ?s,picture ?s,policy ?m18,timer ?u,metadata ?s,encrypt b", // 17 Describe
@@ -2016,7 +2037,7 @@ export const messages: readonly string[] = [
   "code s", // 20 TakeBackInvite
   "conversation y", // 21 ListInvites
   "code s", // 22 LookAtInvite
-  "code s", // 23 Join
+  "code s,externalId s", // 23 Join
   "cursor y,limit u,archived b", // 24 GetList
   "", // 25 GetBadge
   "user s,off b", // 26 Block
@@ -2046,7 +2067,7 @@ export const messages: readonly string[] = [
   "code u,name s,message s,expected u,retryAfterMs u", // 50 Error
   "seq l,version l,at l", // 51 Sent
   "", // 52 Done
-  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,markdown b,30 thread l,threadOnly b,18 amended l,editedAt l,deleted b,reactions *m54,29 failed b,32 annotations *m136,moderated b", // 53 Message
+  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,markdown b,30 thread l,threadOnly b,18 amended l,editedAt l,deleted b,reactions *m54,29 failed b,32 annotations *m136,moderated b,fromName s,fromPicture s,fromStaff b", // 53 Message
   "emoji s,count u,mine b,users *s", // 54 Reaction
   "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s,annotations *m136,own e9,thread l,moderated b", // 55 Amendment
   "text s,data y,at l,card s,failed b", // 56 Body
@@ -2066,7 +2087,7 @@ export const messages: readonly string[] = [
   "conversation y,last l,version l,from l,to l,items *m71", // 70 Page
   "message ?m53,withheld ?m72", // 71 Item
   "from l,to l,reason e10", // 72 Withheld
-  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144,unreadBlocked l", // 73 State
+  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144,unreadBlocked l,removed b", // 73 State
   "user s,role e1,delivered l,read l,name s,picture s,service b,silencedUntil l", // 74 Member
   "members *m74", // 75 Members
   "user s,online b,lastSeen l,hidden b", // 76 Presence
@@ -2124,9 +2145,9 @@ export const messages: readonly string[] = [
   "conversation y,encryptedSince l,peer y,ledger y", // 128 ArchiveConversation
   "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b,annotations *m130", // 129 ArchiveMessage
   "sender y,digest y,content ?m119,at l,audience y", // 130 ArchiveAmendment
-  "conversation y,frozen ?b,slowMode ?u,permissions *m134", // 131 Control
+  "conversation y,frozen ?b,slowMode ?u,permissions *m134,public ?b", // 131 Control
   "conversation y,user s,until l", // 132 Silence
-  "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b,followThreads b", // 133 Controls
+  "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b,followThreads b,public b", // 133 Controls
   "permission e8,role e1,nobody b", // 134 Override
   "conversation y,seq l,type e9,value y,data y", // 135 Annotate
   "type e9,value y,count u,tallies *m137,mine y,encrypted *m138,incomplete b,thread ?m143", // 136 Annotation

@@ -1,0 +1,102 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// recentFor is the age up to which DeleteRecent deletes messages.
+const recentFor = 24 * time.Hour
+
+// DeleteRecent deletes what a user has sent to a conversation in the last 24 hours, notices aside, for the backend or
+// a member with parley.MayDeleteAny. Ban the user first, so that nothing follows. It is idempotent, and must run on
+// the conversation's shard. It leaves each message with attachments to deleteWithFiles, which must also release those.
+func (s *Service) DeleteRecent(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, u parley.UserID, deleteWithFiles func(parley.Seq) error,
+) error {
+	x := recentDeletion{s: s, by: by, c: c, author: u, since: s.now().Add(-recentFor).UnixMicro(), withFiles: deleteWithFiles}
+	var to parley.Seq
+	var refusal error = parley.NotMember
+	err := s.lookUser(ctx, parley.Identity{Tenant: by.Tenant, User: u}, c, func(rows userRows) {
+		switch actor := rows.row.Member(by.User); {
+		case by.User.IsZero(), !actor.None() && actor.May(parley.MayDeleteAny):
+			refusal = nil
+		case !actor.None():
+			refusal = parley.NotAllowed
+		}
+		if m := rows.author(); !m.None() {
+			to, x.left = m.LastOwn(), int64(m.Own())
+		}
+		if rows.row.HasThreads() { // the count omits thread-only replies
+			x.left = int64(to)
+		}
+	})
+	if err == nil {
+		err = refusal
+	}
+	for err == nil && to > 0 && x.left > 0 {
+		from := to - min(to, eraseTogether) + 1
+		err = x.step(ctx, parley.SeqRange{From: from, To: to})
+		to = from - 1
+	}
+	return err
+}
+
+// recentDeletion is a DeleteRecent in progress. It goes backwards, so that what readers see goes first.
+type recentDeletion struct {
+	s         *Service
+	by        parley.Identity
+	c         parley.ConversationID
+	author    parley.UserID
+	since     int64
+	withFiles func(parley.Seq) error
+
+	left int64 // at most this many of the author's recent messages remain
+}
+
+func (x *recentDeletion) step(ctx context.Context, r parley.SeqRange) error {
+	s, p := x.s, x.s.engine.Partition(x.by.Tenant, x.c)
+	var deletions []engine.Command
+	var withFiles []parley.Seq
+	for m, err := range s.engine.Read(ctx, p, x.c, r) {
+		if err != nil {
+			return err
+		}
+		if m.Time < x.since {
+			x.left = 0
+			continue
+		}
+		if m.Kind != rules.KindSend || parley.UserID(m.Body[16:]) != x.author || rules.IsNotice(m.Body) {
+			continue
+		}
+		x.left--
+		switch v, _ := rules.MessageOf(x.c, &m); {
+		case m.Erased:
+		case len(v.Media) > 0:
+			withFiles = append(withFiles, m.Seq)
+		default:
+			deletions = append(deletions, engine.Command{
+				Partition: p, Kind: rules.KindDelete, Version: rules.CommandVersion, Tenant: x.by.Tenant,
+				Body: s.deletionOf(x.by, &found{Message: v}),
+			})
+		}
+	}
+	var refused error
+	err := s.appendEach(ctx, deletions, func(r *engine.Result) {
+		if r.Code != parley.OK && r.Code != parley.TooLate { // the latter has expired
+			refused = r.Code
+		}
+	})
+	for i := 0; err == nil && i < len(withFiles); i++ {
+		err = x.withFiles(withFiles[i])
+		if errors.Is(err, parley.TooLate) {
+			err = nil
+		}
+	}
+	return errors.Join(err, refused)
+}
