@@ -1,6 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import type { DialogName as ChatDialog } from "@parleychat/react/src/list/ConversationList.tsx";
 import { Panes } from "@parleychat/react/src/shell/Panes.tsx";
+import { MessageLinkContext } from "@parleychat/react/src/state/message-link.ts";
 import { useBadge } from "@parleychat/react/src/list/use-badge.ts";
 import icon from "./icon.svg";
 import { useLive } from "./live.ts";
@@ -9,7 +10,7 @@ import { appName } from "./settings.ts";
 import { LogoutDialog } from "./LogoutDialog.tsx";
 import { MainMenu } from "./MainMenu.tsx";
 import { NotificationsDialog } from "./NotificationsDialog.tsx";
-import { useRoute } from "./route.ts";
+import { messageLink, useRoute } from "./route.ts";
 import { setBadge } from "./tray.ts";
 
 type OwnDialog = "notifications" | "logout";
@@ -22,7 +23,7 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
   const [dialog, setDialog] = useState<OwnDialog | null>(null);
   const close = () => setDialog(null);
   return (
-    <>
+    <MessageLinkContext.Provider value={messageLink}>
       <Panes
         route={route} wholePage logo={<img src={icon} alt="" />} notify={(...message) => void live.notifications.show(...message)}
         menu={(show) => <MainMenu login={login} show={(name) => (name === "notifications" || name === "logout" ? setDialog(name) : show(name))} />}
@@ -30,7 +31,7 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
       <UnreadCount />
       {dialog === "notifications" && <NotificationsDialog close={close} />}
       {dialog === "logout" && <LogoutDialog close={close} logOut={logOut} />}
-    </>
+    </MessageLinkContext.Provider>
   );
 }
 

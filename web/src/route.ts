@@ -1,6 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import type { ConversationId } from "@parleychat/client";
 import { phone } from "@parleychat/react/src/base/device.ts";
+import { useShowMessage, type MessageLink } from "@parleychat/react/src/state/message-link.ts";
 import type { ThreadTarget } from "@parleychat/react/src/base/thread.ts";
 import { useOpenThread } from "@parleychat/react/src/state/open-thread.ts";
 import type { Route } from "@parleychat/react/src/shell/Panes.tsx";
@@ -14,39 +15,56 @@ interface Entry {
   readonly opened?: boolean;
   readonly details?: boolean;
   readonly thread?: ThreadTarget | null;
+  /** The thread that is open on a wide screen, where it has no entry of its own. */
+  readonly beside?: ThreadTarget | null;
 }
 
-const here = (): ConversationId | null => /^#([0-9a-f]{32})(\/\d+)?$/.exec(location.hash.replaceAll("-", "").toLowerCase())?.[1] ?? null;
+const here = (): ConversationId | null => /^#([0-9a-f]{32})(\/m?\d+)?$/.exec(location.hash.replaceAll("-", "").toLowerCase())?.[1] ?? null;
 
 const entry = (): Entry => (history.state as Entry | null) ?? {};
 const detailsHere = () => here() !== null && !!entry().details;
+const threadHere = () => entry().thread ?? entry().beside ?? null;
+const page = () => location.origin + location.pathname;
 
-/** A notification leads to `#id/root`. This opens that thread, and leaves the conversation's address. */
-function useThreadLink(): void {
+/** Returns the address of a message. */
+export const messageLink: MessageLink = (m) => `${page()}#${m.conversation}/m${m.seq}`;
+
+/** A link to a message of this messenger opens in this tab, unless the user asks for another. */
+function stayInTab(e: MouseEvent): void {
+  const link = (e.target as Element).closest("a");
+  if (!link?.href.startsWith(`${page()}#`) || !/^#[0-9a-f]{32}\/m\d+$/.test(link.hash) || e.ctrlKey || e.metaKey || e.shiftKey) return;
+  e.preventDefault();
+  location.hash = link.hash;
+}
+
+/** A notification leads to `#id/root`, and a message's link to `#id/mSEQ`. This opens either, and leaves the conversation's address. */
+function useLinks(): void {
   const openThread = useOpenThread();
+  const showMessage = useShowMessage();
   useEffect(() => {
     const follow = () => {
       const id = here();
-      const root = Number(location.hash.split("/")[1]);
-      if (!id || !root) return;
+      const [, message, seq] = /\/(m?)(\d+)$/.exec(location.hash) ?? [];
+      if (!id || !Number(seq)) return;
       history.replaceState(history.state, "", `#${id}`);
-      openThread(id, root);
+      (message ? showMessage : openThread)(id, Number(seq));
     };
     follow();
     addEventListener("hashchange", follow);
-    return () => removeEventListener("hashchange", follow);
+    addEventListener("click", stayInTab);
+    return () => { removeEventListener("hashchange", follow); removeEventListener("click", stayInTab); };
   }, [openThread]);
 }
 
 export function useRoute(): Route {
-  useThreadLink();
+  useLinks();
   const [open, setOpen] = useState(here);
   const [details, showDetails] = useState(() => phone() && detailsHere());
-  const [thread, showThread] = useState(() => entry().thread ?? null);
+  const [thread, showThread] = useState(threadHere);
   useEffect(() => {
     const follow = () => {
       setOpen(here());
-      showThread(entry().thread ?? null);
+      showThread(threadHere());
       if (phone()) showDetails(detailsHere());
     };
     addEventListener("popstate", follow);
@@ -65,7 +83,7 @@ export function useRoute(): Route {
     } else if (here() === null) {
       history.pushState({ opened: true } satisfies Entry, "", `#${id}`);
     } else {
-      history.replaceState({ ...now, details: false, thread: null } satisfies Entry, "", `#${id}`);
+      history.replaceState({ ...now, details: false, thread: null, beside: null } satisfies Entry, "", `#${id}`);
     }
     setOpen(id);
   };
@@ -82,6 +100,7 @@ export function useRoute(): Route {
     if (now.thread && to) history.replaceState({ ...now, thread: to } satisfies Entry, "");
     else if (now.thread && thread) history.back();
     else if (to && phone()) history.pushState({ ...now, thread: to } satisfies Entry, "");
+    else history.replaceState({ ...now, beside: to } satisfies Entry, "");
     showThread(to);
   };
 

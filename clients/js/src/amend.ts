@@ -3,6 +3,9 @@ import type { AmendmentRecord, MessageRecord } from "./store.js";
 import { withReply } from "./thread.js";
 import { sameBytes } from "./wire/bytes.js";
 
+/** For each result of `amend`, the reactions that the message had until then. A store returns only the result. */
+export const reactionsBefore = new WeakMap<MessageRecord, MessageRecord["reactions"]>();
+
 /** Amendments, those of each message together and in their order. */
 export function byMessage(all: readonly AmendmentRecord[]): AmendmentRecord[][] {
   const found = new Map<string, AmendmentRecord[]>();
@@ -18,6 +21,7 @@ export function byMessage(all: readonly AmendmentRecord[]): AmendmentRecord[][] 
 /** A message as it is after what was changed about it; undefined if that makes no difference. */
 export function amend(m: MessageRecord | undefined, all: readonly AmendmentRecord[]): MessageRecord | undefined {
   const now = m && all.reduce((before, a) => summarized(a.reply ? before : one(before, a), a), m);
+  if (now && now !== m) reactionsBefore.set(now, m.reactions ?? []);
   return now === m ? undefined : now;
 }
 

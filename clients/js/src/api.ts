@@ -299,6 +299,16 @@ export interface Conversation {
   readonly unreadThreads?: readonly UnreadThread[];
   /** The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users. */
   readonly totalUnread?: number;
+  /** Someone's reaction to a message of the user, until the next message arrives. It is set only if this device held the message before. */
+  readonly lastReaction?: ReceivedReaction;
+}
+
+/** Another user's reaction to one of the user's own messages. */
+export interface ReceivedReaction {
+  /** The sequence of the message. */
+  readonly seq: number;
+  readonly user: UserId;
+  readonly emoji: string;
 }
 
 /** The change that a message of kind `system` reports. */

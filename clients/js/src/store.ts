@@ -174,6 +174,8 @@ export interface ConversationRecord {
   timelineOnly?: boolean;
   /** The device has seen a thread here. */
   threaded?: boolean;
+  /** The newest reaction to a message of the user, and the conversation's last sequence when it arrived. */
+  reaction?: { readonly seq: number; readonly user: string; readonly emoji: string; readonly last: number };
   /** What the user may do, as the wire's bit set. 0 or absent if no server has said. */
   may?: number;
   /** When the user's silence ends, and what replaces `may` then. */

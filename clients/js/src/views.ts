@@ -194,6 +194,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
   const may = r.left ? 0 : r.may ?? 0;
   if (v.mayView?.of !== may) v.mayView = { of: may, view: permissionsOf(may) };
   const { preview, waiting } = v;
+  const reaction = r.reaction?.last === r.last && { seq: r.reaction.seq, user: r.reaction.user, emoji: r.reaction.emoji };
   const threads = v.unreadThreads.map(({ root, first, last, unread, mentions }) => ({ root, first, last, count: unread, ...(mentions && { mentions }) }));
   const pins = r.left ? [] : r.pinnedMessages?.filter((seq) => !ranges.run(r.hidden, seq));
   const { upTo = Infinity, except, read = Infinity } = r.confirmed ?? {};
@@ -212,6 +213,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
     ...(pins?.length && { pinnedMessages: unchanged(v.shown?.pinnedMessages, pins) }),
     ...(threads.length > 0 && { unreadThreads: unchanged(v.shown?.unreadThreads, threads) }),
     ...(r.id && r.encryptedSince && { encryptedSince: r.encryptedSince }),
+    ...(reaction && { lastReaction: unchanged(v.shown?.lastReaction, reaction) }),
     ...(r.mutedUntil > 0 && { mutedUntil: dateOf(r.mutedUntil) }),
     ...(preview && v.previewView && { preview: v.previewView.view }),
   };

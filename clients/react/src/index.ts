@@ -28,3 +28,4 @@ export {
 export type { Theme } from "./public/ParleyProvider.tsx";
 export type { StyleProps } from "./public/Root.tsx";
 export { SupportWidget, type SupportWidgetProps } from "./public/SupportWidget.tsx";
+export { useShowMessage } from "./state/message-link.ts";

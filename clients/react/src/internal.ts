@@ -33,6 +33,7 @@ export type { Timeline } from "./state/timeline.ts";
 export { useConversationId } from "./state/use-conversation-id.ts";
 export { useEncryptionStatus, useResendRequests } from "./state/use-encryption.ts";
 export { useKnown } from "./state/use-known.ts";
+export { useMessage } from "./state/use-message.ts";
 export { mentionedIn, mentionsFor } from "./text/everyone.ts";
 export { folded } from "./text/fold.ts";
 export { describePlace, locationOf } from "./text/place.ts";

@@ -9,6 +9,7 @@ import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { messageOf, type Conv, type Translated } from "./conversation.js";
 import type { Core } from "./core.js";
+import { noteReaction } from "./last-reaction.js";
 import type { Session } from "./session.js";
 
 /** How many messages an event names that are different now. */
@@ -195,6 +196,7 @@ export class Amender {
   remove(v: Conv, from: number, to: number): void {
     const { r } = v;
     const items: Item[] = [];
+    if (r.reaction && r.reaction.seq >= from && r.reaction.seq <= to) delete r.reaction;
     for (const [a, b] of ranges.missing(r.hidden, from, to)) {
       for (const [x, y] of ranges.within(r.held, a, b)) {
         this.#core.change().cut(r.id, x, y);
@@ -238,6 +240,7 @@ export class Amender {
       if (!v) continue;
       // The version of a root can be a later reply's, so the state may count its deletion already.
       if (m.deleted && (!this.#uncount(v, m) || m.summary && m.seq > v.r.read)) inbox.askState(v);
+      if (m.from === meta.user && noteReaction(v.r, m)) this.#core.put(v);
       if (m.seq > v.told) continue; // it comes as it is now
       const of = told.get(v);
       if (of) of.push(m);

@@ -27,7 +27,8 @@ export class Erasure {
     this.#at = at;
     this.#conversations = [...core.conversations.values()].filter((v) => v === direct || v.r.kind !== wire.CONVERSATION_DIRECT);
     for (const v of this.#conversations) {
-      const { members, preview } = v.r;
+      const { members, preview, reaction } = v.r;
+      if (reaction?.user === user) delete v.r.reaction;
       const member = v.member(user);
       v.untold.clear(); // the store has them
       v.r.preview &&= this.#anonymized(v, v.r.preview);
@@ -37,7 +38,7 @@ export class Erasure {
         v.membersStale = true;
         core.pulls.want(v);
       }
-      if (member || v.r.preview !== preview) core.put(v);
+      if (member || v.r.preview !== preview || v.r.reaction !== reaction) core.put(v);
     }
     core.live.erased(user);
   }

@@ -58,6 +58,7 @@ export interface Conversation extends Omit<
   | "unreadThreads"
   | "encryptedSince"
   | "totalUnread"
+  | "lastReaction"
 > {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];
@@ -80,6 +81,8 @@ export interface Conversation extends Omit<
   readonly encryptedSince?: number;
   /** The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users. */
   readonly totalUnread?: number;
+  /** Someone's reaction to a message of the user, until the next message arrives. It is set only if this device held the message before. */
+  readonly lastReaction?: api.ReceivedReaction;
 }
 
 /** The least role that has a permission. In a change, `default` removes the override. */

@@ -7,6 +7,7 @@ import {
   previewOf,
   t,
   useLive,
+  useMessage,
   useResendRequests,
   useUnread,
 } from "@parleychat/react/internal";
@@ -24,7 +25,8 @@ export function ConversationRow({ conversation, onPress }: { conversation: Conve
   const { count: unread, threads } = useUnread(conversation);
   const colors = useColors();
   const face = live.face(conversation);
-  const { at, text, sender, mark, state } = previewOf(conversation, live, false);
+  const reacted = useMessage(conversation.id, conversation.lastReaction?.seq);
+  const { at, text, sender, mark, state } = previewOf(conversation, live, false, reacted);
   const muted = !!mutedNow(conversation);
   const undelivered = !!useResendRequests(conversation)?.length;
   return (

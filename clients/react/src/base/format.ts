@@ -3,7 +3,9 @@ import type { Message } from "@parleychat/client";
 import { formatNumber, language, perLocale, t } from "./i18n.ts";
 
 const dates = (options: Intl.DateTimeFormatOptions) => perLocale((locale) => new Intl.DateTimeFormat(locale, options));
-const clock = dates({ hour: "2-digit", minute: "2-digit" });
+const unpadded = dates({ hour: "numeric", minute: "2-digit" });
+const padded = dates({ hour: "2-digit", minute: "2-digit" });
+const clock = perLocale(() => (/^h1/.test(unpadded().resolvedOptions().hourCycle ?? "h12") ? unpadded() : padded())); // 9:40 PM, but 09:40
 const weekday = dates({ weekday: "long" });
 const dayAndMonth = dates({ day: "numeric", month: "long" });
 const fullDay = dates({ day: "numeric", month: "long", year: "numeric" });

@@ -13,6 +13,14 @@ export function onlyAdminsSend(c: Conversation): boolean {
   return c.kind !== "direct" && !isAdmin(c) && (least ? least === "admin" : c.kind === "channel" || c.policy.adminsSend);
 }
 
+/** Reports whether another user can write in a conversation, as far as this device knows. */
+export function mayType(c: Conversation, user: string): boolean {
+  if (c.left || c.blocked || c.controls?.frozen) return false;
+  const least = c.controls?.permissions.send ?? (c.policy.adminsSend ? "admin" : "member");
+  const role = c.members ? (c.members.find((m) => m.user === user)?.role ?? "none") : "owner";
+  return least !== "nobody" && rank[role] >= rank[least];
+}
+
 /** can reads the server's list of permissions. `otherwise` is the rule of a server that sends none. */
 const can = (c: Conversation, p: Permission, otherwise = false): boolean => !c.left && (c.may?.includes(p) ?? otherwise);
 

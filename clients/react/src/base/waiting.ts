@@ -6,6 +6,9 @@ import { unreadIn } from "./thread.ts";
 /** Returns the number of unread messages and thread replies. A leading tab that runs an older SDK has no total. */
 export const totalUnread = (c: Conversation): number => c.totalUnread ?? c.unread;
 
+/** Reports whether the list shows a conversation as unread. */
+export const isUnread = (c: Conversation): boolean => totalUnread(c) > 0 || c.markedUnread;
+
 const onlyMentions = (c: Conversation): boolean => c.archived || !!mutedNow(c);
 
 /** Returns how many of the unread messages call for attention. The conversation's notification stays while there are any. */

@@ -13,7 +13,7 @@ import { isAdmin, may } from "../base/may.ts";
 import { MessageDialog } from "../messages/MessageDialog.tsx";
 import { MessageList } from "../messages/MessageList.tsx";
 import { usePrefetchDetails } from "./lazy-details.tsx";
-import { NewPollDialog, VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
+import { DateDialog, JumpToMessage, NewPollDialog, SenderDialog, VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
 import { Part } from "../ui/parts.tsx";
 import { ResendNotice } from "../encryption/ResendNotice.tsx";
 import { copyMessages, SelectionBar } from "../messages/SelectionBar.tsx";
@@ -44,6 +44,8 @@ interface Props {
   /** Makes this the panel of a thread. */
   panel?: { thread: ThreadTarget; close: () => void };
   search?: (() => void) | undefined;
+  /** Opens another conversation. */
+  go?: ((id: ConversationId) => void) | undefined;
   hit?: SearchHit | undefined; // the search result to show
   only?: "messages" | "composer" | undefined; // renders just this part
   header?: ReactNode; // in place of the bar
@@ -51,7 +53,7 @@ interface Props {
 }
 
 /** Chat is the open conversation: its head, its messages, and where to write. */
-export function Chat({ id, back, details = false, setDetails, threads, panel, search, hit, only, header, autoFocus = true }: Props) {
+export function Chat({ id, back, details = false, setDetails, threads, panel, search, go, hit, only, header, autoFocus = true }: Props) {
   const root = panel?.thread.root;
   const input = inputKey(id, root);
   const live = useLive(id, input, "connection", "people", "outbox", "minute");
@@ -67,6 +69,8 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const [recording, setRecording] = useState(false);
   const [polling, setPolling] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
+  const [date, chooseDate] = useState<number | null>(null);
+  const [jump, setJump] = useState<{ seq?: number } | null>(null);
   const encryption = useEncryptionStatus(conversation);
   const { selected, toggle, clear } = useSelection(id);
   const selecting = selected.length > 0;
@@ -81,6 +85,13 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   useEffect(() => {
     if (target) list.current?.show(target);
   }, [hit, panel?.thread, timeline]);
+
+  const requested = live.requestedMessage;
+  useEffect(() => {
+    if (requested?.conversation !== id || panel || only === "composer") return;
+    live.requestedMessage = undefined;
+    setJump(requested);
+  }, [requested]);
 
   // What comes while nobody looks is marked as new, once.
   useEffect(
@@ -197,12 +208,21 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
           search={search}
           openDetails={offers("details") ? () => setDetails(true) : undefined}
         >
-          {header ?? <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} search={search} />}
+          {header ?? (
+            <ChatBar
+              conversation={conversation}
+              back={back}
+              details={details}
+              setDetails={setDetails}
+              search={search}
+              chooseDate={() => chooseDate(Date.now())}
+            />
+          )}
         </Part>
       )}
       {pins && <pins.PinBar conversation={conversation} show={(m) => show(m.seq, m)} />}
+      {threads && <NextThreadButton conversation={conversation} except={threads.current?.root} open={threads.open} />}
       <div className="scroll" hidden={only === "composer"}>
-        {threads && <NextThreadButton conversation={conversation} except={threads.current?.root} open={threads.open} />}
         {timeline && only !== "composer" && (
           <MessageList
             self={list}
@@ -219,6 +239,8 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
             unverified={encryption?.unverified ?? none}
             verify={verify}
             selected={selected}
+            chooseDate={chooseDate}
+            toMention={() => setJump({})}
           />
         )}
         {over && (
@@ -261,6 +283,18 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
       {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
       {recording && <VoiceDialog conversation={id} close={() => setRecording(false)} sent={sent} />}
       {polling && <NewPollDialog conversation={conversation} close={() => setPolling(false)} sent={sent} />}
+      {date !== null && (
+        <DateDialog
+          conversation={conversation}
+          at={date}
+          show={(seq) => (seq ? list.current?.show(Math.max(seq, root ?? 0)) : list.current?.toNewest())}
+          close={() => chooseDate(null)}
+        />
+      )}
+      {jump && timeline && (
+        <JumpToMessage conversation={conversation} timeline={timeline} seq={jump.seq} show={show} close={() => setJump(null)} />
+      )}
+      {asking?.what === "sender" && <SenderDialog conversation={conversation} user={asking.message.from} go={go} close={() => ask(null)} />}
       {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}
       {asking && <MessageDialog {...asking} live={live} conversation={conversation} items={timeline!.items} close={() => ask(null)} />}
     </Pane>

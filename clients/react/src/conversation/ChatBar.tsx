@@ -17,10 +17,11 @@ interface Props {
   details: boolean;
   setDetails: (on: boolean) => void;
   search: (() => void) | undefined;
+  chooseDate: () => void;
 }
 
 /** ChatBar names the conversation, and says who is here or writes. */
-export function ChatBar({ conversation: c, back, details, setDetails, search }: Props) {
+export function ChatBar({ conversation: c, back, details, setDetails, search, chooseDate }: Props) {
   const live = useLive("people", c.id);
   const face = live.face(c);
   const typing = useTyping(c.id);
@@ -61,7 +62,7 @@ export function ChatBar({ conversation: c, back, details, setDetails, search }: 
           <Icon name="search" />
         </button>
       )}
-      <ConversationMenu conversation={c} details={hasDetails ? () => setDetails(true) : undefined} />
+      <ConversationMenu conversation={c} chooseDate={chooseDate} details={hasDetails ? () => setDetails(true) : undefined} />
     </header>
   );
 }

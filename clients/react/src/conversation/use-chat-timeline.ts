@@ -5,6 +5,8 @@ import { useLive } from "../state/live.ts";
 import type { UseConversationOptions } from "../state/timeline.ts";
 import { useTimeline } from "../state/use-conversation.ts";
 
+const halfScreen = 12; // messages; a kept place is at the top of the view
+
 /** Opens a conversation or a thread. `unread` is its first unread message. Without `load`, the caller loads the first page. */
 export function useChatTimeline(conversation: Conversation, view: UseConversationOptions, load = true) {
   const { id } = conversation;
@@ -17,7 +19,8 @@ export function useChatTimeline(conversation: Conversation, view: UseConversatio
       const { first, count } = opened.unread;
       const mayBeFarUp = count > 15 || c?.firstUnseen || (!view.thread && count !== c?.unread);
       setUnread(first);
-      if (load) void opened.open(mayBeFarUp ? first : undefined);
+      const place = c && live.places.get(inputKey(id, view.thread));
+      if (load) void opened.open(place ? Math.min(place.seq + halfScreen, c.last) : mayBeFarUp ? first : undefined);
     },
     view,
   );

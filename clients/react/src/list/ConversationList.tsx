@@ -1,13 +1,14 @@
-import { useEffect, useMemo, useState, type KeyboardEvent, type ReactNode, type RefObject } from "react";
+import { useEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode, type RefObject } from "react";
 import type { Conversation, ConversationId, SearchHit } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
+import { ListFilters, type ListView } from "./ListFilters.tsx";
 import { ConversationRows } from "./ConversationRows.tsx";
 import { composing } from "../base/device.ts";
 import { fold } from "../base/fold.ts";
 import { formatNumber, rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
-import { SearchResults } from "../ui/on-demand.tsx";
+import { MyThreads, SearchResults } from "../ui/on-demand.tsx";
 import { RowMenus } from "./RowMenus.tsx";
 import { SetUpLine } from "../devices/SetUpLine.tsx";
 import { useConversations, type UseConversationsOptions } from "./use-conversations.ts";
@@ -15,7 +16,7 @@ import { useFeatures } from "../state/features.ts";
 import { useMayCreate } from "../state/use-may-create.ts";
 import { Part } from "../ui/parts.tsx";
 import type { ThreadTarget } from "../base/thread.ts";
-import { totalUnread } from "../base/waiting.ts";
+import { isUnread } from "../base/waiting.ts";
 import { UnreadThreadsLine } from "../threads/UnreadThreadsLine.tsx";
 
 /** The dialogs that the list and its menu can open. */
@@ -33,6 +34,8 @@ interface Props {
   jump: (hit: SearchHit | undefined) => void;
   filter: UseConversationsOptions["filter"];
   rowHeight: number | undefined;
+  view: ListView;
+  setView: (view: ListView) => void;
   show: (dialog: DialogName) => void;
   menu: ReactNode;
 }
@@ -42,7 +45,8 @@ const [chatsFirst, chatsMore] = [5, 50];
 
 /** ConversationList is the pane of all conversations: the pinned ones, then the newest; or
  * of those in the archive. */
-export function ConversationList({ open, thread, go, search, scope, clearScope, jump, filter, rowHeight = 72, show, menu }: Props) {
+export function ConversationList(props: Props) {
+  const { open, thread, go, search, scope, clearScope, jump, filter, rowHeight = 72, setView, show, menu } = props;
   const live = useLive("people");
   const [sought, setSought] = useState("");
   const [inArchive, enterArchive] = useState(false);
@@ -51,12 +55,18 @@ export function ConversationList({ open, thread, go, search, scope, clearScope, 
   const { conversations: all, loading } = useConversations({ archived, filter });
   const rows = useMemo(() => named(sought && !archived ? [...all, ...archive] : all, sought, live), [all, archive, sought, live]);
   const me = live.person(live.client.user);
-  const waiting = archive.filter((c) => totalUnread(c) > 0 || c.markedUnread).length;
+  const waiting = archive.filter(isUnread).length;
   const within = scope ? live.client.conversation(scope.conversation) : undefined;
   const searching = !!sought || !!within;
   const [chatsMax, setChatsMax] = useState(chatsFirst);
   const chats = within ? [] : rows.slice(0, chatsMax);
   const offers = useFeatures();
+  const filters = offers("listFilters") && !archived && !searching && all.length + archive.length > 0;
+  const view = filters ? props.view : "all";
+  // A chat that the user reads stays among the unread ones until they leave it.
+  const stays = useRef<ConversationId>(undefined);
+  const unread = view === "unread" ? all.filter((c) => isUnread(c) || (c.id === open && c.id === stays.current)) : [];
+  stays.current = unread.find((c) => c.id === open)?.id;
   const mayCreate = useMayCreate();
   const opens = (dialog: DialogName, allowed: boolean) => (allowed ? () => show(dialog) : undefined);
   const newConversation = opens("chat", mayCreate);
@@ -89,7 +99,7 @@ export function ConversationList({ open, thread, go, search, scope, clearScope, 
   };
   const listed = (conversations: readonly Conversation[]) => (
     <RowMenus>
-      <ConversationRows key={String(archived)} rows={conversations} open={open} go={go} live={live} height={rowHeight} />
+      <ConversationRows key={`${archived} ${view}`} rows={conversations} open={open} go={go} live={live} height={rowHeight} />
     </RowMenus>
   );
   const bar = (
@@ -170,9 +180,10 @@ export function ConversationList({ open, thread, go, search, scope, clearScope, 
           </button>
         </div>
       )}
+      {filters && <ListFilters view={view} setView={setView} />}
       <SetUpLine />
       {offers("threads") && !archived && !searching && <UnreadThreadsLine filter={filter} except={thread} go={go} />}
-      {!archived && archive.length > 0 && !searching && (
+      {!archived && archive.length > 0 && !searching && view !== "threads" && (
         <button className="archive-line" onClick={() => enterArchive(true)}>
           <Icon name="archive" />
           <span>{t("Archive#noun")}</span>
@@ -209,6 +220,16 @@ export function ConversationList({ open, thread, go, search, scope, clearScope, 
         </section>
       ) : loading ? (
         <Skeleton />
+      ) : view === "threads" ? (
+        <MyThreads filter={filter} current={thread} go={go} keys={moveInResults} close={() => setView("all")} />
+      ) : view === "unread" ? (
+        unread.length > 0 ? (
+          listed(unread)
+        ) : (
+          <p className="empty" role="status">
+            {t("No unread chats")}
+          </p>
+        )
       ) : rows.length === 0 ? (
         <Nothing newConversation={newConversation} />
       ) : (

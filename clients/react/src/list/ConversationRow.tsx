@@ -1,6 +1,7 @@
 import type { Conversation, ConversationId, Kind } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
 import { listTime } from "../base/format.ts";
+import { useMessage } from "../state/use-message.ts";
 import { formatBadge, t } from "../base/i18n.ts";
 import { Icon, type IconName } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
@@ -10,7 +11,7 @@ import { Mentioned } from "../ui/Mentioned.tsx";
 import { Part } from "../ui/parts.tsx";
 import { Ticks } from "../ui/Ticks.tsx";
 import { useResendRequests } from "../state/use-encryption.ts";
-import { openPreviewedThread, previewOf, type Preview } from "./preview.ts";
+import { openPreviewedThread, previewOf, reactionOf, type Preview } from "./preview.ts";
 import { useUnread } from "./use-unread.ts";
 
 interface Props {
@@ -25,7 +26,8 @@ interface Props {
 export function ConversationRow({ conversation: c, current, stop, go, focused }: Props) {
   const live = useLive("people", "presence");
   const face = live.face(c);
-  const preview = previewOf(c, live, current);
+  const reaction = reactionOf(c, live);
+  const preview = previewOf(c, live, current, useMessage(c.id, reaction?.seq));
   const { count, threads } = useUnread(c);
   const unread = count > 0 || c.markedUnread;
   const muted = !!mutedNow(c);
@@ -68,6 +70,12 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
               <span className="thread-mark">
                 <Icon name="thread" />
                 <span className="hidden-text">{t("unread replies")}</span>
+              </span>
+            )}
+            {reaction && count > 0 && (
+              <span>
+                <Icon name="smile" />
+                <span className="hidden-text">{t("new reaction")}</span>
               </span>
             )}
             {c.mentions > 0 && <Mentioned />}

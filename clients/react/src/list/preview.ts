@@ -1,6 +1,7 @@
-import type { Conversation, Kind } from "@parleychat/client";
+import type { Conversation, Kind, Message, ReceivedReaction } from "@parleychat/client";
 import { sentAt } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
+import { blockedUsers, totalUnread } from "../base/waiting.ts";
 import { nounOf } from "../base/noun.ts";
 import { typingText } from "../presence/typing-text.ts";
 import type { Live } from "../state/live.ts";
@@ -19,14 +20,21 @@ export interface Preview {
   kind?: Kind;
 }
 
+/** Returns the reaction that a row reports. */
+export const reactionOf = ({ lastReaction }: Conversation, live: Live): ReceivedReaction | undefined =>
+  lastReaction && !blockedUsers(live.client).includes(lastReaction.user) ? lastReaction : undefined;
+
 /** Opens the thread of a row's latest message if that is only there, because the timeline does not show it. */
 export function openPreviewedThread({ id, preview }: Conversation, live: Live): void {
   const latest = live.client.drafts(id).at(-1) ?? (preview?.deleted ? undefined : preview);
   if (latest?.threadOnly && !live.begun(id)) live.requestThread({ conversation: id, root: latest.thread! });
 }
 
-/** Returns a conversation's preview. That of the open conversation leaves out what is in its input. */
-export function previewOf(c: Conversation, live: Live, open: boolean): Preview {
+/**
+ * Returns a conversation's preview. That of the open conversation leaves out what is in its input.
+ * `reacted` is the message of its last reaction.
+ */
+export function previewOf(c: Conversation, live: Live, open: boolean, reacted: Message | null | undefined = c.preview): Preview {
   const drafts = live.client.drafts(c.id);
   const draft = drafts.at(-1);
   const m = c.preview;
@@ -36,6 +44,11 @@ export function previewOf(c: Conversation, live: Live, open: boolean): Preview {
   const unsent = open ? "" : live.begun(c.id);
   if (unsent) return { at, text: unsent.slice(0, 120), state: "unsent" };
   if (draft) return { at, text: summary(draft, live), mark: drafts.some((d) => d.status === "failed") ? "failed" : draft.status };
+  const reaction = totalUnread(c) === 0 && reactionOf(c, live);
+  if (reaction) {
+    const text = reacted?.seq === reaction.seq ? summary(reacted, live) : "…";
+    return { at, text: t("{name} reacted {emoji} to “{text}”", { name: live.name(reaction.user), emoji: reaction.emoji, text }) };
+  }
   if (!m) return { at, text: c.last === 0 ? t("No messages yet") : "\u00a0" };
   const preview: Preview = { at, text: summary(m, live, nounOf(c)) };
   if (m.kind === "system") return preview;

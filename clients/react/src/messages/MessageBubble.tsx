@@ -50,6 +50,8 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
   const { message: m, first, last } = row;
   // Only groups and channels show who sent a message.
   const person = c.kind !== "direct" && !m.own && !m.notice ? live.person(m.from) : undefined;
+  const { viewSender } = actions;
+  const Sender = viewSender ? "button" : "bdi";
   const streaming = m.streaming && !m.deleted;
   const failed = m.failed && !m.deleted;
   const quoted = quotedBy(m, useThreadRoot(c.id));
@@ -109,12 +111,18 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
         >
           {person &&
             (last ? (
-              <Avatar id={person.user} name={person.name} picture={person.picture} size="small" />
+              <span className={`sender-picture ${viewSender ? "opens" : ""}`} onClick={viewSender}>
+                <Avatar id={person.user} name={person.name} picture={person.picture} size="small" />
+              </span>
             ) : (
               <span className="avatar-space" />
             ))}
           <div className={`bubble ${emoji ? "emoji" : ""}`}>
-            {person && first && <bdi className={`from hue-${hueOf(person.user)}`}>{person.name}</bdi>}
+            {person && first && (
+              <Sender className={`from hue-${hueOf(person.user)}`} dir="auto" onClick={viewSender}>
+                {person.name}
+              </Sender>
+            )}
             {!person && !m.notice && <span className="hidden-text">{live.name(m.from)}: </span>}
             {content(meta)}
           </div>

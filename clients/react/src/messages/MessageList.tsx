@@ -1,6 +1,8 @@
 import { Component, createRef, type KeyboardEvent, type MouseEvent } from "react";
 import type { Conversation, DeviceNotice, Draft, Item, Message, UnverifiedDevice, UserId } from "@parleychat/client";
 import type { Act } from "../state/actions.ts";
+import { dayTitle } from "../base/format.ts";
+import { inputKey } from "../base/thread.ts";
 import { still, touch } from "../base/device.ts";
 import { DraftBubble } from "./DraftBubble.tsx";
 import { DevicesNotice, HistoryNotice } from "../encryption/EncryptionNotices.tsx";
@@ -39,10 +41,14 @@ interface Props {
   seen: (seq: number, withUnseen: boolean) => void;
   act: Act;
   offers: Offers;
+  chooseDate: (at: number) => void;
+  toMention: () => void;
 }
 
 interface State {
   away: boolean; // from the newest message
+  day: number; // a time of the day at the top of the view, or 0 if no date floats there
+  mention: boolean; // an unread mention is below the view
   opened: string | null; // key of the message whose readers are shown
   missed: boolean; // a resent message that is still unread is above the view
   menu: { seq: number; at: Place; emoji: boolean } | null;
@@ -52,6 +58,8 @@ type Anchor = { key: string; bottom: number } | null;
 
 const ahead = 1200; // pixels before the end at which more is read
 const near = 40; // pixels: nearer to the end, it is followed
+const dayHeight = 40; // pixels that the floating date covers
+const placesMax = 200;
 const leap = 100; // messages: of more than these, who follows the end is shown the last at once
 
 /**
@@ -59,13 +67,14 @@ const leap = 100; // messages: of more than these, who follows the end is shown 
  * not move when something is put in above or taken away below. At the end it follows.
  */
 export class MessageList extends Component<Props, State> {
-  override state: State = { away: false, missed: false, opened: null, menu: null };
+  override state: State = { away: false, day: 0, mention: false, missed: false, opened: null, menu: null };
   private readonly box = createRef<HTMLDivElement>();
   private readonly list = createRef<HTMLOListElement>();
   private readonly exit = createRef<HTMLSpanElement>();
   private following = true;
   private placed = false;
   private top = 0; // where it was scrolled to last
+  private bars = 0; // the height of what is above the messages in their pane
   private watch: ResizeObserver | null = null;
   private lookTimer = 0;
   private lookAgain = false;
@@ -78,6 +87,7 @@ export class MessageList extends Component<Props, State> {
     this.props.self.current = this;
     this.watch = new ResizeObserver(() => {
       if (this.following && this.box.current) this.follow();
+      this.allowForBars();
       this.look(); // an app may have hidden the list
     });
     this.watch.observe(this.box.current!);
@@ -108,6 +118,7 @@ export class MessageList extends Component<Props, State> {
     if (this.isHere(this.sought)) this.reveal(this.sought);
     else if (this.following) this.follow();
     else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.notices !== this.props.notices || before.unread !== this.props.unread)) this.hold(anchor);
+    this.track();
     this.look();
     this.reach();
   }
@@ -128,13 +139,60 @@ export class MessageList extends Component<Props, State> {
   /** reveal brings a message into the middle, at once, and has it stand out for a moment. */
   private reveal(seq: number): void {
     this.sought = 0;
-    const row = this.list.current!.querySelector<HTMLElement>(`[data-seq="${seq}"]`);
+    const row = this.rowFrom(seq);
     if (!row) return;
     const b = this.box.current!;
-    this.following = false;
     b.scrollTop = row.offsetTop - Math.max(0, (b.clientHeight - row.offsetHeight) / 2);
+    this.following = this.distance() < 1 && !this.props.timeline.after;
+    if (Number(row.dataset.seq) !== seq) return;
     row.classList.add("found");
     setTimeout(() => row.classList.remove("found"), 2000);
+  }
+
+  /** Returns the row of a message, or else the nearest one after it, or else the last. */
+  private rowFrom(seq: number): HTMLElement | undefined {
+    const all = [...this.list.current!.querySelectorAll<HTMLElement>(":scope > [data-seq]")];
+    return all.find((row) => Number(row.dataset.seq) >= seq) ?? all.at(-1);
+  }
+
+  private get placeKey(): string {
+    return inputKey(this.props.timeline.id, this.props.timeline.view.thread);
+  }
+
+  /** Keeps the messages still when a bar above them comes or goes. */
+  private allowForBars(): void {
+    const b = this.box.current;
+    if (!b?.clientHeight) return;
+    const bars = b.parentElement!.offsetTop;
+    if (!this.following && bars !== this.bars) b.scrollTop += bars - this.bars;
+    this.bars = bars;
+  }
+
+  /** Notes the reader's place for their return, and updates what floats above the messages. */
+  private track(): void {
+    const b = this.box.current!;
+    if (!this.placed || this.sought || (!this.following && !b.clientHeight)) return;
+    const { places } = this.props.live;
+    const anchor = !this.following && this.anchor();
+    let day = 0;
+    places.delete(this.placeKey);
+    if (anchor) {
+      places.set(this.placeKey, { seq: Number(anchor.key.slice(1)), bottom: anchor.bottom + this.bars });
+      if (places.size > placesMax) places.delete(places.keys().next().value!);
+      this.rows.forEach((r, i) => {
+        if (r.type !== "day") return;
+        const top = (this.list.current!.children[i] as HTMLElement).offsetTop - b.scrollTop;
+        if (top < dayHeight) day = top < -dayHeight / 2 ? r.at : 0;
+      });
+    }
+    const mention = !!anchor && this.props.timeline.mentions > 0;
+    if (day !== this.state.day || mention !== this.state.mention) this.setState({ day, mention });
+  }
+
+  /** Runs the action of a floating button. The button may go, so the messages take the focus. */
+  private press(action: () => void): void {
+    this.box.current!.focus({ preventScroll: true });
+    action();
   }
 
   /** toNewest goes to the end, reading it first if it is not here. */
@@ -213,7 +271,11 @@ export class MessageList extends Component<Props, State> {
   };
 
   private menu = (seq: number, at: Place, emoji: boolean): void => this.setState({ menu: { seq, at, emoji } });
-  private actionsOf = (m: Message) => actionsOf(m, this.props);
+  private actionsOf = (m: Message) => {
+    const { conversation, offers, act } = this.props;
+    const hasProfile = offers("details") && conversation.kind !== "direct" && m.from && !m.own && !m.notice;
+    return { ...actionsOf(m, this.props), viewSender: hasProfile ? () => act("sender", m) : undefined };
+  };
   private find = (seq: number) => this.props.timeline.message(seq);
 
   private distance(): number {
@@ -226,13 +288,17 @@ export class MessageList extends Component<Props, State> {
     b.scrollTop = b.scrollHeight;
   }
 
-  /** place shows the first unread message, or the newest, when the timeline has been read. */
+  /** place shows the kept place, the first unread message, or the newest, when the timeline has been read. */
   private place(): void {
     if (!this.props.timeline.loaded || (this.props.items.length === 0 && this.props.conversation.last > 0 && !this.props.timeline.partial)) return;
     this.placed = true;
     const b = this.box.current!;
     const line = this.list.current!.querySelector<HTMLElement>(".unread-line");
+    const kept = this.props.live.places.get(this.placeKey);
+    const row = kept && this.rowFrom(kept.seq);
+    this.allowForBars();
     if (this.isHere(this.sought)) this.reveal(this.sought);
+    else if (row) b.scrollTop = row.offsetTop + row.offsetHeight - kept.bottom + this.bars;
     else b.scrollTop = line ? line.offsetTop - b.clientHeight * 0.2 : b.scrollHeight;
     this.following = this.distance() < near && !this.props.timeline.after;
     this.setState({ away: !this.following && this.distance() > 300 });
@@ -279,6 +345,7 @@ export class MessageList extends Component<Props, State> {
     this.top = scrollTop;
     const away = !this.following && (far > 300 || after);
     if (away !== this.state.away) this.setState({ away });
+    this.track();
     this.look();
     this.reach();
   };
@@ -321,11 +388,6 @@ export class MessageList extends Component<Props, State> {
     return row ? row.offsetTop + row.offsetHeight <= this.box.current!.scrollTop : seq < this.props.timeline.from;
   }
 
-  private up = (seq: number): void => {
-    this.show(seq);
-    this.box.current!.focus({ preventScroll: true }); // the button goes
-  };
-
   /** inSight is the last message in sight of a page that is looked at. */
   private inSight(): number {
     const b = this.box.current;
@@ -345,7 +407,7 @@ export class MessageList extends Component<Props, State> {
 
   override render() {
     const { live, conversation: c, timeline, items, drafts, notices, unread, act } = this.props;
-    const { away, missed, opened, menu } = this.state;
+    const { away, day, mention, missed, opened, menu } = this.state;
     this.rows = timelineRows(c, timeline, items, drafts, unread, notices);
     const empty = timeline.loaded && this.rows.length === 0;
     const chosen = menu && timeline.message(menu.seq);
@@ -354,6 +416,11 @@ export class MessageList extends Component<Props, State> {
     const lastOwn = c.kind === "group" && !thread ? this.lastOwn() : undefined;
     return (
       <>
+        {day !== 0 && (
+          <button className="floating-day" title={t("Jump to date")} aria-haspopup="dialog" onClick={() => this.press(() => this.props.chooseDate(day))}>
+            {dayTitle(day)}
+          </button>
+        )}
         <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={thread ? t("Replies") : t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
           {!timeline.loaded && <Loading />}
           {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
@@ -371,10 +438,11 @@ export class MessageList extends Component<Props, State> {
         {!menu && this.props.selected.length === 0 && <MessageTools box={this.box} find={this.find} actionsOf={this.actionsOf} act={act} menu={this.menu} />}
         {menu && chosen && <MessageMenu key={menu.seq} conversation={c} message={chosen} at={menu.at} emoji={menu.emoji} actions={this.actionsOf(chosen)} act={act} close={() => this.setState({ menu: null })} />}
         {missed && c.firstUnseen && (
-          <button className="to-newest to-unseen" aria-label={t("Show earlier unread messages")} onClick={() => this.up(c.firstUnseen!)}>
+          <button className="to-newest to-unseen" aria-label={t("Show earlier unread messages")} onClick={() => this.press(() => this.show(c.firstUnseen!))}>
             <Icon name="down" />
           </button>
         )}
+        {mention && <button className="to-newest to-mention" aria-label={t("Jump to next mention")} onClick={() => this.press(this.props.toMention)}>@</button>}
         <button className="to-newest" hidden={!away} aria-label={count ? t("Jump to latest message, {count} unread", { count }) : t("Jump to latest message")} tabIndex={away ? 0 : -1} onClick={this.down}>
           {count > 0 && <span className="badge" aria-hidden="true">{formatBadge(count)}</span>}
           <Icon name="down" />

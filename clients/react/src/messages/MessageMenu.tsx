@@ -1,6 +1,8 @@
-import { useState } from "react";
+import { useContext, useState } from "react";
 import type { Conversation, Message } from "@parleychat/client";
 import type { Act } from "../state/actions.ts";
+import { MessageLinkContext } from "../state/message-link.ts";
+import { copyText } from "./SelectionBar.tsx";
 import { t } from "../base/i18n.ts";
 import type { IconName } from "../ui/Icon.tsx";
 import { Part } from "../ui/parts.tsx";
@@ -23,6 +25,7 @@ interface Props {
 /** MessageMenu is what one may do with a message. */
 export function MessageMenu({ conversation: c, message: m, at, emoji, actions, act, close }: Props) {
   const [picking, setPicking] = useState(emoji);
+  const link = useContext(MessageLinkContext);
   const doing: Act = (what, m, e) => {
     close();
     act(what, m, e);
@@ -49,6 +52,7 @@ export function MessageMenu({ conversation: c, message: m, at, emoji, actions, a
         {item(actions.reply, "reply", t("Reply"))}
         {item(actions.openThread, "thread", openThreadText(m))}
         {item(actions.copy, "copy", t("Copy text"))}
+        {link && !m.deleted && item(() => copyText(link(m)), "link", t("Copy link"))}
         {item(actions.forward, "forward", t("Forward"))}
         {item(actions.edit, "pencil", t("Edit"))}
         {item(actions.pin, "pin", t("Pin"))}
@@ -56,6 +60,7 @@ export function MessageMenu({ conversation: c, message: m, at, emoji, actions, a
         {item(actions.closePoll, "poll", t("Close poll"))}
         {item(actions.select, "check", t("Select"))}
         {m.reactions.length > 0 && item(() => act("who", m), "smile", t("View reactions"))}
+        {item(actions.viewSender, "person", t("View profile"))}
         {item(actions.report, "flag", t("Report"))}
         {item(actions.delete, "trash", t("Delete"), true)}
       </Part>

@@ -62,7 +62,12 @@ export function copyMessages(messages: readonly Message[], live: Live): void {
     const text = m.text || attachedOf(m).caption || summary(m, live);
     return messages.length === 1 ? text : `[${exactTime(sentAt(m))}] ${live.person(m.from).name}: ${text}`;
   });
-  const write = async () => navigator.clipboard.writeText(lines.join("\n")); // there is no clipboard without HTTPS
+  copyText(lines.join("\n"));
+}
+
+/** Copies a text to the clipboard, and says whether that worked. */
+export function copyText(text: string): void {
+  const write = async () => navigator.clipboard.writeText(text); // there is no clipboard without HTTPS
   write().then(
     () => toast(t("Copied")),
     () => toast(t("Couldn’t copy to the clipboard.")),

@@ -1,6 +1,7 @@
 import type { Conversation, Policy } from "@parleychat/client";
 import { Dialog } from "../ui/Dialog.tsx";
 import { t } from "../base/i18n.ts";
+import { useFeatures } from "../state/features.ts";
 import { useLive } from "../state/live.ts";
 import { attempt } from "../ui/Toasts.tsx";
 
@@ -49,6 +50,33 @@ export function PolicyDialog({ conversation, close }: { conversation: Conversati
             </button>
           );
         })}
+      {live.client.supports("pins") && <PinSwitch conversation={c} />}
     </Dialog>
+  );
+}
+
+/** Members can pin if they can describe the group, unless an owner overrides that. */
+function PinSwitch({ conversation: c }: { conversation: Conversation }) {
+  const { client } = useLive();
+  const { pin, describe } = c.controls?.permissions ?? {};
+  const inherited = describe ?? (c.policy.membersEdit ? "member" : "admin");
+  const on = (pin ?? inherited) === "member";
+  const next = on ? "admin" : "member";
+  const allowed = c.may?.includes("set_permissions");
+  if (!useFeatures()("pins")) return null;
+  return (
+    <button
+      className="option"
+      role="switch"
+      aria-checked={on}
+      disabled={!allowed}
+      onClick={() => attempt(client.control(c.id, { permissions: { pin: next === inherited ? "default" : next } }))}
+    >
+      <span>
+        {t("Pin messages")}
+        <small>{pin ? t("Only an owner can change this.") : t("Goes with editing the name, unless an owner changes it.")}</small>
+      </span>
+      <span className="toggle" />
+    </button>
   );
 }

@@ -27,7 +27,7 @@ export interface ComposerProps extends MessageListProps {
 
 /** The props of `ConversationView`. */
 export interface ConversationViewProps extends ComposerProps {
-  /** Called when the user chooses another conversation in the details, or leaves this one. */
+  /** Called when the user chooses another conversation in the details or a profile, or leaves this one. */
   onConversationChange?: ((conversation: ConversationId | null) => void) | undefined;
   /** Adds a back button to the header, for an app that shows its list on another screen. */
   onBack?: (() => void) | undefined;
@@ -85,11 +85,12 @@ export function SinglePane({ id, only, header, autoFocus = false, onBack, onConv
             details={details}
             setDetails={setDetails}
             threads={threads}
+            go={onConversationChange}
           />
         ) : (
           only !== "composer" && absent
         )}
-        {known && thread && <ThreadPanel thread={thread} close={closeThread} />}
+        {known && thread && <ThreadPanel thread={thread} go={onConversationChange} close={closeThread} />}
         {known && details && <Details id={id} close={() => setDetails(false)} go={go} left={() => go(null)} />}
       </div>
       {only !== "composer" && <Announcer open={id} />}

@@ -1,6 +1,7 @@
 import { createContext, useContext, useEffect, useMemo, useRef, useState, type ReactNode } from "react";
 import { Client, type Connection, type Failure, type Options } from "@parleychat/client";
 import { setLanguage } from "../base/i18n.ts";
+import { MessageLinkContext, type MessageLink } from "../state/message-link.ts";
 import type { Translations } from "../locales/index.ts";
 import { Live, LiveContext, useProvided } from "../state/live.ts";
 import { CardsContext, ComponentsContext, type Cards } from "../ui/parts.tsx";
@@ -39,6 +40,8 @@ export interface ParleyProviderProps {
   components?: Components | undefined;
   /** A renderer for each type of card. Without one, or if it throws, the message shows its text. */
   cards?: Cards | undefined;
+  /** Returns a message's address in the app, which adds "Copy link" to its menu. Follow such a link with `useShowMessage`. */
+  messageLink?: MessageLink | undefined;
   /** Hides controls, as in `{ voiceMessages: false }`. */
   features?: Features | undefined;
   children?: ReactNode;
@@ -69,7 +72,9 @@ export function ParleyProvider(props: ParleyProviderProps) {
         <ThemeContext.Provider value={theme}>
           <ComponentsContext.Provider value={components}>
             <CardsContext.Provider value={cards}>
-              <FeaturesContext.Provider value={switches}>{children}</FeaturesContext.Provider>
+              <FeaturesContext.Provider value={switches}>
+                <MessageLinkContext.Provider value={props.messageLink}>{children}</MessageLinkContext.Provider>
+              </FeaturesContext.Provider>
             </CardsContext.Provider>
           </ComponentsContext.Provider>
         </ThemeContext.Provider>

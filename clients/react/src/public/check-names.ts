@@ -29,6 +29,7 @@ const known = {
     emojiPicker: true,
     forwarding: true,
     linkPreviews: true,
+    listFilters: true,
     newConversations: true,
     pins: true,
     polls: true,

@@ -1,6 +1,8 @@
 import { useEffect, useLayoutEffect, useMemo, useRef, useState, type ReactNode } from "react";
 import type { ConversationId, SearchHit } from "@parleychat/client";
 import { Announcer, type Notify } from "../messages/Announcer.tsx";
+import { isUnread } from "../base/waiting.ts";
+import type { ListView } from "../list/ListFilters.tsx";
 import { Banner } from "../ui/Banner.tsx";
 import { Chat } from "../conversation/Chat.tsx";
 import { ConversationList, type DialogName } from "../list/ConversationList.tsx";
@@ -12,7 +14,7 @@ import { useLive } from "../state/live.ts";
 import { NewChatDialog } from "../list/NewChatDialog.tsx";
 import { Details } from "../conversation/lazy-details.tsx";
 import { BackupDialog, DevicesDialog, JoinDialog, NewGroupDialog, ProfileDialog } from "../ui/on-demand.tsx";
-import { Toasts } from "../ui/Toasts.tsx";
+import { toast, Toasts } from "../ui/Toasts.tsx";
 import { useFeatures } from "../state/features.ts";
 import { useMayCreate } from "../state/use-may-create.ts";
 import { Part } from "../ui/parts.tsx";
@@ -49,6 +51,7 @@ export function Panes({ route: { open, go, ...side }, wholePage = false, menu, l
   const box = useRef<HTMLDivElement>(null);
   const [code, putAway] = useInvitation();
   const [dialog, setDialog] = useState<DialogName | null>(null);
+  const [view, setView] = useState<ListView>("all");
   const search = useRef<HTMLInputElement>(null);
   const [scope, setScope] = useState<{ conversation: ConversationId } | null>(null);
   const offers = useFeatures();
@@ -78,7 +81,9 @@ export function Panes({ route: { open, go, ...side }, wholePage = false, menu, l
     if (shown.current === open) return go(null);
     let wanted = !listOnly;
     live.client.history(open, { limit: 1 }).catch(() => {
-      if (wanted) go(null);
+      if (!wanted) return;
+      if (live.requestedMessage?.conversation === open) toast(t("This message isn’t available."));
+      go(null);
     });
     return () => {
       wanted = false;
@@ -98,6 +103,7 @@ export function Panes({ route: { open, go, ...side }, wholePage = false, menu, l
         live
           .list()
           .filter((c) => !filter || filter(c))
+          .filter((c) => view !== "unread" || c.id === open || isUnread(c))
           .map((c) => c.id),
         open,
         e.key === "ArrowDown" ? 1 : -1,
@@ -155,6 +161,8 @@ export function Panes({ route: { open, go, ...side }, wholePage = false, menu, l
           go={go}
           search={search}
           scope={scope}
+          view={view}
+          setView={setView}
           clearScope={() => setScope(null)}
           filter={filter}
           rowHeight={rowHeight}
@@ -173,8 +181,9 @@ export function Panes({ route: { open, go, ...side }, wholePage = false, menu, l
               search={offers("search") ? searchOpen : undefined}
               threads={threads}
               hit={hit}
+              go={go}
             />
-            {thread && <ThreadPanel thread={thread} close={closeThread} />}
+            {thread && <ThreadPanel thread={thread} go={go} close={closeThread} />}
           </Matches.Provider>
         ) : (
           <div className="pane chat">

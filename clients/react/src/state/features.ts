@@ -6,7 +6,7 @@ export interface Features {
   attachments?: boolean | undefined;
   /** Deleting messages and clearing a chat. */
   deleting?: boolean | undefined;
-  /** The pane with a conversation's members and settings. */
+  /** The pane with a conversation's members and settings, and the profiles of senders. */
   details?: boolean | undefined;
   editing?: boolean | undefined;
   /** The input's emoji button. */
@@ -14,6 +14,8 @@ export interface Features {
   forwarding?: boolean | undefined;
   /** Adding a preview to a typed link. Received previews are still shown. */
   linkPreviews?: boolean | undefined;
+  /** The buttons above the list that show only unread chats, or the user's threads. */
+  listFilters?: boolean | undefined;
   /** Starting direct conversations and groups. */
   newConversations?: boolean | undefined;
   /** Pinning messages, and the bar that shows them. */

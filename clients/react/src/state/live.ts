@@ -1,6 +1,7 @@
 import { createContext, useContext, useEffect, useState } from "react";
 import type { Client, Connection, Conversation, ConversationId, SendOptions, Message, Presence, Profile, UserId } from "@parleychat/client";
 import { isBlank } from "@parleychat/client/text";
+import { mayType } from "../base/may.ts";
 import { Files } from "../uploads/files.ts";
 import { t, useLanguage } from "../base/i18n.ts";
 import { kept } from "../base/kept.ts";
@@ -51,6 +52,9 @@ export class Live {
   /** What the banner says while no token can be fetched, if tokens do not come from the server. */
   tokenFailureText = "";
   requestedThread: ThreadTarget | undefined;
+  requestedMessage: Pick<Message, "conversation" | "seq"> | undefined;
+  /** Where the user has stopped reading, by `inputKey`: a message, and how far its end was below the top of the pane. */
+  readonly places = new Map<string, { readonly seq: number; readonly bottom: number }>();
   readonly files: Files;
   readonly uploads: Uploads;
   readonly unfinished: Unfinished;
@@ -83,7 +87,7 @@ export class Live {
       on("connection", noteConnection),
       on("connection", () => this.changed("connection")),
       on("stopped", () => this.changed("connection")),
-      on("conversation", (e) => this.changed("list", e.id)),
+      on("conversation", (e) => this.changed("list", e.id, `typing ${e.id}`)),
       on("gone", (e) => this.changed("list", e.id)),
       on("draft", (e) => {
         this.files.own(e.draft);
@@ -256,7 +260,9 @@ export class Live {
 
   /** typing names who writes in a conversation now. */
   typing(id: ConversationId): UserId[] {
-    return [...(this.typists.get(id) ?? [])];
+    const c = this.client.conversation(id);
+    // The server passes on nothing from a user who can no longer write, not even that they have stopped.
+    return [...(this.typists.get(id) ?? [])].filter((user) => !c || mayType(c, user));
   }
 
   private typed(id: ConversationId, user: UserId, active: boolean): void {

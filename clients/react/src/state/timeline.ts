@@ -92,6 +92,15 @@ export class Timeline {
     };
   }
 
+  /** The number of unread messages in this view that mention the user. */
+  get mentions(): number {
+    const c = this.client.conversation(this.id);
+    const { thread, collapseThreads } = this.view;
+    const threads = c?.unreadThreads?.filter(({ root }) => (thread ? root === thread : collapseThreads)) ?? [];
+    const inThreads = threads.reduce((sum, { mentions = 0 }) => sum + mentions, 0);
+    return thread ? inThreads : (c?.mentions ?? 0) - inThreads;
+  }
+
   /** Reports whether `markRead` would change anything. */
   unreadUpTo(seq: number): boolean {
     const c = this.client.conversation(this.id);

@@ -28,6 +28,7 @@ function onDemand<Name extends keyof typeof Dialogs>(name: Name): LazyDialog<Nam
 
 export const AddMembersDialog = onDemand("AddMembersDialog");
 export const BackupDialog = onDemand("BackupDialog");
+export const DateDialog = onDemand("DateDialog");
 export const DescribeDialog = onDemand("DescribeDialog");
 export const DevicesDialog = onDemand("DevicesDialog");
 export const EditsDialog = onDemand("EditsDialog");
@@ -36,6 +37,8 @@ export const ForwardDialog = onDemand("ForwardDialog");
 export const GalleryDialog = onDemand("GalleryDialog");
 export const InvitationsDialog = onDemand("InvitationsDialog");
 export const JoinDialog = onDemand("JoinDialog");
+export const JumpToMessage = onDemand("JumpToMessage");
+export const MyThreads = onDemand("MyThreads");
 export const NewGroupDialog = onDemand("NewGroupDialog");
 export const NewPollDialog = onDemand("NewPollDialog");
 export const PolicyDialog = onDemand("PolicyDialog");
@@ -44,6 +47,7 @@ export const ReactedDialog = onDemand("ReactedDialog");
 export const RenewBackupDialog = onDemand("RenewBackupDialog");
 export const ReportDialog = onDemand("ReportDialog");
 export const SearchResults = onDemand("SearchResults");
+export const SenderDialog = onDemand("SenderDialog");
 export const SetUpDialog = onDemand("SetUpDialog");
 export const UnfinishedDialog = onDemand("UnfinishedDialog");
 export const UnreadThreadsDialog = onDemand("UnreadThreadsDialog");

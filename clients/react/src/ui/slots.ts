@@ -31,6 +31,8 @@ export interface MessageActions {
   readonly viewVotes?: Action;
   /** Asks whether to close a poll. */
   readonly closePoll?: Action;
+  /** Opens the profile of the sender, in a group or channel. */
+  readonly viewSender?: Action;
 }
 
 /**

@@ -1,0 +1,54 @@
+// Finds messages by reading history, which also works in encrypted conversations, and offline in what the device holds.
+import type { HistoryQuery, Message, Page, Range } from "@parleychat/client";
+import { sentAt } from "../base/format.ts";
+
+/** Reads a page of one conversation. */
+export type ReadPage = (query: HistoryQuery) => Promise<Page>;
+
+/** How many pages one search reads, and the sequences in a page of each kind of search. */
+const readsMax = 100;
+const [probeSize, scanSize] = [50, 200];
+
+const offline = () => Object.assign(new Error("the device does not hold these messages, and is offline"), { code: "network" });
+
+/** System messages are left out, because those of an imported conversation are newer than the messages after them. */
+const messagesOf = (page: Page) => page.items.filter((item): item is Message => item.type === "message" && item.kind !== "system");
+
+/** Returns the sequence of the first message that was sent at `time` or later, by binary search. */
+export async function firstSince(read: ReadPage, last: number, time: number): Promise<number | undefined> {
+  let [older, found] = [0, Infinity];
+  const matters = ({ from, to }: Range) => from <= to && to > older && from < found;
+  const missed: Range[] = [];
+  let open = [{ from: 1, to: last }].filter(matters);
+  for (let reads = 0; open.length > 0 && reads < readsMax; reads++) {
+    // A page without messages rules out neither side. So the search takes turns: the newest range, the oldest, the widest.
+    const widest = open.reduce((a, b) => (a.to - a.from > b.to - b.from ? a : b));
+    const range = [open.at(-1), open[0], widest][reads % 3]!;
+    const from = Math.max(range.from, Math.floor((range.from + range.to - probeSize) / 2));
+    const to = Math.min(range.to, from + probeSize - 1);
+    const page = await read({ before: to + 1, limit: to - from + 1 });
+    if (page.partial) missed.push({ from, to: page.from - 1 });
+    for (const m of messagesOf(page)) {
+      if (sentAt(m) >= time) found = Math.min(found, m.seq);
+      else if (m.seq < found) older = m.seq;
+    }
+    const sides = [
+      { from: range.from, to: from - 1 },
+      { from: to + 1, to: range.to },
+    ];
+    open = open.flatMap((other) => (other === range ? sides : other)).filter(matters);
+  }
+  if (missed.some(matters)) throw offline();
+  return found < Infinity ? found : undefined;
+}
+
+/** Returns the first message from a sequence on that matches. */
+export async function firstMatch(read: ReadPage, from: number, matches: (m: Message) => boolean): Promise<Message | undefined> {
+  for (let reads = 0; reads < readsMax; reads++) {
+    const page = await read({ after: from - 1 + reads * scanSize, limit: scanSize });
+    const found = messagesOf(page).find(matches);
+    if (!found && page.partial) throw offline();
+    if (found || !page.after) return found;
+  }
+  return undefined;
+}
