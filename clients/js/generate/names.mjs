@@ -66,6 +66,7 @@ export const ints = new Set([
 export const durations = {
   "CallError.retryAfter": "ms",
   "pause.timeout": "ms",
+  "drainOutbox.timeout": "ms",
   "Connection.editWindow": "ms",
   "Connection.deleteWindow": "ms",
   "Attachment.duration": "ms",

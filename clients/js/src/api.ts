@@ -301,6 +301,8 @@ export interface Conversation {
   readonly totalUnread?: number;
   /** Someone's reaction to a message of the user, until the next message arrives. It is set only if this device held the message before. */
   readonly lastReaction?: ReceivedReaction;
+  /** In slow mode: when the server takes the user's next message, by this device's clock. It can be in the past. */
+  readonly nextSendAt?: Date;
 }
 
 /** Another user's reaction to one of the user's own messages. */
@@ -531,7 +533,7 @@ export interface Draft extends Extras {
   readonly caption?: string;
   /** Its files, if it has any. */
   readonly attachments?: readonly Attachment[];
-  /** Set until its files are uploaded. Meanwhile `discard` cancels it. */
+  /** Set until its files are uploaded. */
   readonly upload?: UploadProgress;
   /** Set if it is a poll. */
   readonly poll?: Poll;
@@ -901,7 +903,10 @@ export interface ClientApi {
   drafts(id: ConversationId): readonly Draft[];
   /** Queues a failed draft again, and returns the draft that replaces it. */
   resend(draft: Draft | string): Promise<Draft>;
-  /** Deletes a failed draft, or cancels one whose files are not uploaded yet. */
+  /**
+   * Deletes a failed draft, or cancels a queued one, which the server then never stores. It fails with `bad_request` if the server
+   * may already have the message. The draft is then sent as usual.
+   */
   discard(draft: Draft | string): Promise<void>;
 
   /**

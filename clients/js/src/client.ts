@@ -86,10 +86,13 @@ export class Client implements ClientApi {
 
   /** Opens what the device holds, and starts. It does not wait for a connection. */
   static async open(options: Options): Promise<Client> {
-    const token = await fetchToken(options);
-    const owner = ownerOf(token, options.subjectClaim);
+    let token = options.token;
+    const owner = await fetchToken(options).then((first) => {
+      token = reuse(first, token);
+      return ownerOf(first, options.subjectClaim);
+    }, (e: ParleyError) => (e.cause instanceof Error ? e : Promise.reject(e))); // the token function has thrown, as it may offline
     const { parleyHooks: hooks } = options as { parleyHooks?: Hooks };
-    const core = { ...coreOptions(options, reuse(token, options.token)), hooks };
+    const core = { ...coreOptions(options, token), hooks };
     const c = new Client();
     [c.#encryption, c.#store] = [options.encryption, options.store];
     c.#base = core.url.replace(/^ws/, "http");
@@ -106,7 +109,7 @@ export class Client implements ClientApi {
       },
       events: (...events: AnyEvent[]) => c.#emitter.emit(events),
     };
-    if (options.store === undefined && await canShare()) {
+    if (options.store === undefined && !(owner instanceof ParleyError) && await canShare()) {
       const name = storeName(new URL(core.url).host, owner);
       c.#link = await Tabs.open({ core, name, owner, makeStore: () => new IndexedDBStore(name), told });
     } else {

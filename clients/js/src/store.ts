@@ -180,6 +180,10 @@ export interface ConversationRecord {
   may?: number;
   /** When the user's silence ends, and what replaces `may` then. */
   silence?: { readonly until: number; readonly mayAfter: number } | undefined;
+  /** In slow mode: the user's newest message, and when they may send the next, in milliseconds of this device's clock. */
+  slow?: { readonly seq: number; readonly until: number } | undefined;
+  /** Preferences that were set without a connection. They replace the server's until it has them. */
+  preferred?: { readonly muteUntil?: number; readonly archive?: boolean; readonly pin?: boolean; readonly markUnread?: boolean } | undefined;
   size: number;
   changed: number;
   active: number;
@@ -294,7 +298,7 @@ export interface DraftRecord extends ExtrasRecord {
   readonly createdAt: number;
   /** The outbox's copies of its files, until it is sent. */
   files?: readonly FileRecord[] | undefined;
-  /** It has no number yet, because its files or an earlier draft's are not uploaded. It is queued, whatever `status` says. */
+  /** It has no number yet, because it cannot leave now, or waits for an upload. It is queued, whatever `status` says. */
   waiting?: true | undefined;
 }
 

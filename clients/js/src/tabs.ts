@@ -67,7 +67,7 @@ export class Alone implements Link {
     this.#core = core;
   }
 
-  static async open(o: CoreOptions, store: Store, owner: Owner, told: Told): Promise<Alone> {
+  static async open(o: CoreOptions, store: Store, owner: Owner | ParleyError, told: Told): Promise<Alone> {
     const core = await Core.load(o, store, owner, (p) => told.apply(p));
     told.replace(core.snapshot());
     core.start();

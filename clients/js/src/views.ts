@@ -90,7 +90,7 @@ export function draftView(d: DraftRecord, progress = { sent: 0, failures: 0 }): 
     ...cardView(d), ...(d.mentionsEveryone && { mentionsEveryone: true }), ...(d.markdown && { markdown: true }),
     ...(d.thread && { thread: d.thread }), ...(d.threadOnly && { threadOnly: true }),
     ...readAttachments(d.data, d.files?.map((file) => file.id) ?? d.media),
-    ...(d.waiting && d.files && { upload: { ...progress, size: d.files.reduce((sum, file) => sum + file.size, 0) } }),
+    ...(d.waiting && d.files && !d.media && { upload: { ...progress, size: d.files.reduce((sum, file) => sum + file.size, 0) } }),
   };
 }
 
@@ -195,6 +195,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
   if (v.mayView?.of !== may) v.mayView = { of: may, view: permissionsOf(may) };
   const { preview, waiting } = v;
   const reaction = r.reaction?.last === r.last && { seq: r.reaction.seq, user: r.reaction.user, emoji: r.reaction.emoji };
+  const { muteUntil = r.mutedUntil, archive = r.archived, pin = r.pinned, markUnread = r.markedUnread } = r.preferred ?? {};
   const threads = v.unreadThreads.map(({ root, first, last, unread, mentions }) => ({ root, first, last, count: unread, ...(mentions && { mentions }) }));
   const pins = r.left ? [] : r.pinnedMessages?.filter((seq) => !ranges.run(r.hidden, seq));
   const { upTo = Infinity, except, read = Infinity } = r.confirmed ?? {};
@@ -202,8 +203,8 @@ export function conversationData(v: Conv, user: string): ConversationData {
   return {
     id: r.id, kind: kindOf(r.kind), title: r.title, picture: r.picture, policy: r.policy ?? noPolicy, timer: r.timer ?? 0, encrypted: !!(r.id && r.encryptedSince), size: r.size, last: r.last, version: r.version, changed: dateOf(r.changed), active: dateOf(r.active),
     role: roles[r.role] ?? "none", delivered: r.delivered, read: r.read,
-    ...waiting, markedUnread: r.markedUnread,
-    pinned: r.pinned, archived: r.archived, blocked: r.blocked, left: r.left,
+    ...waiting, markedUnread: markUnread,
+    pinned: pin, archived: archive, blocked: r.blocked, left: r.left,
     tickDelivered: Math.min(r.tickDelivered, upTo), tickRead: Math.min(r.tickRead, upTo, read),
     ...(except?.length && { tickExcept: except }), ...(!r.left && r.unseen?.[0] && { firstUnseen: r.unseen[0][0] }),
     told: v.told, amended: r.amended,
@@ -214,7 +215,8 @@ export function conversationData(v: Conv, user: string): ConversationData {
     ...(threads.length > 0 && { unreadThreads: unchanged(v.shown?.unreadThreads, threads) }),
     ...(r.id && r.encryptedSince && { encryptedSince: r.encryptedSince }),
     ...(reaction && { lastReaction: unchanged(v.shown?.lastReaction, reaction) }),
-    ...(r.mutedUntil > 0 && { mutedUntil: dateOf(r.mutedUntil) }),
+    ...(muteUntil > 0 && { mutedUntil: dateOf(muteUntil) }),
+    ...(r.slow && r.controls?.slowMode && r.role === wire.ROLE_MEMBER && { nextSendAt: new Date(r.slow.until) }),
     ...(preview && v.previewView && { preview: v.previewView.view }),
   };
 }
@@ -271,6 +273,7 @@ export class ConversationView implements Conversation {
   declare readonly pinnedMessages?: readonly number[];
   declare readonly unreadThreads?: readonly UnreadThread[];
   declare readonly totalUnread?: number;
+  declare readonly nextSendAt?: Date;
   private declare readonly tickDelivered: number;
   private declare readonly tickRead: number;
   private declare readonly tickExcept?: readonly Span[];

@@ -17,6 +17,7 @@ export const signatures = {
   deleteRangeForMe: "deleteForMe(_ range, in id)",
   description: "description(of id)",
   discard: "discard(draftId)",
+  drainOutbox: "drainOutbox(timeout)",
   download: "download(_ media, in id)",
   draftLists: "draftLists(in id)",
   drafts: "drafts(in id)",

@@ -30,7 +30,7 @@ export function createCalls(core: Core) {
     ...replyCalls(core, asker),
     ...mediaCalls(core, asker),
     ...listCalls(core, asker),
-    ...markCalls(core, asker, lookup),
+    ...markCalls(core, lookup),
     ...governCalls(core, asker),
     ...peopleCalls(core, asker),
     ...deviceCalls(core, asker),

@@ -204,6 +204,13 @@ export class Conv {
     this.untold.set(m.seq, m);
   }
 
+  /** Starts the wait of slow mode after a message of the user, in any thread. `at` is by this device's clock. */
+  wrote({ seq, kind, notice }: MessageRecord, at: number): void {
+    const { controls, slow } = this.r;
+    if (!controls?.slowMode || kind === wire.KIND_SYSTEM || notice || seq <= (slow?.seq ?? 0)) return;
+    this.r.slow = { seq, until: at + controls.slowMode * 1000 };
+  }
+
   /** Takes a message into the counts, once: those up to `counted` are in. */
   count(seq: number, t: Tally): void {
     if (seq > this.r.counted && this.#after.size < afterMax) this.#after.set(seq, t);
@@ -327,6 +334,7 @@ export class Conv {
     r.externalId = w.externalId;
     r.backendOwned = w.backendOwned;
     const controls = w.controls && controlsOf(w.controls);
+    if (r.slow && r.controls?.slowMode) r.slow = { ...r.slow, until: r.slow.until + ((controls?.slowMode ?? 0) - r.controls.slowMode) * 1000 };
     if (JSON.stringify(controls) !== JSON.stringify(r.controls)) r.controls = controls;
     // Members that were stored before the first `may` lack the mark of service accounts.
     if (w.may && !r.may && r.membersKnown) this.membersStale = true;

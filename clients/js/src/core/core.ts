@@ -23,6 +23,7 @@ import { OfflineExpiry } from "./offline-expiry.js";
 import { Outbox } from "./outbox.js";
 import { stoppedPatch, type Patch } from "./patch.js";
 import { Pending } from "./pending.js";
+import { Preferences } from "./preferences.js";
 import { Puller } from "./pull.js";
 import { QueuedChanges } from "./queued-changes.js";
 import { Replies } from "./replies.js";
@@ -62,6 +63,7 @@ export class Core {
   readonly files = new DraftFiles(this);
   readonly uploads = new Uploads(this);
   readonly changes = new QueuedChanges(this);
+  readonly preferences = new Preferences(this);
   readonly names = new Names(this);
   readonly inbox = new Inbox(this);
   readonly amender = new Amender(this);
@@ -98,9 +100,16 @@ export class Core {
     this.meta = meta;
   }
 
-  /** Takes over what the store holds. */
-  static async load(o: CoreOptions, store: Store, owner: Owner, emit: (patch: Patch) => void): Promise<Core> {
-    const saved = await store.load(owner);
+  /** Takes over what the store holds. `owner` is an error if there is no token: the store must then name its user. */
+  static async load(o: CoreOptions, store: Store, owner: Owner | ParleyError, emit: (patch: Patch) => void): Promise<Core> {
+    const saved = await store.load(owner instanceof ParleyError ? undefined : owner);
+    if (owner instanceof ParleyError) {
+      if (!saved.meta) {
+        await store.close();
+        throw owner;
+      }
+      owner = { tenant: 0, ...saved.meta };
+    }
     // Keys that outlive the core's store keep their device.
     const recalled = saved.meta || typeof o.encryption !== "object" ? undefined : await (await providerOf(o.encryption)).recall(store, owner);
     const core = new Core(o, store, emit, saved.meta ?? {
@@ -200,6 +209,7 @@ export class Core {
       this.wakeOnline();
     } else if (c.status === "online") {
       this.changes.pump();
+      void this.preferences.pump();
       void this.names.fetch();
       void this.expiry.confirm();
     }
@@ -266,6 +276,7 @@ export class Core {
       this.threadMarks.send();
       this.pulls.more(s);
       this.changes.pump();
+      void this.preferences.pump();
     }
     this.outbox.pump();
   }

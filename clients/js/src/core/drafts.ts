@@ -18,11 +18,12 @@ const sentMax = 1000;
 const sealingMax = 256;
 
 type Needs = Pick<Core, "change" | "conversations" | "gate" | "known" | "meta" | "o" | "putMeta" | "uploads" | "usable">;
+type Lanes = Pick<Core["outbox"], "accepts" | "number" | "withdraw">;
 
 /** The drafts of all conversations, and the limits on their number and size. `Outbox` sends them. */
 export class Drafts {
   readonly #core: Needs;
-  readonly #enqueue: (d: Entry) => void;
+  readonly #lanes: Lanes;
   readonly #byId = new Map<string, Entry>();
   /** Drafts that were sent and are still kept, the oldest first. */
   readonly #sent: string[] = [];
@@ -30,10 +31,9 @@ export class Drafts {
   unsent = 0;
   #unsentBytes = 0;
 
-  /** `enqueue` receives each new draft that does not wait for an upload. */
-  constructor(core: Needs, enqueue: (d: Entry) => void) {
+  constructor(core: Needs, lanes: Lanes) {
     this.#core = core;
-    this.#enqueue = enqueue;
+    this.#lanes = lanes;
   }
 
   get(id: string): Entry | undefined {
@@ -116,12 +116,12 @@ export class Drafts {
     if (failure) {
       Object.assign(r, { status: "failed", code: -1, name: failure.code, reason: failure.message });
       this.#core.change().drafts.add(d);
-    } else if (files || this.#core.uploads.holds(conversation)) {
+    } else if (files || this.#core.uploads.holds(conversation) || !this.#lanes.accepts(conversation)) {
       r.waiting = true;
       this.#core.uploads.add(d);
       this.#core.change().drafts.add(d);
     } else {
-      this.#enqueue(d);
+      this.#lanes.number(d);
     }
     return d;
   }
@@ -157,10 +157,13 @@ export class Drafts {
       throw new ParleyError("too_large", `message too large (${size} bytes)`);
   }
 
-  /** Removes a failed or waiting draft. An unknown ID is ignored. */
+  /** Removes a draft, unless the server may have it. An unknown ID is ignored. */
   discard(id: string): void {
+    this.#core.usable();
     const d = this.#byId.get(id);
-    if (d) this.#drop(d.r.waiting ? d : this.#failed(id));
+    if (!d) return;
+    if (d.r.status !== "failed" && !this.#lanes.withdraw(d)) throw new ParleyError("bad_request", `draft ${id} may already be sent`);
+    this.#drop(d);
   }
 
   #failed(id: string): Entry {

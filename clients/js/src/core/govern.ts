@@ -34,6 +34,8 @@ export function governCalls(core: Needs, asker: Asker) {
     changeMembers,
 
     async createDirect(peer: string, metadata?: string): Promise<string> {
+      const stored = !core.session && [...core.conversations.values()].find(({ r }) => r.kind === wire.CONVERSATION_DIRECT && !r.left && peer && r.members[0]?.user === peer);
+      if (stored && (await asker.unreachable())) return stored.r.id;
       return made(await asker.ask({ create: { peer, metadata } }, true));
     },
 
@@ -75,6 +77,7 @@ export function governCalls(core: Needs, asker: Asker) {
     async encrypt(id: string): Promise<void> {
       const { gate, o, outbox } = core;
       if (!o.encryption) throw noEncryption();
+      if (!core.session && core.conversations.get(id)?.r.encryptedSince && (await asker.unreachable())) return;
       let done!: () => void;
       gate.turning.set(id, new Promise((resolve) => (done = resolve)));
       try {

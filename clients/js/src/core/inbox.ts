@@ -37,6 +37,7 @@ export class Inbox {
     const v = this.#core.known(id);
     const m = messageOf(id, w);
     this.#core.amender.replied(v, m, w.version);
+    if (m.from === this.#core.meta.user) v.wrote(m, Date.now());
     this.take(v, m, w.ordinal, w.version);
     this.grown(v);
   }
@@ -107,6 +108,7 @@ export class Inbox {
     v.count(m.seq, this.tallyOf(m, ordinal));
     v.remember(m);
     if (m.from !== this.#core.meta.user) v.foreign = Math.max(v.foreign, m.seq);
+    else v.wrote(m, Math.min(m.at / 1000, Date.now()));
     v.r.changed = Math.max(v.r.changed, m.at);
     v.r.active = Math.max(v.r.active, m.at);
     if (!this.#tallied(v, m)) this.askState(v);
@@ -182,8 +184,9 @@ export class Inbox {
   }
 
   /** Reads the state after a refusal by a control, which the device may not have heard of. */
-  refused(id: string, { code }: wire.Error): void {
+  refused(id: string, { code, retryAfterMs }: wire.Error): void {
     const v = this.#core.conversations.get(id);
+    if (v && code === SLOW_MODE) v.r.slow = { seq: v.r.last, until: Date.now() + retryAfterMs };
     if (v && (code === FROZEN || code === SILENCED || code === SLOW_MODE)) this.askState(v);
   }
 

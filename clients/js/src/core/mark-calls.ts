@@ -1,31 +1,12 @@
 import { checkRoot } from "../thread.js";
-import { fromHex } from "../wire/bytes.js";
-import type { Init } from "../wire/codec.js";
-import type * as wire from "../wire/schema.js";
-import { onlineWait, type Asker } from "./ask.js";
-import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
 import type { Lookup } from "./lookup.js";
+import type { Preferred } from "./preferences.js";
 
-type Needs = Pick<Core, "conversations" | "marks" | "meta" | "online" | "put" | "settled" | "threadMarks">;
+type Needs = Pick<Core, "conversations" | "marks" | "preferences" | "settled" | "threadMarks">;
 
 /** The calls that set the user's read marks and preferences. */
-export function markCalls(core: Needs, asker: Asker, lookup: Lookup) {
-  async function sendFlags(id: string, flag: { next?: boolean | undefined }): Promise<void> {
-    try {
-      do {
-        const markUnread = flag.next;
-        flag.next = undefined;
-        const v = core.conversations.get(id);
-        // A read mark that came to the server after the flag would clear it.
-        if (markUnread && v && v.r.read > v.r.confirmedRead) await sendReadMark(core, asker, v);
-        await asker.ask({ prefer: { conversation: fromHex(id), markUnread } }, true);
-      } while (flag.next !== undefined);
-    } finally {
-      core.marks.flags.delete(id);
-    }
-  }
-
+export function markCalls(core: Needs, lookup: Lookup) {
   return {
     async markRead(id: string, seq: number, timelineOnly = false): Promise<void> {
       if (!core.conversations.has(id)) await lookup.load(id);
@@ -42,29 +23,7 @@ export function markCalls(core: Needs, asker: Asker, lookup: Lookup) {
       await core.settled();
     },
 
-    async prefer(id: string, change: Pick<Init<wire.Prefer>, "muteUntil" | "archive" | "pin">): Promise<void> {
-      await asker.inTurn("prefer " + id, () => asker.ask({ prefer: { conversation: fromHex(id), ...change } }, true));
-    },
-
-    /** Requests can overtake each other, so a conversation has one in flight. The latest value that was set meanwhile follows it. */
-    async markUnread(id: string, unread: boolean): Promise<void> {
-      const { flags } = core.marks;
-      const flag = flags.get(id) ?? {};
-      flags.set(id, flag);
-      flag.next = unread;
-      await (flag.done ??= sendFlags(id, flag));
-    },
+    prefer: (id: string, change: Preferred): Promise<void> => core.preferences.set(id, change),
+    markUnread: (id: string, markUnread: boolean): Promise<void> => core.preferences.set(id, { markUnread }),
   };
-}
-
-/** Sends the read mark and waits for its confirmation, unless the server was restored since it was set. */
-export async function sendReadMark(core: Pick<Core, "meta" | "online" | "put">, asker: Asker, v: Conv): Promise<void> {
-  await core.online(onlineWait);
-  const { r } = v;
-  const { id, read, timelineOnly } = r;
-  if (r.incarnation !== core.meta.incarnation) return;
-  await asker.ask({ acknowledge: { marks: [{ conversation: fromHex(id), read, timelineOnly }] } }, true);
-  if (v.r !== r) return;
-  r.confirmedRead = Math.max(r.confirmedRead, read);
-  core.put(v);
 }

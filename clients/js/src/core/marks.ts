@@ -57,6 +57,7 @@ export class Marks {
     r.timelineOnly = timelineOnly;
     r.read = seq;
     r.markedUnread = false;
+    if (r.preferred?.markUnread) r.preferred = { ...r.preferred, markUnread: false };
     const flag = this.flags.get(r.id);
     if (flag) flag.next = false; // this mark may reach the server before the flag that it must clear
     if (seq === r.counted) { // nothing is unread, whatever else is not known

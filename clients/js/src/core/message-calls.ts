@@ -5,7 +5,7 @@ import type { Asker } from "./ask.js";
 import { chunks } from "./chunks.js";
 import type { Core } from "./core.js";
 import type { Lookup } from "./lookup.js";
-import { sendReadMark } from "./mark-calls.js";
+import { sendReadMark } from "./preferences.js";
 
 /** How many ranges one request deletes, and how many messages for everyone. */
 const deletedMax = 100;

@@ -72,7 +72,7 @@ export class Outbox {
 
   constructor(core: Core) {
     this.#core = core;
-    this.drafts = new Drafts(core, (d) => this.number(d));
+    this.drafts = new Drafts(core, this);
   }
 
   load(lanes: readonly LaneRecord[], drafts: readonly DraftRecord[]): void {
@@ -114,6 +114,42 @@ export class Outbox {
       d.generation = p.generation;
       p.drafts.add(d);
     }
+  }
+
+  /** Whether a draft may get a number now. One without a number has never left, which is known even after a crash. */
+  accepts(conversation: string): boolean {
+    return !!this.#core.session?.open && !this.#lanes.get(conversation)?.plan;
+  }
+
+  /** Takes a queued draft out of the queue, unless the server may have it. The caller drops it, or marks it as failed. */
+  withdraw(d: Entry): boolean {
+    if (d.r.status !== "queued" || d.written || d.earlier) return false;
+    const l = this.#lane(d.r.conversation);
+    this.#unnumber(l);
+    if (!d.r.waiting) {
+      this.#free(l, d);
+      this.#leave(l, d);
+      this.#store(l);
+    }
+    this.#core.uploads.remove(d);
+    return true;
+  }
+
+  /** Returns the drafts at the end of a lane that the server cannot have to the first stage, and frees their numbers. */
+  #unnumber(l: Lane): void {
+    for (let d = l.drafts.at(-1); d && !d.written && !d.earlier && d.r.number === l.r.next - 1; d = l.drafts.at(-1)) {
+      this.#leave(l, d);
+      l.r.next--;
+      this.#core.uploads.putBack(d);
+      this.#store(l, d);
+    }
+  }
+
+  /** Notes that a draft's number stays empty, so that later drafts need others. */
+  #free(l: Lane, d: Entry): void {
+    if (l.freed === 0 || d.r.number < l.freed) l.freed = d.r.number;
+    l.r.broken = true;
+    l.plan = Math.max(l.plan, Plan.renumber);
   }
 
   /** Puts a draft at the end of its lane. From now on its body must not change. */
@@ -191,6 +227,7 @@ export class Outbox {
         return false;
       }
       this.#follow(s, l);
+      this.#core.uploads.pump();
       return true;
     }
     const d = l.drafts[l.sent];
@@ -216,7 +253,7 @@ export class Outbox {
     // What may still arrive of those behind a freed number must find the gap still there.
     if (plan === Plan.find || plan === Plan.renumber && l.drafts.some((d) => (d.written || d.earlier) && d.r.number > l.freed)) {
       l.plan = Plan.find;
-      this.#find(s, l, 0);
+      this.#find(s, l);
       return;
     }
     l.plan = Plan.none;
@@ -258,6 +295,7 @@ export class Outbox {
     } else {
       l.plan = Math.max(l.plan, Plan.resend);
     }
+    if (l.plan !== Plan.none && l.inFlight === 0 && now() < l.until) this.#unnumber(l);
     this.#enqueue(l);
     this.pump();
   }
@@ -290,9 +328,7 @@ export class Outbox {
       this.#core.attend(l.until);
       this.#store(l);
     } else {
-      if (l.freed === 0 || d.r.number < l.freed) l.freed = d.r.number;
-      l.r.broken = true;
-      l.plan = Math.max(l.plan, Plan.renumber);
+      this.#free(l, d);
       this.#fail(l, d, e);
     }
   }
@@ -319,6 +355,7 @@ export class Outbox {
     this.#sentAs(l, d, sent.seq);
     const v = this.#core.known(conversation);
     this.#core.amender.replied(v, m, sent.version);
+    if (sent.version) v.wrote(m, Date.now());
     this.#core.inbox.take(v, m, 0, sent.version);
     this.#core.inbox.grown(v);
   }
@@ -348,12 +385,11 @@ export class Outbox {
     if (i < l.sent) l.sent--;
   }
 
-  /** Looks at the server for the drafts of a lane, from the nth on, one after the
+  /** Looks at the server for the drafts of a lane, one after the
    * other. What was stored is settled; what was not has failed if it was refused, and
    * else goes to a new stream. */
-  #find(s: Session, l: Lane, n: number): void {
-    while (n < l.drafts.length && !l.drafts[n]!.written && !l.drafts[n]!.earlier && l.drafts[n]!.refused === undefined) n++;
-    const d = l.drafts[n];
+  #find(s: Session, l: Lane): void {
+    const d = l.drafts.find((d) => d.written || d.earlier || d.refused);
     if (!d) {
       this.#restream(s, l);
       return;
@@ -364,13 +400,13 @@ export class Outbox {
       if (!m) return;
       l.inFlight--;
       s.sends--;
-      this.#found(s, l, d, n, m);
+      this.#found(s, l, d, m);
       this.#enqueue(l);
       this.pump();
     });
   }
 
-  #found(s: Session, l: Lane, d: Entry, n: number, m: wire.ServerMessage): void {
+  #found(s: Session, l: Lane, d: Entry, m: wire.ServerMessage): void {
     if (d.r.status !== "queued") {
       // Settled meanwhile.
     } else if (m.sent) {
@@ -382,9 +418,8 @@ export class Outbox {
       this.#fail(l, d, d.refused);
     } else {
       d.written = d.earlier = false;
-      n++;
     }
-    this.#find(s, l, n);
+    this.#find(s, l);
   }
 
   /** Moves a lane to the stream that this session was given. Where the lane uses that
@@ -413,6 +448,7 @@ export class Outbox {
   lost(): void {
     for (const l of this.#lanes.values()) {
       l.sent = l.inFlight = 0;
+      this.#unnumber(l);
       if (l.r.broken) l.plan = Plan.find;
       else if (l.plan !== Plan.find) l.plan = Plan.none;
       this.#enqueue(l);

@@ -93,7 +93,7 @@ export function patchOf(
     drafts,
     settled,
     gone: p.changes.gone.filter((id) => !core.conversations.has(id)),
-    discarded: p.dropped.map((d) => draftView(d.r)),
+    discarded: p.dropped.filter((d) => !core.outbox.drafts.has(d.r.id)).map((d) => draftView(d.r)),
     events: [...p.events, ...messages].map((e) => ("items" in e ? { ...e, items: core.shown(e.items) } : e)),
   };
 }

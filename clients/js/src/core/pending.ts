@@ -60,7 +60,7 @@ export class Pending {
   drop(d: Entry): void {
     this.drafts.delete(d);
     this.dropped.push(d);
-    if (d.stored) this.changes.dropped.push(d.r.id);
+    this.changes.dropped.push(d.r.id); // its first write may be running
   }
 
   /** Takes back a `drop` of a draft that is stored. */

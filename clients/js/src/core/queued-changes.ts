@@ -14,7 +14,8 @@ const changesMax = 1_000;
 const charactersMax = 1024 * 1024;
 /** After so many milliseconds without an answer, a change is stored: the network may be dropping packets. */
 const answerWait = 500;
-const temporary = ["network", "overloaded", "stopping", "unavailable", "disk_full", "stale_epoch"];
+/** The codes after which a stored change is sent again. */
+export const temporary = ["network", "overloaded", "stopping", "unavailable", "disk_full", "stale_epoch"];
 
 type Change = Omit<ChangeRecord, "origin">;
 

@@ -48,7 +48,7 @@ export class Restorer {
       members: members.map((m) => ({ ...m, delivered: 0, read: 0 })),
       preview: preview !== undefined && preview.seq <= last ? preview : undefined,
       doubtAmended: doubtAmended || amended > 0 || !!v.r.lapsed, // the store lacks lapsed messages, which the server may have
-      hadTimer: v.r.hadTimer, threaded: v.r.threaded,
+      hadTimer: v.r.hadTimer, threaded: v.r.threaded, preferred: v.r.preferred,
     });
     v.reset(next);
   }

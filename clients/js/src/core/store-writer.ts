@@ -102,6 +102,7 @@ export class StoreWriter {
     c.conversations = [...p.conversations].filter((v) => this.#core.holds(v)).map((v) => v.snapshot());
     c.lanes = [...p.lanes].map((l) => ({ ...l }));
     c.drafts = [...p.drafts].filter((d) => this.#core.outbox.drafts.get(d.r.id) === d).map(({ r }) => storedDraft(r));
+    c.dropped = c.dropped.filter((id) => !this.#core.outbox.drafts.has(id)); // a key can be used again
     return isEmpty(c) ? undefined : c;
   }
 

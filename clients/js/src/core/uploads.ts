@@ -32,7 +32,8 @@ interface Attempts {
 
 /**
  * The first stage of the outbox. A number must always stand for the same body, and the body names the uploads. So a draft with
- * files gets its number once they are uploaded, and the conversation's later drafts wait here with it.
+ * files gets its number once they are uploaded, and the conversation's later drafts wait here with it. So does every draft
+ * that cannot leave now; see `Outbox.accepts`.
  */
 export class Uploads {
   readonly #core: Core;
@@ -67,10 +68,11 @@ export class Uploads {
     else this.#queueOf(d).ahead = d;
   }
 
-  /** Takes a waiting draft out, and stops its upload. */
+  /** Takes a draft out, and stops its upload. */
   remove(d: Entry): void {
-    const { drafts } = this.#queueOf(d);
-    drafts.splice(drafts.indexOf(d), 1);
+    const queue = this.#queueOf(d);
+    if (queue.ahead === d) delete queue.ahead;
+    if (d.r.waiting) queue.drafts.splice(queue.drafts.indexOf(d), 1);
     d.r.waiting = undefined;
     this.#running.get(d)?.abort();
   }
@@ -83,14 +85,19 @@ export class Uploads {
     if (!d.r.files || this.#repeated.has(d)) return false;
     this.#repeated.add(d);
     this.#attempts.delete(d);
-    Object.assign(d.r, { waiting: true, media: undefined, stream: 0n, number: 0 });
+    Object.assign(d.r, { media: undefined });
     d.written = d.earlier = false;
     delete d.refused;
     delete d.progress;
-    const queue = this.#queueOf(d);
-    delete queue.ahead;
-    queue.drafts.unshift(d);
+    this.putBack(d);
     return true;
+  }
+
+  /** Makes a draft that has left its lane the first that waits. */
+  putBack(d: Entry): void {
+    this.remove(d);
+    Object.assign(d.r, { waiting: true, stream: 0n, number: 0 });
+    this.#queueOf(d).drafts.unshift(d);
   }
 
   close(): void {
@@ -111,6 +118,7 @@ export class Uploads {
           this.#start(d);
           break;
         }
+        if (!this.#core.outbox.accepts(conversation)) break;
         this.remove(d);
         if (d.r.files) queue.ahead = d;
         this.#core.outbox.number(d);

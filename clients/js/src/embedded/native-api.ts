@@ -94,6 +94,7 @@ export const direct = {
     "setProfile",
     "reconnect",
     "pause",
+    "drainOutbox",
     "resume",
     "close",
     "erase",

@@ -7,6 +7,7 @@ import type { FileRecord } from "../store.js";
 import { sameBytes } from "../wire/bytes.js";
 import type { FileKey } from "../wire/schema.js";
 import { throwIfAborted, type Control, type Disk } from "./disk.js";
+import { documentName } from "./documents.js";
 import type { Downloads } from "./downloads.js";
 import type { Source } from "./file-cache.js";
 import { OPAQUE, safeType } from "../file-types.js";
@@ -16,7 +17,7 @@ import type { FileSource, LocalFile } from "./host.js";
 const sizeMax = 2 ** 31;
 const tagSize = 16;
 /** For how many files the message is remembered. */
-const seqsMax = 10_000;
+const seenMax = 10_000;
 
 const opens = (file: FileKey): boolean => file.key.length === 32;
 
@@ -26,7 +27,7 @@ export class Attachments {
   readonly downloads: Downloads;
   readonly #encrypts: boolean;
   /** The messages of the files that the app has seen. The cache stores them, to notice a deletion without the server. */
-  readonly #seqs = new Map<string, number>();
+  readonly #seen = new Map<string, Pick<Source, "seq" | "document">>();
 
   constructor(link: Link, disk: Disk, encrypts: boolean, downloads: Downloads) {
     this.#link = link;
@@ -70,7 +71,7 @@ export class Attachments {
 
   async download(id: ConversationId, media: MediaId, control: Control): Promise<LocalFile> {
     const keys = await this.keys(id, media);
-    const source = { conversation: id, media, seq: this.#seqs.get(id + media) ?? 0 };
+    const source = { conversation: id, media, seq: 0, ...this.#seen.get(id + media) };
     return this.downloads.get(source, control, (shared) => this.#fetch(id, media, keys, shared));
   }
 
@@ -84,8 +85,9 @@ export class Attachments {
     for (const item of items) {
       if (item.type !== "message") continue;
       for (const media of item.media) {
-        this.#seqs.set(item.conversation + media, item.seq);
-        if (this.#seqs.size > seqsMax) this.#seqs.delete(this.#seqs.keys().next().value!);
+        const described = item.attachments?.find((a) => a.media === media && a.kind === "document");
+        this.#seen.set(item.conversation + media, { seq: item.seq, document: described && documentName(described) });
+        if (this.#seen.size > seenMax) this.#seen.delete(this.#seen.keys().next().value!);
       }
     }
   }

@@ -91,8 +91,9 @@ export class Downloads {
 
   async #obtain(source: Source, load: Load, control: Control): Promise<LocalFile> {
     const cached = await this.cache.get(source.conversation, source.media);
-    if (cached) return cached;
-    const file = await this.cache.add(source, await load(control));
+    const stored = cached ?? (await this.cache.add(source, await load(control)));
+    const file = (await this.cache.name(source)) ?? stored;
+    if (file === cached) return file;
     if (control.signal?.aborted) await this.cache.delete(source.conversation, source.media);
     throwIfAborted(control.signal);
     return file;

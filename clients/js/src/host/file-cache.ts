@@ -3,6 +3,7 @@ import { safeType } from "../file-types.js";
 import type { SideRecords } from "../store.js";
 import { randomHex, textOf, toHex, utf8 } from "../wire/bytes.js";
 import type { Disk } from "./disk.js";
+import type { DocumentName } from "./documents.js";
 import type { LocalFile } from "./host.js";
 
 const PREFIX = "cache/";
@@ -15,10 +16,11 @@ export interface Source {
   readonly conversation: string;
   readonly media: string;
   readonly seq: number;
+  readonly document?: DocumentName | undefined;
 }
 
 interface Entry extends Source {
-  /** Without the directory, which moves when iOS updates an app. */
+  /** Without the directory, which moves when iOS updates an app. A document has a subdirectory, so that it can keep its name. */
   readonly name: string;
   readonly type: string;
   readonly size: number;
@@ -119,6 +121,28 @@ export class FileCache {
     }
   }
 
+  /** Gives a cached document its name. If the file system refuses that, as a JVM in an ASCII locale does, it gets an ASCII one. */
+  async name({ conversation, media, document }: Source): Promise<LocalFile | undefined> {
+    const key = conversation + media;
+    const old = this.#entries.get(key);
+    if (!old || !document || old.name.includes("/")) return undefined;
+    const disk = this.#disk;
+    for (const name of new Set([document.name, document.name.replace(/[^\w.-]/g, "_")])) {
+      const directory = randomHex(12);
+      const entry = { ...old, name: `${directory}/${name}`, type: document.type };
+      try {
+        await this.#store(entry);
+        await disk.call("creating a directory", (files) => files.makeDirectory(`${disk.cacheDirectory}/${directory}`));
+        await disk.call("renaming a file", (files) => files.rename(this.#fileOf(old).path, this.#fileOf(entry).path));
+        await this.#insert(entry);
+        return this.#fileOf(entry);
+      } catch {
+        await this.#drop(entry);
+      }
+    }
+    return undefined;
+  }
+
   async delete(conversation: string, media: string): Promise<void> {
     await this.#loaded();
     const entry = this.#entries.get(conversation + media);
@@ -143,7 +167,7 @@ export class FileCache {
     const key = entry.conversation + entry.media;
     if (this.#entries.get(key) === entry) this.#entries.delete(key);
     try {
-      await this.#disk.call("deleting a file", (files) => files.remove(this.#fileOf(entry).path));
+      await this.#disk.call("deleting a file", (files) => files.remove(`${this.#disk.cacheDirectory}/${entry.name.split("/")[0]}`));
       await this.#records.write(new Map([[PREFIX + entry.name, undefined]]));
     } catch {
       // The record stays, so the next start finds the file again.

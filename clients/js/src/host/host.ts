@@ -118,9 +118,16 @@ export interface HostClient extends Client {
   /**
    * Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, sends the outbox for up
    * to `timeout` (5 seconds by default), and disconnects. It returns once it has disconnected or is resumed. Later sends are queued.
+   * While `drainOutbox` runs, it returns on time, and leaves the disconnecting to that call.
    * @remarks `timeout` is in milliseconds.
    */
   pause(timeout?: number): Promise<void>;
+  /**
+   * Sends everything that is queued, for up to `timeout` (25 seconds by default), and returns whether nothing is queued any more. Run it
+   * as background work. A paused client is connected meanwhile, still confirms no delivery, and then disconnects again.
+   * @remarks `timeout` is in milliseconds.
+   */
+  drainOutbox(timeout?: number): Promise<boolean>;
   /** Ends a pause: connects at once, and syncs. */
   resume(): void;
   /**

@@ -73,6 +73,7 @@ export async function openClient(host: Host, options: HostOptions & Place): Prom
     Pick<HostClient, "upload" | "uploadPicture" | "uploadGroupPicture" | "url" | "close" | "erase"> = {
     restored: store.restored,
     pause: (timeout) => pauser.pause(timeout),
+    drainOutbox: (timeout) => pauser.drain(timeout),
     resume: () => pauser.resume(),
     readNotification: (payload, texts) => readNotification(client, pauser, payload, texts),
     upload: async (id, file, o = {}) => ids.use(id, (to) => attachments.upload(to, file, o)),
