@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { mockFcm } from "./fcm.mjs";
 import { direct, eventually, holds, reaches } from "./lab.mjs";
+import { intoThePocket } from "./pocket.mjs";
 
 async function startedByPush(lab) {
   const fcm = await mockFcm(lab);
@@ -51,4 +52,8 @@ async function startedByPush(lab) {
   assert.ok(!(await bob.connection).paused);
 }
 
-export const tests = () => ({ "started-by-a-push": startedByPush });
+export const tests = () => ({
+  "started-by-a-push": startedByPush,
+  "into-the-pocket": (lab) => intoThePocket(lab, false),
+  "into-the-pocket-encrypted": (lab) => intoThePocket(lab, true),
+});

@@ -11,7 +11,7 @@ const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const manual = readFileSync(at("../../docs/sdk/android.md"), "utf8");
 const blocks = [...manual.matchAll(/^```\w+\n(.*?)^```/gms)].map(([, text]) => text);
 const snippet = (marker) => blocks.find((text) => text.includes(marker)) ?? assert.fail(`the manual has no snippet with ${marker}`);
-const kotlin = /<kotlin\.version>(.*?)</.exec(readFileSync(at("pom.xml"), "utf8"))[1];
+const kotlin = "2.2.10"; // the oldest that the SDK supports
 
 const home = mkdtempSync(`${tmpdir()}/parley-maven-`);
 const run = (command, args, env) =>

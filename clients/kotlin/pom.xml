@@ -42,6 +42,10 @@
     <maven.compiler.release>11</maven.compiler.release>
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
     <kotlin.version>2.4.21</kotlin.version>
+    <!-- Apps may compile with Kotlin 2.2, which the Android Gradle Plugin 9 brings. It reads libraries up to 2.3. -->
+    <kotlin.compiler.languageVersion>2.2</kotlin.compiler.languageVersion>
+    <kotlin.compiler.apiVersion>2.2</kotlin.compiler.apiVersion>
+    <stdlib.version>2.3.20</stdlib.version>
     <chicory.version>1.7.5</chicory.version>
     <coroutines.version>1.11.0</coroutines.version>
     <!-- OkHttp 5.5 demands compileSdk 37 of every app. android/metadata.mjs checks each AAR. -->

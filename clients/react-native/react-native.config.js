@@ -1,4 +1,4 @@
-// Autolinking of the Turbo Module. On Android it is C++ alone, without a Gradle project. iOS uses ParleyMls.podspec.
+// Autolinking of the Turbo Module. On Android it is C++ alone, without a Gradle project. iOS uses ParleyMls.podspec or Package.swift.
 export default {
   dependency: {
     platforms: {

@@ -187,7 +187,7 @@ test("with kills and lost replies, no cancelled text is stored, and the others a
   let tooLate = 0;
 
   function cancel(): void {
-    const draft = written.at(-1 - random(4));
+    const draft = written.filter((d) => !cancelled.has(d.id)).at(-1 - random(1 + random(3)));
     if (!draft) return;
     const failed = (e: ParleyError) => (e.code === "bad_request" ? tooLate++ : interrupted.add(draft.id));
     cancels.push(ann.client.discard(draft.id).then(() => cancelled.add(draft.id), failed));
@@ -219,7 +219,7 @@ test("with kills and lost replies, no cancelled text is stored, and the others a
     ann.cut();
   }
   const lose = () => Object.assign(ann.faults, random(2) ? { loseReplies: true } : { loseRequests: true });
-  const actions = [send, send, send, send, cancel, cancel, cancel, kill, connect, connect, disconnect, lose, () => sleep(random(4))];
+  const actions = [send, send, send, send, cancel, cancel, cancel, kill, connect, disconnect, lose, () => sleep(random(4))];
   const steps = process.env.LONG ? 2_500 : 200;
   for (let step = 1; step <= steps || (step < 2_500 && !(cancelled.size && tooLate)); step++) {
     await actions[random(actions.length)]!();

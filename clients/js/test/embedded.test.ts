@@ -223,8 +223,14 @@ test("encrypted attachments and linking work with both kinds of MLS", async (t) 
 
   const phone = await online(t, "gus", "wasm");
   const accounts = phone.start<Account>("encryption.accounts");
-  const code = await phone.call<string>("encryption.linkCode");
-  await Promise.all([phone.call("encryption.awaitLink"), gus.call("encryption.link", code)]);
+  for (const answer of ["declineLink", "awaitLink"]) {
+    const code = await phone.call<string>("encryption.linkCode");
+    const number = await gus.call("encryption.linkNumber", code);
+    const [offered] = await Promise.all([phone.call("encryption.awaitLinkOffer"), gus.call("encryption.link", code)]);
+    assert.equal(offered, number);
+    assert.equal((await phone.call<{ canLink: boolean }>("encryption.account")).canLink, false, "the account key was imported");
+    await phone.call("encryption." + answer);
+  }
   await take(accounts, (account) => account.state === "linked");
   assert.equal((await messagesOf(phone, id, 1))[0]!.text, "look");
   await assert.rejects(gus.call("encryption.link", "nonsense"), { reason: "mistyped_code" });

@@ -15,7 +15,7 @@
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-stdlib</artifactId>
-      <version>${kotlin.version}</version>
+      <version>${stdlib.version}</version>
     </dependency>
     <dependency>
       <groupId>org.jetbrains.kotlinx</groupId>
@@ -43,6 +43,10 @@
       <artifactId>quickjs-kt</artifactId>
       <version>${quickjs.version}</version>
       <scope>runtime</scope>
+      <!-- Gradle would give apps its newer standard library. -->
+      <exclusions>
+        <exclusion><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-stdlib</artifactId></exclusion>
+      </exclusions>
     </dependency>
     <!-- Maven cannot, so it compiles and tests with the JVM variants, which apps do not get. -->
     <dependency>

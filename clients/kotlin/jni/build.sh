@@ -14,7 +14,7 @@ if [ $# -gt 1 ]; then
 	export MLS_CC=$ANDROID_NDK_HOME/toolchains/llvm/prebuilt/linux-x86_64/bin/${target[$2]}26-clang
 	export MLS_OPTIMIZE=${MLS_OPTIMIZE:--O1}
 	[ -x "$MLS_CC" ] || { echo "$MLS_CC is missing; set ANDROID_NDK_HOME to an NDK for Linux" >&2; exit 1; }
-	flags=("-Wl,-z,max-page-size=16384") # for phones with 16 KB pages, as Google Play requires
+	flags=("-Wl,-z,max-page-size=16384,-z,common-page-size=16384") # for phones with 16 KB pages, as Google Play requires
 else
 	java_home=$(java -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java.home = //p')
 	flags=(-I"$java_home/include" -I"$java_home/include/linux")

@@ -18,7 +18,7 @@
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-stdlib</artifactId>
-      <version>${kotlin.version}</version>
+      <version>${stdlib.version}</version>
     </dependency>
     <dependency>
       <groupId>org.jetbrains.kotlinx</groupId>
@@ -39,6 +39,10 @@
       <groupId>io.github.dokar3</groupId>
       <artifactId>quickjs-kt-jvm</artifactId>
       <version>${quickjs.version}</version>
+      <!-- Gradle would give apps its newer standard library. -->
+      <exclusions>
+        <exclusion><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-stdlib</artifactId></exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>org.xerial</groupId>

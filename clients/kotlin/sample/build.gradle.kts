@@ -1,8 +1,6 @@
 plugins {
     id("com.android.application") version "9.1.0"
-    // The Android plugin has Kotlin built in. This line only selects a compiler that is as new as the SDK's.
-    id("org.jetbrains.kotlin.android") version "2.4.21" apply false
-    id("org.jetbrains.kotlin.plugin.compose") version "2.4.21"
+    id("org.jetbrains.kotlin.plugin.compose") version "2.2.10" // the Kotlin that the Android plugin has built in
 }
 
 val parleyVersion = providers.gradleProperty("parleyVersion").get()
@@ -15,6 +13,13 @@ android {
         targetSdk = 36
         buildConfigField("String", "PARLEY_URL", "\"${property("parleyUrl")}\"")
         buildConfigField("String", "PARLEY_TOKEN", "\"${property("parleyToken")}\"")
+    }
+    buildTypes {
+        release {
+            isMinifyEnabled = true // the SDK brings its own rules
+            proguardFiles(getDefaultProguardFile("proguard-android-optimize.txt"))
+            signingConfig = signingConfigs.getByName("debug")
+        }
     }
     buildFeatures {
         buildConfig = true
@@ -29,6 +34,7 @@ dependencies {
     implementation("androidx.compose.material:material-icons-core")
     implementation("androidx.activity:activity-compose:1.11.0")
     implementation("androidx.lifecycle:lifecycle-process:2.9.4")
+    implementation("androidx.work:work-runtime:2.10.5")
     implementation("com.google.firebase:firebase-messaging:25.0.1")
     implementation("org.jetbrains.kotlinx:kotlinx-coroutines-play-services:1.11.0")
     implementation("io.coil-kt:coil-compose:2.7.0")

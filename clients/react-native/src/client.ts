@@ -52,7 +52,8 @@ export async function openClient({ account = "", mls, pauseInBackground = true, 
     followNetwork(client);
     return client;
   });
-  superseded = new Promise((_, reject) => giveUp.set(account, () => reject(new Error("a later call took over the account"))));
+  // After an Error, the client would open without a token.
+  superseded = new Promise((_, reject) => giveUp.set(account, () => reject("a later call took over the account")));
   superseded.catch(() => undefined);
   return opening;
 }

@@ -1,14 +1,36 @@
 import type { HostClient } from "@parleychat/client/host";
 import { addNetworkStateListener, getNetworkStateAsync, type NetworkState } from "expo-network";
-import { AppState } from "react-native";
+import { AppState, Platform } from "react-native";
+import { asBackgroundWork } from "./platform.ts";
 
-/** Pauses the client while the app is in the background, until the client stops. */
+/** iOS allows about 30 seconds. Android allows 10 minutes, but can freeze the app until it has a network, which uses one attempt up. */
+const drainTimeouts = (): number[] => (Platform.OS === "ios" ? [25_000] : [180_000, 180_000, 180_000]);
+
+async function sendInBackground(client: HostClient): Promise<void> {
+  if (await client.drainOutbox(0)) return;
+  await asBackgroundWork(async () => {
+    for (const timeout of drainTimeouts()) if (AppState.currentState === "active" || (await client.drainOutbox(timeout))) return;
+  });
+}
+
+/** Pauses the client while the app is in the background, and sends its outbox there, until the client stops. */
 export function followAppState(client: HostClient): void {
+  let sending = 0;
+  const send = async () => {
+    sending++;
+    await sendInBackground(client).catch(() => undefined); // it has stopped meanwhile
+    sending--;
+  };
+  // A photo that was still being prepared enters the outbox later.
+  client.on("draft", ({ draft }) => {
+    if (AppState.currentState === "background" && sending === 0 && draft.status === "queued" && !draft.upload?.sent && !draft.upload?.failures) void send();
+  });
   // iOS is "inactive" during a system dialog or in the app switcher, which changes nothing.
   const apply = (state: string) => {
-    if (state === "background")
-      client.pause().catch(() => undefined); // it has stopped meanwhile
-    else if (state === "active") client.resume();
+    if (state === "active") client.resume();
+    if (state !== "background") return;
+    client.pause().catch(() => undefined); // it has stopped meanwhile
+    void send();
   };
   removeAtStop(client, AppState.addEventListener("change", apply));
   if (AppState.currentState === "background") apply("background");

@@ -1,6 +1,6 @@
 // With the oldest Expo that the package supports. newest.mjs checks the types against the newest.
 // Follows example/README.md outside the checkout, with the tarballs in dist/: the app must type-check, Metro must bundle
-// it to Hermes bytecode for Android and iOS, and Expo must find the Swift module. It downloads Expo and React Native.
+// it to Hermes bytecode for Android and iOS, and Expo must find the native modules. It downloads Expo and React Native.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -48,13 +48,10 @@ try {
     console.log(`ok: ${platform}, ${statSync(bundle).size} bytes`);
   }
 
-  const { modules } = JSON.parse(tool("expo-modules-autolinking", "resolve", "--platform", "apple", "--json"));
+  const { modules } = JSON.parse(tool("expo-modules-autolinking", "resolve", "--platform", "android", "--json"));
   const linked = modules.find(({ packageName }) => packageName === "@parleychat/react-native");
-  assert.deepEqual(
-    linked?.pods.map(({ podName }) => podName),
-    ["ParleyStorage"],
-  );
-  assert.match(JSON.stringify(linked.modules), /ParleyStorageModule/);
+  assert.match(linked.projects[0].sourceDir, /android-work$/);
+  assert.match(JSON.stringify(linked.projects), /ParleyPlatformModule/);
   const turboModule = (platform) => {
     const { dependencies } = JSON.parse(tool("expo-modules-autolinking", "react-native-config", "--platform", platform, "--json"));
     return dependencies["@parleychat/react-native"].platforms[platform];

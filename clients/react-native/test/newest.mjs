@@ -43,6 +43,7 @@ try {
   writeFileSync(join(app, "tsconfig.json"), JSON.stringify(config));
   execFileSync(join(root, "node_modules/.bin/tsc"), ["-p", app], { stdio: "inherit" });
   console.log("ok: types");
+  execFileSync(process.execPath, [join(root, "test/spm.mjs"), join(app, "node_modules/react-native")], { stdio: "inherit" });
 } finally {
   rmSync(app, { recursive: true, force: true });
 }

@@ -243,6 +243,20 @@ test("cards and files are shown, and a refused message can be resent or discarde
   await button("Resend").click();
   await holds(() => bob.conversation(id).preview.text === "One");
 
+  await run(() => bob.control(id, { frozen: true }).then(() => client.send(id, "Refused")));
+  await button("Resend").waitFor();
+  await run(() => bob.control(id, { frozen: false, slowMode: 3600 }));
+  await button("Edit").click();
+  await holds(() => document.querySelector("textarea").value === "Refused");
+  await run(() => Promise.all(["In time", "Too early"].map((text) => client.send(id, text))));
+  await page.getByText(/Slow mode: next message in/).waitFor();
+  await holds(() => client.drafts(id).length === 1);
+  await run(() => client.description(id)); // the refusal precedes this reply
+  await button("Don’t send").waitFor();
+  await review("waiting");
+  await button("Don’t send").click();
+  await shown("Too early").waitFor({ state: "detached" });
+
   await show({ chat: { conversation: "external:no-such-order" } });
   await page.getByText("This conversation isn’t available.").waitFor();
 });

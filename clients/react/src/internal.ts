@@ -13,6 +13,8 @@ export { deviceChangeText, resendText, waitingText } from "./encryption/notice-t
 export { linkImageUrl, linkStatusText } from "./links/link-texts.ts";
 export { openPreviewedThread, previewOf } from "./list/preview.ts";
 export { useUnread } from "./list/use-unread.ts";
+export { useSlowMode } from "./conversation/use-slow-mode.ts";
+export { draftActions } from "./messages/draft-actions.ts";
 export { mayResend, refusalText, uploadText } from "./messages/draft-status.ts";
 export { actionsOf } from "./messages/message-actions.ts";
 export type { Row } from "./messages/rows.ts";

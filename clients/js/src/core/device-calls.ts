@@ -14,7 +14,7 @@ const logOutMarksWait = 3_000;
 
 type Needs = Pick<
   Core,
-  "changes" | "conversations" | "files" | "gate" | "marks" | "nudge" | "o" | "online" | "outbox" | "session" | "usable"
+  "changes" | "conversations" | "files" | "gate" | "marks" | "nudge" | "o" | "online" | "outbox" | "preferences" | "session" | "usable"
 >;
 
 /** The calls for the user's devices: their keys, their push addresses, and logging out. */

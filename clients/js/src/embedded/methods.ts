@@ -94,6 +94,19 @@ function adapted(client: HostClient): AdaptedApi {
       return client.download(id, media, fileOptions(this));
     },
     "push.set": (address) => client.push.set(address),
+    async "encryption.awaitLinkOffer"() {
+      let offered: string | undefined;
+      const confirm = (number: string) => {
+        offered = number;
+        throw new Error("undecided"); // unlike false, this keeps the offer
+      };
+      await encryption.awaitLink({ ...transferOptions(this), confirm }).catch((e: unknown) => offered ?? Promise.reject(e));
+      return offered;
+    },
+    async "encryption.declineLink"() {
+      const declined = encryption.awaitLink({ signal: this.signal, confirm: () => false });
+      await declined.catch((e: ParleyError) => e.reason === "unconfirmed_link" || Promise.reject(e));
+    },
     "encryption.awaitLink"() {
       return encryption.awaitLink(transferOptions(this));
     },

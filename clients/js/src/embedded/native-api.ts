@@ -229,6 +229,14 @@ export interface AdaptedApi {
   "push.set"(address: PushAddress): Promise<void>;
   /** This device's place in the user's account, now and whenever it may have changed. */
   "encryption.accounts"(this: Call): AsyncIterable<Account>;
+  /**
+   * On a new device: waits until a history has arrived, imports none of it, and returns the six digits to show. If the user sees the
+   * same on the other device, call `awaitLink`, and otherwise `declineLink`. If an import was interrupted, it completes that, and
+   * returns nothing.
+   */
+  "encryption.awaitLinkOffer"(this: Call<Progress>): Promise<string | undefined>;
+  /** After `awaitLinkOffer`: deletes the history that has arrived, and makes the link code void. */
+  "encryption.declineLink"(this: Call): Promise<void>;
   "encryption.awaitLink"(this: Call<Progress>): Promise<void>;
   "encryption.link"(this: Call<Progress>, code: string): Promise<void>;
   "encryption.enableBackup"(this: Call<Progress>): Promise<string>;

@@ -13,6 +13,6 @@ sdk=../../jvm/target
 classpath=$sdk/classes:$sdk/test-classes:$(cat $sdk/classpath):$(cat target/classpath)
 java=(java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.awt.headless=true)
 rm -rf target/classes target/*.png
-"${java[@]}" -cp "$classpath" org.jetbrains.kotlin.cli.jvm.K2JVMCompiler -no-stdlib -no-reflect -jvm-target 11 -cp "$classpath" \
+"${java[@]}" -cp "$(cat target/classpath)" org.jetbrains.kotlin.cli.jvm.K2JVMCompiler -no-stdlib -no-reflect -jvm-target 11 -cp "$classpath" \
 	-Xplugin="$(tr : '\n' <target/classpath | grep compose-compiler-plugin)" -d target/classes src ../src/main/kotlin/{Chat,ChatApp}.kt
 "${java[@]}" -cp "target/classes:$classpath" com.example.chat.RenderKt target

@@ -2,9 +2,9 @@
 import type { Conversation, Draft, Message } from "@parleychat/client";
 import {
   attempt,
+  draftActions,
   hasThread,
   may,
-  mayResend,
   quotedBy,
   refusalText,
   t,
@@ -14,7 +14,7 @@ import {
   useThreadRoot,
   type MessageActions,
 } from "@parleychat/react/internal";
-import type { ReactNode } from "react";
+import { useEffect, useState, type ReactNode } from "react";
 import { ActivityIndicator, Pressable, StyleSheet, View } from "react-native";
 import { TextButton } from "../ui/buttons.tsx";
 import { Label } from "../ui/Label.tsx";
@@ -85,7 +85,14 @@ export function DraftRow({ conversation, draft, first, repliedTo }: Shared & { d
   const { danger, inkSoft } = useColors();
   const { status, upload } = draft;
   const replyTo = quotedBy(draft, useThreadRoot(conversation.id));
-  const discard = () => void attempt(live.client.discard(draft));
+  const { retry, edit, discard } = draftActions(live, conversation, draft, repliedTo);
+  const editButton = edit && <TextButton label={t("Edit")} onPress={edit} />;
+  // The buttons stay hidden for as long as a send usually takes.
+  const [delayed, setDelayed] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setDelayed(true), 1000);
+    return () => clearTimeout(timer);
+  }, []);
   const quote = !!replyTo && (
     <View style={styles.quote}>
       <Quote message={repliedTo} />
@@ -95,14 +102,21 @@ export function DraftRow({ conversation, draft, first, repliedTo }: Shared & { d
     <Bubble message={draft} first={first} mark={status} quote={quote}>
       {status === "failed" && (
         <Status text={refusalText(draft, conversation)} color={danger}>
-          {mayResend(draft) && <TextButton label={t("Resend")} onPress={() => void attempt(live.client.resend(draft))} />}
-          <TextButton label={t("Discard")} color={danger} onPress={discard} />
+          {retry && <TextButton label={t("Resend")} onPress={retry} />}
+          {editButton}
+          <TextButton label={t("Discard")} color={danger} onPress={discard!} />
         </Status>
       )}
       {status === "queued" && upload && (
         <Status text={uploadText(upload, live)} color={inkSoft}>
-          <TextButton label={t("Cancel upload")} onPress={discard} />
+          <TextButton label={t("Cancel upload")} onPress={discard!} />
         </Status>
+      )}
+      {status === "queued" && !upload && delayed && (
+        <View style={[layout.row, styles.status]}>
+          {editButton}
+          <TextButton label={t("Don’t send")} color={danger} onPress={discard!} />
+        </View>
       )}
     </Bubble>
   );

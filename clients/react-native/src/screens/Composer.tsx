@@ -4,7 +4,6 @@ import {
   attempt,
   closedText,
   inputKey,
-  intervalText,
   isAdmin,
   may,
   t,
@@ -13,6 +12,7 @@ import {
   useLanguage,
   useLive,
   useProvided,
+  useSlowMode,
   useThreadRoot,
 } from "@parleychat/react/internal";
 import { useEffect, useRef, useState, type ComponentRef, type ReactElement } from "react";
@@ -59,6 +59,19 @@ export function Composer({ conversation: reference, pickFiles, style }: Composer
   );
 }
 
+/** It is no `Banner`, which a screen reader would announce every second. */
+function SlowMode({ seconds, until }: { seconds: number; until: Date | undefined }) {
+  const text = useSlowMode(seconds, until);
+  const { inkSoft } = useColors();
+  return (
+    <View role="timer" style={styles.slowMode}>
+      <Label size={13} centered color={inkSoft}>
+        {text}
+      </Label>
+    </View>
+  );
+}
+
 function Input({ conversation, pickFiles }: { conversation: Conversation } & Pick<ComposerProps, "pickFiles">) {
   const live = useLive();
   const { colors, dark } = usePalette();
@@ -92,7 +105,7 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
 
   return (
     <>
-      {!!slowMode && <Banner text={t("Slow mode: {span} between messages", { span: intervalText(slowMode) })} />}
+      {!!slowMode && <SlowMode seconds={slowMode} until={conversation.nextSendAt} />}
       {!!error && <Banner text={error} urgent />}
       {(editing ?? replyTo) && <Subject composer={composer} />}
       {withFiles && <PickedFiles files={picked.files} remove={picked.remove} />}
@@ -166,6 +179,7 @@ function Closed({ conversation }: { conversation: Conversation }) {
 }
 
 const styles = StyleSheet.create({
+  slowMode: { paddingTop: 6 },
   composer: { borderTopWidth: 1 },
   controls: { flexDirection: "row", alignItems: "flex-end", gap: 6, padding: 8 },
   input: {

@@ -5,7 +5,7 @@ import { eraseClient, openClient, ParleyError, repairClient } from "@parleychat/
 import { notificationOf } from "@parleychat/react-native/push";
 import { createActor } from "../../../conformance/js-actor.mjs";
 import { listen, run, send } from "./phone/loop.js";
-import { fileUrl, localPath, phone } from "./phone/state.js";
+import { fileUrl, localPath, phone, setAppState } from "./phone/state.js";
 import { bytesOf, textOf } from "./wire.mjs";
 
 /** Gives each of the driver's directories a phone of its own. The package reads the phone's paths before it first waits. */
@@ -39,11 +39,13 @@ listen(
         gc();
         return { scriptHeap: HermesInternal.getInstrumentedStats().js_allocatedBytes };
       },
+      setAppState,
+      backgroundWork: () => phone.work,
       caseNames: async () => Object.keys((await import("./cases.jsx")).cases),
       runCase: async (name, setup) => (await import("./cases.jsx")).runCase(name, setup),
     },
   }),
 );
 
-// On Android, React Native fires no timers in the background.
-run(() => phone.os === "android" && phone.appState === "background");
+// On Android, React Native fires no timers in the background, except during a headless task.
+run(() => phone.os === "android" && phone.appState === "background" && phone.work[phone.work.length - 1] !== "begin");

@@ -140,6 +140,17 @@ export const storageCases = {
     equal(await textsOf(ann, id), ["last words", "asleep?"]);
   },
 
+  async "a message that enters the outbox in the background is sent as background work"(setup) {
+    const { ann, bob, id } = await pair(setup);
+    setAppState("background");
+    await until(() => ann.connection.paused);
+    equal(phone.work, []);
+    await ann.send(id, "late");
+    await until(() => phone.work.length === 2 && ann.connection.paused);
+    equal(phone.work, ["begin", "end"]);
+    await until(async () => (await textsOf(bob, id)).length === 1);
+  },
+
   async "a client that opens in the background is paused"(setup) {
     setAppState("background");
     const ann = await open(setup, "ann");

@@ -260,7 +260,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
       {only !== "messages" &&
         (!selecting || editing) && ( // unmounting would discard the edit
           <Part part="Composer" conversation={conversation} thread={root}>
-            {slowMode > 0 && <SlowMode id={id} seconds={slowMode} items={timeline?.items ?? none} />}
+            {slowMode > 0 && <SlowMode seconds={slowMode} until={conversation.nextSendAt} />}
             {write ? (
               <Composer
                 key={editing ? `edit ${editing.seq}` : "new"}

@@ -2,11 +2,11 @@ import type { Conversation, Draft, Message } from "@parleychat/client";
 import { fewEmoji } from "../base/format.ts";
 import type { Live } from "../state/live.ts";
 import { Quote } from "../text/Quote.tsx";
-import { attempt } from "../ui/Toasts.tsx";
 import { Body } from "./Body.tsx";
 import { PendingRow } from "./PendingRow.tsx";
 import { UploadProgress } from "./UploadProgress.tsx";
-import { mayResend, refusalText } from "./draft-status.ts";
+import { draftActions } from "./draft-actions.ts";
+import { refusalText } from "./draft-status.ts";
 import { quotedBy } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
 
@@ -24,11 +24,7 @@ export function DraftBubble({ live, conversation, draft: d, answered, first, las
   const quoted = quotedBy(d, useThreadRoot(conversation.id));
   const emoji = d.kind === "text" && !quoted && !d.forwarded && !d.markdown && fewEmoji(d.text ?? "") > 0;
   const failed = d.status === "failed";
-  const discard = () => void attempt(live.client.discard(d));
-  const actions = {
-    retry: failed && mayResend(d) ? () => void attempt(live.client.resend(d)) : undefined,
-    discard: failed || d.upload ? discard : undefined,
-  };
+  const actions = draftActions(live, conversation, d, answered);
   return (
     <PendingRow
       draft={d}
@@ -42,7 +38,7 @@ export function DraftBubble({ live, conversation, draft: d, answered, first, las
         <>
           {quoted && <Quote message={answered} live={live} />}
           {d.upload ? (
-            <UploadProgress draft={d} upload={d.upload} cancel={discard} />
+            <UploadProgress draft={d} upload={d.upload} cancel={actions.discard!} />
           ) : (
             <Body message={d} conversation={conversation} actions={actions} live={live} time={time} />
           )}

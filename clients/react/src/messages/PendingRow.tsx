@@ -1,7 +1,9 @@
-import type { ReactNode } from "react";
+import { useState, type MouseEvent, type ReactNode } from "react";
 import type { Conversation, Draft } from "@parleychat/client";
 import { clockTime } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import { FloatingMenu, MenuItem, type Place } from "../ui/Menu.tsx";
 import { Part } from "../ui/parts.tsx";
 import type { MessageActions } from "../ui/slots.ts";
 import { Ticks } from "../ui/Ticks.tsx";
@@ -20,8 +22,23 @@ interface Props {
   content: (time: ReactNode) => ReactNode;
 }
 
+/** Moves the focus to the input of the row's chat or thread, because the row is about to go. */
+const focusInput = (e: MouseEvent) => e.currentTarget.closest(".pane")?.querySelector("textarea")?.focus();
+
 /** PendingRow lays out a message that the server has not stored yet. */
 export function PendingRow({ draft, conversation, actions, first, last, className, failure, content }: Props) {
+  const [menu, setMenu] = useState<Place>();
+  const close = () => setMenu(undefined);
+  const open = (e: MouseEvent) => {
+    e.preventDefault();
+    setMenu(e.type === "click" ? e.currentTarget.getBoundingClientRect() : { x: e.clientX, y: e.clientY });
+  };
+  const label = t("Unsent message");
+  const options = draft.status === "queued" && (
+    <button className="icon-button draft-options" aria-label={label} aria-haspopup="menu" onClick={open}>
+      <Icon name="dots" />
+    </button>
+  );
   const time = (
     <span className="meta" dir="ltr">
       <time dir="auto">{clockTime(draft.createdAt.getTime())}</time>
@@ -36,22 +53,43 @@ export function PendingRow({ draft, conversation, actions, first, last, classNam
           {t("Resend")}
         </button>
       )}
+      {actions.edit && (
+        <button className="button plain small" onClickCapture={focusInput} onClick={actions.edit}>
+          {t("Edit")}
+        </button>
+      )}
       <button className="button danger small" onClick={actions.discard}>
         {t("Discard")}
       </button>
     </div>
   );
   return (
-    <RowPartsContext.Provider value={{ content: content(null), time, footer }}>
+    <RowPartsContext.Provider value={{ content: content(null), time, footer: footer || options }}>
       <Part part="PendingMessage" message={draft} conversation={conversation} actions={actions} first={first} last={last}>
         <div className={`message own ${first ? "first" : ""} ${last ? "last" : ""}`}>
-          <div className={`bubble ${className}`}>
+          {options}
+          <div className={`bubble ${className}`} onContextMenu={options ? open : undefined}>
             <span className="hidden-text">{t("You")}: </span>
             {content(time)}
           </div>
         </div>
         {footer}
       </Part>
+      {menu && options && (
+        // The list must not take the menu's arrow keys.
+        <div role="none" onClickCapture={focusInput} onClick={close} onKeyDown={(e) => e.stopPropagation()}>
+          <FloatingMenu label={label} at={menu} close={close}>
+            {actions.edit && (
+              <MenuItem icon="pencil" act={actions.edit}>
+                {t("Edit")}
+              </MenuItem>
+            )}
+            <MenuItem icon="trash" danger act={actions.discard!}>
+              {t("Don’t send")}
+            </MenuItem>
+          </FloatingMenu>
+        </div>
+      )}
     </RowPartsContext.Provider>
   );
 }

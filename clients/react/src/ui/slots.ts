@@ -20,7 +20,7 @@ export interface MessageActions {
   readonly report?: Action;
   /** Sends a failed draft again, or repeats the question of a failed streamed reply. */
   readonly retry?: Action;
-  /** Drops a failed draft, or cancels its upload. */
+  /** Drops a failed draft, or cancels one that has not left yet. */
   readonly discard?: Action;
   readonly select?: Action;
   readonly pin?: Action;

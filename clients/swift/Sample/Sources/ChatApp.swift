@@ -29,7 +29,9 @@ struct ChatApp: App {
     } else if phase == .background {
       let task = UIApplication.shared.beginBackgroundTask()
       Task {
+        async let drained = client.drainOutbox()  // for up to 25 seconds
         try? await client.pause()
+        _ = try? await drained
         UIApplication.shared.endBackgroundTask(task)
       }
     }

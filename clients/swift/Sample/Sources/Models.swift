@@ -44,12 +44,12 @@ final class ChatModel {
     }
   }
 
-  func appeared(_ row: TimelineRow) async {
+  func appeared(_ row: TimelineRow, inForeground: Bool) async {
     guard let timeline else { return }
     await attempt {
       if row.key == rows.first?.key, timeline.hasOlder { try await client.loadOlder(in: id) }
       if row.key == rows.last?.key, timeline.hasNewer { try await client.loadNewer(in: id) }
-      if row.key == rows.last?.key { try await client.markRead(id, upTo: timeline.to) }
+      if row.key == rows.last?.key, inForeground { try await client.markRead(id, upTo: timeline.to) }
     }
   }
 

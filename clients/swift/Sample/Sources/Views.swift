@@ -28,6 +28,7 @@ struct ConversationList: View {
 struct Chat: View {
   @State private var model: ChatModel
   @State private var picked: PhotosPickerItem?
+  @Environment(\.scenePhase) private var phase
   @State private var position: String?
 
   init(model: ChatModel) {
@@ -38,7 +39,9 @@ struct Chat: View {
     ScrollView {
       LazyVStack(spacing: 6) {
         ForEach(model.rows, id: \.key) { row in
-          Bubble(model: model, row: row).task(id: model.timeline?.to) { await model.appeared(row) }
+          Bubble(model: model, row: row).task(id: phase == .active ? model.timeline?.to : nil) {
+            await model.appeared(row, inForeground: phase == .active)
+          }
         }
       }
       .scrollTargetLayout()

@@ -26,10 +26,12 @@ final class SampleTests: ParleyTestCase {
     let chat = await ChatModel(client: ann, id: id)
     let showing = Task { await chat.run() }
     try await eventually {
-      for row in await chat.rows { await chat.appeared(row) }
+      for row in await chat.rows { await chat.appeared(row, inForeground: false) }
       return await chat.rows.map(\.text) == texts
     }
     try await eventually { await chat.rows.first?.senderName == "Bob Okafor" }
+    try await eventually { await app.conversations.first?.unread == 120 }
+    for row in await chat.rows { await chat.appeared(row, inForeground: true) }
     try await eventually { await app.conversations.first?.unread == 0 }
 
     try await ann.pause()

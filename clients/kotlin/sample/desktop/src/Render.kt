@@ -31,6 +31,8 @@ private suspend fun walkThrough(server: Server, out: File) {
         screen.save(File(out, "list.png"))
         screen.click("Book club")
         screen.find("Chapter 119")
+        check(ann.conversations().single { it.title == "Book club" }.unread > 0) { "messages were read in the background" }
+        inForeground.value = true
         ann.conversationLists().first { list -> list.any { it.title == "Book club" && it.unread == 0 } }
         screen.find("Preface") { screen.scrollBack() }
         screen.click("Back")

@@ -3,7 +3,7 @@
 import { FileSystem } from "./file-system.js";
 import { call, callSync, newId, send } from "./loop.js";
 import { ExpoSQLite } from "./sqlite.js";
-import { emitter, phone } from "./state.js";
+import { emitter, ParleyPlatform, phone } from "./state.js";
 
 export { Platform } from "./react-native.js";
 
@@ -60,7 +60,7 @@ const modules = {
 export const requireNativeModule = (name) => modules[name] ?? emitter();
 
 export const requireOptionalNativeModule = (name) =>
-  name === "ParleyStorage" && phone.hasStorageModule ? { directory: () => `${phone.home}/Library/Application Support/parley` } : null;
+  name === "ParleyPlatform" && phone.os === "android" ? ParleyPlatform : null;
 
 export const isRunningInExpoGo = () => false;
 export const uuid = { v4: () => String(newId()) };

@@ -16,6 +16,7 @@ export const AppState = {
   },
   addEventListener: phone.appStates.addListener,
 };
+export const AppRegistry = { registerHeadlessTask() {} };
 export const useColorScheme = () => "light";
 export const StyleSheet = { create: (styles) => styles };
 export const AccessibilityInfo = { announceForAccessibility: (text) => phone.announced.push(text) };

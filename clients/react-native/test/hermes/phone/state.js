@@ -25,6 +25,8 @@ const initial = () => ({
   hasMlsModule: true,
   diskFull: false,
   appState: "active",
+  /** The calls that began and ended background work. */
+  work: [],
   network: { type: "WIFI", isConnected: true },
   sockets: 0,
   /** Called with each new socket, during its handshake. */
@@ -41,6 +43,13 @@ const initial = () => ({
 
 /** The simulated phone. Tests change it. */
 export const phone = { ...initial(), appStates: emitter(), networks: emitter(), pushTokens: emitter(), backButton: emitter() };
+
+/** Stands in for the package's native module of either system. */
+export const ParleyPlatform = {
+  directory: () => `${phone.home}/Library/Application Support/parley`,
+  beginWork: () => void phone.work.push("begin"),
+  endWork: () => void phone.work.push("end"),
+};
 
 export const resetPhone = () => void Object.assign(phone, initial());
 

@@ -1,6 +1,6 @@
 // Stands in for cpp/ParleyMls.cpp, which this Hermes cannot load. The calls reach the same C module, in a process of its own.
 import { callSync, newId, send } from "./loop.js";
-import { phone } from "./state.js";
+import { ParleyPlatform, phone } from "./state.js";
 
 const ParleyMls = {
   open() {
@@ -12,4 +12,6 @@ const ParleyMls = {
   close: ({ id }) => send("mlsClose", id),
 };
 
-export const TurboModuleRegistry = { get: (name) => (name === "ParleyMls" && phone.hasMlsModule ? ParleyMls : null) };
+export const TurboModuleRegistry = {
+  get: (name) => ({ ...(phone.hasMlsModule && { ParleyMls }), ...(phone.hasStorageModule && { ParleyPlatform }) })[name] ?? null,
+};

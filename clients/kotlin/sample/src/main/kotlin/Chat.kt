@@ -15,7 +15,11 @@ import androidx.compose.ui.graphics.Color
 import androidx.compose.ui.unit.dp
 import io.github.parleychat.*
 import kotlinx.coroutines.*
+import kotlinx.coroutines.flow.*
 import java.io.File
+
+/** Whether the user can see the screen, which stays composed in the background. */
+val inForeground = MutableStateFlow(false)
 
 @OptIn(ExperimentalMaterial3Api::class)
 @Composable
@@ -40,6 +44,7 @@ private fun Messages(client: ParleyClient, id: String, calls: CoroutineScope) {
             Bubble(client, id, row) { draft -> calls.launch { client.resend(draft.id) } }
             LaunchedEffect(state.from, state.to) {
                 if (row == state.rows.first() && state.hasOlder) calls.launch { client.loadOlder(id) }
+                inForeground.first { it }
                 if (row == state.rows.last()) calls.launch { if (state.hasNewer) client.loadNewer(id) else client.markRead(id, state.to) }
             }
         }

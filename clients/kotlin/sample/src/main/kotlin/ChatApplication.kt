@@ -16,6 +16,7 @@ class ChatApplication : Application() {
         val observer = LifecycleEventObserver { _, event ->
             if (event == Lifecycle.Event.ON_START) scope.launch { runCatching { client.await().resume() } }
             if (event == Lifecycle.Event.ON_STOP) scope.launch { runCatching { client.await().pause() } }
+            if (event == Lifecycle.Event.ON_STOP) sendInBackground(this)
         }
         ProcessLifecycleOwner.get().lifecycle.addObserver(observer)
     }

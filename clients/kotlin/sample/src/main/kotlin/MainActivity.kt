@@ -9,6 +9,7 @@ import androidx.compose.material3.Text
 import androidx.compose.runtime.*
 import androidx.compose.runtime.saveable.rememberSaveable
 import androidx.compose.ui.Modifier
+import androidx.lifecycle.*
 import io.github.parleychat.ParleyClient
 
 class MainActivity : ComponentActivity() {
@@ -18,6 +19,7 @@ class MainActivity : ComponentActivity() {
         val app = application as ChatApplication
         requestPermissions(arrayOf(Manifest.permission.POST_NOTIFICATIONS), 0)
         registerForPush(app)
+        lifecycle.addObserver(LifecycleEventObserver { _, event -> inForeground.value = event == Lifecycle.Event.ON_RESUME })
         setContent {
             val opened by produceState<Result<ParleyClient>?>(null) { value = runCatching { app.client.await() } }
             var openId by rememberSaveable { mutableStateOf(intent.getStringExtra("conversation")) }

@@ -1,0 +1,31 @@
+import type { Conversation, Draft, Message } from "@parleychat/client";
+import { t } from "../base/i18n.ts";
+import { may } from "../base/may.ts";
+import { inputKey } from "../base/thread.ts";
+import type { Live } from "../state/live.ts";
+import type { MessageActions } from "../ui/slots.ts";
+import { attempt } from "../ui/Toasts.tsx";
+import { mayResend } from "./draft-status.ts";
+
+/** Returns what the user can do with a draft. `edit` takes it out of the outbox, and puts its text back into the input. */
+export function draftActions(live: Live, c: Conversation, d: Draft, repliedTo: Message | null | undefined): MessageActions {
+  const remove = () => attempt(live.client.discard(d), { bad_request: t("This message may already have been sent.") });
+  async function edit(): Promise<void> {
+    if (!(await remove())) return;
+    const input = inputKey(c.id, d.thread);
+    const typed = live.begun(input);
+    if (!`${typed}\n`.startsWith(`${d.text}\n`)) live.begin(input, typed ? `${d.text}\n${typed}` : d.text!); // once, at a double click
+    if (repliedTo && d.replyTo !== d.thread) live.answer(input, repliedTo);
+    if (!d.thread) return;
+    live.setAlsoToChat(input, !d.threadOnly);
+    live.requestThread({ conversation: c.id, root: d.thread });
+  }
+  if (d.status === "sent") return {};
+  // The input cannot hold the other parts of a message.
+  const onlyText = d.text && (d.link || !d.card) && !(d.metadata || d.media || d.markdown || d.forwarded);
+  return {
+    retry: d.error && mayResend(d) ? () => void attempt(live.client.resend(d)) : undefined,
+    edit: onlyText && may.writeIn(c, d.thread) ? () => void edit() : undefined,
+    discard: () => void remove(),
+  };
+}
