@@ -19,20 +19,17 @@ test("a text that waits offline can be cancelled or edited, and the others keep 
   const [{ page }, bob] = await Promise.all([logIn(browser, server, "ann"), logIn(browser, server, "bob")]);
   await begin(page, "bob");
   await server.kill();
-  await page.getByText(/Connecting|No connection|Offline/i).first().waitFor();
+  await page.locator(".banner").first().waitFor();
   for (const text of ["one", "regret", "tpyo", "two"]) await write(page, text);
   await mark(page, "two", "queued");
 
   await page.getByRole("button", { name: "Unsent message" }).nth(1).press("Enter");
   await page.getByRole("menuitem", { name: "Don’t send" }).waitFor();
   await page.keyboard.press("ArrowDown");
-  await page.waitForTimeout(1200); await page.screenshot({path:"/tmp/w/outbox-a.png"}); //SHOT
   await page.keyboard.press("Enter");
   await bubble(page, "regret").waitFor({ state: "detached" });
 
-  await page.setViewportSize({width:390,height:700}); await page.emulateMedia({colorScheme:"dark"}); await page.waitForTimeout(600); //SHOT
   await page.locator(".bubble", { hasText: "tpyo" }).click({ button: "right" });
-  await page.waitForTimeout(500); await page.screenshot({path:"/tmp/w/outbox-b.png"}); //SHOT
   await page.getByRole("menuitem", { name: "Edit" }).click();
   await until("the focused input has the text", () => page.evaluate(() => document.activeElement.value === "tpyo"));
   await write(page, "three");

@@ -323,10 +323,17 @@ function afterChanges(c: Changes): (place: Place, stored: MessageRecord | undefi
 /**
  * The old device may have sent the queued drafts, even under other numbers, or may still do so. So they fail, and the user decides.
  * They keep their stream and number, and `streams` is kept, so the outbox marks a draft as sent if its message arrives.
+ * One without a number gets the one that the old device would give it.
  */
-function asNewDevice({ meta, drafts }: Outbox): Changes {
+function asNewDevice({ meta, lanes, drafts }: Outbox): Changes {
+  const laneOf = new Map(lanes.map(({ conversation, stream, next }) => [conversation, { stream, next }]));
+  const numbered = (d: DraftRecord): DraftRecord => {
+    const { stream, next } = laneOf.get(d.conversation) ?? { stream: meta?.stream ?? 0n, next: 1 };
+    laneOf.set(d.conversation, { stream, next: next + 1 });
+    return d.files && !d.media ? d : { ...d, stream, number: next };
+  };
   const failed = (d: DraftRecord): DraftRecord => ({
-    ...d,
+    ...(d.waiting ? numbered(d) : d),
     status: "failed",
     waiting: undefined,
     code: -1,
@@ -336,6 +343,6 @@ function asNewDevice({ meta, drafts }: Outbox): Changes {
   return {
     ...noChanges(),
     meta: meta && { ...meta, device: randomHex(16), stream: 0n, cursor: new Uint8Array() },
-    drafts: drafts.map((d) => (d.status === "queued" || d.waiting ? failed(d) : d)),
+    drafts: [...drafts].sort((a, b) => a.order - b.order).map((d) => (d.status === "queued" || d.waiting ? failed(d) : d)),
   };
 }

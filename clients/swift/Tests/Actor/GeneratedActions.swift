@@ -129,6 +129,10 @@ import Parley
     request in
     try await request.client().drafts(in: request.args[0].read(String.self))
   }
+  actions["drainOutbox"] = {
+    request in
+    try await request.client().drainOutbox(timeout: request.args[0].read(Double?.self).map { $0 / 1000 })
+  }
   actions["edit"] = {
     request in
     try await request.client().edit(
@@ -177,6 +181,10 @@ import Parley
     request in
     try await request.client().encryption.awaitLink()
   }
+  actions["encryption.awaitLinkOffer"] = {
+    request in
+    try await request.client().encryption.awaitLinkOffer()
+  }
   actions["encryption.backUp"] = {
     request in
     try await request.client().encryption.backUp()
@@ -184,6 +192,10 @@ import Parley
   actions["encryption.confirmRecoveryCode"] = {
     request in
     try await request.client().encryption.confirmRecoveryCode(request.args[0].read(String.self))
+  }
+  actions["encryption.declineLink"] = {
+    request in
+    try await request.client().encryption.declineLink()
   }
   actions["encryption.describeLink"] = {
     request in

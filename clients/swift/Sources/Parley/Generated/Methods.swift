@@ -229,7 +229,8 @@ extension ParleyClient {
     return try await engine.call("devices", arguments, isolation: isolation, as: [Device].self)
   }
 
-  /// Deletes a failed draft, or cancels one whose files are not uploaded yet.
+  /// Deletes a failed draft, or cancels a queued one, which the server then never stores. It fails with
+  /// `badRequest` if the server may already have the message. The draft is then sent as usual.
   public func discard(draftID: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [draftID.wire]
     _ = try await engine.call("discard", arguments, isolation: isolation, as: Wire.self)
@@ -265,6 +266,17 @@ extension ParleyClient {
   ) async throws -> [Draft] {
     let arguments: [Wire] = [conversation.wire]
     return try await engine.call("drafts", arguments, isolation: isolation, as: [Draft].self)
+  }
+
+  /// Sends everything that is queued, for up to `timeout` (25 seconds by default), and returns whether nothing is
+  /// queued any more. Run it as background work. A paused client is connected meanwhile, still confirms no
+  /// delivery, and then disconnects again.
+  public func drainOutbox(
+    timeout: TimeInterval? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Bool {
+    let arguments: [Wire] = [Wire.milliseconds(timeout)]
+    return try await engine.call("drainOutbox", arguments, isolation: isolation, as: Bool.self)
   }
 
   /// Replaces the text of one of the user's own messages. Without a connection, the edit is queued.
@@ -593,7 +605,8 @@ extension ParleyClient {
 
   /// Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, sends
   /// the outbox for up to `timeout` (5 seconds by default), and disconnects. It returns once it has disconnected or
-  /// is resumed. Later sends are queued.
+  /// is resumed. Later sends are queued. While `drainOutbox` runs, it returns on time, and leaves the disconnecting
+  /// to that call.
   public func pause(timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [Wire.milliseconds(timeout)]
     _ = try await engine.call("pause", arguments, isolation: isolation, as: Wire.self)
@@ -1472,6 +1485,23 @@ extension ParleyClient.Encryption {
     )
   }
 
+  /// On a new device: waits until a history has arrived, imports none of it, and returns the six digits to show. If
+  /// the user sees the same on the other device, call `awaitLink`, and otherwise `declineLink`. If an import was
+  /// interrupted, it completes that, and returns nothing.
+  public func awaitLinkOffer(
+    progress: (@Sendable (TransferProgress) -> Void)? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> String? {
+    let arguments: [Wire] = []
+    return try await engine.call(
+      "encryption.awaitLinkOffer",
+      arguments,
+      progress: reporter(progress),
+      isolation: isolation,
+      as: String?.self
+    )
+  }
+
   /// Appends the changes to the backup now. This also happens automatically.
   public func backUp(
     progress: (@Sendable (TransferProgress) -> Void)? = nil,
@@ -1491,6 +1521,12 @@ extension ParleyClient.Encryption {
   public func confirmRecoveryCode(_ code: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [code.wire]
     _ = try await engine.call("encryption.confirmRecoveryCode", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// After `awaitLinkOffer`: deletes the history that has arrived, and makes the link code void.
+  public func declineLink(isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = []
+    _ = try await engine.call("encryption.declineLink", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// On an old device: checks a link code, and returns the device for the user to confirm.

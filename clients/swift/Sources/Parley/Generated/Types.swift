@@ -322,6 +322,8 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let members: [Member]?
   /// The user is no longer a member. Stored messages stay readable.
   public let left: Bool
+  /// In slow mode: when the server takes the user's next message, by this device's clock. It can be in the past.
+  public let nextSendAt: Date?
   /// How far the user's own messages have come, for every sequence from 1 to `last`, in order.
   public let ticks: [TickRange]
   /// The first of the resent messages that count in `unread` although `read` has passed them. Open the conversation
@@ -376,6 +378,7 @@ extension Conversation: WireReadable {
     self.preview = try wire["preview"].read(Message?.self)
     self.members = try wire["members"].read([Member]?.self)
     self.left = try wire["left"].read(Bool.self)
+    self.nextSendAt = try wire["nextSendAt"].read(Date?.self)
     self.ticks = try wire["ticks"].read([TickRange].self)
     self.firstUnseen = try wire["firstUnseen"].read(Int?.self)
     self.backendOwned = try wire["backendOwned"].read(or: false)
@@ -531,7 +534,7 @@ public struct Draft: Sendable, Hashable, Identifiable {
   public let caption: String?
   /// Its files, if it has any.
   public let attachments: [Attachment]
-  /// Set until its files are uploaded. Meanwhile `discard` cancels it.
+  /// Set until its files are uploaded.
   public let upload: UploadProgress?
   /// Set if it is a poll.
   public let poll: Poll?

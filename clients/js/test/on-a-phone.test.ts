@@ -133,6 +133,7 @@ test("a document is downloaded under its name and type, unless it could run", as
     assert.deepEqual(await bob.download(id, media[i]!), file);
     if (!file.path.endsWith(".bin")) directories.push(dirname(file.path));
   }
+  await bob.markRead(id);
   await bob.deleteForMe(id, [seq]);
   await eventually(() => directories.filter(existsSync), []);
 });
