@@ -14,23 +14,33 @@ const (
 	crowdEvery = 20 * time.Millisecond
 
 	crowdSkipsMax = 128
+
+	// crowdSlice is the most waiting sessions that are written before the poller reads again, and writes to
+	// the others. A push to more users always waits, so that a large room does not delay other conversations.
+	crowdSlice = 512
 )
 
 // crowdStamp is the time of a push to many users in milliseconds, modulo 2^16. It is 0 for a push
 // to few. A stamp that wraps around only makes one push wait.
 type crowdStamp uint16
 
+// alwaysWaits is the stamp of a push to more than crowdSlice users.
+const alwaysWaits crowdStamp = 1
+
 func stampFor(users int) crowdStamp {
 	if users < crowdMin {
 		return 0
 	}
-	return max(crowdStamp(timing.Now()/time.Millisecond), 1)
+	if users > crowdSlice {
+		return alwaysWaits
+	}
+	return max(crowdStamp(timing.Now()/time.Millisecond), alwaysWaits+1)
 }
 
 // markPushLocked schedules the write of a push.
 func (c *session) markPushLocked(at crowdStamp) {
-	busy := false
-	if at != 0 {
+	busy := at == alwaysWaits
+	if at > alwaysWaits {
 		busy = c.crowdAt != 0 && at-c.crowdAt < crowdStamp(crowdEvery/time.Millisecond)
 		c.crowdAt = at
 	}

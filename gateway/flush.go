@@ -33,6 +33,9 @@ type flusher struct {
 	wrote  time.Time     // when the crowd was written last
 	waiter *time.Timer   // has it written again; nil while that is not due
 
+	pass []*session // the crowd that is being written, a slice at a time
+	next int        // in pass
+
 	backoff crowdBackoff
 }
 
@@ -61,11 +64,23 @@ func (f *flusher) addCrowd(c *session) {
 }
 
 // take makes what has gathered the list, and uses the memory of the last one again.
-func (f *flusher) take() {
+// It reports whether sessions are left that could be written now.
+func (f *flusher) take() (more bool) {
 	clear(f.list)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.list, f.dirty = f.dirty, f.list[:0]
+	if f.next == len(f.pass) {
+		f.startPassLocked()
+	}
+	slice := f.pass[f.next:min(f.next+crowdSlice, len(f.pass))]
+	f.list, f.next = append(f.list, slice...), f.next+len(slice)
+	clear(slice)
+	return f.next < len(f.pass) || (len(f.crowd) > 0 && f.waiter == nil)
+}
+
+// startPassLocked begins to write the crowd, or sets the timer for that.
+func (f *flusher) startPassLocked() {
 	if len(f.crowd) == 0 || f.waiter != nil {
 		return
 	}
@@ -77,9 +92,7 @@ func (f *flusher) take() {
 	}
 	f.backoff.wrote()
 	f.wrote, f.crowdedDue = now, f.first
-	f.list = append(f.list, f.crowd...)
-	clear(f.crowd)
-	f.crowd = f.crowd[:0]
+	f.pass, f.next, f.crowd = f.crowd, 0, f.pass[:0]
 }
 
 // endWait has the crowd written, now or with what is written next.
@@ -95,7 +108,7 @@ func (f *flusher) endWait() {
 func (f *flusher) flush() {
 	f.listDue = time.Duration(f.due.Load())
 	f.asked.Store(false)
-	f.take()
+	more := f.take()
 	now := timing.Now()
 	for i, c := range f.list {
 		if i%prefetchWrites == 0 {
@@ -103,13 +116,16 @@ func (f *flusher) flush() {
 		}
 		now = c.flush(now)
 	}
+	if more {
+		f.ask()
+	}
 }
 
 // waits reports whether somebody has something to say.
 func (f *flusher) waits() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.dirty)+len(f.crowd) > 0
+	return len(f.dirty)+len(f.crowd) > 0 || f.next < len(f.pass)
 }
 
 // Flush ends a batch of replies and pushes: what has gathered is written now.
