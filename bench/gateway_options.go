@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -17,10 +18,11 @@ const (
 	ShapePipelined = "pipelined" // many on their way in each pair
 	ShapeFanout    = "fanout"    // each message to the 499 others of a group
 	ShapeChannel   = "channel"   // each message to everybody else, who follow a channel
+	ShapeRoom      = "room"      // all users view one room, and write in turn
 )
 
 // Shapes are the names of all.
-var Shapes = []string{ShapeIdle, ShapeConnect, ShapeSpread, ShapePipelined, ShapeFanout, ShapeChannel}
+var Shapes = []string{ShapeIdle, ShapeConnect, ShapeSpread, ShapePipelined, ShapeFanout, ShapeChannel, ShapeRoom}
 
 // The backends of Gateway.
 const (
@@ -84,6 +86,8 @@ func (o GatewayOptions) withDefaults() GatewayOptions {
 		users, inFlight = 200, 32
 	case ShapeChannel:
 		users = 2000
+	case ShapeRoom:
+		users, o.Rate = 10_000, cmp.Or(o.Rate, 20)
 	}
 	if o.Users == 0 {
 		o.Users = users
@@ -109,7 +113,7 @@ func (o *GatewayOptions) members() int {
 	switch o.Shape {
 	case ShapeFanout:
 		return sockets.GroupMax
-	case ShapeChannel:
+	case ShapeChannel, ShapeRoom:
 		return o.Users
 	}
 	return 2
@@ -132,8 +136,12 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --share must be positive, and cannot be combined with --rate or the idle and connect shapes", ErrOptions)
 	case o.Gateways > 0 && o.Backend != BackendServer:
 		return fmt.Errorf("%w: --gateways requires --backend server", ErrOptions)
-	case o.Replicas != 0 && (o.Replicas != 3 && o.Replicas != 5 || o.Backend != BackendServer || o.Gateways > 0 || o.Trouble != ""):
-		return fmt.Errorf("%w: --replicas must be 3 or 5, requires --backend server, and cannot be combined with --gateways or --trouble", ErrOptions)
+	case o.Replicas != 0 && (o.Replicas != 3 && o.Replicas != 5 || o.Backend != BackendServer || o.Gateways > 0 || (o.Trouble != "" && o.Trouble != TroubleFailover)):
+		return fmt.Errorf("%w: --replicas must be 3 or 5, requires --backend server, and cannot be combined with --gateways or a --trouble other than failover", ErrOptions)
+	case o.Trouble == TroubleFailover && (o.Replicas == 0 || len(o.Layouts) > 0):
+		return fmt.Errorf("%w: --trouble failover requires --replicas, and cannot be combined with --layouts", ErrOptions)
+	case o.Shape == ShapeRoom && (!serverOnly || o.Users < 3 || o.Rate > 10_000):
+		return fmt.Errorf("%w: --shape room requires --backend server, 3 --users or more, a --rate up to 10,000 and no --baseline", ErrOptions)
 	case o.Replicas == 0 && slices.Contains(o.Baselines, baselineSingle):
 		return fmt.Errorf("%w: --baseline single requires --replicas", ErrOptions)
 	case o.Deaf > 0 && (o.Shape != ShapeFanout || o.Backend != BackendServer):
@@ -149,8 +157,8 @@ func (o GatewayOptions) Check() error {
 	case o.Messages != 0 && (o.Messages < o.Clients || !serverOnly || o.Replicas > 0 || o.Deaf > 0 || o.Rate > 0 || o.Share > 0 || o.Trouble != ""):
 		return fmt.Errorf("%w: --messages must be at least --clients, requires a shape that sends to --backend server, "+
 			"and cannot be combined with --baseline, --replicas, --deaf, --rate, --share or --trouble", ErrOptions)
-	case o.Singles != 0 && (o.Singles < 0 || o.Singles > sockets.UsersMax/2 || !serverOnly || o.Shape != ShapePipelined || o.Users%2 != 0 || o.Messages > 0 || o.Trouble != ""):
-		return fmt.Errorf("%w: --singles must be between 1 and %d, requires --shape pipelined, even --users and --backend server, "+
+	case o.Singles != 0 && (o.Singles < 0 || o.Singles > sockets.UsersMax/2 || !serverOnly || (o.Shape != ShapePipelined && o.Shape != ShapeRoom) || o.Users%2 != 0 || o.Messages > 0 || o.Trouble != ""):
+		return fmt.Errorf("%w: --singles must be between 1 and %d, requires --shape pipelined or room, even --users and --backend server, "+
 			"and cannot be combined with --baseline, --messages or --trouble", ErrOptions, sockets.UsersMax/2)
 	case o.Stages && (!serverOnly || o.Gateways > 0 || o.Replicas > 0 || o.Messages > 0):
 		return fmt.Errorf("%w: --stages requires a shape that sends to --backend server, "+
@@ -176,6 +184,9 @@ func (o GatewayOptions) Check() error {
 
 // crews share the users out among the processes of clients.
 func (o *GatewayOptions) crews(target string) []sockets.Options {
+	if o.Shape == ShapeRoom {
+		return o.roomCrews()
+	}
 	members := o.members()
 	conversations := o.Users / members
 	crews := make([]sockets.Options, o.Clients)

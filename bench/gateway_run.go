@@ -59,7 +59,7 @@ func (o *GatewayOptions) run(ctx context.Context, target string) (*Report, error
 		err = r.load(ctx)
 	}
 	stop := r.nodes.stop
-	if o.layout.nodes > 0 {
+	if o.layout.nodes > 0 || o.Trouble == TroubleFailover {
 		stop = r.nodes.kill
 	}
 	err = errors.Join(err, r.crews.end(), r.singles.end(), stop())
@@ -111,6 +111,12 @@ func (r *gatewayRun) start(ctx context.Context) (err error) {
 		r.nodes = nodes{r.server}
 	}
 	r.server = r.nodes[0]
+	if r.Shape == ShapeRoom {
+		if err := createRoom(ctx, r.server); err != nil {
+			return err
+		}
+		r.say("  room %q is at http://%s", roomID, r.server.address)
+	}
 	options := r.GatewayOptions.crews(r.target)
 	for i := range options {
 		options[i].Address, options[i].Away = r.nodes[i%len(r.nodes)].address, r.away
@@ -226,6 +232,13 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.Shape == ShapeRoom { // only now can the other processes learn the writers' last sequence
+		final, err := r.ask("stop")
+		if err != nil {
+			return err
+		}
+		last.join(final)
+	}
 	if r.Deaf == 0 && h.Lost+last.Lost > 0 {
 		r.flaw(int(h.Lost+last.Lost), "disconnected: %d connections were lost", h.Lost+last.Lost)
 	}
@@ -278,6 +291,9 @@ func (r *gatewayRun) connect(ctx context.Context, before *glance) error {
 	}
 	if h.Flaws > 0 {
 		return fmt.Errorf("create conversations: %v", h.Words)
+	}
+	if r.Shape == ShapeRoom {
+		r.metrics["join_s"] = time.Since(before.server.at).Seconds()
 	}
 	if r.Users >= manyUsers {
 		after = r.read(ctx)

@@ -13,6 +13,7 @@ const singleRate = 2
 func (o *GatewayOptions) singlesOf(c sockets.Options) sockets.Options {
 	c.First, c.Users, c.Network = o.Users, 2*o.Singles, o.Clients+1
 	c.InFlight, c.Rate = 1, float64(singleRate*o.Singles)
+	c.Room, c.Channel, c.Members, c.Receipts = "", false, 2, true
 	return c
 }
 

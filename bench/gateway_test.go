@@ -66,9 +66,11 @@ func testShapes(t *testing.T, executable string) {
 		{"open", GatewayOptions{Shape: ShapeSpread, Backend: BackendServer, Users: 50, Rate: 200, Duration: seldom}, []string{"late_ms_p50", "deliver_ms_p99"}},
 		{"marks", GatewayOptions{Shape: ShapeFanout, Backend: BackendServer, Users: 500, Rate: 20, Marks: 100 * time.Millisecond, Duration: seldom}, []string{"spread_ms_p50"}},
 		{"channel", GatewayOptions{Shape: ShapeChannel, Backend: BackendServer, Users: 700, Duration: seldom}, []string{"spread_ms_p50", "deliver_ms_p99"}},
+		{"room", GatewayOptions{Shape: ShapeRoom, Backend: BackendServer, Users: 100, Clients: 2, Singles: 2, Duration: seldom}, []string{"join_s", "deliver_ms_p99", "single_ms_p99"}},
+		{"room-failover", GatewayOptions{Shape: ShapeRoom, Backend: BackendServer, Users: 600, Replicas: 3, Trouble: TroubleFailover, Duration: seldom}, []string{"back_ms", "deliver_ms_p99"}},
 		{"deaf", GatewayOptions{Shape: ShapeFanout, Backend: BackendServer, Users: 500, Deaf: 400, Rate: 50}, []string{"outbox_kib_per_deaf", "msgs_per_s"}},
 	} {
-		if !testenv.Long() && !slices.Contains([]string{"idle", "spread", "together", "channel"}, test.name) {
+		if !testenv.Long() && !slices.Contains([]string{"idle", "spread", "together", "channel", "room"}, test.name) {
 			continue
 		}
 		t.Run(test.name, func(t *testing.T) {

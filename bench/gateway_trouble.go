@@ -20,10 +20,13 @@ const (
 	TroubleUpgrade = "upgrade" // every process is replaced, one after the other
 	TroubleStore   = "store"   // the process with the store is killed
 	TroubleKill    = "kill"    // a single-process server is killed and started again
+
+	// TroubleFailover kills the leader of a cluster, and all clients reconnect to the other nodes at once.
+	TroubleFailover = "failover"
 )
 
 // Troubles are the names of all.
-var Troubles = []string{TroubleStorm, TroubleGateway, TroubleUpgrade, TroubleStore, TroubleKill}
+var Troubles = []string{TroubleStorm, TroubleGateway, TroubleUpgrade, TroubleStore, TroubleKill, TroubleFailover}
 
 // trouble makes it, and waits until everybody is connected again. What is lost by
 // it must be sent again by the rules of the protocol, and nothing else.
@@ -39,6 +42,8 @@ func (r *gatewayRun) trouble(ctx context.Context) (*heard, error) {
 		err = r.kill(ctx, r.Trouble)
 	case TroubleKill:
 		err = r.crash(ctx)
+	case TroubleFailover:
+		command, err = r.failOver(ctx)
 	case TroubleUpgrade:
 		err = r.upgrade(ctx)
 	}

@@ -77,6 +77,7 @@ var rows = []struct {
 	format  string
 }{
 	{"connects", []string{"connects_per_s", "cpu_us_per_connect"}, "%.0f/s, %.0f µs server CPU each"},
+	{"room", []string{"join_s"}, "all viewers had connected, joined and read a page after %.1f s"},
 	{"reconnects", []string{"returns_per_s", "cpu_us_per_return", "turned_away"}, "%.0f/s, %.0f µs server CPU each; %.0f handshakes deferred"},
 	{"memory", []string{"rss_kib_per_connection", "kernel_kib_per_connection"}, "%.2f KiB/connection in the server, %.2f KiB in the kernel"},
 	{"gateways", []string{"gateway_kib_per_connection"}, "%.2f KiB of that in gateway processes, the rest in the store process"},

@@ -31,6 +31,7 @@ type clients struct {
 
 	all           []client
 	conversations []conversation
+	room          *room // nil without Options.Room
 
 	dirty   []*client // that have something to write
 	timers  timers
@@ -159,6 +160,9 @@ func (c *clients) prepare() (err error) {
 	for i := range c.conversations {
 		c.conversations[i].begin(c, i)
 	}
+	if c.Room != "" {
+		c.room = newRoom(&c.Options)
+	}
 	tokens, err := newTokens(c.Keys)
 	if err != nil {
 		return err
@@ -197,7 +201,11 @@ func (c *clients) loop() error {
 			}
 		}
 		c.expire()
-		c.schedule()
+		if c.room != nil {
+			c.scheduleRoom()
+		} else {
+			c.schedule()
+		}
 		for i := 0; i < len(c.dirty); i++ { // writing may end a connection, and add to them
 			c.flush(c.dirty[i])
 		}
@@ -306,6 +314,9 @@ func (c *clients) hear() (over bool, err error) {
 func (c *clients) obey(command string) error {
 	c.command, c.asked, c.moved = command, c.now, c.now
 	name, argument, _ := strings.Cut(command, " ")
+	if c.room != nil {
+		c.obeyRoom(name)
+	}
 	switch name {
 	case "connect":
 		for i := range c.all {
@@ -333,6 +344,14 @@ func (c *clients) obey(command string) error {
 			return fmt.Errorf("%q: %w", command, err)
 		}
 		c.resetSome(n)
+	case "move":
+		addresses := strings.Split(argument, " ")
+		server, err := resolve(addresses[c.Network%len(addresses)])
+		if err != nil {
+			return fmt.Errorf("%q: %w", command, err)
+		}
+		c.server, c.Dialing = server, 0
+		c.resetSome(len(c.all))
 	case "make", "mark", "back", "finish":
 	default:
 		return fmt.Errorf("unknown command %q", command)
@@ -345,18 +364,7 @@ func (c *clients) settle() error {
 	if c.command == "" {
 		return nil
 	}
-	done, what := true, ""
-	switch name, _, _ := strings.Cut(c.command, " "); name {
-	case "connect", "reset", "storm", "back":
-		done = c.in == len(c.all)
-		what = fmt.Sprintf("%d of %d connected", c.in, len(c.all))
-	case "make":
-		done = c.makeSome()
-		what = fmt.Sprintf("%d of %d conversations created", c.made, len(c.conversations))
-	case "stop", "finish":
-		done = !c.loading && c.in == len(c.all) && c.arrived()
-		what = fmt.Sprintf("%d of %d connected", c.in, len(c.all))
-	}
+	done, what := c.settled()
 	if !done && c.now-c.moved < c.Patience {
 		return nil
 	}
@@ -366,6 +374,27 @@ func (c *clients) settle() error {
 	}
 	c.command = ""
 	return c.answer()
+}
+
+// settled reports whether the command is done, or else what it waits for.
+func (c *clients) settled() (done bool, what string) {
+	name, _, _ := strings.Cut(c.command, " ")
+	if c.room != nil && name != "connect" {
+		return c.roomSettled(name)
+	}
+	done = true
+	switch name {
+	case "connect", "reset", "storm", "move", "back":
+		done = c.in == len(c.all)
+		what = fmt.Sprintf("%d of %d connected", c.in, len(c.all))
+	case "make":
+		done = c.makeSome()
+		what = fmt.Sprintf("%d of %d conversations created", c.made, len(c.conversations))
+	case "stop", "finish":
+		done = !c.loading && c.in == len(c.all) && c.arrived()
+		what = fmt.Sprintf("%d of %d connected", c.in, len(c.all))
+	}
+	return done, what
 }
 
 // answer writes what happened, and begins anew.

@@ -173,6 +173,9 @@ func (c *clients) lose(u *client) {
 			c.lostAt = c.now
 		}
 	}
+	if c.room != nil {
+		c.viewerLost(u)
+	}
 	u.fd, u.state, u.in, u.out, u.full = 0, away, nil, nil, false
 }
 

@@ -19,6 +19,7 @@
 //	mark      what happened since the last mark
 //	reset N   so many connections are reset at once; answered when all are back
 //	storm N   the same, and nobody waits for his turn to connect again
+//	move A B  a storm of all connections, which come back at one of these addresses
 //	back      answered when everybody is connected
 //	stop      nothing new is sent; answered when everything has arrived, or does not
 //	finish    as stop, once Options.Messages are sent

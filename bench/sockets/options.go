@@ -32,6 +32,9 @@ type Options struct {
 	Channel bool // they are channels, which all others follow
 	Network int  // connections come from the addresses 127.0.Network.x
 
+	// Room is the external ID of a room. If it is set, all users join that room, and write in turn at Rate.
+	Room string
+
 	Silent   bool          // nobody sends anything
 	Answered bool          // sends are acknowledged
 	Receipts bool          // recipients acknowledge, and the sender is told
@@ -70,7 +73,7 @@ func (o *Options) Check() error {
 	switch {
 	case o.Users < 1 || o.Users > UsersMax:
 		return fmt.Errorf("%w: users per process (%d) must be between 1 and %d", ErrOptions, o.Users, UsersMax)
-	case o.Members < 2 || !o.Channel && o.Members > GroupMax || o.Users%o.Members != 0 || o.First%o.Members != 0:
+	case o.Members < 2 || !o.Channel && o.Members > GroupMax || o.Users%o.Members != 0 || (o.Room == "" && o.First%o.Members != 0):
 		return fmt.Errorf("%w: cannot divide %d users into conversations of %d members", ErrOptions, o.Users, o.Members)
 	case !o.Silent && (o.InFlight < 1 || o.InFlight > InFlightMax):
 		return fmt.Errorf("%w: messages in flight (%d) must be between 1 and %d", ErrOptions, o.InFlight, InFlightMax)

@@ -55,7 +55,7 @@ func (c *clients) frame(u *client, h wire.Header, payload []byte) {
 		_, _ = send(u.fd, appendMasked(nil, wire.OpClose, payload, c.mask())) // he is going anyhow
 		c.dropped(u)
 	default:
-		if c.Serves == Chat && h.Fin && len(payload) > 0 {
+		if c.Serves == Chat && c.room == nil && h.Fin && len(payload) > 0 {
 			payload = c.takeCommon(u, payload)
 			if len(payload) == 0 {
 				return
@@ -76,6 +76,8 @@ func (c *clients) frame(u *client, h wire.Header, payload []byte) {
 func (c *clients) take(u *client, m *wire.ServerMessage) {
 	t := u.talk
 	switch {
+	case c.room != nil:
+		c.viewerTake(u, m)
 	case m.ReplyTo != 0:
 		c.reply(u, m)
 	case m.Message != nil:

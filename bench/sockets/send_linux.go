@@ -47,6 +47,10 @@ func (c *clients) flush(u *client) {
 // say puts together everything that is due.
 func (c *clients) say(u *client) {
 	defer c.endFrame()
+	if c.room != nil {
+		c.viewerSay(u)
+		return
+	}
 	t := u.talk
 	if t.asked && c.sends(u) {
 		t.asked = false

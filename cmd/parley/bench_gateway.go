@@ -33,6 +33,7 @@ Shapes:
   pipelined  pairs of users with many messages in flight
   fanout     groups of 500
   channel    one channel that all users follow
+  room       one room, whose viewers make the SDK's requests and write 20 messages/s
 
 Baselines are relays that forward messages without storing them; "relay", a single
 epoll loop, is the lower bound. With --baseline or --pairs, runs are interleaved and
@@ -52,14 +53,14 @@ in order, or if a connection was lost unexpectedly.`,
 	flags.StringVar(&o.Shape, "shape", "", "load shape: "+strings.Join(bench.Shapes, ", "))
 	flags.StringVar(&o.Backend, "backend", bench.BackendServer, "what to measure: server, or echo for the gateway alone")
 	flags.StringSliceVar(&o.Baselines, "baseline", nil, "compare with these relays: "+strings.Join(bench.GatewayBaselines, ", ")+"; or, with --replicas, with a standalone server: single")
-	flags.IntVar(&o.Users, "users", 0, "number of connections (default 10,000 for idle and connect, 200 for pipelined, 2,000 for channel, otherwise 1,000)")
+	flags.IntVar(&o.Users, "users", 0, "number of connections (default 10,000 for idle, connect and room, 200 for pipelined, 2,000 for channel, otherwise 1,000)")
 	flags.IntVar(&o.InFlight, "inflight", 0, "messages in flight per conversation (default 32 for pipelined, otherwise 1)")
 	flags.Float64Var(&o.Rate, "rate", 0, "offer this many messages per second in total (open loop)")
 	flags.Float64Var(&o.Share, "share", 0, "measure the closed-loop rate first, then offer this fraction of it")
 	flags.DurationVar(&o.Duration, "duration", 10*time.Second, "measurement time")
 	flags.DurationVar(&o.Warmup, "warmup", 2*time.Second, "warm-up time before the measurement")
 	flags.IntVar(&o.Messages, "messages", 0, "send this many messages, and include all their flushes and compactions; replaces --duration and --warmup")
-	flags.IntVar(&o.Singles, "singles", 0, "add this many senders of one message at a time beside the pipelined load, and report their latency")
+	flags.IntVar(&o.Singles, "singles", 0, "add this many senders of one message at a time beside the pipelined or room load, and report their latency")
 	flags.BoolVar(&o.Stages, "stages", false, "profile the server and report each stage's CPU per message; needs a --duration of 1s or more")
 	flags.IntVar(&o.Size, "size", 200, "message body size in bytes")
 	flags.BoolVar(&o.Together, "together", false, "batch requests into one WebSocket message, as the SDKs do")
