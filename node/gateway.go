@@ -152,6 +152,7 @@ func OpenGateway(c GatewayConfig) (*Gateway, error) {
 		return nil, errors.Join(err, g.release())
 	}
 	g.pages, g.api, g.files, g.ready = storeTransport(dial), storeTransport(dial), storeTransport(dial), storeTransport(dial)
+	handover.CountWrites(g.api)
 	g.files.ResponseHeaderTimeout = fileAnswerTimeout
 	g.files.MaxConnsPerHost = fileConnectionsMax
 	c.Gateway.Opened, c.Gateway.Logger = g.uplink.Opened, c.Logger
@@ -402,7 +403,7 @@ func (g *Gateway) proxy(t *http.Transport) http.Handler {
 		ErrorHandler: answerProxyError,
 	}
 	if g.cluster != nil {
-		proxy.Transport = &handover.Transport{Next: t, Hold: electionHold, Stream: t != g.api}
+		proxy.Transport = &handover.Transport{Next: handover.RefuseUnsent{Next: t}, Hold: electionHold, Stream: t != g.api}
 		return awaitLeader(g.shards, proxy)
 	}
 	return proxy

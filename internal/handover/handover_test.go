@@ -2,6 +2,7 @@ package handover
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"net"
 	"net/http"
@@ -106,7 +107,7 @@ func TestDismissRefusesOnlyWhatIsNotExecuted(t *testing.T) {
 				r, err := http.ReadResponse(bufio.NewReader(far), nil)
 				refused <- err == nil && r.Close && r.Header.Get(refusedHeader) != ""
 			}()
-			server.ConnState(near, http.StateIdle)
+			server.ConnState(near, http.StateNew)
 			return near
 		}
 		connect()
@@ -122,4 +123,22 @@ func TestDismissRefusesOnlyWhatIsNotExecuted(t *testing.T) {
 		}
 		server.Handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", nil))
 	})
+}
+
+func TestOnlyAnUnsentRequestIsRefused(t *testing.T) {
+	for _, read := range []int64{0, 1} {
+		transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+			near, far := net.Pipe()
+			go func() {
+				_, _ = io.CopyN(io.Discard, far, read)
+				_ = far.Close()
+			}()
+			return near, nil
+		}}
+		CountWrites(transport)
+		response, err := RefuseUnsent{transport}.RoundTrip(httptest.NewRequest(http.MethodPost, "http://leader/", strings.NewReader("hello")))
+		if refused := err == nil && response.Header.Get(refusedHeader) != ""; refused != (read == 0) {
+			t.Errorf("the leader read %d bytes: refused is %t; %v", read, refused, err)
+		}
+	}
 }

@@ -21,14 +21,15 @@ const dismissTimeout = 100 * time.Millisecond
 
 // Idle follows the idle connections of a leader's HTTP server.
 type Idle struct {
-	mu        sync.Mutex // guards conns
+	mu        sync.Mutex // guards conns and active
 	conns     map[net.Conn]struct{}
+	active    map[net.Conn]struct{}
 	dismissed atomic.Bool // written under mu
 }
 
 // Follow wraps the handler of a server that has not started, and sets its ConnState.
 func Follow(server *http.Server) *Idle {
-	i, next := &Idle{conns: make(map[net.Conn]struct{})}, server.Handler
+	i, next := &Idle{conns: make(map[net.Conn]struct{}), active: make(map[net.Conn]struct{})}, server.Handler
 	server.ConnState = i.track
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if i.dismissed.Load() { // the caller may already have read that this request was not executed
@@ -43,8 +44,12 @@ func Follow(server *http.Server) *Idle {
 func (i *Idle) track(conn net.Conn, state http.ConnState) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
+	delete(i.active, conn)
+	if state == http.StateActive {
+		i.active[conn] = struct{}{}
+	}
 	switch {
-	case state != http.StateIdle:
+	case state != http.StateIdle && state != http.StateNew: // a caller also pools connections that it has never used
 		delete(i.conns, conn)
 	case i.dismissed.Load():
 		dismiss(conn, time.Now().Add(dismissTimeout))
@@ -63,6 +68,19 @@ func (i *Idle) Dismiss() {
 		dismiss(conn, deadline)
 	}
 	clear(i.conns)
+}
+
+// Wait waits up to Grace until the responses in progress have been written.
+func (i *Idle) Wait() {
+	for began := time.Now(); i.busy() && time.Since(began) < Grace; {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+func (i *Idle) busy() bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return len(i.active) > 0
 }
 
 func dismiss(conn net.Conn, deadline time.Time) {

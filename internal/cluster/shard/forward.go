@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/handover"
 )
 
 const (
@@ -29,7 +30,7 @@ func (p *Peers) Forward(w http.ResponseWriter, r *http.Request, partition parley
 		return fmt.Errorf("%w: the shard map is changing; retry", parley.Unavailable)
 	}
 	proxy := httputil.ReverseProxy{
-		Transport: p.node.transport,
+		Transport: handover.RefuseUnsent{Next: p.node.transport},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", Host(to.From)
 			r.Out.Header.Set(hopsHeader, strconv.FormatUint(hops+1, 10))

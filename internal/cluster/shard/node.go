@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"sync"
 	"time"
+
+	"github.com/parleychat/parley/internal/handover"
 )
 
 // Nodes is a Cluster in which a node can be called as a whole.
@@ -41,6 +43,7 @@ func NewNode(c Cluster) *Node {
 	n.simulation, _ = c.(Simulation)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.transport = &http.Transport{DialContext: n.dial, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second, DisableCompression: true}
+	handover.CountWrites(n.transport)
 	n.peers = n.Lead(Range{})
 	return n
 }

@@ -105,6 +105,7 @@ func (t *Term) Run(layers Start, serve func(http.Handler)) {
 	_ = t.local.Close() // it never fails
 	idle.Dismiss()      // requests in flight get their answers
 	running.Wait()
+	idle.Wait()
 	_ = server.Close() // its listener is closed already
 }
 
