@@ -152,6 +152,13 @@ prometheus_tool() {
 	fi
 }
 
+# Three browser engines, with a screen, sound and codecs.
+browsers() {
+	local packages=(chromium-headless-shell firefox-esr webkit2gtk-driver xvfb openbox scrot dbus-daemon pulseaudio)
+	packages+=(gstreamer1.0-plugins-bad fonts-noto-color-emoji)
+	dpkg --status "${packages[@]}" >/dev/null 2>&1 || scripts/apt.sh "${packages[@]}"
+}
+
 cd "$(dirname "$0")/.."
 PATH=$PWD/bin/node/node_modules/.bin:$PATH:/usr/sbin
 missing=()
@@ -161,6 +168,7 @@ for tool in "$@"; do
 	[ "$tool" != kubernetes ] || { kubernetes; continue; }
 	[ "$tool" != promtool ] || { prometheus_tool; continue; }
 	[ "$tool" != python-packages ] || { python_packages python scripts/python.txt; continue; }
+	[ "$tool" != browsers ] || { browsers; continue; }
 	[ "$tool" != jdk ] || { jdk; continue; }
 	command -v "$tool" >/dev/null || missing+=("${package[$tool]}")
 done

@@ -5,6 +5,7 @@ import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
 import postcss from "postcss";
+import { readableCss } from "./readable-css.mjs";
 import { scopeCss } from "./scope-css.mjs";
 
 process.chdir(fileURLToPath(new URL(".", import.meta.url)));
@@ -49,6 +50,6 @@ const onDemand = Object.keys(metafile.inputs).filter((name) => name.endsWith(".c
 const source = ["src/styles/reset.css", ...firstLoad, ...onDemand, "src/styles/embed.css"]
   .map((name) => readFileSync(name, "utf8"))
   .join("\n");
-const { css } = await postcss(scopeCss({ embedded: true })).process(source, { from: undefined });
+const { css } = await postcss(readableCss, scopeCss({ embedded: true })).process(source, { from: undefined });
 writeFileSync("dist/styles.css", (await transform(css, { loader: "css", minifyWhitespace: true })).code);
 writeFileSync("dist/types/styles.d.ts", "export {};\n");

@@ -1,4 +1,4 @@
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import type { DialogName as ChatDialog } from "@parleychat/react/src/list/ConversationList.tsx";
 import { Panes } from "@parleychat/react/src/shell/Panes.tsx";
 import { MessageLinkContext } from "@parleychat/react/src/state/message-link.ts";
@@ -12,6 +12,8 @@ import { MainMenu } from "./MainMenu.tsx";
 import { NotificationsDialog } from "./NotificationsDialog.tsx";
 import { messageLink, useRoute } from "./route.ts";
 import { setBadge } from "./tray.ts";
+import { toneOn } from "./notifications.ts";
+import { FeaturesContext } from "@parleychat/react/src/state/features.ts";
 
 type OwnDialog = "notifications" | "logout";
 export type DialogName = ChatDialog | OwnDialog;
@@ -22,12 +24,16 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
   const route = useRoute();
   const [dialog, setDialog] = useState<OwnDialog | null>(null);
   const close = () => setDialog(null);
+  // A demo user's ID is the name that they log in with. The tone's setting is read at each use, because any tab can change it.
+  const features = useMemo(() => ({ userIds: "demo" in login, get sound() { return toneOn(); } }), [login]);
   return (
     <MessageLinkContext.Provider value={messageLink}>
-      <Panes
-        route={route} wholePage logo={<img src={icon} alt="" />} notify={(...message) => void live.notifications.show(...message)}
-        menu={(show) => <MainMenu login={login} show={(name) => (name === "notifications" || name === "logout" ? setDialog(name) : show(name))} />}
-      />
+      <FeaturesContext.Provider value={features}>
+        <Panes
+          route={route} wholePage logo={<img src={icon} alt="" />} notify={(...message) => void live.notifications.show(...message)}
+          menu={(show) => <MainMenu login={login} show={(name) => (name === "notifications" || name === "logout" ? setDialog(name) : show(name))} />}
+        />
+      </FeaturesContext.Provider>
       <UnreadCount />
       {dialog === "notifications" && <NotificationsDialog close={close} />}
       {dialog === "logout" && <LogoutDialog close={close} logOut={logOut} />}

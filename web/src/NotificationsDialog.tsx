@@ -3,7 +3,7 @@ import { platform } from "@parleychat/react/src/base/device.ts";
 import { Dialog } from "@parleychat/react/src/ui/Dialog.tsx";
 import { t } from "@parleychat/react/src/base/i18n.ts";
 import { useLive } from "./live.ts";
-import { askForNotifications, notificationsOn, permission, previewsOn, setPreviews } from "./notifications.ts";
+import { askForNotifications, notificationsOn, permission, previewsOn, setPreviews, setTone, toneOn } from "./notifications.ts";
 import type { PushStatus } from "./subscription.ts";
 
 const statuses = (): Record<PushStatus, string> => ({
@@ -69,6 +69,13 @@ export function NotificationsDialog({ close }: { close: () => void }) {
         <span>
           {t("Show message previews")}
           <small>{t("When off, notifications don’t include the text.")}</small>
+        </span>
+        <span class="toggle" />
+      </button>
+      <button class="option" role="switch" aria-checked={toneOn()} onClick={() => { setTone(!toneOn()); live.changed("subscription"); }}>
+        <span>
+          {t("Play a tone")}
+          <small>{t("When a message arrives while this page is open.")}</small>
         </span>
         <span class="toggle" />
       </button>

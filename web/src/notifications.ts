@@ -12,6 +12,14 @@ export const permission = (): NotificationPermission | "unsupported" =>
 export const notificationsOn = (): boolean => permission() === "granted" && kept.get("notify") === "yes";
 export const previewsOn = (): boolean => kept.get("previews") !== "no";
 
+let tone = "yes"; // the setting, in a browser without storage
+export const toneOn = (): boolean => (kept.get("tone") ?? tone) === "yes";
+
+export function setTone(on: boolean): void {
+  tone = on ? "yes" : "no";
+  kept.set("tone", tone);
+}
+
 /** askForNotifications turns them on, or off. Browsers ask the user the first time, so call it from a click. */
 export async function askForNotifications(on: boolean): Promise<void> {
   if (on && (await Notification.requestPermission()) === "granted") kept.set("notify", "yes");

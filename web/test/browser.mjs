@@ -18,7 +18,7 @@ export const longOnly = { skip: !long && "runs with LONG=1" };
 
 // The headless shell has no browser UI to draw, so it needs much less CPU than full Chromium.
 const shell = "/usr/bin/chromium-headless-shell";
-const executablePath = process.env.CHROMIUM ?? (existsSync(shell) ? shell : "/usr/bin/chromium");
+export const executablePath = process.env.CHROMIUM ?? (existsSync(shell) ? shell : "/usr/bin/chromium");
 
 let shared;
 

@@ -92,15 +92,16 @@ for (const { kind, annSees, bobSees } of chats) {
 
   test(`${kind}: a voice message is recorded and played`, async () => {
     await ann.page.getByRole("button", { name: "Record a voice message" }).click();
-    await dialog(ann.page, "Voice message")
+    const recorder = ann.page.getByRole("group", { name: "Voice message" });
+    await recorder
       .getByRole("timer")
       .filter({ hasNotText: /0:0[01]/ })
       .waitFor();
     if (kind === "plain") {
-      await choose(ann.page, "Voice message", "Stop");
-      await dialog(ann.page, "Voice message").getByRole("button", { name: "Play voice message" }).waitFor();
+      await recorder.getByRole("button", { name: "Stop" }).click();
+      await recorder.getByRole("button", { name: "Play voice message" }).waitFor();
     }
-    await choose(ann.page, "Voice message", "Send");
+    await recorder.getByRole("button", { name: "Send" }).click();
     const note = bob.page.locator(".bubble .voice");
     await note.waitFor();
     assert.equal(await note.locator(".waveform i").count(), 48);

@@ -128,7 +128,8 @@ for (const { name, encrypted, question } of groups) {
   });
 
   test(`${kind}: everyone sees the same totals of a poll, until its author closes it`, longOnly, async () => {
-    await button(cem, "Create a poll").click();
+    await button(cem, "Insert").click();
+    await cem.getByRole("menuitem", { name: "Create a poll" }).click();
     await focused(cem.getByLabel("Question"));
     for (const text of [question, "Friday", "Saturday", "Saturday"]) {
       await cem.keyboard.insertText(text);

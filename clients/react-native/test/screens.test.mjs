@@ -202,9 +202,10 @@ test("a reply streams, stops, fails and is retried", async () => {
       reply.append(text);
     }, text);
   await stream(
-    "## Packing\n\n1. A **tent**, with its poles\n2. Water\n\n| Item | kg |\n|---|--:|\n| Stove | 2 |\n\n```\npack --all\n```\n",
+    "## Packing\n\n1. A **tent**, with its poles\n2. [x] Water\n\n| Item | kg |\n|---|--:|\n| Stove | 2 |\n\n```\npack --all\n```\n",
   );
   await shown("Stove").waitFor();
+  await page.getByRole("img", { name: "Completed" }).waitFor();
   await button("Stop").click();
   await holds(() => reply.signal.aborted);
   await run(() => reply.finish());

@@ -1,6 +1,6 @@
 // "@parleychat/react": the components, and everything in hooks.ts. docs/sdk/react.md is the manual.
 export * from "./hooks.ts";
-export type { Components, MessageActions } from "./ui/slots.ts";
+export { defineComponents, type Components, type MessageActions, type SlotProps } from "./ui/slots.ts";
 export type { Features } from "./state/features.ts";
 export {
   Avatar,

@@ -48,6 +48,12 @@ const designs = {
       </>
     ),
   },
+  desk: {
+    MessageTools: ({ openMenu }) => <button onClick={openMenu}>Own tools</button>,
+    DateSeparator: ({ text, date }) => <time dateTime={date.toISOString()}>Day: {text}</time>,
+    SearchResult: ({ hit, title }) => `${hit.text} in ${title}`,
+    Details: ({ conversation, close }) => <button onClick={close}>Hide {conversation.title}</button>,
+  },
   throwing: {
     Message: ({ message, children }) => {
       if (message.text === "bad") throw new Error("broken slot");

@@ -369,3 +369,55 @@ test("a poll takes no more choices than it allows, and a frozen conversation off
   await option("Soup, 1 vote", true).waitFor();
   assert.deepEqual(await offered(), []);
 });
+
+test("slots replace the hover bar, dates, search results and details", longOnly, async () => {
+  await startInGroup({ design: "desk" }, "Boots?");
+  await page.getByText("Day: Today").first().waitFor();
+  await bubble(page, "Boots?").hover();
+  await button("Own tools").waitFor();
+  assert.equal(await page.locator(".tools").count(), 0);
+  await button("Own tools").click();
+  await page.getByRole("menu").press("Escape");
+  await page.locator(".chat-bar .who").click();
+  await button("Hide Marsh walk").click();
+  await page.getByLabel("Search conversations").fill("boots");
+  await button("Boots? in Marsh walk").waitFor();
+});
+
+test("no user ID is shown unless the app asks", async () => {
+  const { other } = await startInGroup({});
+  await page.locator(".chat-bar .who").click();
+  await page.locator(".person", { hasText: "Ben Marsh" }).waitFor();
+  await write(page, `Hello @${other} there`);
+  await stored("Hello @Ben Marsh there").waitFor();
+  await write(page, "Bye");
+  await row(page, "Marsh walk").filter({ hasText: "Bye" }).waitFor();
+  await input().fill("@B");
+  await page.getByRole("option").waitFor();
+  assert.equal(await page.getByText(other).count(), 0);
+  await show({ features: { userIds: true } });
+  for (const place of [".person", ".mention-list", ".mention"]) await page.locator(place, { hasText: other }).waitFor();
+});
+
+test("text is readable on any background", longOnly, async () => {
+  await startInGroup({}, "Marsh boots? example.com");
+  await write(page, "Marsh map");
+  await stored("Marsh map").waitFor();
+  await page.getByLabel("Search conversations").fill("marsh");
+  await page.locator(".hit mark").first().hover();
+  for (const [theme, colour, names] of [
+    ["light", "#3f0e40", "bg-list own"],
+    ["light", "#3f0e40", "bg bg-sunken active hover other"],
+    ["light", "#4aa3df", "bg-list bg-chat own"],
+    ["dark", "#fff4d6", "bg-list other"],
+    ["dark", "#1164a3", "bg own active"],
+  ]) {
+    await show({ theme, style: Object.fromEntries(names.split(" ").map((name) => [`--parley-${name}`, colour])) });
+    await page.locator(`[style*="--parley-${names.split(" ")[0]}: ${colour}"]`).waitFor();
+    if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${theme}-${names.replaceAll(" ", "+")}.png` });
+    assert.deepEqual(await violations(page, ({ id }) => id === "color-contrast"), [], `${theme}: ${names}`);
+  }
+  await show({ theme: "light", style: { "--parley-ink": "#f00", "--parley-bg": "#000" } });
+  await page.locator('[style*="#f00"]').waitFor();
+  assert.equal(await style(page.getByRole("heading", { name: "Chats" }), "color"), "color(srgb 1 0 0)", "the app's own colour stays");
+});

@@ -132,7 +132,7 @@ for (const library of ["React 19", "React 18", "Preact"]) {
 
       await page.getByRole("button", { name: "Record a voice message" }).click();
       await page.getByRole("timer").filter({ hasNotText: "0:00" }).waitFor();
-      await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
+      await page.getByRole("group", { name: "Voice message" }).getByRole("button", { name: "Send" }).click();
       await page.locator("li[data-seq] .voice").waitFor();
 
       await page.getByLabel("Search conversations").fill("today");

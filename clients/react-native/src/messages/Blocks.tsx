@@ -1,6 +1,6 @@
 // Renders parsed text. Only links do anything, and nothing is fetched.
-import type { Block, Inline } from "@parleychat/client/text";
-import { attempt, formatNumber } from "@parleychat/react/internal";
+import { taskOf, type Block, type Inline } from "@parleychat/client/text";
+import { attempt, formatNumber, t } from "@parleychat/react/internal";
 import { Linking, Platform, ScrollView, StyleSheet, Text, View } from "react-native";
 import { useColors } from "../ui/theme.ts";
 import { Label } from "../ui/Label.tsx";
@@ -39,17 +39,27 @@ function OneBlock({ block }: { block: Block }) {
         </View>
       );
     case "list":
-      return block.items.map((item, i) => (
-        <View key={i} style={styles.row}>
-          <Label style={styles.bullet}>{block.start === undefined ? "•" : `${formatNumber(block.start + i)}.`}</Label>
-          <Blocks blocks={item} />
-        </View>
-      ));
+      return block.items.map((item, i) => <Item key={i} item={item} number={block.start === undefined ? undefined : block.start + i} />);
     case "table":
       return <Table table={block} />;
     case "rule":
       return <View style={[styles.ruled, { borderColor: colors.inkSoft }]} />;
   }
+}
+
+function Item({ item, number }: { item: readonly Block[]; number: number | undefined }) {
+  const task = taskOf(item);
+  return (
+    <View style={styles.row}>
+      {(number !== undefined || !task) && <Label style={styles.bullet}>{number === undefined ? "•" : `${formatNumber(number)}.`}</Label>}
+      {task && (
+        <View accessible role="img" aria-label={task.done ? t("Completed") : t("Not completed")}>
+          <Label style={styles.bullet}>{task.done ? "☑\ufe0e" : "☐"}</Label>
+        </View>
+      )}
+      <Blocks blocks={task?.blocks ?? item} />
+    </View>
+  );
 }
 
 function Table({ table }: { table: Extract<Block, { type: "table" }> }) {

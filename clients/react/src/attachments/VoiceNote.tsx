@@ -1,8 +1,12 @@
 import { useRef, useState } from "react";
 import type { AttachedFile } from "../uploads/attached.ts";
 import { durationOf } from "../base/format.ts";
-import { t } from "../base/i18n.ts";
+import { formatNumber, t } from "../base/i18n.ts";
+import { kept } from "../base/kept.ts";
 import { Icon } from "../ui/Icon.tsx";
+
+const speeds = [1, 1.5, 2];
+const keptSpeed = () => speeds.find((speed) => String(speed) === kept.get("voice-speed")) ?? 1;
 
 /** VoiceNote plays a recording. It uses the stored duration, which recorded files often lack. */
 export function VoiceNote({
@@ -18,8 +22,16 @@ export function VoiceNote({
   const [playing, setPlaying] = useState(false);
   const [at, setAt] = useState(0);
   const seek = (seconds: number) => setAt((audio.current!.currentTime = seconds));
+  const [speed, setSpeed] = useState(keptSpeed);
+  const faster = () => {
+    const next = speeds[speeds.indexOf(speed) + 1] ?? 1;
+    kept.set("voice-speed", String(next));
+    setSpeed(next);
+    audio.current!.playbackRate = next;
+  };
   const toggle = () => {
     for (const other of document.querySelectorAll<HTMLAudioElement>(".parley audio")) other.pause();
+    audio.current!.playbackRate = speed;
     if (!playing) audio.current!.play().catch(() => setPlaying(false));
   };
   return (
@@ -45,6 +57,9 @@ export function VoiceNote({
         />
       </span>
       <small>{durationOf(at || duration)}</small>
+      <button className="speed" dir="ltr" aria-label={t("Speed: {speed}×", { speed: formatNumber(speed) })} onClick={faster}>
+        {formatNumber(speed)}×
+      </button>
       <audio
         ref={audio}
         preload="none"

@@ -2,13 +2,13 @@ import { useEffect, useId, useLayoutEffect, useRef, useState, type ClipboardEven
 import type { Conversation } from "@parleychat/client";
 import { composing, touch } from "../base/device.ts";
 import { bytesOf } from "../base/format.ts";
-import { language, t } from "../base/i18n.ts";
+import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live, Person } from "../state/live.ts";
 import type { Place } from "../ui/Menu.tsx";
 import { MentionList } from "./MentionList.tsx";
 import { mentionAt } from "../text/mentions.ts";
-import { EmojiPicker } from "../ui/on-demand.tsx";
+import { EmojiPicker, VoiceRecorder } from "../ui/on-demand.tsx";
 import { matching, membersOf, peopleIn } from "../people/people.ts";
 import { Quote } from "../text/Quote.tsx";
 import { useComposer } from "./use-composer.ts";
@@ -18,6 +18,12 @@ import { useFeatures } from "../state/features.ts";
 import { Part } from "../ui/parts.tsx";
 import { useThreadRoot } from "../state/open-thread.ts";
 import { PendingLink } from "../links/PendingLink.tsx";
+import { inputKey } from "../base/thread.ts";
+import { chunk } from "../ui/chunk.ts";
+import { recordingsOf } from "../state/recordings.ts";
+import { ComposerButtons } from "./ComposerButtons.tsx";
+
+const useAids = chunk(() => import("./WritingAids.tsx"));
 
 const near = 0.8; // of the longest message: from here on the counter shows
 
@@ -27,7 +33,6 @@ interface Props {
   autoFocus: boolean;
   editLast: () => void;
   attach: (files: File[]) => void;
-  record: () => void;
   createPoll: () => void;
   sent: () => void;
   /** Shown below the input. */
@@ -35,7 +40,7 @@ interface Props {
 }
 
 /** Composer is where one writes. Enter sends, Shift and Enter makes a line. */
-export function Composer({ live, conversation: c, autoFocus, editLast, attach, record, createPoll, sent, children }: Props) {
+export function Composer({ live, conversation: c, autoFocus, editLast, attach, createPoll, sent, children }: Props) {
   const { id } = c;
   const offers = useFeatures();
   const thread = useThreadRoot(id);
@@ -48,6 +53,10 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   const [picker, setPicker] = useState<Place | null>(null);
   const inserted = useRef(-1); // where the caret goes after an emoji
   const field = useRef<HTMLTextAreaElement>(null);
+  const microphone = useRef<HTMLButtonElement>(null);
+  const [mounted, setMounted] = useState(false);
+  const aids = useAids(mounted);
+  const [recording, setRecording] = useState(!editing && recordingsOf(live).has(inputKey(id, thread)));
   const listId = useId();
   const max = live.client.bodyMax;
   const size = text.length * 3 > max * near ? bytesOf(text) : 0; // three bytes at most for a unit
@@ -61,6 +70,8 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
 
   useEffect(() => { if ((autoFocus && !touch()) || editing || answers) field.current?.focus(); }, [id, answers]);
+  useEffect(() => setMounted(true), []);
+  useLayoutEffect(() => { if (mounted && !recording) (microphone.current ?? field.current!).focus(); }, [recording]);
   useEffect(() => { if (editing) field.current!.setSelectionRange(text.length, text.length); }, []);
   useLayoutEffect(() => {
     const f = field.current!;
@@ -122,18 +133,19 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   }
 
   const caret = () => { setPlace(field.current!.selectionStart); choose(0); };
-  return (
-    <form className="composer" onSubmit={(e) => { e.preventDefault(); send(); }}>
+  const about = (editing || answers) && (
+    <div className="about">
+      <Icon name={editing ? "pencil" : "reply"} />
+      <Quote message={editing ?? answers} live={live} />
+      <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : setReplyTo(null))}><Icon name="close" /></button>
+    </div>
+  );
+  const form = (
+    <form className="composer" hidden={recording} onSubmit={(e) => { e.preventDefault(); send(); }}>
       {found.length > 0 && <MentionList id={listId} people={found} at={Math.min(chosen, found.length - 1)} choose={mention} />}
       {error && <p className="composer-error" role="alert">{error}</p>}
       {size > max * near && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{t("{count} bytes left|{count} bytes left", { count: max - size })}</span>}
-      {(editing || answers) && (
-        <div className="about">
-          <Icon name={editing ? "pencil" : "reply"} />
-          <Quote message={editing ?? answers} live={live} />
-          <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : setReplyTo(null))}><Icon name="close" /></button>
-        </div>
-      )}
+      {!recording && about}
       {link && <PendingLink link={link} focusInput={() => field.current!.focus()} />}
       <textarea
         ref={field} className="field-text" rows={1} dir="auto" placeholder={thread ? t("Reply") : label} aria-label={editing ? t("Edit message") : label} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
@@ -143,36 +155,19 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
         onBlur={() => live.client.typing(id, false)}
         onKeyDown={keys} onPaste={paste}
       />
+      {aids && <aids.WritingAids field={field.current!} text={text} markdown={!!editing?.markdown} />}
       {/* These are shown before the input but follow it, so that Shift+Tab leads from it straight to the messages. */}
       <div className="composer-buttons">
         <Part part="ComposerButtons" conversation={c} insert={insert} attach={attaches ? attach : undefined}>
-          {offers("emojiPicker") && (
-            <button
-              type="button" className="icon-button" aria-label={t("Insert emoji")} aria-haspopup="dialog"
-              onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: language().dir === "rtl" ? r.right : r.left, y: r.top - 14 }); }}
-            ><Icon name="smile" /></button>
-          )}
-          {attaches && <AttachButton attach={attach} />}
+          <ComposerButtons pickEmoji={offers("emojiPicker") && setPicker} attach={attaches && attach} createPoll={polls && createPoll} />
         </Part>
       </div>
       {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
-      {polls && !text && <button type="button" className="icon-button clip" aria-label={t("Create a poll")} onClick={createPoll}><Icon name="poll" /></button>}
-      {records && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
+      {polls && !text && <button type="button" className="icon-button clip new-poll" aria-label={t("Create a poll")} onClick={createPoll}><Icon name="poll" /></button>}
+      {records && !text && <button type="button" ref={microphone} className="icon-button clip record" aria-label={t("Record a voice message")} onClick={() => setRecording(true)}><Icon name="microphone" /></button>}
       <button className="send" aria-label={editing ? t("Save") : t("Send")} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
-      {children}
+      {!recording && children}
     </form>
   );
-}
-
-function AttachButton({ attach }: { attach: (files: File[]) => void }) {
-  const input = useRef<HTMLInputElement>(null);
-  return (
-    <>
-      <button type="button" className="icon-button" aria-label={t("Attach files")} onClick={() => input.current!.click()}><Icon name="clip" /></button>
-      <input
-        ref={input} type="file" multiple hidden aria-label={t("Files")}
-        onChange={(e) => { const files = [...(e.currentTarget.files ?? [])]; e.currentTarget.value = ""; if (files.length > 0) attach(files); }}
-      />
-    </>
-  );
+  return <>{recording && <VoiceRecorder conversation={id} close={() => setRecording(false)} sent={sent}>{about}{children}</VoiceRecorder>}{form}</>;
 }

@@ -2,6 +2,7 @@ import { useLayoutEffect, useRef } from "react";
 import { Avatar } from "../ui/Avatar.tsx";
 import { t } from "../base/i18n.ts";
 import type { Person } from "../state/live.ts";
+import { UserIdLine } from "../people/UserIdLine.tsx";
 
 interface Props {
   id: string;
@@ -20,7 +21,7 @@ export function MentionList({ id, people, at, choose }: Props) {
       {people.map((p, i) => (
         <li key={p.user} id={`${id}-${i}`} className="option" role="option" aria-selected={i === at} onPointerDown={(e) => { e.preventDefault(); choose(p); }}>
           <Avatar id={p.user} name={p.user && p.name} group={!p.user} picture={p.picture} size="small" />
-          <span className="one-line"><bdi>{p.name}</bdi>{p.name !== p.user && <small><bdi>{p.user || t("Notify all members")}</bdi></small>}</span>
+          <span className="one-line"><bdi>{p.name}</bdi>{p.user ? <UserIdLine person={p} /> : <small>{t("Notify all members")}</small>}</span>
         </li>
       ))}
     </ul>

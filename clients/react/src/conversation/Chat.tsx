@@ -13,7 +13,7 @@ import { isAdmin, may } from "../base/may.ts";
 import { MessageDialog } from "../messages/MessageDialog.tsx";
 import { MessageList } from "../messages/MessageList.tsx";
 import { usePrefetchDetails } from "./lazy-details.tsx";
-import { DateDialog, JumpToMessage, NewPollDialog, SenderDialog, VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
+import { DateDialog, JumpToMessage, NewPollDialog, SenderDialog, VerifyDialog } from "../ui/on-demand.tsx";
 import { Part } from "../ui/parts.tsx";
 import { ResendNotice } from "../encryption/ResendNotice.tsx";
 import { copyMessages, SelectionBar } from "../messages/SelectionBar.tsx";
@@ -66,7 +66,6 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
   const [files, attach] = useState<readonly File[] | null>(null);
   const [over, setOver] = useState(false); // files are held over the page
-  const [recording, setRecording] = useState(false);
   const [polling, setPolling] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
   const [date, chooseDate] = useState<number | null>(null);
@@ -269,7 +268,6 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
                 autoFocus={autoFocus || edited.current}
                 editLast={editLast}
                 attach={attach}
-                record={() => setRecording(true)}
                 createPoll={() => setPolling(true)}
                 sent={sent}
               >
@@ -281,7 +279,6 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
           </Part>
         )}
       {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
-      {recording && <VoiceDialog conversation={id} close={() => setRecording(false)} sent={sent} />}
       {polling && <NewPollDialog conversation={conversation} close={() => setPolling(false)} sent={sent} />}
       {date !== null && (
         <DateDialog

@@ -19,6 +19,7 @@ import { nounOf } from "../base/noun.ts";
 import { peopleIn } from "../people/people.ts";
 import { ControlChoices } from "./ControlChoices.tsx";
 import { useFeatures } from "../state/features.ts";
+import { Part } from "../ui/parts.tsx";
 
 export interface DetailsProps {
   id: ConversationId;
@@ -59,6 +60,7 @@ export function Details({ id, close, go, left }: DetailsProps) {
         <h2 className="grow one-line">{{ direct: t("Contact"), group: t("Group"), channel: t("Channel"), chat: t("Chat") }[nounOf(c)]}</h2>
       </div>
       <div className="panel" tabIndex={0} role="region" aria-label={t("Details")}>
+<Part part="Details" conversation={c} close={close}>
         {many ? <AboutGroup conversation={c} size={c.kind === "channel" ? c.size : members.length} /> : <AboutPerson conversation={c} />}
         {!c.left && (
           <div className="section">
@@ -135,6 +137,7 @@ export function Details({ id, close, go, left }: DetailsProps) {
             )}
           </div>
         )}
+</Part>
       </div>
       {asking && <Ask what={asking} conversation={c} close={done} left={left} />}
     </aside>
@@ -237,6 +240,6 @@ function useMembers(c: Conversation, silences: number): readonly Member[] {
   }, [live, c.id, c.left, c.version, online, silences]);
   const me = live.client.user;
   return [...peopleIn(c, all)!].sort(
-    (a, b) => Number(b.user === me) - Number(a.user === me) || order[a.role] - order[b.role] || a.user.localeCompare(b.user),
+    (a, b) => Number(b.user === me) - Number(a.user === me) || order[a.role] - order[b.role] || (a.name || a.user).localeCompare(b.name || b.user),
   );
 }

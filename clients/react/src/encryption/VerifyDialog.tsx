@@ -10,6 +10,7 @@ import { membersOf } from "../people/people.ts";
 import { SafetyComparison } from "./SafetyComparison.tsx";
 import { UnverifiedNotice } from "./UnverifiedNotice.tsx";
 import { Verified } from "./Verified.tsx";
+import { UserIdLine } from "../people/UserIdLine.tsx";
 
 interface Props {
   conversation: Conversation;
@@ -54,7 +55,7 @@ export function VerifyDialog({ conversation: c, user, close }: Props) {
                   <Avatar id={p.user} name={p.name} picture={p.picture} size="medium" />
                   <span className="one-line">
                     <bdi>{p.name}</bdi>
-                    {p.name !== p.user && <small className="one-line">{p.user}</small>}
+                    <UserIdLine person={p} />
                   </span>
                   <Verified conversation={c} user={p.user} />
                 </button>

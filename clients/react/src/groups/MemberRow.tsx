@@ -13,6 +13,7 @@ import { untilTime } from "../base/format.ts";
 import { DurationDialog } from "./DurationDialog.tsx";
 import { useMayCreate } from "../state/use-may-create.ts";
 import { directWith } from "../people/people.ts";
+import { UserIdLine } from "../people/UserIdLine.tsx";
 
 /** MemberRow is a member of a group, and what the user may do about him. */
 export function MemberRow({
@@ -49,11 +50,7 @@ export function MemberRow({
       <Avatar id={m.user} name={p.name} picture={p.picture} size="medium" online={!me && !!presence?.online} />
       <span className="text">
         <bdi className="one-line">{me ? t("You") : p.name}</bdi>
-        {p.name !== m.user && (
-          <small className="one-line" dir="auto">
-            {m.user}
-          </small>
-        )}
+        <UserIdLine person={p} />
         {until && <small>{t("Silenced until {time}", { time: untilTime(until.getTime()) })}</small>}
       </span>
       {c.encrypted && !me && <Verified conversation={c} user={m.user} />}

@@ -8,6 +8,7 @@ import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
 import { explain, refusals } from "../ui/Toasts.tsx";
 import { searchUsers, usePeople } from "../people/user-search.ts";
+import { UserIdLine } from "../people/UserIdLine.tsx";
 
 /** NewChatDialog begins a conversation with one person, known or named. */
 export function NewChatDialog({
@@ -108,7 +109,7 @@ export function NewChatDialog({
               <Avatar id={p.user} name={p.name} picture={p.picture} size="medium" />
               <span className="one-line">
                 <bdi>{p.name}</bdi>
-                {p.name !== p.user && <small className="one-line">{p.user}</small>}
+                <UserIdLine person={p} />
               </span>
             </button>
           </li>

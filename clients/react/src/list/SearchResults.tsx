@@ -117,6 +117,7 @@ function Hit({ found, query, live, jump }: { found: SearchHit; query: string; li
   return (
     <li>
       <button className="hit" onClick={() => jump(hit)}>
+<Part part="SearchResult" hit={hit} conversation={c} title={face.name}>
         <Avatar {...face} size="medium" />
         <span className="text">
           <span className="line">
@@ -134,6 +135,7 @@ function Hit({ found, query, live, jump }: { found: SearchHit; query: string; li
             <bdi>{excerpt(hit)}</bdi>
           </span>
         </span>
+</Part>
       </button>
     </li>
   );

@@ -460,7 +460,7 @@ export class MessageList extends Component<Props, State> {
   private row(r: Row, live: Live, c: Conversation, opened: string | null, lastOwn: string | undefined) {
     switch (r.type) {
       case "day":
-        return <li className="day" key={r.key}><span>{noteText(r, c, live)}</span></li>;
+        return <li className="day" key={r.key}><Part part="DateSeparator" conversation={c} date={new Date(r.at)} text={noteText(r, c, live)}><span>{noteText(r, c, live)}</span></Part></li>;
       case "unread":
         return <li className="unread-line" key={r.key}>{noteText(r, c, live)}</li>;
       case "replies":

@@ -7,6 +7,8 @@ import type { Place } from "../ui/Menu.tsx";
 import { QuickReactions } from "../reactions/QuickReactions.tsx";
 import type { MessageActions } from "../ui/slots.ts";
 import { openThreadText } from "../threads/thread-texts.ts";
+import { useLive } from "../state/live.ts";
+import { Part } from "../ui/parts.tsx";
 
 interface Props {
   box: RefObject<HTMLElement | null>; // in which the messages scroll
@@ -32,6 +34,7 @@ const room = { tools: 116, withThread: 146, quick: 276 }; // pixels that they ne
  * fingers and keys have the message's menu.
  */
 export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
+  const { client } = useLive();
   const [at, setAt] = useState<Beside | null>(null);
   const [quick, setQuick] = useState(false);
   const self = useRef<HTMLDivElement>(null);
@@ -73,7 +76,8 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
   useEffect(() => setQuick(false), [at?.seq]);
 
   const m = at && find(at.seq);
-  if (!at || !m) return null;
+  const conversation = m && client.conversation(m.conversation);
+  if (!at || !m || !conversation) return null;
   const open = (emoji: boolean) => {
     const r = self.current!.getBoundingClientRect();
     setAt(null);
@@ -87,8 +91,8 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
   // They do not scroll with the messages, and so would keep the wheel from them.
   const wheel = (e: WheelEvent) => box.current!.scrollBy({ top: e.deltaY * (e.deltaMode === globalThis.WheelEvent.DOM_DELTA_LINE ? 20 : 1), behavior: "instant" });
   return (
-    <div className="tools" ref={self} onWheel={wheel} style={{ top: `${at.top}px`, [at.right ? "right" : "left"]: `${gap}px` }}>
-      {quick
+    <div className="tools-place" ref={self} onWheel={wheel} style={{ top: `${at.top}px`, [at.right ? "right" : "left"]: `${gap}px` }}>
+      <Part part="MessageTools" message={m} conversation={conversation} actions={actionsOf(m)} openMenu={() => open(false)}><div className="tools">{quick
         ? <QuickReactions message={m} act={done} more={() => open(true)} />
         : (
           <>
@@ -97,7 +101,7 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
             {roomy && actionsOf(m).openThread && <button tabIndex={-1} aria-label={openThreadText(m)} onClick={() => done("thread", m)}><Icon name="thread" /></button>}
             <button tabIndex={-1} aria-label={t("Message options")} onClick={() => open(false)}><Icon name="dots" /></button>
           </>
-        )}
+        )}</div></Part>
     </div>
   );
 }

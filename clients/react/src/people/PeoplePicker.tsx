@@ -5,6 +5,7 @@ import { rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
 import { usePeople } from "./user-search.ts";
+import { UserIdLine } from "./UserIdLine.tsx";
 
 interface Props {
   chosen: readonly string[];
@@ -89,7 +90,7 @@ export function PeoplePicker({ chosen, choose, without, first }: Props) {
               <Avatar id={p.user} name={p.name} picture={p.picture} size="medium" />
               <span className="one-line picker-name">
                 <bdi>{p.name}</bdi>
-                {p.name !== p.user && <small className="one-line">{p.user}</small>}
+                <UserIdLine person={p} />
               </span>
               <span className="box">{chosen.includes(p.user) && <Icon name="check" />}</span>
             </button>

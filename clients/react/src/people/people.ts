@@ -18,7 +18,8 @@ export function acquainted(live: Live): Person[] {
 /** matching are those whose name, or user name, has the words in it. */
 export function matching(people: readonly Person[], words: string, most = 50): Person[] {
   const sought = fold(words);
-  const fits = (p: Person) => fold(p.name).includes(sought) || fold(p.user).includes(sought);
+  const opaque = (p: Person) => sought.length < 8 && /[\da-f-]{16}/i.test(p.user); // a few letters occur in almost any UUID
+  const fits = (p: Person) => fold(p.name).includes(sought) || (!opaque(p) && fold(p.user).includes(sought));
   return (sought ? people.filter(fits) : people).slice(0, most);
 }
 

@@ -1,7 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState, type KeyboardEvent } from "react";
 import { composing, touch } from "../base/device.ts";
 import { quick } from "./emoji.ts";
-import { loadEmoji, searchEmoji, type Emoji } from "./emoji-data.ts";
+import { chosenTone, hands, loadEmoji, searchEmoji, type Emoji } from "./emoji-data.ts";
 import { language, mirror, t } from "../base/i18n.ts";
 import { kept } from "../base/kept.ts";
 import type { Place } from "../ui/Menu.tsx";
@@ -17,7 +17,6 @@ interface Props {
 const columns = 8; // as in picker.css
 const resultsMax = 20 * columns;
 const edge = 8; // free pixels around it
-const hands = ["✋", "✋🏻", "✋🏼", "✋🏽", "✋🏾", "✋🏿"];
 const fallback = quick.map((e): Emoji => ({ name: e, group: 0, tones: [e], words: "" }));
 
 const groups = (): [number, string, string][] => [
@@ -40,7 +39,7 @@ export function EmojiPicker({ at, above, mine, choose, close }: Props) {
   const [all, setAll] = useState<readonly Emoji[] | "failed" | null>(null);
   const [query, setQuery] = useState("");
   const [group, setGroup] = useState(0);
-  const [tone, setTone] = useState(() => Math.max(0, hands.indexOf(kept.get("skin-tone") ?? "")));
+  const [tone, setTone] = useState(chosenTone);
   const { locale } = language();
 
   useEffect(() => {

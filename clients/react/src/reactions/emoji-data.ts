@@ -1,5 +1,6 @@
-// Emoji with their names and keywords, from Emojibase. Each language is about 100 KB compressed, and is fetched when the picker opens.
+// Emoji with their names and keywords, from Emojibase. Each language is about 100 KB compressed, and is fetched at first use.
 import { fold } from "../base/fold.ts";
+import { kept } from "../base/kept.ts";
 
 interface Entry {
   readonly emoji: string;
@@ -29,6 +30,12 @@ const sources: Record<string, () => Promise<{ default: unknown }>> = {
 const components = 2; // the group of hair styles and skin tones
 const everywhere = 12; // the Emoji version that every supported system has
 const loaded = new Map<string, readonly Emoji[]>();
+
+/** A hand for each index of `tones`. */
+export const hands = ["✋", "✋🏻", "✋🏼", "✋🏽", "✋🏾", "✋🏿"];
+
+/** Returns the index of the skin tone that the user chose in the picker. */
+export const chosenTone = (): number => Math.max(0, hands.indexOf(kept.get("skin-tone") ?? ""));
 
 /** Returns the emoji that this device can draw, named in the locale's language or in English. */
 export async function loadEmoji(locale: string): Promise<readonly Emoji[]> {

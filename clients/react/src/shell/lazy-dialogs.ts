@@ -3,6 +3,7 @@ import "../styles/gallery.css";
 import "../styles/keys.css";
 import "../styles/picker.css";
 import "../styles/poll-dialogs.css";
+import "../styles/recorder.css";
 import "../styles/search.css";
 
 export { AddMembersDialog } from "../groups/AddMembersDialog.tsx";
@@ -31,5 +32,5 @@ export { SetUpDialog } from "../devices/SetUpDialog.tsx";
 export { UnfinishedDialog } from "../devices/UnfinishedDialog.tsx";
 export { UnreadThreadsDialog } from "../threads/UnreadThreadsDialog.tsx";
 export { VerifyDialog } from "../encryption/VerifyDialog.tsx";
-export { VoiceDialog } from "../attachments/VoiceDialog.tsx";
+export { VoiceRecorder } from "../attachments/VoiceRecorder.tsx";
 export { VotesDialog } from "../polls/VotesDialog.tsx";

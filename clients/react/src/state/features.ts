@@ -1,6 +1,6 @@
 import { createContext, useContext } from "react";
 
-/** Switches for the components' controls. All are on by default. They hide controls, and do not restrict what the server accepts. */
+/** Switches for the components. All but `sound` and `userIds` are on by default. They do not restrict what the server accepts. */
 export interface Features {
   /** Attaching, pasting and dropping files. */
   attachments?: boolean | undefined;
@@ -9,7 +9,7 @@ export interface Features {
   /** The pane with a conversation's members and settings, and the profiles of senders. */
   details?: boolean | undefined;
   editing?: boolean | undefined;
-  /** The input's emoji button. */
+  /** The input's emoji button and suggestions. */
   emojiPicker?: boolean | undefined;
   forwarding?: boolean | undefined;
   /** Adding a preview to a typed link. Received previews are still shown. */
@@ -29,8 +29,12 @@ export interface Features {
   replies?: boolean | undefined;
   reporting?: boolean | undefined;
   search?: boolean | undefined;
+  /** A tone for a new message that the user is not looking at. Off by default. */
+  sound?: boolean | undefined;
   /** When off, replies in threads are shown in the timeline, with a quote. With a `Composer` slot, it is off by default. */
   threads?: boolean | undefined;
+  /** Each user's ID below their name. Off by default. */
+  userIds?: boolean | undefined;
   voiceMessages?: boolean | undefined;
 }
 
@@ -41,5 +45,5 @@ export const FeaturesContext = createContext<Features | undefined>(undefined);
 
 export function useFeatures(): Offers {
   const features = useContext(FeaturesContext);
-  return (feature) => features?.[feature] ?? true;
+  return (feature) => features?.[feature] ?? (feature !== "sound" && feature !== "userIds");
 }

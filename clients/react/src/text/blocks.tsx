@@ -1,7 +1,11 @@
 // Renders a parsed text. markdown.tsx adds the blocks that only Markdown has.
 import { Fragment, type ReactNode } from "react";
-import type { Block, Inline, Link } from "@parleychat/client/text";
+import { taskOf, type Block, type Inline, type Link } from "@parleychat/client/text";
 import { highlighted, highlighter, type Highlighter } from "./highlight.tsx";
+import { t } from "../base/i18n.ts";
+import { useFeatures } from "../state/features.ts";
+import { useProvided } from "../state/live.ts";
+import { Icon } from "../ui/Icon.tsx";
 
 interface Options {
   matches: readonly string[];
@@ -28,7 +32,7 @@ function renderBlock(block: Block, options: Options, end: ReactNode): ReactNode 
     case "quote":
       return <blockquote>{renderBlocks(block.blocks, options)}</blockquote>;
     case "list": {
-      const items = block.items.map((item, i) => <li key={i}>{renderBlocks(item, options)}</li>);
+      const items = block.items.map((item, i) => renderItem(item, i, options));
       if (block.start === undefined) return <ul dir="auto">{items}</ul>;
       const extraDigits = String(block.start + items.length - 1).length - 2; // the padding fits two
       return (
@@ -46,6 +50,24 @@ function renderBlock(block: Block, options: Options, end: ReactNode): ReactNode 
     default:
       return null;
   }
+}
+
+function renderItem(item: readonly Block[], key: number, options: Options): ReactNode {
+  const task = taskOf(item);
+  return (
+    <li key={key} className={task && "task"}>
+      {task && <span role="img" aria-label={task.done ? t("Completed") : t("Not completed")}>{task.done && <Icon name="check" />}</span>}
+      {renderBlocks(task?.blocks ?? item, options)}
+    </li>
+  );
+}
+
+/** A mention by ID, which tells two members of one name apart, shows the name unless the app asks for IDs. */
+function Mention({ user, text, children }: { user: string; text: string; children: ReactNode }) {
+  const offers = useFeatures();
+  const live = useProvided();
+  const name = text === `@${user}` && !offers("userIds") ? live?.person(user).name : undefined;
+  return <b className="mention">{name && name.toLowerCase() !== user.toLowerCase() ? `@${name}` : children}</b>;
 }
 
 export function renderInlines(inlines: readonly Inline[], matches: readonly string[]): ReactNode {
@@ -67,7 +89,7 @@ function renderInline(inline: Inline, mark: Highlighter): ReactNode {
     case "link":
       return renderLink(inline, mark);
     case "mention":
-      return <b className="mention">{mark(inline.text)}</b>;
+      return <Mention {...inline}>{mark(inline.text)}</Mention>;
     case "code":
       return (
         <code className="code-inline" dir="auto">

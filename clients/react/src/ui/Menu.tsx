@@ -16,7 +16,7 @@ export function Menu({ label, icon = "dots", children }: Props) {
   const close = () => { setOpen(false); button.current?.focus(); };
   return (
     <div className="menu-holder" ref={holder}>
-      <button ref={button} className="icon-button" aria-label={label} aria-haspopup="menu" aria-expanded={open} onClick={() => setOpen(!open)}><Icon name={icon} /></button>
+      <button ref={button} type="button" className="icon-button" aria-label={label} aria-haspopup="menu" aria-expanded={open} onClick={() => setOpen(!open)}><Icon name={icon} /></button>
       {open && <Actions label={label} close={close} lose={() => setOpen(false)} inside={() => holder.current}>{children(close)}</Actions>}
     </div>
   );

@@ -52,5 +52,5 @@ export const SetUpDialog = onDemand("SetUpDialog");
 export const UnfinishedDialog = onDemand("UnfinishedDialog");
 export const UnreadThreadsDialog = onDemand("UnreadThreadsDialog");
 export const VerifyDialog = onDemand("VerifyDialog");
-export const VoiceDialog = onDemand("VoiceDialog");
+export const VoiceRecorder = onDemand("VoiceRecorder");
 export const VotesDialog = onDemand("VotesDialog");

@@ -1,6 +1,6 @@
-import { createContext, useContext, type ComponentProps, type ComponentType, type ReactNode } from "react";
+import { createContext, useContext, type ComponentType, type ReactNode } from "react";
 import type { Card, Message } from "@parleychat/client";
-import type { Components } from "./slots.ts";
+import type { Components, SlotProps } from "./slots.ts";
 import { Boundary } from "./Boundary.ts";
 
 export const ComponentsContext = createContext<Components | undefined>(undefined);
@@ -24,7 +24,7 @@ export function useCardRenderer({ type }: Card): ComponentType<CardProps> | unde
   return Object.hasOwn(cards, type) ? cards[type] : undefined;
 }
 
-type Props = { [Name in keyof Components]-?: { part: Name } & ComponentProps<NonNullable<Components[Name]>> }[keyof Components];
+type Props = { [Name in keyof Components]-?: { part: Name } & SlotProps<Name> }[keyof Components];
 
 const contents = { display: "contents" };
 

@@ -1,6 +1,6 @@
 // The slots that an app can fill, and their props. docs/sdk/react-design.md is the manual.
-import type { ComponentType, ReactNode } from "react";
-import type { Conversation, DataKind, Draft, Message } from "@parleychat/client";
+import type { ComponentProps, ComponentType, ReactNode } from "react";
+import type { Conversation, DataKind, Draft, Message, SearchHit } from "@parleychat/client";
 
 type Slot<Props> = ComponentType<Props & { children: ReactNode }>;
 
@@ -39,7 +39,7 @@ export interface MessageActions {
  * The parts that an app can replace. Each gets the built-in part as `children`, to render or omit.
  *
  * `first` and `last` give a message's place in a run from one sender. They, `actions`, `title` and `selected` are always
- * passed. Some slots declare them optional, so that components typed for 0.3.0 still fit.
+ * passed. Some slots declare them optional, so that components typed for 0.3.0 still fit. In `defineComponents` they are not.
  */
 export interface Components {
   /** One file of a message. The sender chose the fields of `file`. `view` shows a photo or video at full size. */
@@ -59,6 +59,10 @@ export interface Components {
   ConversationMenu?: Slot<{ conversation: Conversation }>;
   /** The content of a row's button in the conversation list. */
   ConversationRow?: Slot<{ conversation: Conversation; title?: string; selected?: boolean }>;
+  /** The date above a day's first message. `text` is in the user's language, such as "Today". */
+  DateSeparator?: Slot<{ conversation: Conversation; date: Date; text: string }>;
+  /** The content of the pane with a conversation's members and settings. Its bar stays. */
+  Details?: Slot<{ conversation: Conversation; close: () => void }>;
   /** What is shown when there are no conversations, no messages, no search results, or no conversation is selected. */
   Empty?: Slot<{
     kind: "conversations" | "messages" | "results" | "selection";
@@ -75,10 +79,14 @@ export interface Components {
   MessageContent?: Slot<{ message: Message | Draft; conversation: Conversation; actions: MessageActions }>;
   /** The items of a message's menu. */
   MessageMenu?: Slot<{ message: Message; conversation: Conversation; actions: MessageActions }>;
+  /** The bar beside the message under the mouse. Return null if your rows have their own. */
+  MessageTools?: Slot<{ message: Message; conversation: Conversation; actions: MessageActions; openMenu: () => void }>;
   /** The row of one of the user's messages that is uploading, queued or failed. */
   PendingMessage?: Slot<{ message: Draft; conversation: Conversation; actions: MessageActions; first: boolean; last: boolean }>;
   /** The bar below the header while there are pinned messages, which are newest first. `show` goes to one. */
   PinBar?: Slot<{ conversation: Conversation; messages: readonly Message[]; show: (message: Message) => void }>;
+  /** The content of the button for a message that a search has found. */
+  SearchResult?: Slot<{ hit: SearchHit; conversation: Conversation; title: string }>;
   /** A line such as "Ann added Bob". `text` is in the user's language. */
   SystemMessage?: Slot<{ message: Message; conversation: Conversation; text: string }>;
   /** The bar above a thread, which must offer `close`. `root` is undefined while it loads, and if the user cannot see it. */
@@ -86,3 +94,13 @@ export interface Components {
   /** The button below a thread's root, and below a reply in the timeline. `unread` counts the root's unread replies. */
   ThreadSummary?: Slot<{ message: Message; conversation: Conversation; unread: number; open: () => void }>;
 }
+
+type AlwaysPassed<Props> = Props & Required<Pick<Props, keyof Props & ("actions" | "first" | "last" | "selected" | "title")>>;
+
+/** The props that a slot gets, as in `SlotProps<"Message">`. */
+export type SlotProps<Name extends keyof Components> = {
+  [Each in keyof Components]-?: AlwaysPassed<ComponentProps<NonNullable<Components[Each]>>>;
+}[Name];
+
+/** Returns its argument, for the provider's `components`. It types each slot with its `SlotProps`. */
+export const defineComponents = (slots: { [Name in keyof Components]?: ComponentType<SlotProps<Name>> }): Components => slots as Components;
