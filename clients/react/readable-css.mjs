@@ -28,7 +28,9 @@ export const readableCss = {
   postcssPlugin: "parley-readable",
   Once(sheet, { AtRule, Rule }) {
     const supported = (selectors, declaration) =>
-      new AtRule({ name: "supports", params: "(color: lab(from red calc(l - 1) 0 0))" }).append(new Rule({ selectors }).append(declaration));
+      new AtRule({ name: "supports", params: "(color: lab(from red calc(l - 1) 0 0))" }).append(
+        new Rule({ selectors }).append(declaration),
+      );
     const declarations = [];
     sheet.walkDecls(/^(color|outline|text-decoration-color|background|background-color)$/, (d) => {
       if (d.parent.parent.name !== "keyframes") declarations.push(d);

@@ -72,7 +72,15 @@ export function NotificationsDialog({ close }: { close: () => void }) {
         </span>
         <span class="toggle" />
       </button>
-      <button class="option" role="switch" aria-checked={toneOn()} onClick={() => { setTone(!toneOn()); live.changed("subscription"); }}>
+      <button
+        class="option"
+        role="switch"
+        aria-checked={toneOn()}
+        onClick={() => {
+          setTone(!toneOn());
+          live.changed("subscription");
+        }}
+      >
         <span>
           {t("Play a tone")}
           <small>{t("When a message arrives while this page is open.")}</small>

@@ -32,11 +32,16 @@ async function check(on, name) {
 async function fill(marked, on = page) {
   const [head, selected, tail] = marked.split("|");
   await input(on).fill(marked.replaceAll("|", ""));
-  await input(on).evaluate((field, range) => field.setSelectionRange(...range), [head.length, head.length + (tail === undefined ? 0 : selected.length)]);
+  await input(on).evaluate(
+    (field, range) => field.setSelectionRange(...range),
+    [head.length, head.length + (tail === undefined ? 0 : selected.length)],
+  );
 }
 
 const marked = (on = page) =>
-  input(on).evaluate(({ value, selectionStart: from, selectionEnd: to }) => `${value.slice(0, from)}|${value.slice(from, to)}|${value.slice(to)}`.replace("||", "|"));
+  input(on).evaluate(({ value, selectionStart: from, selectionEnd: to }) =>
+    `${value.slice(0, from)}|${value.slice(from, to)}|${value.slice(to)}`.replace("||", "|"),
+  );
 
 test("keys format and continue lists", async () => {
   for (const [text, key, expected] of [
@@ -86,7 +91,10 @@ test("the mouse formats, which can be undone, and a colon suggests emoji", longO
 
 test("a recording waits while its chat is closed, and plays faster", longOnly, async () => {
   await button("Record a voice message").press("Enter");
-  await page.getByRole("timer").filter({ hasNotText: /0:0[01]/ }).waitFor();
+  await page
+    .getByRole("timer")
+    .filter({ hasNotText: /0:0[01]/ })
+    .waitFor();
   await hasFocus(button("Send"));
   await check(page, "recording-desktop");
   await page.locator(".messages").press("Escape");
@@ -98,7 +106,11 @@ test("a recording waits while its chat is closed, and plays faster", longOnly, a
   const note = page.locator("li[data-seq] .voice");
   await button("Speed: 1×", note).press("Enter");
   await button("Play voice message", note).click();
-  await until("it plays faster", () => note.locator("audio").evaluate((audio) => audio.played.length > 0 && audio.playbackRate), (rate) => rate === 1.5);
+  await until(
+    "it plays faster",
+    () => note.locator("audio").evaluate((audio) => audio.played.length > 0 && audio.playbackRate),
+    (rate) => rate === 1.5,
+  );
 });
 
 test("a phone has one menu beside a wide input, and all of it works by touch", longOnly, async () => {
@@ -121,7 +133,10 @@ test("a phone has one menu beside a wide input, and all of it works by touch", l
   assert.equal(await marked(on), "- a\n- 👍|");
   await button("Send", on).tap();
   await button("Record a voice message", on).tap();
-  await on.getByRole("timer").filter({ hasNotText: /0:0[01]/ }).waitFor();
+  await on
+    .getByRole("timer")
+    .filter({ hasNotText: /0:0[01]/ })
+    .waitFor();
   await check(on, "recording-phone");
   await button("Stop", on).tap();
   await button("Speed: 1×", on.locator(".recorder")).tap();

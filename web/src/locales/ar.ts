@@ -72,7 +72,8 @@ export default {
   "Show message previews": "عرض معاينات الرسائل",
   "Play a tone": "تشغيل نغمة",
   "When a message arrives while this page is open.": "عند وصول رسالة وهذه الصفحة مفتوحة.",
-  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.": "لا يسمح هذا المتصفح للصفحة بتخزين البيانات. تُفقد الرسائل غير المرسلة ومفاتيح التشفير عند إغلاقها أو إعادة تحميلها.",
+  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
+    "لا يسمح هذا المتصفح للصفحة بتخزين البيانات. تُفقد الرسائل غير المرسلة ومفاتيح التشفير عند إغلاقها أو إعادة تحميلها.",
   "Show notifications": "عرض الإشعارات",
   "Switch user in a new tab": "تبديل المستخدم في علامة تبويب جديدة",
   "The data in this browser belongs to another user. Log in again to continue.":

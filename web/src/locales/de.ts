@@ -72,7 +72,8 @@ export default {
   "Show message previews": "Nachrichtenvorschau anzeigen",
   "Play a tone": "Ton abspielen",
   "When a message arrives while this page is open.": "Wenn eine Nachricht ankommt, während diese Seite geöffnet ist.",
-  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.": "Dieser Browser speichert keine Daten der Seite. Ungesendete Nachrichten und Schlüssel gehen beim Schließen oder Neuladen verloren.",
+  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
+    "Dieser Browser speichert keine Daten der Seite. Ungesendete Nachrichten und Schlüssel gehen beim Schließen oder Neuladen verloren.",
   "Show notifications": "Benachrichtigungen anzeigen",
   "Switch user in a new tab": "Konto in neuem Tab wechseln",
   "The data in this browser belongs to another user. Log in again to continue.":

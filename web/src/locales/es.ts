@@ -72,7 +72,8 @@ export default {
   "Show message previews": "Mostrar vista previa de los mensajes",
   "Play a tone": "Reproducir un tono",
   "When a message arrives while this page is open.": "Cuando llega un mensaje con esta página abierta.",
-  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.": "Este navegador no guarda datos de la página. Los mensajes sin enviar y las claves se pierden al cerrarla o recargarla.",
+  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
+    "Este navegador no guarda datos de la página. Los mensajes sin enviar y las claves se pierden al cerrarla o recargarla.",
   "Show notifications": "Mostrar notificaciones",
   "Switch user in a new tab": "Cambiar de usuario en otra pestaña",
   "The data in this browser belongs to another user. Log in again to continue.":

@@ -69,13 +69,25 @@ async function byWebDriver(desktop) {
   base += `/session/${session.sessionId}`;
   const first = await call("/window");
   const act = (type, actions) => call("/actions", { actions: [{ type, id: type, actions }] });
-  const stroke = (...keys) => [...keys.map((value) => ({ type: "keyDown", value })), ...keys.toReversed().map((value) => ({ type: "keyUp", value }))];
+  const stroke = (...keys) => [
+    ...keys.map((value) => ({ type: "keyDown", value })),
+    ...keys.toReversed().map((value) => ({ type: "keyUp", value })),
+  ];
   return {
     version: `WebKitGTK/${session.capabilities.browserVersion}`,
     visit: (url) => call("/url", { url }),
     run: (script, ...args) => call("/execute/sync", { script: `return (${script})(...arguments)`, args }),
-    clickAt: (x, y) => act("pointer", [{ type: "pointerMove", x, y }, { type: "pointerDown", button: 0 }, { type: "pointerUp", button: 0 }]),
-    type: (text) => act("key", [...text].flatMap((key) => stroke(key))),
+    clickAt: (x, y) =>
+      act("pointer", [
+        { type: "pointerMove", x, y },
+        { type: "pointerDown", button: 0 },
+        { type: "pointerUp", button: 0 },
+      ]),
+    type: (text) =>
+      act(
+        "key",
+        [...text].flatMap((key) => stroke(key)),
+      ),
     async press(...keys) {
       await act("key", stroke(...keys.map((key) => webDriverKeys[key] ?? key)));
       await call("/actions", undefined, "DELETE");

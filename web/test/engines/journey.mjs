@@ -109,14 +109,18 @@ async function recordAndPlay(user) {
   await user.waitFor("3 s are recorded", () => document.querySelector("[role=timer]")?.textContent >= "0:03");
   await user.click("Send", ".recorder button");
   const listen = async (listener) => {
-    await listener.waitFor("the note arrives", (index) => {
-      const audio = document.querySelectorAll("li[data-seq] audio")[index];
-      globalThis.heard = null;
-      audio?.addEventListener("pause", () => {
-        globalThis.heard ??= { played: audio.currentTime, recorded: Number(audio.parentElement.querySelector("input").max) };
-      });
-      return !!audio;
-    }, notes);
+    await listener.waitFor(
+      "the note arrives",
+      (index) => {
+        const audio = document.querySelectorAll("li[data-seq] audio")[index];
+        globalThis.heard = null;
+        audio?.addEventListener("pause", () => {
+          globalThis.heard ??= { played: audio.currentTime, recorded: Number(audio.parentElement.querySelector("input").max) };
+        });
+        return !!audio;
+      },
+      notes,
+    );
     await listener.click("Play voice message");
     const { played, recorded } = await listener.waitFor("the note ends", () => globalThis.heard);
     assert.ok(played > recorded - 1, `${listener.name} played ${played} of ${recorded} seconds`);

@@ -114,7 +114,9 @@ export function VoiceRecorder({ conversation: id, close, sent, children }: Props
 
   return (
     <div className="composer recorder" role="group" aria-label={t("Voice message")} onKeyDown={keys}>
-      <button className="icon-button" aria-label={t("Discard")} onClick={discard}><Icon name="trash" /></button>
+      <button className="icon-button" aria-label={t("Discard")} onClick={discard}>
+        <Icon name="trash" />
+      </button>
       {note && <VoiceNote file={note.file.about} url={note.url} />}
       {progress && !note && !error && (
         <>
@@ -125,11 +127,23 @@ export function VoiceRecorder({ conversation: id, close, sent, children }: Props
           <button className="icon-button stop" aria-label={t("Stop")} onClick={stop} />
         </>
       )}
-      {!usable && <p className={error && "error-text"} role="alert">{error || t("Waiting for the microphone…")}</p>}
-      <button ref={sendButton} className="send" aria-label={t("Send")} aria-disabled={!usable} onClick={send}><Icon name="send" /></button>
+      {!usable && (
+        <p className={error && "error-text"} role="alert">
+          {error || t("Waiting for the microphone…")}
+        </p>
+      )}
+      <button ref={sendButton} className="send" aria-label={t("Send")} aria-disabled={!usable} onClick={send}>
+        <Icon name="send" />
+      </button>
       {children}
       {asking && (
-        <Confirm title={t("Discard the recording?")} text={t("It has not been sent.")} action={t("Discard")} close={() => setAsking(false)} act={discard} />
+        <Confirm
+          title={t("Discard the recording?")}
+          text={t("It has not been sent.")}
+          action={t("Discard")}
+          close={() => setAsking(false)}
+          act={discard}
+        />
       )}
     </div>
   );

@@ -29,19 +29,40 @@ export function ComposerButtons({ pickEmoji, attach, createPoll }: Props) {
         <Menu label={t("Insert")} icon="plus">
           {(close) =>
             actions.map(({ icon, label, act }) => (
-              <MenuItem key={icon} icon={icon} act={() => { close(); act(); }}>{label}</MenuItem>
+              <MenuItem
+                key={icon}
+                icon={icon}
+                act={() => {
+                  close();
+                  act();
+                }}
+              >
+                {label}
+              </MenuItem>
             ))
           }
         </Menu>
       )}
       {/* The poll's button follows the input, so that it stays when a slot replaces these. */}
-      {actions.filter(({ icon }) => icon !== "poll").map(({ icon, label, act }) => (
-        <button key={icon} type="button" className="icon-button" aria-label={label} aria-haspopup="dialog" onClick={act}><Icon name={icon} /></button>
-      ))}
+      {actions
+        .filter(({ icon }) => icon !== "poll")
+        .map(({ icon, label, act }) => (
+          <button key={icon} type="button" className="icon-button" aria-label={label} aria-haspopup="dialog" onClick={act}>
+            <Icon name={icon} />
+          </button>
+        ))}
       {attach && (
         <input
-          ref={input} type="file" multiple hidden aria-label={t("Files")}
-          onChange={(e) => { const files = [...(e.currentTarget.files ?? [])]; e.currentTarget.value = ""; if (files.length > 0) attach(files); }}
+          ref={input}
+          type="file"
+          multiple
+          hidden
+          aria-label={t("Files")}
+          onChange={(e) => {
+            const files = [...(e.currentTarget.files ?? [])];
+            e.currentTarget.value = "";
+            if (files.length > 0) attach(files);
+          }}
         />
       )}
     </div>

@@ -27,7 +27,8 @@ export function toggleStyle(text: string, start: number, end: number, marker: st
   const toggled = (content: string) => {
     let depth = 0;
     for (; /[*_~`]/.test(content[depth] ?? "") && content[depth] === content.at(-1 - depth) && 2 * depth + 1 < content.length; depth++) {
-      if (content[depth] === marker) return content.slice(0, depth) + content.slice(depth + 1, -depth - 1) + content.slice(content.length - depth);
+      if (content[depth] === marker)
+        return content.slice(0, depth) + content.slice(depth + 1, -depth - 1) + content.slice(content.length - depth);
     }
     return marker + content + marker;
   };

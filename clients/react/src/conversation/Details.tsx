@@ -60,84 +60,84 @@ export function Details({ id, close, go, left }: DetailsProps) {
         <h2 className="grow one-line">{{ direct: t("Contact"), group: t("Group"), channel: t("Channel"), chat: t("Chat") }[nounOf(c)]}</h2>
       </div>
       <div className="panel" tabIndex={0} role="region" aria-label={t("Details")}>
-<Part part="Details" conversation={c} close={close}>
-        {many ? <AboutGroup conversation={c} size={c.kind === "channel" ? c.size : members.length} /> : <AboutPerson conversation={c} />}
-        {!c.left && (
-          <div className="section">
-            <button className="option" onClick={() => ask("gallery")}>
-              <Icon name="picture" />
-              <span>{t("Media and files")}</span>
-            </button>
-          </div>
-        )}
-        {!c.left && <EncryptionChoice conversation={c} />}
-        {!c.left && <ForMe conversation={c} />}
-        {many && !c.left && (c.kind === "group" || isAdmin(c)) && (
-          <div className="section">
-            <h3>{c.kind === "channel" ? t("Admins") : t("Members")}</h3>
-            {may.add(c) && (
-              <button className="option accent" onClick={() => ask("add")}>
-                <Icon name="add" />
-                <span>{t("Add people")}</span>
+        <Part part="Details" conversation={c} close={close}>
+          {many ? <AboutGroup conversation={c} size={c.kind === "channel" ? c.size : members.length} /> : <AboutPerson conversation={c} />}
+          {!c.left && (
+            <div className="section">
+              <button className="option" onClick={() => ask("gallery")}>
+                <Icon name="picture" />
+                <span>{t("Media and files")}</span>
               </button>
-            )}
-            {may.invite(c) && (
-              <button className="option accent" onClick={() => ask("invite")}>
-                <Icon name="link" />
-                <span>{t("Invite via link")}</span>
-              </button>
-            )}
-            {may.govern(c) && (
-              <button className="option accent" onClick={() => ask("policy")}>
-                <Icon name="settings" />
-                <span>{t("Member permissions")}</span>
-              </button>
-            )}
-            <ul>
-              {members.map((m) => (
-                <MemberRow key={m.user} conversation={c} member={m} go={go} silenced={() => setSilences((n) => n + 1)} />
-              ))}
-            </ul>
-          </div>
-        )}
-        {!c.left && (
-          <div className="section">
-            {may.time(c) && <TimerChoice conversation={c} />}
-            <ControlChoices conversation={c} />
-            {!many &&
-              !peerErased(c) &&
-              (c.blocked ? (
-                <button className="option" onClick={() => attempt(live.client.block(c.peer!.user, false))}>
-                  <Icon name="block" />
-                  <span>{t("Unblock")}</span>
+            </div>
+          )}
+          {!c.left && <EncryptionChoice conversation={c} />}
+          {!c.left && <ForMe conversation={c} />}
+          {many && !c.left && (c.kind === "group" || isAdmin(c)) && (
+            <div className="section">
+              <h3>{c.kind === "channel" ? t("Admins") : t("Members")}</h3>
+              {may.add(c) && (
+                <button className="option accent" onClick={() => ask("add")}>
+                  <Icon name="add" />
+                  <span>{t("Add people")}</span>
                 </button>
-              ) : (
-                <button className="option danger" onClick={() => ask("block")}>
-                  <Icon name="block" />
-                  <span>{t("Block")}</span>
+              )}
+              {may.invite(c) && (
+                <button className="option accent" onClick={() => ask("invite")}>
+                  <Icon name="link" />
+                  <span>{t("Invite via link")}</span>
                 </button>
-              ))}
-            {c.last > 0 && offers("deleting") && (
-              <button className="option danger" onClick={() => ask("clear")}>
-                <Icon name="trash" />
-                <span>{t("Clear chat")}</span>
-              </button>
-            )}
-            {c.last > 0 && offers("reporting") && (
-              <button className="option danger" onClick={() => ask("report")}>
-                <Icon name="flag" />
-                <span>{t("Report")}</span>
-              </button>
-            )}
-            {may.leave(c) && (
-              <button className="option danger" onClick={() => ask("leave")}>
-                <Icon name="leave" />
-                <span>{c.kind === "channel" ? t("Leave channel") : c.backendOwned ? t("Leave chat") : t("Leave group")}</span>
-              </button>
-            )}
-          </div>
-        )}
-</Part>
+              )}
+              {may.govern(c) && (
+                <button className="option accent" onClick={() => ask("policy")}>
+                  <Icon name="settings" />
+                  <span>{t("Member permissions")}</span>
+                </button>
+              )}
+              <ul>
+                {members.map((m) => (
+                  <MemberRow key={m.user} conversation={c} member={m} go={go} silenced={() => setSilences((n) => n + 1)} />
+                ))}
+              </ul>
+            </div>
+          )}
+          {!c.left && (
+            <div className="section">
+              {may.time(c) && <TimerChoice conversation={c} />}
+              <ControlChoices conversation={c} />
+              {!many &&
+                !peerErased(c) &&
+                (c.blocked ? (
+                  <button className="option" onClick={() => attempt(live.client.block(c.peer!.user, false))}>
+                    <Icon name="block" />
+                    <span>{t("Unblock")}</span>
+                  </button>
+                ) : (
+                  <button className="option danger" onClick={() => ask("block")}>
+                    <Icon name="block" />
+                    <span>{t("Block")}</span>
+                  </button>
+                ))}
+              {c.last > 0 && offers("deleting") && (
+                <button className="option danger" onClick={() => ask("clear")}>
+                  <Icon name="trash" />
+                  <span>{t("Clear chat")}</span>
+                </button>
+              )}
+              {c.last > 0 && offers("reporting") && (
+                <button className="option danger" onClick={() => ask("report")}>
+                  <Icon name="flag" />
+                  <span>{t("Report")}</span>
+                </button>
+              )}
+              {may.leave(c) && (
+                <button className="option danger" onClick={() => ask("leave")}>
+                  <Icon name="leave" />
+                  <span>{c.kind === "channel" ? t("Leave channel") : c.backendOwned ? t("Leave chat") : t("Leave group")}</span>
+                </button>
+              )}
+            </div>
+          )}
+        </Part>
       </div>
       {asking && <Ask what={asking} conversation={c} close={done} left={left} />}
     </aside>
@@ -240,6 +240,7 @@ function useMembers(c: Conversation, silences: number): readonly Member[] {
   }, [live, c.id, c.left, c.version, online, silences]);
   const me = live.client.user;
   return [...peopleIn(c, all)!].sort(
-    (a, b) => Number(b.user === me) - Number(a.user === me) || order[a.role] - order[b.role] || (a.name || a.user).localeCompare(b.name || b.user),
+    (a, b) =>
+      Number(b.user === me) - Number(a.user === me) || order[a.role] - order[b.role] || (a.name || a.user).localeCompare(b.name || b.user),
   );
 }

@@ -117,25 +117,25 @@ function Hit({ found, query, live, jump }: { found: SearchHit; query: string; li
   return (
     <li>
       <button className="hit" onClick={() => jump(hit)}>
-<Part part="SearchResult" hit={hit} conversation={c} title={face.name}>
-        <Avatar {...face} size="medium" />
-        <span className="text">
-          <span className="line">
-            <WithLock conversation={c}>
-              <bdi className="name one-line">{face.name}</bdi>
-            </WithLock>
-            <time>{listTime(sentAt(hit.message))}</time>
+        <Part part="SearchResult" hit={hit} conversation={c} title={face.name}>
+          <Avatar {...face} size="medium" />
+          <span className="text">
+            <span className="line">
+              <WithLock conversation={c}>
+                <bdi className="name one-line">{face.name}</bdi>
+              </WithLock>
+              <time>{listTime(sentAt(hit.message))}</time>
+            </span>
+            <span className="excerpt">
+              {(c.kind !== "direct" || hit.message.own) && (
+                <>
+                  <bdi>{live.name(hit.message.from)}</bdi>:{" "}
+                </>
+              )}
+              <bdi>{excerpt(hit)}</bdi>
+            </span>
           </span>
-          <span className="excerpt">
-            {(c.kind !== "direct" || hit.message.own) && (
-              <>
-                <bdi>{live.name(hit.message.from)}</bdi>:{" "}
-              </>
-            )}
-            <bdi>{excerpt(hit)}</bdi>
-          </span>
-        </span>
-</Part>
+        </Part>
       </button>
     </li>
   );

@@ -56,7 +56,11 @@ function renderItem(item: readonly Block[], key: number, options: Options): Reac
   const task = taskOf(item);
   return (
     <li key={key} className={task && "task"}>
-      {task && <span role="img" aria-label={task.done ? t("Completed") : t("Not completed")}>{task.done && <Icon name="check" />}</span>}
+      {task && (
+        <span role="img" aria-label={task.done ? t("Completed") : t("Not completed")}>
+          {task.done && <Icon name="check" />}
+        </span>
+      )}
       {renderBlocks(task?.blocks ?? item, options)}
     </li>
   );
