@@ -10,6 +10,8 @@ const (
 	AnnotationVote       AnnotationType = 2 // personal: two little-endian bytes, in which bit n is option n
 	AnnotationPollClosed AnnotationType = 3 // shared: the byte 1
 	AnnotationThread     AnnotationType = 4 // set by the server on a root; readers get a ThreadSummary instead
+	AnnotationCall       AnnotationType = 5 // shared, set by the server: a call's phase and times
+	AnnotationCallAnswer AnnotationType = 6 // personal, set by the server: a vote for option 0, joined, or 1, declined
 )
 
 // The limits of pins and polls.

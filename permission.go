@@ -35,13 +35,14 @@ const (
 	MayPin             Permission = 21 // and unpin messages
 	MayThread          Permission = 22 // reply in threads
 	MayPoll            Permission = 23 // create polls
+	MayCall            Permission = 24 // start and join calls
 )
 
 var permissionNames = []string{
 	"read", "send", "attach", "react", "edit", "delete", "mention_everyone",
 	"add_members", "invite", "describe", "set_metadata", "set_timer", "leave", "delete_any",
 	"remove_members", "set_roles", "set_policy", "freeze", "silence", "set_slow_mode", "set_permissions", "pin",
-	"thread", "poll",
+	"thread", "poll", "call",
 }
 
 // String returns the name that the REST API uses, such as add_members.
@@ -54,7 +55,7 @@ func (p Permission) String() string {
 
 // Overridable reports whether a conversation can have its own least role for the permission.
 func (p Permission) Overridable() bool {
-	return (p >= MaySend && p <= MayLeave) || (p >= MayPin && p <= MayPoll)
+	return (p >= MaySend && p <= MayLeave) || (p >= MayPin && p <= MayCall)
 }
 
 // ParsePermission is the reverse of Permission.String.

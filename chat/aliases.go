@@ -74,6 +74,9 @@ const (
 	MessageUnpinned = rules.MessageUnpinned
 	PollVoted       = rules.PollVoted // without an actor in an anonymous poll
 	PollClosed      = rules.PollClosed
+
+	CallStarted = rules.CallStarted // User is the caller
+	CallEnded   = rules.CallEnded
 )
 
 // The types of handshake.

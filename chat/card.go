@@ -52,8 +52,10 @@ func checkCardType(card string, members map[string]any, kind parley.Kind) error 
 		return checkLocation(card, members)
 	case name == "poll":
 		return checkPollCard(card, kind)
+	case name == "call":
+		return checkCallCard(card, members, kind)
 	case len(name) > cardTypeMax || !applicationType.MatchString(name):
-		return fmt.Errorf("%w: the card's type is %.80q; use link, location, poll, "+
+		return fmt.Errorf("%w: the card's type is %.80q; use link, location, poll, call, "+
 			"or a name with a dot of up to %d characters, such as shop.offer", parley.BadCard, name, cardTypeMax)
 	}
 	return nil
@@ -133,7 +135,7 @@ func (s *Service) storeEdit(ctx context.Context, by parley.Identity, f *found, k
 	if (kind != rules.KindEdit && card == "") || f.Deleted || f.blocker { // the last two are refused
 		return s.amendFound(ctx, by, f, kind, func(b []byte) []byte { return append(b, body...) })
 	}
-	if err := cmp.Or(s.checkCard(card, f.Kind, body), checkPollEdit(f.Card, card)); err != nil {
+	if err := cmp.Or(s.checkCard(card, f.Kind, body), checkCardEdit(f.Card, card)); err != nil {
 		return err
 	}
 	t := f.target(by.User)
@@ -149,4 +151,14 @@ func (s *Service) storeEdit(ctx context.Context, by parley.Identity, f *found, k
 		return errEditedMeanwhile
 	}
 	return cmp.Or(err, explain(ctx, rules.KindEdit, code))
+}
+
+// checkCardEdit refuses an edit from or to a poll or a call, which would change the meaning of its annotations.
+func checkCardEdit(oldCard, newCard string) error {
+	for _, name := range []string{cardType(oldCard), cardType(newCard)} {
+		if name == "poll" || name == "call" {
+			return fmt.Errorf("%w: a %s cannot be edited, and an edit cannot add one", parley.NotAllowed, name)
+		}
+	}
+	return nil
 }

@@ -24,6 +24,9 @@ func (s *Service) Features() []string {
 	if s.has(rules.Version7) && s.opts.OwnerRooms {
 		features = append(features, "owner_rooms")
 	}
+	if s.opts.Calls && s.has(rules.Version7) {
+		features = append(features, "calls")
+	}
 	if s.opts.LinkPreviews {
 		features = append(features, "link_previews")
 	}

@@ -85,11 +85,3 @@ func checkPollMembers(card string) error {
 	}
 	return nil
 }
-
-// checkPollEdit refuses an edit from or to a poll, which would change the meaning of votes.
-func checkPollEdit(oldCard, newCard string) error {
-	if cardType(oldCard) == "poll" || cardType(newCard) == "poll" {
-		return fmt.Errorf("%w: a poll cannot be edited, and an edit cannot add one", parley.NotAllowed)
-	}
-	return nil
-}

@@ -138,7 +138,7 @@ func (x Screen) Revise(
 	case window != 0 && !repeat && s.now().UnixMicro()-f.At.UnixMicro() > window:
 		err = parley.TooLate
 	default:
-		err = cmp.Or(s.checkCard(card, f.Kind, body), checkPollEdit(f.Card, card))
+		err = cmp.Or(s.checkCard(card, f.Kind, body), checkCardEdit(f.Card, card))
 	}
 	return revised, err == nil && repeat, err
 }

@@ -89,6 +89,9 @@ type Options struct {
 	// LinkPreviews says that the server fetches link previews for clients; see Features.
 	LinkPreviews bool
 
+	// Calls says that the server has a media server for calls; see Features.
+	Calls bool
+
 	// PresenceToMembers lets a conversation count as shared for presence as soon as both
 	// users are members. Default: once the watched user has taken part in it.
 	PresenceToMembers bool

@@ -9,14 +9,23 @@ import (
 type StateLists struct {
 	Pins    []parley.Seq
 	Threads []parley.UnreadThread
+	Calls   []parley.Seq // at most one
 }
 
 func listsOf(m rules.Member) *StateLists {
-	pins, threads := m.Listed(parley.AnnotationPin), m.UnreadThreads()
-	if len(pins) == 0 && len(threads) == 0 {
+	pins, threads, calls := m.Listed(parley.AnnotationPin), m.UnreadThreads(), m.Listed(parley.AnnotationCall)
+	if len(pins) == 0 && len(threads) == 0 && len(calls) == 0 {
 		return nil
 	}
-	return &StateLists{Pins: pins, Threads: threads}
+	return &StateLists{Pins: pins, Threads: threads, Calls: calls}
+}
+
+// Call returns the message of the open call if it is within the user's membership, and otherwise 0.
+func (st *State) Call() parley.Seq {
+	if st.Lists == nil || len(st.Lists.Calls) == 0 {
+		return 0
+	}
+	return st.Lists.Calls[0]
 }
 
 // Pins returns the pinned messages within the user's membership, the latest pin first.

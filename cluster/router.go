@@ -39,7 +39,7 @@ func (r *Router) Start(s *chat.Service, p Presence) {
 	o := &r.opts
 	r.service, r.leader = s, leader.Start(leader.Options{
 		Service: s, Sockets: r.sockets, Runs: o.Runs, Registry: p, Verify: r.verify, Logger: o.Logger,
-		Media: o.Media, Push: o.Push, Hook: o.Hook, Leadership: o.Leadership, ProfileFromToken: o.ProfileFromToken,
+		Media: o.Media, Push: o.Push, Hook: o.Hook, LiveKit: o.LiveKit, Leadership: o.Leadership, ProfileFromToken: o.ProfileFromToken,
 		Pool:           work.Options{Workers: o.Workers, QueueMax: o.QueueMax, UserQueueMax: o.UserQueueMax},
 		SubmissionsMax: o.SubmissionsMax, ConversationRate: o.ConversationRate, BodyMax: o.BodyMax,
 		WatchesMax: o.WatchesMax, WatchedMax: o.WatchedMax, FollowersMax: o.FollowersMax, BadgesMax: o.BadgesMax,

@@ -35,7 +35,8 @@ type Stats struct {
 	Followers, FollowersMax     int // channels that users follow who are online
 	Badges, BadgesMax           int // conversations of users that are kept for badges
 
-	Keys KeyStats
+	Keys  KeyStats
+	Calls CallStats
 
 	Hook hook.Stats // of the WebSocket and the REST API together; zero without a hook
 }
@@ -47,6 +48,14 @@ type KeyStats struct {
 	LastResort  uint64 // last-resort packages handed out
 	RateLimited uint64 // claims and uploads rejected by a user's rate limit
 	Revocations int    // signature keys whose conversations were not all marked at the last check
+}
+
+// CallStats counts voice and video calls.
+type CallStats struct {
+	Open     int // calls whose room has not been deleted
+	Started  uint64
+	Answered uint64
+	Failures uint64 // requests to LiveKit that failed
 }
 
 // Stats returns the counts so far.
@@ -75,5 +84,6 @@ func (r *Router) Stats() Stats {
 	s.Farewells, s.FarewellsDropped = l.Seen.Len(), l.Seen.Dropped.Load()
 	s.Followers, s.FollowersDropped = l.Audience.Len(), l.Audience.Dropped.Load()
 	s.Badges, s.ExpireLate, s.Keys = l.Badges.Len(), l.Expirer.Late(), KeyStats(l.Keys.Stats())
+	s.Calls = CallStats(l.Calls.Stats())
 	return s
 }

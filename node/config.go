@@ -157,6 +157,9 @@ type Config struct {
 	// LinkPreviews has the server fetch web pages for senders. It is off by default.
 	LinkPreviews LinkPreviewConfig
 
+	// Calls turns on voice and video calls. They are off by default.
+	Calls CallsConfig
+
 	// Audit records what API keys read and change.
 	Audit rest.AuditOptions
 
@@ -200,7 +203,7 @@ func (c Config) withDefaults() (Config, error) {
 	if err := c.checkDev(); err != nil {
 		return c, err
 	}
-	if err := c.prepareLinkPreviews(); err != nil {
+	if err := errors.Join(c.prepareLinkPreviews(), c.prepareCalls()); err != nil {
 		return c, err
 	}
 	var err error

@@ -75,7 +75,11 @@ func (x *notifications) open(l *leader) (err error) {
 	})
 	x.ordered = l.consumers.kafka != nil
 	x.dispatcher.SetSource(x)
-	for _, consumer := range x.planner.Consumers() {
+	consumers := x.planner.Consumers()
+	if c.Chat.Calls {
+		consumers = append(consumers, x.planner.CallConsumer())
+	}
+	for _, consumer := range consumers {
 		if err := x.hub.Add(consumer); err != nil {
 			return err
 		}

@@ -24,6 +24,7 @@ type page struct {
 	modules map[string]func() (*file, error) // WebAssembly, loaded at the first request
 
 	providerOrigins func() []string // nil without OpenID Connect
+	mediaOrigin     string          // of LiveKit; empty without calls
 }
 
 // file is a file of the page.
@@ -158,6 +159,7 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	if name == "index.html" || name == consoleIndex {
 		p.allowProvider(h)
+		p.allowCalls(h)
 	}
 	h.Set("Content-Type", f.kind)
 	if f.forever {

@@ -60,6 +60,9 @@ var (
 // is called for each load of the page, and only with OpenID Connect.
 func (c *Config) messenger(providerOrigins func() []string) *page {
 	p := newPage(web.Files(), c.Login)
+	if c.Cluster.LiveKit != nil {
+		p.mediaOrigin = c.Cluster.LiveKit.Origin()
+	}
 	s := pageSettings{Name: c.Brand.Name, Logo: c.logo.path, Color: c.Brand.Color, SubjectClaim: c.SubjectClaim}
 	if o := &c.OIDC; o.ClientID != "" {
 		s.OIDC = c.pageOIDC(o.ClientID)
@@ -124,5 +127,14 @@ func (p *page) allowProvider(h http.Header) {
 	const header, directive = "Content-Security-Policy", "connect-src "
 	if p.providerOrigins != nil {
 		h.Set(header, strings.Replace(h.Get(header), directive, directive+strings.Join(p.providerOrigins(), " ")+" ", 1))
+	}
+}
+
+// allowCalls lets the page reach LiveKit, and limits capture to the page's own origin.
+func (p *page) allowCalls(h http.Header) {
+	const header, afterConnect = "Content-Security-Policy", "; frame-ancestors"
+	if p.mediaOrigin != "" {
+		h.Set(header, strings.Replace(h.Get(header), afterConnect, " "+p.mediaOrigin+afterConnect, 1))
+		h.Set("Permissions-Policy", "camera=(self), microphone=(self), display-capture=(self)")
 	}
 }

@@ -18,7 +18,7 @@ type Card string
 func (Card) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{
 		Type: huma.TypeObject, AdditionalProperties: true,
-		Description: "An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, " +
+		Description: "An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, " +
 			"or the application's own with a dot, such as `shop.offer`.",
 	}
 }

@@ -47,7 +47,7 @@ func (Permissions) Schema(huma.Registry) *huma.Schema {
 		Type: huma.TypeObject, AdditionalProperties: false, Properties: map[string]*huma.Schema{},
 		Description: "The least role for each permission that differs from the default. In a request, `default` removes an override.",
 	}
-	for p := parley.MaySend; p <= parley.MayPoll; p++ {
+	for p := parley.MaySend; p <= parley.MayCall; p++ {
 		if !p.Overridable() {
 			continue
 		}

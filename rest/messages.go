@@ -314,6 +314,7 @@ type Amendment struct {
 
 	Pinned  bool           `json:"pinned,omitempty"`
 	Poll    *PollResult    `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
+	Call    *CallState     `json:"call,omitempty" doc:"Present on a call that has started."`
 	Replies *ThreadSummary `json:"replies,omitempty" doc:"Present on the root of a thread."`
 }
 
@@ -336,6 +337,7 @@ func (a *API) amendment(m *chat.Amendment) Amendment {
 	}
 	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
 	out.Poll, out.Replies = a.pollResult(&m.Amended), a.threadSummary(m.Summary)
+	out.Call = a.callState(&m.Amended)
 	if m.Edited {
 		out.Text, out.Data = textOrData(m.Kind, m.Body)
 		out.Attached = attachedOf(m.Kind, m.Body)

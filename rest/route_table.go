@@ -60,6 +60,7 @@ func (a *API) registerAll() {
 	a.registerLinkPreviews()
 	a.registerPins()
 	a.registerPolls()
+	a.registerCalls()
 	a.registerThreads()
 	replyRoutes{a}.register()
 	pushRoutes{a}.register()

@@ -110,6 +110,7 @@ type Message struct {
 
 	Pinned  bool           `json:"pinned,omitempty"`
 	Poll    *PollResult    `json:"poll,omitempty" doc:"Present on a poll that has votes or was closed."`
+	Call    *CallState     `json:"call,omitempty" doc:"Present on a call that has started."`
 	Replies *ThreadSummary `json:"replies,omitempty" doc:"Present on the root of a thread."`
 
 	Thread     uint64 `json:"thread,omitempty" doc:"Sequence number of the root of the thread in which this is a reply."`
@@ -243,6 +244,7 @@ func (a *API) message(m *parley.Message) Message {
 	out.Card, out.MentionsEveryone, out.Notice, out.Silent = Card(m.Card), m.MentionsEveryone, m.Notice, m.Silent
 	out.Pinned = annotationOf(&m.Amended, parley.AnnotationPin) != nil
 	out.Poll, out.Replies = a.pollResult(&m.Amended), a.threadSummary(m.Summary)
+	out.Call = a.callState(&m.Amended)
 	out.Thread, out.ThreadOnly, out.Moderated = uint64(m.Thread), m.ThreadOnly, m.Moderated
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())

@@ -547,6 +547,7 @@ const (
 	Permission_PERMISSION_PIN              Permission = 21 // pin and unpin messages; a conversation can override it and the next two
 	Permission_PERMISSION_THREAD           Permission = 22 // reply in threads; without the feature "waiting", PERMISSION_SEND decides
 	Permission_PERMISSION_POLL             Permission = 23 // create polls; without the feature "waiting", PERMISSION_SEND decides
+	Permission_PERMISSION_CALL             Permission = 24 // start and join calls; a conversation can override it
 )
 
 // Enum value maps for Permission.
@@ -576,6 +577,7 @@ var (
 		21: "PERMISSION_PIN",
 		22: "PERMISSION_THREAD",
 		23: "PERMISSION_POLL",
+		24: "PERMISSION_CALL",
 	}
 	Permission_value = map[string]int32{
 		"PERMISSION_READ":             0,
@@ -602,6 +604,7 @@ var (
 		"PERMISSION_PIN":              21,
 		"PERMISSION_THREAD":           22,
 		"PERMISSION_POLL":             23,
+		"PERMISSION_CALL":             24,
 	}
 )
 
@@ -641,6 +644,8 @@ const (
 	AnnotationType_ANNOTATION_VOTE        AnnotationType = 2 // for each user; 2 little-endian bytes, in which bit n is option n
 	AnnotationType_ANNOTATION_CLOSED      AnnotationType = 3 // shared and permanent; the byte 1. The poll takes no more votes. Passing its closes time does not set it
 	AnnotationType_ANNOTATION_THREAD      AnnotationType = 4 // shared; the server sets it on a message that has had a reply, and it outlasts a deletion
+	AnnotationType_ANNOTATION_CALL        AnnotationType = 5 // shared; the server sets it. See Call for its value
+	AnnotationType_ANNOTATION_CALL_ANSWER AnnotationType = 6 // for each user; the server sets it. A vote for option 0, joined, or option 1, declined
 )
 
 // Enum value maps for AnnotationType.
@@ -651,6 +656,8 @@ var (
 		2: "ANNOTATION_VOTE",
 		3: "ANNOTATION_CLOSED",
 		4: "ANNOTATION_THREAD",
+		5: "ANNOTATION_CALL",
+		6: "ANNOTATION_CALL_ANSWER",
 	}
 	AnnotationType_value = map[string]int32{
 		"ANNOTATION_UNSPECIFIED": 0,
@@ -658,6 +665,8 @@ var (
 		"ANNOTATION_VOTE":        2,
 		"ANNOTATION_CLOSED":      3,
 		"ANNOTATION_THREAD":      4,
+		"ANNOTATION_CALL":        5,
+		"ANNOTATION_CALL_ANSWER": 6,
 	}
 )
 
@@ -686,6 +695,64 @@ func (x AnnotationType) Number() protoreflect.EnumNumber {
 // Deprecated: Use AnnotationType.Descriptor instead.
 func (AnnotationType) EnumDescriptor() ([]byte, []int) {
 	return file_wire_parley_proto_rawDescGZIP(), []int{9}
+}
+
+type CallAction int32
+
+const (
+	CallAction_CALL_ACTION_UNSPECIFIED CallAction = 0
+	CallAction_CALL_ACTION_START       CallAction = 1 // by the author, within 30 seconds of the message. It joins the open call instead, if there is one
+	CallAction_CALL_ACTION_JOIN        CallAction = 2
+	CallAction_CALL_ACTION_DECLINE     CallAction = 3
+	CallAction_CALL_ACTION_LEAVE       CallAction = 4
+	CallAction_CALL_ACTION_CHECK       CallAction = 5 // with seq 0: fails if start would, and otherwise describes the open call, if there is one
+)
+
+// Enum value maps for CallAction.
+var (
+	CallAction_name = map[int32]string{
+		0: "CALL_ACTION_UNSPECIFIED",
+		1: "CALL_ACTION_START",
+		2: "CALL_ACTION_JOIN",
+		3: "CALL_ACTION_DECLINE",
+		4: "CALL_ACTION_LEAVE",
+		5: "CALL_ACTION_CHECK",
+	}
+	CallAction_value = map[string]int32{
+		"CALL_ACTION_UNSPECIFIED": 0,
+		"CALL_ACTION_START":       1,
+		"CALL_ACTION_JOIN":        2,
+		"CALL_ACTION_DECLINE":     3,
+		"CALL_ACTION_LEAVE":       4,
+		"CALL_ACTION_CHECK":       5,
+	}
+)
+
+func (x CallAction) Enum() *CallAction {
+	p := new(CallAction)
+	*p = x
+	return p
+}
+
+func (x CallAction) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CallAction) Descriptor() protoreflect.EnumDescriptor {
+	return file_wire_parley_proto_enumTypes[10].Descriptor()
+}
+
+func (CallAction) Type() protoreflect.EnumType {
+	return &file_wire_parley_proto_enumTypes[10]
+}
+
+func (x CallAction) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CallAction.Descriptor instead.
+func (CallAction) EnumDescriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{10}
 }
 
 type Withheld_Reason int32
@@ -724,11 +791,11 @@ func (x Withheld_Reason) String() string {
 }
 
 func (Withheld_Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_wire_parley_proto_enumTypes[10].Descriptor()
+	return file_wire_parley_proto_enumTypes[11].Descriptor()
 }
 
 func (Withheld_Reason) Type() protoreflect.EnumType {
-	return &file_wire_parley_proto_enumTypes[10]
+	return &file_wire_parley_proto_enumTypes[11]
 }
 
 func (x Withheld_Reason) Number() protoreflect.EnumNumber {
@@ -813,6 +880,7 @@ type Request struct {
 	Thread          *GetThread             `protobuf:"bytes,67,opt,name=thread,proto3" json:"thread,omitempty"`
 	Threads         *GetThreads            `protobuf:"bytes,68,opt,name=threads,proto3" json:"threads,omitempty"`
 	FollowThread    *FollowThread          `protobuf:"bytes,69,opt,name=follow_thread,json=followThread,proto3" json:"follow_thread,omitempty"`
+	Call            *Call                  `protobuf:"bytes,70,opt,name=call,proto3" json:"call,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1326,6 +1394,13 @@ func (x *Request) GetThreads() *GetThreads {
 func (x *Request) GetFollowThread() *FollowThread {
 	if x != nil {
 		return x.FollowThread
+	}
+	return nil
+}
+
+func (x *Request) GetCall() *Call {
+	if x != nil {
+		return x.Call
 	}
 	return nil
 }
@@ -4384,6 +4459,7 @@ type ServerMessage struct {
 	MessageList  *MessageList  `protobuf:"bytes,39,opt,name=message_list,json=messageList,proto3" json:"message_list,omitempty"`
 	Voters       *Voters       `protobuf:"bytes,40,opt,name=voters,proto3" json:"voters,omitempty"`
 	ThreadPage   *ThreadPage   `protobuf:"bytes,41,opt,name=thread_page,json=threadPage,proto3" json:"thread_page,omitempty"`
+	CallStatus   *CallStatus   `protobuf:"bytes,42,opt,name=call_status,json=callStatus,proto3" json:"call_status,omitempty"`
 	// Pushes.
 	Message   *Message      `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
 	Marks     *MarksChanged `protobuf:"bytes,11,opt,name=marks,proto3" json:"marks,omitempty"`
@@ -4650,6 +4726,13 @@ func (x *ServerMessage) GetVoters() *Voters {
 func (x *ServerMessage) GetThreadPage() *ThreadPage {
 	if x != nil {
 		return x.ThreadPage
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetCallStatus() *CallStatus {
+	if x != nil {
+		return x.CallStatus
 	}
 	return nil
 }
@@ -6667,6 +6750,7 @@ type State struct {
 	Threads         []*UnreadThread        `protobuf:"bytes,43,rep,name=threads,proto3" json:"threads,omitempty"`                                           // up to 100
 	UnreadBlocked   uint64                 `protobuf:"varint,44,opt,name=unread_blocked,json=unreadBlocked,proto3" json:"unread_blocked,omitempty"`         // those of unread whose authors the user has blocked; totals leave them out
 	Removed         bool                   `protobuf:"varint,45,opt,name=removed,proto3" json:"removed,omitempty"`                                          // with left, in a room or a public channel: somebody else has removed or banned the user
+	Call            uint64                 `protobuf:"varint,46,opt,name=call,proto3" json:"call,omitempty"`                                                // the message of the open call, if it is within the user's membership
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -7014,6 +7098,13 @@ func (x *State) GetRemoved() bool {
 		return x.Removed
 	}
 	return false
+}
+
+func (x *State) GetCall() uint64 {
+	if x != nil {
+		return x.Call
+	}
+	return 0
 }
 
 // Member is what members see of each other.
@@ -7674,7 +7765,7 @@ type Welcome struct {
 	TokenExpiresInMs int64                  `protobuf:"varint,9,opt,name=token_expires_in_ms,json=tokenExpiresInMs,proto3" json:"token_expires_in_ms,omitempty"` // 0 is never
 	CannotEncrypt    bool                   `protobuf:"varint,10,opt,name=cannot_encrypt,json=cannotEncrypt,proto3" json:"cannot_encrypt,omitempty"`             // the operator does not let users turn on end-to-end encryption
 	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
-	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "rooms", "owner_rooms"
+	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "rooms", "owner_rooms", "calls"
 	CannotCreate     bool                   `protobuf:"varint,13,opt,name=cannot_create,json=cannotCreate,proto3" json:"cannot_create,omitempty"`                // only the application's backend creates conversations
 	EditWindowMs     uint64                 `protobuf:"varint,14,opt,name=edit_window_ms,json=editWindowMs,proto3" json:"edit_window_ms,omitempty"`              // how long after sending an author can edit a message; 0 is no limit
 	DeleteWindowMs   uint64                 `protobuf:"varint,15,opt,name=delete_window_ms,json=deleteWindowMs,proto3" json:"delete_window_ms,omitempty"`        // the same for deleting it for everyone
@@ -11186,7 +11277,7 @@ type Control struct {
 	Frozen        *bool                  `protobuf:"varint,2,opt,name=frozen,proto3,oneof" json:"frozen,omitempty"`
 	SlowMode      *uint32                `protobuf:"varint,3,opt,name=slow_mode,json=slowMode,proto3,oneof" json:"slow_mode,omitempty"` // seconds between two messages of a member, up to 3,600; 0 ends it
 	Permissions   []*Override            `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
-	Public        *bool                  `protobuf:"varint,5,opt,name=public,proto3,oneof" json:"public,omitempty"` // for a channel's owner, with the feature "owner_rooms"
+	Public        *bool                  `protobuf:"varint,5,opt,name=public,proto3,oneof" json:"public,omitempty"` // for a channel's owner, with the feature "owner_rooms", "calls"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12456,11 +12547,171 @@ func (x *FollowThread) GetOff() bool {
 	return false
 }
 
+// Call acts on a voice or video call, and needs the feature "calls". The reply is CallStatus. See docs/reference/protocol-calls.md.
+//
+// A call is a KIND_TEXT message with the card {"type":"call","video":true}, on which the server sets ANNOTATION_CALL:
+//
+//	phase (1)  flags (1)  started (8)  answered (8)  ended (8)  follows (8)
+//
+// The phase is 1 ringing, 2 active, 3 missed, 4 declined or 5 ended. Flag 1 is video, and flag 2 asks the participants of an
+// ended call to start a successor. Numbers are little-endian, and times are microseconds since 1970, or 0.
+type Call struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Action        CallAction             `protobuf:"varint,3,opt,name=action,proto3,enum=parley.v1.CallAction" json:"action,omitempty"`
+	Video         bool                   `protobuf:"varint,4,opt,name=video,proto3" json:"video,omitempty"`     // with start: as in the card, which the server cannot read if it is encrypted
+	Follows       uint64                 `protobuf:"varint,5,opt,name=follows,proto3" json:"follows,omitempty"` // with start: the call that this one continues. It is then active at once, and does not ring
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Call) Reset() {
+	*x = Call{}
+	mi := &file_wire_parley_proto_msgTypes[149]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Call) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Call) ProtoMessage() {}
+
+func (x *Call) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[149]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Call.ProtoReflect.Descriptor instead.
+func (*Call) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{149}
+}
+
+func (x *Call) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *Call) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Call) GetAction() CallAction {
+	if x != nil {
+		return x.Action
+	}
+	return CallAction_CALL_ACTION_UNSPECIFIED
+}
+
+func (x *Call) GetVideo() bool {
+	if x != nil {
+		return x.Video
+	}
+	return false
+}
+
+func (x *Call) GetFollows() uint64 {
+	if x != nil {
+		return x.Follows
+	}
+	return 0
+}
+
+type CallStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`                     // of the call's message
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`                  // of its ANNOTATION_CALL
+	RingMs        uint32                 `protobuf:"varint,3,opt,name=ring_ms,json=ringMs,proto3" json:"ring_ms,omitempty"` // for check: how much longer this user's devices ring; 0 if they must not
+	Url           string                 `protobuf:"bytes,4,opt,name=url,proto3" json:"url,omitempty"`                      // for start and join: LiveKit's WebSocket URL
+	Token         string                 `protobuf:"bytes,5,opt,name=token,proto3" json:"token,omitempty"`                  // for start and join: valid for 60 seconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallStatus) Reset() {
+	*x = CallStatus{}
+	mi := &file_wire_parley_proto_msgTypes[150]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallStatus) ProtoMessage() {}
+
+func (x *CallStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[150]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallStatus.ProtoReflect.Descriptor instead.
+func (*CallStatus) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{150}
+}
+
+func (x *CallStatus) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *CallStatus) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *CallStatus) GetRingMs() uint32 {
+	if x != nil {
+		return x.RingMs
+	}
+	return 0
+}
+
+func (x *CallStatus) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *CallStatus) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 var File_wire_parley_proto protoreflect.FileDescriptor
 
 const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
-	"\x11wire/parley.proto\x12\tparley.v1\"\xc2\x1b\n" +
+	"\x11wire/parley.proto\x12\tparley.v1\"\xe7\x1b\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12#\n" +
 	"\x04send\x18\x02 \x01(\v2\x0f.parley.v1.SendR\x04send\x128\n" +
@@ -12537,7 +12788,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06voters\x18B \x01(\v2\x14.parley.v1.GetVotersR\x06voters\x12,\n" +
 	"\x06thread\x18C \x01(\v2\x14.parley.v1.GetThreadR\x06thread\x12/\n" +
 	"\athreads\x18D \x01(\v2\x15.parley.v1.GetThreadsR\athreads\x12<\n" +
-	"\rfollow_thread\x18E \x01(\v2\x17.parley.v1.FollowThreadR\ffollowThread\"\xe2\x03\n" +
+	"\rfollow_thread\x18E \x01(\v2\x17.parley.v1.FollowThreadR\ffollowThread\x12#\n" +
+	"\x04call\x18F \x01(\v2\x0f.parley.v1.CallR\x04call\"\xe2\x03\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -12765,7 +13017,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
 	"\b_pictureB\x0f\n" +
 	"\r_last_seen_toB\r\n" +
-	"\v_hide_reads\"\xbe\x0f\n" +
+	"\v_hide_reads\"\xf6\x0f\n" +
 	"\rServerMessage\x12\x19\n" +
 	"\breply_to\x18\x01 \x01(\rR\areplyTo\x12&\n" +
 	"\x05error\x18\x02 \x01(\v2\x10.parley.v1.ErrorR\x05error\x12#\n" +
@@ -12804,7 +13056,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\fmessage_list\x18' \x01(\v2\x16.parley.v1.MessageListR\vmessageList\x12)\n" +
 	"\x06voters\x18( \x01(\v2\x11.parley.v1.VotersR\x06voters\x126\n" +
 	"\vthread_page\x18) \x01(\v2\x15.parley.v1.ThreadPageR\n" +
-	"threadPage\x12,\n" +
+	"threadPage\x126\n" +
+	"\vcall_status\x18* \x01(\v2\x15.parley.v1.CallStatusR\n" +
+	"callStatus\x12,\n" +
 	"\amessage\x18\n" +
 	" \x01(\v2\x12.parley.v1.MessageR\amessage\x12-\n" +
 	"\x05marks\x18\v \x01(\v2\x17.parley.v1.MarksChangedR\x05marks\x122\n" +
@@ -12984,8 +13238,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\xf6\n" +
-	"\n" +
+	"\aEXPIRED\x10\x03\"\x8a\v\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1b.parley.v1.ConversationKindR\x04kind\x12\x14\n" +
@@ -13034,7 +13287,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04pins\x18* \x03(\x04R\x04pins\x121\n" +
 	"\athreads\x18+ \x03(\v2\x17.parley.v1.UnreadThreadR\athreads\x12%\n" +
 	"\x0eunread_blocked\x18, \x01(\x04R\runreadBlocked\x12\x18\n" +
-	"\aremoved\x18- \x01(\bR\aremoved\"\xe2\x01\n" +
+	"\aremoved\x18- \x01(\bR\aremoved\x12\x12\n" +
+	"\x04call\x18. \x01(\x04R\x04call\"\xe2\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +
@@ -13468,7 +13722,20 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\fFollowThread\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12\x10\n" +
-	"\x03off\x18\x03 \x01(\bR\x03off*\x94\x01\n" +
+	"\x03off\x18\x03 \x01(\bR\x03off\"\x9b\x01\n" +
+	"\x04Call\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12-\n" +
+	"\x06action\x18\x03 \x01(\x0e2\x15.parley.v1.CallActionR\x06action\x12\x14\n" +
+	"\x05video\x18\x04 \x01(\bR\x05video\x12\x18\n" +
+	"\afollows\x18\x05 \x01(\x04R\afollows\"u\n" +
+	"\n" +
+	"CallStatus\x12\x10\n" +
+	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x17\n" +
+	"\aring_ms\x18\x03 \x01(\rR\x06ringMs\x12\x10\n" +
+	"\x03url\x18\x04 \x01(\tR\x03url\x12\x14\n" +
+	"\x05token\x18\x05 \x01(\tR\x05token*\x94\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_TEXT\x10\x01\x12\x0e\n" +
@@ -13536,7 +13803,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x10CONTENT_REACTION\x10\x02\x12\x10\n" +
 	"\fCONTENT_NOTE\x10\x03\x12\x10\n" +
 	"\fCONTENT_VOTE\x10\x04\x12\x16\n" +
-	"\x12CONTENT_POLL_CLOSE\x10\x05*\xe5\x04\n" +
+	"\x12CONTENT_POLL_CLOSE\x10\x05*\xfa\x04\n" +
 	"\n" +
 	"Permission\x12\x13\n" +
 	"\x0fPERMISSION_READ\x10\x00\x12\x13\n" +
@@ -13563,13 +13830,24 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x1aPERMISSION_SET_PERMISSIONS\x10\x14\x12\x12\n" +
 	"\x0ePERMISSION_PIN\x10\x15\x12\x15\n" +
 	"\x11PERMISSION_THREAD\x10\x16\x12\x13\n" +
-	"\x0fPERMISSION_POLL\x10\x17*\x83\x01\n" +
+	"\x0fPERMISSION_POLL\x10\x17\x12\x13\n" +
+	"\x0fPERMISSION_CALL\x10\x18*\xb4\x01\n" +
 	"\x0eAnnotationType\x12\x1a\n" +
 	"\x16ANNOTATION_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eANNOTATION_PIN\x10\x01\x12\x13\n" +
 	"\x0fANNOTATION_VOTE\x10\x02\x12\x15\n" +
 	"\x11ANNOTATION_CLOSED\x10\x03\x12\x15\n" +
-	"\x11ANNOTATION_THREAD\x10\x04B#Z!github.com/parleychat/parley/wireb\x06proto3"
+	"\x11ANNOTATION_THREAD\x10\x04\x12\x13\n" +
+	"\x0fANNOTATION_CALL\x10\x05\x12\x1a\n" +
+	"\x16ANNOTATION_CALL_ANSWER\x10\x06*\x9d\x01\n" +
+	"\n" +
+	"CallAction\x12\x1b\n" +
+	"\x17CALL_ACTION_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11CALL_ACTION_START\x10\x01\x12\x14\n" +
+	"\x10CALL_ACTION_JOIN\x10\x02\x12\x17\n" +
+	"\x13CALL_ACTION_DECLINE\x10\x03\x12\x15\n" +
+	"\x11CALL_ACTION_LEAVE\x10\x04\x12\x15\n" +
+	"\x11CALL_ACTION_CHECK\x10\x05B#Z!github.com/parleychat/parley/wireb\x06proto3"
 
 var (
 	file_wire_parley_proto_rawDescOnce sync.Once
@@ -13583,8 +13861,8 @@ func file_wire_parley_proto_rawDescGZIP() []byte {
 	return file_wire_parley_proto_rawDescData
 }
 
-var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
+var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
+var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 151)
 var file_wire_parley_proto_goTypes = []any{
 	(Kind)(0),                   // 0: parley.v1.Kind
 	(Role)(0),                   // 1: parley.v1.Role
@@ -13596,365 +13874,371 @@ var file_wire_parley_proto_goTypes = []any{
 	(ContentType)(0),            // 7: parley.v1.ContentType
 	(Permission)(0),             // 8: parley.v1.Permission
 	(AnnotationType)(0),         // 9: parley.v1.AnnotationType
-	(Withheld_Reason)(0),        // 10: parley.v1.Withheld.Reason
-	(*Request)(nil),             // 11: parley.v1.Request
-	(*Send)(nil),                // 12: parley.v1.Send
-	(*Edit)(nil),                // 13: parley.v1.Edit
-	(*Delete)(nil),              // 14: parley.v1.Delete
-	(*SeqRange)(nil),            // 15: parley.v1.SeqRange
-	(*React)(nil),               // 16: parley.v1.React
-	(*GetAmendments)(nil),       // 17: parley.v1.GetAmendments
-	(*GetEdits)(nil),            // 18: parley.v1.GetEdits
-	(*Acknowledge)(nil),         // 19: parley.v1.Acknowledge
-	(*Mark)(nil),                // 20: parley.v1.Mark
-	(*History)(nil),             // 21: parley.v1.History
-	(*Sync)(nil),                // 22: parley.v1.Sync
-	(*Create)(nil),              // 23: parley.v1.Create
-	(*ListMembers)(nil),         // 24: parley.v1.ListMembers
-	(*ChangeMembers)(nil),       // 25: parley.v1.ChangeMembers
-	(*SetRole)(nil),             // 26: parley.v1.SetRole
-	(*Prefer)(nil),              // 27: parley.v1.Prefer
-	(*Describe)(nil),            // 28: parley.v1.Describe
-	(*Policy)(nil),              // 29: parley.v1.Policy
-	(*Invite)(nil),              // 30: parley.v1.Invite
-	(*TakeBackInvite)(nil),      // 31: parley.v1.TakeBackInvite
-	(*ListInvites)(nil),         // 32: parley.v1.ListInvites
-	(*LookAtInvite)(nil),        // 33: parley.v1.LookAtInvite
-	(*Join)(nil),                // 34: parley.v1.Join
-	(*GetList)(nil),             // 35: parley.v1.GetList
-	(*GetBadge)(nil),            // 36: parley.v1.GetBadge
-	(*Block)(nil),               // 37: parley.v1.Block
-	(*Report)(nil),              // 38: parley.v1.Report
-	(*Upload)(nil),              // 39: parley.v1.Upload
-	(*PutUserFile)(nil),         // 40: parley.v1.PutUserFile
-	(*GetUserFile)(nil),         // 41: parley.v1.GetUserFile
-	(*ListUserFiles)(nil),       // 42: parley.v1.ListUserFiles
-	(*DeleteUserFiles)(nil),     // 43: parley.v1.DeleteUserFiles
-	(*Download)(nil),            // 44: parley.v1.Download
-	(*GetState)(nil),            // 45: parley.v1.GetState
-	(*FindSent)(nil),            // 46: parley.v1.FindSent
-	(*Rename)(nil),              // 47: parley.v1.Rename
-	(*GetPresence)(nil),         // 48: parley.v1.GetPresence
-	(*Watch)(nil),               // 49: parley.v1.Watch
-	(*Typing)(nil),              // 50: parley.v1.Typing
-	(*ListDevices)(nil),         // 51: parley.v1.ListDevices
-	(*RevokeDevice)(nil),        // 52: parley.v1.RevokeDevice
-	(*WithdrawDevice)(nil),      // 53: parley.v1.WithdrawDevice
-	(*SetPush)(nil),             // 54: parley.v1.SetPush
-	(*GetPush)(nil),             // 55: parley.v1.GetPush
-	(*PushSettings)(nil),        // 56: parley.v1.PushSettings
-	(*GetProfiles)(nil),         // 57: parley.v1.GetProfiles
-	(*SearchUsers)(nil),         // 58: parley.v1.SearchUsers
-	(*SetProfile)(nil),          // 59: parley.v1.SetProfile
-	(*ServerMessage)(nil),       // 60: parley.v1.ServerMessage
-	(*Error)(nil),               // 61: parley.v1.Error
-	(*Sent)(nil),                // 62: parley.v1.Sent
-	(*Done)(nil),                // 63: parley.v1.Done
-	(*Message)(nil),             // 64: parley.v1.Message
-	(*Reaction)(nil),            // 65: parley.v1.Reaction
-	(*Amendment)(nil),           // 66: parley.v1.Amendment
-	(*Body)(nil),                // 67: parley.v1.Body
-	(*Amendments)(nil),          // 68: parley.v1.Amendments
-	(*Expired)(nil),             // 69: parley.v1.Expired
-	(*Edits)(nil),               // 70: parley.v1.Edits
-	(*InviteCode)(nil),          // 71: parley.v1.InviteCode
-	(*Invites)(nil),             // 72: parley.v1.Invites
-	(*Invited)(nil),             // 73: parley.v1.Invited
-	(*ListPage)(nil),            // 74: parley.v1.ListPage
-	(*Badge)(nil),               // 75: parley.v1.Badge
-	(*Ticket)(nil),              // 76: parley.v1.Ticket
-	(*UserFiles)(nil),           // 77: parley.v1.UserFiles
-	(*UserFile)(nil),            // 78: parley.v1.UserFile
-	(*Event)(nil),               // 79: parley.v1.Event
-	(*MarksChanged)(nil),        // 80: parley.v1.MarksChanged
-	(*Page)(nil),                // 81: parley.v1.Page
-	(*Item)(nil),                // 82: parley.v1.Item
-	(*Withheld)(nil),            // 83: parley.v1.Withheld
-	(*State)(nil),               // 84: parley.v1.State
-	(*Member)(nil),              // 85: parley.v1.Member
-	(*Members)(nil),             // 86: parley.v1.Members
-	(*Presence)(nil),            // 87: parley.v1.Presence
-	(*Presences)(nil),           // 88: parley.v1.Presences
-	(*Device)(nil),              // 89: parley.v1.Device
-	(*Devices)(nil),             // 90: parley.v1.Devices
-	(*Profile)(nil),             // 91: parley.v1.Profile
-	(*Profiles)(nil),            // 92: parley.v1.Profiles
-	(*SyncPage)(nil),            // 93: parley.v1.SyncPage
-	(*Welcome)(nil),             // 94: parley.v1.Welcome
-	(*Check)(nil),               // 95: parley.v1.Check
-	(*GoingAway)(nil),           // 96: parley.v1.GoingAway
-	(*TokenExpiring)(nil),       // 97: parley.v1.TokenExpiring
-	(*SearchMessages)(nil),      // 98: parley.v1.SearchMessages
-	(*SearchPage)(nil),          // 99: parley.v1.SearchPage
-	(*Hit)(nil),                 // 100: parley.v1.Hit
-	(*ForwardFile)(nil),         // 101: parley.v1.ForwardFile
-	(*AppendText)(nil),          // 102: parley.v1.AppendText
-	(*Appended)(nil),            // 103: parley.v1.Appended
-	(*FinishText)(nil),          // 104: parley.v1.FinishText
-	(*StopText)(nil),            // 105: parley.v1.StopText
-	(*GetText)(nil),             // 106: parley.v1.GetText
-	(*TextPart)(nil),            // 107: parley.v1.TextPart
-	(*PublishKeys)(nil),         // 108: parley.v1.PublishKeys
-	(*KeyStatus)(nil),           // 109: parley.v1.KeyStatus
-	(*DeviceKey)(nil),           // 110: parley.v1.DeviceKey
-	(*ClaimKeys)(nil),           // 111: parley.v1.ClaimKeys
-	(*KeyPackages)(nil),         // 112: parley.v1.KeyPackages
-	(*GetGroup)(nil),            // 113: parley.v1.GetGroup
-	(*Group)(nil),               // 114: parley.v1.Group
-	(*Part)(nil),                // 115: parley.v1.Part
-	(*Handshake)(nil),           // 116: parley.v1.Handshake
-	(*Commit)(nil),              // 117: parley.v1.Commit
-	(*GetGroupLog)(nil),         // 118: parley.v1.GetGroupLog
-	(*GroupLog)(nil),            // 119: parley.v1.GroupLog
-	(*Entry)(nil),               // 120: parley.v1.Entry
-	(*SendNote)(nil),            // 121: parley.v1.SendNote
-	(*SendDirectNote)(nil),      // 122: parley.v1.SendDirectNote
-	(*GetDirectNotes)(nil),      // 123: parley.v1.GetDirectNotes
-	(*DirectNotes)(nil),         // 124: parley.v1.DirectNotes
-	(*DirectNote)(nil),          // 125: parley.v1.DirectNote
-	(*SetDeviceList)(nil),       // 126: parley.v1.SetDeviceList
-	(*GetDeviceLists)(nil),      // 127: parley.v1.GetDeviceLists
-	(*DeviceLists)(nil),         // 128: parley.v1.DeviceLists
-	(*DeviceList)(nil),          // 129: parley.v1.DeviceList
-	(*Content)(nil),             // 130: parley.v1.Content
-	(*FileKey)(nil),             // 131: parley.v1.FileKey
-	(*Span)(nil),                // 132: parley.v1.Span
-	(*Note)(nil),                // 133: parley.v1.Note
-	(*Resend)(nil),              // 134: parley.v1.Resend
-	(*ArchiveRecord)(nil),       // 135: parley.v1.ArchiveRecord
-	(*ArchiveHeader)(nil),       // 136: parley.v1.ArchiveHeader
-	(*ArchiveBackup)(nil),       // 137: parley.v1.ArchiveBackup
-	(*ArchivePart)(nil),         // 138: parley.v1.ArchivePart
-	(*ArchiveConversation)(nil), // 139: parley.v1.ArchiveConversation
-	(*ArchiveMessage)(nil),      // 140: parley.v1.ArchiveMessage
-	(*ArchiveAmendment)(nil),    // 141: parley.v1.ArchiveAmendment
-	(*Control)(nil),             // 142: parley.v1.Control
-	(*Silence)(nil),             // 143: parley.v1.Silence
-	(*Controls)(nil),            // 144: parley.v1.Controls
-	(*Override)(nil),            // 145: parley.v1.Override
-	(*Annotate)(nil),            // 146: parley.v1.Annotate
-	(*Annotation)(nil),          // 147: parley.v1.Annotation
-	(*Tally)(nil),               // 148: parley.v1.Tally
-	(*EncryptedValue)(nil),      // 149: parley.v1.EncryptedValue
-	(*GetPinnedMessages)(nil),   // 150: parley.v1.GetPinnedMessages
-	(*MessageList)(nil),         // 151: parley.v1.MessageList
-	(*GetVoters)(nil),           // 152: parley.v1.GetVoters
-	(*Voters)(nil),              // 153: parley.v1.Voters
-	(*ThreadSummary)(nil),       // 154: parley.v1.ThreadSummary
-	(*UnreadThread)(nil),        // 155: parley.v1.UnreadThread
-	(*GetThread)(nil),           // 156: parley.v1.GetThread
-	(*ThreadPage)(nil),          // 157: parley.v1.ThreadPage
-	(*GetThreads)(nil),          // 158: parley.v1.GetThreads
-	(*FollowThread)(nil),        // 159: parley.v1.FollowThread
+	(CallAction)(0),             // 10: parley.v1.CallAction
+	(Withheld_Reason)(0),        // 11: parley.v1.Withheld.Reason
+	(*Request)(nil),             // 12: parley.v1.Request
+	(*Send)(nil),                // 13: parley.v1.Send
+	(*Edit)(nil),                // 14: parley.v1.Edit
+	(*Delete)(nil),              // 15: parley.v1.Delete
+	(*SeqRange)(nil),            // 16: parley.v1.SeqRange
+	(*React)(nil),               // 17: parley.v1.React
+	(*GetAmendments)(nil),       // 18: parley.v1.GetAmendments
+	(*GetEdits)(nil),            // 19: parley.v1.GetEdits
+	(*Acknowledge)(nil),         // 20: parley.v1.Acknowledge
+	(*Mark)(nil),                // 21: parley.v1.Mark
+	(*History)(nil),             // 22: parley.v1.History
+	(*Sync)(nil),                // 23: parley.v1.Sync
+	(*Create)(nil),              // 24: parley.v1.Create
+	(*ListMembers)(nil),         // 25: parley.v1.ListMembers
+	(*ChangeMembers)(nil),       // 26: parley.v1.ChangeMembers
+	(*SetRole)(nil),             // 27: parley.v1.SetRole
+	(*Prefer)(nil),              // 28: parley.v1.Prefer
+	(*Describe)(nil),            // 29: parley.v1.Describe
+	(*Policy)(nil),              // 30: parley.v1.Policy
+	(*Invite)(nil),              // 31: parley.v1.Invite
+	(*TakeBackInvite)(nil),      // 32: parley.v1.TakeBackInvite
+	(*ListInvites)(nil),         // 33: parley.v1.ListInvites
+	(*LookAtInvite)(nil),        // 34: parley.v1.LookAtInvite
+	(*Join)(nil),                // 35: parley.v1.Join
+	(*GetList)(nil),             // 36: parley.v1.GetList
+	(*GetBadge)(nil),            // 37: parley.v1.GetBadge
+	(*Block)(nil),               // 38: parley.v1.Block
+	(*Report)(nil),              // 39: parley.v1.Report
+	(*Upload)(nil),              // 40: parley.v1.Upload
+	(*PutUserFile)(nil),         // 41: parley.v1.PutUserFile
+	(*GetUserFile)(nil),         // 42: parley.v1.GetUserFile
+	(*ListUserFiles)(nil),       // 43: parley.v1.ListUserFiles
+	(*DeleteUserFiles)(nil),     // 44: parley.v1.DeleteUserFiles
+	(*Download)(nil),            // 45: parley.v1.Download
+	(*GetState)(nil),            // 46: parley.v1.GetState
+	(*FindSent)(nil),            // 47: parley.v1.FindSent
+	(*Rename)(nil),              // 48: parley.v1.Rename
+	(*GetPresence)(nil),         // 49: parley.v1.GetPresence
+	(*Watch)(nil),               // 50: parley.v1.Watch
+	(*Typing)(nil),              // 51: parley.v1.Typing
+	(*ListDevices)(nil),         // 52: parley.v1.ListDevices
+	(*RevokeDevice)(nil),        // 53: parley.v1.RevokeDevice
+	(*WithdrawDevice)(nil),      // 54: parley.v1.WithdrawDevice
+	(*SetPush)(nil),             // 55: parley.v1.SetPush
+	(*GetPush)(nil),             // 56: parley.v1.GetPush
+	(*PushSettings)(nil),        // 57: parley.v1.PushSettings
+	(*GetProfiles)(nil),         // 58: parley.v1.GetProfiles
+	(*SearchUsers)(nil),         // 59: parley.v1.SearchUsers
+	(*SetProfile)(nil),          // 60: parley.v1.SetProfile
+	(*ServerMessage)(nil),       // 61: parley.v1.ServerMessage
+	(*Error)(nil),               // 62: parley.v1.Error
+	(*Sent)(nil),                // 63: parley.v1.Sent
+	(*Done)(nil),                // 64: parley.v1.Done
+	(*Message)(nil),             // 65: parley.v1.Message
+	(*Reaction)(nil),            // 66: parley.v1.Reaction
+	(*Amendment)(nil),           // 67: parley.v1.Amendment
+	(*Body)(nil),                // 68: parley.v1.Body
+	(*Amendments)(nil),          // 69: parley.v1.Amendments
+	(*Expired)(nil),             // 70: parley.v1.Expired
+	(*Edits)(nil),               // 71: parley.v1.Edits
+	(*InviteCode)(nil),          // 72: parley.v1.InviteCode
+	(*Invites)(nil),             // 73: parley.v1.Invites
+	(*Invited)(nil),             // 74: parley.v1.Invited
+	(*ListPage)(nil),            // 75: parley.v1.ListPage
+	(*Badge)(nil),               // 76: parley.v1.Badge
+	(*Ticket)(nil),              // 77: parley.v1.Ticket
+	(*UserFiles)(nil),           // 78: parley.v1.UserFiles
+	(*UserFile)(nil),            // 79: parley.v1.UserFile
+	(*Event)(nil),               // 80: parley.v1.Event
+	(*MarksChanged)(nil),        // 81: parley.v1.MarksChanged
+	(*Page)(nil),                // 82: parley.v1.Page
+	(*Item)(nil),                // 83: parley.v1.Item
+	(*Withheld)(nil),            // 84: parley.v1.Withheld
+	(*State)(nil),               // 85: parley.v1.State
+	(*Member)(nil),              // 86: parley.v1.Member
+	(*Members)(nil),             // 87: parley.v1.Members
+	(*Presence)(nil),            // 88: parley.v1.Presence
+	(*Presences)(nil),           // 89: parley.v1.Presences
+	(*Device)(nil),              // 90: parley.v1.Device
+	(*Devices)(nil),             // 91: parley.v1.Devices
+	(*Profile)(nil),             // 92: parley.v1.Profile
+	(*Profiles)(nil),            // 93: parley.v1.Profiles
+	(*SyncPage)(nil),            // 94: parley.v1.SyncPage
+	(*Welcome)(nil),             // 95: parley.v1.Welcome
+	(*Check)(nil),               // 96: parley.v1.Check
+	(*GoingAway)(nil),           // 97: parley.v1.GoingAway
+	(*TokenExpiring)(nil),       // 98: parley.v1.TokenExpiring
+	(*SearchMessages)(nil),      // 99: parley.v1.SearchMessages
+	(*SearchPage)(nil),          // 100: parley.v1.SearchPage
+	(*Hit)(nil),                 // 101: parley.v1.Hit
+	(*ForwardFile)(nil),         // 102: parley.v1.ForwardFile
+	(*AppendText)(nil),          // 103: parley.v1.AppendText
+	(*Appended)(nil),            // 104: parley.v1.Appended
+	(*FinishText)(nil),          // 105: parley.v1.FinishText
+	(*StopText)(nil),            // 106: parley.v1.StopText
+	(*GetText)(nil),             // 107: parley.v1.GetText
+	(*TextPart)(nil),            // 108: parley.v1.TextPart
+	(*PublishKeys)(nil),         // 109: parley.v1.PublishKeys
+	(*KeyStatus)(nil),           // 110: parley.v1.KeyStatus
+	(*DeviceKey)(nil),           // 111: parley.v1.DeviceKey
+	(*ClaimKeys)(nil),           // 112: parley.v1.ClaimKeys
+	(*KeyPackages)(nil),         // 113: parley.v1.KeyPackages
+	(*GetGroup)(nil),            // 114: parley.v1.GetGroup
+	(*Group)(nil),               // 115: parley.v1.Group
+	(*Part)(nil),                // 116: parley.v1.Part
+	(*Handshake)(nil),           // 117: parley.v1.Handshake
+	(*Commit)(nil),              // 118: parley.v1.Commit
+	(*GetGroupLog)(nil),         // 119: parley.v1.GetGroupLog
+	(*GroupLog)(nil),            // 120: parley.v1.GroupLog
+	(*Entry)(nil),               // 121: parley.v1.Entry
+	(*SendNote)(nil),            // 122: parley.v1.SendNote
+	(*SendDirectNote)(nil),      // 123: parley.v1.SendDirectNote
+	(*GetDirectNotes)(nil),      // 124: parley.v1.GetDirectNotes
+	(*DirectNotes)(nil),         // 125: parley.v1.DirectNotes
+	(*DirectNote)(nil),          // 126: parley.v1.DirectNote
+	(*SetDeviceList)(nil),       // 127: parley.v1.SetDeviceList
+	(*GetDeviceLists)(nil),      // 128: parley.v1.GetDeviceLists
+	(*DeviceLists)(nil),         // 129: parley.v1.DeviceLists
+	(*DeviceList)(nil),          // 130: parley.v1.DeviceList
+	(*Content)(nil),             // 131: parley.v1.Content
+	(*FileKey)(nil),             // 132: parley.v1.FileKey
+	(*Span)(nil),                // 133: parley.v1.Span
+	(*Note)(nil),                // 134: parley.v1.Note
+	(*Resend)(nil),              // 135: parley.v1.Resend
+	(*ArchiveRecord)(nil),       // 136: parley.v1.ArchiveRecord
+	(*ArchiveHeader)(nil),       // 137: parley.v1.ArchiveHeader
+	(*ArchiveBackup)(nil),       // 138: parley.v1.ArchiveBackup
+	(*ArchivePart)(nil),         // 139: parley.v1.ArchivePart
+	(*ArchiveConversation)(nil), // 140: parley.v1.ArchiveConversation
+	(*ArchiveMessage)(nil),      // 141: parley.v1.ArchiveMessage
+	(*ArchiveAmendment)(nil),    // 142: parley.v1.ArchiveAmendment
+	(*Control)(nil),             // 143: parley.v1.Control
+	(*Silence)(nil),             // 144: parley.v1.Silence
+	(*Controls)(nil),            // 145: parley.v1.Controls
+	(*Override)(nil),            // 146: parley.v1.Override
+	(*Annotate)(nil),            // 147: parley.v1.Annotate
+	(*Annotation)(nil),          // 148: parley.v1.Annotation
+	(*Tally)(nil),               // 149: parley.v1.Tally
+	(*EncryptedValue)(nil),      // 150: parley.v1.EncryptedValue
+	(*GetPinnedMessages)(nil),   // 151: parley.v1.GetPinnedMessages
+	(*MessageList)(nil),         // 152: parley.v1.MessageList
+	(*GetVoters)(nil),           // 153: parley.v1.GetVoters
+	(*Voters)(nil),              // 154: parley.v1.Voters
+	(*ThreadSummary)(nil),       // 155: parley.v1.ThreadSummary
+	(*UnreadThread)(nil),        // 156: parley.v1.UnreadThread
+	(*GetThread)(nil),           // 157: parley.v1.GetThread
+	(*ThreadPage)(nil),          // 158: parley.v1.ThreadPage
+	(*GetThreads)(nil),          // 159: parley.v1.GetThreads
+	(*FollowThread)(nil),        // 160: parley.v1.FollowThread
+	(*Call)(nil),                // 161: parley.v1.Call
+	(*CallStatus)(nil),          // 162: parley.v1.CallStatus
 }
 var file_wire_parley_proto_depIdxs = []int32{
-	12,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
-	19,  // 1: parley.v1.Request.acknowledge:type_name -> parley.v1.Acknowledge
-	21,  // 2: parley.v1.Request.history:type_name -> parley.v1.History
-	22,  // 3: parley.v1.Request.sync:type_name -> parley.v1.Sync
-	23,  // 4: parley.v1.Request.create:type_name -> parley.v1.Create
-	24,  // 5: parley.v1.Request.members:type_name -> parley.v1.ListMembers
-	25,  // 6: parley.v1.Request.change_members:type_name -> parley.v1.ChangeMembers
-	26,  // 7: parley.v1.Request.set_role:type_name -> parley.v1.SetRole
-	27,  // 8: parley.v1.Request.prefer:type_name -> parley.v1.Prefer
-	45,  // 9: parley.v1.Request.state:type_name -> parley.v1.GetState
-	46,  // 10: parley.v1.Request.find_sent:type_name -> parley.v1.FindSent
-	47,  // 11: parley.v1.Request.rename:type_name -> parley.v1.Rename
-	48,  // 12: parley.v1.Request.presence:type_name -> parley.v1.GetPresence
-	49,  // 13: parley.v1.Request.watch:type_name -> parley.v1.Watch
-	50,  // 14: parley.v1.Request.typing:type_name -> parley.v1.Typing
-	51,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
-	52,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
-	57,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
-	59,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
-	13,  // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
-	14,  // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
-	16,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
-	17,  // 22: parley.v1.Request.amendments:type_name -> parley.v1.GetAmendments
-	18,  // 23: parley.v1.Request.edits:type_name -> parley.v1.GetEdits
-	28,  // 24: parley.v1.Request.describe:type_name -> parley.v1.Describe
-	30,  // 25: parley.v1.Request.invite:type_name -> parley.v1.Invite
-	31,  // 26: parley.v1.Request.take_back_invite:type_name -> parley.v1.TakeBackInvite
-	32,  // 27: parley.v1.Request.invites:type_name -> parley.v1.ListInvites
-	33,  // 28: parley.v1.Request.look_at_invite:type_name -> parley.v1.LookAtInvite
-	34,  // 29: parley.v1.Request.join:type_name -> parley.v1.Join
-	35,  // 30: parley.v1.Request.list:type_name -> parley.v1.GetList
-	36,  // 31: parley.v1.Request.badge:type_name -> parley.v1.GetBadge
-	37,  // 32: parley.v1.Request.block:type_name -> parley.v1.Block
-	38,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
-	39,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
-	44,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
-	58,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
-	54,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
-	55,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
-	108, // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
-	111, // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
-	113, // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
-	117, // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
-	118, // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
-	40,  // 44: parley.v1.Request.put_user_file:type_name -> parley.v1.PutUserFile
-	41,  // 45: parley.v1.Request.get_user_file:type_name -> parley.v1.GetUserFile
-	42,  // 46: parley.v1.Request.list_user_files:type_name -> parley.v1.ListUserFiles
-	43,  // 47: parley.v1.Request.delete_user_files:type_name -> parley.v1.DeleteUserFiles
-	53,  // 48: parley.v1.Request.withdraw_device:type_name -> parley.v1.WithdrawDevice
-	126, // 49: parley.v1.Request.set_device_list:type_name -> parley.v1.SetDeviceList
-	127, // 50: parley.v1.Request.get_device_lists:type_name -> parley.v1.GetDeviceLists
-	121, // 51: parley.v1.Request.send_note:type_name -> parley.v1.SendNote
-	98,  // 52: parley.v1.Request.search_messages:type_name -> parley.v1.SearchMessages
-	101, // 53: parley.v1.Request.forward_file:type_name -> parley.v1.ForwardFile
-	102, // 54: parley.v1.Request.append_text:type_name -> parley.v1.AppendText
-	104, // 55: parley.v1.Request.finish_text:type_name -> parley.v1.FinishText
-	105, // 56: parley.v1.Request.stop_text:type_name -> parley.v1.StopText
-	106, // 57: parley.v1.Request.get_text:type_name -> parley.v1.GetText
-	122, // 58: parley.v1.Request.send_direct_note:type_name -> parley.v1.SendDirectNote
-	123, // 59: parley.v1.Request.direct_notes:type_name -> parley.v1.GetDirectNotes
-	142, // 60: parley.v1.Request.control:type_name -> parley.v1.Control
-	143, // 61: parley.v1.Request.silence:type_name -> parley.v1.Silence
-	146, // 62: parley.v1.Request.annotate:type_name -> parley.v1.Annotate
-	150, // 63: parley.v1.Request.pinned_messages:type_name -> parley.v1.GetPinnedMessages
-	152, // 64: parley.v1.Request.voters:type_name -> parley.v1.GetVoters
-	156, // 65: parley.v1.Request.thread:type_name -> parley.v1.GetThread
-	158, // 66: parley.v1.Request.threads:type_name -> parley.v1.GetThreads
-	159, // 67: parley.v1.Request.follow_thread:type_name -> parley.v1.FollowThread
-	0,   // 68: parley.v1.Send.kind:type_name -> parley.v1.Kind
-	15,  // 69: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
-	20,  // 70: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
-	1,   // 71: parley.v1.SetRole.role:type_name -> parley.v1.Role
-	29,  // 72: parley.v1.Describe.policy:type_name -> parley.v1.Policy
-	2,   // 73: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
-	2,   // 74: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
-	3,   // 75: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
-	61,  // 76: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
-	62,  // 77: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
-	63,  // 78: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
-	81,  // 79: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
-	93,  // 80: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
-	84,  // 81: parley.v1.ServerMessage.state:type_name -> parley.v1.State
-	86,  // 82: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
-	88,  // 83: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
-	90,  // 84: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
-	92,  // 85: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
-	68,  // 86: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
-	70,  // 87: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
-	72,  // 88: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
-	73,  // 89: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
-	74,  // 90: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
-	75,  // 91: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
-	76,  // 92: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
-	56,  // 93: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
-	109, // 94: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
-	112, // 95: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
-	114, // 96: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
-	119, // 97: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
-	77,  // 98: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
-	128, // 99: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
-	99,  // 100: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
-	103, // 101: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
-	107, // 102: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
-	124, // 103: parley.v1.ServerMessage.direct_notes:type_name -> parley.v1.DirectNotes
-	151, // 104: parley.v1.ServerMessage.message_list:type_name -> parley.v1.MessageList
-	153, // 105: parley.v1.ServerMessage.voters:type_name -> parley.v1.Voters
-	157, // 106: parley.v1.ServerMessage.thread_page:type_name -> parley.v1.ThreadPage
-	64,  // 107: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
-	80,  // 108: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
-	66,  // 109: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
-	69,  // 110: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
-	50,  // 111: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
-	94,  // 112: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
-	95,  // 113: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
-	96,  // 114: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
-	97,  // 115: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
-	0,   // 116: parley.v1.Message.kind:type_name -> parley.v1.Kind
-	79,  // 117: parley.v1.Message.event:type_name -> parley.v1.Event
-	65,  // 118: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
-	147, // 119: parley.v1.Message.annotations:type_name -> parley.v1.Annotation
-	67,  // 120: parley.v1.Amendment.body:type_name -> parley.v1.Body
-	65,  // 121: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
-	147, // 122: parley.v1.Amendment.annotations:type_name -> parley.v1.Annotation
-	9,   // 123: parley.v1.Amendment.own:type_name -> parley.v1.AnnotationType
-	66,  // 124: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
-	15,  // 125: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
-	15,  // 126: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
-	67,  // 127: parley.v1.Edits.bodies:type_name -> parley.v1.Body
-	71,  // 128: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
-	5,   // 129: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
-	84,  // 130: parley.v1.ListPage.pinned:type_name -> parley.v1.State
-	84,  // 131: parley.v1.ListPage.states:type_name -> parley.v1.State
-	78,  // 132: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
-	4,   // 133: parley.v1.Event.type:type_name -> parley.v1.EventType
-	1,   // 134: parley.v1.Event.role:type_name -> parley.v1.Role
-	29,  // 135: parley.v1.Event.policy:type_name -> parley.v1.Policy
-	82,  // 136: parley.v1.Page.items:type_name -> parley.v1.Item
-	64,  // 137: parley.v1.Item.message:type_name -> parley.v1.Message
-	83,  // 138: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
-	10,  // 139: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
-	5,   // 140: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
-	1,   // 141: parley.v1.State.role:type_name -> parley.v1.Role
-	85,  // 142: parley.v1.State.peer:type_name -> parley.v1.Member
-	29,  // 143: parley.v1.State.policy:type_name -> parley.v1.Policy
-	64,  // 144: parley.v1.State.preview:type_name -> parley.v1.Message
-	144, // 145: parley.v1.State.controls:type_name -> parley.v1.Controls
-	155, // 146: parley.v1.State.threads:type_name -> parley.v1.UnreadThread
-	1,   // 147: parley.v1.Member.role:type_name -> parley.v1.Role
-	85,  // 148: parley.v1.Members.members:type_name -> parley.v1.Member
-	87,  // 149: parley.v1.Presences.presences:type_name -> parley.v1.Presence
-	2,   // 150: parley.v1.Device.push:type_name -> parley.v1.PushProvider
-	89,  // 151: parley.v1.Devices.devices:type_name -> parley.v1.Device
-	3,   // 152: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
-	91,  // 153: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
-	84,  // 154: parley.v1.SyncPage.states:type_name -> parley.v1.State
-	0,   // 155: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
-	100, // 156: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
-	64,  // 157: parley.v1.Hit.message:type_name -> parley.v1.Message
-	110, // 158: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
-	120, // 159: parley.v1.Group.latest:type_name -> parley.v1.Entry
-	110, // 160: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
-	6,   // 161: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
-	115, // 162: parley.v1.Handshake.commit:type_name -> parley.v1.Part
-	115, // 163: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
-	115, // 164: parley.v1.Handshake.tree:type_name -> parley.v1.Part
-	116, // 165: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
-	120, // 166: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
-	116, // 167: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
-	125, // 168: parley.v1.DirectNotes.notes:type_name -> parley.v1.DirectNote
-	129, // 169: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
-	7,   // 170: parley.v1.Content.type:type_name -> parley.v1.ContentType
-	0,   // 171: parley.v1.Content.kind:type_name -> parley.v1.Kind
-	131, // 172: parley.v1.Content.files:type_name -> parley.v1.FileKey
-	133, // 173: parley.v1.Content.note:type_name -> parley.v1.Note
-	132, // 174: parley.v1.Note.have:type_name -> parley.v1.Span
-	132, // 175: parley.v1.Note.want:type_name -> parley.v1.Span
-	134, // 176: parley.v1.Note.resend:type_name -> parley.v1.Resend
-	132, // 177: parley.v1.Note.unseen:type_name -> parley.v1.Span
-	132, // 178: parley.v1.Note.want_responses:type_name -> parley.v1.Span
-	132, // 179: parley.v1.Resend.declined:type_name -> parley.v1.Span
-	136, // 180: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
-	137, // 181: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
-	138, // 182: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
-	139, // 183: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
-	140, // 184: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
-	130, // 185: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
-	141, // 186: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
-	141, // 187: parley.v1.ArchiveMessage.annotations:type_name -> parley.v1.ArchiveAmendment
-	130, // 188: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
-	145, // 189: parley.v1.Control.permissions:type_name -> parley.v1.Override
-	145, // 190: parley.v1.Controls.permissions:type_name -> parley.v1.Override
-	8,   // 191: parley.v1.Override.permission:type_name -> parley.v1.Permission
-	1,   // 192: parley.v1.Override.role:type_name -> parley.v1.Role
-	9,   // 193: parley.v1.Annotate.type:type_name -> parley.v1.AnnotationType
-	9,   // 194: parley.v1.Annotation.type:type_name -> parley.v1.AnnotationType
-	148, // 195: parley.v1.Annotation.tallies:type_name -> parley.v1.Tally
-	149, // 196: parley.v1.Annotation.encrypted:type_name -> parley.v1.EncryptedValue
-	154, // 197: parley.v1.Annotation.thread:type_name -> parley.v1.ThreadSummary
-	64,  // 198: parley.v1.MessageList.messages:type_name -> parley.v1.Message
-	64,  // 199: parley.v1.ThreadPage.root:type_name -> parley.v1.Message
-	154, // 200: parley.v1.ThreadPage.summary:type_name -> parley.v1.ThreadSummary
-	64,  // 201: parley.v1.ThreadPage.replies:type_name -> parley.v1.Message
-	202, // [202:202] is the sub-list for method output_type
-	202, // [202:202] is the sub-list for method input_type
-	202, // [202:202] is the sub-list for extension type_name
-	202, // [202:202] is the sub-list for extension extendee
-	0,   // [0:202] is the sub-list for field type_name
+	13,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
+	20,  // 1: parley.v1.Request.acknowledge:type_name -> parley.v1.Acknowledge
+	22,  // 2: parley.v1.Request.history:type_name -> parley.v1.History
+	23,  // 3: parley.v1.Request.sync:type_name -> parley.v1.Sync
+	24,  // 4: parley.v1.Request.create:type_name -> parley.v1.Create
+	25,  // 5: parley.v1.Request.members:type_name -> parley.v1.ListMembers
+	26,  // 6: parley.v1.Request.change_members:type_name -> parley.v1.ChangeMembers
+	27,  // 7: parley.v1.Request.set_role:type_name -> parley.v1.SetRole
+	28,  // 8: parley.v1.Request.prefer:type_name -> parley.v1.Prefer
+	46,  // 9: parley.v1.Request.state:type_name -> parley.v1.GetState
+	47,  // 10: parley.v1.Request.find_sent:type_name -> parley.v1.FindSent
+	48,  // 11: parley.v1.Request.rename:type_name -> parley.v1.Rename
+	49,  // 12: parley.v1.Request.presence:type_name -> parley.v1.GetPresence
+	50,  // 13: parley.v1.Request.watch:type_name -> parley.v1.Watch
+	51,  // 14: parley.v1.Request.typing:type_name -> parley.v1.Typing
+	52,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
+	53,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
+	58,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
+	60,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
+	14,  // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
+	15,  // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
+	17,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
+	18,  // 22: parley.v1.Request.amendments:type_name -> parley.v1.GetAmendments
+	19,  // 23: parley.v1.Request.edits:type_name -> parley.v1.GetEdits
+	29,  // 24: parley.v1.Request.describe:type_name -> parley.v1.Describe
+	31,  // 25: parley.v1.Request.invite:type_name -> parley.v1.Invite
+	32,  // 26: parley.v1.Request.take_back_invite:type_name -> parley.v1.TakeBackInvite
+	33,  // 27: parley.v1.Request.invites:type_name -> parley.v1.ListInvites
+	34,  // 28: parley.v1.Request.look_at_invite:type_name -> parley.v1.LookAtInvite
+	35,  // 29: parley.v1.Request.join:type_name -> parley.v1.Join
+	36,  // 30: parley.v1.Request.list:type_name -> parley.v1.GetList
+	37,  // 31: parley.v1.Request.badge:type_name -> parley.v1.GetBadge
+	38,  // 32: parley.v1.Request.block:type_name -> parley.v1.Block
+	39,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
+	40,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
+	45,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
+	59,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
+	55,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
+	56,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
+	109, // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
+	112, // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
+	114, // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
+	118, // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
+	119, // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
+	41,  // 44: parley.v1.Request.put_user_file:type_name -> parley.v1.PutUserFile
+	42,  // 45: parley.v1.Request.get_user_file:type_name -> parley.v1.GetUserFile
+	43,  // 46: parley.v1.Request.list_user_files:type_name -> parley.v1.ListUserFiles
+	44,  // 47: parley.v1.Request.delete_user_files:type_name -> parley.v1.DeleteUserFiles
+	54,  // 48: parley.v1.Request.withdraw_device:type_name -> parley.v1.WithdrawDevice
+	127, // 49: parley.v1.Request.set_device_list:type_name -> parley.v1.SetDeviceList
+	128, // 50: parley.v1.Request.get_device_lists:type_name -> parley.v1.GetDeviceLists
+	122, // 51: parley.v1.Request.send_note:type_name -> parley.v1.SendNote
+	99,  // 52: parley.v1.Request.search_messages:type_name -> parley.v1.SearchMessages
+	102, // 53: parley.v1.Request.forward_file:type_name -> parley.v1.ForwardFile
+	103, // 54: parley.v1.Request.append_text:type_name -> parley.v1.AppendText
+	105, // 55: parley.v1.Request.finish_text:type_name -> parley.v1.FinishText
+	106, // 56: parley.v1.Request.stop_text:type_name -> parley.v1.StopText
+	107, // 57: parley.v1.Request.get_text:type_name -> parley.v1.GetText
+	123, // 58: parley.v1.Request.send_direct_note:type_name -> parley.v1.SendDirectNote
+	124, // 59: parley.v1.Request.direct_notes:type_name -> parley.v1.GetDirectNotes
+	143, // 60: parley.v1.Request.control:type_name -> parley.v1.Control
+	144, // 61: parley.v1.Request.silence:type_name -> parley.v1.Silence
+	147, // 62: parley.v1.Request.annotate:type_name -> parley.v1.Annotate
+	151, // 63: parley.v1.Request.pinned_messages:type_name -> parley.v1.GetPinnedMessages
+	153, // 64: parley.v1.Request.voters:type_name -> parley.v1.GetVoters
+	157, // 65: parley.v1.Request.thread:type_name -> parley.v1.GetThread
+	159, // 66: parley.v1.Request.threads:type_name -> parley.v1.GetThreads
+	160, // 67: parley.v1.Request.follow_thread:type_name -> parley.v1.FollowThread
+	161, // 68: parley.v1.Request.call:type_name -> parley.v1.Call
+	0,   // 69: parley.v1.Send.kind:type_name -> parley.v1.Kind
+	16,  // 70: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
+	21,  // 71: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
+	1,   // 72: parley.v1.SetRole.role:type_name -> parley.v1.Role
+	30,  // 73: parley.v1.Describe.policy:type_name -> parley.v1.Policy
+	2,   // 74: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
+	2,   // 75: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
+	3,   // 76: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
+	62,  // 77: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
+	63,  // 78: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
+	64,  // 79: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
+	82,  // 80: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
+	94,  // 81: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
+	85,  // 82: parley.v1.ServerMessage.state:type_name -> parley.v1.State
+	87,  // 83: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
+	89,  // 84: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
+	91,  // 85: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
+	93,  // 86: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
+	69,  // 87: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
+	71,  // 88: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
+	73,  // 89: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
+	74,  // 90: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
+	75,  // 91: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
+	76,  // 92: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
+	77,  // 93: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
+	57,  // 94: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
+	110, // 95: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
+	113, // 96: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
+	115, // 97: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
+	120, // 98: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
+	78,  // 99: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
+	129, // 100: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
+	100, // 101: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
+	104, // 102: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
+	108, // 103: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
+	125, // 104: parley.v1.ServerMessage.direct_notes:type_name -> parley.v1.DirectNotes
+	152, // 105: parley.v1.ServerMessage.message_list:type_name -> parley.v1.MessageList
+	154, // 106: parley.v1.ServerMessage.voters:type_name -> parley.v1.Voters
+	158, // 107: parley.v1.ServerMessage.thread_page:type_name -> parley.v1.ThreadPage
+	162, // 108: parley.v1.ServerMessage.call_status:type_name -> parley.v1.CallStatus
+	65,  // 109: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
+	81,  // 110: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
+	67,  // 111: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
+	70,  // 112: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
+	51,  // 113: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
+	95,  // 114: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
+	96,  // 115: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
+	97,  // 116: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
+	98,  // 117: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
+	0,   // 118: parley.v1.Message.kind:type_name -> parley.v1.Kind
+	80,  // 119: parley.v1.Message.event:type_name -> parley.v1.Event
+	66,  // 120: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
+	148, // 121: parley.v1.Message.annotations:type_name -> parley.v1.Annotation
+	68,  // 122: parley.v1.Amendment.body:type_name -> parley.v1.Body
+	66,  // 123: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
+	148, // 124: parley.v1.Amendment.annotations:type_name -> parley.v1.Annotation
+	9,   // 125: parley.v1.Amendment.own:type_name -> parley.v1.AnnotationType
+	67,  // 126: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
+	16,  // 127: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
+	16,  // 128: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
+	68,  // 129: parley.v1.Edits.bodies:type_name -> parley.v1.Body
+	72,  // 130: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
+	5,   // 131: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
+	85,  // 132: parley.v1.ListPage.pinned:type_name -> parley.v1.State
+	85,  // 133: parley.v1.ListPage.states:type_name -> parley.v1.State
+	79,  // 134: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
+	4,   // 135: parley.v1.Event.type:type_name -> parley.v1.EventType
+	1,   // 136: parley.v1.Event.role:type_name -> parley.v1.Role
+	30,  // 137: parley.v1.Event.policy:type_name -> parley.v1.Policy
+	83,  // 138: parley.v1.Page.items:type_name -> parley.v1.Item
+	65,  // 139: parley.v1.Item.message:type_name -> parley.v1.Message
+	84,  // 140: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
+	11,  // 141: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
+	5,   // 142: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
+	1,   // 143: parley.v1.State.role:type_name -> parley.v1.Role
+	86,  // 144: parley.v1.State.peer:type_name -> parley.v1.Member
+	30,  // 145: parley.v1.State.policy:type_name -> parley.v1.Policy
+	65,  // 146: parley.v1.State.preview:type_name -> parley.v1.Message
+	145, // 147: parley.v1.State.controls:type_name -> parley.v1.Controls
+	156, // 148: parley.v1.State.threads:type_name -> parley.v1.UnreadThread
+	1,   // 149: parley.v1.Member.role:type_name -> parley.v1.Role
+	86,  // 150: parley.v1.Members.members:type_name -> parley.v1.Member
+	88,  // 151: parley.v1.Presences.presences:type_name -> parley.v1.Presence
+	2,   // 152: parley.v1.Device.push:type_name -> parley.v1.PushProvider
+	90,  // 153: parley.v1.Devices.devices:type_name -> parley.v1.Device
+	3,   // 154: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
+	92,  // 155: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
+	85,  // 156: parley.v1.SyncPage.states:type_name -> parley.v1.State
+	0,   // 157: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
+	101, // 158: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
+	65,  // 159: parley.v1.Hit.message:type_name -> parley.v1.Message
+	111, // 160: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
+	121, // 161: parley.v1.Group.latest:type_name -> parley.v1.Entry
+	111, // 162: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
+	6,   // 163: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
+	116, // 164: parley.v1.Handshake.commit:type_name -> parley.v1.Part
+	116, // 165: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
+	116, // 166: parley.v1.Handshake.tree:type_name -> parley.v1.Part
+	117, // 167: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
+	121, // 168: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
+	117, // 169: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
+	126, // 170: parley.v1.DirectNotes.notes:type_name -> parley.v1.DirectNote
+	130, // 171: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
+	7,   // 172: parley.v1.Content.type:type_name -> parley.v1.ContentType
+	0,   // 173: parley.v1.Content.kind:type_name -> parley.v1.Kind
+	132, // 174: parley.v1.Content.files:type_name -> parley.v1.FileKey
+	134, // 175: parley.v1.Content.note:type_name -> parley.v1.Note
+	133, // 176: parley.v1.Note.have:type_name -> parley.v1.Span
+	133, // 177: parley.v1.Note.want:type_name -> parley.v1.Span
+	135, // 178: parley.v1.Note.resend:type_name -> parley.v1.Resend
+	133, // 179: parley.v1.Note.unseen:type_name -> parley.v1.Span
+	133, // 180: parley.v1.Note.want_responses:type_name -> parley.v1.Span
+	133, // 181: parley.v1.Resend.declined:type_name -> parley.v1.Span
+	137, // 182: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
+	138, // 183: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
+	139, // 184: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
+	140, // 185: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
+	141, // 186: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
+	131, // 187: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
+	142, // 188: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
+	142, // 189: parley.v1.ArchiveMessage.annotations:type_name -> parley.v1.ArchiveAmendment
+	131, // 190: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
+	146, // 191: parley.v1.Control.permissions:type_name -> parley.v1.Override
+	146, // 192: parley.v1.Controls.permissions:type_name -> parley.v1.Override
+	8,   // 193: parley.v1.Override.permission:type_name -> parley.v1.Permission
+	1,   // 194: parley.v1.Override.role:type_name -> parley.v1.Role
+	9,   // 195: parley.v1.Annotate.type:type_name -> parley.v1.AnnotationType
+	9,   // 196: parley.v1.Annotation.type:type_name -> parley.v1.AnnotationType
+	149, // 197: parley.v1.Annotation.tallies:type_name -> parley.v1.Tally
+	150, // 198: parley.v1.Annotation.encrypted:type_name -> parley.v1.EncryptedValue
+	155, // 199: parley.v1.Annotation.thread:type_name -> parley.v1.ThreadSummary
+	65,  // 200: parley.v1.MessageList.messages:type_name -> parley.v1.Message
+	65,  // 201: parley.v1.ThreadPage.root:type_name -> parley.v1.Message
+	155, // 202: parley.v1.ThreadPage.summary:type_name -> parley.v1.ThreadSummary
+	65,  // 203: parley.v1.ThreadPage.replies:type_name -> parley.v1.Message
+	10,  // 204: parley.v1.Call.action:type_name -> parley.v1.CallAction
+	205, // [205:205] is the sub-list for method output_type
+	205, // [205:205] is the sub-list for method input_type
+	205, // [205:205] is the sub-list for extension type_name
+	205, // [205:205] is the sub-list for extension extendee
+	0,   // [0:205] is the sub-list for field type_name
 }
 
 func init() { file_wire_parley_proto_init() }
@@ -13972,8 +14256,8 @@ func file_wire_parley_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_parley_proto_rawDesc), len(file_wire_parley_proto_rawDesc)),
-			NumEnums:      11,
-			NumMessages:   149,
+			NumEnums:      12,
+			NumMessages:   151,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

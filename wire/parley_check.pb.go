@@ -730,6 +730,13 @@ func (m *FollowThread) check() error {
 	return nil
 }
 
+func (m *Call) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
 // checkBodies counts the bodies of a request, and checks the shape of the last one.
 func (r *Request) checkBodies() (bodies int, err error) {
 	if r.Send != nil {
@@ -996,6 +1003,10 @@ func (r *Request) checkBodies() (bodies int, err error) {
 	if r.FollowThread != nil {
 		bodies++
 		err = r.FollowThread.check()
+	}
+	if r.Call != nil {
+		bodies++
+		err = r.Call.check()
 	}
 	return bodies, err
 }

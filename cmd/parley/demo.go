@@ -79,6 +79,7 @@ func demoRun(cmd *cobra.Command, o demo.Options, f demoFlags) error {
 	raiseDescriptors()
 	config := node.Config{Data: f.data, Listen: f.listen, Dev: true, Console: true, DevUsers: []string{world.Main, world.Second}}
 	config.Chat.UserSearch, config.Chat.PresenceToMembers = true, true
+	config.Calls.Launch = true
 	n, err := node.Open(config)
 	if err != nil {
 		return err

@@ -114,7 +114,7 @@ failed. Acknowledged messages survive either way.`,
 		},
 	}
 	cmd.Flags().BoolVar(&store.check, config.CheckFlag, false,
-		"validate the settings and the files that they name, then exit; writes nothing, binds no port and contacts only --issuer")
+		"validate the settings and the files that they name, then exit; writes nothing, binds no port and contacts only --issuer and LiveKit")
 	store.add(cmd.Flags())
 	addSocketFlags(cmd.Flags(), &sockets)
 	https.add(cmd.Flags())

@@ -35,6 +35,9 @@ func checkOnly(cmd *cobra.Command, c node.Config, cluster *clusterFlags) error {
 	} else if err != nil {
 		return err
 	}
+	if err := c.CheckCalls(cmd.Context()); err != nil {
+		return err
+	}
 	_, err := fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
 	return err
 }

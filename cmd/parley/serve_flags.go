@@ -77,6 +77,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&c.Chat.UserSearch, "user-search", false, "let users find the other users of their tenant by display name (default: only with --dev)")
 	f.Var(choice{&c.Chat.PresenceToMembers, "participants", "members"}, "shared-presence", "`whose` presence a shared conversation shows: participants, who have taken part in it, or all members, even if a stranger added them")
 	addLinkPreviewFlags(f, &c.LinkPreviews)
+	addCallFlags(f, &c.Calls)
 	group(f, groupMessages)
 
 	f.Var(&s.media.file, "media-size", "maximum size of one attachment")

@@ -30,7 +30,7 @@ var (
 		notify-after notify-badges notify-interval notify-previews notify-unread-after`)
 
 	// regionalFlags name services of which each region can have its own.
-	regionalFlags = strings.Fields("media-store archive redis-prefix jwks-url hook-url webhook-url webhooks link-proxy")
+	regionalFlags = strings.Fields("media-store archive redis-prefix jwks-url hook-url webhook-url webhooks link-proxy livekit-url")
 
 	// Of presentFlags it only counts whether they are set: nodes can have their own credentials, and reach a service by any of its servers.
 	presentFlags = strings.Fields("redis kafka-brokers apns-key-file fcm-credentials-file")

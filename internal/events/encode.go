@@ -141,6 +141,8 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 		e.text("emoji", c.Emoji)
 	case c.Type == chat.PollVoted:
 		e.vote(c)
+	case c.Type == chat.CallStarted || c.Type == chat.CallEnded:
+		e.call(c)
 	case content.Report != nil:
 		e.report(content.Report)
 	case content.Event != nil:
@@ -192,6 +194,29 @@ func (e *encoder) vote(c *chat.Change) {
 		}
 	}
 	e.raw("]")
+}
+
+// call writes the caller, and the call as the REST API does.
+func (e *encoder) call(c *chat.Change) {
+	value, _ := rules.AnnotationOf(c)
+	call := rules.CallOf(value)
+	e.key("author")
+	e.user(c.User)
+	e.raw(`,"call":{`)
+	e.word("phase", call.Phase.String())
+	e.flag("video", call.Video)
+	e.time("started", time.UnixMicro(call.Started))
+	if call.Answered != 0 {
+		e.time("answered", time.UnixMicro(call.Answered))
+	}
+	if call.Ended != 0 {
+		e.time("ended", time.UnixMicro(call.Ended))
+	}
+	e.flag("moved", call.Moved)
+	if call.Follows != 0 {
+		e.number("follows", uint64(call.Follows))
+	}
+	e.raw("}")
 }
 
 // timeMax is the last microsecond of the year 9999, after which RFC 3339 has no form.

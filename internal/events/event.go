@@ -52,6 +52,9 @@ var typeNames = [...]string{
 	chat.MessageUnpinned: "message.unpinned",
 	chat.PollVoted:       "poll.voted",
 	chat.PollClosed:      "poll.closed",
+
+	chat.CallStarted: "call.started",
+	chat.CallEnded:   "call.ended",
 }
 
 // TypeMax is the highest type.

@@ -12,6 +12,7 @@
 //   - deliver: pushes, and the followers of channels
 //   - send: sends and acknowledgements
 //   - search: message search
+//   - calls: voice and video calls
 //   - forward: requests that an older gateway has sent to the wrong shard
 //   - request: all other requests
 package leader
@@ -27,6 +28,7 @@ import (
 	"github.com/parleychat/parley/internal/events/hook"
 	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/badge"
+	"github.com/parleychat/parley/internal/leader/calls"
 	"github.com/parleychat/parley/internal/leader/deliver"
 	"github.com/parleychat/parley/internal/leader/directnotes"
 	"github.com/parleychat/parley/internal/leader/encryption"
@@ -42,6 +44,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/streaming"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/livekit"
 	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
@@ -84,6 +87,7 @@ type Options struct {
 	Media      attach.Store
 	Push       chat.PushRegistry
 	Hook       *hook.Gate
+	LiveKit    *livekit.Client
 	Leadership work.Leadership
 
 	ProfileFromToken people.TokenProfiles // may be nil
@@ -116,6 +120,7 @@ type Leader struct {
 	Profiles    *people.Profiles
 	Typing      *people.Typing
 	Streaming   *streaming.Replies
+	Calls       *calls.Switchboard
 	Deliverer   *deliver.Deliverer
 	Requests    *request.Dispatcher
 	Sends       *send.Path
@@ -123,6 +128,7 @@ type Leader struct {
 
 	hook      *hook.Gate
 	forwarder *forward.Forwarder
+	callPool  *work.Pool
 }
 
 // Start builds the parts. Call Pool.Applied once it has returned, and after every batch of commands.
@@ -181,6 +187,11 @@ func Start(o Options) *Leader {
 		BodyMax: o.BodyMax, Timeout: o.StreamTimeout,
 	})
 	l.Streaming.Start()
+	l.callPool = work.NewPool(l.Replies, calls.Pool)
+	l.Calls = calls.New(calls.Options{
+		Service: s, LiveKit: o.LiveKit, Pool: l.callPool, Device: sockets.Device, Confirm: l.Replies.Confirm, Now: time.Now, Logger: o.Logger,
+	})
+	l.Calls.Start()
 	l.Sessions.Profiles, l.Sessions.ProfileFromToken = l.Profiles, o.ProfileFromToken
 
 	l.Deliverer = deliver.New(deliver.Options{
@@ -190,7 +201,7 @@ func Start(o Options) *Leader {
 	l.Requests = request.NewDispatcher(request.Options{
 		Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
 		Searches: l.Searches, DirectNotes: directnotes.Start(s, l.Files.DirectNotes(), sockets, l.Pool, o.Logger),
-		Presence: l.Presence, Typing: l.Typing, Profiles: l.Profiles, Devices: l.Devices, Streams: l.Streaming,
+		Presence: l.Presence, Typing: l.Typing, Profiles: l.Profiles, Devices: l.Devices, Streams: l.Streaming, Calls: l.Calls,
 	})
 	l.Sends = send.NewPath(send.Options{
 		Service: s, Pool: l.Pool, Replies: l.Replies, Runs: o.Runs, Hook: o.Hook, Claim: l.Files.Claim,
@@ -235,10 +246,12 @@ func (l *Leader) Close() {
 	l.Sends.Close()
 	l.forwarder.Close(func() { // nested, so that all pools finish their queues at once
 		l.Searches.Close(func() {
-			l.Pool.Close(func() {
-				if l.hook != nil {
-					l.hook.Drain()
-				}
+			l.callPool.Close(func() {
+				l.Pool.Close(func() {
+					if l.hook != nil {
+						l.hook.Drain()
+					}
+				})
 			})
 		})
 	})

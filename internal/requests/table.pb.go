@@ -143,6 +143,8 @@ func Target(q *wire.Request) (to Shard, conversation []byte) {
 		return Conversation, q.Threads.Conversation
 	case q.FollowThread != nil:
 		return Conversation, q.FollowThread.Conversation
+	case q.Call != nil:
+		return Conversation, q.Call.Conversation
 	}
 	return Unknown, nil
 }
@@ -185,5 +187,6 @@ func Repeatable(q *wire.Request) bool {
 		q.PinnedMessages != nil ||
 		q.Voters != nil ||
 		q.Thread != nil ||
-		q.Threads != nil
+		q.Threads != nil ||
+		q.Call != nil
 }

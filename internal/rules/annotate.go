@@ -74,6 +74,9 @@ func (m *Machine) annotate(tx *engine.Tx, c *engine.Command, _ Decoder) engine.R
 	if before.value == now.value || (before.value != "" && w.rule.permanent) {
 		return engine.Result{Repeat: true, Version: row.Version()}
 	}
+	if w.rule.isFinal([]byte(before.value)) {
+		return refuse(parley.TooLate)
+	}
 	if code := w.checkChange(tx, set, before.value == ""); code != parley.OK {
 		return refuse(code)
 	}
@@ -186,7 +189,7 @@ func (w *annotating) checkChange(tx *engine.Tx, set *annotationSet, adds bool) p
 // annotated stores a changed set, and notifies the members.
 func (m *Machine) annotated(tx *engine.Tx, c *engine.Command, w *annotating) engine.Result {
 	if w.rule.listed > 0 {
-		setListed(tx, w.at, w.Type, w.Seq, len(w.Value) > 0)
+		setListed(tx, w.at, w.Type, w.Seq, len(w.Value) > 0 && !w.rule.isFinal(w.Value))
 	}
 	row, system := Conversation(tx.Alter(w.at)), parley.Seq(0)
 	if w.rule.outcomeOf(w.Value).system != 0 {
@@ -235,6 +238,9 @@ func annotationChanged(x Change, accepted accepted) Change {
 	a, ok := AnnotateOf(accepted.Body)
 	if !ok {
 		return x
+	}
+	if a.Type == parley.AnnotationCall {
+		return callChanged(x, &a, accepted)
 	}
 	rule := annotationTypes[a.Type]
 	x.Type, x.Seq = rule.outcomeOf(a.Value).change, a.Seq

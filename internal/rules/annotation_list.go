@@ -12,7 +12,7 @@ import (
 //	each: type (1)  sequence (5)
 const (
 	listingSize = 1 + 5
-	listingsMax = parley.PinsMax // the sum over annotationTypes
+	listingsMax = parley.PinsMax + 1 // the sum over annotationTypes
 )
 
 func validListings(b []byte) bool {

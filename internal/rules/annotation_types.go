@@ -19,6 +19,9 @@ type annotationType struct {
 	// endedBy is a shared type after which no value changes, or 0.
 	endedBy parley.AnnotationType
 
+	// final reports whether a shared value ends the listing and can no longer be changed. It may be nil.
+	final func(value []byte) bool
+
 	listed int // how many messages with a shared value the conversation's row can list; 0 if it lists none
 
 	set, removed outcome
@@ -55,7 +58,22 @@ var annotationTypes = map[parley.AnnotationType]*annotationType{
 		set:       outcome{change: PollClosed},
 	},
 	parley.AnnotationThread: {survives: true}, // see markRoot
+	parley.AnnotationCall: {
+		since:   Version7,
+		accepts: isCall,
+		refusal: needs(parley.MayCall),
+		final:   isFinalCall,
+		listed:  1,
+	},
+	parley.AnnotationCallAnswer: {
+		since:    Version7,
+		personal: true,
+		accepts:  isCallAnswer,
+		refusal:  needs(parley.MayRead),
+	},
 }
+
+func (t *annotationType) isFinal(value []byte) bool { return t.final != nil && t.final(value) }
 
 func (t *annotationType) outcomeOf(value []byte) outcome {
 	if len(value) == 0 {

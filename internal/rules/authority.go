@@ -41,6 +41,7 @@ var authority = [...]struct {
 	parley.MayPin:             {direct: parley.RoleMember, channel: parley.RoleAdmin}, // see least
 	parley.MayThread:          {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleAdmin},
 	parley.MayPoll:            {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleAdmin},
+	parley.MayCall:            {direct: parley.RoleMember, group: parley.RoleMember, channel: nobody}, // see least
 }
 
 // least is the least role for an operation.
@@ -50,6 +51,9 @@ func (c Conversation) least(o parley.Permission) parley.Role {
 	}
 	if o == parley.MayPin && c.Kind() != parley.Direct {
 		return c.least(parley.MayDescribe)
+	}
+	if o == parley.MayCall && (c.BackendOwned() || c.controlFlag(controlLocked)) { // no hook can moderate a call
+		return nobody
 	}
 	rule := &authority[o]
 	switch c.Kind() {

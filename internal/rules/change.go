@@ -45,7 +45,10 @@ const (
 	PollVoted       ChangeType = 31 // or a vote was retracted; Actor is zero if the poll is anonymous
 	PollClosed      ChangeType = 32
 
-	newestChangeType = PollClosed
+	CallStarted ChangeType = 33 // User is the caller
+	CallEnded   ChangeType = 34
+
+	newestChangeType = CallEnded
 )
 
 // Change is an entry of the Outbox. Apart from an emoji and the external ID of a deleted conversation it holds
@@ -108,7 +111,7 @@ const (
 	changeSilent     uint8 = 1 // no value
 	changeLast       uint8 = 2 // a sequence (5)
 	changeExternalID uint8 = 3
-	changeAnnotation uint8 = 4 // a personal value, which may be empty
+	changeAnnotation uint8 = 4 // a personal value, which may be empty, or a call
 	changeThreads    uint8 = 5 // unread replies (4), and a root or 0 (5)
 	changeByFollower uint8 = 6 // no value
 )

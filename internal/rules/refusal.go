@@ -7,7 +7,8 @@ import "github.com/parleychat/parley"
 // writes are the permissions that every freeze withholds. The backend's freeze and a silence withhold all but exempt.
 const (
 	writes parley.Permissions = 1<<parley.MaySend | 1<<parley.MayAttach | 1<<parley.MayReact | 1<<parley.MayEdit |
-		1<<parley.MayDelete | 1<<parley.MayMentionEveryone | 1<<parley.MayPin | 1<<parley.MayThread | 1<<parley.MayPoll
+		1<<parley.MayDelete | 1<<parley.MayMentionEveryone | 1<<parley.MayPin | 1<<parley.MayThread | 1<<parley.MayPoll |
+		1<<parley.MayCall
 	exempt parley.Permissions = 1<<parley.MayRead | 1<<parley.MayLeave | 1<<parley.MayDeleteAny
 
 	// locked includes the policy, which sets the defaults, and with it encryption, which ends notices.
@@ -15,7 +16,7 @@ const (
 
 	// needSend are ways to send, so they also need parley.MaySend.
 	needSend parley.Permissions = 1<<parley.MayAttach | 1<<parley.MayEdit | 1<<parley.MayMentionEveryone |
-		1<<parley.MayThread | 1<<parley.MayPoll
+		1<<parley.MayThread | 1<<parley.MayPoll | 1<<parley.MayCall
 )
 
 // Refusal returns OK if an actor may do something at a time. Nothing is refused to the backend.
@@ -86,7 +87,7 @@ func (m Member) Permissions(now int64) (set parley.Permissions) {
 		set |= 1 << parley.MayDelete
 	}
 	if m.Row.Closed() {
-		set &^= 1<<parley.MaySend | 1<<parley.MayAttach | 1<<parley.MayThread | 1<<parley.MayPoll
+		set &^= 1<<parley.MaySend | 1<<parley.MayAttach | 1<<parley.MayThread | 1<<parley.MayPoll | 1<<parley.MayCall
 	}
 	if !m.Row.Alone() && m.Row.needs(u) {
 		set &^= 1 << parley.MayLeave

@@ -39,3 +39,17 @@ func (l *PerUser) Take(u parley.UserID, n int, now time.Time) bool {
 	l.full[u] = now.Add(owed)
 	return true
 }
+
+// Wait returns how long it takes until a user's bucket has a token.
+func (l *PerUser) Wait(u parley.UserID, now time.Time) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(max(l.full[u].Sub(now), 0)-time.Duration(l.burst-1)*l.each, 0)
+}
+
+// Refill makes a user's bucket full.
+func (l *PerUser) Refill(u parley.UserID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.full, u)
+}

@@ -50,6 +50,10 @@ type Content struct {
 	Total    uint64 `json:"total,omitempty"`     // with the unread replies in its threads
 	Mention  bool   `json:"mention,omitempty"`
 	Thread   uint64 `json:"thread,omitempty"` // the root, if the message is a thread-only reply
+
+	// Only for a TypeMessage that rings. An app that knows no calls shows it like any other.
+	Call   string `json:"call,omitempty"`    // voice or video
+	RingMs int64  `json:"ring_ms,omitempty"` // how much longer it rang when the notification was made
 }
 
 // Queue takes notifications for delivery.

@@ -123,6 +123,7 @@ func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.May, w.SilencedUntil, w.MayAfterSilence = uint32(st.May), Micros(st.SilencedUntil), uint32(st.MayAfterSilence)
 	w.Peer, w.Left, w.Deleted, w.Removed = nil, st.Left, st.Deleted, st.Removed
 	w.Pins, w.Threads = sequences(st.Pins()), unreadThreads(st.UnreadThreads())
+	w.Call = uint64(st.Call())
 	if st.Kind == parley.Direct {
 		e.Member(peer, &st.Peer)
 		w.Peer = peer

@@ -89,7 +89,7 @@ func (p *pusher) push(t *chat.Told, to []parley.UserID) {
 			w.Annotations = nil
 		}
 		p.Sockets.Push(to, 0, &wire.ServerMessage{Amendment: w})
-		if t.Amendment.Deleted { // it no longer counts as unread
+		if t.Amendment.Deleted || t.Amendment.Annotated == parley.AnnotationCall { // the unread count or the open call changes
 			p.markChanged(t, 0, t.To...)
 		}
 	case t.Expired != nil:

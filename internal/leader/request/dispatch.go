@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/badge"
+	"github.com/parleychat/parley/internal/leader/calls"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/deliver"
 	"github.com/parleychat/parley/internal/leader/directnotes"
@@ -38,6 +39,7 @@ type Options struct {
 	Streams  *streaming.Replies
 
 	DirectNotes *directnotes.Relay
+	Calls       *calls.Switchboard
 }
 
 // Dispatcher finds the handler of a request.
@@ -61,6 +63,7 @@ type handlers struct {
 	*people.Devices
 	*streaming.Replies
 	*directnotes.Relay
+	*calls.Switchboard
 }
 
 var errUnknown = fmt.Errorf("%w: request is empty or of an unknown type", parley.BadRequest)
@@ -73,7 +76,7 @@ func NewDispatcher(o Options) *Dispatcher {
 	}
 	return &Dispatcher{o, handlers{
 		c, invitations{o.Service, c}, lists{o.Service, o.Audience, o.Badges}, messages{o.Service, o.Pool, o.Files},
-		o.Files, o.Groups, o.Keys, o.Presence, o.Profiles, o.Devices, o.Streams, o.DirectNotes,
+		o.Files, o.Groups, o.Keys, o.Presence, o.Profiles, o.Devices, o.Streams, o.DirectNotes, o.Calls,
 	}}
 }
 
@@ -84,6 +87,8 @@ func (d *Dispatcher) Submit(session wire.SessionID, who parley.Identity, q *wire
 		return d.opts.Typing.Submit(session, who, q)
 	case q.SearchMessages != nil:
 		return d.opts.Searches.Submit(session, who, q, d.Handle)
+	case q.Call != nil:
+		return d.opts.Calls.SubmitCall(session, who, q, d.Handle)
 	case q.Watch != nil:
 		return d.opts.Presence.SubmitWatch(session, who, q)
 	}

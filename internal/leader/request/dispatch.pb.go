@@ -140,6 +140,8 @@ func (h *handlers) call(ctx context.Context, j *work.Job) (*wire.ServerMessage, 
 		return h.HandleThreads(ctx, j)
 	case q.FollowThread != nil:
 		return h.HandleFollowThread(ctx, j)
+	case q.Call != nil:
+		return h.HandleCall(ctx, j)
 	}
 	return nil, errUnknown
 }

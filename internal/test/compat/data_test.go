@@ -245,7 +245,7 @@ func checkReads(t *testing.T, s *api, want *expected) {
 }
 
 // laterPermissions has, for each release with `may`, the names that were added since. Like a new field, they break no program.
-var laterPermissions = map[string][]any{"0.4.0": {"thread", "poll"}}
+var laterPermissions = map[string][]any{"0.4.0": {"thread", "poll", "call"}}
 
 // dropPermissions removes names from each `may` in a JSON value.
 func dropPermissions(value any, names []any) {

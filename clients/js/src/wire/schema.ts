@@ -97,6 +97,7 @@ export const PERMISSION_SET_PERMISSIONS = 20;
 export const PERMISSION_PIN = 21;
 export const PERMISSION_THREAD = 22;
 export const PERMISSION_POLL = 23;
+export const PERMISSION_CALL = 24;
 
 /** AnnotationType says what an annotation means. A shared type has one value for a message, and the others one for each user. */
 export type AnnotationType = number;
@@ -105,6 +106,16 @@ export const ANNOTATION_PIN = 1;
 export const ANNOTATION_VOTE = 2;
 export const ANNOTATION_CLOSED = 3;
 export const ANNOTATION_THREAD = 4;
+export const ANNOTATION_CALL = 5;
+export const ANNOTATION_CALL_ANSWER = 6;
+
+export type CallAction = number;
+export const CALL_ACTION_UNSPECIFIED = 0;
+export const CALL_ACTION_START = 1;
+export const CALL_ACTION_JOIN = 2;
+export const CALL_ACTION_DECLINE = 3;
+export const CALL_ACTION_LEAVE = 4;
+export const CALL_ACTION_CHECK = 5;
 
 export type WithheldReason = number;
 export const REASON_UNSPECIFIED = 0;
@@ -186,6 +197,7 @@ export interface Request {
   thread?: GetThread | undefined;
   threads?: GetThreads | undefined;
   followThread?: FollowThread | undefined;
+  call?: Call | undefined;
 }
 
 /**
@@ -733,6 +745,7 @@ export interface ServerMessage {
   messageList?: MessageList | undefined;
   voters?: Voters | undefined;
   threadPage?: ThreadPage | undefined;
+  callStatus?: CallStatus | undefined;
   message?: Message | undefined;
   marks?: MarksChanged | undefined;
   amendment?: Amendment | undefined;
@@ -1108,6 +1121,8 @@ export interface State {
   unreadBlocked: number;
   /** with left, in a room or a public channel: somebody else has removed or banned the user */
   removed: boolean;
+  /** the message of the open call, if it is within the user's membership */
+  call: number;
 }
 
 /** Member is what members see of each other. */
@@ -1227,7 +1242,7 @@ export interface Welcome {
   cannotEncrypt: boolean;
   /** only the application's backend sets display names */
   cannotSetName: boolean;
-  /** what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "rooms", "owner_rooms" */
+  /** what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "rooms", "owner_rooms", "calls" */
   features: string[];
   /** only the application's backend creates conversations */
   cannotCreate: boolean;
@@ -1795,7 +1810,7 @@ export interface Control {
   /** seconds between two messages of a member, up to 3,600; 0 ends it */
   slowMode?: number | undefined;
   permissions: Override[];
-  /** for a channel's owner, with the feature "owner_rooms" */
+  /** for a channel's owner, with the feature "owner_rooms", "calls" */
   public?: boolean | undefined;
 }
 
@@ -1986,6 +2001,39 @@ export interface FollowThread {
   off: boolean;
 }
 
+/**
+ * Call acts on a voice or video call, and needs the feature "calls". The reply is CallStatus. See docs/reference/protocol-calls.md.
+ *
+ * A call is a KIND_TEXT message with the card {"type":"call","video":true}, on which the server sets ANNOTATION_CALL:
+ *
+ * phase (1)  flags (1)  started (8)  answered (8)  ended (8)  follows (8)
+ *
+ * The phase is 1 ringing, 2 active, 3 missed, 4 declined or 5 ended. Flag 1 is video, and flag 2 asks the participants of an
+ * ended call to start a successor. Numbers are little-endian, and times are microseconds since 1970, or 0.
+ */
+export interface Call {
+  conversation: Uint8Array;
+  seq: number;
+  action: CallAction;
+  /** with start: as in the card, which the server cannot read if it is encrypted */
+  video: boolean;
+  /** with start: the call that this one continues. It is then active at once, and does not ring */
+  follows: number;
+}
+
+export interface CallStatus {
+  /** of the call's message */
+  seq: number;
+  /** of its ANNOTATION_CALL */
+  value: Uint8Array;
+  /** for check: how much longer this user's devices ring; 0 if they must not */
+  ringMs: number;
+  /** for start and join: LiveKit's WebSocket URL */
+  url: string;
+  /** for start and join: valid for 60 seconds */
+  token: string;
+}
+
 /** The values of each enum by number, as JSON names them. */
 export const enums: readonly string[] = [
   "KIND_UNSPECIFIED,KIND_TEXT,KIND_IMAGE,KIND_VIDEO,KIND_AUDIO,KIND_DOCUMENT,KIND_CIPHERTEXT,KIND_SYSTEM", // 0 Kind
@@ -1996,9 +2044,10 @@ export const enums: readonly string[] = [
   "CONVERSATION_UNSPECIFIED,CONVERSATION_DIRECT,CONVERSATION_GROUP,CONVERSATION_CHANNEL", // 5 ConversationKind
   "HANDSHAKE_UNSPECIFIED,HANDSHAKE_CREATE,HANDSHAKE_COMMIT,HANDSHAKE_JOIN", // 6 HandshakeType
   "CONTENT_MESSAGE,CONTENT_EDIT,CONTENT_REACTION,CONTENT_NOTE,CONTENT_VOTE,CONTENT_POLL_CLOSE", // 7 ContentType
-  "PERMISSION_READ,PERMISSION_SEND,PERMISSION_ATTACH,PERMISSION_REACT,PERMISSION_EDIT,PERMISSION_DELETE,PERMISSION_MENTION_EVERYONE,PERMISSION_ADD_MEMBERS,PERMISSION_INVITE,PERMISSION_DESCRIBE,PERMISSION_SET_METADATA,PERMISSION_SET_TIMER,PERMISSION_LEAVE,PERMISSION_DELETE_ANY,PERMISSION_REMOVE_MEMBERS,PERMISSION_SET_ROLES,PERMISSION_SET_POLICY,PERMISSION_FREEZE,PERMISSION_SILENCE,PERMISSION_SET_SLOW_MODE,PERMISSION_SET_PERMISSIONS,PERMISSION_PIN,PERMISSION_THREAD,PERMISSION_POLL", // 8 Permission
-  "ANNOTATION_UNSPECIFIED,ANNOTATION_PIN,ANNOTATION_VOTE,ANNOTATION_CLOSED,ANNOTATION_THREAD", // 9 AnnotationType
-  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 10 WithheldReason
+  "PERMISSION_READ,PERMISSION_SEND,PERMISSION_ATTACH,PERMISSION_REACT,PERMISSION_EDIT,PERMISSION_DELETE,PERMISSION_MENTION_EVERYONE,PERMISSION_ADD_MEMBERS,PERMISSION_INVITE,PERMISSION_DESCRIBE,PERMISSION_SET_METADATA,PERMISSION_SET_TIMER,PERMISSION_LEAVE,PERMISSION_DELETE_ANY,PERMISSION_REMOVE_MEMBERS,PERMISSION_SET_ROLES,PERMISSION_SET_POLICY,PERMISSION_FREEZE,PERMISSION_SILENCE,PERMISSION_SET_SLOW_MODE,PERMISSION_SET_PERMISSIONS,PERMISSION_PIN,PERMISSION_THREAD,PERMISSION_POLL,PERMISSION_CALL", // 8 Permission
+  "ANNOTATION_UNSPECIFIED,ANNOTATION_PIN,ANNOTATION_VOTE,ANNOTATION_CLOSED,ANNOTATION_THREAD,ANNOTATION_CALL,ANNOTATION_CALL_ANSWER", // 9 AnnotationType
+  "CALL_ACTION_UNSPECIFIED,CALL_ACTION_START,CALL_ACTION_JOIN,CALL_ACTION_DECLINE,CALL_ACTION_LEAVE,CALL_ACTION_CHECK", // 10 CallAction
+  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 11 WithheldReason
 ];
 export const KIND = 0;
 export const ROLE = 1;
@@ -2010,11 +2059,12 @@ export const HANDSHAKETYPE = 6;
 export const CONTENTTYPE = 7;
 export const PERMISSION = 8;
 export const ANNOTATIONTYPE = 9;
-export const WITHHELDREASON = 10;
+export const CALLACTION = 10;
+export const WITHHELDREASON = 11;
 
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
-  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132,annotate ?m135,pinnedMessages ?m139,voters ?m141,thread ?m145,threads ?m147,followThread ?m148", // 0 Request
+  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132,annotate ?m135,pinnedMessages ?m139,voters ?m141,thread ?m145,threads ?m147,followThread ?m148,call ?m149", // 0 Request
   "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b,card s,mentionsEveryone b,markdown b,thread l,threadOnly b", // 1 Send
   "conversation y,seq l,text s,data y,card ?s", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
@@ -2063,7 +2113,7 @@ export const messages: readonly string[] = [
   "users *s", // 46 GetProfiles
   "query s,limit u", // 47 SearchUsers
   "name ?s,picture ?s,lastSeenTo ?e3,hideReads ?b", // 48 SetProfile
-  "replyTo u,error ?m50,sent ?m51,done ?m52,page ?m70,syncPage ?m82,state ?m73,members ?m75,presences ?m77,15 devices ?m79,profiles ?m81,20 amendments ?m57,edits ?m59,invites ?m61,invited ?m62,listPage ?m63,badge ?m64,ticket ?m65,28 pushSettings ?m45,keyStatus ?m98,keyPackages ?m101,group ?m103,groupLog ?m108,userFiles ?m66,deviceLists ?m117,searchPage ?m88,appended ?m92,textPart ?m96,directNotes ?m113,messageList ?m140,voters ?m142,threadPage ?m146,10 message ?m53,marks ?m69,19 amendment ?m55,27 expired ?m58,17 typing ?m39,12 welcome ?m83,check ?m84,goingAway ?m85,18 tokenExpiring ?m86", // 49 ServerMessage
+  "replyTo u,error ?m50,sent ?m51,done ?m52,page ?m70,syncPage ?m82,state ?m73,members ?m75,presences ?m77,15 devices ?m79,profiles ?m81,20 amendments ?m57,edits ?m59,invites ?m61,invited ?m62,listPage ?m63,badge ?m64,ticket ?m65,28 pushSettings ?m45,keyStatus ?m98,keyPackages ?m101,group ?m103,groupLog ?m108,userFiles ?m66,deviceLists ?m117,searchPage ?m88,appended ?m92,textPart ?m96,directNotes ?m113,messageList ?m140,voters ?m142,threadPage ?m146,callStatus ?m150,10 message ?m53,marks ?m69,19 amendment ?m55,27 expired ?m58,17 typing ?m39,12 welcome ?m83,check ?m84,goingAway ?m85,18 tokenExpiring ?m86", // 49 ServerMessage
   "code u,name s,message s,expected u,retryAfterMs u", // 50 Error
   "seq l,version l,at l", // 51 Sent
   "", // 52 Done
@@ -2086,8 +2136,8 @@ export const messages: readonly string[] = [
   "conversation y,version l,user s,delivered l,read l", // 69 MarksChanged
   "conversation y,last l,version l,from l,to l,items *m71", // 70 Page
   "message ?m53,withheld ?m72", // 71 Item
-  "from l,to l,reason e10", // 72 Withheld
-  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144,unreadBlocked l,removed b", // 73 State
+  "from l,to l,reason e11", // 72 Withheld
+  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144,unreadBlocked l,removed b,call l", // 73 State
   "user s,role e1,delivered l,read l,name s,picture s,service b,silencedUntil l", // 74 Member
   "members *m74", // 75 Members
   "user s,online b,lastSeen l,hidden b", // 76 Presence
@@ -2163,6 +2213,8 @@ export const messages: readonly string[] = [
   "conversation y,version l,root ?m53,summary ?m143,replies *m53,more b", // 146 ThreadPage
   "conversation y,cursor l,limit u", // 147 GetThreads
   "conversation y,root l,off b", // 148 FollowThread
+  "conversation y,seq l,action e10,video b,follows l", // 149 Call
+  "seq l,value y,ringMs u,url s,token s", // 150 CallStatus
 ];
 
 /** The messages that stand in no other, by their place above. */

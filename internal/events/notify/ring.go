@@ -1,0 +1,94 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/events"
+	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// CallConsumer describes the consumer that rings devices. It waits for no grace period, and ignores
+// what was delivered. The call's message is notified as usual, which reaches the devices that cannot ring.
+func (p *Planner) CallConsumer() events.Consumer {
+	return events.Consumer{
+		Name: "notifications-calls", Sink: ringSink{p}, Filter: events.FilterOf(chat.CallStarted), Raw: true, BackoffMax: time.Second,
+	}
+}
+
+type ringSink struct{ *Planner }
+
+// Publish implements events.Sink.
+func (p ringSink) Publish(ctx context.Context, b *events.Batch) error {
+	if err := p.lock(ctx); err != nil {
+		return err
+	}
+	defer p.unlock()
+	for i := range b.Events {
+		e := &b.Events[i].Change
+		if e.Type != chat.CallStarted || p.opts.Now().Sub(time.UnixMicro(e.Time)) > usecase.RingTime {
+			continue
+		}
+		users, err := p.recipients.Members(ctx, nil, e.Tenant, e.Conversation, 0)
+		p.skip(ctx, err, e.Conversation)
+		p.shards.fetch(ctx, users)
+		for _, u := range users {
+			err := p.ring(ctx, parley.Identity{Tenant: e.Tenant, User: u}, e)
+			if !errors.Is(err, parley.TooLate) && !errors.Is(err, parley.BadRequest) { // the message is gone, or not for this user
+				p.skip(ctx, err, e.Conversation)
+			}
+		}
+	}
+	return p.flush(ctx)
+}
+
+// cannotRing reports whether the system shows a device's notifications without running the app.
+func cannotRing(t chat.PushTarget) bool {
+	isFCM := t.Provider == parley.FCM || t.Provider == parley.FCMInstallation
+	return t.Provider != parley.WebPush && (!isFCM || !t.DataOnly)
+}
+
+// ring drafts the notifications of a call for one member.
+func (p ringSink) ring(ctx context.Context, who parley.Identity, e *chat.Change) error {
+	to, err := p.recipient(ctx, who.User)
+	to.Devices = slices.DeleteFunc(to.Devices, cannotRing)
+	if err != nil || len(to.Devices) == 0 {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout) // the caller's home may be down
+	defer cancel()
+	m, err := p.service.CallMessage(ctx, who, e.Conversation, e.Seq)
+	if err != nil {
+		return err
+	}
+	now := p.opts.Now()
+	left, err := usecase.RingLeft(ctx, p.service, who, &m, now)
+	if left == 0 {
+		return err
+	}
+	state, ok, err := p.recipients.Find(ctx, who, e.Conversation)
+	if !ok {
+		return err
+	}
+	callers, err := chat.DirectoryOf(p.service).Get(ctx, m.From)
+	if err != nil {
+		return err
+	}
+	name, kind, line := cmp.Or(callers[0].Profile.Name, callers[0].Subject), "voice", "Voice call"
+	if rules.CallStateOf(&m.Amended).Video {
+		kind, line = "video", "Video call"
+	}
+	content := push.Content{
+		Type: push.TypeMessage, Seq: uint64(e.Seq), From: callers[0].Subject, FromName: shorten(name, authorMax),
+		Unread: state.Unread, Total: state.Unread + rules.UnreadReplies(state.UnreadThreads()), Call: kind, RingMs: left.Milliseconds(),
+	}
+	content.Title, content.Body = titleAndBody(e.Conversation, state.Title, name, line)
+	return p.add(ctx, &to, e.Conversation, content, now.Add(left))
+}

@@ -1,0 +1,281 @@
+package calls
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/wire"
+)
+
+// startWithin is the age up to which a message can become a call.
+const startWithin = 30 * time.Second
+
+// SubmitCall queues a call request without waiting. An error is its reply.
+func (x *Switchboard) SubmitCall(session wire.SessionID, who parley.Identity, q *wire.Request, h work.Handler) error {
+	err := x.opts.Pool.Submit(session, who, q, h)
+	if errors.Is(err, parley.Overloaded) { // that code would pause the connection's sends
+		return fmt.Errorf("%w: too many call requests are waiting", parley.Unavailable)
+	}
+	return err
+}
+
+// request is a member's call request while it holds the conversation's lock.
+type request struct {
+	*Switchboard
+	who    parley.Identity
+	from   participant
+	id     callID
+	member rules.Member
+}
+
+// HandleCall serves wire.Call.
+func (x *Switchboard) HandleCall(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
+	q := j.Request.Call
+	device, connected := x.opts.Device(j.Session)
+	switch {
+	case !connected:
+		return nil, fmt.Errorf("%w: the session has ended", parley.Unavailable)
+	case j.Conversation.IsChannel():
+		return nil, fmt.Errorf("%w: a channel has no calls", parley.NotAllowed)
+	}
+	defer x.lock(j.Conversation)()
+	id := callID{j.Who.Tenant, j.Conversation, parley.Seq(q.Seq)}
+	row, err := x.row(ctx, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case row.Member(j.Who.User).None():
+		return nil, parley.NotMember
+	case x.opts.LiveKit == nil || !slices.Contains(x.opts.Service.Features(), "calls"):
+		return nil, fmt.Errorf("%w: calls need --livekit-url and rules version %d", parley.Unsupported, rules.Version7)
+	}
+	r := request{x, j.Who, participant{j.Who.User, device}, id, row.Member(j.Who.User)}
+	status, err := r.serve(ctx, q)
+	return &wire.ServerMessage{CallStatus: status}, err
+}
+
+func (r *request) serve(ctx context.Context, q *wire.Call) (*wire.CallStatus, error) {
+	if q.Action == wire.CallAction_CALL_ACTION_CHECK && q.Seq == 0 {
+		return r.preflight(ctx)
+	}
+	c, err := r.load(ctx, r.who, r.id)
+	if err != nil {
+		return nil, err
+	}
+	switch q.Action {
+	case wire.CallAction_CALL_ACTION_START:
+		return r.start(ctx, c, q.Video, parley.Seq(q.Follows))
+	case wire.CallAction_CALL_ACTION_JOIN:
+		return r.join(ctx, c)
+	case wire.CallAction_CALL_ACTION_CHECK:
+		return r.check(ctx, c)
+	case wire.CallAction_CALL_ACTION_DECLINE:
+		err = r.decline(ctx, c)
+	case wire.CallAction_CALL_ACTION_LEAVE:
+		err = r.leave(ctx, c)
+	default:
+		err = fmt.Errorf("%w: call action %d is unknown", parley.BadRequest, q.Action)
+	}
+	return c.status(), err
+}
+
+func (c *call) status() *wire.CallStatus {
+	status := &wire.CallStatus{Seq: uint64(c.id.seq)}
+	if c.Phase != 0 {
+		status.Value = c.AppendTo(nil)
+	}
+	return status
+}
+
+// authorize returns nil if the device may start and join calls.
+func (r *request) authorize() error {
+	if err := mayCall(r.member, r.opts.Now()); err != nil {
+		return err
+	}
+	return r.opts.Service.Admits(r.who, r.from.device) // its session can outlast a revocation by seconds
+}
+
+// verifyRoom ends an open call whose room is missing.
+func (r *request) verifyRoom(ctx context.Context, c *call) error {
+	if !c.Open() {
+		return nil
+	}
+	found, err := r.opts.LiveKit.Rooms(ctx, r.watch(c.id).name)
+	if err != nil || len(found) > 0 {
+		return r.mediaError(err)
+	}
+	return r.end(ctx, c, r.finished(c))
+}
+
+// prepare returns the open call that a start would join, or else nil if a new one can start.
+func (r *request) prepare(ctx context.Context, rings bool) (*call, error) {
+	if err := r.authorize(); err != nil {
+		return nil, err
+	}
+	if seq := r.member.Row.OpenCall(); seq != 0 {
+		c, err := r.load(ctx, r.id.backend(), r.id.withSeq(seq))
+		if err == nil {
+			err = r.verifyRoom(ctx, c)
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case c.Moved:
+			return nil, fmt.Errorf("%w: the message of the open call has expired, and is being removed", parley.Unavailable)
+		case c.Open() && !r.member.BelongsAt(seq):
+			return nil, fmt.Errorf("%w: a call that began before the user joined the conversation is still open", parley.NotAllowed)
+		case c.Open():
+			return c, nil
+		}
+	}
+	if err := r.limits.check(r.who.User, r.id.conversation, rings, r.opts.Now()); err != nil {
+		return nil, err
+	}
+	if r.Stats().Open >= openMax {
+		return nil, fmt.Errorf("%w: the limit of %d open calls is reached", parley.Unavailable, openMax)
+	}
+	return nil, r.mediaError(r.opts.LiveKit.Ready(ctx))
+}
+
+// preflight spares a client the message of a call that could not start.
+func (r *request) preflight(ctx context.Context) (*wire.CallStatus, error) {
+	open, err := r.prepare(ctx, true)
+	if open == nil {
+		return &wire.CallStatus{}, err
+	}
+	return open.status(), nil
+}
+
+func (r *request) start(ctx context.Context, c *call, video bool, follows parley.Seq) (*wire.CallStatus, error) {
+	if c.Phase != 0 { // a retry
+		return r.join(ctx, c)
+	}
+	if err := r.checkStart(ctx, c, follows); err != nil {
+		return nil, err
+	}
+	if open, err := r.prepare(ctx, follows == 0); err != nil {
+		return nil, err
+	} else if open != nil {
+		return r.enter(ctx, open)
+	}
+	if err := r.opts.LiveKit.CreateRoom(ctx, r.roomName(c.id)); err != nil {
+		return nil, r.mediaError(err)
+	}
+	room, now := r.watch(c.id), r.opts.Now()
+	r.limits.count(r.who.User, r.id.conversation, follows == 0, now)
+	value := rules.Call{Phase: rules.PhaseRinging, Video: video, Started: now.UnixMicro(), Follows: follows}
+	if follows != 0 {
+		value.Phase, value.Answered = rules.PhaseActive, value.Started
+	}
+	if err := r.store(ctx, r.who, c, value); err != nil {
+		return nil, err
+	}
+	r.started.Add(1)
+	if r.id.conversation.IsDirect() { // a call back counts as an answer
+		r.limits.answered(r.member.Peer().User(), r.id.conversation)
+	}
+	room.keys.update(ctx, chat.Groups{Service: r.opts.Service}, c, r.member.Row)
+	return r.enter(ctx, c)
+}
+
+func (r *request) checkStart(ctx context.Context, c *call, follows parley.Seq) error {
+	switch m := &c.message; {
+	case m.From != r.who.User:
+		return fmt.Errorf("%w: only the author of a call's message can start it", parley.NotAllowed)
+	case m.Thread != 0:
+		return fmt.Errorf("%w: a call cannot start in a thread", parley.BadRequest)
+	case r.opts.Now().Sub(m.At) > startWithin:
+		return fmt.Errorf("%w: a call must start within %v of its message", parley.TooLate, startWithin)
+	case follows == 0:
+		return nil
+	}
+	before, err := r.load(ctx, r.who, r.id.withSeq(follows))
+	if err == nil && !before.Moved {
+		err = fmt.Errorf("%w: call %d has not moved, so it can have no successor", parley.BadRequest, follows)
+	}
+	return err
+}
+
+func (r *request) join(ctx context.Context, c *call) (*wire.CallStatus, error) {
+	if err := r.authorize(); err != nil {
+		return nil, err
+	}
+	if err := r.verifyRoom(ctx, c); err != nil {
+		return nil, err
+	}
+	if !c.Open() {
+		return nil, fmt.Errorf("%w: call %d is not open", parley.TooLate, c.id.seq)
+	}
+	return r.enter(ctx, c)
+}
+
+// enter gives the device a token for an open call.
+func (r *request) enter(ctx context.Context, c *call) (_ *wire.CallStatus, err error) {
+	room, now := r.watch(c.id), r.opts.Now()
+	if err := room.admit(r.from, now); err != nil {
+		return nil, err
+	}
+	if err := r.answer(ctx, r.who, c.id, rules.AnswerJoined); err != nil {
+		return nil, err
+	}
+	if c.Phase == rules.PhaseRinging && c.message.From != r.who.User {
+		active := c.Call
+		active.Phase, active.Answered = rules.PhaseActive, max(now.UnixMicro(), c.Started)
+		if err := r.store(ctx, r.who, c, active); err != nil {
+			return nil, err
+		}
+		r.answered.Add(1)
+		r.limits.answered(c.message.From, c.id.conversation)
+	}
+	name, _ := r.opts.Service.Subject(r.who.User) // authorize has loaded the user
+	status := c.status()
+	status.Url, status.Token, err = r.opts.LiveKit.Ticket(room.name, r.from.identity(), name)
+	return status, r.mediaError(err)
+}
+
+func (r *request) check(ctx context.Context, c *call) (*wire.CallStatus, error) {
+	if err := r.verifyRoom(ctx, c); err != nil && !errors.Is(err, errMedia) {
+		return nil, err
+	}
+	left, err := usecase.RingLeft(ctx, r.opts.Service, r.who, &c.message, r.opts.Now())
+	status := c.status()
+	status.RingMs = uint32(left.Milliseconds())
+	return status, err
+}
+
+func (r *request) decline(ctx context.Context, c *call) error {
+	if !c.Open() || c.Joined || c.message.From == r.who.User {
+		return nil
+	}
+	err := r.answer(ctx, r.who, c.id, rules.AnswerDeclined)
+	if err != nil || !c.id.conversation.IsDirect() || c.Phase != rules.PhaseRinging {
+		return err
+	}
+	declined := r.finished(c)
+	declined.Phase = rules.PhaseDeclined
+	return r.end(ctx, c, declined)
+}
+
+func (r *request) leave(ctx context.Context, c *call) error {
+	if !c.Open() || (!c.Joined && c.message.From != r.who.User) {
+		return nil
+	}
+	if !c.id.conversation.IsDirect() {
+		room := r.watch(c.id)
+		if _, known := room.guests[r.from]; known {
+			room.guests[r.from] = guest{left: true}
+		}
+		if present, err := r.participants(ctx, room); err != nil || !room.deserted(present, r.opts.Now()) {
+			return nil // the task ends the call once its room is empty
+		}
+	}
+	return r.end(ctx, c, r.finished(c))
+}
