@@ -346,6 +346,9 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let encryptedSince: Int?
   /// The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users.
   public let totalUnread: Int?
+  /// Someone's reaction to a message of the user, until the next message arrives. It is set only if this device
+  /// held the message before.
+  public let lastReaction: ReceivedReaction?
 }
 
 extension Conversation: WireReadable {
@@ -389,6 +392,7 @@ extension Conversation: WireReadable {
     self.unreadThreads = try wire["unreadThreads"].read(or: [])
     self.encryptedSince = try wire["encryptedSince"].read(Int?.self)
     self.totalUnread = try wire["totalUnread"].read(Int?.self)
+    self.lastReaction = try wire["lastReaction"].read(ReceivedReaction?.self)
   }
 }
 
@@ -1831,6 +1835,22 @@ extension Reaction: WireReadable {
     self.count = try wire["count"].read(Int.self)
     self.mine = try wire["mine"].read(Bool.self)
     self.users = try wire["users"].read([String].self)
+  }
+}
+
+/// Another user's reaction to one of the user's own messages.
+public struct ReceivedReaction: Sendable, Hashable {
+  /// The sequence of the message.
+  public let seq: Int
+  public let user: String
+  public let emoji: String
+}
+
+extension ReceivedReaction: WireReadable {
+  package init(wire: Wire) throws {
+    self.seq = try wire["seq"].read(Int.self)
+    self.user = try wire["user"].read(String.self)
+    self.emoji = try wire["emoji"].read(String.self)
   }
 }
 
