@@ -32,7 +32,7 @@ await test("the examples print what their pages say", async (t) => {
   mkdirSync(join(cwd, "node_modules/@parleychat"), { recursive: true });
   symlinkSync(join(docs, "../clients/js"), join(cwd, "node_modules/@parleychat/client"));
   symlinkSync(binary, join(cwd, "parley"));
-  writeFileSync(join(cwd, "setup.mjs"), block("start/examples.md", "2. The set-up file", "js").replace(":8080", `:${server.port}`));
+  writeFileSync(join(cwd, "setup.mjs"), block("start/examples.md", "2. The set-up file", "js").replaceAll(":8080", `:${server.port}`));
   const env = { PATH: cwd, NODE_OPTIONS: "WebSocket" in globalThis ? "" : "--experimental-websocket" };
 
   for (const name of readdirSync(join(docs, "features"))) {

@@ -22,7 +22,7 @@ const packages = {
     ["core/ views.ts"],
     ["timeline/"],
     // The client of a tab.
-    ["client.ts tabs.ts mirror.ts devices-api.ts forward.ts push.ts reply-writer.ts search.ts", "encryption/"],
+    ["client.ts tabs.ts mirror.ts devices-api.ts forward.ts push.ts reply-writer.ts room-visit.ts search.ts", "encryption/"],
     ["index.ts"],
     // The optional entry points, and what phones and other hosts add.
     ["web-push.ts", "encryption.ts", "encryption-node.ts", "sqlite/ sqlite.ts"],
@@ -41,6 +41,7 @@ const packages = {
     ["people/", "presence/", "reactions/", "search/", "devices/", "links/", "polls/"],
     ["text/", "encryption/"],
     ["attachments/", "composer/", "groups/", "pins/", "threads/"],
+    ["rooms/"],
     ["messages/"],
     // The two panes, what arranges them, and the exports.
     ["conversation/"],

@@ -6,11 +6,22 @@ import type { Bans, User } from "./types.ts";
 import { useLoad, type Loaded } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
 
+interface Props {
+  name: string;
+  conversation?: string;
+  bans: Loaded<Bans>;
+  onBanned: () => void;
+}
+
 /** The author of a reported message. `conversation` is absent where nobody can be banned. */
-export function Author({ name, conversation, bans }: { name: string; conversation?: string; bans: Loaded<Bans> }) {
+export function Author({ name, conversation, bans, onBanned }: Props) {
   const user = useLoad<User>(path`/users/${name}`);
   const banned = bans.data?.users.includes(name),
     suspended = user.data?.suspended;
+  const changed = () => {
+    bans.reload();
+    onBanned();
+  };
   return (
     <li>
       <p class="byline">
@@ -20,7 +31,7 @@ export function Author({ name, conversation, bans }: { name: string; conversatio
       </p>
       <div class="buttons">
         {conversation && (
-          <ActionButton action={(banned ? liftBan : ban)(conversation, name)} after={bans.reload}>
+          <ActionButton action={(banned ? liftBan : ban)(conversation, name)} after={changed}>
             <Name user={name} />
           </ActionButton>
         )}

@@ -21,9 +21,10 @@ export const permissions: Record<string, string> = {
 
 const leastRole = (controls: Controls, permission: string) => controls.permissions?.[permission as keyof ControlsPermissions] ?? "default";
 
-/** Returns the least roles that make sense. Only a group can allow more than its default. */
+/** Returns the least roles that make sense. A channel can let its followers write, which makes it a room. */
 function rolesFor(kind: Conversation["kind"], permission: string): string[] {
-  if (kind === "group") return ["member", "admin", "owner", "nobody"];
+  const forFollowers = kind === "channel" && ["send", "attach", "edit", "delete"].includes(permission);
+  if (kind === "group" || forFollowers) return ["member", "admin", "owner", "nobody"];
   if (kind === "channel") return ["mention_everyone", "thread"].includes(permission) ? [] : ["admin", "owner", "nobody"];
   return ["send", "attach", "react", "edit", "delete", "pin", "thread", "poll", "set_timer"].includes(permission) ? ["nobody"] : [];
 }
@@ -45,6 +46,12 @@ export function ControlFields({ conversation: { kind, controls = {} } }: { conve
           </option>
         </select>
       </label>
+      {kind === "channel" && (
+        <label class="check wide">
+          <input type="checkbox" name="public" defaultChecked={controls.public} />
+          Public: any user can join, and read all earlier messages
+        </label>
+      )}
       {Object.entries(permissions).map(([name, label]) => {
         const current = leastRole(controls, name);
         const roles = [...new Set(["default", ...rolesFor(kind, name), current])];
@@ -75,6 +82,7 @@ export function changedControls(values: FormData, before: Controls = {}): Contro
   return {
     ...(slowMode !== (before.slow_mode ?? 0) && { slow_mode: slowMode }),
     ...(locked !== !!before.locked && { locked }),
+    ...(values.has("public") !== !!before.public && { public: values.has("public") }),
     permissions: Object.fromEntries(changed.map((name) => [name, String(values.get(name))])),
   };
 }

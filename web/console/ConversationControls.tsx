@@ -16,6 +16,12 @@ export function ConversationControls({ conversation: c, onChanged }: { conversat
         <dd>
           {controls.frozen ? <span class="tag warn">Frozen by {controls.frozen_by_backend ? "the backend" : "an admin"}</span> : "Open"}
         </dd>
+        {c.kind === "channel" && (
+          <>
+            <dt>Who can join</dt>
+            <dd>{controls.public ? "Any user" : "Invited users"}</dd>
+          </>
+        )}
         <dt>Slow mode</dt>
         <dd>{controls.slow_mode ? duration(controls.slow_mode) : "Off"}</dd>
         <dt>Permissions</dt>

@@ -1,3 +1,4 @@
+import { useState } from "preact/hooks";
 import { ActionButton } from "./ActionButton.tsx";
 import { path, useApi } from "./api.ts";
 import { deleteConversation } from "./changes.tsx";
@@ -14,6 +15,17 @@ import { ConversationControls } from "./ConversationControls.tsx";
 export function ConversationScreen({ id, around }: { id: string; around?: number }) {
   const api = useApi();
   const conversation = useLoad<Conversation>(path`/conversations/${id}`);
+  // A ban can change both columns, so each is read again after a change in the other.
+  const [bans, setBans] = useState(0);
+  const [memberChanges, setMemberChanges] = useState(0);
+  const banned = () => {
+    setBans(bans + 1);
+    conversation.reload();
+  };
+  const membersChanged = () => {
+    setMemberChanges(memberChanges + 1);
+    conversation.reload();
+  };
   const title = conversation.data ? titleOf(conversation.data) : "Conversation";
   return (
     <>
@@ -78,14 +90,19 @@ export function ConversationScreen({ id, around }: { id: string; around?: number
                   )}
                 </dl>
                 <ConversationControls conversation={c} onChanged={conversation.reload} />
-                <Members conversation={c} onChanged={conversation.reload} />
+                <Members key={bans} conversation={c} onChanged={membersChanged} />
               </>
             )}
           </Result>
         </div>
         <div>
           <h2>Messages</h2>
-          <History conversation={id} around={around} />
+          <History
+            key={memberChanges}
+            conversation={id}
+            around={around}
+            onBanned={conversation.data?.kind === "channel" ? banned : undefined}
+          />
         </div>
       </div>
     </>

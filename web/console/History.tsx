@@ -12,15 +12,21 @@ interface Props {
   conversation: string;
   around?: number;
   reported?: number[];
+  /** Offers to ban each sender, for a channel, whose list of members omits the followers. */
+  onBanned?: () => void;
 }
 
 /** One page of a conversation: the messages around a sequence, or else the newest. */
-export function History({ conversation, around, reported = [] }: Props) {
+export function History({ conversation, around, reported = [], onBanned }: Props) {
   const [place, setPlace] = useState<{ before?: number; after?: number }>(
     around ? { after: Math.max(around - Math.ceil(pageSize / 2), 0) } : {},
   );
   const page = useLoad<Messages>(path`/conversations/${conversation}/messages` + query({ ...place, limit: pageSize }));
   const [thread, setThread] = useState<{ root: number; at: number }>();
+  const banned = () => {
+    page.reload();
+    onBanned?.();
+  };
   if (thread) {
     return (
       <Thread conversation={conversation} {...thread} reported={reported} onDeleted={page.reload} onClose={() => setThread(undefined)} />
@@ -35,6 +41,7 @@ export function History({ conversation, around, reported = [] }: Props) {
             messages={messages}
             reported={reported}
             onDeleted={page.reload}
+            onBanned={onBanned && banned}
             onThread={(root, at) => setThread({ root, at })}
           />
           <div class="buttons">

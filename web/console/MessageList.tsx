@@ -6,12 +6,13 @@ interface Props {
   messages: Message[];
   reported: number[];
   onDeleted: () => void;
+  onBanned?: () => void;
   /** Opens the thread of a root at one of its messages. */
   onThread?: (root: number, at: number) => void;
 }
 
 /** A page of a conversation or of a thread. */
-export function MessageList({ conversation, messages, reported, onDeleted, onThread }: Props) {
+export function MessageList({ conversation, messages, reported, onDeleted, onBanned, onThread }: Props) {
   if (messages.length === 0) return <p class="card empty">No messages here. They may have expired.</p>;
   return (
     <ol class="card rows messages">
@@ -23,6 +24,7 @@ export function MessageList({ conversation, messages, reported, onDeleted, onThr
           reported={reported.includes(m.seq)}
           quoted={messages.find(({ seq }) => seq === m.reply_to)}
           onDeleted={onDeleted}
+          onBanned={onBanned}
           onThread={onThread && ((root) => onThread(root, m.seq))}
         />
       ))}

@@ -1,5 +1,5 @@
 import { ActionButton } from "./ActionButton.tsx";
-import { deleteMessage } from "./changes.tsx";
+import { ban, deleteMessage } from "./changes.tsx";
 import { contentOf, date, number } from "./format.ts";
 import { MessageText } from "./MessageText.tsx";
 import type { Message } from "./types.ts";
@@ -29,13 +29,15 @@ interface Props {
   message: Message;
   reported: boolean;
   onDeleted: () => void;
+  /** Offers to ban the sender. */
+  onBanned?: () => void;
   /** The message that it quotes, if that is on the page. */
   quoted?: Message;
   /** Absent within a thread. */
   onThread?: (root: number) => void;
 }
 
-export function MessageRow({ conversation, message, reported, onDeleted, quoted, onThread }: Props) {
+export function MessageRow({ conversation, message, reported, onDeleted, onBanned, quoted, onThread }: Props) {
   const { seq, from, event, thread, replies } = message;
   if (event) {
     const users = event.type === "left" || event.type === "joined" ? [] : (event.users ?? []);
@@ -99,6 +101,11 @@ export function MessageRow({ conversation, message, reported, onDeleted, quoted,
           )}
         </div>
       </div>
+      {onBanned && from && !message.notice && (
+        <ActionButton action={ban(conversation, from)} after={onBanned}>
+          the sender of message {seq}
+        </ActionButton>
+      )}
       {!message.deleted && (
         <ActionButton action={deleteMessage(conversation, seq, from)} after={onDeleted}>
           message {seq}

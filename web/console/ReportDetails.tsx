@@ -15,6 +15,7 @@ export function ReportDetails({ report }: { report: Report }) {
   const { conversation: id, messages, copies = [] } = report;
   const conversation = useLoad<Conversation>(path`/conversations/${id}`).data; // without its scope, the link has no title
   const bans = useLoad<Bans>(path`/conversations/${id}/bans`);
+  const [banned, setBanned] = useState(0); // a ban can delete messages
   const [around, setAround] = useState(messages[0]);
   const authors = [...new Set(copies.map((copy) => copy.from).filter(Boolean))];
   return (
@@ -84,7 +85,13 @@ export function ReportDetails({ report }: { report: Report }) {
             <h2>{authors.length > 1 ? "Authors" : "Author"}</h2>
             <ul class="card rows">
               {authors.map((name) => (
-                <Author key={name} name={name} conversation={conversation?.kind === "direct" ? undefined : id} bans={bans} />
+                <Author
+                  key={name}
+                  name={name}
+                  conversation={conversation?.kind === "direct" ? undefined : id}
+                  bans={bans}
+                  onBanned={() => setBanned(banned + 1)}
+                />
               ))}
             </ul>
           </>
@@ -92,7 +99,7 @@ export function ReportDetails({ report }: { report: Report }) {
       </div>
       <div>
         <h2>In context</h2>
-        <History key={around} conversation={id} around={around} reported={messages} />
+        <History key={`${around} ${banned}`} conversation={id} around={around} reported={messages} />
       </div>
     </div>
   );

@@ -2,6 +2,7 @@
 import type { Action } from "./Actions.tsx";
 import { path } from "./api.ts";
 import type { Conversation, Device } from "./types.ts";
+import { BanFields } from "./BanFields.tsx";
 import { changedControls, ControlFields } from "./ControlFields.tsx";
 import { DurationField, endOf } from "./DurationField.tsx";
 import { Name } from "./Name.tsx";
@@ -39,9 +40,9 @@ export const ban = (conversation: string, user: string): Action => ({
       </>
     ),
     effect: "They are removed, and cannot come back while the ban lasts. Their invitations are revoked.",
-    fields: <DurationField permanent />,
+    fields: <BanFields />,
   },
-  body: endOf,
+  body: (values) => (values.has("delete_messages") ? { ...endOf(values), delete_messages: true } : endOf(values)),
 });
 
 export const liftBan = (conversation: string, user: string): Action => ({

@@ -10,6 +10,7 @@ import { openConsole, reportedGroup } from "./console.mjs";
 import { choose, enter, finishLinking, openLinking, showLinkCode } from "./keys.mjs";
 import { arabicGroup } from "./languages.mjs";
 import { answer, ask } from "./markdown.mjs";
+import { createRoom, remarks } from "./room.mjs";
 import { startServer } from "./server.mjs";
 import { until } from "./wait.mjs";
 
@@ -35,7 +36,7 @@ const chosen = [
   "channel desktop light", "policy phone light", "invite desktop dark", "archive phone light",
   "offline desktop light", "offline desktop dark", "offline phone light", "unread desktop dark", "revoked phone light",
   "safety-number desktop light", "console desktop light", "arabic desktop light", "arabic phone dark",
-  "markdown desktop light", "markdown phone dark", "thread desktop light", "poll phone dark",
+  "markdown desktop light", "markdown phone dark", "thread desktop light", "poll phone dark", "room desktop light",
   "poll desktop light", "photo desktop light", "message-menu desktop light",
   "search desktop light", "slow-mode desktop light", "failed-reply desktop light",
 ];
@@ -260,6 +261,7 @@ async function main() {
         const options = { ...size, colorScheme, bypassCSP: true };
         if (wanted(shape, colorScheme)) await one(server, browser, shape, options);
         if (wanted(shape, colorScheme, "arabic")) await arabic(browser, shape, options);
+        if (wanted(shape, colorScheme, "room")) await room(browser, shape, options);
         if (wanted(shape, colorScheme, "markdown")) await markdown(browser, shape, options);
         if (wanted(shape, colorScheme, "console")) await consoleReport(browser, shape, options);
       }
@@ -325,6 +327,30 @@ async function arabic(browser, shape, options) {
     await dress(reader.page);
     await reader.page.screenshot({ path: join(out, `arabic-${shape}-${options.colorScheme}.png`) });
     await Promise.all([reader.close(), writer.close()]);
+  } finally {
+    await server.stop();
+  }
+}
+
+/** room shows a public room and the dialog that bans a sender, on a server of its own. */
+async function room(browser, shape, options) {
+  const server = await startServer();
+  try {
+    const { say } = await createRoom(server, "final");
+    await say([...remarks, ...remarks.slice(0, 3)]);
+    await say(["Welcome to the second half. Please keep it friendly."], "maya");
+    await say(["Here we go", "Any changes at half-time?", "Two, both in midfield", "What a pass 👏", "So close!"]);
+    const maya = await logIn(browser, server, "maya", options);
+    const shoot = (name) => maya.page.screenshot({ path: join(out, `${name}-${shape}-${options.colorScheme}.png`), animations: "disabled" });
+    await dress(maya.page);
+    await open(maya.page, "Cup final");
+    await bubble(maya.page, "So close!").waitFor();
+    await maya.page.waitForTimeout(500);
+    await shoot("room");
+    await message(maya.page, "So close!", "Ban");
+    await maya.page.getByRole("dialog").waitFor();
+    await shoot("ban");
+    await maya.close();
   } finally {
     await server.stop();
   }

@@ -44,7 +44,7 @@ export type Permission =
   | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions" | "pin" | "thread" | "poll";
 
 /** Something that an older server lacks, or that its operator must turn on. */
-export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting";
+export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting" | "rooms" | "owner_rooms";
 
 /** Restrictions on what the members of a conversation can do. */
 export interface Controls {
@@ -63,6 +63,8 @@ export interface Controls {
   readonly permissions: Partial<Record<Permission, Role | "nobody">>;
   /** Every member follows each thread, as in a small group. Only the backend sets it. */
   readonly followThreads?: boolean;
+  /** Any user can follow the channel without an invitation, and read its history. */
+  readonly public?: boolean;
 }
 
 /** A change of a conversation's controls. Absent fields stay as they are. */
@@ -76,6 +78,22 @@ export interface ControlChange {
   readonly slowMode?: number;
   /** The least role for each permission to change. `default` removes the override. */
   readonly permissions?: Partial<Record<Permission, Role | "nobody" | "default">>;
+  /** Lets any user follow a channel and read its whole history, or ends that. It needs the feature `owner_rooms`. */
+  readonly public?: boolean;
+}
+
+/** Options of `Client.joinRoom`. */
+export interface JoinRoomOptions {
+  /** Lets `endVisit` leave the room, unless the user follows it already. */
+  readonly visit?: boolean;
+}
+
+/** Options of `Client.ban`. */
+export interface BanOptions {
+  /** When the ban ends. By default it lasts until it is lifted. */
+  readonly until?: Date;
+  /** Also deletes the user's messages of the last 24 hours. */
+  readonly deleteMessages?: boolean;
 }
 
 /** Options of `Client.edit`. */
@@ -299,6 +317,8 @@ export interface Conversation {
   readonly unreadThreads?: readonly UnreadThread[];
   /** The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users. */
   readonly totalUnread?: number;
+  /** Set with `left` if another user or the backend has removed or banned a channel's follower. */
+  readonly removed?: boolean;
   /** Someone's reaction to a message of the user, until the next message arrives. It is set only if this device held the message before. */
   readonly lastReaction?: ReceivedReaction;
   /** In slow mode: when the server takes the user's next message, by this device's clock. It can be in the past. */
@@ -417,6 +437,8 @@ export interface Message {
   readonly replies?: ThreadSummary;
   /** True for a deleted message that an admin, a moderator or the backend removed, and not its author. */
   readonly moderated?: boolean;
+  /** In a room: the sender was an admin or an owner when this device received the message. */
+  readonly fromStaff?: boolean;
 }
 
 /** Sequences that have nothing to show to this user. */

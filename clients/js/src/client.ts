@@ -1,7 +1,7 @@
 import type {
   AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, StreamedReply,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
-  ControlChange, EditOptions, Failure, Feature, Message, Card,
+  ControlChange, EditOptions, Failure, Feature, Message, Card, BanOptions, JoinRoomOptions,
 } from "./api.js";
 import type { FileContent, FileDetails, OutgoingFile, SendFileOptions } from "./attachment-api.js";
 import { attachmentKinds, withCaption } from "./attachment.js";
@@ -9,6 +9,7 @@ import { Blobs } from "./blobs.js";
 import { encodeCard, linkCard } from "./card.js";
 import { overridesOf } from "./controls.js";
 import type { CallName, Calls, Link } from "./core/calls.js";
+import { atMost as waitAtMost } from "./core/clock.js";
 import { fetchToken } from "./core/connect.js";
 import type { CoreOptions } from "./core/core.js";
 import { providerOf } from "./core/gate.js";
@@ -34,6 +35,7 @@ import { pollMessage, voteValue } from "./poll.js";
 import { pushApi } from "./push.js";
 import { References } from "./references.js";
 import { Writer } from "./reply-writer.js";
+import { visits } from "./room.js";
 import type { SearchOptions, SearchResult } from "./search-api.js";
 import { SendOrder } from "./send-order.js";
 import type { ExtrasRecord } from "./store.js";
@@ -50,6 +52,8 @@ const messagesMax = 100_000;
 const catchUpMax = 1_000;
 /** How old the token may be that `open` read the user from, to be used once more. */
 const tokenFresh = 30_000;
+/** How long `close` waits for visits to end. */
+const visitsWait = 3_000;
 
 /** One user's device; see docs/sdk/javascript.md. */
 export class Client implements ClientApi {
@@ -557,8 +561,8 @@ export class Client implements ClientApi {
   }
 
   /** Freezes a group or channel, or changes its slow mode or permissions, if `Conversation.may` allows. Absent values stay. */
-  async control(id: ConversationId, { frozen, slowMode, permissions }: ControlChange): Promise<void> {
-    return this.#call("control", id, { frozen, slowMode, permissions: overridesOf(permissions) });
+  async control(id: ConversationId, { frozen, slowMode, permissions, public: open }: ControlChange): Promise<void> {
+    return this.#call("control", id, { frozen, slowMode, permissions: overridesOf(permissions), public: open });
   }
 
   /** Stops a member of a lower role from writing until a time in the future. `undefined` ends that. */
@@ -582,6 +586,7 @@ export class Client implements ClientApi {
   }
 
   async leave(id: ConversationId): Promise<void> {
+    for (const visit of visits.get(this) ?? []) visit.leaving(this.#ids.local(id));
     return this.#call("leave", id);
   }
 
@@ -611,6 +616,29 @@ export class Client implements ClientApi {
 
   async join(code: string): Promise<Conversation> {
     return this.#made(await this.#link.call("join", code));
+  }
+
+  /** Follows a public channel. It fails with `bad_invite` if there is none with this external ID, and with `not_allowed` after a ban. */
+  async joinRoom(externalId: string, options: JoinRoomOptions = {}): Promise<Conversation> {
+    if (!externalId) throw new ParleyError("bad_request", "externalId is required");
+    return this.#made(await this.#link.call("joinRoom", externalId, !!options.visit));
+  }
+
+  /** Leaves a room that this device has joined with `visit`, after its queued drafts. Any other follower, and staff, stay. */
+  async endVisit(id: ConversationId): Promise<void> {
+    return this.#call("endVisit", id);
+  }
+
+  /** Removes a user of a lower role from a room or public channel, and keeps them out. It needs the permission `remove_members`. */
+  async ban(id: ConversationId, user: UserId, options: BanOptions = {}): Promise<void> {
+    const { until, deleteMessages } = options;
+    if (until && !(until.getTime() > 0)) throw new ParleyError("bad_request", "until must be a valid date");
+    return this.#call("changeBans", id, { ban: [user], banUntil: until && until.getTime() * 1000, deleteMessages });
+  }
+
+  /** Lifts a ban, unless the backend has set it. */
+  async unban(id: ConversationId, user: UserId): Promise<void> {
+    return this.#call("changeBans", id, { unban: [user] });
   }
 
   async presence(users: readonly UserId[]): Promise<readonly Presence[]> {
@@ -669,6 +697,8 @@ export class Client implements ClientApi {
   async close(): Promise<void> {
     this.#listening.abort();
     if (this.#writers.size) await Promise.all([...this.#writers].map((w) => w.abandon()));
+    const visiting = [...visits.get(this) ?? []].map((visit) => visit.close());
+    if (visiting.length > 0 && this.connection.status === "online") await waitAtMost(visitsWait, Promise.all(visiting));
     await this.#link.close();
     this.#closed(closedError());
   }

@@ -13,11 +13,12 @@ const permissions = (): Permission[] =>
 /** Returns the permissions of a bit set that this version knows. */
 export const permissionsOf = (bits: number): Permission[] => permissions().filter((_, n) => bits & (1 << n));
 
-export function controlsOf({ followThreads, permissions: overrides, ...rest }: wire.Controls): Controls {
+export function controlsOf({ followThreads, public: open, permissions: overrides, ...rest }: wire.Controls): Controls {
   // In JSON, an unknown permission is read as number 0, which cannot be overridden.
   const known = overrides.filter((o) => o.permission > 0 && permissions()[o.permission]);
   const least = known.map((o) => [permissions()[o.permission], o.nobody ? "nobody" : roles[o.role]]);
-  return { ...rest, permissions: Object.fromEntries(least) as Controls["permissions"], ...(followThreads && { followThreads }) };
+  const optional = { ...(followThreads && { followThreads }), ...(open && { public: true }) };
+  return { ...rest, permissions: Object.fromEntries(least) as Controls["permissions"], ...optional };
 }
 
 export function overridesOf(change: ControlChange["permissions"] = {}): wire.Override[] {

@@ -19,6 +19,8 @@ export { ParleyError, StoreError } from "./errors.js";
 export { messageIdOf, normalizeId, sameId, toUuid } from "./ids.js";
 export { linkPreviewOf } from "./link.js";
 export { matchRanges } from "./match.js";
+export { isRoom } from "./room.js";
+export { visitRoom, type RoomVisit, type RoomVisitState } from "./room-visit.js";
 export { Client } from "./client.js";
 export { MemoryStore } from "./memory-store.js";
 export { IndexedDBStore } from "./indexeddb-store.js";

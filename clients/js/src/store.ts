@@ -74,6 +74,7 @@ export interface ReplyRecord {
 
 /** A message as it is kept. Times are microseconds since 1970, kinds and roles the numbers of the wire. */
 export interface MessageRecord extends ExtrasRecord {
+  readonly fromStaff?: boolean;
   readonly conversation: string;
   readonly seq: number;
   readonly from: string;
@@ -164,6 +165,10 @@ export interface ConversationRecord {
   /** The oldest message that was then stored or changed by a client without that layer. It and all later ones are read again. */
   unscreened?: number | undefined;
   backendOwned?: boolean;
+  /** With `left`: it was not the user's choice. */
+  removed?: boolean | undefined;
+  /** This device has joined the room only for a visit. */
+  visiting?: boolean | undefined;
   controls?: Controls | undefined;
   /** The pinned messages, including those that the user has hidden. */
   pinnedMessages?: readonly number[];

@@ -14,6 +14,8 @@ export interface TimelineOptions {
   readonly thread?: number | undefined;
   /** Leaves out thread-only replies, unless the user cannot see their root or they failed to send. Mark it with `timelineOnly`. */
   readonly collapseThreads?: boolean | undefined;
+  /** Return true while the reader has scrolled back. New messages then push no rows out: a full timeline sets `hasNewer` instead. */
+  readonly hold?: (() => boolean) | undefined;
 }
 
 /** One row of a chat screen. Exactly one of `message`, `draft` and `withheld` is set. */

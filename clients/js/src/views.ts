@@ -102,7 +102,7 @@ export function messageView(m: MessageRecord, user: string): Message {
     deleted: m.deleted === true, ...(m.moderated && { moderated: true }), reactions: m.reactions ?? [],
     ...(m.replyTo && { replyTo: m.replyTo }), ...(m.imported && { importedAt: dateOf(m.imported) }), ...(m.editedAt && { editedAt: dateOf(m.editedAt) }),
     ...(m.text !== undefined && { text: m.text }), ...(m.data !== undefined && { data: m.data }),
-    ...(m.streaming && { streaming: true }),
+    ...(m.streaming && { streaming: true }), ...(m.fromStaff && { fromStaff: true }),
     ...(m.unreadable && { unreadable: m.unreadable }), ...(m.waiting && { waiting: true }),
     ...(m.event && { event: eventView(m.event) }), ...metadataView(m.metadata),
     ...cardView(m), ...(m.mentionsEveryone && !m.deleted && !m.unreadable && { mentionsEveryone: true }),
@@ -210,7 +210,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
     told: v.told, amended: r.amended,
     ...v.memberViews, ...(v.metadataView ??= metadataView(r.metadata)), ...(r.externalId && { externalId: r.externalId }),
     ...(r.backendOwned && { backendOwned: true }), ...(r.controls && { controls: r.controls }), ...(r.may && { may: v.mayView.view }),
-    ...(r.silence && { silencedUntil: dateOf(r.silence.until) }),
+    ...(r.silence && { silencedUntil: dateOf(r.silence.until) }), ...(r.left && r.removed && { removed: true }),
     ...(pins?.length && { pinnedMessages: unchanged(v.shown?.pinnedMessages, pins) }),
     ...(threads.length > 0 && { unreadThreads: unchanged(v.shown?.unreadThreads, threads) }),
     ...(r.id && r.encryptedSince && { encryptedSince: r.encryptedSince }),
@@ -266,6 +266,7 @@ export class ConversationView implements Conversation {
   declare readonly preview?: Message;
   declare readonly members?: readonly Member[];
   declare readonly left: boolean;
+  declare readonly removed?: boolean;
   declare readonly backendOwned?: boolean;
   declare readonly controls?: Controls;
   declare readonly may?: readonly Permission[];

@@ -10,6 +10,7 @@ export type { ComposerLink } from "./links/use-link-preview.ts";
 export { useOpenThread } from "./state/open-thread.ts";
 export { usePinnedMessages } from "./pins/use-pinned-messages.ts";
 export { usePresence } from "./presence/use-presence.ts";
+export { useRoom, type RoomState } from "./rooms/use-room.ts";
 export { useSearch, type SearchState, type UseSearchOptions } from "./search/use-search.ts";
 export { useTyping } from "./presence/use-typing.ts";
 export { useUnreadThreads, type ListedThread } from "./threads/use-unread-threads.ts";

@@ -26,6 +26,7 @@ export {
   type MessageListProps,
 } from "./public/ConversationView.tsx";
 export type { Theme } from "./public/ParleyProvider.tsx";
+export { Room, type RoomProps } from "./public/Room.tsx";
 export type { StyleProps } from "./public/Root.tsx";
 export { SupportWidget, type SupportWidgetProps } from "./public/SupportWidget.tsx";
 export { useShowMessage } from "./state/message-link.ts";

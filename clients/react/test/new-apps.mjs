@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import assert from "node:assert/strict";
 import { begin, launch, mark, open, write } from "../../../web/test/browser.mjs";
 import { binary, startServer } from "../../../web/test/server.mjs";
+import * as liveStream from "./live-stream.mjs";
 import { at, visit } from "./site.mjs";
 import { until } from "../../../web/test/wait.mjs";
 import { useTeamChatOnPhone } from "./team-chat.mjs";
@@ -24,7 +25,7 @@ const port = await new Promise((found) => {
 });
 const origin = `http://127.0.0.1:${port}`;
 const parley = await startServer(["serve", "--dev", "--origin", origin]);
-const key = execFileSync(binary, ["key", "create", "app", "--scope", "tokens", "--data", parley.data], {
+const key = execFileSync(binary, ["key", "create", "app", "--scope", "tokens,conversations", "--data", parley.data], {
   encoding: "utf8",
   stdio: "pipe",
 }).trim();
@@ -43,7 +44,7 @@ async function greet(ann, bob, name) {
 }
 
 /** chat starts the app's server and has two new users exchange a message. */
-async function chat(cwd, name, command, talk = greet) {
+async function chat(cwd, name, command, talk = greet, ready = "No conversations yet") {
   const server = spawn(process.execPath, command, { cwd, env, stdio: ["ignore", "ignore", "inherit"] });
   const exited = new Promise((resolve) => server.once("exit", resolve));
   try {
@@ -57,7 +58,7 @@ async function chat(cwd, name, command, talk = greet) {
       Boolean,
     );
     const [ann, bob] = [await visit(browser, `${origin}/?user=ann-${name}`), await visit(browser, `${origin}/?user=bob-${name}`)];
-    for (const { page } of [ann, bob]) await page.getByText("No conversations yet").waitFor();
+    for (const { page } of [ann, bob]) await page.getByText(ready).first().waitFor();
     await talk(ann.page, bob.page, name);
     assert.deepEqual([...ann.errors, ...bob.errors], []);
     await Promise.all([ann.close(), bob.close()]);
@@ -77,6 +78,12 @@ async function vite() {
   const serve = (mode) => ["node_modules/vite/bin/vite.js", mode, "--host", "127.0.0.1", "--port", port, "--strictPort"];
   await chat(app, "vite-dev", serve("dev"));
   await chat(app, "vite-build", serve("preview"));
+
+  writeFileSync(join(app, "room.mjs"), liveStream.backend);
+  writeFileSync(join(app, "src/main.jsx"), liveStream.page);
+  execFileSync(process.execPath, ["room.mjs"], { cwd: app, env, stdio: "inherit" });
+  npm(app, "run", "build");
+  await chat(app, "room", serve("preview"), liveStream.cheer, "Cup final");
 
   redesign(app);
   npm(app, "run", "build");

@@ -44,7 +44,7 @@ export type CallName = keyof Calls;
 
 /** Those that may have been carried out when their answer is lost, and then must not
  * be made again. */
-export const once: ReadonlySet<CallName> = new Set(["changeMembers", "leave", "invite", "report", "control", "silence"]);
+export const once: ReadonlySet<CallName> = new Set(["changeMembers", "leave", "invite", "report", "control", "silence", "changeBans"]);
 
 /** A device, wherever it is: in this tab or in another. */
 export interface Link {

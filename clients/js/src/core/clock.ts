@@ -23,3 +23,10 @@ const pauseMax = 30_000;
 export function backoff(attempt: number): number {
   return Math.min(pauseMin * 2 ** attempt, pauseMax) * (0.5 + Math.random() / 2);
 }
+
+/** Waits for something, but not for ever: a store may hang. */
+export async function atMost(ms: number, what: Promise<unknown> | undefined): Promise<void> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  await Promise.race([what, new Promise((resolve) => (timer = setTimeout(resolve, ms)))]).catch(() => {});
+  clearTimeout(timer);
+}

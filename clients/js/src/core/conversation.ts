@@ -100,6 +100,8 @@ export class Conv {
   reading = 0;
   /** No pull before, by the monotonic clock. */
   pullAt = 0;
+  /** In a room, no mark is sent before this time. */
+  markAt = 0;
   /** When it was looked at last, by a counter. */
   touched = 0;
   /** What the app was shown last, and parts of it that are used again while they
@@ -137,6 +139,11 @@ export class Conv {
    * of the conversation is new to its user. */
   get stated(): boolean {
     return this.r.version > 0;
+  }
+
+  /** Whether it is a channel in which followers can write. */
+  get room(): boolean {
+    return this.r.kind === wire.CONVERSATION_CHANNEL && this.r.controls?.permissions.send === "member";
   }
 
   holds(seq: number): boolean {
@@ -291,6 +298,7 @@ export class Conv {
     if (w.left) {
       if (w.version === 0 || w.version >= r.version) {
         r.left = true;
+        if (r.kind === wire.CONVERSATION_CHANNEL) [r.removed, r.visiting] = [w.removed, false];
         r.role = wire.ROLE_NONE;
         r.version = Math.max(r.version, w.version);
         r.changed = Math.max(r.changed, w.changed);
@@ -431,6 +439,6 @@ export function messageOf(conversation: string, w: Translated): MessageRecord {
     ...(w.markdown && { markdown: true }), ...(w.failed && { failed: true }),
     ...annotationsOf(w.annotations),
     ...(w.thread > 0 && { thread: w.thread }), ...(w.threadOnly && { threadOnly: true }),
-    ...(w.uncounted !== undefined && { uncounted: w.uncounted }),
+    ...(w.uncounted !== undefined && { uncounted: w.uncounted }), ...(w.fromStaff && { fromStaff: true }),
   };
 }

@@ -8,7 +8,7 @@ import { randomHex } from "../wire/bytes.js";
 import type { Subprotocol } from "../wire/codec.js";
 import { Amender } from "./amender.js";
 import { createCalls, type Calls } from "./calls.js";
-import { now, pause, waitMax } from "./clock.js";
+import { atMost, now, pause, waitMax } from "./clock.js";
 import { connect } from "./connect.js";
 import { blankRecord, Conv } from "./conversation.js";
 import { DraftFiles } from "./draft-files.js";
@@ -275,6 +275,7 @@ export class Core {
       this.marks.send(s);
       this.threadMarks.send();
       this.pulls.more(s);
+      this.inbox.askDelayed();
       this.changes.pump();
       void this.preferences.pump();
     }
@@ -343,11 +344,4 @@ export class Core {
   wakeOnline(): void {
     for (const wake of this.#onlineWaiters) wake();
   }
-}
-
-/** Waits for something, but not for ever: a store may hang. */
-async function atMost(ms: number, what: Promise<void> | undefined): Promise<void> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  await Promise.race([what, new Promise((resolve) => (timer = setTimeout(resolve, ms)))]).catch(() => {});
-  clearTimeout(timer);
 }

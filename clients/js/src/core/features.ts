@@ -13,6 +13,7 @@ export function unsupported(q: Init<wire.Request>, features: readonly string[]):
   const needed = [
     threads && "threads",
     polls && "polls",
+    (q.join?.externalId || q.changeMembers?.ban || q.changeMembers?.unban || q.control?.public !== undefined) && "rooms",
     cards && "cards",
     (q.send?.mentionsEveryone || q.control || q.silence) && "controls",
     q.annotate?.type === wire.ANNOTATION_PIN && "pins",

@@ -5,9 +5,11 @@ import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import type { Asker } from "./ask.js";
+import { now, pause } from "./clock.js";
 import type { Core } from "./core.js";
+import { roomDraftLasts } from "./outbox.js";
 
-type Needs = Pick<Core, "committed" | "conversations" | "gate" | "inbox" | "meta" | "names" | "o" | "outbox" | "pulls" | "session" | "store">;
+type Needs = Pick<Core, "committed" | "conversations" | "gate" | "inbox" | "meta" | "names" | "o" | "outbox" | "pulls" | "put" | "session" | "store">;
 
 /** What a tab may ask for to make conversations, and to change who belongs and what they are. */
 export function governCalls(core: Needs, asker: Asker) {
@@ -28,6 +30,16 @@ export function governCalls(core: Needs, asker: Asker) {
 
   async function changeMembers(id: string, add: readonly string[], remove: readonly string[], shareHistory?: boolean): Promise<void> {
     await asker.ask({ changeMembers: { conversation: fromHex(id), add, remove, shareHistory } }, false);
+  }
+
+  async function join(request: Init<wire.Join>, visiting: boolean): Promise<string> {
+    const id = await made(await asker.ask({ join: request }, true));
+    const v = core.conversations.get(id);
+    if (v && !!v.r.visiting !== visiting) {
+      v.r.visiting = visiting;
+      core.put(v);
+    }
+    return id;
   }
 
   return {
@@ -53,7 +65,27 @@ export function governCalls(core: Needs, asker: Asker) {
     },
 
     async join(code: string): Promise<string> {
-      return made(await asker.ask({ join: { code } }, true));
+      return join({ code }, false);
+    },
+
+    async joinRoom(externalId: string, visit: boolean): Promise<string> {
+      const known = [...core.conversations.values()].find(({ r }) => r.externalId === externalId && !r.left);
+      if (visit && known) return known.r.id;
+      // The sync may not have brought the room yet.
+      const found = visit && !core.session?.synced && await asker.ask({ state: { externalId } }, true).catch(() => undefined);
+      return found && !found.state?.left ? made(found) : join({ externalId }, visit);
+    },
+
+    async endVisit(id: string): Promise<void> {
+      const deadline = now() + roomDraftLasts;
+      const sending = () => [...core.outbox.drafts.values()].some(({ r }) => r.conversation === id && r.status === "queued");
+      while (core.session && sending() && now() < deadline) await pause(100);
+      const r = core.conversations.get(id)?.r;
+      if (r?.visiting && r.role === wire.ROLE_MEMBER) await changeMembers(id, [], [core.meta.user]);
+    },
+
+    async changeBans(id: string, change: Init<wire.ChangeMembers>): Promise<void> {
+      await asker.inTurn("control " + id, () => asker.ask({ changeMembers: { ...change, conversation: fromHex(id) } }, false));
     },
 
     async block(user: string, blocked: boolean): Promise<string> {

@@ -1,6 +1,7 @@
 import * as wire from "../wire/schema.js";
 import { isDirect } from "../ids.js";
 import * as ranges from "../ranges.js";
+import { crowdSize } from "../room.js";
 import type { MessageRecord, Span } from "../store.js";
 import { FROZEN, isRetry, SILENCED, SLOW_MODE } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
@@ -12,10 +13,14 @@ import type { Session } from "./session.js";
 
 /** The system events after which the state is read again. */
 const stateEvents = [wire.EVENT_FROZEN, wire.EVENT_UNFROZEN, wire.EVENT_PINNED, wire.EVENT_UNPINNED];
+/** A crowd's requests for a state are spread over a millisecond for each follower, up to this time. */
+const spreadMax = 30_000;
 
 /** Takes over what the server pushes and answers about conversations. */
 export class Inbox {
   readonly #core: Core;
+  /** When to ask for the states that wait for their random delay. */
+  readonly #delayed = new Map<Conv, number>();
 
   constructor(core: Core) {
     this.#core = core;
@@ -36,10 +41,16 @@ export class Inbox {
     s.seen?.add(id); // a sync that was answered before does not know of it
     const v = this.#core.known(id);
     const m = messageOf(id, w);
+    this.#named(v, w);
     this.#core.amender.replied(v, m, w.version);
     if (m.from === this.#core.meta.user) v.wrote(m, Date.now());
     this.take(v, m, w.ordinal, w.version);
     this.grown(v);
+  }
+
+  /** Keeps the name that a room's message carries. */
+  #named(v: Conv, w: wire.Message): void {
+    if (w.fromName || (v.room && !w.event && !w.notice)) this.#core.live.carried(w.from, w.fromName, w.fromPicture);
   }
 
   marks(s: Session, w: wire.MarksChanged): void {
@@ -113,12 +124,13 @@ export class Inbox {
     v.r.active = Math.max(v.r.active, m.at);
     if (!this.#tallied(v, m)) this.askState(v);
     // A channel's followers get no push of the state.
-    if (m.event && stateEvents.includes(m.event.type) && m.seq > v.r.tallied.last) {
+    const controlled = m.event?.type === wire.EVENT_POLICY && v.r.kind === wire.CONVERSATION_CHANNEL;
+    if (m.event && (controlled || stateEvents.includes(m.event.type)) && m.seq > v.r.tallied.last) {
       v.freezeSeq = Math.max(v.freezeSeq, m.seq);
       this.askState(v);
     }
     if (v.r.kind === wire.CONVERSATION_GROUP && (m.event || m.from === this.#core.meta.user && !v.r.membersKnown)) v.membersStale = true;
-    if (this.#core.store.sideRecords) this.#core.names.want(m.from, false);
+    if (this.#core.store.sideRecords && !v.room) this.#core.names.want(m.from, false);
     this.#core.cache.add(v, m);
     this.#core.amender.summarize(v, m);
   }
@@ -153,6 +165,7 @@ export class Inbox {
     const unreadable: Span[] = [];
     for (const { message, withheld } of page.items) {
       if (message !== undefined && message.seq >= page.from && message.seq <= page.to) {
+        this.#named(v, message);
         this.take(v, messageOf(v.r.id, message), message.ordinal, asOf);
       } else if (withheld !== undefined) {
         const [from, to] = [Math.max(withheld.from, 1), Math.min(withheld.to, page.to)];
@@ -187,11 +200,26 @@ export class Inbox {
   refused(id: string, { code, retryAfterMs }: wire.Error): void {
     const v = this.#core.conversations.get(id);
     if (v && code === SLOW_MODE) v.r.slow = { seq: v.r.last, until: Date.now() + retryAfterMs };
-    if (v && (code === FROZEN || code === SILENCED || code === SLOW_MODE)) this.askState(v);
+    if (v && (code === FROZEN || code === SILENCED || (code === SLOW_MODE && !v.room))) this.#askNow(v);
   }
 
-  /** Asks for the state of one conversation. */
+  /** Asks for the state of one conversation. All followers of a channel have the same reason, so a crowd waits for a random time. */
   askState(v: Conv): void {
+    if (v.r.size <= crowdSize || v.r.role !== wire.ROLE_MEMBER) return this.#askNow(v);
+    if (!this.#delayed.has(v)) this.#delayed.set(v, now() + Math.random() * Math.min(v.r.size, spreadMax));
+    this.askDelayed();
+  }
+
+  /** Asks for the states whose delay is over. */
+  askDelayed(): void {
+    for (const [v, at] of this.#delayed) {
+      if (now() < at) this.#core.attend(at);
+      else this.#askNow(v);
+    }
+  }
+
+  #askNow(v: Conv): void {
+    this.#delayed.delete(v);
     const s = this.#core.session;
     if (!s) return;
     v.stateAgain = v.stateDue;

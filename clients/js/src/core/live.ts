@@ -1,9 +1,10 @@
 import type { AnyEvent, Presence, Profile } from "../api.js";
 import * as ranges from "../ranges.js";
+import { crowdSize } from "../room.js";
 import type { Span } from "../store.js";
 import { isRetry, presenceView, profileView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
-import type * as wire from "../wire/schema.js";
+import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Core } from "./core.js";
 import type { Session } from "./session.js";
@@ -30,7 +31,7 @@ export class Live {
   readonly #typists = new Map<string, { readonly timer: ReturnType<typeof setTimeout>; readonly stop: () => void }>();
   /** When it was last said that the user writes, by conversation. */
   readonly #writing = new Map<string, number>();
-  readonly #profiles = new Map<string, { readonly profile: Profile; readonly at: number }>();
+  readonly #profiles = new Map<string, { readonly profile: Profile; readonly at: number; readonly carried: boolean }>();
 
   readonly #core: Core;
 
@@ -64,7 +65,11 @@ export class Live {
   /** Names what is watched, where that is not what the server knows. It refuses all for
    * one that the user does not belong to, so in a new session it waits for the sync. */
   sendWatch(s: Session): void {
-    const mine = (id: string) => !this.#core.conversations.get(id)?.r.left;
+    const mine = (id: string) => {
+      const v = this.#core.conversations.get(id);
+      const inCrowd = v?.room && v.r.role === wire.ROLE_MEMBER && v.r.size > crowdSize;
+      return !v?.r.left && !inCrowd;
+    };
     const ids = [...new Set([...this.#watching.values()].reverse().flat())].filter(mine).slice(0, watchMax);
     const key = ids.join();
     if (key === this.#watched || !s.open) return;
@@ -137,6 +142,8 @@ export class Live {
   typing(id: string, active: boolean): void {
     const s = this.#core.session;
     const last = this.#writing.get(id);
+    const v = this.#core.conversations.get(id);
+    if (v?.room && v.r.role === wire.ROLE_MEMBER) return;
     if (!s || (active ? last !== undefined && now() < last + typingEvery : last === undefined)) return;
     if (active) this.#writing.set(id, now());
     else this.#writing.delete(id);
@@ -156,6 +163,26 @@ export class Live {
     return p && now() < p.at + profileLasts ? p.profile : undefined;
   }
 
+  #keep(profile: Profile, carried: boolean): void {
+    this.#profiles.delete(profile.user);
+    this.#profiles.set(profile.user, { profile, at: now(), carried });
+    if (this.#profiles.size > profilesMax) this.#profiles.delete(this.#profiles.keys().next().value!);
+  }
+
+  /** Keeps a name that came with a room's message. It is not stored, so that strangers do not displace the user's contacts. */
+  carried(user: string, name: string, picture: string): void {
+    if (!user || user === this.#core.meta.user) return;
+    const old = this.#profiles.get(user)?.profile;
+    const profile = { ...old, user, name, picture };
+    this.#keep(profile, true);
+    if (old && (old.name !== name || old.picture !== picture)) this.#emit({ type: "profile", profile });
+  }
+
+  /** Whether a room's message has recently named the user, which shows that they were not erased. */
+  wasCarried(user: string): boolean {
+    return !!this.profile(user) && this.#profiles.get(user)!.carried;
+  }
+
   /** Drops the profile of an erased user, and has the app drop it. */
   erased(user: string): void {
     this.#profiles.delete(user);
@@ -168,9 +195,7 @@ export class Live {
     const all = w.profiles.map((p) => profileView(p, p.user === this.#core.meta.user));
     void this.#core.names.update(all);
     for (const profile of all) {
-      this.#profiles.delete(profile.user);
-      this.#profiles.set(profile.user, { profile, at: now() });
-      if (this.#profiles.size > profilesMax) this.#profiles.delete(this.#profiles.keys().next().value!);
+      this.#keep(profile, false);
       for (const v of this.#core.conversations.values()) {
         const m = v.member(profile.user);
         if (!m?.role || m.name === profile.name && m.picture === profile.picture && !m.service === !profile.service) continue;

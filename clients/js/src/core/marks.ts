@@ -1,4 +1,5 @@
 import * as ranges from "../ranges.js";
+import type { ConversationRecord } from "../store.js";
 import { isRetry } from "../views.js";
 import { fromHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
@@ -10,6 +11,8 @@ import type { Session } from "./session.js";
 
 /** Acknowledgements are at least so far apart. */
 const marksWait = 1_000;
+/** The time between two marks of a room. */
+const roomWait = 30_000;
 /** The age of unconfirmed marks at which the next request confirms them. With `marksWait`, it limits the requests without an ID. */
 const confirmWait = 10_000;
 /** How many marks an acknowledgement has at most. */
@@ -65,9 +68,12 @@ export class Marks {
       v.recount([]);
     }
     const behind = ranges.within(r.held, seq + 1, r.counted);
+    // In a room, more messages arrive before the mark is stored, and every state is behind the mark.
+    if (v.room) r.since = r.since.filter((t) => t.seq > seq);
+    const counts = v.room ? v.snapshot() : r;
     this.#core.put(v);
     await Promise.all([this.#core.committed(), seen]);
-    await this.#count(v, seq, behind);
+    await this.#count(v, seq, behind, counts);
   }
 
   /** Takes the unseen messages up to a sequence out of the unread count. */
@@ -90,13 +96,13 @@ export class Marks {
   /** Follows with the counts: what counts up to the mark is what counts in all, less
    * what the messages behind it add. Where the device does not hold all of those, the
    * server's answer brings the counts. */
-  async #count(v: Conv, seq: number, behind: readonly (readonly [number, number])[]): Promise<void> {
+  async #count(v: Conv, seq: number, behind: readonly (readonly [number, number])[], counts: ConversationRecord): Promise<void> {
     const { r } = v;
     const held = ranges.size(behind);
     let [counting, own] = [0, 0];
     const shares = [];
     const { since, amended } = r;
-    const [came, known] = [since.length, !v.stale];
+    const [came, known] = [counts.since.length, !v.stale];
     if (held <= countMax) {
       for (const [from, to] of behind) {
         for (const m of await this.#core.store.messages(r.id, from, to, countMax)) {
@@ -109,12 +115,12 @@ export class Marks {
     }
     const still = known && v.r === r && r.read === seq && r.since === since && since.length === came && r.amended === amended &&
       ranges.within(r.hidden, seq + 1, r.counted).length === 0; // they count, and are not here
-    if (still && r.counted === seq + held && r.ordinal >= counting && held <= countMax) {
-      r.readOrdinal = r.ordinal - counting;
-      r.ownAtRead = r.own - own;
+    if (still && counts.counted === seq + held && counts.ordinal >= counting && held <= countMax) {
+      r.readOrdinal = counts.ordinal - counting;
+      r.ownAtRead = counts.own - own;
       v.recount(shares);
       this.#core.put(v);
-    } else {
+    } else if (!v.room) { // a room's counts come with the state that follows its mark
       this.#core.inbox.askState(v);
     }
     this.due(v);
@@ -126,7 +132,15 @@ export class Marks {
     this.#core.threadMarks.due(v);
     if (this.#markOf(v) === undefined) return;
     this.#unmarked.add(v);
-    if (this.#core.session) this.#core.attend(Math.max(now(), this.#sentAt + marksWait));
+    if (this.#core.session) this.#core.attend(Math.max(now(), this.#sentAt + marksWait, v.markAt));
+  }
+
+  /** Ends the wait of a room's mark, because its screen has closed. */
+  hurry(id: string): void {
+    const v = this.#core.conversations.get(id);
+    if (!v?.markAt) return;
+    v.markAt = 0;
+    this.due(v);
   }
 
   /**
@@ -142,7 +156,7 @@ export class Marks {
     const at = Math.max(this.#retryAt, urgent ? 0 : this.#sentAt + marksWait);
     if (now() < at) return core.attend(at);
     for (const v of this.#unconfirmed) if (v.r.left || !core.holds(v)) this.#unconfirmed.delete(v);
-    const fresh = this.#take();
+    const fresh = this.#take(awaited);
     if (this.#unconfirmed.size === 0) return this.#forget();
     if (!urgent && fresh.length === 0) return;
     if (urgent || now() >= this.#confirmAt || this.#unconfirmed.size === marksMax) return this.#confirm(s);
@@ -151,10 +165,14 @@ export class Marks {
   }
 
   /** Returns the conversations with new marks and records those as sent, as long as one request can confirm all. */
-  #take(): Conv[] {
+  #take(awaited: boolean): Conv[] {
     const fresh: Conv[] = [];
     for (const v of this.#unmarked) {
       if (this.#unconfirmed.size === marksMax) break;
+      if (!awaited && now() < v.markAt) {
+        this.#core.attend(v.markAt);
+        continue;
+      }
       this.#unmarked.delete(v);
       const m = this.#markOf(v);
       if (!m || !this.#core.holds(v)) continue;
@@ -162,6 +180,7 @@ export class Marks {
       v.sentRead = Math.max(v.sentRead, m.read);
       this.#unconfirmed.add(v);
       this.#sentAt = now();
+      if (v.room) v.markAt = now() + roomWait;
       fresh.push(v);
       if (m.delivered <= v.r.delivered) continue;
       v.r.delivered = m.delivered;

@@ -78,7 +78,8 @@ export class Names extends Asker {
   async checkSenders(id: string, messages: readonly { readonly from: string; readonly seq: number }[]): Promise<void> {
     const { core } = this;
     const v = core.conversations.get(id);
-    if (!v || !core.session || v.r.kind === CONVERSATION_DIRECT) return;
+    if (v?.room) messages = messages.filter(({ from }) => !core.live.wasCarried(from));
+    if (!v || messages.length === 0 || !core.session || v.r.kind === CONVERSATION_DIRECT) return;
     if (!v.r.left && (!v.r.membersKnown || v.membersStale)) await core.calls.members(id).catch(() => {});
     for (const { from, seq } of messages) {
       if (!v.r.left && v.member(from)?.role) continue;

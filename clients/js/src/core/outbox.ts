@@ -2,7 +2,7 @@ import type { DraftRecord, LaneRecord, MessageRecord } from "../store.js";
 import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, RESEND_UNKNOWN, RETRY_IN_ORDER, SLOW_MODE } from "../views.js";
 import { fromHex, sameBytes } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
-import type * as wire from "../wire/schema.js";
+import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Core } from "./core.js";
 import { Drafts, extrasOf } from "./drafts.js";
@@ -61,6 +61,10 @@ const roundsAtOnce = 4;
 const lateWait = 1000;
 /** How many streams a device remembers to have used. */
 const streamsMax = 64;
+/** For how long a follower's draft in a room is tried, and the most that is added at random to each of its waits. */
+export const roomDraftLasts = 30_000;
+const roomJitter = 1_000;
+const expired: wire.Error = { code: -1, name: "too_late", message: "not sent to the room within 30 seconds", expected: 0, retryAfterMs: 0 };
 
 export class Outbox {
   readonly #lanes = new Map<string, Lane>();
@@ -239,12 +243,22 @@ export class Outbox {
     if (d.generation > this.#core.writer.applied || !this.#core.gate.ready(s, d.r.conversation)) return false;
     if ((d.r.replyTo ?? d.r.thread) && this.#core.conversations.get(d.r.conversation)?.r.doubt.length) return false; // see detachReplies
     d.earlier = d.earlier || d.written;
+    if (this.#timeLeft(d) < 0) {
+      this.#refused(s, l, d, expired);
+      return true;
+    }
     d.written = true;
     l.sent++;
     l.inFlight++;
     s.sends++;
     s.ask(sendOf(d.r), (m) => this.#answered(s, l, d, m));
     return true;
+  }
+
+  /** Returns the time until a draft expires. Only a follower's text in a room does, so that old remarks do not arrive in a burst. */
+  #timeLeft({ r }: Entry): number {
+    const v = this.#core.conversations.get(r.conversation);
+    return v?.room && v.r.role === wire.ROLE_MEMBER && !r.media?.length ? r.createdAt + roomDraftLasts - Date.now() : Infinity;
   }
 
   /** Carries out the plan of a lane that has nothing on its way. */
@@ -312,6 +326,10 @@ export class Outbox {
       // The server may know less of the stream than was acknowledged.
       if (!l.r.broken && e.expected < l.drafts[0]!.r.number) l.plan = Plan.find;
       this.#retry(l, e);
+    } else if (e.code === SLOW_MODE && this.#timeLeft(d) < Infinity) {
+      const retryAfterMs = e.retryAfterMs + Math.random() * roomJitter;
+      if (retryAfterMs < this.#timeLeft(d)) this.#retry(l, { ...e, retryAfterMs });
+      else this.#refused(s, l, d, { ...e, code: expired.code });
     } else if (isRetry(e.code)) {
       if (e.code === OVERLOADED) s.slowDown(e.retryAfterMs);
       this.#retry(l, e);

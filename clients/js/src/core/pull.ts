@@ -12,6 +12,8 @@ import type { Session } from "./session.js";
 export const pageMax = 200;
 /** How many conversations are read at once. */
 const pullsMax = 4;
+/** A device that has missed more messages of a room reads only this many of the newest. */
+const roomPage = 50;
 
 /** What was asked for, and how things stood then. */
 interface Asked {
@@ -82,10 +84,10 @@ export class Puller {
     const missing = ranges.missing(r.held, r.tail + 1, r.left ? r.tail : last);
     const conversation = fromHex(id);
     const newest = ranges.run(r.held, last);
-    const jump = doubt === 0 && ranges.size(missing) > this.#core.o.catchUpMax;
+    const jump = doubt === 0 && ranges.size(missing) > (v.room ? roomPage : this.#core.o.catchUpMax);
     let q: Init<wire.Request>;
     if (doubt > 0) q = { history: { conversation, to: doubt, backward: true, limit: pageMax } };
-    else if (jump) q = { history: { conversation, to: last, backward: true, limit: pageMax } };
+    else if (jump) q = { history: { conversation, to: last, backward: true, limit: v.room ? roomPage : pageMax } };
     else if (missing[0] !== undefined) q = { history: { conversation, from: missing[0][0], to: missing[0][1], limit: pageMax } };
     else if (v.stale) q = this.#core.amender.ask(v);
     else if (v.membersStale && !r.left) q = { members: { conversation } };

@@ -92,6 +92,7 @@ export class StoreWriter {
     p.settle();
     for (const { v } of ready) this.#core.marks.due(v);
     this.#core.outbox.pump();
+    for (const { v } of ready) if (this.#core.holds(v)) this.#core.cache.trimRoom(v);
     this.#core.cache.trim();
   }
 

@@ -58,6 +58,7 @@ export interface Conversation extends Omit<
   | "unreadThreads"
   | "encryptedSince"
   | "totalUnread"
+  | "removed"
   | "lastReaction"
 > {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
@@ -81,6 +82,8 @@ export interface Conversation extends Omit<
   readonly encryptedSince?: number;
   /** The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users. */
   readonly totalUnread?: number;
+  /** Set with `left` if another user or the backend has removed or banned a channel's follower. */
+  readonly removed?: boolean;
   /** Someone's reaction to a message of the user, until the next message arrives. It is set only if this device held the message before. */
   readonly lastReaction?: api.ReceivedReaction;
 }
@@ -115,9 +118,11 @@ export interface Controls extends Omit<api.Controls, "permissions" | "followThre
 }
 
 /** Changes to a conversation's controls. Absent values stay as they are. */
-export interface ControlChange extends Omit<api.ControlChange, "permissions"> {
+export interface ControlChange extends Omit<api.ControlChange, "permissions" | "public"> {
   /** The least role for each permission to change. Absent values stay as they are. */
   readonly permissions?: Partial<PermissionOverrides>;
+  /** Lets any user follow a channel and read its whole history, or ends that. It needs the feature `owner_rooms`. */
+  readonly public?: boolean;
 }
 
 /** What an edit does with the message's card. By default the card stays. */

@@ -1,6 +1,7 @@
 import type { ClientApi, ConversationEvent, ConversationId, Draft, Item, Message, Profile } from "../api.js";
 import type { Link } from "../core/calls.js";
 import { ParleyError } from "../errors.js";
+import { crowdSize, isRoom } from "../room.js";
 import type { Span } from "../store.js";
 import type { Timeline, TimelineOptions, TimelineRow, TimelineState } from "../timeline-api.js";
 import { randomHex } from "../wire/bytes.js";
@@ -16,6 +17,9 @@ const margin = 200;
 /** How often the open polls of a channel are read again, and how many of the newest. */
 const pollsEvery = 5_000;
 const pollsMax = 10;
+/** In a large channel, that interval is this many milliseconds for each follower, up to a limit. */
+const pollsPerFollower = 5;
+const pollsEveryMax = 120_000;
 const everything = { from: 1, to: Infinity };
 const none: readonly never[] = [];
 
@@ -63,12 +67,12 @@ export class LiveTimeline implements Timeline {
     private readonly client: Source,
     private readonly link: Link,
     private readonly id: ConversationId,
-    { around, pageSize = 25, rowsMax = Math.max(200, 4 * pageSize), thread, collapseThreads }: TimelineOptions,
+    { around, pageSize = 25, rowsMax = Math.max(200, 4 * pageSize), thread, collapseThreads, hold }: TimelineOptions,
   ) {
     const limits = { pageSize: checked("pageSize", pageSize, 1, 100), rowsMax: checked("rowsMax", rowsMax, 4 * pageSize, 500) };
     if (thread !== undefined) this.#selection = new OneThread(client, link, id, thread);
     else if (collapseThreads) this.#selection = new Collapsed(client, id, () => this.#window.refresh());
-    this.#window = new MessageWindow(client, id, limits, () => this.#changed(), this.#selection);
+    this.#window = new MessageWindow(client, id, limits, () => this.#changed(), this.#selection, hold);
     this.#stops = [
       client.subscribe(id, (event) => this.#heard(event)),
       client.on("connection", ({ connection }) => {
@@ -77,7 +81,7 @@ export class LiveTimeline implements Timeline {
         this.#selection?.doubt?.(everything);
         // A sync reports changes only to the replies that the device holds.
         if (thread !== undefined) this.#window.refresh();
-        this.#refreshNames([...this.#senders.keys()], true);
+        if (!isRoom(client.conversation(id))) this.#refreshNames([...this.#senders.keys()], true);
       }),
       client.on("profile", ({ profile }) => {
         if (!this.#senders.has(profile.user)) return;
@@ -121,7 +125,15 @@ export class LiveTimeline implements Timeline {
 
   async #fetchQuoted(seq: number): Promise<void> {
     remember(this.#quoted, seq, undefined);
-    const page = await this.client.history(this.id, { after: seq - 1, limit: 1 }).catch(() => undefined);
+    // Otherwise any follower could make the whole crowd read an old message.
+    const c = this.client.conversation(this.id);
+    const page =
+      isRoom(c) && c!.size > crowdSize
+        ? await this.client.messages(this.id, { from: seq, to: seq }).then(
+            ({ items }) => ({ items, partial: false }),
+            () => undefined,
+          )
+        : await this.client.history(this.id, { after: seq - 1, limit: 1 }).catch(() => undefined);
     if (!page || page.partial || !this.#quoted.has(seq) || this.#quoted.get(seq) !== undefined) return;
     this.#quoted.set(seq, page.items[0]?.type === "message" ? page.items[0] : null);
     this.#changed();
@@ -163,7 +175,8 @@ export class LiveTimeline implements Timeline {
       this.#pollTimer = undefined;
       this.#watchPolls();
     };
-    this.#pollTimer = setTimeout(() => void refresh(), pollsEvery);
+    const crowd = Math.min(client.conversation(id)!.size * pollsPerFollower, pollsEveryMax) * (0.5 + Math.random());
+    this.#pollTimer = setTimeout(() => void refresh(), Math.max(pollsEvery, crowd));
   }
 
   #retry(): void {
@@ -209,7 +222,7 @@ export class LiveTimeline implements Timeline {
   #changed(): void {
     this.#publishing ??= Promise.resolve().then(async () => {
       for (let users = this.#newSenders(); users.length > 0; users = this.#newSenders()) {
-        for (const user of users) remember(this.#senders, user, undefined);
+        for (const user of users) this.#senders.set(user, undefined);
         for (const profile of await this.link.call("knownProfiles", users).catch(() => none)) this.#senders.set(profile.user, profile);
       }
       this.#publishing = undefined;
@@ -225,6 +238,10 @@ export class LiveTimeline implements Timeline {
 
   #newSenders(): string[] {
     const users = new Set([this.client.user, ...this.#window.items.map((item) => (item.type === "message" ? item.from : ""))]);
+    for (const user of this.#senders.keys()) {
+      if (this.#senders.size <= rememberedMax) break;
+      if (!users.has(user)) this.#senders.delete(user);
+    }
     return [...users].filter((user) => user && !this.#senders.has(user));
   }
 

@@ -1,4 +1,5 @@
 import type { ClientApi, ConversationId, Draft, Events, HistoryQuery, Item, Page, Range } from "../api.js";
+import { isRoom } from "../room.js";
 import { endOf, firstRows, folded, isRow, lastRows, replaced, startOf, within } from "./items.js";
 
 /** The limit of `history`. */
@@ -47,6 +48,7 @@ export class MessageWindow {
     private readonly limits: { readonly pageSize: number; readonly rowsMax: number },
     private readonly changed: () => void,
     private readonly selection?: Selection,
+    private readonly hold?: () => boolean,
   ) {}
 
   get from(): number {
@@ -217,7 +219,9 @@ export class MessageWindow {
   #catchUp(): void {
     const missing = this.#announced - this.to;
     if (this.#closed || this.hasNewer || missing <= 0 || this.#loads.has("jump") || this.#loads.has("newer")) return;
-    if (missing <= this.limits.rowsMax) {
+    if (this.hold?.()) {
+      this.hasNewer = true;
+    } else if (missing <= (isRoom(this.client.conversation(this.id)) ? this.limits.pageSize : this.limits.rowsMax)) {
       void this.#append();
     } else {
       this.#announced = 0;
@@ -241,7 +245,7 @@ export class MessageWindow {
       if (this.loaded && !this.hasNewer && fresh[0] && startOf(fresh[0]) === this.to + 1) items = [...items, ...fresh];
     }
     // A user who waits for older messages is looking at the oldest ones.
-    if (items !== this.items) this.#set(items, this.#loads.has("older") ? "oldest" : "newest");
+    if (items !== this.items) this.#set(items, this.#loads.has("older") || this.hold?.() ? "oldest" : "newest");
     if (again) void this.#reread(again);
     this.#catchUp();
     this.changed();

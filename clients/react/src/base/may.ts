@@ -1,9 +1,13 @@
 import type { Connection, Conversation, Message, Permission, Role } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 
 /** rank orders the roles. */
 export const rank: Record<Role, number> = { none: 0, member: 1, admin: 2, owner: 3 };
 
 export const isAdmin = (c: Conversation): boolean => rank[c.role] >= rank.admin && !c.left;
+
+/** Reports whether the user is in a room, and not among its staff. */
+const inAudience = (c: Conversation): boolean => isRoom(c) && !isAdmin(c);
 
 export const peerErased = (c: Conversation): boolean => c.peer?.user === "";
 
@@ -37,7 +41,8 @@ export const may = {
   write: (c: Conversation): boolean =>
     !c.blocked && !peerErased(c) && can(c, "send", c.kind === "direct" || adminOr(c, !c.policy.adminsSend)),
   writeIn: (c: Conversation, thread: number | undefined): boolean => (thread ? canSend(c, "thread") : may.write(c)),
-  poll: (c: Conversation): boolean => canSend(c, "poll"),
+  poll: (c: Conversation): boolean => canSend(c, "poll") && !inAudience(c),
+  deleteForMe: (c: Conversation): boolean => !inAudience(c),
   attach: (c: Conversation): boolean => may.write(c) && can(c, "attach", true),
   mentionEveryone: (c: Conversation): boolean => can(c, "mention_everyone"),
   add: (c: Conversation): boolean => can(c, "add_members", adminOr(c, c.policy.membersAdd)),
@@ -48,7 +53,7 @@ export const may = {
   leave: (c: Conversation): boolean => can(c, "leave", c.kind !== "direct") || (c.kind === "channel" && !c.controls?.permissions.leave),
   freeze: (c: Conversation): boolean => can(c, "freeze"),
   silence: (c: Conversation): boolean => can(c, "silence"),
-  setSlowMode: (c: Conversation): boolean => c.kind === "group" && can(c, "set_slow_mode"), // a channel's writers are all exempt
+  setSlowMode: (c: Conversation): boolean => (c.kind === "group" || isRoom(c)) && can(c, "set_slow_mode"), // staff are exempt
   describe: (c: Conversation): boolean => can(c, "describe", adminOr(c, c.policy.membersEdit)),
   time: (c: Conversation): boolean => !peerErased(c) && can(c, "set_timer", c.kind === "direct" ? may.write(c) : may.describe(c)),
   govern: (c: Conversation): boolean => can(c, "set_policy", c.kind === "group" && isAdmin(c)),

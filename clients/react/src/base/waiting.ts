@@ -1,5 +1,6 @@
 // What gets the user's attention. The SDK counts what waits; this adds mutes, which end by the clock, and the archive.
 import type { Client, Conversation, Message, UserId } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { mutedNow } from "./mute.ts";
 import { unreadIn } from "./thread.ts";
 
@@ -27,9 +28,12 @@ export function waits(c: Conversation, m: Message): boolean {
   return !!thread && thread.first <= m.seq && m.seq <= thread.last;
 }
 
+/** Reports whether a room's follower wrote a message. */
+export const fromAudience = (c: Conversation | undefined, m: Message): boolean => isRoom(c) && !m.fromStaff && !m.notice;
+
 /** Reports whether a message that waits also gets a notification. */
 export const notifies = (c: Conversation, m: Message, user: UserId): boolean =>
-  !m.silent && !m.failed && !m.deleted && (!onlyMentions(c) || !!m.mentionsEveryone || m.mentions.includes(user));
+  !m.silent && !m.failed && !m.deleted && !fromAudience(c, m) && (!onlyMentions(c) || !!m.mentionsEveryone || m.mentions.includes(user));
 
 /** Returns the users whose messages never call for attention. */
 export const blockedUsers = (client: Client): UserId[] => client.conversations().flatMap((c) => (c.blocked && c.peer?.user) || []);

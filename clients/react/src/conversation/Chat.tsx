@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useRef, useState, type DragEvent, type KeyboardEvent, type ReactNode } from "react";
 import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import type { Act, Action } from "../state/actions.ts";
 import { AttachDialog } from "../attachments/AttachDialog.tsx";
 import { ChatBar } from "./ChatBar.tsx";
@@ -57,6 +58,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const root = panel?.thread.root;
   const input = inputKey(id, root);
   const live = useLive(id, input, "connection", "people", "outbox", "minute");
+  useLive(isRoom(live.client.conversation(id)) ? "list" : id); // a block is a change of another conversation
   const conversation = live.client.conversation(id)!;
   const offers = useFeatures();
   const editing = live.editing(input);

@@ -38,7 +38,7 @@ export function ControlChoices({ conversation: c }: { conversation: Conversation
         <DurationDialog
           title={t("Slow mode")}
           text={t("Members wait this long between two messages. Admins don’t.")}
-          choices={[0, 10, 30, 60, 300, 900, 3_600]}
+          choices={[0, ...(c.kind === "channel" ? [3] : []), 10, 30, 60, 300, 900, 3_600]}
           choose={(seconds) => void attempt(client.control(c.id, { slowMode: seconds }))}
           close={() => ask(false)}
         />

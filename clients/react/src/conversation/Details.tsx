@@ -18,6 +18,8 @@ import { attempt, refusals } from "../ui/Toasts.tsx";
 import { nounOf } from "../base/noun.ts";
 import { peopleIn } from "../people/people.ts";
 import { ControlChoices } from "./ControlChoices.tsx";
+import { RoomChoices } from "../rooms/RoomChoices.tsx";
+import "../styles/room.css"; // every open conversation fetches this chunk
 import { useFeatures } from "../state/features.ts";
 import { Part } from "../ui/parts.tsx";
 
@@ -104,6 +106,7 @@ export function Details({ id, close, go, left }: DetailsProps) {
             <div className="section">
               {may.time(c) && <TimerChoice conversation={c} />}
               <ControlChoices conversation={c} />
+              {c.kind === "channel" && <RoomChoices conversation={c} />}
               {!many &&
                 !peerErased(c) &&
                 (c.blocked ? (
@@ -117,7 +120,7 @@ export function Details({ id, close, go, left }: DetailsProps) {
                     <span>{t("Block")}</span>
                   </button>
                 ))}
-              {c.last > 0 && offers("deleting") && (
+              {c.last > 0 && offers("deleting") && may.deleteForMe(c) && (
                 <button className="option danger" onClick={() => ask("clear")}>
                   <Icon name="trash" />
                   <span>{t("Clear chat")}</span>

@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from "react";
 import type { Conversation } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { inputKey } from "../base/thread.ts";
 import { useLive } from "../state/live.ts";
 import type { UseConversationOptions } from "../state/timeline.ts";
@@ -16,6 +17,7 @@ export function useChatTimeline(conversation: Conversation, view: UseConversatio
     id,
     (opened) => {
       const c = live.client.conversation(id);
+      if (isRoom(c)) return load && opened.open(); // at the newest message
       const { first, count } = opened.unread;
       const mayBeFarUp = count > 15 || c?.firstUnseen || (!view.thread && count !== c?.unread);
       setUnread(first);

@@ -1,4 +1,5 @@
 import type { Conversation, Kind, Message, ReceivedReaction } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { sentAt } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { blockedUsers, totalUnread } from "../base/waiting.ts";
@@ -53,7 +54,7 @@ export function previewOf(c: Conversation, live: Live, open: boolean, reacted: M
   const preview: Preview = { at, text: summary(m, live, nounOf(c)) };
   if (m.kind === "system") return preview;
   if (m.own && !m.notice && !m.deleted) preview.mark = tickOf(c, m);
-  if ((c.kind === "group" || m.notice) && !m.own) preview.sender = live.name(m.from);
+  if ((c.kind === "group" || isRoom(c) || m.notice) && !m.own) preview.sender = live.name(m.from);
   if (!m.deleted) preview.kind = m.kind;
   return preview;
 }

@@ -33,9 +33,11 @@ export function DeleteDialog({ messages, conversation: c, live, close, done }: P
           <button className="button plain" data-first onClick={close}>
             {t("Cancel")}
           </button>
-          <button className="button danger" onClick={() => go(() => live.client.deleteForMe(c.id, seqs))}>
-            {t("Delete for me")}
-          </button>
+          {may.deleteForMe(c) && (
+            <button className="button danger" onClick={() => go(() => live.client.deleteForMe(c.id, seqs))}>
+              {t("Delete for me")}
+            </button>
+          )}
           {all && (
             <button className="button danger" onClick={() => go(() => live.client.deleteForEveryone(c.id, seqs))}>
               {t("Delete for everyone")}
@@ -44,7 +46,8 @@ export function DeleteDialog({ messages, conversation: c, live, close, done }: P
         </>
       }
     >
-      <p className="lead">
+      {!may.deleteForMe(c) && !all && <p className="lead">{t("You don’t have permission to do that.")}</p>}
+      <p className="lead" hidden={!may.deleteForMe(c)}>
         {count === 1
           ? all
             ? t("You can delete this message for everyone, or only from your own devices.")

@@ -1,9 +1,11 @@
 import { useContext, type ReactNode } from "react";
 import type { Conversation, Message } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
 import type { Act } from "../state/actions.ts";
 import { clockTime, exactTime, fewEmoji, hueOf, sentAt } from "../base/format.ts";
 import { perLocale, t } from "../base/i18n.ts";
+import { isAdmin } from "../base/may.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
 import { Quote } from "../text/Quote.tsx";
@@ -11,6 +13,7 @@ import { Reactions } from "../reactions/Reactions.tsx";
 import { ReadBy } from "./ReadBy.tsx";
 import type { Row } from "./rows.ts";
 import { markText, Ticks } from "../ui/Ticks.tsx";
+import { SenderName } from "../rooms/SenderName.tsx";
 import { Writing } from "./Writing.tsx";
 import { ComponentsContext, Part } from "../ui/parts.tsx";
 import type { MessageActions } from "../ui/slots.ts";
@@ -48,8 +51,9 @@ interface Props {
  */
 export function MessageBubble({ row, conversation: c, answered, receipts, actions, act, live }: Props) {
   const { message: m, first, last } = row;
+  const room = isRoom(c);
   // Only groups and channels show who sent a message.
-  const person = c.kind !== "direct" && !m.own && !m.notice ? live.person(m.from) : undefined;
+  const person = c.kind !== "direct" && !room && !m.own && !m.notice ? live.person(m.from) : undefined;
   const { viewSender } = actions;
   const Sender = viewSender ? "button" : "bdi";
   const streaming = m.streaming && !m.deleted;
@@ -123,7 +127,8 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
                 {person.name}
               </Sender>
             )}
-            {!person && !m.notice && <span className="hidden-text">{live.name(m.from)}: </span>}
+            {room && !m.notice && <SenderName user={m.from} staff={m.own ? isAdmin(c) : m.fromStaff} />}
+            {!person && !room && !m.notice && <span className="hidden-text">{live.name(m.from)}: </span>}
             {content(meta)}
           </div>
         </div>

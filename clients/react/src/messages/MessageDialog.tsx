@@ -2,7 +2,7 @@ import type { Conversation, Item, Message } from "@parleychat/client";
 import type { Action } from "../state/actions.ts";
 import { DeleteDialog } from "./DeleteDialog.tsx";
 import type { Live } from "../state/live.ts";
-import { EditsDialog, ForwardDialog, ReactedDialog, ReportDialog, VotesDialog } from "../ui/on-demand.tsx";
+import { EditsDialog, ForwardDialog, ReactedDialog, ReportDialog, RestrictDialog, VotesDialog } from "../ui/on-demand.tsx";
 import { Viewer } from "../attachments/Viewer.tsx";
 import { t } from "../base/i18n.ts";
 import { Confirm } from "../ui/Dialog.tsx";
@@ -25,6 +25,7 @@ export function MessageDialog({ what, message, which, items, conversation, live,
     case "edits": return <EditsDialog {...{ message, live, close }} />;
     case "who": return <ReactedDialog {...{ message, live, close }} />;
     case "report": return <ReportDialog conversation={conversation} message={message} live={live} close={close} />;
+    case "ban": case "silence": case "block": return <RestrictDialog {...{ what, message, close }} />;
     case "forward": return <ForwardDialog messages={[message]} {...{ live, close }} />;
     case "view": return <Viewer media={which} {...{ message, items, live, close }} />;
     case "votes": return <VotesDialog message={items.find((i): i is Message => i.type === "message" && i.seq === message.seq) ?? message} close={close} />;

@@ -1,5 +1,6 @@
 import { Component, createRef, type KeyboardEvent, type MouseEvent } from "react";
 import type { Conversation, DeviceNotice, Draft, Item, Message, UnverifiedDevice, UserId } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import type { Act } from "../state/actions.ts";
 import { dayTitle } from "../base/format.ts";
 import { inputKey } from "../base/thread.ts";
@@ -15,6 +16,7 @@ import type { Place } from "../ui/Menu.tsx";
 import { MessageBubble } from "./MessageBubble.tsx";
 import { MessageMenu } from "./MessageMenu.tsx";
 import { MessageTools } from "./MessageTools.tsx";
+import { attempt } from "../ui/Toasts.tsx";
 import { Part } from "../ui/parts.tsx";
 import type { Row } from "./rows.ts";
 import { summary } from "../text/summary.ts";
@@ -57,6 +59,7 @@ interface State {
 type Anchor = { key: string; bottom: number } | null;
 
 const ahead = 1200; // pixels before the end at which more is read
+const aheadInRoom = 300; // a full timeline of compact rows must be much longer than this
 const near = 40; // pixels: nearer to the end, it is followed
 const dayHeight = 40; // pixels that the floating date covers
 const placesMax = 200;
@@ -73,6 +76,7 @@ export class MessageList extends Component<Props, State> {
   private readonly exit = createRef<HTMLSpanElement>();
   private following = true;
   private placed = false;
+  private pressed = false; // a finger is on the list
   private top = 0; // where it was scrolled to last
   private bars = 0; // the height of what is above the messages in their pane
   private watch: ResizeObserver | null = null;
@@ -119,6 +123,7 @@ export class MessageList extends Component<Props, State> {
     else if (this.following) this.follow();
     else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.notices !== this.props.notices || before.unread !== this.props.unread)) this.hold(anchor);
     this.track();
+    if (this.props.timeline.hold?.() && !this.following && !this.state.away && this.distance() > 300) this.setState({ away: true });
     this.look();
     this.reach();
   }
@@ -245,6 +250,7 @@ export class MessageList extends Component<Props, State> {
     const inSight = all.findLastIndex((e) => e.offsetTop < b.scrollTop + b.clientHeight - 8);
     const next = all[from ? all.indexOf(from) + step : inSight];
     if (!next) return;
+    if (isRoom(this.props.conversation)) this.following = false;
     next.tabIndex = -1; // not before: a click would take the focus
     (next.querySelector<HTMLElement>(".select") ?? next).focus({ preventScroll: true });
     next.scrollIntoView({ block: "nearest" });
@@ -283,7 +289,18 @@ export class MessageList extends Component<Props, State> {
     return b.scrollHeight - b.scrollTop - b.clientHeight;
   }
 
+  /** A room stands still while the user acts on its messages. */
+  private get paused(): boolean {
+    return isRoom(this.props.conversation) && (!!this.state.menu || this.props.selected.length > 0 || this.pressed);
+  }
+
+  private touched = (e: { type: string }): void => {
+    this.pressed = e.type === "touchstart";
+    if (!this.pressed && isRoom(this.props.conversation)) this.forceUpdate();
+  };
+
   private follow(): void {
+    if (this.paused) return;
     const b = this.box.current!;
     b.scrollTop = b.scrollHeight;
   }
@@ -294,7 +311,7 @@ export class MessageList extends Component<Props, State> {
     this.placed = true;
     const b = this.box.current!;
     const line = this.list.current!.querySelector<HTMLElement>(".unread-line");
-    const kept = this.props.live.places.get(this.placeKey);
+    const kept = !isRoom(this.props.conversation) && this.props.live.places.get(this.placeKey);
     const row = kept && this.rowFrom(kept.seq);
     this.allowForBars();
     if (this.isHere(this.sought)) this.reveal(this.sought);
@@ -354,10 +371,14 @@ export class MessageList extends Component<Props, State> {
   private reach(): void {
     if (!this.placed) return;
     const { timeline } = this.props;
-    if (this.box.current!.scrollTop < ahead) void timeline.older();
+    const room = isRoom(this.props.conversation);
+    timeline.hold = () => room && (!this.following || this.paused);
+    if (this.following && this.paused) return;
+    const margin = room ? aheadInRoom : ahead;
+    if (this.box.current!.scrollTop < (room && this.following ? 1 : margin)) void timeline.older();
     if (!timeline.after || timeline.busy) return;
     if (this.following && this.props.conversation.last - timeline.to > leap) void timeline.newest();
-    else if (this.distance() < ahead) void timeline.newer();
+    else if (this.distance() < margin) void timeline.newer();
   }
 
   /** look says which messages have been seen, now and then at most. */
@@ -421,7 +442,7 @@ export class MessageList extends Component<Props, State> {
             {dayTitle(day)}
           </button>
         )}
-        <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={thread ? t("Replies") : t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
+        <div className={isRoom(c) ? "messages compact" : "messages"} onTouchStart={this.touched} onTouchEnd={this.touched} onTouchCancel={this.touched} ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={thread ? t("Replies") : t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
           {!timeline.loaded && <Loading />}
           {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
           {empty && (
@@ -487,6 +508,13 @@ export class MessageList extends Component<Props, State> {
         return <li key={r.key} data-key={r.key}><DraftBubble live={live} conversation={c} draft={r.draft} answered={r.draft.replyTo ? this.props.timeline.message(r.draft.replyTo) : undefined} first={r.first} last={r.last} /></li>;
       case "message": {
         const m = r.message;
+        if (live.hides(m)) {
+          return (
+            <li className="blocked-row" key={r.key} data-key={r.key} data-seq={m.seq}>
+              {summary(m, live)} <button className="more" onClick={() => void attempt(live.client.block(m.from, false))}>{t("Unblock")}</button>
+            </li>
+          );
+        }
         const answered = m.replyTo ? this.props.timeline.message(m.replyTo) : undefined;
         const shown = c.kind === "group" && m.own && !m.threadOnly && (opened === r.key || lastOwn === r.key);
         const receipts = { shown, opened: opened === r.key, toggle: () => this.readers(r.key) };

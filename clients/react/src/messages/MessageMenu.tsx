@@ -62,6 +62,9 @@ export function MessageMenu({ conversation: c, message: m, at, emoji, actions, a
         {m.reactions.length > 0 && item(() => act("who", m), "smile", t("View reactions"))}
         {item(actions.viewSender, "person", t("View profile"))}
         {item(actions.report, "flag", t("Report"))}
+        {item(actions.block, "block", t("Block"))}
+        {item(actions.silence, "muted", t("Silence"))}
+        {item(actions.ban, "leave", t("Ban"), true)}
         {item(actions.delete, "trash", t("Delete"), true)}
       </Part>
     </FloatingMenu>

@@ -1,7 +1,10 @@
 import { useState, type MouseEvent, type ReactNode } from "react";
 import type { Conversation, Draft } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { clockTime } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
+import { isAdmin } from "../base/may.ts";
+import { SenderName } from "../rooms/SenderName.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { FloatingMenu, MenuItem, type Place } from "../ui/Menu.tsx";
 import { Part } from "../ui/parts.tsx";
@@ -69,7 +72,7 @@ export function PendingRow({ draft, conversation, actions, first, last, classNam
         <div className={`message own ${first ? "first" : ""} ${last ? "last" : ""}`}>
           {options}
           <div className={`bubble ${className}`} onContextMenu={options ? open : undefined}>
-            <span className="hidden-text">{t("You")}: </span>
+            {isRoom(conversation) ? <SenderName staff={isAdmin(conversation)} /> : <span className="hidden-text">{t("You")}: </span>}
             {content(time)}
           </div>
         </div>

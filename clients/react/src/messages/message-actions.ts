@@ -1,4 +1,5 @@
 import type { Conversation, Item, Message } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { may } from "../base/may.ts";
 import type { Act, Action } from "../state/actions.ts";
 import type { Offers } from "../state/features.ts";
@@ -27,9 +28,14 @@ export function actionsOf(m: Message, context: Context): MessageActions {
   const pins = offers("pins") && live.client.supports("pins") && may.pin(c) && !m.deleted;
   const pinned = !!c.pinnedMessages?.includes(m.seq);
   const threaded = hasThread(m) || (live.client.supports("threads") && may.startThread(c, m));
+  const stranger = isRoom(c) && !m.own && !m.notice && !!m.from;
+  const outranked = stranger && (!m.fromStaff || c.role === "owner");
   return {
+    ban: action("ban", outranked && may.remove(c)),
+    silence: action("silence", outranked && may.silence(c)),
+    block: action("block", stranger),
     copy: action("copy", !m.deleted && !!(m.text || attachedOf(m).caption)),
-    delete: action("delete", offers("deleting")),
+    delete: action("delete", offers("deleting") && (may.deleteForMe(c) || may.deleteForEveryone(c, m, live.lastOnline))),
     edit: action("edit", offers("editing") && may.edit(c, m, live.lastOnline) && may.writeIn(c, timeline.view.thread)),
     forward: action("forward", offers("forwarding") && may.forward(m)),
     react: offers("reactions") && may.react(c, m) ? (emoji) => act("react", m, emoji) : undefined,

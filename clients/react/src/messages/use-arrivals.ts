@@ -1,12 +1,14 @@
 import { useEffect, useRef } from "react";
 import type { ConversationId, Item, Message } from "@parleychat/client";
 import { t } from "../base/i18n.ts";
-import { blockedUsers } from "../base/waiting.ts";
+import { blockedUsers, fromAudience } from "../base/waiting.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { loadPlainMarkdown } from "../text/plain.ts";
 import { summary } from "../text/summary.ts";
 
 const unfinishedMax = 1_000;
+/** The messages of rooms' followers are reported at most this often, so that a screen reader can keep up. */
+const audienceEvery = 5_000;
 
 /** Returns a message in one line, after its sender's name. */
 export const lineOf = (m: Message, live: Live): string => `${live.name(m.from)}: ${summary(m, live)}`;
@@ -20,6 +22,7 @@ export function useArrivals(report: (id: ConversationId, fresh: Message[], text:
   });
   useEffect(() => {
     const unfinished = new Set<string>();
+    let audienceAt = 0;
     async function arrived(id: ConversationId, items: readonly Item[]): Promise<void> {
       const blocked = blockedUsers(live.client);
       const messages = items.filter((i) => i.type === "message").filter((m) => !blocked.includes(m.from));
@@ -27,6 +30,10 @@ export function useArrivals(report: (id: ConversationId, fresh: Message[], text:
       const fresh = messages.filter((m) => !m.own && m.kind !== "system" && m.unreadable !== "history" && !m.streaming);
       const count = fresh.length;
       if (count === 0) return;
+      if (fresh.every((m) => fromAudience(live.client.conversation(id), m))) {
+        if (performance.now() < audienceAt) return;
+        audienceAt = performance.now() + audienceEvery;
+      }
       if (fresh.some((m) => m.markdown)) await loadPlainMarkdown(); // a notification cannot be drawn again
       const line = lineOf(fresh.at(-1)!, live);
       latest.current(id, fresh, count > 1 ? `${t("{count} new message.|{count} new messages.", { count })} ${line}` : line);

@@ -1,4 +1,4 @@
-import { useState } from "react";
+import { useState, type ReactNode } from "react";
 import type { ConversationId } from "@parleychat/client";
 import { Announcer } from "../messages/Announcer.tsx";
 import { Banner } from "../ui/Banner.tsx";
@@ -54,7 +54,7 @@ function Framed({ className, style, conversation, ...rest }: ConversationViewPro
 interface PaneProps extends Pick<ConversationViewProps, "autoFocus" | "onBack" | "onConversationChange"> {
   id: ConversationId;
   only?: "messages" | "composer";
-  header?: false; // omits the bar
+  header?: ReactNode; // replaces the bar, and false omits it
 }
 
 /** SinglePane shows a conversation without the list, and fetches it if the device does not have it yet. */

@@ -26,6 +26,7 @@ export { ProfileDialog } from "../people/ProfileDialog.tsx";
 export { ReactedDialog } from "../reactions/ReactedDialog.tsx";
 export { RenewBackupDialog } from "../devices/RenewBackupDialog.tsx";
 export { ReportDialog } from "../messages/ReportDialog.tsx";
+export { RestrictDialog } from "../rooms/RestrictDialog.tsx";
 export { SearchResults } from "../list/SearchResults.tsx";
 export { SenderDialog } from "../groups/SenderDialog.tsx";
 export { SetUpDialog } from "../devices/SetUpDialog.tsx";

@@ -1,11 +1,13 @@
 import { createContext, useContext, useEffect, useState } from "react";
 import type { Client, Connection, Conversation, ConversationId, SendOptions, Message, Presence, Profile, UserId } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { isBlank } from "@parleychat/client/text";
 import { mayType } from "../base/may.ts";
 import { Files } from "../uploads/files.ts";
 import { t, useLanguage } from "../base/i18n.ts";
 import { kept } from "../base/kept.ts";
 import { inputKey, type ThreadTarget } from "../base/thread.ts";
+import { blockedUsers } from "../base/waiting.ts";
 import { Unfinished } from "./unfinished.ts";
 import type { UploadStore } from "../uploads/upload-store.ts";
 import { Uploads } from "../uploads/uploads.ts";
@@ -65,6 +67,8 @@ export class Live {
   private readonly listeners = new Map<string, Set<() => void>>();
   private readonly watched: ConversationId[] = [];
   private readonly stale = new Set<string>();
+  private readonly delayed = new Set<string>();
+  private blocked: { of: readonly Conversation[]; users: readonly UserId[] } | undefined;
   private readonly wanted = new Set<UserId>();
   private readonly ends: (() => void)[] = [];
   private readonly named = new WeakSet<Conversation>();
@@ -87,7 +91,9 @@ export class Live {
       on("connection", noteConnection),
       on("connection", () => this.changed("connection")),
       on("stopped", () => this.changed("connection")),
-      on("conversation", (e) => this.changed("list", e.id, `typing ${e.id}`)),
+      on("conversation", (e) =>
+        isRoom(client.conversation(e.id)) ? this.changedInRoom("list", e.id) : this.changed("list", e.id, `typing ${e.id}`),
+      ),
       on("gone", (e) => this.changed("list", e.id)),
       on("draft", (e) => {
         this.files.own(e.draft);
@@ -155,6 +161,24 @@ export class Live {
     else requestAnimationFrame(() => this.draw());
   }
 
+  /** Is `changed`, but draws only a few times a second, so that a busy room leaves time for typing. */
+  changedInRoom(...topics: string[]): void {
+    if (this.delayed.size === 0) {
+      setTimeout(() => {
+        this.changed(...this.delayed);
+        this.delayed.clear();
+      }, roomDrawsEvery);
+    }
+    for (const topic of topics) this.delayed.add(topic);
+  }
+
+  /** Reports whether a message is a blocked user's in a room. */
+  hides({ conversation = "", from = "", notice }: Partial<Message>): boolean {
+    const of = this.client.conversations();
+    if (this.blocked?.of !== of) this.blocked = { of, users: blockedUsers(this.client) };
+    return !notice && this.blocked.users.includes(from) && isRoom(this.client.conversation(conversation));
+  }
+
   private draw(): void {
     const topics = [...this.stale];
     this.stale.clear();
@@ -201,8 +225,15 @@ export class Live {
     if (!p.user) return;
     const before = this.people.get(p.user);
     if (before && before.picture === p.picture && before.name === (p.name || p.user)) return;
-    this.people.set(p.user, { user: p.user, name: p.name || p.user, picture: p.picture });
+    this.remember({ user: p.user, name: p.name || p.user, picture: p.picture });
     this.changed("people");
+  }
+
+  /** Keeps a person, without drawing anything again. */
+  remember(person: Person): void {
+    this.people.delete(person.user);
+    this.people.set(person.user, person);
+    if (this.people.size > peopleMax) this.people.delete(this.people.keys().next().value!);
   }
 
   name(user: UserId): string {
@@ -399,6 +430,8 @@ export class Live {
   }
 }
 
+const peopleMax = 2_000;
+const roomDrawsEvery = 200; // milliseconds
 const watchedMax = 8; // the SDK's limit
 const erasedName = () => t("Deleted user");
 

@@ -1,4 +1,4 @@
-import type { Client, ConversationId, Draft, Item, Message, Timeline as Source } from "@parleychat/client";
+import type { Client, ConversationId, Draft, Item, Message, Timeline as Source, TimelineRow } from "@parleychat/client";
 
 /** A page is drawn within a frame, and every row that is kept is in the DOM. */
 const limits = { pageSize: 16, rowsMax: 140 };
@@ -22,6 +22,8 @@ export class Timeline {
   loaded = false;
   busy: "older" | "newer" | null = null;
   partial = false; // what lies next to it could not be read
+  /** The list sets this. It returns true while the reader has scrolled back. */
+  hold: (() => boolean) | undefined;
   private source: Source | undefined;
   private latestLoad: Promise<void> | undefined;
   private closed = false;
@@ -30,7 +32,8 @@ export class Timeline {
   constructor(
     private readonly client: Client,
     readonly id: ConversationId,
-    private readonly changed: () => void,
+    /** `pushed` is false if the change ends a load. */
+    private readonly changed: (pushed?: boolean) => void,
     readonly view: UseConversationOptions = {},
   ) {}
 
@@ -44,8 +47,8 @@ export class Timeline {
     if (this.closed) return;
     if (this.source) return this.load("newer", this.source.jumpTo(around));
     try {
-      this.source = this.client.timeline(this.id, { ...limits, ...this.view, around });
-      this.source.subscribe(() => this.update());
+      this.source = this.client.timeline(this.id, { ...limits, ...this.view, around, hold: () => !!this.hold?.() });
+      this.source.subscribe(() => this.update(this.loaded && !this.busy));
     } catch {
       this.loaded = true; // the ID is invalid
       this.changed();
@@ -67,6 +70,11 @@ export class Timeline {
   /** message is undefined while it is being read, and null if it can not be shown. */
   message(seq: number): Message | null | undefined {
     return this.source?.message(seq);
+  }
+
+  /** The SDK's rows, which have the senders' names. */
+  get rows(): readonly TimelineRow[] {
+    return this.source?.state.rows ?? none;
   }
 
   /** The drafts that follow the items. A failed reply is also shown outside its thread, which the user may have closed. */
@@ -135,12 +143,12 @@ export class Timeline {
     this.update();
   }
 
-  private update(): void {
+  private update(pushed = false): void {
     if (this.closed) return;
     const { rows, from, to, hasOlder, hasNewer, loading, partial } = this.source!.state;
     const items = rows.flatMap((row) => row.message ?? row.withheld ?? []);
     if (items.length !== this.items.length || items.some((item, i) => item !== this.items[i])) this.items = items;
     Object.assign(this, { from, to, before: hasOlder, after: hasNewer, loaded: !loading, partial });
-    this.changed();
+    this.changed(pushed);
   }
 }

@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useState } from "react";
 import type { Conversation, ConversationId, Draft, Message } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { useConversationId } from "./use-conversation-id.ts";
 import { useProvided } from "./live.ts";
 import { Timeline, type UseConversationOptions } from "./timeline.ts";
@@ -62,11 +63,19 @@ export function useTimeline(
   start: (timeline: Timeline) => unknown,
   { thread, collapseThreads }: UseConversationOptions,
 ): Timeline | null {
-  const live = useProvided();
+  const live = useProvided(`room ${id}`);
   const [state, setState] = useState<{ live: unknown; timeline: Timeline } | null>(null);
   useEffect(() => {
     if (!live || !id) return;
-    const timeline = new Timeline(live.client, id, () => setState({ live, timeline }), { thread, collapseThreads });
+    const changed = (pushed?: boolean) => {
+      const room = isRoom(live.client.conversation(id));
+      for (const { message, senderName, senderPicture } of room ? timeline.rows : none) {
+        if (message?.from) live.remember({ user: message.from, name: senderName, picture: senderPicture });
+      }
+      if (room && pushed) live.changedInRoom(`room ${id}`);
+      else setState({ live, timeline });
+    };
+    const timeline: Timeline = new Timeline(live.client, id, changed, { thread, collapseThreads });
     const unwatch = live.watch(id);
     setState({ live, timeline });
     start(timeline);

@@ -10,7 +10,7 @@ import { summary } from "./summary.ts";
 export function Quote({ message: m, live }: { message: Message | null | undefined; live: Live }) {
   useLive("people"); // also changes when the Markdown parser has loaded
   if (!m) return <span className="quote"><span className="quote-text"><span className="one-line">{m === null ? t("Original message unavailable") : "\u00a0"}</span></span></span>;
-  const preview = thumbnailOf(attachedOf(m).files[0]);
+  const preview = !live.hides(m) && thumbnailOf(attachedOf(m).files[0]);
   return (
     <span className={`quote hue-${hueOf(m.from)}`}>
       <span className="quote-text">

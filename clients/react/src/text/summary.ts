@@ -23,6 +23,7 @@ export const kindTitle = (kind: Kind): string => kinds()[kind];
 /** summary is a message in a line. */
 export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, live: Live, of?: Noun): string {
   if (m.kind === "system") return eventText(m.from ?? "", m.event, live, of);
+  if (live.hides(m)) return t("Message from a blocked user");
   if (m.moderated) return t("Removed by a moderator");
   if (m.deleted) return m.own ? t("You deleted this message") : t("This message was deleted");
   if (m.waiting) return t("Waiting for this message");

@@ -46,6 +46,7 @@ export const ProfileDialog = onDemand("ProfileDialog");
 export const ReactedDialog = onDemand("ReactedDialog");
 export const RenewBackupDialog = onDemand("RenewBackupDialog");
 export const ReportDialog = onDemand("ReportDialog");
+export const RestrictDialog = onDemand("RestrictDialog");
 export const SearchResults = onDemand("SearchResults");
 export const SenderDialog = onDemand("SenderDialog");
 export const SetUpDialog = onDemand("SetUpDialog");

@@ -33,6 +33,12 @@ export interface MessageActions {
   readonly closePoll?: Action;
   /** Opens the profile of the sender, in a group or channel. */
   readonly viewSender?: Action;
+  /** In a room: asks whether to ban the sender and delete their recent messages. */
+  readonly ban?: Action;
+  /** In a room: asks for how long to silence the sender. */
+  readonly silence?: Action;
+  /** In a room: asks whether to block the sender. */
+  readonly block?: Action;
 }
 
 /**

@@ -1,0 +1,228 @@
+// Rooms: what a viewer asks and keeps, drafts that expire, and visits.
+import assert from "node:assert/strict";
+import { after, before, test, type TestContext } from "node:test";
+import { MemoryStore, visitRoom, type Client, type RoomVisitState } from "../src/index.js";
+import type { Init } from "../src/wire/codec.js";
+import * as wire from "../src/wire/schema.js";
+import { Fake, message, pageOf, refuse, room, sent, state, textsOf, type FakeConnection } from "./fake.js";
+import { Parley, texts } from "./parley.js";
+import { eventually, until } from "./wait.js";
+
+let parley: Parley;
+before(async () => (parley = await Parley.start()));
+after(() => parley.stop());
+
+const welcome = { features: ["controls", "rooms"], heartbeatMs: 3_600_000 };
+
+/** The state of a room with 10,000 followers. */
+function crowd(last: number, more: Init<wire.State> = {}): Init<wire.State> {
+  const controls = { public: true, permissions: [{ permission: wire.PERMISSION_SEND, role: wire.ROLE_MEMBER }] };
+  const counts = { last, ordinal: last, read: last, readOrdinal: last, version: last + 1 };
+  const channel = { kind: wire.CONVERSATION_CHANNEL, peer: undefined, members: 10_000, externalId: "final", may: 3 };
+  return state({ ...channel, controls, ...counts, ...more });
+}
+
+const fromFan = (seq: number, more: Init<wire.Message> = {}) => ({
+  message: message(seq, { from: `fan${seq}`, fromName: seq % 2 ? "" : `Fan ${seq}`, ...more }),
+});
+
+/** Returns the names of the requests since the last call. A round trip shows that no more are in flight. */
+async function requests(c: Client, s: FakeConnection): Promise<string[]> {
+  await c.findConversation("nothing");
+  const asked = s.seen.splice(0).filter((r) => r.state?.externalId !== "nothing");
+  return asked.map((r) => Object.entries(r).find(([name, value]) => name !== "id" && value)![0]);
+}
+
+/** Starts a fake server, and stops the clocks that the SDK reads. `pass` moves them. */
+async function frozen(t: TestContext) {
+  const fake = await Fake.start();
+  const [date, uptime] = [Date.now(), performance.now()];
+  const [realDate, realUptime] = [Date.now, performance.now.bind(performance)];
+  let passed = 0;
+  Date.now = () => date + passed;
+  performance.now = () => uptime + passed;
+  t.after(() => {
+    [Date.now, performance.now] = [realDate, realUptime];
+    return fake.stop();
+  });
+  const pass = (s: FakeConnection, ms: number) => {
+    passed += ms;
+    s.say({ presences: {} }); // any push makes the SDK read its clock
+  };
+  return { fake, pass };
+}
+
+// The room scenario of `parley bench` imitates these requests.
+test("a viewer's requests do not grow with the messages or their senders", async (t) => {
+  const { fake, pass } = await frozen(t);
+  const { c, s } = await fake.online([], {}, welcome);
+  s.auto.profiles = true;
+  const joining = c.joinRoom("final", { visit: true });
+  s.reply(await s.request(), { state: crowd(1_000) });
+  const timeline = c.timeline((await joining).id);
+  c.watch([room()]);
+  s.reply(await s.request(), pageOf(951, 1_000, 1_000));
+  await eventually(() => timeline.state.to, 1_000);
+  await c.markRead(room());
+  assert.deepEqual(await requests(c, s), ["sync", "join", "history", "profiles"]);
+
+  for (let seq = 1_001; seq <= 1_020; seq++) {
+    s.say(fromFan(seq, { replyTo: seq - 1_000 }));
+    await eventually(() => timeline.state.to, seq);
+    await c.markRead(room(), seq - 1);
+    c.typing(room(), true);
+    pass(s, 1_000);
+  }
+  assert.equal(timeline.state.rows.at(-1)!.senderName, "Fan 1020");
+  assert.equal((await c.profiles(["fan1020"]))[0]!.name, "Fan 1020");
+  assert.equal(c.conversation(room())!.unread, 1);
+  assert.deepEqual(await requests(c, s), ["acknowledge"]);
+  pass(s, 30_000);
+  await until("the next mark", () => s.seen.length);
+  assert.deepEqual(await requests(c, s), ["acknowledge"]);
+
+  s.cut();
+  const again = await fake.accept();
+  again.states = [crowd(1_150, { read: 1_019, readOrdinal: 1_019 })];
+  again.welcome(welcome);
+  const newest = await again.request();
+  assert.deepEqual([newest.history?.to, newest.history?.backward, newest.history?.limit], [1_150, true, 50]);
+  again.reply(newest, pageOf(1_101, 1_150, 1_150));
+  await eventually(() => timeline.state.to, 1_150);
+  await c.markRead(room());
+  assert.deepEqual(await requests(c, again), ["sync", "history"]);
+
+  timeline.close();
+  pass(again, 1_000);
+  await eventually(() => again.seen[0]?.acknowledge?.marks[0]?.read, 1_150);
+});
+
+test("a crowd asks for the state once, after a delay", async (t) => {
+  const { fake, pass } = await frozen(t);
+  const { c, s } = await fake.online([crowd(0)], {}, welcome);
+  await requests(c, s);
+  for (const [i, type] of [wire.EVENT_FROZEN, wire.EVENT_POLICY, wire.EVENT_PINNED].entries()) {
+    s.say(...[1, 2].map((n) => fromFan(2 * i + n, { kind: wire.KIND_SYSTEM, event: { type } })));
+    await eventually(() => c.conversation(room())!.last, 2 * i + 2);
+    assert.deepEqual(await requests(c, s), []);
+    pass(s, 10_000);
+    await until("the request", () => s.seen.length);
+    assert.deepEqual(await requests(c, s), ["state"]);
+  }
+});
+
+test("the store keeps the newest messages and those of a timeline that holds still", async (t) => {
+  const { fake } = await frozen(t);
+  const store = new MemoryStore();
+  const { c, s } = await fake.online([crowd(0)], { store }, welcome);
+  s.auto.profiles = true;
+  const timeline = c.timeline(room(), { hold: () => true });
+  await eventually(() => timeline.state.loading, false);
+  for (let last = 100; last <= 2_000; last += 100) {
+    s.say(...Array.from({ length: 100 }, (_, i) => fromFan(last - 99 + i)));
+    await eventually(() => c.conversation(room())!.last, last);
+  }
+  assert.deepEqual([timeline.state.from, timeline.state.to, timeline.state.hasNewer], [1, 200, true]);
+  await eventually(async () => (await store.messages(room(), 1, 2_000, 2_000)).length, 400 + 500);
+  assert.equal(c.conversation(room())!.unread, 2_000);
+});
+
+const slow = (retryAfterMs: number) => refuse(1008, { name: "slow_mode", retryAfterMs });
+const failures = (c: Client) => c.drafts(room()).map((d) => d.error?.code);
+
+test("a follower's draft is tried for 30 seconds, and then frees its number", async (t) => {
+  const { fake, pass } = await frozen(t);
+  const { c, s } = await fake.online([crowd(0)], {}, welcome);
+  await c.send(room(), "goal");
+  for (const wait of [2_000, 29_000]) {
+    s.reply(await s.request(), slow(1_000));
+    await requests(c, s);
+    pass(s, wait);
+  }
+  await eventually(() => failures(c), ["too_late"]);
+  await c.send(room(), "offside");
+  const round = await s.sends(1);
+  assert.deepEqual(textsOf(round), ["1 offside"]);
+  s.reply(round[0]!, slow(60_000));
+  await eventually(() => failures(c), ["too_late", "slow_mode"]);
+});
+
+for (const [name, role, request, answer, want] of [
+  ["that was stored becomes a message", wire.ROLE_MEMBER, "findSent", sent(1), []],
+  ["that was not stored fails", wire.ROLE_MEMBER, "findSent", refuse(1006), ["too_late"]],
+  ["of an admin is sent again", wire.ROLE_ADMIN, "send", sent(1), []],
+] as const) {
+  test(`after a lost reply, an old draft ${name}`, async (t) => {
+    const { fake, pass } = await frozen(t);
+    const { c, s } = await fake.online([crowd(0, { role })], {}, welcome);
+    await c.send(room(), "goal");
+    await s.sends(1);
+    pass(s, 31_000);
+    s.cut();
+    const again = await fake.accept();
+    again.states = s.states;
+    again.welcome({ ...welcome, stream: 8n });
+    await until("the sync", () => again.seen.length > 0 && c.connection.status === "online");
+    pass(again, 2_000);
+    const r = await again.request();
+    assert.ok(r[request]);
+    again.reply(r, answer);
+    await eventually(() => failures(c), [...want]);
+  });
+}
+
+test("an older server gets no request that it would misread", async (t) => {
+  const { c } = await (await frozen(t)).fake.online([state()], {}, { features: ["controls"] });
+  const calls = [c.joinRoom("final"), c.ban(room(), "bob"), c.unban(room(), "bob"), c.control(room(), { public: false })];
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: "unsupported" })));
+});
+
+/** Creates a room that `host` owns, and has a user of the same name as the room visit it. */
+async function visited(name: string, beforehand?: (c: Client) => Promise<unknown>) {
+  const [host, c] = [await parley.online(`${name}-host`), await parley.online(name)];
+  const controls = { public: true, permissions: { send: "member" } };
+  await parley.admin("POST", "conversations", { as: host.user, kind: "channel", title: name, external_id: name, controls });
+  await beforehand?.(c);
+  const states: RoomVisitState[] = [];
+  const visit = visitRoom(c, name, (s) => states.push(s));
+  const id = await until("the join", () => states[0]?.id);
+  const followers = async () => (await parley.admin("GET", `conversations/external:${name}`))["followers"] ?? 0;
+  return { host, c, id, visit, states, followers };
+}
+
+test("a visit ends after its drafts, also when the client closes, but an earlier follower stays", async () => {
+  const guest = await visited("guest");
+  await guest.c.send(guest.id, "bye");
+  await guest.visit.close();
+  assert.equal(await guest.followers(), 0);
+  await eventually(() => texts(guest.host, guest.id), ["bye"]);
+
+  const closing = await visited("closing");
+  await closing.c.close();
+  await eventually(closing.followers, 0);
+
+  const regular = await visited("regular", (c) => c.joinRoom("regular"));
+  await regular.visit.close();
+  assert.equal(await regular.followers(), 1);
+});
+
+test("a visit joins again only after another device has left", async () => {
+  const [own, removed, banned, other] = [await visited("own"), await visited("removed"), await visited("banned"), await visited("other")];
+  await own.c.leave(own.id);
+  await removed.host.removeMembers(removed.id, ["removed"]);
+  await banned.c.send(banned.id, "spam");
+  await eventually(() => texts(banned.host, banned.id), ["spam"]);
+  await banned.host.ban(banned.id, "banned", { deleteMessages: true, until: new Date(Date.now() + 3_600_000) });
+  await eventually(() => texts(banned.host, banned.id), []);
+  const device = await parley.online("other");
+  for (const joins of [2, 3]) {
+    await device.leave(other.id);
+    await eventually(() => other.states.length, joins);
+  }
+  for (const { states, followers } of [own, removed, banned]) assert.deepEqual([states.length, await followers()], [1, 0]);
+
+  const refusal = (name: string) => new Promise((resolve) => void visitRoom(banned.c, name, ({ error }) => resolve(error?.code)));
+  assert.deepEqual([await refusal("banned"), await refusal("missing")], ["not_allowed", "bad_invite"]);
+  await banned.host.unban(banned.id, "banned");
+  assert.equal((await banned.c.joinRoom("banned")).left, false);
+});

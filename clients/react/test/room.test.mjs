@@ -1,0 +1,52 @@
+// Follows the guide to live streams, with the built package.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { test } from "node:test";
+import { chatToken } from "../../../examples/react-app/token.js";
+import { bubble, launch, message } from "../../../web/test/browser.mjs";
+import { call } from "../../../web/test/console.mjs";
+import { until } from "../../../web/test/wait.mjs";
+import { Parley } from "../../server/node/dist/index.js";
+import * as guide from "./live-stream.mjs";
+import { roomFiles } from "./room-site.mjs";
+import { at, startSite, visit } from "./site.mjs";
+
+test("a room, from the backend's call to the clean-up", async (t) => {
+  const [site, browser] = await Promise.all([startSite(), launch()]);
+  t.after(() => Promise.all([browser.close(), site.stop()]));
+  const { url } = site.parley;
+  const { key } = await call(site.parley, "", "POST /dev/key");
+  const parley = new Parley({ url, key });
+  const run = (code) => {
+    const input = (guide.backend + code).replace("@parleychat/server", at("../../server/node/dist/index.js"));
+    execFileSync(process.execPath, ["--input-type=module"], { input, env: { PARLEY_URL: url, PARLEY_KEY: key } });
+  };
+  for (const [path, text] of await roomFiles(site.socket, "match-17")) site.routes.set(path, text);
+  site.routes.set("/chat-token", chatToken(parley));
+  const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
+  const followers = async () => (await parley.inspectConversation("external:match-17")).followers ?? 0;
+
+  const ann = await visit(browser, `${site.url}/?user=ann`);
+  await ann.page.getByText("This conversation isn’t available.").waitFor();
+  run(guide.moderators);
+  await press(ann.page, "Try again");
+  const guest = await visit(browser, `${site.url}/?user=guest-1`);
+  await guide.cheer(guest.page, ann.page);
+
+  await guest.page.evaluate(() => dispatchEvent(new Event("pagehide")));
+  await until("the guest has left", followers, (n) => n === 0);
+  await guest.page.evaluate(() => dispatchEvent(new Event("pageshow")));
+  await until("the guest is back", followers, (n) => n === 1);
+  await guest.page.getByLabel("Message", { exact: true }).waitFor();
+
+  await message(ann.page, "What a goal", "Ban");
+  await press(ann.page, "Ban");
+  await bubble(ann.page, "Removed by a moderator").waitFor();
+  await press(guest.page, "Join again");
+  await guest.page.getByText("You may have been banned").waitFor();
+  assert.deepEqual(guest.errors, []);
+
+  run(`const guests = ["guest-1"];\n${guide.cleanUp}`);
+  await ann.page.getByText("This conversation is closed.").waitFor();
+  assert.deepEqual(ann.errors, []);
+});
