@@ -19,8 +19,8 @@ const module = "github.com/parleychat/parley"
 // takes precedence over a pattern, so a new package needs an entry only if its directory's layer does not suit it.
 // Tests and test support have no rank, and may import any layer.
 var layers = [][]string{
-	// The shared vocabulary, and the server SDK, which imports nothing of this module.
-	{".", "internal/invariant", "internal/mutant", "clients/server/admin"},
+	// The shared vocabulary, and other packages that import nothing of this module.
+	{".", "internal/invariant", "internal/mutant", "internal/handover", "clients/server/admin"},
 	// Utilities and plain data types.
 	{
 		"wire", "web", "internal/*", "internal/access/*", "internal/config/*", "internal/importer/*", "internal/text/*",
