@@ -37,7 +37,7 @@ function step(title, run) {
     test(`${name}: ${title}`, async (t) => {
       if (failed) return t.skip("an earlier step failed");
       await run(users[i], users[i].browser).catch(async (error) => {
-        failed = true;
+        failed = !(error instanceof assert.AssertionError); // after a time-out, the later steps would each wait for theirs
         t.diagnostic(await users[i].browser.run(() => JSON.stringify(document.body.innerText)).catch(String));
         throw error;
       });
@@ -123,9 +123,9 @@ async function recordAndPlay(user) {
     );
     await listener.click("Play voice message");
     const { played, recorded } = await listener.waitFor("the note ends", () => globalThis.heard);
-    assert.ok(played > recorded - 1, `${listener.name} played ${played} of ${recorded} seconds`);
+    return played > recorded - 1 ? [] : [`${listener.name} played ${played} of ${recorded} seconds`];
   };
-  await Promise.all(users.map(listen));
+  assert.deepEqual((await Promise.all(users.map(listen))).flat(), []);
 }
 
 step("records a voice message, which plays to its end everywhere", async (user) => {

@@ -141,7 +141,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, c
     </div>
   );
   const form = (
-    <form className="composer" hidden={recording} onSubmit={(e) => { e.preventDefault(); send(); }}>
+    <form className="composer" onSubmit={(e) => { e.preventDefault(); send(); }}>
       {found.length > 0 && <MentionList id={listId} people={found} at={Math.min(chosen, found.length - 1)} choose={mention} />}
       {error && <p className="composer-error" role="alert">{error}</p>}
       {size > max * near && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{t("{count} bytes left|{count} bytes left", { count: max - size })}</span>}
