@@ -29,13 +29,14 @@ export function bundleWorker(): Plugin {
       const languages = readdirSync(join(config.root, "src/locales")).map((name) => name.replace(".ts", ""));
       const catalogs = lazy.filter((name) => languages.some((language) => name.startsWith(`assets/${language}-`)));
       const emoji = lazy.filter((name) => name.startsWith("assets/data-")); // Emojibase's data.json, which only the picker fetches
+      const media = lazy.filter((name) => /^assets\/(livekit-room|call-worker)-/.test(name)); // large, and of no use offline
       await build({
         configFile: false,
         root: config.root,
         publicDir: false,
         define: {
           ASSETS: JSON.stringify(assets),
-          ENCRYPTION: JSON.stringify(lazy.filter((name) => !catalogs.includes(name) && !emoji.includes(name))),
+          ENCRYPTION: JSON.stringify(lazy.filter((name) => !catalogs.includes(name) && !emoji.includes(name) && !media.includes(name))),
           OIDC: JSON.stringify(oidc),
           CATALOGS: JSON.stringify(catalogs),
           VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)),

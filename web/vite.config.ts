@@ -12,12 +12,18 @@ const outDir = process.env.WEB_OUT ?? here("dist");
 const license = (name: string, path: string) => `\n${"=".repeat(80)}\n${name} (npm)\n\n${readFileSync(here(path), "utf8").trim()}\n`;
 // sugar-high has no license file. Its manifest names the license and the source.
 const ownLicenses = () => license("sugar-high", "../clients/react/node_modules/sugar-high/package.json") + license("oauth4webapi", "node_modules/oauth4webapi/LICENSE.md") + license("emojibase-data", "../clients/react/node_modules/emojibase-data/LICENSE");
+// livekit-client's file includes its dependencies. Of those, @bufbuild/protobuf has no license file.
+const liveKitFiles = [
+  "livekit-client/LICENSE", "@livekit/mutex/LICENSE", "@livekit/protocol/LICENSE", "@bufbuild/protobuf/package.json", "events/LICENSE", "jose/LICENSE.md",
+  "loglevel/LICENSE-MIT", "machina/LICENSE", "sdp/LICENSE", "sdp-transform/LICENSE", "tslib/LICENSE.txt", "webrtc-adapter/LICENSE.md",
+];
+const liveKitLicenses = () => liveKitFiles.map((file) => license(file.replace(/\/[^/]+$/, ""), `../clients/react/node_modules/${file}`)).join("");
 
 // The license notices of the MLS module, age, oauth4webapi and Emojibase. They are written last, so that the service worker does not cache them.
 const notices: Plugin = {
   name: "notices",
   apply: "build",
-  closeBundle: () => writeFileSync(outDir + "/THIRD_PARTY_NOTICES.txt", licenses() + ownLicenses()),
+  closeBundle: () => writeFileSync(outDir + "/THIRD_PARTY_NOTICES.txt", licenses() + ownLicenses() + liveKitLicenses()),
 };
 
 // The bundle is committed, so the same source must give the same bytes: names
@@ -29,6 +35,7 @@ export default defineConfig({
     alias: {
       "@parleychat/client/encryption": here("../clients/js/src/encryption.ts"),
       "@parleychat/client/web-push": here("../clients/js/src/web-push.ts"),
+      "@parleychat/client/calls": here("../clients/js/src/calls.ts"),
       "@parleychat/client/text": here("../clients/js/src/text.ts"),
       "@parleychat/client/markdown": here("../clients/js/src/markdown.ts"),
       "@parleychat/client": here("../clients/js/src/index.ts"),

@@ -25,7 +25,7 @@ const emoji = {
 writeFileSync("dist/THIRD_PARTY_NOTICES.txt", `emojibase-data (npm)\n\n${readFileSync("node_modules/emojibase-data/LICENSE", "utf8")}`);
 
 const { metafile } = await build({
-  entryPoints: ["src/index.ts", "src/hooks.ts", "src/internal.ts"],
+  entryPoints: ["src/index.ts", "src/hooks.ts", "src/calls.ts", "src/internal.ts"],
   absWorkingDir: process.cwd(),
   outdir: "dist",
   bundle: true,
@@ -41,6 +41,7 @@ const { metafile } = await build({
   sourcemap: true,
   metafile: true,
 });
+cpSync("src/calls/call-worker.js", "dist/call-worker.js");
 
 // One style sheet has everything, including what the messenger loads on demand.
 const firstLoad = [...readFileSync("src/styles/index.css", "utf8").matchAll(/@import "\.\/(.*)";/g)].map(

@@ -1,4 +1,4 @@
-// Runs the example of each feature's page as docs/start/examples.md describes. Only the port differs.
+// Runs the example of each feature's page as docs/start/examples.md describes. Only the port differs, and LiveKit is a stand-in.
 // It needs bin/parley and clients/js/dist.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { startRoomApi } from "../../web/test/calls/room-api.mjs";
 import { binary, startServer } from "../../web/test/server.mjs";
 import { late } from "../../web/test/wait.mjs";
 
@@ -26,7 +27,9 @@ function block(page, heading, language) {
 }
 
 await test("the examples print what their pages say", async (t) => {
-  const server = await startServer(["serve", "--dev"]);
+  const liveKit = await startRoomApi();
+  t.after(() => liveKit.stop());
+  const server = await startServer(["serve", "--dev", ...liveKit.flags]);
   t.after(() => server.stop());
   const cwd = server.folder;
   mkdirSync(join(cwd, "node_modules/@parleychat"), { recursive: true });

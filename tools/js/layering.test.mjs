@@ -25,7 +25,7 @@ const packages = {
     ["client.ts tabs.ts mirror.ts devices-api.ts forward.ts push.ts reply-writer.ts room-visit.ts search.ts", "encryption/"],
     ["index.ts"],
     // The optional entry points, and what phones and other hosts add.
-    ["web-push.ts", "encryption.ts", "encryption-node.ts", "sqlite/ sqlite.ts"],
+    ["web-push.ts", "calling/ calls.ts", "encryption.ts", "encryption-node.ts", "sqlite/ sqlite.ts"],
     ["sqlite-node.ts"],
     ["host/"],
     ["embedded/"],
@@ -38,7 +38,7 @@ const packages = {
     ["state/"],
     ["ui/"],
     // The features.
-    ["people/", "presence/", "reactions/", "search/", "devices/", "links/", "polls/"],
+    ["people/", "presence/", "reactions/", "search/", "devices/", "links/", "polls/", "calls/"],
     ["text/", "encryption/"],
     ["attachments/", "composer/", "groups/", "pins/", "threads/"],
     ["rooms/"],

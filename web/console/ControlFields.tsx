@@ -11,6 +11,7 @@ export const permissions: Record<string, string> = {
   pin: "Pin messages",
   thread: "Reply in threads",
   poll: "Create polls",
+  call: "Call",
   add_members: "Add members",
   invite: "Invite",
   describe: "Change title and picture",
@@ -25,8 +26,8 @@ const leastRole = (controls: Controls, permission: string) => controls.permissio
 function rolesFor(kind: Conversation["kind"], permission: string): string[] {
   const forFollowers = kind === "channel" && ["send", "attach", "edit", "delete"].includes(permission);
   if (kind === "group" || forFollowers) return ["member", "admin", "owner", "nobody"];
-  if (kind === "channel") return ["mention_everyone", "thread"].includes(permission) ? [] : ["admin", "owner", "nobody"];
-  return ["send", "attach", "react", "edit", "delete", "pin", "thread", "poll", "set_timer"].includes(permission) ? ["nobody"] : [];
+  if (kind === "channel") return ["mention_everyone", "thread", "call"].includes(permission) ? [] : ["admin", "owner", "nobody"];
+  return ["send", "attach", "react", "edit", "delete", "pin", "thread", "poll", "call", "set_timer"].includes(permission) ? ["nobody"] : [];
 }
 
 /** The form fields for a conversation's slow mode and permissions. */

@@ -3,6 +3,7 @@ import type { DialogName as ChatDialog } from "@parleychat/react/src/list/Conver
 import { Panes } from "@parleychat/react/src/shell/Panes.tsx";
 import { MessageLinkContext } from "@parleychat/react/src/state/message-link.ts";
 import { useBadge } from "@parleychat/react/src/list/use-badge.ts";
+import { chunk } from "@parleychat/react/src/ui/chunk.ts";
 import icon from "./icon.svg";
 import { useLive } from "./live.ts";
 import type { Login } from "./login.ts";
@@ -35,10 +36,20 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
         />
       </FeaturesContext.Provider>
       <UnreadCount />
+      <Calls />
       {dialog === "notifications" && <NotificationsDialog close={close} />}
       {dialog === "logout" && <LogoutDialog close={close} logOut={logOut} />}
     </MessageLinkContext.Provider>
   );
+}
+
+const useCallLayer = chunk(() => import("@parleychat/react/src/calls/CallLayer.tsx"));
+
+/** Calls loads the code of calls once a server that offers them has been reached. */
+function Calls() {
+  const live = useLive("connection");
+  const loaded = useCallLayer(!!live.lastOnline && live.client.supports("calls"));
+  return loaded ? <loaded.CallLayer /> : null;
 }
 
 /** UnreadCount shows the number of unread messages in the page's title and on the app's icon. */

@@ -8,6 +8,8 @@ export interface NoticeData {
   readonly seq: number;
   /** The root, if the message is only in a thread. */
   readonly thread?: number | undefined;
+  /** The message is a call that rings. Its notification stays on the screen. */
+  readonly call?: boolean;
 }
 
 /** Returns the fragment of the address that shows what a notification is about. */
@@ -21,6 +23,7 @@ export interface Owner {
   readonly previews: boolean;
   /** In the page's language: the worker has no catalog. `many` contains "{count}". An older page stored none. */
   readonly texts?: { readonly one: string; readonly many: string; readonly generic: string };
+  readonly callTexts?: { readonly voice: string; readonly video: string };
 }
 
 /** What the service worker posts to a page. The page answers `account` on the message's port. */
@@ -66,7 +69,9 @@ export class Tray {
       const shown = (await this.shown()).map(dataOf).find((data) => same(data, about));
       const newest = Math.max(shown?.seq ?? 0, state.marks.find((m) => same(m, about))?.seq ?? 0);
       if (about.seq < newest || (about.seq === newest && !shown)) return false;
-      const options = { body, tag: about.conversation, data: about, renotify: about.seq > newest }; // TypeScript lacks renotify
+      if (shown?.call && shown.seq === about.seq) return true; // the call's message also has an ordinary notification
+      const ringing = about.call && { renotify: true, requireInteraction: true, vibrate: [600, 300, 600, 300, 600] };
+      const options = { body, tag: about.conversation, data: about, renotify: about.seq > newest, ...ringing }; // TypeScript lacks renotify
       await this.display(title, options);
       mark(state, about);
       return true;

@@ -96,6 +96,17 @@ test("a push wakes the worker with the page closed, and reading elsewhere clears
   await elsewhere.page.goto("about:blank");
 });
 
+test("a call's notification stays on the screen, and the ordinary one of its message does not replace it", async () => {
+  await ann.deliver(payload(8, { call: "video", ring_ms: 45_000 }));
+  await ann.deliver(payload(8, { body: "New message" }));
+  await ann.deliver(payload(9, { body: "later" }));
+  await ann.shows("c8: Video call", "c9: later");
+  const staying = async () => (await globalThis.registration.getNotifications()).filter((n) => n.requireInteraction).map((n) => n.title);
+  assert.deepEqual(await ann.inWorker(staying), ["c8"]);
+  for (const n of [8, 9]) await ann.deliver(payload(n, { type: "clear" }));
+  await ann.shows();
+});
+
 test("a click opens the conversation, and reading it there removes the notification", async () => {
   ann.page = await ann.sameUserTab();
   await row(ann.page, "bob").waitFor();

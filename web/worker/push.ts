@@ -18,15 +18,17 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
   if (!content || content.user !== owner?.user) {
     if (content?.type !== "clear") return tray.showGeneric(owner?.texts?.generic);
   } else {
-    const { seq, thread, title, body, unread = 1, total = unread } = content;
+    const { seq, thread, call, title, body, unread = 1, total = unread } = content;
     const about = {
       account: owner.account,
       conversation: content.conversation.replaceAll("-", "").toLowerCase(),
       seq,
       ...(thread ? { thread } : {}),
+      ...(call && { call: true }),
     };
     const { one, many } = owner.texts ?? { one: "New message", many: "{count} new messages" };
-    const text = (owner.previews && body) || (total > 1 ? many.replace("{count}", String(total)) : one);
+    const callText = call && (owner.callTexts?.[call === "video" ? call : "voice"] ?? body);
+    const text = callText || (owner.previews && body) || (total > 1 ? many.replace("{count}", String(total)) : one);
     const current =
       content.type === "clear" ? await tray.clear(about) : await tray.show(about, title || (await tray.appName()), text, true);
     if (current) await setBadge(content.badge);

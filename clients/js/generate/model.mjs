@@ -25,7 +25,7 @@ const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 // The product builds with TypeScript 7, which has no compiler API.
 const ts = createRequire(at("../../../tools/js/package.json"))("typescript");
 
-const modules = ["embedded/native-api", "embedded/native-types", "api", "attachment-api", "encryption-api", "host/host"];
+const modules = ["embedded/native-api", "embedded/native-types", "api", "attachment-api", "call-api", "encryption-api", "host/host"];
 const files = modules.map((name) => at(`../src/${name}.ts`));
 const program = ts.createProgram(files, {
   target: ts.ScriptTarget.ES2022,

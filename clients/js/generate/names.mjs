@@ -70,6 +70,8 @@ export const durations = {
   "Connection.editWindow": "ms",
   "Connection.deleteWindow": "ms",
   "Attachment.duration": "ms",
+  "CallSummary.duration": "ms",
+  "PushNotification.ring": "ms",
   "FileDetails.duration": "ms",
   "OutgoingFile.duration": "ms",
   "ControlChange.slowMode": "s",

@@ -2,6 +2,7 @@
 // gets, and the events that it hears. docs/sdk/javascript.md says how to use them.
 // The comments, without their @remarks, also document the Kotlin and Swift SDKs.
 import type { Attachment, UploadProgress } from "./attachment-api.js";
+import type { CallSummary } from "./call-api.js";
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
 import type { LinkFetcher, LinkPreview } from "./link-api.js";
 import type { Poll } from "./poll-api.js";
@@ -37,14 +38,14 @@ export interface Place {
   readonly address?: string;
 }
 
-/** Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, `pin`, `thread` and `poll`. */
+/** Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, `pin`, `thread`, `poll` and `call`. */
 export type Permission =
   | "read" | "send" | "attach" | "react" | "edit" | "delete" | "mention_everyone"
   | "add_members" | "invite" | "describe" | "set_metadata" | "set_timer" | "leave" | "delete_any"
-  | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions" | "pin" | "thread" | "poll";
+  | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions" | "pin" | "thread" | "poll" | "call";
 
 /** Something that an older server lacks, or that its operator must turn on. */
-export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting" | "rooms" | "owner_rooms";
+export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting" | "rooms" | "owner_rooms" | "calls";
 
 /** Restrictions on what the members of a conversation can do. */
 export interface Controls {
@@ -323,6 +324,8 @@ export interface Conversation {
   readonly lastReaction?: ReceivedReaction;
   /** In slow mode: when the server takes the user's next message, by this device's clock. It can be in the past. */
   readonly nextSendAt?: Date;
+  /** The sequence of the open voice or video call. Absent if there is none. */
+  readonly call?: number;
 }
 
 /** Another user's reaction to one of the user's own messages. */
@@ -439,6 +442,8 @@ export interface Message {
   readonly moderated?: boolean;
   /** In a room: the sender was an admin or an owner when this device received the message. */
   readonly fromStaff?: boolean;
+  /** Set if it is a voice or video call. Show this in place of the text. */
+  readonly call?: CallSummary;
 }
 
 /** Sequences that have nothing to show to this user. */
@@ -765,6 +770,10 @@ export interface PushContent {
   readonly mention?: boolean;
   /** The root of the thread to open, if the message is only there. */
   readonly thread?: number;
+  /** Set if the message is a call that rings now. */
+  readonly call?: "voice" | "video";
+  /** With `call`: for how many more milliseconds it rings. */
+  readonly ring_ms?: number;
 }
 
 /** This device's push address. In a browser, `@parleychat/client/web-push` manages it. */

@@ -1,5 +1,6 @@
 // Cards are sent and stored as JSON text. The SDK checks them itself, because the server cannot check an encrypted one.
 import type { Card, Message, Place } from "./api.js";
+import { callView } from "./call.js";
 import { ParleyError, reasonOf } from "./errors.js";
 import type { LinkDetails } from "./link-api.js";
 import { hostOf, limitedDetails, linkPreviewOf } from "./link.js";
@@ -41,7 +42,7 @@ export function encodeCard(card: Card | null | undefined): string {
     const parsed = parse(json);
     const { type } = parsed;
     if (type === "poll") checkNewPoll(parsed);
-    if (type.length <= typeMax && /^(link|location|poll|[\w-]+(\.[\w-]+)+)$/.test(type)) return json;
+    if (type.length <= typeMax && /^(call|link|location|poll|[\w-]+(\.[\w-]+)+)$/.test(type)) return json;
     throw new Error(`its type is "${type}"; use location, or a name with a dot of up to ${typeMax} characters, such as shop.offer`);
   } catch (e) {
     throw new ParleyError("bad_card", "invalid card: " + reasonOf(e));
@@ -51,11 +52,12 @@ export function encodeCard(card: Card | null | undefined): string {
 type Carrier = Pick<MessageRecord, "card" | "annotations"> & { readonly text?: string | undefined };
 
 /** Returns the properties of a view that come from its card, if there is a valid one. */
-export function cardView({ card: json, text, annotations }: Carrier): Pick<Message, "card" | "poll" | "link"> | undefined {
+export function cardView({ card: json, text, annotations }: Carrier): Pick<Message, "card" | "poll" | "link" | "call"> | undefined {
   if (!json) return undefined;
   try {
     const card = parse(json);
     if (card.type === "poll" && text !== undefined) return { card, poll: pollView(card, annotations) };
+    if (card.type === "call") return { card, ...callView(annotations) };
     const link = linkPreviewOf(card, text ?? "");
     return { card, ...(link && { link }) };
   } catch {

@@ -6,6 +6,7 @@ import type {
 import type { FileContent, FileDetails, OutgoingFile, SendFileOptions } from "./attachment-api.js";
 import { attachmentKinds, withCaption } from "./attachment.js";
 import { Blobs } from "./blobs.js";
+import { linkKey } from "./call.js";
 import { encodeCard, linkCard } from "./card.js";
 import { overridesOf } from "./controls.js";
 import type { CallName, Calls, Link } from "./core/calls.js";
@@ -119,6 +120,7 @@ export class Client implements ClientApi {
     } else {
       c.#link = await Alone.open(core, options.store ?? new MemoryStore(), owner, told);
     }
+    Object.defineProperty(c, linkKey, { value: c.#link });
     c.#listen();
     hooks?.opened(c.#link);
     return c;

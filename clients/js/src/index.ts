@@ -1,6 +1,7 @@
 // The client of Parley, for browsers and Node. docs/sdk/javascript.md is its manual.
 export type * from "./api.js";
 export type * from "./attachment-api.js";
+export type { CallStatus, CallSummary } from "./call-api.js";
 export type * from "./encryption-api.js";
 export type * from "./link-api.js";
 export type * from "./poll-api.js";

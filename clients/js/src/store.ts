@@ -172,6 +172,8 @@ export interface ConversationRecord {
   controls?: Controls | undefined;
   /** The pinned messages, including those that the user has hidden. */
   pinnedMessages?: readonly number[];
+  /** The message of the open call, or 0. */
+  call?: number;
   /** The unread threads of the newest state, and the marks of threads that the server has not confirmed. */
   threads?: readonly { readonly root: number; readonly first: number; readonly last: number; readonly unread: number; readonly mentions?: number }[];
   threadMarks?: readonly { readonly thread: number; readonly read: number }[];

@@ -212,6 +212,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
     ...(r.backendOwned && { backendOwned: true }), ...(r.controls && { controls: r.controls }), ...(r.may && { may: v.mayView.view }),
     ...(r.silence && { silencedUntil: dateOf(r.silence.until) }), ...(r.left && r.removed && { removed: true }),
     ...(pins?.length && { pinnedMessages: unchanged(v.shown?.pinnedMessages, pins) }),
+    ...(r.call && !r.left && !ranges.run(r.hidden, r.call) && { call: r.call }),
     ...(threads.length > 0 && { unreadThreads: unchanged(v.shown?.unreadThreads, threads) }),
     ...(r.id && r.encryptedSince && { encryptedSince: r.encryptedSince }),
     ...(reaction && { lastReaction: unchanged(v.shown?.lastReaction, reaction) }),
@@ -272,6 +273,7 @@ export class ConversationView implements Conversation {
   declare readonly may?: readonly Permission[];
   declare readonly silencedUntil?: Date;
   declare readonly pinnedMessages?: readonly number[];
+  declare readonly call?: number;
   declare readonly unreadThreads?: readonly UnreadThread[];
   declare readonly totalUnread?: number;
   declare readonly nextSendAt?: Date;

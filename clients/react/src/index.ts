@@ -5,6 +5,7 @@ export type { Features } from "./state/features.ts";
 export {
   Avatar,
   BackButton,
+  CallButtons,
   ConversationMenuButton,
   FormattedText,
   IconButton,

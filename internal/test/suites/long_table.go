@@ -46,6 +46,7 @@ var longCommands = []struct{ name, command string }{
 	{raceGroup + "/scenarios", `CGO_ENABLED=1 GOFLAGS="$GOFLAGS -race" ` + scenarios + " --sdk go"},
 	{"three-browsers", "make build web/node_modules/.package-lock.json && scripts/tools.sh browsers && " +
 		"npm ci --prefix web/test/engines && node --test web/test/engines/journey.mjs"},
+	{"calls/browsers", "make build livekit js react web/node_modules/.package-lock.json && web/test/calls/run.sh"},
 	{"react-apps", "make npm-packages && node clients/react/test/new-apps.mjs"},
 	{"phones-together", "make kotlin-actor swift-actor && " +
 		"LONG=1 node clients/conformance/run.mjs together --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh"},

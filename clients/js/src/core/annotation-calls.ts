@@ -1,6 +1,8 @@
+import { invalidResponse, ParleyError } from "../errors.js";
 import type { VoterPage } from "../poll-api.js";
 import { fromHex, toHex } from "../wire/bytes.js";
-import { ANNOTATION_PIN } from "../wire/schema.js";
+import type { Init } from "../wire/codec.js";
+import { ANNOTATION_PIN, type Call, type CallStatus } from "../wire/schema.js";
 import type { Asker } from "./ask.js";
 import type { Lookup } from "./lookup.js";
 
@@ -20,6 +22,14 @@ export function annotationCalls(asker: Asker, lookup: Lookup) {
     async voters(id: string, seq: number, option: number, after: string): Promise<VoterPage> {
       const { voters } = await asker.ask({ voters: { conversation: fromHex(id), seq, option, cursor: fromHex(after) } }, true);
       return { users: voters?.users ?? [], ...(voters?.cursor.length && { next: toHex(voters.cursor) }) };
+    },
+
+    /** Acts on a voice or video call. A refusal is returned at once, because a user is waiting. */
+    async call(id: string, request: Init<Call>): Promise<CallStatus> {
+      if (await asker.unreachable()) throw new ParleyError("network", "not connected");
+      const { callStatus } = await asker.ask({ call: { ...request, conversation: fromHex(id) } }, true);
+      if (!callStatus) throw invalidResponse();
+      return callStatus;
     },
 
     refresh(id: string, seq: number): Promise<void> {

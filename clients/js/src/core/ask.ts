@@ -78,7 +78,7 @@ export class Asker {
     try {
       const deadline = now() + callWait;
       // A restored server gives the sequences that it has lost to other messages.
-      const incarnation = (request.edit ?? request.react ?? request.annotate ?? request.followThread ?? request.delete ?? request.report) && this.core.meta.incarnation;
+      const incarnation = (request.edit ?? request.react ?? request.annotate ?? request.followThread ?? request.delete ?? request.report ?? request.call) && this.core.meta.incarnation;
       for (let attempt = 0; ; attempt++) {
         const s = await this.core.online(Math.min(onlineWait, deadline - now()));
         if (!s.open) continue; // just now: it was not asked
@@ -94,7 +94,7 @@ export class Asker {
         if (conversation) this.core.inbox.refused(toHex(conversation), m.error);
         if (!repeat && m.error.code === UNAVAILABLE) throw new ParleyError("interrupted", "server unavailable; result unknown", { cause: refusal(m.error) });
         const pause = Math.max(backoff(attempt), m.error.retryAfterMs);
-        if (!isRetry(m.error.code) || now() + pause > deadline) throw refusal(m.error);
+        if (!isRetry(m.error.code) || request.call || now() + pause > deadline) throw refusal(m.error);
         await new Promise((resolve) => setTimeout(resolve, pause));
       }
     } finally {

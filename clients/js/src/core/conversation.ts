@@ -351,6 +351,7 @@ export class Conv {
     r.archived = w.archived;
     r.pinned = w.pinned;
     r.pinnedMessages = w.pins;
+    r.call = w.call;
     r.threads = w.threads;
     r.blocked = w.blocked;
     r.role = w.role;

@@ -5,6 +5,7 @@ import type { HostClient } from "../host/host.js";
 import { linkPreviewOf } from "../link.js";
 import type { SearchCursor } from "../search-api.js";
 import { randomHex } from "../wire/bytes.js";
+import { callMethods } from "./call-methods.js";
 import type { Method } from "./calls.js";
 import { direct, type AdaptedApi, type Call } from "./native-api.js";
 import type { EditOptions, FileProgress, MatchRange } from "./native-types.js";
@@ -53,6 +54,7 @@ function adapted(client: HostClient): AdaptedApi {
     ...streamMethods(client),
     ...replyMethods(client),
     ...timelineMethods(client),
+    ...callMethods(client),
     search: searchMethod(client),
     readNotification: (payload, texts) => client.readNotification(parse(payload, "the payload"), texts),
     send: (id, text, options) => client.send(id, text, options),

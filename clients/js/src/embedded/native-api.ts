@@ -2,6 +2,7 @@
 // A method without a comment gets that of the TypeScript method with its name.
 import type { ConversationId, DataKind, Draft, MediaId, PushApi, Range, SendOptions, StreamedReply, UploadOptions } from "../api.js";
 import type { FileDetails, SendFileOptions } from "../attachment-api.js";
+import type { CallState } from "../call-api.js";
 import type { Account, DevicesApi, Progress, TransferOptions } from "../encryption-api.js";
 import type { DownloadOptions, HostClient, LocalFile, NotificationTexts, PushNotification } from "../host/host.js";
 import type { TimelineState } from "../timeline-api.js";
@@ -229,6 +230,19 @@ export interface AdaptedApi {
   replyFail(reply: number): Promise<void>;
   /** Waits, and returns true when a reader stops the reply, or false when it is finished. It fails if the server refuses the reply. */
   replyStopped(reply: number): Promise<boolean>;
+
+  /** The calls that ring and the current call, now and after each change. Pass its `access` to LiveKit's SDK. */
+  callStates(this: Call): AsyncIterable<CallState>;
+  /** Calls a conversation, or joins its open call. It leaves any other call first. */
+  startCall(id: ConversationId, video?: boolean): Promise<void>;
+  /** Answers or joins a conversation's open call. It leaves any other call first. Fails with `too_late` if there is none. */
+  joinCall(id: ConversationId): Promise<void>;
+  /** Stops the ringing on all of the user's devices, and ends a direct call. */
+  declineCall(id: ConversationId): Promise<void>;
+  /** Hangs up. */
+  leaveCall(): Promise<void>;
+  /** Call it when LiveKit has disconnected. The current call then gets a new `access`, or ends. */
+  rejoinCall(): Promise<void>;
 
   "push.set"(address: PushAddress): Promise<void>;
   /** This device's place in the user's account, now and whenever it may have changed. */

@@ -60,6 +60,7 @@ export interface Conversation extends Omit<
   | "totalUnread"
   | "removed"
   | "lastReaction"
+  | "call"
 > {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];
@@ -86,6 +87,8 @@ export interface Conversation extends Omit<
   readonly removed?: boolean;
   /** Someone's reaction to a message of the user, until the next message arrives. It is set only if this device held the message before. */
   readonly lastReaction?: api.ReceivedReaction;
+  /** The sequence of the open voice or video call. Absent if there is none. */
+  readonly call?: number;
 }
 
 /** The least role that has a permission. In a change, `default` removes the override. */
@@ -108,6 +111,7 @@ export interface PermissionOverrides {
   readonly pin?: LeastRole;
   readonly thread?: LeastRole;
   readonly poll?: LeastRole;
+  readonly call?: LeastRole;
 }
 
 /** Restrictions on what the members of a conversation can do. */

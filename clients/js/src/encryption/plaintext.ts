@@ -7,7 +7,7 @@ import * as wire from "../wire/schema.js";
 import { authorOf, type Authored } from "./authors.js";
 import { schedule } from "./expiry.js";
 import { DAY } from "./keys.js";
-import { changesPoll, lacksPollEntry, shownCard, translateVotes, type PollEntry } from "./poll-count.js";
+import { changesFixedCard, lacksPollEntry, shownCard, translateVotes, type PollEntry } from "./poll-count.js";
 import { mark } from "./progress.js";
 import type { Room } from "./room.js";
 import { dropUnseen } from "./unseen.js";
@@ -140,7 +140,7 @@ export async function replyTarget(room: Room, seq: number, { replyTo, replyDiges
 
 export function keep(room: Room, seq: number, p: Plaintext): void {
   // An edit can arrive before its message, so it is checked here.
-  p.edits = p.edits.filter((edit) => !changesPoll(p.content?.card, edit.card));
+  p.edits = p.edits.filter((edit) => !changesFixedCard(p.content?.card, edit.card));
   room.vault.put(keyOf(room, seq), p);
   if (p.expires) schedule(room, seq, p.expires);
   else if (p.content || p.digest === "") mark(room, "unsaved", [[seq, seq]]);

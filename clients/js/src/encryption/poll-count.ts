@@ -1,4 +1,5 @@
 // Counts an encrypted poll. The server lists the digest of each user's current vote, and the device counts those that it has decrypted.
+import { cardView } from "../card.js";
 import { pollOf, type PollTerms } from "../poll.js";
 import { toHex } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
@@ -51,8 +52,9 @@ export const shownCard = (card = ""): string => (pollOf(card)?.anonymous ? "" : 
 
 export const termsOf = (p: PollRecord | undefined): PollTerms | undefined => pollOf(shownCard(p?.content?.card));
 
-/** Whether an edit is from or to a poll, which would change the meaning of votes. */
-export const changesPoll = (before: string | undefined, after: string | undefined): boolean => !!(pollOf(before) ?? pollOf(after));
+/** Whether an edit is from or to a poll or a call, which would change the meaning of votes, or the call's key. */
+export const changesFixedCard = (...cards: (string | undefined)[]): boolean =>
+  cards.some((card) => pollOf(card) ?? cardView({ card })?.card?.type === "call");
 
 /** Whether the closing time has passed at a time in milliseconds. */
 export const isOver = ({ closes }: PollTerms, at: number): boolean => !!closes && at >= closes.getTime();

@@ -11,7 +11,7 @@ import { Committer, mustRotate } from "./committer.js";
 import type { Context } from "./context.js";
 import { fileKeysOf } from "./files.js";
 import { emojiMax, isSecret, NONE, recordOf } from "./plaintext.js";
-import { changesPoll } from "./poll-count.js";
+import { changesFixedCard } from "./poll-count.js";
 import type { Room, Unsent } from "./room.js";
 import { isPermanent, Refused, STALE_EPOCH } from "./server.js";
 
@@ -182,7 +182,8 @@ export function edit(c: Context, room: Room, { seq = 0, text, data, card }: Init
           "too_late",
           `message ${seq} ${isSecret(room, seq) ? "cannot be read on this device" : "was sent before encryption was turned on"}`,
         );
-      if (changesPoll(p.content.card, card)) throw Refused.as("not_allowed", "a poll cannot be edited, and an edit cannot add one");
+      if (changesFixedCard(p.content.card, card))
+        throw Refused.as("not_allowed", "a call or a poll cannot be edited, and an edit cannot add one");
       const { kind } = p.content;
       if (kind === wire.KIND_TEXT ? data : text)
         throw Refused.as("bad_request", `an edit of message ${seq} needs ${kind === wire.KIND_TEXT ? "text" : "data"}`);

@@ -165,6 +165,13 @@ export interface PushNotification {
   readonly thread?: number;
   /** This conversation's `totalUnread`, which includes thread replies. An older server does not send it. */
   readonly total?: number;
+  /**
+   * Set if it is a call: for how long to ring.
+   * @remarks In milliseconds.
+   */
+  readonly ring?: number;
+  /** With `ring`: it is a video call. */
+  readonly video?: boolean;
 }
 
 /** Replacements for the server's English wording. */

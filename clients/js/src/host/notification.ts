@@ -44,6 +44,7 @@ export function notificationOf(payload: unknown, texts: NotificationTexts = {}):
     mention: content.mention === true,
     ...(isCount(content.thread) && { thread: content.thread }),
     ...(isCount(content.total) && { total: content.total }),
+    ...(textOf(content.call) && isCount(content.ring_ms) && { ring: content.ring_ms, video: content.call === "video" }),
   };
 }
 

@@ -73,7 +73,7 @@ export const may = {
   closePoll: (c: Conversation, m: Message): boolean => may.react(c, m) && ((m.own && !m.notice) || (!c.encrypted && can(c, "delete_any"))),
   startThread: (c: Conversation, m: Message): boolean => c.kind !== "channel" && canSend(c, "thread") && !m.deleted && !m.unreadable,
   followThread: (c: Conversation): boolean => !c.left && !c.blocked,
-  forward: (m: Message): boolean => !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
+  forward: (m: Message): boolean => !m.call && !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
   deleteForEveryone: (c: Conversation, m: Message, server?: Connection): boolean =>
     !m.deleted &&
     ((m.own && !m.notice && can(c, "delete", true) && inTime(m, server?.deleteWindow)) || can(c, "delete_any", adminOr(c, false))),

@@ -3,6 +3,7 @@ import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@
 import { isRoom } from "@parleychat/client";
 import type { Act, Action } from "../state/actions.ts";
 import { AttachDialog } from "../attachments/AttachDialog.tsx";
+import { CallPart } from "../ui/CallPart.tsx";
 import { ChatBar } from "./ChatBar.tsx";
 import { Composer } from "../composer/Composer.tsx";
 import { composing, covered } from "../base/device.ts";
@@ -221,6 +222,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
           )}
         </Part>
       )}
+      {only !== "composer" && !panel && <CallPart part="Banner" conversation={conversation} />}
       {pins && <pins.PinBar conversation={conversation} show={(m) => show(m.seq, m)} />}
       {threads && <NextThreadButton conversation={conversation} except={threads.current?.root} open={threads.open} />}
       <div className="scroll" hidden={only === "composer"}>

@@ -1,5 +1,6 @@
 import type { Conversation } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
+import { CallPart } from "../ui/CallPart.tsx";
 import { ConversationMenu } from "./ConversationMenu.tsx";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
@@ -57,6 +58,7 @@ export function ChatBar({ conversation: c, back, details, setDetails, search, ch
       ) : (
         <div className="who">{who}</div>
       )}
+      <CallPart part="Buttons" conversation={c} />
       {search && (
         <button className="icon-button" aria-label={t("Search this chat")} onClick={search}>
           <Icon name="search" />

@@ -6,6 +6,7 @@ import { historyText } from "../encryption/notice-texts.ts";
 import type { Live } from "../state/live.ts";
 import type { Timeline } from "../state/timeline.ts";
 import { eventText } from "../text/event-text.ts";
+import { mergeCalls } from "./merge-calls.ts";
 import { rowsOf, type Row } from "./rows.ts";
 import { repliesText } from "../threads/thread-texts.ts";
 
@@ -21,7 +22,7 @@ export function timelineRows(
   if (view.thread) return loaded && !before ? threadRows(view.thread, items, drafts, unread) : rowsOf(items, drafts, unread, []);
   const shown = nounOf(c) === "chat" ? items.filter((i) => i.type !== "message" || i.event?.type !== "created") : items;
   const inRange = notices.filter((n) => loaded && (n.after >= from || !before) && (n.after <= to || !after));
-  return rowsOf(shown, drafts, unread, inRange);
+  return rowsOf(mergeCalls(shown), drafts, unread, inRange);
 }
 
 /** Returns the rows from the start of a thread: its root, a line, and the replies. */

@@ -7,6 +7,7 @@ import { RowPartsContext, type RowParts } from "../messages/row-parts.ts";
 import { useProvided } from "../state/live.ts";
 import { Text } from "../text/Text.tsx";
 import { Avatar as BuiltInAvatar } from "../ui/Avatar.tsx";
+import { CallPart } from "../ui/CallPart.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { CloseMenu } from "../ui/Menu.tsx";
 import { BuiltIn, EnclosingSlots } from "../ui/parts.tsx";
@@ -125,6 +126,15 @@ export function ConversationMenuButton({
   return (
     <Styled>
       <ConversationMenu conversation={conversation} details={openDetails} />
+    </Styled>
+  );
+}
+
+/** The header's buttons that start a call. They appear only while `Calls` is mounted. */
+export function CallButtons({ conversation }: { conversation: Conversation }) {
+  return (
+    <Styled>
+      <CallPart part="Buttons" conversation={conversation} />
     </Styled>
   );
 }

@@ -1,4 +1,4 @@
-import { createContext, useContext, useEffect, useState } from "react";
+import { createContext, useContext, useEffect, useState, type ComponentType } from "react";
 import type { Client, Connection, Conversation, ConversationId, SendOptions, Message, Presence, Profile, UserId } from "@parleychat/client";
 import { isRoom } from "@parleychat/client";
 import { isBlank } from "@parleychat/client/text";
@@ -24,6 +24,13 @@ export interface News {
   readonly id: string;
   readonly tone: "danger" | "calm";
   readonly text: string;
+}
+
+/** What `Calls` adds to conversations. They find it here, so that an app without calls bundles none of it. */
+export interface CallParts {
+  readonly Buttons: ComponentType<{ conversation: Conversation }>;
+  readonly Banner: ComponentType<{ conversation: Conversation }>;
+  readonly Card: ComponentType<{ message: Message }>;
 }
 
 /** Begun is what the user writes in a conversation, and what has left the field and is
@@ -57,6 +64,8 @@ export class Live {
   requestedMessage: Pick<Message, "conversation" | "seq"> | undefined;
   /** Where the user has stopped reading, by `inputKey`: a message, and how far its end was below the top of the pane. */
   readonly places = new Map<string, { readonly seq: number; readonly bottom: number }>();
+  /** Its topic is "call parts". */
+  callParts: CallParts | undefined;
   readonly files: Files;
   readonly uploads: Uploads;
   readonly unfinished: Unfinished;

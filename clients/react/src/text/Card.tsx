@@ -1,6 +1,6 @@
 import { type ReactNode } from "react";
 import type { Draft, Message } from "@parleychat/client";
-import type { Person } from "../state/live.ts";
+import { useLive, type Person } from "../state/live.ts";
 import { Replaced, useCardRenderer } from "../ui/parts.tsx";
 import { Location } from "./Location.tsx";
 import { Text } from "./Text.tsx";
@@ -31,13 +31,15 @@ export function Card({ message, text, mentions, actions = {}, children }: Props)
   const appRenderer = useCardRenderer(card ?? { type: "" });
   const renderer = stored && card && isValid(card, message) ? appRenderer : undefined;
   const polls = usePollCard(!!poll);
+  const { callParts } = useLive("call parts");
+  const call = stored?.call && callParts && <callParts.Card message={stored} />;
   const words = (time?: ReactNode) => (
     <Text text={text} mentions={mentions} markdown={message.markdown}>
       {time}
     </Text>
   );
   const preview = link && <LinkCard link={link} />;
-  if (!renderer && !place && !polls)
+  if (!renderer && !place && !polls && !call)
     return (
       <>
         {preview}
@@ -51,7 +53,7 @@ export function Card({ message, text, mentions, actions = {}, children }: Props)
       <>
         {preview}
         {place && <Location place={place} />}
-        {text !== place?.text && words()}
+        {call ?? (text !== place?.text && words())}
       </>
     );
   return (

@@ -1,6 +1,7 @@
 import type { Kind, Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";
 import { eventText } from "./event-text.ts";
+import { callTitle } from "../base/call-title.ts";
 import { t } from "../base/i18n.ts";
 import type { Live } from "../state/live.ts";
 import { plain } from "./plain.ts";
@@ -28,6 +29,7 @@ export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, li
   if (m.deleted) return m.own ? t("You deleted this message") : t("This message was deleted");
   if (m.waiting) return t("Waiting for this message");
   if (m.unreadable) return m.unreadable === "history" ? t("Message not available on this device") : t("This message couldn’t be decrypted");
+  if (m.call) return callTitle(m.call, !!m.own);
   if (m.poll) return t("Poll: {question}", { question: inLine(m.poll.question) });
   if (m.kind === "audio" && !attachedOf(m).caption && attachedOf(m).files[0]?.waveform) return t("Voice message");
   if (m.kind !== "text")

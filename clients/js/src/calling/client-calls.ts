@@ -1,0 +1,109 @@
+import type { Connection, ConversationId, Events } from "../api.js";
+import type { Calls, CallState } from "../call-api.js";
+import { ParleyError, type Client } from "../index.js";
+import { CALL_ACTION_DECLINE } from "../wire/schema.js";
+import { Participation } from "./participation.js";
+import { Ringer } from "./ringer.js";
+import { Signals } from "./signals.js";
+
+/** ClientCalls implements `Calls`. It passes the client's events to the ringer and to the current call. */
+export class ClientCalls implements Calls {
+  state: CallState = { incoming: [] };
+  readonly #listeners = new Set<() => void>();
+  readonly #signals: Signals;
+  readonly #ringer: Ringer;
+  #latest: Participation | undefined;
+
+  constructor(client: Client) {
+    this.#signals = new Signals(client);
+    this.#ringer = new Ringer(this.#signals, () => this.#publish());
+    client.on("conversation", ({ id }) => this.#changed(id));
+    client.on("gone", ({ id }) => this.#changed(id));
+    client.on("amended", (e) => this.#amended(e));
+    client.on("connection", ({ connection }) => this.#connected(connection));
+    this.#connected(client.connection);
+  }
+
+  readonly subscribe = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
+
+  async start(id: ConversationId, { video = false } = {}): Promise<void> {
+    if (typeof video !== "boolean") throw new ParleyError("bad_request", "video must be true or false");
+    await this.#begin(this.#find(id).id, video)?.start();
+  }
+
+  async join(id: ConversationId): Promise<void> {
+    const c = this.#find(id);
+    await this.#begin(c.id, false)?.join(c.call);
+  }
+
+  async decline(reference: ConversationId): Promise<void> {
+    const { id, call } = this.#find(reference);
+    if (!call) return;
+    this.#ringer.silence(id);
+    this.#signals.markRead(id, call);
+    await this.#signals.ask(id, call, CALL_ACTION_DECLINE);
+  }
+
+  async leave({ locally = false } = {}): Promise<void> {
+    await this.#latest?.leave(locally);
+  }
+
+  async rejoin(): Promise<void> {
+    await this.#latest?.review("disconnect");
+  }
+
+  #find(id: ConversationId) {
+    const c = this.#signals.client.conversation(id);
+    if (!c) throw new ParleyError("unknown", `unknown conversation ${id}`);
+    return c;
+  }
+
+  /** Returns undefined if the client is already in this conversation's call. */
+  #begin(id: ConversationId, video: boolean): Participation | undefined {
+    if (this.state.current?.conversation === id) return undefined;
+    const next = new Participation(this.#signals, id, video, this.leave(), () => this.#publish());
+    this.#latest = next;
+    this.#ringer.silence(id);
+    this.#publish();
+    return next;
+  }
+
+  #changed(id: ConversationId): void {
+    this.#ringer.review(id);
+    if (this.state.current?.conversation === id) void this.#latest!.review("change");
+  }
+
+  #amended({ id, items, again }: Events["amended"]): void {
+    const inside = this.state.current?.conversation === id ? this.#latest : undefined;
+    for (const item of items) {
+      if (item.type !== "message") continue;
+      this.#ringer.amended(item);
+      inside?.amended(item);
+    }
+    if (!again) return;
+    this.#ringer.review(id, true);
+    void inside?.review("connection");
+  }
+
+  #connected({ status }: Connection): void {
+    if (status !== "online" && status !== "stopped") return;
+    for (const { id } of this.#signals.client.conversations()) this.#ringer.review(id, true);
+    void (status === "online" ? this.#latest?.review("connection") : this.leave({ locally: true }));
+  }
+
+  #publish(): void {
+    const { current, ended } = this.#latest ?? {};
+    const incoming = this.#ringer.incoming.filter((call) => call.conversation !== current?.conversation);
+    this.state = { incoming, ...(current && { current }), ...(ended && { ended }) };
+    for (const listener of this.#listeners) {
+      try {
+        listener();
+      } catch (e) {
+        (globalThis.reportError ?? console.error)(e);
+      }
+    }
+  }
+}

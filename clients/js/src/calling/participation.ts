@@ -1,0 +1,164 @@
+import type { ConversationId, Message, UserId } from "../api.js";
+import type { CurrentCall, EndedCall } from "../call-api.js";
+import { ParleyError } from "../index.js";
+import { CALL_ACTION_CHECK, CALL_ACTION_JOIN, CALL_ACTION_LEAVE, CALL_ACTION_START } from "../wire/schema.js";
+import { isOpen, isTransient, type Reply, type Signals } from "./signals.js";
+
+/** Participants take turns at starting a successor, this many milliseconds apart, because each that loses the race leaves a message. */
+const turnLength = 1_000;
+const turnsMax = 6;
+
+/** Participation is this client's part in one call and its successors. Its steps run one at a time. */
+export class Participation {
+  /** Undefined once it is over. */
+  current: CurrentCall | undefined;
+  ended: EndedCall | undefined;
+  /** The call in which the server counts this device, or 0. */
+  #entered = 0;
+  #users: readonly UserId[] = [];
+
+  constructor(
+    private readonly signals: Signals,
+    readonly id: ConversationId,
+    video: boolean,
+    /** The last step. At first it is the end of the previous participation, whose `leave` must not hit this one. */
+    private steps: Promise<void>,
+    private readonly changed: () => void,
+  ) {
+    this.current = { conversation: id, seq: 0, video, answered: false };
+  }
+
+  /** The first request keeps a call that would be refused from leaving a message. */
+  start(): Promise<void> {
+    return this.#step(async ({ video }) => {
+      if (!this.signals.client.supports("calls")) throw new ParleyError("unsupported", "the server does not offer calls");
+      const open = await this.signals.ask(this.id, 0, CALL_ACTION_CHECK);
+      await (open.seq ? this.#join(open.seq) : this.#create(video, 0));
+    });
+  }
+
+  join(seq: number | undefined): Promise<void> {
+    return this.#step(async () => {
+      if (!seq) throw new ParleyError("too_late", "the conversation has no open call");
+      await this.#join(seq);
+    });
+  }
+
+  /** Ends it at once, and notifies the server after the step that is running. */
+  leave(locally = false): Promise<void> {
+    this.#end(undefined);
+    this.steps = this.steps.then(async () => {
+      const seq = this.#entered;
+      this.#entered = 0;
+      if (seq && !locally) await this.signals.ask(this.id, seq, CALL_ACTION_LEAVE).catch(() => {}); // the server also sees the room empty
+    });
+    return this.steps;
+  }
+
+  amended({ seq, call }: Message): void {
+    if (!call) return;
+    // The end does not wait for a step, whose request may be slow.
+    if (seq === this.current?.seq && call.status !== "moved") this.#report(call);
+    void this.#step(async (current) => {
+      if (seq !== current.seq) return;
+      this.#users = call.users;
+      if (call.status !== "moved") this.#report(call);
+    });
+  }
+
+  /**
+   * Asks what has become of the call: if the conversation no longer lists it, after a new connection to the server,
+   * or after the media has disconnected. Only in the last case does the call depend on the reply.
+   */
+  review(after: "change" | "connection" | "disconnect"): Promise<void> {
+    const lost = after === "disconnect" ? this.current?.access : undefined;
+    return this.#step(async ({ seq, access, answered, video }) => {
+      if (after === "change" && this.signals.client.conversation(this.id)?.call === seq) return;
+      const renew = !!lost && lost === access;
+      const reply = await this.signals.ask(this.id, seq, CALL_ACTION_CHECK).catch((e: unknown) => {
+        if (renew || !isTransient(e)) throw e;
+      });
+      if (!reply || !this.current) return;
+      if (reply.status === "moved" && answered) return this.#move(seq, video);
+      this.#report(reply);
+      if (renew) await this.#join(seq);
+    }).catch(() => {});
+  }
+
+  /** A step that fails ends the participation. */
+  #step(run: (current: CurrentCall) => Promise<void>): Promise<void> {
+    const step = this.steps.then(() => this.current && run(this.current));
+    this.steps = step.catch(({ code, message }: ParleyError) => {
+      if (!this.current) return;
+      this.#end({ conversation: this.id, status: "ended", error: { code, message } });
+      void this.leave();
+    });
+    return step;
+  }
+
+  async #create(video: boolean, follows: number): Promise<void> {
+    const { signals, id } = this;
+    if (!this.current) return;
+    const own = await signals.sendCard(id, video);
+    let reply: Reply | undefined;
+    try {
+      if (!this.current) return;
+      reply = await signals.ask(id, own, CALL_ACTION_START, { video, follows });
+    } finally {
+      if (reply?.seq !== own) signals.withdraw(id, own);
+    }
+    this.#entered = reply.seq;
+    // An earlier card has a key that the removed member knows.
+    if (reply.seq <= follows) throw new ParleyError("too_late", "the call has ended");
+    this.#enter(reply, await signals.readCard(id, reply.seq));
+  }
+
+  async #join(seq: number): Promise<void> {
+    const card = this.current && (await this.signals.readCard(this.id, seq));
+    if (!card || !this.current) return;
+    const reply = await this.signals.ask(this.id, seq, CALL_ACTION_JOIN);
+    this.#entered = seq;
+    this.#enter(reply, card);
+  }
+
+  #enter({ seq, url, token, video, status }: Reply, { message, key }: { message: Message; key?: string }): void {
+    if (!this.current) return;
+    this.#users = message.call?.users ?? [];
+    this.signals.markRead(this.id, seq);
+    this.#set({ conversation: this.id, seq, video, answered: status === "active", access: { url, token, ...(key && { key }) } });
+  }
+
+  async #move(from: number, video: boolean): Promise<void> {
+    const { signals, id } = this;
+    this.#entered = 0;
+    this.#set({ conversation: id, seq: from, video, answered: true });
+    const place = this.#users.indexOf(signals.client.user);
+    const turn = place >= 0 && place < turnsMax ? place : turnsMax * (1 + Math.random());
+    const listed = () => signals.client.conversation(id)?.call ?? 0;
+    if (!(await signals.waitFor(id, turn * turnLength, () => listed() > from))) return this.#create(video, from);
+    const next = listed();
+    const { follows = 0 } = await signals.ask(id, next, CALL_ACTION_CHECK);
+    if (follows >= from) await this.#join(next);
+    else this.#report({ status: "ended" }); // the user has not answered that call
+  }
+
+  #report({ status }: Pick<Reply, "status">): void {
+    if (!isOpen({ status })) {
+      this.#entered = 0;
+      this.#end({ conversation: this.id, status });
+    } else if (status === "active" && this.current?.answered === false) {
+      this.#set({ ...this.current, answered: true });
+    }
+  }
+
+  #end(ended: EndedCall | undefined): void {
+    if (!this.current) return;
+    this.ended = ended;
+    this.#set(undefined);
+  }
+
+  #set(current: CurrentCall | undefined): void {
+    this.current = current;
+    this.changed();
+  }
+}

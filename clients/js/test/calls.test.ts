@@ -1,0 +1,200 @@
+// The state of calls, against a scripted server. web/test/calls has the tests with LiveKit.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { linkKey } from "../src/call.js";
+import { Signals } from "../src/calling/signals.js";
+import { callsOf } from "../src/calls.js";
+import { changesFixedCard } from "../src/encryption/poll-count.js";
+import { notificationOf } from "../src/host/notification.js";
+import type { Client } from "../src/index.js";
+import { fromHex } from "../src/wire/bytes.js";
+import type { Init } from "../src/wire/codec.js";
+import * as wire from "../src/wire/schema.js";
+import { message, refuse, room, state, withFake, type Fake } from "./fake.js";
+import { eventually, until } from "./wait.js";
+
+const actions = ["", "start", "join", "decline", "leave", "check"];
+const phases = ["", "ringing", "active", "missed", "declined", "ended"];
+const card = '{"type":"call","video":true}';
+const id = room();
+
+function valueOf(phase: string, follows = 0): Uint8Array {
+  const value = Buffer.alloc(34);
+  value.set(phase === "moved" ? [5, 3] : [phases.indexOf(phase), 1]);
+  value.writeUInt32LE(1e6, 10);
+  value.writeUInt32LE(phase === "ended" ? 66e6 : 0, 18);
+  value.writeUInt32LE(follows, 26);
+  return value;
+}
+
+const status = (seq: number, phase: string, ringMs = 0, follows = 0) => ({
+  callStatus: { seq, value: valueOf(phase, follows), ringMs, url: "ws://media", token: `token ${seq}` },
+});
+
+/** Returns ann's calls, and what the server can do. */
+async function scene(fake: Fake) {
+  const { c, s } = await fake.online([state()], {}, { features: ["cards", "calls"] });
+  s.auto.profiles = true;
+  let [version, last, amended] = [1, 0, 0];
+  const taken = new Set<wire.Request>();
+  async function take(what: string, is: (q: wire.Request) => unknown) {
+    const found = await until(what, () => s.seen.find((q) => !taken.has(q) && is(q)));
+    taken.add(found);
+    return found;
+  }
+  const asked = (what: string) => take(what, ({ call }) => call && `${actions[call.action]} ${call.seq}` === what);
+  const post = (m: Init<wire.Message> = {}) => s.say({ message: message(++last, { card, version: ++version, ...m }) });
+  return {
+    c,
+    s,
+    calls: callsOf(c),
+    take,
+    asked,
+    post,
+    answer: async (what: string, reply: Init<wire.ServerMessage>) => s.reply(await asked(what), reply),
+    async storeCard() {
+      const q = await take("a card", ({ send }) => send);
+      assert.equal(q.send!.card, card);
+      s.reply(q, { sent: { seq: last + 1, version: version + 1, at: 1 } });
+      post({ from: "ann", stream: q.send!.stream, number: q.send!.number, text: q.send!.text });
+    },
+    annotate(seq: number, phase: string, mine = "") {
+      const own = wire.ANNOTATION_CALL_ANSWER;
+      const annotations = [
+        { type: wire.ANNOTATION_CALL, value: valueOf(phase) },
+        { type: own, mine: fromHex(mine), tallies: [{ count: 2, users: ["ann", "bob"] }] },
+      ];
+      amended = ++version;
+      const call = phase === "ringing" || phase === "active" ? seq : 0;
+      s.say(
+        { amendment: { conversation: fromHex(id), seq, version, annotations, own } },
+        { state: state({ version, amended, last, call }) },
+      );
+    },
+  };
+}
+
+type Scene = Awaited<ReturnType<typeof scene>>;
+
+const scripted = (name: string, run: (x: Scene) => Promise<void>) =>
+  test(
+    name,
+    withFake(async (fake) => run(await scene(fake))),
+  );
+
+async function ring(x: Scene): Promise<void> {
+  x.post();
+  x.annotate(1, "ringing");
+  await x.answer("check 1", status(1, "ringing", 60_000));
+  await eventually(() => x.calls.state.incoming, [{ conversation: id, seq: 1, from: "bob", video: true }]);
+}
+
+async function talk(x: Scene): Promise<void> {
+  await ring(x);
+  await Promise.all([x.calls.join(id), x.answer("join 1", status(1, "active"))]);
+}
+
+const silencers: Record<string, (x: Scene) => unknown> = {
+  "another device answers": (x) => x.annotate(1, "active", "0100"),
+  "another device declines": (x) => x.annotate(1, "ringing", "0200"),
+  "the caller hangs up": (x) => x.annotate(1, "missed"),
+  "the message expires": (x) => x.s.say({ expired: { conversation: fromHex(id), version: 4, ranges: [{ from: 1, to: 1 }] } }),
+  "the user declines": (x) => Promise.all([x.calls.decline(id), x.answer("decline 1", status(1, "declined"))]),
+  "the client closes": (x) => x.c.close(),
+};
+for (const [name, act] of Object.entries(silencers)) {
+  scripted(`the ringing stops when ${name}`, async (x) => {
+    await ring(x);
+    await act(x);
+    await until("silence", () => x.calls.state.incoming.length === 0, 50_000); // before the ring time is over
+  });
+}
+
+scripted("only the server makes a card ring, and only for its time", async (x) => {
+  const rung: number[][] = [];
+  x.calls.subscribe(() => rung.push(x.calls.state.incoming.map(({ seq }) => seq)));
+  x.post();
+  for (const seq of [2, 3]) {
+    x.post();
+    x.annotate(seq, "ringing");
+    await x.answer(`check ${seq}`, status(seq, "ringing", seq === 2 ? 0 : 10));
+  }
+  await eventually(() => rung, [[3], []]);
+});
+
+scripted("an answered call is read, gets a new token after a disconnect, and ends with its duration", async (x) => {
+  await talk(x);
+  const access = { url: "ws://media", token: "token 1" };
+  assert.deepEqual(x.calls.state, { incoming: [], current: { conversation: id, seq: 1, video: true, answered: true, access } });
+  await eventually(() => x.c.conversation(id)!.read, 1);
+  const renewed = { callStatus: { ...status(1, "active").callStatus, token: "new" } };
+  await Promise.all([x.calls.rejoin(), x.answer("check 1", status(1, "active")), x.answer("join 1", renewed)]);
+  assert.equal(x.calls.state.current.access.token, "new");
+  x.annotate(1, "ended", "0100");
+  await eventually(() => x.calls.state, { incoming: [], ended: { conversation: id, status: "ended" } });
+  await eventually(() => x.c.conversation(id)!.preview?.call?.duration, 65);
+});
+
+scripted("a refused call reports its cause, and sends no message", async (x) => {
+  const refusal = refuse(1008, { name: "slow_mode", retryAfterMs: 1 });
+  await Promise.all([assert.rejects(x.calls.start(id), { code: "slow_mode" }), x.answer("check 0", refusal)]);
+  assert.equal(x.calls.state.ended?.error?.code, "slow_mode");
+  assert.ok(!x.s.seen.some((q) => q.send));
+  await assert.rejects(x.calls.join(id), { code: "too_late" });
+  await assert.rejects(x.calls.start(room(2)), { code: "unknown" });
+});
+
+scripted("the second of two callers joins the first, and deletes their own message", async (x) => {
+  const started = x.calls.start(id, { video: true });
+  await x.answer("check 0", { callStatus: {} });
+  x.post();
+  await x.storeCard();
+  await x.answer("start 2", status(1, "active"));
+  await started;
+  assert.equal(x.calls.state.current?.access?.token, "token 1");
+  assert.deepEqual((await x.take("a deletion", (q) => q.delete)).delete!.ranges, [{ from: 2, to: 2 }]);
+});
+
+scripted("hanging up during the start ends the call on the server", async (x) => {
+  void x.calls.start(id, { video: true });
+  await x.answer("check 0", { callStatus: {} });
+  await x.storeCard();
+  const start = await x.asked("start 1");
+  const left = x.calls.leave();
+  x.s.reply(start, status(1, "ringing"));
+  await Promise.all([left, x.answer("leave 1", status(1, "missed"))]);
+  assert.deepEqual(x.calls.state, { incoming: [] });
+});
+
+scripted("a moved call continues in a successor", async (x) => {
+  await talk(x);
+  x.annotate(1, "moved", "0100");
+  await x.answer("check 1", status(1, "moved"));
+  await x.storeCard();
+  const start = await x.asked("start 2");
+  assert.equal(start.call!.follows, 1);
+  x.s.reply(start, status(2, "active", 0, 1));
+  await eventually(() => x.calls.state.current?.access?.token, "token 2");
+});
+
+test("an encrypted conversation accepts only a key that was encrypted", async () => {
+  const key = Buffer.alloc(32, 255).toString("base64");
+  const read = (seq: number, card: unknown) =>
+    new Signals({
+      [linkKey]: { call: async () => false },
+      conversation: () => ({ last: 9, encryptedSince: 5 }),
+      history: async () => ({ items: [{ type: "message", card }] }),
+    } as unknown as Client).readCard(id, seq);
+  assert.equal((await read(6, { type: "call", key })).key, key);
+  await assert.rejects(read(4, { type: "call", key }), { code: "encrypted" });
+  for (const bad of [undefined, { type: "call" }, { type: "call", key: "" }, { type: "shop.offer", key }]) {
+    await assert.rejects(read(6, bad), { code: "encrypted" });
+  }
+  assert.ok(changesFixedCard(card, "") && changesFixedCard("", card));
+});
+
+test("a phone's notification says for how long to ring", () => {
+  const conversation = "00000000-0000-0000-0000-000000000001";
+  const push = notificationOf({ parley: { type: "message", user: "ann", conversation, seq: 1, call: "video", ring_ms: 44_000 } });
+  assert.deepEqual([push?.action, push?.ring, push?.video], ["show", 44_000, true]);
+});

@@ -1,0 +1,160 @@
+import type { ConversationId, Failure } from "@parleychat/client";
+import { callsOf, type CallAccess, type Calls, type CurrentCall, type EndedCall } from "@parleychat/client/calls";
+import { t } from "../base/i18n.ts";
+import { useLive, type Live } from "../state/live.ts";
+import { explain, toast } from "../ui/Toasts.tsx";
+import { Capture } from "./capture.ts";
+import type { MediaRoom } from "./livekit-room.ts";
+
+/** A call that ends after its media has been down for this many milliseconds has failed, whichever side gave up first. */
+const outageMin = 8_000;
+/** How long a failed connection waits for the news that the call has ended or moved, which also closes its room. */
+const endWait = 1_500;
+
+const loadMedia = () => import("./livekit-room.ts");
+
+const mediaText = () => t("Sound and video couldn’t connect. A firewall may be blocking them, or the call server is down.");
+
+const refusalText = (e: Failure): string =>
+  explain(e, {
+    unsupported: e.message.replace(/^unsupported: /, ""), // a development server says how to install LiveKit
+    unavailable: t("The call server can’t be reached. You can still send messages."),
+    slow_mode: t("You have called too often. Try again later."),
+    too_late: t("This call has ended."),
+    encrypted: t("This device doesn’t have the key for this call."),
+  });
+
+/** CallSession joins the SDK's call to the devices and to LiveKit. Its topic is "calls", and "media" for changes within a call. */
+export class CallSession {
+  readonly calls: Calls;
+  readonly capture = new Capture(() => {
+    this.room?.publish();
+    this.live.changed("media");
+  });
+  room: MediaRoom | undefined;
+  minimized = false;
+  /** Why the last call failed, until the user dismisses it. */
+  failure = "";
+  /** When this tab saw the answer, as `performance.now()` counts. */
+  answeredAt: number | undefined;
+  private current: CurrentCall | undefined;
+  private downSince: number | undefined;
+
+  constructor(private readonly live: Live) {
+    this.calls = callsOf(live.client);
+  }
+
+  /** Follows the SDK's calls until the returned function is called, which also hangs up. */
+  run(): () => void {
+    const unsubscribe = this.calls.subscribe(() => this.follow());
+    this.follow();
+    return () => {
+      void this.calls.leave();
+      this.capture.closeAll();
+      unsubscribe();
+    };
+  }
+
+  /** Calls a conversation. Nobody is rung unless the microphone works. */
+  async start(id: ConversationId, video: boolean): Promise<void> {
+    if (this.current) return this.setMinimized(false);
+    if (await this.capture.open("microphone")) return this.calls.start(id, { video }).catch(() => this.releaseIfIdle());
+    const problem = this.capture.problems.get("microphone");
+    if (problem && !this.current) this.fail(problem);
+  }
+
+  /** Answers or joins a call. Without a microphone, the user can still listen. */
+  join(id: ConversationId, camera: boolean): void {
+    if (this.current?.conversation === id) return this.setMinimized(false);
+    this.calls.join(id).catch(() => undefined); // the state has the cause
+    if (this.current && camera) void this.capture.open("camera");
+  }
+
+  setMinimized(minimized: boolean): void {
+    this.minimized = minimized;
+    this.live.changed("calls");
+  }
+
+  dismissFailure(): void {
+    this.failure = "";
+    this.live.changed("calls");
+  }
+
+  private releaseIfIdle(): void {
+    if (!this.current) this.capture.closeAll();
+  }
+
+  private fail(text: string): void {
+    void this.calls.leave();
+    this.failure = text;
+    this.live.changed("calls");
+  }
+
+  private follow(): void {
+    const { current, ended, incoming } = this.calls.state;
+    const before = this.current;
+    this.current = current;
+    if (current?.access !== before?.access) {
+      this.room?.close();
+      this.room = undefined;
+      if (current?.access) void this.connect(current.access);
+    }
+    if (current && !before) this.begin(current);
+    if (before && !current) this.end(ended);
+    if (current?.answered) this.answeredAt ??= performance.now();
+    if (incoming.length > 0) loadMedia().catch(() => undefined); // so that an answer need not wait for it
+    this.live.changed("calls");
+  }
+
+  /** `video` is set at this point only if the user has started a video call. */
+  private begin({ video }: CurrentCall): void {
+    this.minimized = false;
+    this.failure = "";
+    if (!this.capture.wants("microphone")) void this.capture.open("microphone");
+    if (video) void this.capture.open("camera");
+  }
+
+  private end(ended: EndedCall | undefined): void {
+    const outage = performance.now() - (this.downSince ?? Infinity);
+    this.capture.closeAll();
+    this.answeredAt = this.downSince = undefined;
+    if (!ended) return;
+    if (ended.error) this.failure = refusalText(ended.error);
+    else if (outage > outageMin) this.failure = mediaText();
+    else if (ended.status === "declined") toast(t("Call declined"));
+    else toast(ended.status === "missed" ? t("No answer") : t("Call ended"));
+  }
+
+  private async connect(access: CallAccess): Promise<void> {
+    const wanted = () => this.current?.access === access;
+    const media = await loadMedia().catch(() => undefined);
+    if (!wanted()) return;
+    if (!media) return this.fail(t("This screen couldn’t be loaded. Check your connection and reload the page."));
+    if (access.key && !media.canEncrypt()) return this.fail(t("This browser can’t encrypt calls. Update it, or use another."));
+    try {
+      this.room = new media.MediaRoom(access, this.capture, {
+        changed: () => {
+          this.downSince = this.room?.connected ? undefined : (this.downSince ?? performance.now());
+          this.live.changed("media");
+        },
+        lost: (replaced) => void (replaced ? this.calls.leave({ locally: true }) : this.calls.rejoin()),
+        unpublishable: (source) => {
+          this.capture.close(source);
+          this.capture.problems.set(source, mediaText());
+        },
+      });
+      await this.room.connect();
+    } catch {
+      setTimeout(() => wanted() && this.fail(mediaText()), endWait);
+    }
+  }
+}
+
+const sessions = new WeakMap<Live, CallSession>();
+
+/** Returns the client's session, and renders again when its calls or one of the topics change. */
+export function useSession(...topics: string[]): CallSession {
+  const live = useLive("calls", ...topics);
+  if (!sessions.has(live)) sessions.set(live, new CallSession(live));
+  return sessions.get(live)!;
+}

@@ -1,0 +1,235 @@
+// Calls in the messenger, with real media. See run.sh.
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import { serious } from "../axe.mjs";
+import { begin, makeGroup, mark, message, open, reconnect, row, write } from "../browser.mjs";
+import { until } from "../wait.mjs";
+import {
+  call,
+  capturing,
+  inject,
+  liveKitUrl,
+  over,
+  press,
+  received,
+  receives,
+  ringing,
+  startStage,
+  together,
+  turnEncryptionOn,
+} from "./stage.mjs";
+
+let stage;
+let round = 0;
+before(async () => (stage = await startStage()));
+afterEach(() => stage.closePages());
+after(() => stage?.stop());
+
+const named = (name) => `${name}${round}`;
+
+/** Logs new users in, and opens a conversation of them all: a direct one for two, and otherwise a group. */
+async function meet(...names) {
+  round++;
+  const pages = await Promise.all(names.map((name) => stage.logIn(named(name))));
+  if (names.length === 2) await begin(pages[0], named(names[1]));
+  else await makeGroup(pages[0], "Team", ...names.slice(1).map(named));
+  await write(pages[0], "Hello");
+  for (const page of pages.slice(1)) await open(page, names.length === 2 ? named(names[0]) : "Team");
+  return pages;
+}
+
+async function fails(page, cause) {
+  await page.getByRole("dialog", { name: "Call failed" }).getByText(cause).waitFor();
+  await press(page, "Close");
+  await over(page);
+}
+
+const card = (page, text) => page.locator(".call-card", { hasText: text }).last().waitFor();
+const tones = (page) => page.evaluate(() => globalThis.probe.tones.filter(({ state }) => state === "running").length);
+const keys = (page) => page.evaluate(() => globalThis.probe.keys);
+const becomes = (what, look, want) => until(what, look, (got) => String(got) === String(want));
+
+test("direct: both of Bob's devices ring, he answers on one, and the other stops", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  const other = await stage.logIn(named("bob"));
+  const tab = await other.context().newPage();
+  await tab.goto(`${stage.server.url}/#chats`);
+  await open(tab, named("ann"));
+  const fetched = await ann.evaluate(() => performance.getEntriesByType("resource").map(({ name }) => name));
+  assert.doesNotMatch(fetched.join(), /livekit/);
+
+  await press(ann, "Video call");
+  for (const page of [bob, other, tab]) await ringing(page).waitFor();
+  const sounds = async () => [await tones(bob), (await tones(other)) + (await tones(tab))];
+  await becomes("one tone on each device", sounds, [1, 1]);
+  await bob.keyboard.type("still typing\n");
+  assert.deepEqual(await serious(bob), []);
+  assert.deepEqual(await capturing(bob), []);
+  await press(bob, "Answer");
+  await over(other, tab);
+  await becomes("silence", sounds, [0, 0]);
+  await together(ann, bob);
+  assert.deepEqual(await serious(bob), []);
+
+  const muted = bob.getByRole("img", { name: "Microphone off" });
+  await press(ann, "Turn microphone off");
+  await muted.waitFor();
+  await press(ann, "Turn microphone on");
+  await muted.waitFor({ state: "detached" });
+  await press(ann, "Turn camera off");
+  await bob.locator(".call-tile:not(.self) .avatar").waitFor();
+  assert.deepEqual(await capturing(ann), ["audio"]);
+  await press(ann, "Turn camera on");
+  await press(ann, "Share screen");
+  await bob.locator(".call-shared video").waitFor();
+  await receives(bob, 2, 1);
+  await press(ann, "Stop sharing");
+  await press(ann, "Call settings");
+  await ann.getByRole("combobox", { name: "Microphone" }).selectOption({ label: "Fake Audio Input 2" });
+  await becomes("the chosen microphone", () => ann.evaluate(() => globalThis.probe.tracks.at(-1).label), "Fake Audio Input 2");
+  await press(ann, "Close");
+
+  await press(bob, "Show chats");
+  await makeGroup(bob, "Elsewhere", named("ann"));
+  await receives(bob, 0, 1);
+  await receives(ann, 1);
+  await press(bob, "Hang up");
+  await over(ann, bob);
+  await card(ann, /Video call\d+:\d\d/);
+});
+
+test("history: a missed call can be called back, and declined", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await press(ann, "Voice call");
+  await ringing(bob).waitFor();
+  assert.deepEqual(await capturing(ann), ["audio"]);
+  await press(ann, "Hang up");
+  await card(ann, "No answer");
+  await row(bob, named("ann")).getByText("Missed voice call").waitFor();
+  await press(bob, "Call back");
+  await press(ann, "Decline");
+  await card(bob, "Call declined");
+  await over(ann, bob);
+});
+
+test("at once: two users who call each other meet in one call, with one key", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await turnEncryptionOn(ann, bob);
+  const buttons = await Promise.all([ann, bob].map((page) => page.getByLabel("Video call", { exact: true }).elementHandle()));
+  await Promise.all(buttons.map((button) => button.dispatchEvent("click")));
+  await together(ann, bob);
+  assert.equal(await ann.locator(".call-card").count(), 1);
+});
+
+test("encrypted: frames are decoded with the key, and not with a wrong one", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await turnEncryptionOn(ann, bob);
+  await call(ann, bob);
+  await bob.locator(".call-lock").waitFor();
+  await press(ann, "Hang up");
+  await over(ann, bob);
+
+  await inject(bob, { wrongKey: true });
+  await press(ann, "Video call");
+  await press(bob, "Answer");
+  for (const page of [ann, bob]) {
+    const look = async () => (await received(page)).find(({ kind }) => kind === "video");
+    const video = await until("video packets", look, (track) => track?.packetsReceived > 20);
+    assert.equal(video.framesDecoded ?? 0, 0);
+  }
+});
+
+test("group: three people talk, one rejoins after a reload, and two go on with a new key when the third is removed", async () => {
+  const [ann, bob, cat] = await meet("ann", "bob", "cat");
+  await turnEncryptionOn(ann, bob, cat);
+  await call(ann, bob, cat);
+  await cat.reload();
+  await press(cat, "Join with video");
+  await together(ann, bob, cat);
+
+  const socket = await cat.evaluate(() => globalThis.probe.sockets.findLast(({ url }) => url.includes("access_token")).url);
+  const validate = () => fetch(`${liveKitUrl}/rtc/validate?access_token=${new URL(socket).searchParams.get("access_token")}`);
+  assert.equal((await validate()).status, 200);
+  await press(ann, "Show chats");
+  await ann.getByRole("button", { name: `Options for ${named("cat")}` }).click();
+  await ann.getByRole("menuitem", { name: /^Remove/ }).click();
+  await press(ann, "Remove");
+  await over(cat);
+  await ann.locator(".call-return").click();
+  for (const page of [ann, bob]) await becomes("a second key", async () => new Set(await keys(page)).size, 2);
+  await together(ann, bob);
+  assert.equal((await validate()).status, 404);
+  await becomes("one call in the history", () => bob.locator(".call-card").count(), 1);
+});
+
+test("deleted: a call outlasts its message, and a muted microphone stays off", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await call(ann, bob);
+  await press(ann, "Turn microphone off");
+  await press(ann, "Show chats");
+  await message(ann, "Video call", "Delete");
+  await press(ann, "Delete for everyone");
+  await bob.locator(".bubble", { hasText: "This message was deleted" }).first().waitFor();
+  await card(bob, "Call in progress");
+  await receives(bob, 1, 0);
+  await receives(ann, 0, 1);
+  assert.ok(await ann.evaluate(() => globalThis.probe.tracks.every((track) => track.kind === "video" || !track.enabled)));
+});
+
+test("devices: a refused microphone, a missing camera and a firewall each show their cause", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await inject(ann, { refuse: { audio: "NotAllowedError" } });
+  await press(ann, "Video call");
+  await fails(ann, "The microphone is blocked");
+  assert.equal(await bob.locator(".call-card").count(), 0);
+
+  await inject(ann, { refuse: { video: "NotFoundError" } });
+  await inject(bob, { refuse: { audio: "NotAllowedError" } });
+  await press(ann, "Video call");
+  await press(bob, "Answer");
+  await ann.getByText("No camera was found").waitFor();
+  await bob.getByText("The microphone is blocked").waitFor();
+  await Promise.all([receives(ann, 1, 0), receives(bob, 0, 1)]);
+  await press(ann, "Hang up");
+  await over(ann, bob);
+
+  await inject(ann, { firewall: true });
+  await press(ann, "Voice call");
+  await fails(ann, "Sound and video couldn’t connect");
+  await over(bob);
+});
+
+test("stranger: nobody can ring again and again", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  for (let i = 0; i < 3; i++) {
+    await press(ann, "Voice call");
+    await press(bob, "Decline");
+    await over(ann);
+  }
+  await press(ann, "Voice call");
+  await fails(ann, "You have called too often");
+});
+
+test("kills: a call outlasts Parley, and ends with LiveKit or a browser", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await call(ann, bob);
+  await stage.server.kill();
+  await together(ann, bob);
+  await stage.server.start();
+  await Promise.all([ann, bob].map(reconnect));
+  await together(ann, bob);
+
+  await stage.liveKit.kill();
+  for (const page of [ann, bob]) await fails(page, /call server/);
+  await press(ann, "Voice call");
+  await fails(ann, /call server/);
+  await write(ann, "Chat goes on");
+  await mark(ann, "Chat goes on", "read");
+  await stage.liveKit.start();
+  await call(ann, bob);
+
+  await bob.context().close();
+  await over(ann);
+  await call(ann, await stage.logIn(named("bob")));
+  assert.equal(await ann.locator(".call-card").count(), 3);
+});
