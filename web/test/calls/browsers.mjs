@@ -1,13 +1,16 @@
 // Calls in the messenger, with real media. See run.sh.
 import assert from "node:assert/strict";
+import { dirname } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { serious } from "../axe.mjs";
-import { begin, makeGroup, mark, message, open, reconnect, row, write } from "../browser.mjs";
+import { begin, logIn, makeGroup, mark, message, open, reconnect, row, write } from "../browser.mjs";
+import { startServer } from "../server.mjs";
 import { until } from "../wait.mjs";
 import {
   call,
   capturing,
   inject,
+  liveKitBinary,
   liveKitUrl,
   over,
   press,
@@ -96,6 +99,15 @@ test("direct: both of Bob's devices ring, he answers on one, and the other stops
   await press(bob, "Hang up");
   await over(ann, bob);
   await card(ann, /Video call\d+:\d\d/);
+});
+
+test("development: the server starts LiveKit by itself", async (t) => {
+  process.env.PATH += `:${dirname(liveKitBinary)}`;
+  const server = await startServer(["serve", "--dev"]);
+  t.after(() => server.stop());
+  const [ann, bob] = await Promise.all(["ann", "bob"].map((name) => logIn(stage.browser, server, name)));
+  await begin(ann.page, "bob");
+  await call(ann.page, bob.page);
 });
 
 test("history: a missed call can be called back, and declined", async () => {

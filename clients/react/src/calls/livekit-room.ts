@@ -1,6 +1,7 @@
 // The only module that imports LiveKit's client. It is loaded when a call rings or starts.
 import {
   ConnectionState,
+  DefaultReconnectPolicy,
   DisconnectReason,
   Encryption_Type,
   ExternalE2EEKeyProvider,
@@ -54,6 +55,9 @@ const changes = [
   RoomEvent.TrackUnsubscribed,
 ] as const;
 
+/** The pauses between attempts, in milliseconds. They add up to about the time for which the server waits for a participant. */
+const reconnectPolicy = new DefaultReconnectPolicy([0, 300, 1_200, 2_500, 4_000, 4_000, 4_000]);
+
 export const canEncrypt = (): boolean => isE2EESupported();
 
 /** MediaRoom is one connection to LiveKit. It publishes what is captured, and plays the others' sound. */
@@ -74,7 +78,13 @@ export class MediaRoom {
       const worker = new Worker(new URL("./call-worker.js", import.meta.url), { type: "module" });
       this.encryption = { keyProvider: new ExternalE2EEKeyProvider(), worker };
     }
-    this.room = new Room({ adaptiveStream: true, dynacast: true, stopLocalTrackOnUnpublish: false, encryption: this.encryption });
+    this.room = new Room({
+      adaptiveStream: true,
+      dynacast: true,
+      stopLocalTrackOnUnpublish: false,
+      encryption: this.encryption,
+      reconnectPolicy,
+    });
     for (const event of changes) this.room.on(event, () => this.update());
     this.room.on(RoomEvent.TrackSubscribed, (track, _, from) => {
       if (track.kind === Track.Kind.Audio && this.trusts(from)) track.attach();

@@ -58,9 +58,11 @@ export class CallSession {
   /** Calls a conversation. Nobody is rung unless the microphone works. */
   async start(id: ConversationId, video: boolean): Promise<void> {
     if (this.current) return this.setMinimized(false);
-    if (await this.capture.open("microphone")) return this.calls.start(id, { video }).catch(() => this.releaseIfIdle());
+    const opened = await this.capture.open("microphone");
+    if (this.current) return; // the user has answered a call meanwhile
+    if (opened) return this.calls.start(id, { video }).catch(() => this.releaseIfIdle());
     const problem = this.capture.problems.get("microphone");
-    if (problem && !this.current) this.fail(problem);
+    if (problem) this.fail(problem);
   }
 
   /** Answers or joins a call. Without a microphone, the user can still listen. */
