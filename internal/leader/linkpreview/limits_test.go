@@ -91,7 +91,8 @@ func TestDrippingResponsesEnd(t *testing.T) {
 		"TLS handshake": {"https://news.example/", "\x16\x03\x03\x10\x00", "", fetchTimeout},
 		"headers":       {siteURL, "HTTP/1.1 200 OK\r\nServer: ", "", fetchTimeout},
 		"head":          {siteURL, headers + "<title>", "", fetchTimeout},
-		"body":          {siteURL, headers + "<title>News</title></head>", "News", 0},
+		"body":          {siteURL, headers + "<title>News</title></head>", "News", fetchTimeout},
+		"complete head": {siteURL, headers + pageWithImage("data:") + "<meta property=og:title content=News></head>", "News", 0},
 		"image":         {siteURL, headers + pageWithImage("/") + "</head>", "News", fetchTimeout},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -1,149 +1,107 @@
 package linkpreview
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"mime"
 	"net/http"
+	"net/url"
+	"path"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/net/html"
-	"golang.org/x/net/html/charset"
-	"golang.org/x/text/encoding"
 
 	"github.com/parleychat/parley/internal/text/textcut"
 )
 
 const (
-	pageMax        = 1 << 20 // bytes after decompression
+	pageMax        = 2 << 20 // bytes after decompression
 	titleMax       = 200     // code points
 	descriptionMax = 400
+	refreshesMax   = 2
 )
 
 // page is what a web page says about itself.
 type page struct {
 	title, description string
 	image              string // an absolute URL, or empty
+	next               string // the target of a meta refresh, or empty
 }
 
+// fetchPage follows meta refreshes, each of which is checked like any other URL.
 func (f *Fetcher) fetchPage(ctx context.Context, link string) (p page, err error) {
-	err = f.get(ctx, link, "text/html, application/xhtml+xml", func(r *http.Response) error {
-		h, err := readHead(r.Body, r.Header.Get("Content-Type"))
-		if err != nil {
+	for range 1 + refreshesMax {
+		err = f.get(ctx, link, "text/html, application/xhtml+xml, image/*;q=0.1", func(r *http.Response) (err error) {
+			p, err = readPage(r.Body, r.Header.Get("Content-Type"), r.Request.URL)
 			return err
+		})
+		if err != nil || p.next == "" {
+			return p, err
 		}
-		p.title = cmp.Or(displayText(h["og:title"], titleMax), displayText(h["title"], titleMax))
-		p.description = cmp.Or(displayText(h["og:description"], descriptionMax), displayText(h["description"], descriptionMax))
-		if image, err := r.Request.URL.Parse(h["og:image"]); err == nil && h["og:image"] != "" {
-			p.image = image.String()
-		}
-		return nil
-	})
-	return p, err
-}
-
-// head has the first value of each element that a preview needs.
-type head map[string]string
-
-func (h head) add(name, value string) {
-	h[name] = cmp.Or(h[name], strings.TrimSpace(value))
-}
-
-// readHead reads a document up to the end of its head. It scans twice, because the character set may be declared after the title.
-func readHead(body io.Reader, contentType string) (head, error) {
-	mediaType, _, _ := mime.ParseMediaType(contentType)
-	if mediaType != "text/html" && mediaType != "application/xhtml+xml" {
-		return nil, errUnusable
+		link = p.next
 	}
-	var raw bytes.Buffer
-	undecoded, err := scanHead(io.TeeReader(io.LimitReader(body, pageMax), &raw))
+	return page{}, errUnusable
+}
+
+func readPage(body io.Reader, contentType string, address *url.URL) (page, error) {
+	switch mediaType, _, _ := mime.ParseMediaType(contentType); mediaType {
+	case "image/jpeg", "image/png", "image/gif", "image/webp":
+		return page{title: displayText(path.Base(address.Host+address.Path), titleMax), image: address.String()}, nil
+	case "text/html", "application/xhtml+xml":
+	default:
+		return page{}, errUnusable
+	}
+	h, err := readTags(body, contentType)
 	if err != nil {
-		return nil, err
+		return page{}, err
 	}
-	return scanHead(encodingOf(raw.Bytes(), contentType, undecoded).NewDecoder().Reader(&raw))
+	base, err := address.Parse(h["base"])
+	if err != nil {
+		base = address
+	}
+	p := page{title: h.text(titleTags, titleMax), description: h.text(descriptionTags, descriptionMax)}
+	for _, name := range imageTags {
+		p.image = cmp.Or(p.image, resolve(base, unescape(h[name])))
+	}
+	if refresh := promptRefresh.FindStringSubmatch(h["refresh"]); refresh != nil && !h.complete() {
+		if next := resolve(base, strings.Trim(refresh[1], `'" `)); next != resolve(address, address.String()) {
+			p.next = next
+		}
+	}
+	return p, nil
 }
 
-// encodingOf completes charset.DetermineEncoding, which looks at only the first kilobyte.
-func encodingOf(raw []byte, contentType string, undecoded head) encoding.Encoding {
-	guess, _, certain := charset.DetermineEncoding(raw, contentType)
-	if certain {
-		return guess
+// promptRefresh captures the target of a refresh within five seconds. A later one ends a session or reloads the news.
+var promptRefresh = regexp.MustCompile(`(?i)^[0-5](?:\.\d*)?[;,\s]+(?:url\s*=\s*)?(.*)`)
+
+// resolve returns an absolute HTTP URL without a fragment, or the empty string.
+func resolve(base *url.URL, reference string) string {
+	u, err := base.Parse(reference)
+	if err != nil || reference == "" || (u.Scheme != "http" && u.Scheme != "https") {
+		return ""
 	}
-	// A declaration that was readable as ASCII is not in UTF-16, whatever it says.
-	if declared, name := charset.Lookup(undecoded["charset"]); declared != nil && !strings.HasPrefix(name, "utf-16") {
-		return declared
-	}
-	for _, value := range undecoded {
-		if !utf8.ValidString(value) {
-			return guess
-		}
-	}
-	return encoding.Nop
+	u.Fragment = ""
+	return u.String()
 }
 
-func scanHead(r io.Reader) (head, error) {
-	h, tokens := head{}, html.NewTokenizer(r)
-	for {
-		switch tokens.Next() {
-		case html.ErrorToken:
-			if errors.Is(tokens.Err(), io.EOF) {
-				return h, nil
-			}
-			return nil, tokens.Err()
-		case html.EndTagToken:
-			if name, _ := tokens.TagName(); string(name) == "head" {
-				return h, nil
-			}
-		case html.StartTagToken, html.SelfClosingTagToken:
-			switch name, _ := tokens.TagName(); string(name) {
-			case "body":
-				return h, nil
-			case "meta":
-				h.addMeta(tokens)
-			case "title":
-				if tokens.Next() == html.TextToken {
-					h.add("title", string(tokens.Text()))
-				}
-			}
-		default:
-		}
-	}
-}
-
-// addMeta reads the attributes of a meta element. Pages put Open Graph's names into property, name or both.
-func (h head) addMeta(tokens *html.Tokenizer) {
-	var names []string
-	var content string
-	for more := true; more; {
-		var key, value []byte
-		key, value, more = tokens.TagAttr()
-		switch string(key) {
-		case "property", "name", "http-equiv":
-			names = append(names, strings.ToLower(string(value)))
-		case "content":
-			content = string(value)
-		case "charset":
-			h.add("charset", string(value))
-		}
-		if len(names) > 3 { // it repeats an attribute
-			return
-		}
-	}
+// text returns the first of the named values that shows anything.
+func (h tags) text(names []string, limit int) string {
 	for _, name := range names {
-		switch name {
-		case "og:title", "og:description", "og:image", "description":
-			h.add(name, content)
-		case "content-type":
-			_, parameters, _ := mime.ParseMediaType(content)
-			h.add("charset", parameters["charset"])
+		if text := displayText(unescape(h[name]), limit); text != "" {
+			return text
 		}
 	}
+	return ""
 }
+
+var entity = regexp.MustCompile(`&#?\w+;`)
+
+// unescape decodes what a site has escaped twice. It requires the semicolon, so that "?a&copy=1" stays.
+func unescape(text string) string { return entity.ReplaceAllStringFunc(text, html.UnescapeString) }
 
 // displayText returns one line of at most limit code points, without control characters or bidirectional controls.
 func displayText(text string, limit int) string {

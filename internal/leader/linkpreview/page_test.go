@@ -15,7 +15,7 @@ func TestTitleAndDescription(t *testing.T) {
 	for name, c := range map[string]struct{ charset, page, title, description string }{
 		"plain":      {"", plain + `<meta property="og:title" content=" ">`, "Plain", "About"},
 		"Open Graph": {"", plain + `<meta content="A &amp; B" property="og:title"/><meta name=og:description content=C>`, "A & B", "C"},
-		"body":       {"", plain + `<body><meta property="og:title" content="Comment">`, "Plain", "About"},
+		"body":       {"", plain + `<body><meta property="og:title" content="Streamed">`, "Streamed", "About"},
 		"script":     {"", `<script>"</head><title>No</title>"</script><title><b>Yes</b></title>`, "<b>Yes</b>", ""},
 		"controls":   {"", "<title>\n a\u202e\x1b\tb </title>", "a b", ""},
 		"long":       {"", "<title>" + strings.Repeat("🇩🇪", 101) + "</title>", strings.Repeat("🇩🇪", 99) + "…", ""},
@@ -60,8 +60,8 @@ func FuzzTitle(f *testing.F) {
 	f.Add("<meta charset=sjis><title>\x93\xfa&amp;</title>")
 	f.Add("\xff\xfe<\x00")
 	f.Fuzz(func(t *testing.T, page string) {
-		h, _ := readHead(strings.NewReader(page), "text/html")
-		if title := displayText(h["title"], titleMax); !utf8.ValidString(title) || utf8.RuneCountInString(title) > titleMax {
+		h, _ := readTags(strings.NewReader(page), "text/html")
+		if title := h.text(titleTags, titleMax); !utf8.ValidString(title) || utf8.RuneCountInString(title) > titleMax {
 			t.Errorf("the title is %q", title)
 		}
 	})

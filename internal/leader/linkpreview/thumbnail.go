@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	imageMax      = 5 << 20 // bytes after decompression
-	pixelsMax     = 8_000_000
+	imageFloor    = 5 << 20 // bytes after decompression that an image may have under any memory limit
+	pixelsMax     = 52_000_000
 	thumbnailMax  = 6 << 10 // bytes
 	thumbnailSide = 320     // pixels
 	jpegQuality   = 55
@@ -25,6 +25,7 @@ const (
 // fetchThumbnail returns an image as a small JPEG. It always encodes again, so that no byte of the site's reaches a reader.
 func (f *Fetcher) fetchThumbnail(ctx context.Context, link string) ([]byte, error) {
 	var file []byte
+	imageMax := max(imageFloor, f.decoding/8)
 	err := f.get(ctx, link, "image/jpeg, image/png, image/gif, image/*;q=0.1", func(r *http.Response) (err error) {
 		if r.ContentLength > imageMax {
 			return errUnusable
@@ -32,7 +33,7 @@ func (f *Fetcher) fetchThumbnail(ctx context.Context, link string) ([]byte, erro
 		file, err = io.ReadAll(io.LimitReader(r.Body, imageMax+1))
 		return err
 	})
-	if err != nil || len(file) > imageMax {
+	if err != nil || int64(len(file)) > imageMax {
 		return nil, errUnusable
 	}
 	if err := f.decoders.acquire(ctx); err != nil {
@@ -52,7 +53,7 @@ func thumbnail(ctx context.Context, file []byte, budget int64) ([]byte, error) {
 		return nil, errUnusable
 	}
 	// The smooth scaler's time and memory grow with its source, so the fast one goes first.
-	small := shrink(draw.ApproxBiLinear, full, 3*thumbnailSide)
+	small := upright(shrink(draw.ApproxBiLinear, full, 3*thumbnailSide), orientationOf(file, format))
 	for side := thumbnailSide; side > 0; side = side * 4 / 5 {
 		small = shrink(draw.CatmullRom, small, side)
 		var encoded bytes.Buffer
