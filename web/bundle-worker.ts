@@ -29,7 +29,7 @@ export function bundleWorker(): Plugin {
       const languages = readdirSync(join(config.root, "src/locales")).map((name) => name.replace(".ts", ""));
       const catalogs = lazy.filter((name) => languages.some((language) => name.startsWith(`assets/${language}-`)));
       const emoji = lazy.filter((name) => name.startsWith("assets/data-")); // Emojibase's data.json, which only the picker fetches
-      const media = lazy.filter((name) => /^assets\/(livekit-room|call-worker)-/.test(name)); // large, and of no use offline
+      const media = lazy.filter((name) => /^assets\/(livekit-room|call-worker|place-tags)-/.test(name)); // large, and not needed offline
       await build({
         configFile: false,
         root: config.root,

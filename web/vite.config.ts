@@ -11,7 +11,9 @@ const outDir = process.env.WEB_OUT ?? here("dist");
 
 const license = (name: string, path: string) => `\n${"=".repeat(80)}\n${name} (npm)\n\n${readFileSync(here(path), "utf8").trim()}\n`;
 // sugar-high has no license file. Its manifest names the license and the source.
-const ownLicenses = () => license("sugar-high", "../clients/react/node_modules/sugar-high/package.json") + license("oauth4webapi", "node_modules/oauth4webapi/LICENSE.md") + license("emojibase-data", "../clients/react/node_modules/emojibase-data/LICENSE");
+const ownLicenses = () => license("sugar-high", "../clients/react/node_modules/sugar-high/package.json") + license("oauth4webapi", "node_modules/oauth4webapi/LICENSE.md") + license("emojibase-data", "../clients/react/node_modules/emojibase-data/LICENSE")
+  + license("photoswipe", "../clients/react/node_modules/photoswipe/LICENSE")
+  + license("exifreader, unmodified, with its source at https://github.com/mattiasw/ExifReader", "../clients/react/node_modules/exifreader/LICENSE");
 // livekit-client's file includes its dependencies. Of those, @bufbuild/protobuf has no license file.
 const liveKitFiles = [
   "livekit-client/LICENSE", "@livekit/mutex/LICENSE", "@livekit/protocol/LICENSE", "@bufbuild/protobuf/package.json", "events/LICENSE", "jose/LICENSE.md",

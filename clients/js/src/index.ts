@@ -20,6 +20,7 @@ export { ParleyError, StoreError } from "./errors.js";
 export { messageIdOf, normalizeId, sameId, toUuid } from "./ids.js";
 export { linkPreviewOf } from "./link.js";
 export { matchRanges } from "./match.js";
+export { removePosition } from "./photo-position.js";
 export { isRoom } from "./room.js";
 export { visitRoom, type RoomVisit, type RoomVisitState } from "./room-visit.js";
 export { Client } from "./client.js";

@@ -1,6 +1,6 @@
 // Removes the GPS position from a photo without decoding it. JPEG, HEIC, AVIF, WebP, PNG and TIFF all embed the same Exif and XMP
 // blocks, and a file can have several, such as one for each preview. So the blocks are found by their own signatures, and
-// overwritten in place, which keeps every offset of the container valid.
+// overwritten in place, which keeps every offset of the container valid. A video, also that of a motion photo, has its own tags.
 
 /** How many blocks of each kind are examined, and how many entries an Exif directory can have. */
 const blocksMax = 1_024;
@@ -19,9 +19,50 @@ const valueSizes = [0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8];
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 const textAt = (bytes: Uint8Array, at: number, length: number): string => String.fromCharCode(...bytes.subarray(at, at + length));
 
-/** Overwrites the position in a photo, and returns whether it had one. The pixels, the orientation and the size stay. */
+/**
+ * Overwrites the GPS position in a photo or a video, and returns whether it found one. The pixels, the orientation and the size stay.
+ * It does not find a position in compressed metadata, in a manufacturer's own fields or in a track of its own.
+ */
 export function removePosition(bytes: Uint8Array): boolean {
-  const photo = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length); // the `fill` of Node's Buffer throws past the end
+  const file = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length); // the `fill` of Node's Buffer throws past the end
+  return withoutFrames(file)
+    .flatMap((part) => [clearPhotoTags(part), clearVideoTags(part)])
+    .includes(true);
+}
+
+/** Leaves out the frames of an MP4 or QuickTime file, which are most of it. A box is its size (4), its type (4) and its data. */
+function withoutFrames(file: Uint8Array): Uint8Array[] {
+  const view = viewOf(file);
+  for (let at = 0, size = 8; size >= 8 && at + 16 <= file.length; at += size) {
+    size = view.getUint32(view.getUint32(at) === 1 ? at + 12 : at); // 1 announces a size of 8 bytes
+    const type = textAt(file, at + 4, 4);
+    if (type === "mdat") return [file.subarray(0, at), file.subarray(at + size)];
+    if (type === "meta" || /^ftyp(he|avi|m[is]f)/.test(textAt(file, at + 4, 8))) break; // a picture has its Exif among the frames
+  }
+  return [file];
+}
+
+/** Clears the location boxes of QuickTime and 3GPP, and the ISO 6709 texts that Apple's keys and Matroska's tags hold. */
+function clearVideoTags(part: Uint8Array): boolean {
+  if (textAt(part, 0, 4) !== "\x1aE\xdf\xa3" && offsetsOf(part, "mvhd").length === 0) return false;
+  let found = false;
+  for (const at of [...offsetsOf(part, "\xa9xyz"), ...offsetsOf(part, "loci")]) {
+    const size = at < 4 ? 0 : viewOf(part).getUint32(at - 4);
+    if (size <= 8 || size > propertyMax) continue;
+    part.fill(0, at, at - 4 + size).set([0x66, 0x72, 0x65, 0x65], at); // "free"
+    found = true;
+  }
+  for (let dot = part.indexOf(0x2e, 3); dot >= 0; dot = part.indexOf(0x2e, dot + 1)) {
+    if (part[dot - 3] !== 0x2b && part[dot - 3] !== 0x2d) continue; // a sign
+    const [position] = /^.\d\d\.\d+[+-]\d+\.[\d.+-]+\/?/.exec(textAt(part, dot - 3, 80)) ?? [];
+    if (!position) continue;
+    part.fill(0x20, dot - 3, dot - 3 + position.length);
+    found = true;
+  }
+  return found;
+}
+
+function clearPhotoTags(photo: Uint8Array): boolean {
   const exif = [...offsetsOf(photo, "II*\0"), ...offsetsOf(photo, "MM\0*")].filter((at) =>
     clearExif(photo.subarray(at, endOfExif(photo, at))),
   );

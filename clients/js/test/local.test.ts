@@ -208,6 +208,8 @@ test(
     const c = await fake.open();
     for (const [details, kept] of [
       [{}, false],
+      [{ name: "lake.mov" }, false],
+      [{ name: "lake.DNG" }, false],
       [{ kind: "document" }, true],
     ] as const) {
       const { attachments } = await c.sendFile(id, jpeg, { name: "lake.jpg", ...details });

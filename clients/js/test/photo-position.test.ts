@@ -32,3 +32,31 @@ test("a segment's header inside an XMP property stays", () => {
   removePosition(photo);
   assert.ok(photo.includes(Buffer.of(0xff, 0xe1)));
 });
+
+function box(type: string, ...parts: (string | Buffer)[]): Buffer {
+  const all = Buffer.concat(["size", type, ...parts].map((part) => (typeof part === "string" ? Buffer.from(part, "latin1") : part)));
+  all.writeUInt32BE(all.length);
+  return all;
+}
+
+test("a video loses its position, and keeps its frames", () => {
+  const place = "+48.1372+011.5756+520.000/";
+  const frames = box("mdat", pixels);
+  const start = box("ftyp", "isom");
+  const movie = (tag: Buffer) => box("moov", box("mvhd"), tag);
+  const android = movie(box("udta", box("\xa9xyz", "\0\x1a\x15\xc7", place)));
+  for (const [name, parts] of Object.entries({
+    Android: [start, frames, android],
+    "tags first": [start, android, frames],
+    iPhone: [start, frames, movie(box("meta", box("ilst", box("\0\0\0\x01", box("data", "\0\0\0\x01\0\0\0\0", place)))))],
+    "3GPP": [start, frames, movie(box("udta", box("loci", "1372")))],
+    XMP: [start, frames, box("uuid", ' exif:GPSLatitude="48.1372N"')],
+    "motion photo": [jpeg, start, frames, android],
+    Matroska: [Buffer.from(`\x1aE\xdf\xa3 LOCATIOND\x87\x9a${place}`, "latin1"), frames],
+  })) {
+    const file = Buffer.concat(parts);
+    assert.deepEqual([removePosition(file), file.includes("1372"), file.includes(frames)], [true, false, true], name);
+    for (let size = 0; size < file.length; size++) removePosition(Buffer.concat(parts).subarray(0, size));
+  }
+  assert.equal(removePosition(Buffer.from('<svg><path d="l-48.1372-11.5756"/></svg>')), false);
+});

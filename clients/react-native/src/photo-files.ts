@@ -13,9 +13,17 @@ export async function keepPhoto(url: string): Promise<string> {
   return urlOf(path);
 }
 
+export const isCopy = (url: string): boolean => /^file:.*\/(ImagePicker|ImageManipulator)\/[^/]+$/.test(url);
+
 /** Deletes a file if it is one of the picker's or the manipulator's copies, and so never an original. */
 export async function removeCopy(url: string): Promise<void> {
-  if (/^file:.*\/(ImagePicker|ImageManipulator)\/[^/]+$/.test(url)) await files.remove(pathOf(url));
+  if (isCopy(url)) await files.remove(pathOf(url));
+}
+
+/** Returns a picked file's bytes, or undefined if it has more than `max`. */
+export async function readPicked(pathOrUrl: string, max: number): Promise<Uint8Array | undefined> {
+  const path = pathOrUrl.startsWith("/") ? pathOrUrl : pathOf(pathOrUrl);
+  return (await files.size!(path)) > max ? undefined : files.read(path);
 }
 
 export const erasePhotos = (): Promise<void> => files.remove(directory());

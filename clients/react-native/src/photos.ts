@@ -1,12 +1,12 @@
 // "@parleychat/react-native/photos": on expo-image-picker and expo-image-manipulator, which other apps need not install.
+import { reducedSide } from "@parleychat/react/internal";
 import { ImageManipulator, SaveFormat, type ImageRef, type SaveOptions } from "expo-image-manipulator";
-import { launchImageLibraryAsync } from "expo-image-picker";
-import { keepPhoto, removeCopy } from "./photo-files.ts";
+import { launchImageLibraryAsync, type ImagePickerAsset } from "expo-image-picker";
+import { isCopy, keepPhoto, removeCopy } from "./photo-files.ts";
 import { filesMax, type PickedFile } from "./picked-file.ts";
 
 export type { PickedFile };
 
-const sideMax = 2048; // pixels, as in the messenger
 const thumbnailSide = 48;
 
 /** Lets the user choose up to 10 photos from their library, and prepares each. It returns none if they cancel. */
@@ -14,23 +14,35 @@ export async function pickPhotos(): Promise<PickedFile[]> {
   const { assets } = await launchImageLibraryAsync({ mediaTypes: "images", allowsMultipleSelection: true, selectionLimit: filesMax });
   const photos = [];
   try {
-    for (const { uri } of assets ?? []) photos.push(await preparePhoto(uri)); // one bitmap in memory at a time
+    for (const asset of assets ?? []) photos.push(await withOriginal(asset)); // one bitmap in memory at a time
   } finally {
     for (const { uri } of assets ?? []) await removeCopy(uri);
   }
   return photos;
 }
 
+/** Keeps the picker's copy of a photo that loses pixels. A GIF or a WebP image goes as it is, because it can move or be transparent. */
+async function withOriginal({ uri, width, height }: ImagePickerAsset): Promise<PickedFile> {
+  const prepared = await preparePhoto(uri);
+  const format = /\.(\w+)$/.exec(uri)?.[1]?.toLowerCase().replace("jpg", "jpeg");
+  const asItIs = format === "gif" || format === "webp";
+  if (!format || (!asItIs && width * height <= prepared.width! * prepared.height!)) return prepared;
+  const path = isCopy(uri) ? await keepPhoto(uri) : uri;
+  const original = { ...prepared, file: { path }, name: `photo.${format}`, type: `image/${format}`, width, height };
+  return asItIs ? original : { ...prepared, original };
+}
+
 /**
- * Encodes an image again, with at most 2,048 pixels a side, and adds a thumbnail. That removes the camera's metadata, such as the
- * location, and converts HEIC, which most browsers cannot show. A PNG stays one, and all others become JPEG.
- * Logging out deletes the new file.
+ * Encodes an image again, and adds a thumbnail. That removes the camera's metadata, such as the
+ * location, and converts HEIC, which most browsers cannot show. A PNG stays one, and keeps its size. All others become JPEG,
+ * with at most 2,048 pixels a side unless they are long. Logging out deletes the new file.
  */
 export async function preparePhoto(uri: string): Promise<PickedFile> {
   const format = /\.png$/i.test(uri) ? SaveFormat.PNG : SaveFormat.JPEG;
   const original = await render(uri);
   try {
-    const { uri: saved, width, height } = await saveScaled(original, sideMax, { format, compress: 0.85 });
+    const side = format === SaveFormat.PNG ? Infinity : reducedSide(original);
+    const { uri: saved, width, height } = await saveScaled(original, side, { format, compress: 0.85 });
     const path = await keepPhoto(saved);
     const thumbnail = await saveScaled(original, thumbnailSide, { format: SaveFormat.JPEG, compress: 0.5, base64: true });
     await removeCopy(thumbnail.uri);

@@ -294,6 +294,50 @@ test("a long chat opens at the first unread message, marks only what is seen, an
   await inView("Back at the end");
 });
 
+test("a long picture keeps its size, an original can be chosen, and the viewer zooms, swipes, forwards and replies", async () => {
+  await start();
+  await button(/Lake trip/).click();
+  await button("Attach files").click();
+  await page.getByRole("checkbox", { name: "Original quality" }).click();
+  await write("Original");
+  await holds(() => bob.conversation(id).preview.attachments?.[0].width > 2048);
+  await run(() => {
+    globalThis.picked = Object.assign(document.createElement("canvas"), { width: 300, height: 2500 }).toDataURL();
+  });
+  await button("Attach files").click();
+  await button("Remove photo.jpeg").waitFor();
+  await write("Long");
+  await holds(() => bob.conversation(id).preview.attachments[0].height === 2500 && client.drafts(id).length === 0);
+
+  await button("View photo").first().click();
+  const viewer = page.getByRole("dialog", { name: "Photo" });
+  const picture = (what, wanted) =>
+    until(
+      what,
+      () => viewer.locator("img[src^=blob], img[src^=http]").boundingBox(),
+      (box) => box && wanted(box),
+    );
+  const { width } = await picture("the top of the long picture", ({ y, height }) => y > 0 && height > 2500);
+  await page.mouse.move(50, 400);
+  await page.mouse.down();
+  await page.mouse.move(300, 400, { steps: 5 });
+  await page.mouse.up();
+  await picture("the previous photo", ({ height }) => height < width);
+  await until(
+    "a double tap zooms",
+    () => page.mouse.dblclick(200, 400).then(() => picture("the photo", Boolean)),
+    (box) => box.width > width,
+  );
+  await review("viewer");
+  await button("Forward").click();
+  await page.getByRole("radio", { name: "Lake trip" }).click();
+  await page.getByRole("dialog", { name: "Forward" }).getByRole("button", { name: "Send" }).click();
+  await holds(() => bob.conversation(id).preview.forwarded && client.drafts(id).length === 0);
+  await button("View photo").first().click();
+  await button("Reply").click();
+  await button("Cancel reply").waitFor();
+});
+
 test("an encrypted chat has a lock and photos, and queues while the server is down", async () => {
   await start();
   await run(async () => {

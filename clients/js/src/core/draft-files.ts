@@ -143,7 +143,8 @@ function describe(given: OutgoingFile) {
   const ownName = own.name ?? nameOfPath(String(own.path ?? ""));
   const name = given.name ?? ownName;
   const type = given.type || own.type || typeOfPath(name.includes(".") ? name : ownName);
-  const photo = given.kind === "image" || (/^image\//i.test(type) && given.kind !== "document");
+  const fromCamera = /^(image\/|video\/(mp4|quicktime|3gp|webm|x-m4v|x-matroska))/i.test(type) || /\.(he?if|tiff?|dng|m4v)$/i.test(name);
+  const photo = given.kind === "image" || given.kind === "video" || (fromCamera && given.kind !== "document");
   return { ...given, name, type, photo, kind: given.kind ?? attachmentKindOf(type), size: 0 };
 }
 

@@ -14,7 +14,7 @@ import type { LocalFile } from "./host.js";
 const PREFIX = "outbox/";
 /** For how many sent copies the media ID is remembered. */
 const sentMax = 1_000;
-/** A photo's position is removed in memory. */
+/** A photo's position is removed in memory. A larger image is refused, and a larger video goes as it is. */
 const photoMax = 64 * 1024 * 1024;
 
 const nameOf = ({ id, type }: Omit<FileRecord, "size">): string => `${id}.${safeType(type).extension}`;
@@ -75,7 +75,8 @@ export class OutboxFiles implements FileCopies {
         );
         await this.#checkSize(copy, size);
       }
-      if (photo) await this.#removePosition(copy, size);
+      const isImage = /^image\//i.test(file.type);
+      if (photo && (isImage || size <= photoMax)) await this.#removePosition(copy, size);
       const { sha256 } = await disk.digest(copy);
       await this.#records.write(new Map([[PREFIX + nameOf(file), sha256]]));
       await disk.call("creating a directory", (files) => files.makeDirectory(disk.outboxDirectory));

@@ -1,4 +1,4 @@
-import type { Conversation, EncryptionStatus } from "@parleychat/client";
+import type { Attachment, Conversation, EncryptionStatus } from "@parleychat/client";
 import {
   actionsOf,
   attempt,
@@ -27,6 +27,8 @@ import { MessageMenu } from "./MessageMenu.tsx";
 import { OptionsContext } from "./options.ts";
 import { DraftRow, MessageRow, Note } from "./rows.tsx";
 import { useScrolling } from "./use-scrolling.ts";
+import { ViewPhotoContext } from "./Photo.tsx";
+import { PhotoViewer } from "./PhotoViewer.tsx";
 import { PinBar } from "./PinBar.tsx";
 import { ShowThreadContext } from "./thread-navigation.ts";
 import { Votes } from "./Votes.tsx";
@@ -55,6 +57,7 @@ export function Messages(given: Props) {
   const { onVerify } = useContext(OptionsContext);
   const [unread, setUnread] = useState(firstUnread);
   const [menu, setMenu] = useState(0);
+  const [photo, viewPhoto] = useState<Attachment>();
   const [votesOf, showVotes] = useState(0);
   // The parent renders whenever the conversation changes. Scrolling renders only this component, and must not render the rows.
   const rows = useMemo(
@@ -151,7 +154,7 @@ export function Messages(given: Props) {
         role="region"
         aria-label={thread ? t("Replies") : t("Messages")}
         data={rows}
-        renderItem={({ index }) => elements[index]!}
+        renderItem={({ index }) => <ViewPhotoContext value={viewPhoto}>{elements[index]}</ViewPhotoContext>}
         initialNumToRender={16}
         windowSize={7}
         keyboardShouldPersistTaps="handled"
@@ -168,6 +171,15 @@ export function Messages(given: Props) {
             onPress={() => void showNewest()}
           />
         </View>
+      )}
+      {photo && (
+        <PhotoViewer
+          key={photo.media}
+          first={photo}
+          timeline={timeline}
+          actionsOf={(m) => actionsOf(m, context)}
+          close={() => viewPhoto(undefined)}
+        />
       )}
       {polled?.poll && <Votes message={polled} poll={polled.poll} close={() => showVotes(0)} />}
       {chosen && <MessageMenu conversation={conversation} message={chosen} actions={actionsOf(chosen, context)} close={() => setMenu(0)} />}

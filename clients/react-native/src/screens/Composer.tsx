@@ -109,6 +109,10 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
       {!!error && <Banner text={error} urgent />}
       {(editing ?? replyTo) && <Subject composer={composer} />}
       {withFiles && <PickedFiles files={picked.files} remove={picked.remove} />}
+      {withFiles && !!picked.warning && <Banner text={picked.warning} urgent />}
+      {withFiles && picked.files.some((file) => file.original) && (
+        <Choice label={t("Original quality")} checked={picked.original} onPress={() => picked.setOriginal(!picked.original)} />
+      )}
       {composer.link && !withFiles && <PendingLink link={composer.link} />}
       {!!thread && !editing && (
         <Choice

@@ -25,6 +25,7 @@ const modules = {
   "@parleychat/react/hooks": "../react/src/hooks.ts",
   "@parleychat/react-native": "src/index.ts",
   "@parleychat/react-native/push": "src/push.ts",
+  "@openspacelabs/react-native-zoomable-view": "test/hermes/phone/images.js",
   "expo-image-manipulator": "test/hermes/phone/images.js",
   "expo-image-picker": "test/hermes/phone/images.js",
   react: "node_modules/react/index.js",

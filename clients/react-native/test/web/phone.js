@@ -16,12 +16,18 @@ export async function openClient({ url, token }) {
 }
 export const urlOf = (path) => path;
 export const [nameOf, keepPhoto, removeCopy] = [urlOf, urlOf, urlOf];
+export const isCopy = () => false;
+export const readPicked = async (url) => new Uint8Array(await (await blobOf(url)).arrayBuffer());
 export const [eraseClient, repairClient, openFile] = [];
 
 const blobOf = async (url) => (await fetch(url)).blob();
 
 // expo-image-picker and expo-image-manipulator
-export const launchImageLibraryAsync = async () => ({ assets: [{ uri: "/lake.jpg" }] });
+export const launchImageLibraryAsync = async () => {
+  const uri = globalThis.picked ?? "/lake.jpg";
+  const { width, height } = await createImageBitmap(await blobOf(uri));
+  return { assets: [{ uri, width, height }] };
+};
 export const SaveFormat = { JPEG: "jpeg", PNG: "png" };
 
 export const ImageManipulator = {

@@ -1,17 +1,20 @@
-import { useEffect, useLayoutEffect, useRef, useState, type SyntheticEvent } from "react";
+import { useLayoutEffect, useRef, useState, type SyntheticEvent } from "react";
 import type { Conversation, Failure } from "@parleychat/client";
 import { Dialog } from "../ui/Dialog.tsx";
-import { sizeOf } from "../base/format.ts";
+import { composing, touch } from "../base/device.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
 import { mentionsFor } from "../text/everyone.ts";
-import { prepare, type Prepared } from "../uploads/prepare.ts";
+import { positionWarning } from "../uploads/position.ts";
+import { ChosenFile } from "./ChosenFile.tsx";
+import { usePrepared } from "./use-prepared.ts";
 import { explain, toast } from "../ui/Toasts.tsx";
 import { inputKey } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
 
 export const filesMost = 10; // sent at once
+const captionMax = 4000; // the SDK's limit
 
 interface Props {
   live: Live;
@@ -24,7 +27,14 @@ interface Props {
 /** AttachDialog shows files before they are sent, and takes a caption for them. */
 export function AttachDialog({ live, conversation: c, files, close, sent }: Props) {
   const thread = useThreadRoot(c.id);
-  const [ready, setReady] = useState<readonly (Prepared & { url: string })[] | null>(null);
+  const input = inputKey(c.id, thread);
+  const [chosen, setChosen] = useState(files);
+  const [original, setOriginal] = useState<boolean>(); // undefined until the user has chosen
+  const prepared = usePrepared(chosen.slice(0, filesMost), !!original);
+  const ready = prepared.every((p) => !!p) ? prepared : null;
+  const typed = useRef(""); // the input's text, which the caption started as
+  const field = useRef<HTMLTextAreaElement>(null);
+  const picker = useRef<HTMLInputElement>(null);
   const [caption, setCaption] = useState("");
   const [error, setError] = useState("");
   // The dialog is hidden while its files are being stored, and returns if that fails. Meanwhile the user can pick other files.
@@ -33,43 +43,43 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
 
   useLayoutEffect(() => {
     current.current = files;
-    if (storing) setCaption("");
+    if (storing || chosen === files) {
+      typed.current = live.begun(input).length <= captionMax ? live.begun(input) : "";
+      setCaption(typed.current);
+      setChosen(files);
+    } else add(files); // they were dropped on the open dialog
     setStoring(false);
-    setReady(null);
     setError("");
-    return () => { current.current = null; };
+    return () => {
+      current.current = null;
+    };
   }, [files]);
 
-  useEffect(() => {
-    let over = false;
-    const urls: string[] = [];
-    void Promise.all(files.slice(0, filesMost).map(prepare)).then((all) => {
-      if (over) return;
-      setReady(all.map((p) => {
-        const url = p.about.kind === "image" ? URL.createObjectURL(p.blob) : "";
-        if (url) urls.push(url);
-        return { ...p, url };
-      }));
-    });
-    return () => { over = true; urls.forEach((u) => URL.revokeObjectURL(u)); };
-  }, [files]);
+  const add = (more: Iterable<File> | null) => setChosen([...chosen, ...(more ?? [])]);
+  function remove(index: number) {
+    if (chosen.length === 1) return close();
+    setChosen(chosen.filter((_, i) => i !== index));
+    if (!touch()) field.current!.focus();
+  }
 
   function send(e: SyntheticEvent) {
     e.preventDefault();
     if (!ready || storing) return;
-    const input = inputKey(c.id, thread);
     const answers = live.answers(input);
     const placement = live.placement(c.id, thread);
     const text = caption.trim();
     const mentions = mentionsFor(text, c, live);
     live.answer(input, undefined);
-    const prepared = ready.map(({ blob, about }) => ({ blob, about }));
+    const taken = typed.current;
+    if (taken) live.begin(input, "");
+    live.client.typing(c.id, false);
     setStoring(true);
-    live.uploads.send(c.id, prepared, text, { ...mentions, ...placement }).then(
+    live.uploads.send(c.id, ready, text, { ...mentions, ...placement }).then(
       () => {
         if (current.current === files) close();
       },
       (failure: Failure) => {
+        if (taken) live.begin(input, [taken, live.begun(input)].filter(Boolean).join("\n"));
         if (current.current !== files) return toast(explain(failure));
         live.answer(input, answers);
         setError(explain(failure));
@@ -80,26 +90,84 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
   }
 
   if (storing) return null;
-  const count = ready?.length ?? files.length;
+  const count = prepared.length;
+  const revealing = prepared.flatMap((p) => (p?.revealing ? [p.about.name] : []));
   return (
-    <Dialog title={t("Send file|Send {count} files", { count })} close={close} footer={
-      <>
-        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
-        <button className="button primary" form="attach" disabled={!ready}>{t("Send")}</button>
-      </>
-    }>
-      <form id="attach" className="field-stack" onSubmit={send}>
+    <Dialog
+      title={t("Send file|Send {count} files", { count })}
+      close={close}
+      footer={
+        <>
+          <button className="button plain" type="button" onClick={close}>
+            {t("Cancel")}
+          </button>
+          <button className="button primary" form="attach" disabled={!ready}>
+            {revealing.length > 0 ? t("Send anyway") : t("Send")}
+          </button>
+        </>
+      }
+    >
+      <form
+        id="attach"
+        className="field-stack"
+        onSubmit={send}
+        onPaste={(e) => {
+          if (!e.clipboardData.types.includes("text/plain")) add(e.clipboardData.files);
+        }}
+      >
         <ul className={`attach-list ${count === 1 ? "single" : ""}`}>
-          {!ready && <li><span className="spinner" /></li>}
-          {ready?.map((p, i) => (
-            <li key={i}>
-              {p.url ? <img src={p.url} alt={p.about.name} /> : <span className="file"><span className="file-icon"><Icon name="file" /></span><span className="file-text"><bdi className="one-line">{p.about.name}</bdi><small>{sizeOf(p.blob.size)}</small></span></span>}
-            </li>
+          {prepared.map((p, i) => (
+            <ChosenFile key={i} name={chosen[i]!.name} prepared={p} remove={() => remove(i)} />
           ))}
         </ul>
-        <input className="input" data-first placeholder={t("Caption")} aria-label={t("Caption")} dir="auto" autoComplete="off" maxLength={1000} value={caption} onChange={(e) => setCaption(e.currentTarget.value)} />
-        {files.length > filesMost && <p className="lead">{t("Only the first {count} files will be sent.", { count: filesMost })}</p>}
-        {error && <p className="error-text" role="alert">{error}</p>}
+        <div className="attach-options">
+          <button type="button" className="button plain small" disabled={count === filesMost} onClick={() => picker.current!.click()}>
+            <Icon name="plus" />
+            {t("Add files")}
+          </button>
+          <input
+            ref={picker}
+            type="file"
+            multiple
+            hidden
+            onChange={(e) => {
+              add(e.currentTarget.files);
+              e.currentTarget.value = "";
+            }}
+          />
+          {(original !== undefined || prepared.some((p) => p?.reduced)) && (
+            <label>
+              <input type="checkbox" checked={!!original} onChange={(e) => setOriginal(e.currentTarget.checked)} />
+              {t("Original quality")}
+            </label>
+          )}
+        </div>
+        {revealing.map((name, i) => (
+          <p key={i} className="error-text" role="alert">
+            {positionWarning(name)}
+          </p>
+        ))}
+        <textarea
+          ref={field}
+          className="input attach-caption"
+          data-first
+          rows={1}
+          placeholder={t("Caption")}
+          aria-label={t("Caption")}
+          dir="auto"
+          maxLength={captionMax}
+          value={caption}
+          onChange={(e) => setCaption(e.currentTarget.value)}
+          onKeyDown={(e) => {
+            if (e.key === "Enter" && !e.shiftKey && !composing(e) && !touch()) send(e);
+          }}
+        />
+        {chosen.length > filesMost && <p className="lead">{t("Only the first {count} files will be sent.", { count: filesMost })}</p>}
+        {error && (
+          <p className="error-text" role="alert">
+            {error}
+          </p>
+        )}
       </form>
     </Dialog>
   );

@@ -9,6 +9,7 @@ import { Icon } from "../ui/Icon.tsx";
 import type { Live, Person } from "../state/live.ts";
 import { kindTitle } from "../text/summary.ts";
 import { Text } from "../text/Text.tsx";
+import { usePrefetchViewer } from "./lazy-viewer.tsx";
 import { useFile } from "./usefile.ts";
 import { VoiceNote } from "./VoiceNote.tsx";
 import { Card } from "../text/Card.tsx";
@@ -72,6 +73,7 @@ export function Picture({ live, id, media, file: f, view }: FileProps & Pick<Pro
   const film = f.kind === "video";
   const src = useFile(live, id, film ? undefined : media);
   const thumbnail = thumbnailOf(f);
+  usePrefetchViewer(!!view && !!src.url);
   return (
     <button className="picture" aria-label={film ? t("Play video") : t("View photo")} disabled={!view} onClick={() => view?.(media)}>
       {thumbnail && <img className="blurred" src={thumbnail} alt="" />}

@@ -7,7 +7,7 @@ import { exactTime, sentAt } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
 import { useAttachments } from "./use-attachments.ts";
-import { Viewer } from "./Viewer.tsx";
+import { Viewer } from "./lazy-viewer.tsx";
 
 const pageSize = 24; // files
 const stride = 5000; // messages that one click may read
@@ -109,7 +109,7 @@ export function GalleryDialog({ conversation: c, close }: { conversation: Conver
         </ul>
         <p role="status">{note}</p>
       </div>
-      {viewed && <Viewer message={viewed} media={viewing.media} items={messages} live={live} close={() => view(null)} />}
+      {viewed && <Viewer message={viewed} media={viewing.media} items={messages} live={live} close={() => view(null)} done={close} />}
     </Dialog>
   );
 }

@@ -739,6 +739,12 @@ export default {
   "People I share a conversation with": "من أشاركهم محادثة",
   "People to mention": "أشخاص يمكن الإشارة إليهم",
   Photo: "صورة",
+  "Add files": "إضافة ملفات",
+  "Original quality": "الجودة الأصلية",
+  "Send anyway": "إرسال على أي حال",
+  Zoom: "تكبير/تصغير",
+  "{name} may reveal where it was taken. Its location data couldn’t be removed.":
+    "قد يكشف {name} مكان التقاطه. تعذّرت إزالة بيانات الموقع منه.",
   "Photos and videos": "الصور ومقاطع الفيديو",
   Picture: "الصورة",
   Pin: "تثبيت",

@@ -613,6 +613,12 @@ export default {
   "People I share a conversation with": "Personen, mit denen ich eine Unterhaltung teile",
   "People to mention": "Personen zum Erwähnen",
   Photo: "Foto",
+  "Add files": "Dateien hinzufügen",
+  "Original quality": "Originalqualität",
+  "Send anyway": "Trotzdem senden",
+  Zoom: "Zoomen",
+  "{name} may reveal where it was taken. Its location data couldn’t be removed.":
+    "{name} kann den Aufnahmeort verraten. Die Standortdaten konnten nicht entfernt werden.",
   "Photos and videos": "Fotos und Videos",
   Picture: "Bild",
   Pin: "Anheften",

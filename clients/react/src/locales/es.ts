@@ -614,6 +614,12 @@ export default {
   "People I share a conversation with": "Personas con las que comparto una conversación",
   "People to mention": "Personas que mencionar",
   Photo: "Foto",
+  "Add files": "Añadir archivos",
+  "Original quality": "Calidad original",
+  "Send anyway": "Enviar de todos modos",
+  Zoom: "Zoom",
+  "{name} may reveal where it was taken. Its location data couldn’t be removed.":
+    "{name} puede revelar dónde se tomó. No se pudieron quitar sus datos de ubicación.",
   "Photos and videos": "Fotos y vídeos",
   Picture: "Imagen",
   Pin: "Fijar",

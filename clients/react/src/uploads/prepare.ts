@@ -1,38 +1,51 @@
-import { attachmentKindOf } from "@parleychat/client";
+import { attachmentKindOf, removePosition } from "@parleychat/client";
 import type { AttachedFile } from "./attached.ts";
+import { claimsPicture, formatOf, mayHidePosition } from "./position.ts";
+import { reducedSide } from "./reduced-size.ts";
 
 /** Prepared is a file as it will be sent. */
 export interface Prepared {
   readonly blob: Blob;
   readonly about: AttachedFile;
+  /** It may still say where it was taken. */
+  readonly revealing?: boolean;
+  /** It was encoded again, so the sender may prefer the original. */
+  readonly reduced?: boolean;
 }
 
-const sideMax = 2048; // pixels of a picture's longer side
 const portraitSide = 512;
 const thumbnailSide = 48;
-const plentiful = 1 << 20; // bytes: pictures of more are made anew
+const canvasMax = 1 << 24; // pixels, in Safari
+const cleanedMax = 512 << 20; // bytes, which are all in memory
+const loadWait = 10_000; // milliseconds
 const nameMax = 80; // characters
 
-/** heads are how the pictures begin that browsers show. */
-const heads: readonly (readonly [type: string, head: RegExp])[] = [
-  ["image/jpeg", /^\xff\xd8\xff/],
-  ["image/png", /^\x89PNG\r\n\x1a\n/],
-  ["image/gif", /^GIF8[79]a/],
-  ["image/webp", /^RIFF....WEBP/s],
-  ["image/avif", /^....ftypavi[fs]/s],
-];
-
-/** prepare makes a file ready. Photos are made smaller, and lose what the camera wrote into
- * them, such as where they were taken. What is not what its type says becomes a document. */
-export async function prepare(file: File): Promise<Prepared> {
-  const kind = attachmentKindOf(file.type);
+/**
+ * Makes a file ready. A photo is reduced, unless the original is wanted. Other pictures and videos lose only their position.
+ * What the browser cannot show becomes a document.
+ */
+export async function prepare(file: File, original: boolean): Promise<Prepared> {
+  const format = formatOf(new Uint8Array(await file.slice(0, 12).arrayBuffer()));
+  const kind = attachmentKindOf(format.startsWith("image/") ? format : file.type);
   const about: AttachedFile = { kind, name: short(file.name), type: file.type, size: file.size };
   try {
-    if (kind === "image") return await picture(file, about);
-    if (kind === "video" || kind === "audio") return { blob: file, about: { ...about, ...(await played(file, kind)) } };
+    if (kind === "image" || (format === "image/heic" && !original)) return await picture(file, format, about, original);
+    if (kind === "video" || kind === "audio") return { about: { ...about, ...(await played(file, kind)) }, ...(await cleaned(file, format)) };
   } catch { /* the browser can not read it */ }
-  return { blob: file, about: { ...about, kind: "document", type: "application/octet-stream" } };
+  const damaged = kind === "image" && { revealing: true };
+  return { ...(await cleaned(file, format)), ...damaged, about: { ...about, kind: "document", type: "application/octet-stream" } };
 }
+
+/** Removes the position from a picture or a video, and checks the result. Offline, the check can lack its second part. */
+async function cleaned(file: File, format: string): Promise<Omit<Prepared, "about">> {
+  if (!format || file.size > cleanedMax) return { blob: file, revealing: !!format || claimsPicture(file.name, file.type) };
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  const blob = removePosition(bytes) ? new Blob([bytes]) : file;
+  const reader = format.startsWith("image/") ? await inTime(import("./place-tags.ts")).catch(() => undefined) : undefined;
+  return { blob, revealing: mayHidePosition(bytes) || !!reader?.mayNamePlace(bytes.buffer) };
+}
+
+const inTime = <T>(work: Promise<T>): Promise<T> => Promise.race([work, new Promise<T>((_, fail) => setTimeout(fail, loadWait))]);
 
 /** portrait makes a profile picture: the centre square of an image as a small JPEG, without the camera's metadata. */
 export async function portrait(file: File): Promise<{ blob: Blob; preview: string }> {
@@ -50,25 +63,21 @@ function short(name: string): string {
   return [...name].slice(0, nameMax).slice(0, end ? -end.length : undefined).join("") + end;
 }
 
-/** typeOf is what a picture is by its first bytes, as the server sees it: its name may say
- * something else. It is empty for any other, which has to be made anew. */
-async function typeOf(file: File): Promise<string> {
-  const head = String.fromCharCode(...new Uint8Array(await file.slice(0, 12).arrayBuffer()));
-  return heads.find(([, is]) => is.test(head))?.[0] ?? "";
-}
-
-async function picture(file: File, about: AttachedFile): Promise<Prepared> {
-  const type = await typeOf(file);
+/** Only a camera's formats are encoded again. The others can have small text, transparency or motion. */
+async function picture(file: File, format: string, given: AttachedFile, original: boolean): Promise<Prepared> {
   const bitmap = await createImageBitmap(file);
   try {
-    const anew = !type || type === "image/jpeg" || (type !== "image/gif" && (file.size > plentiful || Math.max(bitmap.width, bitmap.height) > sideMax));
-    const small = drawn(bitmap, thumbnailSide, "image/jpeg");
-    const thumbnail = small.toDataURL("image/jpeg", 0.5).split(",")[1]!;
-    if (!anew) return { blob: file, about: { ...about, type, width: bitmap.width, height: bitmap.height, thumbnail } };
-    const target = type === "image/png" ? type : "image/jpeg";
-    const large = drawn(bitmap, sideMax, target);
-    const blob = await encoded(large, target);
-    return { blob, about: { ...about, type: blob.type, size: blob.size, width: large.width, height: large.height, thumbnail } };
+    const { width, height } = bitmap;
+    const thumbnail = drawn(bitmap, thumbnailSide, "image/jpeg").toDataURL("image/jpeg", 0.5).split(",")[1]!;
+    const about: AttachedFile = { ...given, kind: "image", type: format, width, height, thumbnail };
+    const side = reducedSide(bitmap);
+    const fits = side * Math.min(side, width, height) <= canvasMax;
+    const asItIs = format === "image/jpeg" ? original || !fits : attachmentKindOf(format) === "image";
+    if (asItIs) return { ...(await cleaned(file, format)), about };
+    const large = drawn(bitmap, side, "image/jpeg");
+    const blob = await encoded(large, "image/jpeg");
+    const name = about.name.replace(/\.hei[cf]$/i, ".jpg");
+    return { blob, reduced: true, about: { ...about, name, type: blob.type, size: blob.size, width: large.width, height: large.height } };
   } finally {
     bitmap.close();
   }

@@ -16,3 +16,6 @@ const image = { width: 4, height: 3, saveAsync: async () => save("ImageManipulat
 export const launchImageLibraryAsync = async () => ({ assets: [save("ImagePicker"), save("ImagePicker")] });
 export const SaveFormat = { JPEG: "jpeg", PNG: "png" };
 export const ImageManipulator = { manipulate: () => ({ resize() {}, release() {}, renderAsync: async () => image }) };
+
+// The viewer's gestures are tested in a browser.
+export const ReactNativeZoomableView = "View";
