@@ -42,8 +42,13 @@ async function send(caption) {
   const headers = { Authorization: `Bearer ${await tokenOf(server, "ann")}` };
   const get = async (path) => (await fetch(`${server.url}/v1/conversations/${id}/${path}`, { headers })).json();
   const { media } = (await get("messages")).messages.sort((a, b) => b.seq - a.seq)[0];
-  const download = async ({ url }) => Buffer.from(await (await fetch(new URL(url, server.url))).arrayBuffer());
-  return Promise.all(media.map((file) => get(`media/${file}`).then(download)));
+  const files = [];
+  for (const file of media) {
+    const ticket = await get(`media/${file}`);
+    assert.ok(ticket.url, JSON.stringify(ticket));
+    files.push(Buffer.from(await (await fetch(new URL(ticket.url, server.url))).arrayBuffer()));
+  }
+  return files;
 }
 
 /** The samples' latitude of 48.1372: as the start of Exif's fractions in both byte orders, as 3GPP's fixed point, and as text. */
@@ -92,7 +97,7 @@ test("the sender is warned of a file that cannot be cleaned, and it goes as a fi
   await stored("Unclean").getByRole("link", { name: "Download damaged.png" }).waitFor();
 });
 
-test("the dialog takes the typed text, adds and removes photos, and can send the original", async () => {
+test("the dialog takes the typed text, adds and removes photos, and can send the original", longOnly, async () => {
   const large = await photo(page, 2200, 1200, "large.jpg");
   await input().fill("Two\nlines");
   await attach(await photo(page, 60, 40));

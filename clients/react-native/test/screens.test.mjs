@@ -309,8 +309,13 @@ test("a long picture keeps its size, an original can be chosen, and the viewer z
   await write("Long");
   await holds(() => bob.conversation(id).preview.attachments[0].height === 2500 && client.drafts(id).length === 0);
 
-  await button("View photo").first().click();
   const viewer = page.getByRole("dialog", { name: "Photo" });
+  // The list cancels a press while it scrolls to a new message.
+  async function pressNewest() {
+    if ((await button("Close").count()) === 0) await button("View photo").click();
+    return button("Close").count();
+  }
+  await until("the viewer opens", pressNewest, Boolean);
   const picture = (what, wanted) =>
     until(
       what,
@@ -333,7 +338,7 @@ test("a long picture keeps its size, an original can be chosen, and the viewer z
   await page.getByRole("radio", { name: "Lake trip" }).click();
   await page.getByRole("dialog", { name: "Forward" }).getByRole("button", { name: "Send" }).click();
   await holds(() => bob.conversation(id).preview.forwarded && client.drafts(id).length === 0);
-  await button("View photo").first().click();
+  await until("the viewer opens again", pressNewest, Boolean);
   await button("Reply").click();
   await button("Cancel reply").waitFor();
 });

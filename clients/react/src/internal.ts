@@ -47,7 +47,7 @@ export { hasThread, openThreadText, repliesText, unreadThreadsText } from "./thr
 export { useRootText } from "./threads/use-root-text.ts";
 export { Boundary } from "./ui/Boundary.ts";
 export { markText, type Mark } from "./ui/Ticks.tsx";
-export { attempt, explain, toast, useToasts } from "./ui/Toasts.tsx";
+export { attempt, explain, useToasts } from "./ui/Toasts.tsx";
 export { isSignedOut, offlineText, useDisconnected } from "./ui/offline.ts";
 export { useCardRenderer } from "./ui/parts.tsx";
 export type { MessageActions } from "./ui/slots.ts";

@@ -1,5 +1,5 @@
 import type { Conversation, Message } from "@parleychat/client";
-import { attempt, may, t, toast, useLive } from "@parleychat/react/internal";
+import { attempt, may, t, useLive } from "@parleychat/react/internal";
 import { useState } from "react";
 import { Banner } from "../ui/Banner.tsx";
 import { TextButton } from "../ui/buttons.tsx";
@@ -16,7 +16,7 @@ export function ForwardPhoto({ message, close, done }: { message: Message; close
   const exposed = live.client.conversation(message.conversation)?.encrypted && chosen && !chosen.encrypted;
   async function send() {
     done();
-    if (chosen && (await attempt(live.client.forward(message.conversation, message.seq, chosen.id)))) toast(t("Forwarded"));
+    if (chosen) await attempt(live.client.forward(message.conversation, message.seq, chosen.id));
   }
   const footer = (
     <>

@@ -25,7 +25,11 @@ function photosIn({ items, drafts }: Timeline) {
 export function PhotoViewer({ first, timeline, actionsOf, close }: Props) {
   const { dir } = useLanguage();
   const [all] = useState(() => photosIn(timeline));
-  const [at, setAt] = useState(() => all.findIndex(({ photo }) => photo.media === first.media));
+  const [at, setAt] = useState(() => {
+    const index = all.findIndex(({ photo }) => photo.media === first.media);
+    // A draft's photo gets another ID when it is sent.
+    return index >= 0 ? index : all.findIndex(({ photo }) => photo.size === first.size && photo.thumbnail === first.thumbnail);
+  });
   const [forwarding, setForwarding] = useState(false);
   const shown = all[at];
   if (!shown) return null;

@@ -28,6 +28,7 @@ export async function bundle() {
     jsx: "automatic",
     tsconfigRaw: {},
     define: { global: "globalThis" },
+    loader: { ".png": "dataurl" },
     plugins: [standIns],
     alias: {
       react: "./node_modules/react",
