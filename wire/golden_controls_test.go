@@ -19,6 +19,11 @@ func withControlRequests(all map[string]*Request) map[string]*Request {
 		"control": {Id: 93, Control: &Control{
 			Conversation: conversation, Frozen: new(true), SlowMode: new(uint32(30)), Permissions: sampleOverrides,
 		}},
+		"control_public": {Id: 120, Control: &Control{Conversation: conversation, Public: new(true)}},
+		"join_room":      {Id: 121, Join: &Join{ExternalId: "match-17"}},
+		"ban": {Id: 122, ChangeMembers: &ChangeMembers{
+			Conversation: conversation, Ban: []string{"bob"}, Unban: []string{"cem"}, BanUntil: at, DeleteMessages: true,
+		}},
 		"silence":       {Id: 94, Silence: &Silence{Conversation: conversation, User: "bob", Until: at}},
 		"edit_card":     {Id: 95, Edit: &Edit{Conversation: conversation, Seq: 41, Card: new(sampleCard)}},
 		"send_markdown": {Id: 97, Send: &Send{Conversation: conversation, Kind: Kind_KIND_TEXT, Text: "# Hi", Markdown: true}},
@@ -40,6 +45,9 @@ func withControlMessages(all map[string]*ServerMessage) map[string]*ServerMessag
 		"amendment_card":   {Amendment: &Amendment{Seq: 41, Body: &Body{Text: "Offer", Card: sampleCard}}},
 		"members_service":  {ReplyTo: 1, Members: &Members{Members: []*Member{{User: "shop", Service: true, SilencedUntil: at}}}},
 		"profiles_service": {ReplyTo: 1, Profiles: &Profiles{Profiles: []*Profile{{User: "shop", Service: true}}}},
+		"message_room":     {Message: &Message{Seq: 41, From: "ann", FromName: "Ann", FromPicture: "https://example.com/a", FromStaff: true}},
+		"state_public":     {State: &State{Conversation: conversation, Controls: &Controls{Public: true}}},
+		"state_removed":    {State: &State{Conversation: conversation, Left: true, Removed: true}},
 		"state_controls": {State: &State{
 			Conversation: conversation, BackendOwned: true, May: 1, SilencedUntil: at, MayAfterSilence: 3,
 			Controls: &Controls{Frozen: true, FrozenByBackend: true, SlowMode: 30, Permissions: sampleOverrides, Locked: true},

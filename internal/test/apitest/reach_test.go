@@ -43,7 +43,7 @@ var reach = []struct {
 	{"annotate", "vote close-poll pin-message unpin-message", byRate, shown},
 	{"rename describe", "describe-conversation", byRate, shown},
 	{"control silence set_role", "control silence unsilence set-role", byRate, shown},
-	{"join", "join remove-member", byRate, shown},
+	{"join", "join join-room remove-member ban-from-room unban-from-room", byRate, shown},
 	{"create change_members", "create-conversation add-members", byRate, refused},
 	{"set_profile block stop_text", "set-profile block unblock", byRate, unseen},
 	{"commit claim_keys send_note publish_keys set_device_list", "", byRate, shown},

@@ -70,7 +70,7 @@ func (r route) effect() effect {
 	switch {
 	case r.method == "GET":
 		return reads
-	case r.method == "DELETE" || r.OperationID == "ban" || strings.HasSuffix(r.OperationID, "set-role"):
+	case r.method == "DELETE" || strings.Contains(r.path, "/bans/") || strings.HasSuffix(r.OperationID, "set-role"):
 		return removes
 	case strings.HasSuffix(r.path, "/controls") || strings.HasSuffix(r.path, "/silence") || strings.Contains(r.path, "/suspension"):
 		return removes
@@ -105,6 +105,10 @@ func (r route) request(w *world) restRequest {
 	case "create-conversation-as":
 		q.body = object{"as": w.ann.name, "kind": "group", "title": "Group", "members": list{w.bob.name},
 			"users": list{object{"user": w.bob.name}}}
+	case "join-room":
+		q.body = object{"external_id": w.external}
+	case "list-room-bans", "ban-from-room", "unban-from-room":
+		q.params["conversation"] = w.channel
 	case "delete-message":
 		q.params["everyone"] = true
 	case "describe-conversation", "update-conversation":

@@ -57,6 +57,7 @@ func newWorld(b backend, routes []route) *world {
 		"as": w.ann.name, "kind": "group", "title": "Group", "members": names(w.bob), "external_id": w.external,
 	}).conversation()
 	w.direct, w.channel = w.ann.direct(w.bob), w.ann.channel(w.bob)
+	b.must("PATCH "+w.channel.admin("controls"), object{"permissions": object{"send": "member"}})
 	w.encrypted = w.ann.group(w.bob)
 	b.must("PATCH "+w.encrypted.admin(), object{"encrypted": true})
 	w.ann.must("PUT "+w.group.path("members", w.bob.name, "role"), object{"role": "admin"})

@@ -237,6 +237,9 @@ func (p *play) controlling(c *conversation, name string) *wire.Request {
 		return &wire.Request{Silence: &wire.Silence{Conversation: c.id, User: name, Until: until}}
 	}
 	o := override(cmp.Or(p.rng.IntN(lastOverridable+2), int(wire.Permission_PERMISSION_PIN)+p.rng.IntN(3)), wire.Role(p.rng.IntN(5)))
+	if c.isChannel() && o.Role == wire.Role_ROLE_MEMBER && among(permissions[o.Permission], "send attach edit delete") {
+		o.Role = wire.Role_ROLE_ADMIN // the model has no rooms; that of package verify has
+	}
 	return &wire.Request{Control: &wire.Control{Conversation: c.id, Permissions: []*wire.Override{o}}}
 }
 
