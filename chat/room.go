@@ -53,6 +53,19 @@ func (s *Service) checkRoomControls(ctx context.Context, by parley.Identity, c p
 	return nil
 }
 
+// MaySignal is MaySend for typing and for stopping a streamed reply, which affect all readers. A room's followers can do neither.
+func (s *Service) MaySignal(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
+	if err := s.MaySend(ctx, by, c); err != nil || !c.IsChannel() {
+		return err
+	}
+	follows := false
+	err := s.ask(ctx, by, c, func(m rules.Member) { follows = m.Row.Alone() })
+	if follows {
+		return parley.NotAllowed
+	}
+	return err
+}
+
 // addStaff completes a page of a room.
 func (s *Service) addStaff(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, page *Page) error {
 	return s.lookRow(ctx, tenant, c, func(row rules.Conversation, _ parley.Seq) {

@@ -2,12 +2,15 @@ package chat
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 var roomControls = ControlChange{Public: new(true), Permissions: map[parley.Permission]parley.Role{parley.MaySend: parley.RoleMember}}
@@ -189,5 +192,22 @@ func TestScreenKnowsFollowers(t *testing.T) {
 		}
 		_, err = w.Send(ctx, bob.Identity, d)
 		w.check(err)
+	}
+}
+
+// BenchmarkRoomJoin has one user join and leave. Each join searches the row of bans.
+func BenchmarkRoomJoin(b *testing.B) {
+	for _, bans := range []int{0, rules.BansMax} {
+		b.Run(fmt.Sprint("bans=", bans), func(b *testing.B) {
+			w, ctx := open(b, Options{Engine: engine.Options{HeadSize: 64 << 20}}), b.Context()
+			c, viewer := w.publicRoom(w.user("ann")), w.user("bob")
+			for i := range bans {
+				w.unlisted(c, rules.KindBan, rules.Ban{Conversation: c, User: parley.UserID{1, byte(i >> 8), byte(i)}, On: true}.AppendTo(nil))
+			}
+			for b.Loop() {
+				_, err := w.Join(ctx, viewer.Identity, PublicCode(c))
+				w.check(errors.Join(err, w.Leave(ctx, viewer.Identity, c)))
+			}
+		})
 	}
 }

@@ -329,6 +329,7 @@ func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	admin("POST /admin"+g.path+"/replies/"+reply+"/finish", `{"text":"**half","failed":true}`)
 	admin("PATCH /admin"+g.path+"/controls", `{"frozen":true,"locked":true,"slow_mode":1,"permissions":{"invite":"nobody"}}`)
 	admin("PATCH /admin"+g.path+"/controls", `{"frozen":false}`)
+	admin("POST /admin/conversations", `{"kind":"channel","title":"Final","controls":{"public":true}}`)
 	g.do("PUT", "/members/cem/silence", `{"until":"2100-01-01T00:00:00Z"}`)
 	g.do("DELETE", "/members/cem/silence", "")
 	g.do("DELETE", "/members/cem", "")

@@ -31,7 +31,7 @@ func (t *Typing) Submit(session wire.SessionID, who parley.Identity, q *wire.Req
 	case errors.Is(err, chat.ErrOnDisk):
 		t.Watches.Register(session, who)
 		return t.Pool.Submit(session, who, q, func(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
-			err := t.mayType(ctx, who, c)
+			err := t.Service.MaySignal(ctx, who, c)
 			if err == nil {
 				t.pass(session, who, c, j.Request.Typing.Active)
 			}
@@ -43,7 +43,7 @@ func (t *Typing) Submit(session wire.SessionID, who parley.Identity, q *wire.Req
 		return parley.Frozen
 	case !st.SilencedUntil.IsZero():
 		return parley.Silenced
-	case !st.Sends, follows(&st):
+	case !st.Sends, st.Kind == parley.Channel && st.Role == parley.RoleMember:
 		return parley.NotAllowed
 	}
 	t.Watches.Register(session, who)
@@ -51,20 +51,6 @@ func (t *Typing) Submit(session wire.SessionID, who parley.Identity, q *wire.Req
 	t.Replies.Reply(session, q.Id, &wire.ServerMessage{Done: &wire.Done{}})
 	t.Replies.Flush()
 	return nil
-}
-
-// follows reports whether a user has no role in a channel. A room has too many of them to show their typing.
-func follows(st *chat.State) bool { return st.Kind == parley.Channel && st.Role == parley.RoleMember }
-
-func (t *Typing) mayType(ctx context.Context, who parley.Identity, c parley.ConversationID) error {
-	if err := t.Service.MaySend(ctx, who, c); err != nil || !c.IsChannel() {
-		return err
-	}
-	st, err := t.Service.State(ctx, who, c)
-	if err == nil && follows(&st) {
-		return parley.NotAllowed
-	}
-	return err
 }
 
 // pass applies the rate limit and notifies the watchers. It does not wait.
@@ -104,7 +90,7 @@ func (t *Typing) notify(who parley.Identity, c parley.ConversationID, active boo
 
 // Show is a typing notification that the backend sends for a member. It may wait.
 func (t *Typing) Show(ctx context.Context, who parley.Identity, c parley.ConversationID, active bool) error {
-	if err := t.mayType(ctx, who, c); err != nil {
+	if err := t.Service.MaySignal(ctx, who, c); err != nil {
 		return err
 	}
 	to := t.Watches.Watchers(watch.Key{Tenant: who.Tenant, Conversation: c})

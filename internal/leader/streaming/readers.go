@@ -85,7 +85,7 @@ func (x *Replies) shownText(id chat.OpenReply) string {
 func (x *Replies) Stop(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq) error {
 	id, live, err := x.readable(ctx, by, c, seq)
 	if err == nil {
-		err = x.opts.Service.MaySend(ctx, by, c)
+		err = x.opts.Service.MaySignal(ctx, by, c)
 	}
 	if err != nil || !live {
 		return err

@@ -87,7 +87,7 @@ func TestRooms(t *testing.T) {
 				t.Run(x.name, func(t *testing.T) { x.run(newRoom(t, s)) })
 			}
 			check(t, s.stop())
-			_, err := server.Run(t.Context(), "verify", "--data", s.Data)
+			_, err := server.Run(t.Context(), "verify", s.Data)
 			check(t, err)
 		})
 	}
@@ -132,6 +132,8 @@ func (r *room) followersWrite() {
 	streamed := bob.draft(c, "")
 	streamed.Send.Streaming = true
 	bob.fails(streamed, "not_allowed")
+	reply := r.must("POST "+c.admin("replies"), object{"from": "ann"}).number("seq")
+	bob.fails(&wire.Request{StopText: &wire.StopText{Conversation: c.bytes(), Seq: reply}}, "not_allowed")
 	r.ann.must("PUT "+c.path("members/bob/silence"), object{"until": farFuture})
 	r.leave(r.bob)
 	bob.fails(bob.draft(c, "outside"), "not_member")
@@ -278,7 +280,7 @@ func (r *room) unreadEqualsRecount() {
 		case 0, 1:
 			last = r.bob.say(r.c, "own")
 		case 2:
-			r.bob.must("POST "+r.c.path("marks"), object{"read": last - 1})
+			r.bob.must("PUT "+r.c.path("marks"), object{"read": last - 1})
 		case 3:
 			r.must("DELETE "+r.c.admin("messages", last), nil)
 		case 4:

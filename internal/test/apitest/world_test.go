@@ -184,7 +184,7 @@ func (w *world) readAll(after string, mayRefuse bool, created conversation) map[
 			q := r.request(w)
 			_, ofUser := q.params["user"]
 			switch {
-			case r.method != "GET" || r.tenantWide():
+			case r.method != "GET" || r.tenantWide(), r.OperationID == "list-room-bans" && u != w.ann:
 			case !r.admin():
 				read(u.caller, r.line(q))
 			case ofUser:

@@ -38,9 +38,9 @@ type mixedGroup struct {
 	texts    map[uint64]string // what every device must show
 }
 
-func newMixedGroup(t *testing.T, version string) *mixedGroup {
+func newMixedGroup(t *testing.T, version string, flags ...string) *mixedGroup {
 	buildRelease(t, version)
-	d := deploy(t, 1)
+	d := deploy(t, 1, flags...)
 	g := &mixedGroup{deployment: d, ann: d.observe("ann"), bob: d.observe("bob"), numbers: map[*observer]uint32{}, texts: map[uint64]string{}}
 	g.addDevices(goSDK.of(version), nodeJS.of(version), goSDK, nodeJS)
 	g.c = id(g.bob.call(&wire.Request{Create: &wire.Create{Title: "group", Members: []string{"ann"}}}).State.Conversation)
