@@ -181,7 +181,7 @@ func (r *room) nothingPrivateShows() {
 		}
 		joined := u.call("POST /rooms/join", object{"external_id": externalID})
 		joined.fails("bad_invite")
-		return append(all, joined.text("detail"), u.call("GET "+c.path("bans"), nil).code())
+		return append(all, string(joined.body), u.call("GET "+c.path("bans"), nil).code())
 	}
 	eve := r.user("eve")
 	missing := answers(eve, "00000000"+r.c[8:], "missing")
