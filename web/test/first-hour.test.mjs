@@ -55,7 +55,7 @@ async function reach(locator) {
 }
 
 const inputs = {
-  mouse: { press: (on) => on.click(), menu: (on) => on.click({ button: "right" }) },
+  mouse: { press: (on) => on.click(), menu: (on) => on.click({ button: "right", position: { x: 60, y: 20 } }) },
   touch: {
     options: { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true },
     press: (on) => on.tap(),
@@ -116,6 +116,7 @@ for (const [user, { options, press, menu }] of Object.entries(inputs)) {
 
   check("a jump to a date, the floating date, and the kept place", async () => {
     const { send } = await group("Diary", 180);
+    await row(page, "Diary").getByText("Note 179.").waitFor();
     await enter("Diary");
     await press(button(page, "Conversation menu"));
     await choose("Jump to date");
@@ -147,6 +148,7 @@ for (const [user, { options, press, menu }] of Object.entries(inputs)) {
     async () => {
       const { call } = await group("Log", 30);
       await call(`PUT members/${user}/marks`, { read: 31 });
+    await row(page, "Log").filter({ hasText: "Note 29.", hasNotText: "unread" }).waitFor();
       await group("Other");
       await enter("Log");
       await inView(said(page, "Note 29."));
@@ -183,7 +185,7 @@ for (const [user, { options, press, menu }] of Object.entries(inputs)) {
     await press(button(page, "Jump to next mention"));
     await inView(said(page, "Second call"));
     await gone(button(page, "Jump to next mention"));
-  });
+  }, longOnly);
 
   check(
     "a link leads to a message, also in a thread, or says that it is unavailable",
@@ -218,6 +220,7 @@ for (const [user, { options, press, menu }] of Object.entries(inputs)) {
     const [one, two] = [await group("One"), await group("Two"), await group("Quiet")];
     await one.send("In a thread", { thread: await one.send("Hello"), thread_only: true });
     await two.send("Hi");
+    await row(page, "One").locator(".badge", { hasText: "2 unread" }).waitFor();
     await row(page, "Two").locator(".badge").waitFor();
     await press(button(page, "Unread"));
     await gone(row(page, "Quiet"));
@@ -375,7 +378,7 @@ test("an encrypted group has the sign for reactions and the list of threads, whi
   await bob.keyboard.press("Enter");
   await button(ann, "Threads").click();
   await button(ann, /Which cake\?.*Lemon/).click();
-  await said(panel(ann), "Lemon").click({ button: "right" });
+  await said(panel(ann), "Lemon").locator(".bubble").click({ button: "right" });
   await ann.getByRole("menu").getByText("👍").click();
   await row(bob, "Secret").getByText("reacted 👍 to “Lemon”").waitFor();
   await server.kill();

@@ -1,6 +1,7 @@
 import type { Conversation, ConversationId, UserId } from "@parleychat/client";
 import { seenTime } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
+import { UserIdLine } from "../people/UserIdLine.tsx";
 import { directWith } from "../people/people.ts";
 import { usePresence } from "../presence/use-presence.ts";
 import { useLive } from "../state/live.ts";
@@ -35,6 +36,7 @@ export function SenderDialog({ conversation, user, go, close }: Props) {
       <div className="panel-head">
         <Avatar id={user} name={name} picture={picture} size="huge" />
         <h3 dir="auto">{name}</h3>
+        <UserIdLine person={{ user, name }} />
         {(role === "owner" || role === "admin") && <p>{role === "owner" ? t("owner") : t("admin")}</p>}
         {seen && <p>{seen}</p>}
       </div>
