@@ -148,7 +148,7 @@ for (const [user, { options, press, menu }] of Object.entries(inputs)) {
     async () => {
       const { call } = await group("Log", 30);
       await call(`PUT members/${user}/marks`, { read: 31 });
-    await row(page, "Log").filter({ hasText: "Note 29.", hasNotText: "unread" }).waitFor();
+      await row(page, "Log").filter({ hasText: "Note 29.", hasNotText: "unread" }).waitFor();
       await group("Other");
       await enter("Log");
       await inView(said(page, "Note 29."));
@@ -169,23 +169,27 @@ for (const [user, { options, press, menu }] of Object.entries(inputs)) {
     longOnly,
   );
 
-  check("a jump to each unread mention", async () => {
-    const { send } = await group("Busy");
-    for (const text of ["First call", "Second call"]) {
-      for (let i = 0; i < 12; i++) await send("A\nlong\nstory\nin\nlines");
-      await send(text, { mentions: [user] });
-    }
-    await row(page, "Busy").getByText("Second call").waitFor();
-    await enter("Busy");
-    await button(page, "Jump to next mention").waitFor();
-    await review("mention");
-    await press(button(page, "Jump to next mention"));
-    await inView(said(page, "First call"));
-    await button(page, /^Jump to latest message, (\d|1[0-3]) unread/).waitFor();
-    await press(button(page, "Jump to next mention"));
-    await inView(said(page, "Second call"));
-    await gone(button(page, "Jump to next mention"));
-  }, longOnly);
+  check(
+    "a jump to each unread mention",
+    async () => {
+      const { send } = await group("Busy");
+      for (const text of ["First call", "Second call"]) {
+        for (let i = 0; i < 12; i++) await send("A\nlong\nstory\nin\nlines");
+        await send(text, { mentions: [user] });
+      }
+      await row(page, "Busy").getByText("Second call").waitFor();
+      await enter("Busy");
+      await button(page, "Jump to next mention").waitFor();
+      await review("mention");
+      await press(button(page, "Jump to next mention"));
+      await inView(said(page, "First call"));
+      await button(page, /^Jump to latest message, (\d|1[0-3]) unread/).waitFor();
+      await press(button(page, "Jump to next mention"));
+      await inView(said(page, "Second call"));
+      await gone(button(page, "Jump to next mention"));
+    },
+    longOnly,
+  );
 
   check(
     "a link leads to a message, also in a thread, or says that it is unavailable",
