@@ -1,7 +1,21 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { build, type Plugin, type ResolvedConfig } from "vite";
+import { build, type Plugin, type ResolvedConfig, type Rolldown } from "vite";
+
+/** The chunks that are not in the first script, but that every user needs offline. */
+const offlineChunks = ["own-dialogs", "AttachDialog"];
+
+/** Returns the files of offlineChunks and of all that they import. */
+function offlineFiles(bundle: Rolldown.OutputBundle): Set<string> {
+  const files = new Set(Object.keys(bundle).filter((file) => offlineChunks.some((name) => file.startsWith(`assets/${name}-`))));
+  for (const file of files) {
+    const output = bundle[file];
+    if (output?.type !== "chunk") continue;
+    for (const needed of [...output.imports, ...(output.viteMetadata?.importedCss ?? [])]) files.add(needed);
+  }
+  return files;
+}
 
 /** Bundles worker/main.ts into sw.js, with the list and a digest of the page's files. A change
  * to any of them changes sw.js, which makes browsers install it again. */
@@ -13,7 +27,7 @@ export function bundleWorker(): Plugin {
     configResolved: (resolved) => {
       config = resolved;
     },
-    async writeBundle() {
+    async writeBundle(_, bundle) {
       const { outDir, target } = config.build;
       const files = readdirSync(outDir, { recursive: true, withFileTypes: true })
         .filter((e) => e.isFile())
@@ -23,7 +37,8 @@ export function bundleWorker(): Plugin {
       for (const name of files) digest.update(name).update(readFileSync(join(outDir, name)));
       // Code that the page does not name is imported on demand, and only encryption and some dialogs are.
       const page = readFileSync(join(outDir, "index.html"), "utf8");
-      const lazy = files.filter((name) => /\.(js|css|wasm)$/.test(name) && !page.includes(name));
+      const offline = offlineFiles(bundle);
+      const lazy = files.filter((name) => /\.(js|css|wasm)$/.test(name) && !page.includes(name) && !offline.has(name));
       const assets = files.filter((name) => name !== "index.html" && !lazy.includes(name));
       const oidc = lazy.filter((name) => name.includes("oidc-requests"));
       const languages = readdirSync(join(config.root, "src/locales")).map((name) => name.replace(".ts", ""));

@@ -4,13 +4,12 @@ import { Panes } from "@parleychat/react/src/shell/Panes.tsx";
 import { MessageLinkContext } from "@parleychat/react/src/state/message-link.ts";
 import { useBadge } from "@parleychat/react/src/list/use-badge.ts";
 import { chunk } from "@parleychat/react/src/ui/chunk.ts";
+import { giveUp } from "@parleychat/react/src/ui/on-demand.tsx";
 import icon from "./icon.svg";
 import { useLive } from "./live.ts";
 import type { Login } from "./login.ts";
 import { appName } from "./settings.ts";
-import { LogoutDialog } from "./LogoutDialog.tsx";
 import { MainMenu } from "./MainMenu.tsx";
-import { NotificationsDialog } from "./NotificationsDialog.tsx";
 import { messageLink, useRoute } from "./route.ts";
 import { setBadge } from "./tray.ts";
 import { toneOn } from "./notifications.ts";
@@ -25,6 +24,7 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
   const route = useRoute();
   const [dialog, setDialog] = useState<OwnDialog | null>(null);
   const close = () => setDialog(null);
+  useOwnDialogs(true);
   // A demo user's ID is the name that they log in with. The tone's setting is read at each use, because any tab can change it.
   const features = useMemo(() => ({ userIds: "demo" in login, get sound() { return toneOn(); } }), [login]);
   return (
@@ -37,10 +37,17 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
       </FeaturesContext.Provider>
       <UnreadCount />
       <Calls />
-      {dialog === "notifications" && <NotificationsDialog close={close} />}
-      {dialog === "logout" && <LogoutDialog close={close} logOut={logOut} />}
+      {dialog && <ShownDialog name={dialog} close={close} logOut={logOut} />}
     </MessageLinkContext.Provider>
   );
+}
+
+const useOwnDialogs = chunk(() => import("./own-dialogs.ts"));
+
+function ShownDialog({ name, close, logOut }: { name: OwnDialog; close: () => void; logOut: (force: boolean) => Promise<void> }) {
+  const dialogs = useOwnDialogs(true, () => giveUp(close));
+  if (!dialogs) return null;
+  return name === "logout" ? <dialogs.LogoutDialog close={close} logOut={logOut} /> : <dialogs.NotificationsDialog close={close} />;
 }
 
 const useCallLayer = chunk(() => import("@parleychat/react/src/calls/CallLayer.tsx"));

@@ -2,7 +2,7 @@ import { useCallback, useEffect, useRef, useState, type DragEvent, type Keyboard
 import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@parleychat/client";
 import { isRoom } from "@parleychat/client";
 import type { Act, Action } from "../state/actions.ts";
-import { AttachDialog } from "../attachments/AttachDialog.tsx";
+import { LazyAttachDialog, useAttachPreload } from "../attachments/lazy-attach.tsx";
 import { CallPart } from "../ui/CallPart.tsx";
 import { ChatBar } from "./ChatBar.tsx";
 import { Composer } from "../composer/Composer.tsx";
@@ -68,6 +68,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   edited.current ||= !!editing;
   const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
   const [files, attach] = useState<readonly File[] | null>(null);
+  useAttachPreload();
   const [over, setOver] = useState(false); // files are held over the page
   const [polling, setPolling] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
@@ -282,7 +283,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
             )}
           </Part>
         )}
-      {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
+      {files && <LazyAttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
       {polling && <NewPollDialog conversation={conversation} close={() => setPolling(false)} sent={sent} />}
       {date !== null && (
         <DateDialog

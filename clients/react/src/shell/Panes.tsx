@@ -11,6 +11,7 @@ import { Matches } from "../text/highlight.tsx";
 import { rich, t } from "../base/i18n.ts";
 import { useInvitation } from "../groups/invitation.ts";
 import { useLive } from "../state/live.ts";
+import { useAttachPreload } from "../attachments/lazy-attach.tsx";
 import { NewChatDialog } from "../list/NewChatDialog.tsx";
 import { Details } from "../conversation/lazy-details.tsx";
 import { BackupDialog, DevicesDialog, JoinDialog, NewGroupDialog, ProfileDialog } from "../ui/on-demand.tsx";
@@ -47,6 +48,7 @@ interface Props {
 /** Panes is the list, the open conversation, and its details. */
 export function Panes({ route: { open, go, ...side }, wholePage = false, menu, logo, notify, listOnly = false, filter, rowHeight }: Props) {
   const live = useLive("list", "connection");
+  useAttachPreload();
   const { details, setDetails, thread, threads, closeThread } = useSidePane(listOnly ? null : open, side);
   const box = useRef<HTMLDivElement>(null);
   const [code, putAway] = useInvitation();
