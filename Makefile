@@ -33,7 +33,7 @@ help-all: ## also list the single suites and the other benchmarks
 	@$(LIST_TARGETS) $(MAKEFILE_LIST)
 
 ##@ Build and run
-.PHONY: build run demo cluster dist release npm-packages python-package server-sdks js react web mls screenshots generate docs site fmt
+.PHONY: build run demo livekit cluster dist release npm-packages python-package server-sdks js react web mls screenshots generate docs site fmt
 
 build: ## build bin/parley
 	@scripts/build.sh
@@ -41,8 +41,12 @@ build: ## build bin/parley
 run: build ## start a development server and the messenger on PARLEY_LISTEN (127.0.0.1:8080), with its data in data/
 	bin/parley serve --dev
 
-demo: build ## the same with sample users and history, stored in demo-data/
+demo: build ## the same with sample users and history, stored in demo-data/; builds LiveKit in the background
+	@nice scripts/livekit.sh &
 	bin/parley demo
+
+livekit: ## build bin/livekit-server, which gives a development server voice and video calls
+	@scripts/livekit.sh
 
 cluster: build ## start three development nodes and the messenger on 127.0.0.1:8080 to 8082; NODES and SHARDS for more
 	scripts/cluster.sh

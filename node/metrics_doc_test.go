@@ -32,7 +32,7 @@ The admin port has no authentication and also serves Go profiles, so keep it pri
 - With separate gateway processes, the metrics under "Sessions and connections" have a ~gateway~ label with the
   gateway's name.
 - The ~parley_events_consumer_*~ metrics have a ~consumer~ label: ~webhook~, ~webhook:NAME~, ~kafka~, ~notifications~,
-  ~notifications-channels~, ~notifications-unread~ or ~reminders~.
+  ~notifications-calls~, ~notifications-channels~, ~notifications-unread~ or ~reminders~.
 - Only the nodes of a cluster export ~parley_replica_*~, and ~parley_replica_member_*~ has a ~member~ label with the
   member's address. On such a node, ~parley_wal_*~ describes the raft log. Request routing, REST, attachments, presence,
   links and events are counted by the leader, from zero in each term.
@@ -80,6 +80,7 @@ var metricSections = []struct{ title, prefix string }{
 	{"Attachments", "media"},
 	{"Request routing", "cluster"},
 	{"Presence", "presence"},
+	{"Calls", "calls"},
 	{"Authentication", "auth"},
 	{"REST API", "rest"},
 	{"Gateway links", "link"},

@@ -285,6 +285,7 @@ func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	ann, cem := connectGroupDevice(t, g.node, "ann", 1), connectGroupDevice(t, g.node, "cem", 1)
 	createRoom(&wire.Create{Peer: "cem"}, ann, cem)
 	ann.seal(cem)
+	cem.must(cem.callAction(ann.startCall(), wire.CallAction_CALL_ACTION_DECLINE))
 	cem.must(cem.handshake(createGroup, ann)) // a reset
 	if err := errors.Join(ann.conn.Close(), cem.conn.Close()); err != nil {
 		t.Fatal(err)
@@ -353,7 +354,9 @@ func TestWebhooksPassIndependentLibrariesAndTheSchema(t *testing.T) {
 		t.Fatal(err)
 	}
 	endpoint := Webhook{URL: r.url, Secret: webhookSecret + "\n" + webhookSecretNew}
-	n := start(t, dir, func(c *Config) { c.Webhooks, c.Events.RemindAfter = []Webhook{endpoint}, time.Millisecond })
+	n := start(t, dir, func(c *Config) {
+		c.Webhooks, c.Events.RemindAfter, c.Calls = []Webhook{endpoint}, time.Millisecond, testCalls(t)
+	})
 	causeEveryEvent(t, newWebhookGroup(t, n, 0), key)
 	askHTTP(t, n, key, "POST /admin/messages", `{"from":"shop","users":["ann"],"text":"unread"}`)
 	testenv.Eventually(t, "a reminder", func() bool { return slices.Contains(r.accepted(), "parley.conversation.unread.v1") })

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 // scene is a group in which ann and then bob have written. In what it sends and returns, the names of
@@ -132,6 +134,21 @@ var sceneChanges = map[string]struct {
 			x.do("bob", "PUT GROUP/messages/4/vote", `{"options":[1]}`)
 		},
 		found: []string{ofAnn, ofBob}, has: `{"count":1,"mine":true,"users":["bob"]}`,
+	},
+	"call.ended": {
+		act: func(x scene) {
+			x.do("bob", "POST GROUP/messages", `{"text":"Voice call","card":{"type":"call"}}`)
+			bob, err := chat.FindUser(x.service, parley.DefaultTenant, "bob"+x.suffix)
+			c, _ := parley.ParseConversationID(x.group)
+			ctx, ringing := x.t.Context(), rules.Call{Phase: rules.PhaseRinging}.AppendTo(nil)
+			err = errors.Join(err, x.service.AnnotateCall(ctx, bob, c, 4, parley.AnnotationCall, ringing),
+				x.service.AnnotateCall(ctx, bob, c, 4, parley.AnnotationCallAnswer, []byte{1, 0}))
+			if err != nil {
+				x.t.Fatal(err)
+			}
+			x.do("", "DELETE /adminGROUP/call", "")
+		},
+		found: []string{ofAnn, ofBob}, has: `"phase":"missed"`,
 	},
 	"poll.closed": {
 		act: func(x scene) {

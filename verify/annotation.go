@@ -19,10 +19,11 @@ const (
 // annotationType is a row of the specification's table of types.
 type annotationType struct {
 	personal, secret, permanent bool
-	listedMax                   int // above 0 if it is listed; a change is then a system message
+	listedMax                   int // above 0 if it is listed; a change of a pin is a system message
 	endedBy                     parley.AnnotationType
 	permission                  parley.Permission
 	byAuthor                    bool // or by a moderator, whatever role the permission needs
+	version7                    bool
 }
 
 // annotationTypes are those that an annotate command can write.
@@ -30,6 +31,8 @@ var annotationTypes = map[parley.AnnotationType]annotationType{
 	parley.AnnotationPin:        {listedMax: 50, permission: parley.MayPin},
 	parley.AnnotationVote:       {personal: true, secret: true, endedBy: parley.AnnotationPollClosed, permission: parley.MayReact},
 	parley.AnnotationPollClosed: {secret: true, permanent: true, permission: parley.MayReact, byAuthor: true},
+	parley.AnnotationCall:       {listedMax: 1, permission: parley.MayCall, version7: true},
+	parley.AnnotationCallAnswer: {personal: true, permission: parley.MayRead, version7: true},
 }
 
 // annotationKey names a message's annotations of one type.
@@ -109,12 +112,12 @@ func validChoice(value string, options, most int) bool {
 func (b *annotate) valid() bool {
 	t, known := annotationTypes[b.kind]
 	switch x := b.terms; {
-	case !known:
+	case !known, b.kind == parley.AnnotationCallAnswer && x != annotationTerms{options: 2, most: 1}:
 		return false
 	case b.encrypted:
 		return x == annotationTerms{} && b.value != "" && t.secret && !b.Actor.IsZero() && !b.Conversation.IsChannel()
 	case !t.personal:
-		return x == annotationTerms{} && (b.value == "\x01" || (b.value == "" && !t.permanent))
+		return x == annotationTerms{} && (validShared(b.kind, b.value) || (b.value == "" && b.kind == parley.AnnotationPin))
 	case x.options < 2 || x.options > 12 || x.most < 1 || x.most > x.options || x.anonymous > 1:
 		return false
 	}
@@ -126,7 +129,7 @@ func (b *annotate) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch {
 	case !m.allows(c, rules6):
 		return 0, parley.Unsupported
-	case !b.valid():
+	case !b.valid(), t.version7 && !m.allows(c, rules7):
 		return 0, parley.BadRequest
 	case !m.backendReaches(b.Conversation, conv):
 		return 0, parley.NotMember
@@ -151,8 +154,11 @@ func (b *annotate) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.OK
 	}
 	conv.listings = slices.DeleteFunc(conv.listings, func(k annotationKey) bool { return k == b.key() })
-	if b.value != "" {
+	if b.value != "" && !isFinal(b.kind, b.value) {
 		conv.listings = slices.Insert(conv.listings, 0, b.key())
+	}
+	if b.kind != parley.AnnotationPin {
+		return 0, parley.OK
 	}
 	return conv.system(c, b.Actor), parley.OK
 }
@@ -194,7 +200,7 @@ func (b *annotate) conflict(c *Command, conv *Conversation, had string) parley.C
 	t, set := annotationTypes[b.kind], conv.annotations(b.key())
 	mustEncrypt := conv.Encryption != nil && (b.encrypted || (t.personal && t.secret))
 	switch {
-	case conv.annotations(annotationKey{b.Seq, t.endedBy}).count > 0,
+	case conv.annotations(annotationKey{b.Seq, t.endedBy}).count > 0, isFinal(b.kind, had),
 		b.terms.closes != 0 && int64(b.terms.closes) <= c.Time,
 		mustEncrypt && !conv.isEncrypted(b.Seq):
 		return parley.TooLate
@@ -241,7 +247,7 @@ func put[K comparable, V any](m *map[K]V, key K, value V) {
 func (conv *Conversation) annotationOf(b *annotate) string {
 	values := conv.annotations(b.key()).values
 	switch w := conv.Followers[b.Actor]; {
-	case slices.Contains(conv.listings, b.key()):
+	case b.kind == parley.AnnotationPin && slices.Contains(conv.listings, b.key()):
 		return "\x01"
 	case b.byFollower() && w != nil:
 		return w.annotated.values[b.key()]

@@ -149,7 +149,7 @@ func (j *judge) annotationTotals() {
 		set, personal := j.conv.annotations(k), annotationTypes[k.kind].personal
 		tallies := make([]int, set.options)
 		for _, value := range all {
-			if !set.encrypted && ((personal && !validChoice(value, set.options, set.options)) || (!personal && value != "\x01")) {
+			if !set.encrypted && ((personal && !validChoice(value, set.options, set.options)) || (!personal && !validShared(k.kind, value))) {
 				j.flaw("message %d has the invalid value %x of annotation %d", k.seq, value, k.kind)
 			}
 			for option := range tallies {
@@ -166,9 +166,16 @@ func (j *judge) annotationTotals() {
 // listings checks that the system messages, the conversation's row and the sets agree on what is listed.
 func (j *judge) listings() {
 	conv := j.conv
-	j.same("listed annotations", fmt.Sprint(conv.claims.listings), fmt.Sprint(conv.listings))
+	announced := slices.DeleteFunc(slices.Clone(conv.claims.listings), isCallListing) // a call has no system message
+	j.same("listed annotations", fmt.Sprint(announced), fmt.Sprint(conv.listings))
+	if slices.Equal(announced, conv.listings) {
+		conv.listings = slices.Clone(conv.claims.listings)
+	}
 	for _, k := range slices.AppendSeq(slices.Clone(conv.listings), maps.Keys(j.tallies)) {
 		listed, set := slices.Contains(conv.listings, k), conv.annotations(k).count > 0
+		for _, value := range conv.annotations(k).values {
+			set = set && !isFinal(k.kind, value)
+		}
 		if annotationTypes[k.kind].listedMax > 0 && listed != set {
 			j.flaw("annotation %d of message %d has listed=%v, but set=%v", k.kind, k.seq, listed, set)
 		}

@@ -46,10 +46,16 @@ func (x *lockstep) discuss() {
 }
 
 func (x *lockstep) annotate(target rules.Target) {
-	a := rules.Annotate{Target: target, Type: pick[parley.AnnotationType](x, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4), Value: []byte{1}}
+	a := rules.Annotate{Target: target, Type: pick[parley.AnnotationType](x, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4, 5, 5, 5, 6), Value: []byte{1}}
 	if a.Type == parley.AnnotationVote {
 		a.Terms = rules.Terms{Options: pick[uint8](x, 3, 3, 3, 4), Most: 2, Anonymous: target.Seq%2 == 0, Closes: pick(x, 0, target.At+10e6)}
 		a.Value = []byte{byte(x.IntN(9)), 0}
+	}
+	if a.Type == parley.AnnotationCall {
+		a.Value = rules.Call{Phase: rules.CallPhase(x.IntN(5)), Started: target.At}.AppendTo(nil)
+	}
+	if a.Type == parley.AnnotationCallAnswer {
+		a.Terms, a.Value = rules.CallAnswerTerms, []byte{byte(x.IntN(4)), 0}
 	}
 	if x.IntN(4) == 0 {
 		a.Value = nil
@@ -194,4 +200,18 @@ func TestDamageToAnnotationsAndThreadsIsNamed(t *testing.T) {
 			t.Errorf("byte %d: named %q, want %q", c.at, got, c.named)
 		}
 	}
+}
+
+func TestCallsAreSound(t *testing.T) {
+	x, ctx := newDiscussion(t), t.Context()
+	ann, seq := x.users[0].Identity, x.send(x.group, parley.Extras{Card: `{"type":"call"}`})
+	ringing := rules.Call{Phase: rules.PhaseRinging, Started: 1}.AppendTo(nil)
+	x.do(func() error { return x.s.AnnotateCall(ctx, ann, x.group, seq, parley.AnnotationCall, ringing) })
+	x.do(func() error {
+		return x.s.AnnotateCall(ctx, ann, x.group, seq, parley.AnnotationCallAnswer, []byte{1, 0})
+	})
+	x.do(func() error { return x.s.PinMessage(ctx, ann, x.group, seq, true) })
+	x.checkpoint("with an open call")
+	x.do(func() error { return x.s.EndCall(ctx, ann.Tenant, x.group) })
+	x.checkpoint("after its end")
 }

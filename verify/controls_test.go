@@ -59,7 +59,7 @@ func (x *lockstep) apply(kind uint8, parts ...[]byte) bool {
 func (x *lockstep) controls() []byte {
 	change := rules.ControlChange(nil).WithSlowMode(pick(x, 0, time.Second))
 	for range x.IntN(4) {
-		change = change.WithPermission(cmp.Or(parley.Permission(x.IntN(13)), parley.MayPin+parley.Permission(x.IntN(3))), parley.Role(x.IntN(5)))
+		change = change.WithPermission(cmp.Or(parley.Permission(x.IntN(13)), parley.MayPin+parley.Permission(x.IntN(4))), parley.Role(x.IntN(5)))
 	}
 	if x.IntN(4) == 0 {
 		change = change.WithLocked(x.IntN(2) == 0)

@@ -22,6 +22,8 @@ func defaultRole(kind parley.ConversationKind, policy parley.Policy, p parley.Pe
 		opens = parley.MembersEdit
 	case parley.MaySetTimer, parley.MayPin:
 		direct, opens = member, parley.MembersEdit
+	case parley.MayCall:
+		direct, group, channel = member, member, nobody
 	case parley.MayLeave:
 		group, channel = member, member
 	case parley.MayMentionEveryone, parley.MaySetPolicy:
@@ -42,7 +44,7 @@ func defaultRole(kind parley.ConversationKind, policy parley.Policy, p parley.Pe
 }
 
 func canOverride(kind parley.ConversationKind, p parley.Permission, role parley.Role) bool {
-	return ((p >= parley.MaySend && p <= parley.MayLeave) || (p >= parley.MayPin && p <= parley.MayPoll)) && role <= parley.RoleNobody &&
+	return ((p >= parley.MaySend && p <= parley.MayLeave) || (p >= parley.MayPin && p <= parley.MayCall)) && role <= parley.RoleNobody &&
 		(role == 0 || kind == parley.Group || role >= defaultRole(kind, 0, p) || givesFollowers(kind, p, role))
 }
 
@@ -54,6 +56,8 @@ func (m *Model) least(c *Command, conv *Conversation, p parley.Permission) parle
 		return parley.RoleMember
 	case !m.past && override != 0:
 		return override
+	case p == parley.MayCall && (conv.BackendOwned || conv.Controls.Locked):
+		return parley.RoleNobody
 	case p == parley.MayPin && conv.Kind != parley.Direct:
 		return m.least(c, conv, parley.MayDescribe)
 	}
@@ -63,8 +67,8 @@ func (m *Model) least(c *Command, conv *Conversation, p parley.Permission) parle
 // restriction is the refusal that a freeze, a silence or the lock causes. Segments store only the first.
 func (m *Model) restriction(c *Command, conv *Conversation, u parley.UserID, p parley.Permission) parley.Code {
 	switch x := &conv.Controls; {
-	case u.IsZero() || p == parley.MayLeave:
-	case x.FrozenByBackend, x.Frozen && (p <= parley.MayMentionEveryone || p == parley.MayPin):
+	case u.IsZero() || p == parley.MayLeave || p == parley.MayRead:
+	case x.FrozenByBackend, x.Frozen && (p <= parley.MayMentionEveryone || p == parley.MayPin || p == parley.MayCall):
 		return parley.Frozen
 	case m.past:
 	case conv.silencedUntil(u, c.Time) != 0:
@@ -84,7 +88,8 @@ func (m *Model) refusal(c *Command, conv *Conversation, u parley.UserID, p parle
 		role = who.Role
 	}
 	code := m.restriction(c, conv, u, p)
-	if code == parley.OK && (role < m.least(c, conv, p) || (p == parley.MayEdit && role < m.least(c, conv, parley.MaySend))) {
+	needsSend := p == parley.MayEdit || p == parley.MayCall
+	if code == parley.OK && (role < m.least(c, conv, p) || (needsSend && role < m.least(c, conv, parley.MaySend))) {
 		return parley.NotAllowed
 	}
 	return code

@@ -35,7 +35,7 @@ func TestProtocolPageNamesEveryCode(t *testing.T) {
 	if codes < 16 {
 		t.Errorf("looked for %d error codes", codes)
 	}
-	for _, topic := range []string{"annotations", "threads"} { // these list their own requests
+	for _, topic := range []string{"annotations", "calls", "threads"} { // these list their own requests
 		b, err := os.ReadFile("../docs/reference/protocol-" + topic + ".md")
 		if err != nil {
 			t.Fatal(err)

@@ -19,7 +19,10 @@ func withAnnotationRequests(all map[string]*Request) map[string]*Request {
 		"thread":        {Id: 104, Thread: &GetThread{Conversation: conversation, Root: 41, From: 42, To: 90, Backward: true, Limit: 20}},
 		"threads":       {Id: 105, Threads: &GetThreads{Conversation: conversation, Cursor: 90, Limit: 20}},
 		"follow_thread": {Id: 106, FollowThread: &FollowThread{Conversation: conversation, Root: 41, Off: true}},
-		"send_thread":   {Id: 107, Send: &Send{Conversation: conversation, Kind: Kind_KIND_TEXT, Text: "Yes", Thread: 41, ThreadOnly: true}},
+		"call": {Id: 120, Call: &Call{
+			Conversation: conversation, Seq: 41, Action: CallAction_CALL_ACTION_START, Video: true, Follows: 40,
+		}},
+		"send_thread": {Id: 107, Send: &Send{Conversation: conversation, Kind: Kind_KIND_TEXT, Text: "Yes", Thread: 41, ThreadOnly: true}},
 		"acknowledge_threads": {Id: 108, Acknowledge: &Acknowledge{Marks: []*Mark{
 			{Conversation: conversation, Read: 42, Thread: 41},
 			{Conversation: conversation, Read: 43, TimelineOnly: true},
@@ -46,11 +49,15 @@ func withAnnotationMessages(all map[string]*ServerMessage) map[string]*ServerMes
 		"amendment_encrypted_vote": {Amendment: &Amendment{Seq: 41, Annotations: []*Annotation{
 			{Type: vote, Count: 1, Encrypted: []*EncryptedValue{{User: "bob", Digest: []byte("digest-of-a-vote")}}, Incomplete: true},
 		}}},
-		"amendment_reply":     {Amendment: &Amendment{Seq: 42, Deleted: true, Thread: 41}},
-		"badge_threads":       {ReplyTo: 1, Badge: &Badge{Threads: 2}},
-		"badge_total":         {ReplyTo: 1, Badge: &Badge{Unread: 1, Threads: 2, Total: 5}},
-		"badge_blocked":       {ReplyTo: 1, Badge: &Badge{Unread: 3, UnreadBlocked: 2}},
-		"state_blocked":       {State: &State{UnreadBlocked: 2}},
+		"amendment_reply": {Amendment: &Amendment{Seq: 42, Deleted: true, Thread: 41}},
+		"badge_threads":   {ReplyTo: 1, Badge: &Badge{Threads: 2}},
+		"badge_total":     {ReplyTo: 1, Badge: &Badge{Unread: 1, Threads: 2, Total: 5}},
+		"badge_blocked":   {ReplyTo: 1, Badge: &Badge{Unread: 3, UnreadBlocked: 2}},
+		"state_blocked":   {State: &State{UnreadBlocked: 2}},
+		"state_call":      {State: &State{Call: 41}},
+		"call_status": {ReplyTo: 1, CallStatus: &CallStatus{
+			Seq: 41, Value: []byte{1}, RingMs: 45000, Url: "wss://a.example", Token: "t",
+		}},
 		"message_moderated":   {Message: &Message{Seq: 42, Deleted: true, Moderated: true}},
 		"amendment_moderated": {Amendment: &Amendment{Seq: 42, Deleted: true, Moderated: true}},
 		"state_thread_mentions": {State: &State{
@@ -101,10 +108,12 @@ func TestResentResponsesGolden(t *testing.T) {
 
 func TestAnnotationsHaveTheStoredNumbers(t *testing.T) {
 	for sent, stored := range map[AnnotationType]parley.AnnotationType{
-		AnnotationType_ANNOTATION_PIN:    parley.AnnotationPin,
-		AnnotationType_ANNOTATION_VOTE:   parley.AnnotationVote,
-		AnnotationType_ANNOTATION_CLOSED: parley.AnnotationPollClosed,
-		AnnotationType_ANNOTATION_THREAD: parley.AnnotationThread,
+		AnnotationType_ANNOTATION_PIN:         parley.AnnotationPin,
+		AnnotationType_ANNOTATION_VOTE:        parley.AnnotationVote,
+		AnnotationType_ANNOTATION_CLOSED:      parley.AnnotationPollClosed,
+		AnnotationType_ANNOTATION_THREAD:      parley.AnnotationThread,
+		AnnotationType_ANNOTATION_CALL:        parley.AnnotationCall,
+		AnnotationType_ANNOTATION_CALL_ANSWER: parley.AnnotationCallAnswer,
 	} {
 		if int(sent) != int(stored) {
 			t.Errorf("%v is %d, and is stored as %d", sent, sent, stored)

@@ -100,7 +100,10 @@ func chatCard(m *client.Message) string {
 	if link := m.Link(); link != nil {
 		return fmt.Sprintf(" (%s: %s)", link.Host(), link.Title)
 	}
-	if m.Card == "" || m.Poll() != nil {
+	if call := m.CallSummary(); call != "" {
+		return " (" + call + ")"
+	}
+	if m.Card == "" || m.Poll() != nil || m.CardType() == "call" {
 		return ""
 	}
 	return " (card " + m.CardType() + ")"

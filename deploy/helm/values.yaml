@@ -120,6 +120,12 @@ redis:
     caSecret: "" # a Secret with ca.crt; default: the public CAs
     clientSecret: "" # a Secret with tls.crt and tls.key
 
+# Voice and video calls. The chart does not install LiveKit; see docs/operate/calls.md.
+livekit:
+  url: "" # for clients, such as wss://livekit.example.com
+  apiUrl: "" # for Parley's pods, if it differs
+  keySecret: "" # a Secret with the key livekit.key, which is one line "KEY: SECRET"
+
 # Events and notifications.
 kafka:
   brokers: [] # HOST:PORT

@@ -129,7 +129,7 @@ func (c *Client) Check(ctx context.Context) error {
 	case err != nil, status == http.StatusNotFound:
 		return err
 	case status == http.StatusOK:
-		return errors.New("LiveKit creates missing rooms, so users could reopen an ended call; set room.auto_create to false in its configuration")
+		return errors.New("LiveKit creates missing rooms, so users could reopen an ended call; set its room.auto_create to false")
 	default:
 		return fmt.Errorf("LiveKit answers /rtc/validate with status %d: %.200q", status, body)
 	}

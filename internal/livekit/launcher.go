@@ -24,29 +24,44 @@ const (
 )
 
 // ErrNotInstalled says that a development server cannot find LiveKit.
-var ErrNotInstalled = errors.New("calls need LiveKit: run `make livekit`, which takes a few minutes, or put livekit-server on the PATH")
+var ErrNotInstalled = errors.New("calls need livekit-server: run `make livekit`, or wait a few minutes for `make demo` to build it")
 
-// localConfig keeps LiveKit on this machine. Without ips it would open UDP on every interface,
+// localConfig lets only this machine's clients join. Without ips it would open UDP on every interface,
 // and without stun_servers it would give clients public ones.
 const localConfig = `port: %d
 bind_addresses: [127.0.0.1]
-rtc: {tcp_port: 0, udp_port: %d, use_external_ip: false, node_ip: 127.0.0.1,
-  enable_loopback_candidate: true, ips: {includes: [127.0.0.0/8]}, stun_servers: ["127.0.0.1:13478"]}
+rtc: {tcp_port: 0, udp_port: %d, use_external_ip: false, node_ip: %[3]s,
+  enable_loopback_candidate: true, ips: {includes: [%[3]s/32]}, stun_servers: ["127.0.0.1:13478"]}
 room: {auto_create: false}
 logging: {level: error}
 `
 
 // LocalCommand returns the command for a LiveKit that serves only this machine. keys is "KEY: SECRET".
 func LocalCommand(path string, port int, keys string) (*exec.Cmd, error) {
-	media, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	ip := mediaAddress()
+	media, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
 	if err != nil {
 		return nil, err
 	}
-	config := fmt.Sprintf(localConfig, port, media.LocalAddr().(*net.UDPAddr).Port)
+	config := fmt.Sprintf(localConfig, port, media.LocalAddr().(*net.UDPAddr).Port, ip)
 	cmd := exec.Command(path)
 	cmd.Env = []string{"LIVEKIT_KEYS=" + keys, "LIVEKIT_CONFIG=" + config} // it would also obey REDIS_HOST and NODE_IP
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 	return cmd, media.Close()
+}
+
+// mediaAddress prefers the address of a network interface, because Firefox sends no media to loopback.
+func mediaAddress() net.IP {
+	interfaces, _ := net.Interfaces() // after a failure there are none
+	for _, i := range interfaces {
+		addresses, _ := i.Addrs()
+		for _, a := range addresses {
+			if n, ok := a.(*net.IPNet); ok && i.Flags&net.FlagRunning != 0 && n.IP.To4() != nil && n.IP.IsGlobalUnicast() {
+				return n.IP
+			}
+		}
+	}
+	return net.IPv4(127, 0, 0, 1)
 }
 
 // launcher runs LiveKit from the first call on, and again after it has exited.

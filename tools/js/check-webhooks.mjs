@@ -9,7 +9,7 @@ import { HTTP } from "cloudevents";
 import { Webhook } from "standardwebhooks";
 
 const schema = JSON.parse(readFileSync(new URL("../../docs/events.schema.json", import.meta.url), "utf8"));
-for (const object of [schema, schema.$defs.data, schema.$defs.user, schema.$defs.policy, schema.$defs.controls]) {
+for (const object of [schema, schema.$defs.data, schema.$defs.user, schema.$defs.policy, schema.$defs.controls, schema.$defs.call]) {
   object.additionalProperties = false;
 }
 const validate = new Ajv({ strictTypes: false, formats: { "date-time": (text) => !Number.isNaN(Date.parse(text)) } }).compile(schema);

@@ -90,8 +90,16 @@ func (c *Client) Unban(ctx context.Context, conversation string, user string) er
 // Ban calls PUT /v1/admin/conversations/{conversation}/bans/{user}.
 // Ban a user from a group or channel. Requires an API key with the scope `conversations`. Removes the user, who cannot
 // join or be added until the ban is lifted, and revokes their invitations. A user who has not signed in yet is created.
+// `delete_messages` also needs the scope `messages`.
 func (c *Client) Ban(ctx context.Context, conversation string, user string, body BanRequest) error {
 	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/bans/{user}", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
+}
+
+// EndCall calls DELETE /v1/admin/conversations/{conversation}/call.
+// End the open call. Requires an API key with the scope `messages`. Its participants are disconnected within seconds.
+// Without an open call, nothing changes.
+func (c *Client) EndCall(ctx context.Context, conversation string) error {
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/call", repeat: repeatSafe, segments: []any{conversation}}, nil)
 }
 
 // SetControls calls PATCH /v1/admin/conversations/{conversation}/controls.

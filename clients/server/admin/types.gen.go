@@ -19,6 +19,8 @@ const (
 	TypeReactionRemoved             = "parley.reaction.removed.v1"
 	TypePollVoted                   = "parley.poll.voted.v1"
 	TypePollClosed                  = "parley.poll.closed.v1"
+	TypeCallStarted                 = "parley.call.started.v1"
+	TypeCallEnded                   = "parley.call.ended.v1"
 	TypeConversationCreated         = "parley.conversation.created.v1"
 	TypeConversationUpdated         = "parley.conversation.updated.v1"
 	TypeConversationDeleted         = "parley.conversation.deleted.v1"
@@ -60,6 +62,8 @@ var eventTypes = []string{
 	TypeReactionRemoved,
 	TypePollVoted,
 	TypePollClosed,
+	TypeCallStarted,
+	TypeCallEnded,
 	TypeConversationCreated,
 	TypeConversationUpdated,
 	TypeConversationDeleted,
@@ -197,6 +201,8 @@ type ControlsPermissions struct {
 	// One of: member, admin, owner, nobody, default.
 	Attach string `json:"attach,omitzero"`
 	// One of: member, admin, owner, nobody, default.
+	Call string `json:"call,omitzero"`
+	// One of: member, admin, owner, nobody, default.
 	Delete string `json:"delete,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Describe string `json:"describe,omitzero"`
@@ -232,10 +238,12 @@ type Controls struct {
 	Frozen bool `json:"frozen,omitzero"`
 	// Only the backend can lift the freeze.
 	FrozenByBackend bool `json:"frozen_by_backend,omitzero"`
-	// Only the backend can change permissions, slow_mode, the policy and encryption.
+	// Only the backend can change permissions, public, slow_mode, the policy and encryption.
 	Locked bool `json:"locked,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *ControlsPermissions `json:"permissions,omitzero"`
+	// Any user can follow the channel without an invitation.
+	Public bool `json:"public,omitzero"`
 	// Seconds between two messages of a member.
 	SlowMode int64 `json:"slow_mode,omitzero"`
 }
@@ -332,6 +340,8 @@ type NewControlsPermissions struct {
 	// One of: member, admin, owner, nobody, default.
 	Attach string `json:"attach,omitzero"`
 	// One of: member, admin, owner, nobody, default.
+	Call string `json:"call,omitzero"`
+	// One of: member, admin, owner, nobody, default.
 	Delete string `json:"delete,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Describe string `json:"describe,omitzero"`
@@ -363,10 +373,13 @@ type NewControlsPermissions struct {
 type NewControls struct {
 	// Make all members follow each thread, as in a group of up to 8. Only for the backend.
 	FollowThreads *bool `json:"follow_threads,omitzero"`
-	// Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
+	// Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend.
 	Locked *bool `json:"locked,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *NewControlsPermissions `json:"permissions,omitzero"`
+	// Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with
+	// --owner-rooms for an owner.
+	Public *bool `json:"public,omitzero"`
 	// Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt.
 	SlowMode *int64 `json:"slow_mode,omitzero"`
 }
@@ -434,6 +447,8 @@ type Bans struct {
 
 // BanRequest holds arguments of [Client.Ban].
 type BanRequest struct {
+	// Also delete what the user has sent to the conversation in the last 24 hours.
+	DeleteMessages bool `json:"delete_messages,omitzero"`
 	// When the ban ends. Omit it for a permanent ban.
 	Until time.Time `json:"until,omitzero"`
 }
@@ -444,6 +459,8 @@ type SetControlsRequestPermissions struct {
 	AddMembers string `json:"add_members,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Attach string `json:"attach,omitzero"`
+	// One of: member, admin, owner, nobody, default.
+	Call string `json:"call,omitzero"`
 	// One of: member, admin, owner, nobody, default.
 	Delete string `json:"delete,omitzero"`
 	// One of: member, admin, owner, nobody, default.
@@ -478,10 +495,13 @@ type SetControlsRequest struct {
 	FollowThreads *bool `json:"follow_threads,omitzero"`
 	// Make the conversation read-only, or lift that.
 	Frozen *bool `json:"frozen,omitzero"`
-	// Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
+	// Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend.
 	Locked *bool `json:"locked,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *SetControlsRequestPermissions `json:"permissions,omitzero"`
+	// Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with
+	// --owner-rooms for an owner.
+	Public *bool `json:"public,omitzero"`
 	// Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt.
 	SlowMode *int64 `json:"slow_mode,omitzero"`
 }
@@ -573,6 +593,22 @@ type SilenceMemberRequest struct {
 	Until time.Time `json:"until"`
 }
 
+// CallState is an object of the REST API or of its events.
+type CallState struct {
+	Answered time.Time `json:"answered,omitzero"`
+	Ended    time.Time `json:"ended,omitzero"`
+	// Sequence number of the call that this one continues.
+	Follows int64 `json:"follows,omitzero"`
+	// The remaining participants were asked to continue in a new call.
+	Moved bool `json:"moved,omitzero"`
+	// One of: ringing, active, missed, declined, ended.
+	Phase   string    `json:"phase"`
+	Started time.Time `json:"started"`
+	// The first 20 users who joined.
+	Users []string `json:"users,omitzero"`
+	Video bool     `json:"video,omitzero"`
+}
+
 // SystemEvent is an object of the REST API or of its events.
 type SystemEvent struct {
 	// The application's backend made the change. The message's author is then empty.
@@ -650,10 +686,12 @@ type ThreadSummary struct {
 // Message is an object of the REST API or of its events.
 type Message struct {
 	At time.Time `json:"at"`
+	// Present on a call that has started.
+	Call *CallState `json:"call,omitzero"`
 	// The caption of a message with files, decoded from data.
 	Caption string `json:"caption,omitzero"`
-	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-	// `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// Body of any other kind of message, in base64.
 	Data []byte `json:"data,omitzero"`
@@ -669,6 +707,12 @@ type Message struct {
 	Forwarded bool           `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
+	// In the history of a room: the author's current display name.
+	FromName string `json:"from_name,omitzero"`
+	// In the history of a room: the author's current picture.
+	FromPicture string `json:"from_picture,omitzero"`
+	// In the history of a room: the author is an admin or an owner.
+	FromStaff bool `json:"from_staff,omitzero"`
 	// For an imported message, when it was originally sent.
 	Imported time.Time `json:"imported,omitzero"`
 	// One of: text, image, video, audio, document, ciphertext, system.
@@ -795,8 +839,8 @@ type ImportMessagesQuery struct {
 type Imported struct {
 	// When the message was sent in the original system, in the years 1 to 9999 (UTC).
 	At time.Time `json:"at"`
-	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-	// `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// Body of any other kind of message, in base64. The server does not interpret it.
 	Data      []byte `json:"data,omitzero"`
@@ -1020,8 +1064,8 @@ type FinishReplyRequest struct {
 
 // PostMessageRequest holds arguments of [Client.PostMessage].
 type PostMessageRequest struct {
-	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-	// `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// Body of any other kind of message, in base64. The server does not interpret it.
 	Data      []byte `json:"data,omitzero"`
@@ -1094,6 +1138,20 @@ type EventFile struct {
 	Duration float64 `json:"duration,omitzero"`
 }
 
+// EventCall is an object of the REST API or of its events.
+type EventCall struct {
+	// One of: ringing, active, missed, declined, ended.
+	Phase    string    `json:"phase"`
+	Video    bool      `json:"video,omitzero"`
+	Started  time.Time `json:"started"`
+	Answered time.Time `json:"answered,omitzero"`
+	Ended    time.Time `json:"ended,omitzero"`
+	// The remaining participants were asked to continue in a new call.
+	Moved bool `json:"moved,omitzero"`
+	// The call that this one continues.
+	Follows int64 `json:"follows,omitzero"`
+}
+
 // EventPolicy is an object of the REST API or of its events.
 type EventPolicy struct {
 	AdminsSend  bool `json:"admins_send"`
@@ -1108,6 +1166,7 @@ type EventControls struct {
 	FrozenByBackend bool `json:"frozen_by_backend,omitzero"`
 	Locked          bool `json:"locked,omitzero"`
 	FollowThreads   bool `json:"follow_threads,omitzero"`
+	Public          bool `json:"public,omitzero"`
 	// Seconds between two messages of a member.
 	SlowMode int64 `json:"slow_mode,omitzero"`
 	// The least role for each permission that the conversation overrides.
@@ -1171,8 +1230,10 @@ type EventData struct {
 	Metadata Object `json:"metadata,omitzero"`
 	// The original time of an imported message.
 	Imported time.Time `json:"imported,omitzero"`
-	// Who sent the deleted message.
+	// Who sent the deleted message, or started the call.
 	Author EventUser `json:"author,omitzero"`
+	// The call at its start or end.
+	Call *EventCall `json:"call,omitzero"`
 	// The messages that expired or were reported.
 	Seqs []int64 `json:"seqs,omitzero"`
 	// A lock if the reaction is encrypted.
@@ -1306,8 +1367,8 @@ type AdminPreviewLinkRequest struct {
 
 // SendAsRequest holds arguments of [Client.SendAs].
 type SendAsRequest struct {
-	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-	// `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// The conversation to send to: its ID, or external: followed by its external ID. The service account must be a member.
 	Conversation string `json:"conversation,omitzero"`
@@ -1385,8 +1446,8 @@ type EarlierVersion struct {
 type Copy struct {
 	// The caption of a message with files, decoded from data.
 	Caption string `json:"caption,omitzero"`
-	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-	// `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
 	Card Object `json:"card,omitzero"`
 	// Any other kind of message, shortened to 8 KiB, in base64.
 	Data []byte `json:"data,omitzero"`
@@ -1454,10 +1515,12 @@ type SearchMatch struct {
 // FoundMessage is an object of the REST API or of its events.
 type FoundMessage struct {
 	At time.Time `json:"at"`
+	// Present on a call that has started.
+	Call *CallState `json:"call,omitzero"`
 	// The caption of a message with files, decoded from data.
 	Caption string `json:"caption,omitzero"`
-	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-	// `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
 	Card         Object `json:"card,omitzero"`
 	Conversation string `json:"conversation"`
 	// Body of any other kind of message, in base64.
@@ -1474,6 +1537,12 @@ type FoundMessage struct {
 	Forwarded bool           `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
+	// In the history of a room: the author's current display name.
+	FromName string `json:"from_name,omitzero"`
+	// In the history of a room: the author's current picture.
+	FromPicture string `json:"from_picture,omitzero"`
+	// In the history of a room: the author is an admin or an owner.
+	FromStaff bool `json:"from_staff,omitzero"`
 	// For an imported message, when it was originally sent.
 	Imported time.Time `json:"imported,omitzero"`
 	// One of: text, image, video, audio, document, ciphertext, system.
@@ -1789,10 +1858,12 @@ type InspectListQuery struct {
 // ExportedMessage is an object of the REST API or of its events.
 type ExportedMessage struct {
 	At time.Time `json:"at"`
+	// Present on a call that has started.
+	Call *CallState `json:"call,omitzero"`
 	// The caption of a message with files, decoded from data.
 	Caption string `json:"caption,omitzero"`
-	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-	// `shop.offer`.
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
 	Card         Object `json:"card,omitzero"`
 	Conversation string `json:"conversation"`
 	// Body of any other kind of message, in base64.
@@ -1809,6 +1880,12 @@ type ExportedMessage struct {
 	Forwarded bool           `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
+	// In the history of a room: the author's current display name.
+	FromName string `json:"from_name,omitzero"`
+	// In the history of a room: the author's current picture.
+	FromPicture string `json:"from_picture,omitzero"`
+	// In the history of a room: the author is an admin or an owner.
+	FromStaff bool `json:"from_staff,omitzero"`
 	// For an imported message, when it was originally sent.
 	Imported time.Time `json:"imported,omitzero"`
 	// One of: text, image, video, audio, document, ciphertext, system.

@@ -55,6 +55,9 @@ backup-keep-log: backup.keepLog
 restore-from: restore.from
 restore-to: restore.to
 restore-allow-incomplete: restore.allowIncomplete
+livekit-url: livekit.url
+livekit-api-url: livekit.apiUrl
+livekit-key-file: livekit.keySecret
 redis: redis.addresses
 kafka-brokers: kafka.brokers
 kafka-topic: kafka.topic
@@ -97,6 +100,14 @@ Settings are passed as variables, because an older image ignores those that it d
   {{- with include "parley.keysSecret" $ }}
     {{- $_ := set $secrets "keys" . }}
     {{- $_ := set $own "keys" "/etc/parley/keys/keys.json" }}
+  {{- end }}
+  {{- with $v.livekit }}
+    {{- if and .url .keySecret }}
+      {{- $_ := set $secrets "livekit" .keySecret }}
+      {{- $_ := merge $own (dict "livekit-url" .url "livekit-api-url" .apiUrl "livekit-key-file" "/etc/parley/livekit/livekit.key") }}
+    {{- else if or .url .apiUrl .keySecret }}
+      {{- fail "calls need both livekit.url and livekit.keySecret" }}
+    {{- end }}
   {{- end }}
   {{- with $v.backup.keySecret }}
     {{- $_ := set $secrets "backup" . }}

@@ -17,6 +17,7 @@ var needs = map[string]string{
 	"react":           "annotate react take-back-reaction react-as unreact-as vote vote-as",
 	"pin":             "pin-message unpin-message",
 	"close_poll":      "close-poll", // no override withholds it
+	"call":            "call",
 	"edit":            "edit edit-message",
 	"add_members":     "change_members add-members",
 	"invite":          "invite",
@@ -27,7 +28,7 @@ var needs = map[string]string{
 	"set_permissions": "control",
 	"read": `acknowledge create prefer set_profile join report revoke_device delete take_back_invite block set_push
 		get_user_file put_user_file delete_user_files set_device_list publish_keys claim_keys commit send_note send_direct_note
-		withdraw_device follow_thread join-room ban-from-room unban-from-room
+		withdraw_device follow_thread end-call join-room ban-from-room unban-from-room
 		admin-add-members admin-remove-member admin-set-role ban close-report create-conversation create-conversation-as
 		create-stream create-token delete-any-message delete-conversation delete-message edit-any-message erase-user import-messages
 		import-users mark mark-as prefer-as reinstate-user remove-push-address reopen-report replay-consumer revoke-device

@@ -48,7 +48,7 @@ var reach = []struct {
 	{"set_profile block stop_text", "set-profile block unblock", byRate, unseen},
 	{"commit claim_keys send_note publish_keys set_device_list", "", byRate, shown},
 	{"send_direct_note", "", byRate, unseen},
-	{"delete finish_text acknowledge", "delete-message mark", onlyOnce, shown},
+	{"delete finish_text acknowledge call", "delete-message mark", onlyOnce, shown},
 	{"revoke_device withdraw_device", "revoke-device", onlyOnce, unseen},
 	{"typing append_text", "", merged, unseen},
 	{"prefer follow_thread report", "prefer follow-thread unfollow-thread report", private, unseen},

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/parleychat/parley/internal/livekit/livekittest"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
@@ -58,6 +59,12 @@ func run(m *testing.M) (code int, err error) {
 	if _, err := server.Run(context.Background(), "keygen", keyFile); err != nil {
 		return 0, err
 	}
+	media, err := livekittest.NewFake(workDir) // without it, a development server would start any LiveKit that it finds
+	if err != nil {
+		return 0, err
+	}
+	defer media.Close()
+	devFlags = slices.Clip(append(devFlags, media.Flags()...))
 	code = m.Run()
 	for _, s := range shared {
 		err = errors.Join(err, s.stop())

@@ -47,6 +47,7 @@ func socketExamples(w *world, s *socket) []socketExample {
 		{reads, &wire.Request{Thread: &wire.GetThread{Conversation: c, Root: w.poll}}},
 		{reads, &wire.Request{Threads: &wire.GetThreads{Conversation: c}}},
 		{writes, &wire.Request{FollowThread: &wire.FollowThread{Conversation: c, Root: w.poll}}},
+		{writes, &wire.Request{Call: &wire.Call{Conversation: c, Action: wire.CallAction_CALL_ACTION_CHECK}}},
 		{writes, &wire.Request{Annotate: &wire.Annotate{
 			Conversation: c, Seq: w.poll, Type: wire.AnnotationType_ANNOTATION_VOTE, Value: []byte{2, 0},
 		}}},

@@ -75,7 +75,7 @@ func TestConventionalValues(t *testing.T) {
 		{node + "containers.name", "parley sidecar"},
 		{node + "containers.volumeMounts.mountPath", "/tmp /data /etc/parley/backup /etc/parley/cluster /etc/parley/keys /words"},
 		{node + "volumes.configMap.name", "words"},
-		{node + "volumes.secret.secretName", "age talk-cluster talk-keys"},
+		{node + "volumes.secret.secretName", "age talk-cluster talk-keys livekit"},
 		{node + "serviceAccountName", "mine"},
 		{"ServiceAccount/mine.kind", "ServiceAccount"},
 		{"StatefulSet/talk.spec.template.metadata.labels.team", "chat"},

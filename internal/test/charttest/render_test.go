@@ -293,6 +293,7 @@ func TestBadValues(t *testing.T) {
 		{"parley", "httpRoute.enabled=true", "needs httpRoute.parentRefs"},
 		{"parley", "convert.enabled=true", "needs mode=cluster"},
 		{"parley", "backup.keySecret=key,image.tag=0.4.0", "would not encrypt"},
+		{"parley", "livekit.url=wss://livekit.example.com", "livekit.keySecret"},
 		{"parley", "replicas=three", "/replicas"},
 		{"parley", "mode=cluster,shardReplicas=5", "shardReplicas (5) must be at most replicas (3)"},
 		{"parley", "mode=cluster,replicas=9,shardReplicas=8", "/shardReplicas"},

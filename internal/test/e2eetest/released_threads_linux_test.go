@@ -6,17 +6,18 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/parleychat/parley/internal/livekit/livekittest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
-// TestReleasedClientsBesideThreads has the SDKs of each release in a group that uses threads, pins, polls and link previews.
+// TestReleasedClientsBesideThreads has the SDKs of each release in a group that uses threads, pins, polls, link previews and calls.
 func TestReleasedClientsBesideThreads(t *testing.T) {
 	testenv.LongOnly(t)
 	t.Parallel()
 	for _, version := range releases(t) {
 		t.Run(version, func(t *testing.T) {
-			g := newMixedGroup(t, version)
+			g := newMixedGroup(t, version, livekittest.Start(t).Flags()...)
 			for _, reader := range g.devices[:2] {
 				g.useThreads(reader)
 			}
@@ -24,6 +25,7 @@ func TestReleasedClientsBesideThreads(t *testing.T) {
 			g.useLink()
 			g.addDevices(goSDK.of(version), nodeJS.of(version))
 			g.expectUnread("a sync from nothing", 4)
+			g.useCall()
 		})
 	}
 }
@@ -165,4 +167,16 @@ func (g *mixedGroup) useLink() {
 	edit("see "+link, true)
 	edit("never mind", false)
 	g.expectUnread("the edits", 3)
+}
+
+func (g *mixedGroup) useCall() {
+	unread, seq := g.state().Unread, g.send(g.bob, &wire.Send{Text: "Video call", Card: `{"type":"call","video":true}`})
+	act := func(by *observer, action wire.CallAction) {
+		by.call(&wire.Request{Call: &wire.Call{Conversation: g.c[:], Seq: seq, Action: action}})
+	}
+	act(g.bob, wire.CallAction_CALL_ACTION_START)
+	g.expectUnread("the start of a call", unread+2)
+	act(g.ann, wire.CallAction_CALL_ACTION_DECLINE)
+	act(g.bob, wire.CallAction_CALL_ACTION_LEAVE)
+	g.expectUnread("its end", unread+3)
 }

@@ -30,7 +30,7 @@ type controls struct {
 
 // permissions has their names, by number.
 var permissions = strings.Fields(`read send attach react edit delete mention_everyone add_members invite describe set_metadata
-	set_timer leave delete_any remove_members set_roles set_policy freeze silence set_slow_mode set_permissions pin thread poll`)
+	set_timer leave delete_any remove_members set_roles set_policy freeze silence set_slow_mode set_permissions pin thread poll call`)
 
 const lastOverridable = int(wire.Permission_PERMISSION_LEAVE)
 
@@ -39,13 +39,15 @@ func among(name, names string) bool { return slices.Contains(strings.Fields(name
 // defaultRole is the least role for a permission without an override.
 func (c *conversation) defaultRole(to string) wire.Role {
 	switch {
-	case among(to, "read react"), c.isDirect() && among(to, "send attach edit delete set_timer pin thread poll"):
+	case to == "call" && c.isChannel():
+		return roleNobody
+	case among(to, "read react"), c.isDirect() && among(to, "send attach edit delete set_timer pin thread poll call"):
 		return wire.Role_ROLE_MEMBER
 	case c.isDirect(), c.isChannel() && among(to, "mention_everyone set_policy"):
 		return roleNobody
 	case among(to, "set_roles set_permissions"):
 		return wire.Role_ROLE_OWNER
-	case to == "leave", !c.isChannel() && (among(to, "attach edit delete thread poll") || (to == "send" && !c.policy.GetAdminsSend())),
+	case to == "leave", !c.isChannel() && (among(to, "attach edit delete thread poll call") || (to == "send" && !c.policy.GetAdminsSend())),
 		c.policy.GetMembersAdd() && among(to, "add_members invite"),
 		c.policy.GetMembersEdit() && among(to, "describe set_metadata set_timer pin"):
 		return wire.Role_ROLE_MEMBER
@@ -61,6 +63,9 @@ func (c *conversation) allows(m *member, to string) bool {
 	if to == "pin" && !c.isDirect() {
 		return c.allows(m, "describe")
 	}
+	if to == "call" && (c.backendOwned || c.locked) {
+		return false
+	}
 	return m.role >= c.defaultRole(to)
 }
 
@@ -75,11 +80,12 @@ func (c *conversation) againstIf(silenced bool, by, to string) (no reasons) {
 		return nil
 	}
 	if !among(to, "read leave delete_any") {
-		no.when(c.frozenByBackend || (c.frozen && among(to, "send attach react edit delete mention_everyone pin thread poll")), parley.Frozen)
+		no.when(c.frozenByBackend || (c.frozen && among(to, "send attach react edit delete mention_everyone pin thread poll call")),
+			parley.Frozen)
 		no.when(silenced, parley.Silenced)
 	}
 	no.when(c.locked && among(to, "set_policy set_slow_mode set_permissions"), parley.NotAllowed)
-	no.when(!c.allows(m, to) || (among(to, "attach edit mention_everyone thread poll") && !c.allows(m, "send")), parley.NotAllowed)
+	no.when(!c.allows(m, to) || (among(to, "attach edit mention_everyone thread poll call") && !c.allows(m, "send")), parley.NotAllowed)
 	return no
 }
 
@@ -87,7 +93,7 @@ func (w *world) may(c *conversation, by string, silenced bool) (set uint32) {
 	for n, to := range permissions {
 		switch {
 		case len(c.againstIf(silenced, by, to)) > 0, w.blocks(by, c) && to != "read":
-		case isErased(c.peer(by)) && among(to, "send attach thread poll"), to == "leave" && c.needs(by) && !w.blocksStaff(by, c):
+		case isErased(c.peer(by)) && among(to, "send attach thread poll call"), to == "leave" && c.needs(by) && !w.blocksStaff(by, c):
 		default:
 			set |= 1 << n
 		}
@@ -187,7 +193,7 @@ func (w *world) control(by string, q *wire.Control) reasons {
 	}
 	o, no := q.Permissions[0], c.controlledBy(by, "set_permissions")
 	to, least := permissions[o.Permission], leastOf(o)
-	no.when(int(o.Permission) > lastOverridable && !among(to, "pin thread poll"), parley.BadRequest)
+	no.when(int(o.Permission) > lastOverridable && !among(to, "pin thread poll call"), parley.BadRequest)
 	no.when((c.isDirect() || c.isChannel()) && least != wire.Role_ROLE_NONE && least < c.defaultRole(to), parley.BadRequest)
 	keeps := to == "leave" && least > max(c.overrides[to], wire.Role_ROLE_MEMBER)
 	if len(no) == 0 && (by == backend || !keeps) {

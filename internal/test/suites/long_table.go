@@ -51,6 +51,9 @@ var longCommands = []struct{ name, command string }{
 	{"phones-together", "make kotlin-actor swift-actor && " +
 		"LONG=1 node clients/conformance/run.mjs together --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh"},
 
+	// The server with the real LiveKit.
+	{"calls/server", "scripts/calls-test.sh"},
+
 	// Builds and release files.
 	{"cross-compile", "GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/parley"},
 	{"dist-check", "make dist && scripts/dist-check.sh"},

@@ -60,9 +60,14 @@ export class Operations extends Transport {
     return this.call({ id: "unban", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/bans/${segment(user, "user")}`, repeat: "safe" }, options);
   }
 
-  /** Ban a user from a group or channel. Requires an API key with the scope `conversations`. Removes the user, who cannot join or be added until the ban is lifted, and revokes their invitations. A user who has not signed in yet is created. */
+  /** Ban a user from a group or channel. Requires an API key with the scope `conversations`. Removes the user, who cannot join or be added until the ban is lifted, and revokes their invitations. A user who has not signed in yet is created. `delete_messages` also needs the scope `messages`. */
   async ban(conversation: string, user: string, body: t.BanRequest = {}, options?: CallOptions): Promise<void> {
     return this.call({ id: "ban", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/bans/${segment(user, "user")}`, repeat: "safe", body }, options);
+  }
+
+  /** End the open call. Requires an API key with the scope `messages`. Its participants are disconnected within seconds. Without an open call, nothing changes. */
+  async endCall(conversation: string, options?: CallOptions): Promise<void> {
+    return this.call({ id: "end-call", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/call`, repeat: "safe" }, options);
   }
 
   /** Freeze any conversation, or set its permissions or slow mode. Requires an API key with the scope `conversations`. Only the backend can lift its own freeze. */

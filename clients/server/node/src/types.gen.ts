@@ -12,6 +12,8 @@ export type EventType =
   | "parley.reaction.removed.v1"
   | "parley.poll.voted.v1"
   | "parley.poll.closed.v1"
+  | "parley.call.started.v1"
+  | "parley.call.ended.v1"
   | "parley.conversation.created.v1"
   | "parley.conversation.updated.v1"
   | "parley.conversation.deleted.v1"
@@ -137,6 +139,7 @@ export interface ClusterStatus {
 export interface ControlsPermissions {
   add_members?: "member" | "admin" | "owner" | "nobody" | "default";
   attach?: "member" | "admin" | "owner" | "nobody" | "default";
+  call?: "member" | "admin" | "owner" | "nobody" | "default";
   delete?: "member" | "admin" | "owner" | "nobody" | "default";
   describe?: "member" | "admin" | "owner" | "nobody" | "default";
   edit?: "member" | "admin" | "owner" | "nobody" | "default";
@@ -159,10 +162,12 @@ export interface Controls {
   frozen?: boolean;
   /** Only the backend can lift the freeze. */
   frozen_by_backend?: boolean;
-  /** Only the backend can change permissions, slow_mode, the policy and encryption. */
+  /** Only the backend can change permissions, public, slow_mode, the policy and encryption. */
   locked?: boolean;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: ControlsPermissions;
+  /** Any user can follow the channel without an invitation. */
+  public?: boolean;
   /** Seconds between two messages of a member. */
   slow_mode?: number;
 }
@@ -247,6 +252,7 @@ export interface ListAllConversationsQuery {
 export interface NewControlsPermissions {
   add_members?: "member" | "admin" | "owner" | "nobody" | "default";
   attach?: "member" | "admin" | "owner" | "nobody" | "default";
+  call?: "member" | "admin" | "owner" | "nobody" | "default";
   delete?: "member" | "admin" | "owner" | "nobody" | "default";
   describe?: "member" | "admin" | "owner" | "nobody" | "default";
   edit?: "member" | "admin" | "owner" | "nobody" | "default";
@@ -265,10 +271,12 @@ export interface NewControlsPermissions {
 export interface NewControls {
   /** Make all members follow each thread, as in a group of up to 8. Only for the backend. */
   follow_threads?: boolean;
-  /** Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend. */
+  /** Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend. */
   locked?: boolean;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: NewControlsPermissions;
+  /** Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with --owner-rooms for an owner. */
+  public?: boolean;
   /** Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt. */
   slow_mode?: number;
 }
@@ -328,6 +336,8 @@ export interface Bans {
 }
 
 export interface BanRequest {
+  /** Also delete what the user has sent to the conversation in the last 24 hours. */
+  delete_messages?: boolean;
   /** When the ban ends. Omit it for a permanent ban. */
   until?: string;
 }
@@ -335,6 +345,7 @@ export interface BanRequest {
 export interface SetControlsRequestPermissions {
   add_members?: "member" | "admin" | "owner" | "nobody" | "default";
   attach?: "member" | "admin" | "owner" | "nobody" | "default";
+  call?: "member" | "admin" | "owner" | "nobody" | "default";
   delete?: "member" | "admin" | "owner" | "nobody" | "default";
   describe?: "member" | "admin" | "owner" | "nobody" | "default";
   edit?: "member" | "admin" | "owner" | "nobody" | "default";
@@ -355,10 +366,12 @@ export interface SetControlsRequest {
   follow_threads?: boolean;
   /** Make the conversation read-only, or lift that. */
   frozen?: boolean;
-  /** Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend. */
+  /** Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend. */
   locked?: boolean;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: SetControlsRequestPermissions;
+  /** Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with --owner-rooms for an owner. */
+  public?: boolean;
   /** Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt. */
   slow_mode?: number;
 }
@@ -438,6 +451,20 @@ export interface SilenceMemberRequest {
   until: string;
 }
 
+export interface CallState {
+  answered?: string;
+  ended?: string;
+  /** Sequence number of the call that this one continues. */
+  follows?: number;
+  /** The remaining participants were asked to continue in a new call. */
+  moved?: boolean;
+  phase: "ringing" | "active" | "missed" | "declined" | "ended";
+  started: string;
+  /** The first 20 users who joined. */
+  users?: Array<string>;
+  video?: boolean;
+}
+
 export interface SystemEvent {
   /** The application's backend made the change. The message's author is then empty. */
   by_operator?: boolean;
@@ -505,9 +532,11 @@ export interface ThreadSummary {
 
 export interface Message {
   at: string;
+  /** Present on a call that has started. */
+  call?: CallState;
   /** The caption of a message with files, decoded from data. */
   caption?: string;
-  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** Body of any other kind of message, in base64. */
   data?: string;
@@ -523,6 +552,12 @@ export interface Message {
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
+  /** In the history of a room: the author's current display name. */
+  from_name?: string;
+  /** In the history of a room: the author's current picture. */
+  from_picture?: string;
+  /** In the history of a room: the author is an admin or an owner. */
+  from_staff?: boolean;
   /** For an imported message, when it was originally sent. */
   imported?: string;
   kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system";
@@ -638,7 +673,7 @@ export interface ImportMessagesQuery {
 export interface Imported {
   /** When the message was sent in the original system, in the years 1 to 9999 (UTC). */
   at: string;
-  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** Body of any other kind of message, in base64. The server does not interpret it. */
   data?: string;
@@ -831,7 +866,7 @@ export interface FinishReplyRequest {
 }
 
 export interface PostMessageRequest {
-  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** Body of any other kind of message, in base64. The server does not interpret it. */
   data?: string;
@@ -896,6 +931,18 @@ export interface EventFile {
   duration?: number;
 }
 
+export interface EventCall {
+  phase: "ringing" | "active" | "missed" | "declined" | "ended";
+  video?: boolean;
+  started: string;
+  answered?: string;
+  ended?: string;
+  /** The remaining participants were asked to continue in a new call. */
+  moved?: boolean;
+  /** The call that this one continues. */
+  follows?: number;
+}
+
 export interface EventPolicy {
   admins_send: boolean;
   members_add: boolean;
@@ -908,6 +955,7 @@ export interface EventControls {
   frozen_by_backend?: boolean;
   locked?: boolean;
   follow_threads?: boolean;
+  public?: boolean;
   /** Seconds between two messages of a member. */
   slow_mode?: number;
   /** The least role for each permission that the conversation overrides. */
@@ -968,8 +1016,10 @@ export interface EventData {
   metadata?: Record<string, unknown> | null;
   /** The original time of an imported message. */
   imported?: string;
-  /** Who sent the deleted message. */
+  /** Who sent the deleted message, or started the call. */
   author?: EventUser;
+  /** The call at its start or end. */
+  call?: EventCall;
   /** The messages that expired or were reported. */
   seqs?: Array<number>;
   /** A lock if the reaction is encrypted. */
@@ -1088,7 +1138,7 @@ export interface AdminPreviewLinkRequest {
 }
 
 export interface SendAsRequest {
-  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** The conversation to send to: its ID, or external: followed by its external ID. The service account must be a member. */
   conversation?: string;
@@ -1158,7 +1208,7 @@ export interface EarlierVersion {
 export interface Copy {
   /** The caption of a message with files, decoded from data. */
   caption?: string;
-  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   /** Any other kind of message, shortened to 8 KiB, in base64. */
   data?: string;
@@ -1220,9 +1270,11 @@ export interface SearchMatch {
 
 export interface FoundMessage {
   at: string;
+  /** Present on a call that has started. */
+  call?: CallState;
   /** The caption of a message with files, decoded from data. */
   caption?: string;
-  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   conversation: string;
   /** Body of any other kind of message, in base64. */
@@ -1239,6 +1291,12 @@ export interface FoundMessage {
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
+  /** In the history of a room: the author's current display name. */
+  from_name?: string;
+  /** In the history of a room: the author's current picture. */
+  from_picture?: string;
+  /** In the history of a room: the author is an admin or an owner. */
+  from_staff?: boolean;
   /** For an imported message, when it was originally sent. */
   imported?: string;
   kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system";
@@ -1529,9 +1587,11 @@ export interface InspectListQuery {
 
 export interface ExportedMessage {
   at: string;
+  /** Present on a call that has started. */
+  call?: CallState;
   /** The caption of a message with files, decoded from data. */
   caption?: string;
-  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as `shop.offer`. */
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
   conversation: string;
   /** Body of any other kind of message, in base64. */
@@ -1548,6 +1608,12 @@ export interface ExportedMessage {
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
+  /** In the history of a room: the author's current display name. */
+  from_name?: string;
+  /** In the history of a room: the author's current picture. */
+  from_picture?: string;
+  /** In the history of a room: the author is an admin or an owner. */
+  from_staff?: boolean;
   /** For an imported message, when it was originally sent. */
   imported?: string;
   kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system";

@@ -17,6 +17,7 @@ extraVolumes: [{name: words, configMap: {name: words}}]
 extraVolumeMounts: [{name: words, mountPath: /words}]
 dnsConfig: {searches: [chat.svc.cluster.local]}
 backup: {location: s3://backup/parley, keySecret: age}
+livekit: {url: "wss://livekit.example.com", keySecret: livekit}
 service: {type: LoadBalancer, nodePort: 30080, loadBalancerClass: example.com/lb, loadBalancerSourceRanges: [10.0.0.0/8]}
 httpRoute: {enabled: true, parentRefs: [{name: public}], hostnames: [chat.example.com]}
 metrics: {enabled: true, rules: true, dashboards: {enabled: true}}

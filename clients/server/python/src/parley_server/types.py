@@ -80,6 +80,7 @@ class ClusterStatus(TypedDict):
 class ControlsPermissions(TypedDict):
     add_members: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     attach: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    call: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     delete: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     describe: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     edit: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
@@ -102,10 +103,12 @@ class Controls(TypedDict):
     frozen: NotRequired[bool]
     # Only the backend can lift the freeze.
     frozen_by_backend: NotRequired[bool]
-    # Only the backend can change permissions, slow_mode, the policy and encryption.
+    # Only the backend can change permissions, public, slow_mode, the policy and encryption.
     locked: NotRequired[bool]
     # The least role for each permission that differs from the default. In a request, `default` removes an override.
     permissions: NotRequired[ControlsPermissions]
+    # Any user can follow the channel without an invitation.
+    public: NotRequired[bool]
     # Seconds between two messages of a member.
     slow_mode: NotRequired[int]
 
@@ -172,6 +175,7 @@ class ConversationList(TypedDict):
 class NewControlsPermissions(TypedDict):
     add_members: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     attach: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    call: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     delete: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     describe: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     edit: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
@@ -190,10 +194,13 @@ class NewControlsPermissions(TypedDict):
 class NewControls(TypedDict):
     # Make all members follow each thread, as in a group of up to 8. Only for the backend.
     follow_threads: NotRequired[bool]
-    # Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
+    # Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend.
     locked: NotRequired[bool]
     # The least role for each permission that differs from the default. In a request, `default` removes an override.
     permissions: NotRequired[NewControlsPermissions]
+    # Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with
+    # --owner-rooms for an owner.
+    public: NotRequired[bool]
     # Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt.
     slow_mode: NotRequired[int]
 
@@ -219,6 +226,7 @@ class Bans(TypedDict):
 class SetControlsRequestPermissions(TypedDict):
     add_members: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     attach: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
+    call: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     delete: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     describe: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
     edit: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
@@ -263,6 +271,20 @@ class Ticket(TypedDict):
     media: str
     # Signed URL, relative to the root of this server.
     url: str
+
+
+class CallState(TypedDict):
+    answered: NotRequired[str]
+    ended: NotRequired[str]
+    # Sequence number of the call that this one continues.
+    follows: NotRequired[int]
+    # The remaining participants were asked to continue in a new call.
+    moved: NotRequired[bool]
+    phase: Literal["ringing", "active", "missed", "declined", "ended"]
+    started: str
+    # The first 20 users who joined.
+    users: NotRequired[list[str]]
+    video: NotRequired[bool]
 
 
 class SystemEvent(TypedDict):
@@ -351,10 +373,12 @@ Message = TypedDict(
     "Message",
     {
         "at": str,
+        # Present on a call that has started.
+        "call": NotRequired[CallState],
         # The caption of a message with files, decoded from data.
         "caption": NotRequired[str],
-        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-        # `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+        # such as `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         # Body of any other kind of message, in base64.
         "data": NotRequired[str],
@@ -370,6 +394,12 @@ Message = TypedDict(
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,
+        # In the history of a room: the author's current display name.
+        "from_name": NotRequired[str],
+        # In the history of a room: the author's current picture.
+        "from_picture": NotRequired[str],
+        # In the history of a room: the author is an admin or an owner.
+        "from_staff": NotRequired[bool],
         # For an imported message, when it was originally sent.
         "imported": NotRequired[str],
         "kind": Literal["text", "image", "video", "audio", "document", "ciphertext", "system"],
@@ -480,8 +510,8 @@ Imported = TypedDict(
     {
         # When the message was sent in the original system, in the years 1 to 9999 (UTC).
         "at": str,
-        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-        # `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+        # such as `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         # Body of any other kind of message, in base64. The server does not interpret it.
         "data": NotRequired[str],
@@ -621,6 +651,18 @@ class EventFile(TypedDict):
     duration: NotRequired[float]
 
 
+class EventCall(TypedDict):
+    phase: Literal["ringing", "active", "missed", "declined", "ended"]
+    video: NotRequired[bool]
+    started: str
+    answered: NotRequired[str]
+    ended: NotRequired[str]
+    # The remaining participants were asked to continue in a new call.
+    moved: NotRequired[bool]
+    # The call that this one continues.
+    follows: NotRequired[int]
+
+
 class EventPolicy(TypedDict):
     admins_send: bool
     members_add: bool
@@ -633,6 +675,7 @@ class EventControls(TypedDict):
     frozen_by_backend: NotRequired[bool]
     locked: NotRequired[bool]
     follow_threads: NotRequired[bool]
+    public: NotRequired[bool]
     # Seconds between two messages of a member.
     slow_mode: NotRequired[int]
     # The least role for each permission that the conversation overrides.
@@ -695,8 +738,10 @@ EventData = TypedDict(
         "metadata": NotRequired[dict[str, Any] | None],
         # The original time of an imported message.
         "imported": NotRequired[str],
-        # Who sent the deleted message.
+        # Who sent the deleted message, or started the call.
         "author": NotRequired[EventUser],
+        # The call at its start or end.
+        "call": NotRequired[EventCall],
         # The messages that expired or were reported.
         "seqs": NotRequired[list[int]],
         # A lock if the reaction is encrypted.
@@ -829,8 +874,8 @@ Copy = TypedDict(
     {
         # The caption of a message with files, decoded from data.
         "caption": NotRequired[str],
-        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-        # `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+        # such as `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         # Any other kind of message, shortened to 8 KiB, in base64.
         "data": NotRequired[str],
@@ -886,10 +931,12 @@ FoundMessage = TypedDict(
     "FoundMessage",
     {
         "at": str,
+        # Present on a call that has started.
+        "call": NotRequired[CallState],
         # The caption of a message with files, decoded from data.
         "caption": NotRequired[str],
-        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-        # `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+        # such as `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         "conversation": str,
         # Body of any other kind of message, in base64.
@@ -906,6 +953,12 @@ FoundMessage = TypedDict(
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,
+        # In the history of a room: the author's current display name.
+        "from_name": NotRequired[str],
+        # In the history of a room: the author's current picture.
+        "from_picture": NotRequired[str],
+        # In the history of a room: the author is an admin or an owner.
+        "from_staff": NotRequired[bool],
         # For an imported message, when it was originally sent.
         "imported": NotRequired[str],
         "kind": Literal["text", "image", "video", "audio", "document", "ciphertext", "system"],
@@ -1140,10 +1193,12 @@ ExportedMessage = TypedDict(
     "ExportedMessage",
     {
         "at": str,
+        # Present on a call that has started.
+        "call": NotRequired[CallState],
         # The caption of a message with files, decoded from data.
         "caption": NotRequired[str],
-        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a dot, such as
-        # `shop.offer`.
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+        # such as `shop.offer`.
         "card": NotRequired[dict[str, Any]],
         "conversation": str,
         # Body of any other kind of message, in base64.
@@ -1160,6 +1215,12 @@ ExportedMessage = TypedDict(
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,
+        # In the history of a room: the author's current display name.
+        "from_name": NotRequired[str],
+        # In the history of a room: the author's current picture.
+        "from_picture": NotRequired[str],
+        # In the history of a room: the author is an admin or an owner.
+        "from_staff": NotRequired[bool],
         # For an imported message, when it was originally sent.
         "imported": NotRequired[str],
         "kind": Literal["text", "image", "video", "audio", "document", "ciphertext", "system"],

@@ -327,10 +327,12 @@ class Operations(Transport):
             )
         )
 
-    def ban(self, conversation: str, user: str, *, until: datetime | str | None = None) -> None:
+    def ban(self, conversation: str, user: str, *, delete_messages: bool | None = None, until: datetime | str | None = None) -> None:
         """Ban a user from a group or channel. Requires an API key with the scope `conversations`. Removes the user, who cannot
         join or be added until the ban is lifted, and revokes their invitations. A user who has not signed in yet is created.
+        `delete_messages` also needs the scope `messages`.
 
+        :param delete_messages: Also delete what the user has sent to the conversation in the last 24 hours.
         :param until: When the ban ends. Omit it for a permanent ban.
         """
         self._call(
@@ -339,9 +341,14 @@ class Operations(Transport):
                 "PUT",
                 path("/v1/admin/conversations/{conversation}/bans/{user}", conversation=conversation, user=user),
                 "safe",
-                body={"until": until},
+                body={"delete_messages": delete_messages, "until": until},
             )
         )
+
+    def end_call(self, conversation: str) -> None:
+        """End the open call. Requires an API key with the scope `messages`. Its participants are disconnected within seconds.
+        Without an open call, nothing changes."""
+        self._call(Call("end-call", "DELETE", path("/v1/admin/conversations/{conversation}/call", conversation=conversation), "safe"))
 
     def set_controls(
         self,
@@ -351,6 +358,7 @@ class Operations(Transport):
         frozen: bool | None = None,
         locked: bool | None = None,
         permissions: t.SetControlsRequestPermissions | None = None,
+        public: bool | None = None,
         slow_mode: int | None = None,
     ) -> None:
         """Freeze any conversation, or set its permissions or slow mode. Requires an API key with the scope `conversations`. Only
@@ -358,9 +366,12 @@ class Operations(Transport):
 
         :param follow_threads: Make all members follow each thread, as in a group of up to 8. Only for the backend.
         :param frozen: Make the conversation read-only, or lift that.
-        :param locked: Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
+        :param locked: Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the
+        backend.
         :param permissions: The least role for each permission that differs from the default. In a request, `default` removes an
         override.
+        :param public: Let any user follow a channel, and read all of its history, without an invitation. Only for the backend,
+        or with --owner-rooms for an owner.
         :param slow_mode: Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt.
         """
         self._call(
@@ -374,6 +385,7 @@ class Operations(Transport):
                     "frozen": frozen,
                     "locked": locked,
                     "permissions": permissions,
+                    "public": public,
                     "slow_mode": slow_mode,
                 },
             )
@@ -995,8 +1007,8 @@ class Operations(Transport):
         """Send one message or notice. Requires an API key with the scope `messages`. Unlike send-as, it answers with an error
         status if the message was not stored.
 
-        :param card: An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a
-        dot, such as `shop.offer`.
+        :param card: An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own
+        with a dot, such as `shop.offer`.
         :param data: Body of any other kind of message, in base64. The server does not interpret it.
         :param from_: The author: a member, or for a notice any user, who is created if they are new.
         :param markdown: The text is Markdown. Edits keep this.
@@ -1182,8 +1194,8 @@ class Operations(Transport):
         """Send a message as a service account. Requires an API key with the scope `messages`. Sends to one conversation, or to the
         direct conversation with each of the listed users.
 
-        :param card: An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, or the application's own with a
-        dot, such as `shop.offer`.
+        :param card: An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own
+        with a dot, such as `shop.offer`.
         :param conversation: The conversation to send to: its ID, or external: followed by its external ID. The service account
         must be a member.
         :param data: Body of any other kind of message, in base64. The server does not interpret it.
