@@ -107,15 +107,14 @@ func (s *Service) rejoins(
 		entries = append(entries, revocation.Entry{Tenant: tenant, Kind: revocation.Rejoin, Of: c, Target: u})
 	}
 	var outside []parley.UserID // of a channel, who have no role in it
-	public := false
+	var viewer []bool           // for each of them: the channel is public, and they have never had a role
 	err = s.lookRow(ctx, tenant, c, func(row rules.Conversation, _ parley.Seq) {
-		public = row.Public()
 		for _, u := range users {
 			m, _, known := row.Find(u)
 			switch {
 			case known && m.Role() > parley.RoleMember:
 			case c.IsChannel():
-				outside = append(outside, u)
+				outside, viewer = append(outside, u), append(viewer, row.Public() && !known)
 			case known && (m.Role() == 0 || m.Left() != 0):
 				add(u)
 			}
@@ -127,7 +126,7 @@ func (s *Service) rejoins(
 				return
 			}
 			f, _ := rules.DecodeFollower(at.Row()) // the engine has checked the row
-			if public && !f.Removed() {            // their leaving was not listed
+			if viewer[i] && !f.Removed() {         // their leaving was not listed
 				return
 			}
 			if !f.Follows() || v.Time()-f.Changed() < followRetryWindow.Microseconds() {

@@ -180,6 +180,19 @@ func TestRestoreOfARoom(t *testing.T) {
 	}
 }
 
+func TestRestoreKeepsStaffWhoReturnedToARoom(t *testing.T) {
+	w, ctx := open(t, Options{}), t.Context()
+	ann, bob := w.user("ann"), w.user("bob")
+	c := w.publicRoom(ann, bob)
+	w.check(w.SetRole(ctx, ann.Identity, c, bob.User, parley.RoleAdmin))
+	w.check(w.Leave(ctx, bob.Identity, c))
+	_, err := w.Join(ctx, bob.Identity, PublicCode(c))
+	w.check(err)
+	_, _, err = RevokeAgain(ctx, w.Service, w.revocationEntries(), time.Unix(0, 0))
+	w.check(err)
+	w.say(bob, c, "still here")
+}
+
 // The moderation hook answers from these predictions.
 func TestScreenKnowsFollowers(t *testing.T) {
 	w, ctx := open(t, Options{}), t.Context()

@@ -123,7 +123,10 @@ func validChangeField(tag uint8, value []byte) bool {
 	if tag == changeExternalID {
 		return len(value) > 0 && len(value) <= KeyMax
 	}
-	return ((tag == changeSilent || tag == changeByFollower) && len(value) == 0) || (tag == changeLast && len(value) == 5) || tag == changeAnnotation
+	if tag == changeSilent || tag == changeByFollower {
+		return len(value) == 0
+	}
+	return (tag == changeLast && len(value) == 5) || tag == changeAnnotation
 }
 
 // IsSilent reports whether a change is the creation of a message that causes no notification.
