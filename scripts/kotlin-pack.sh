@@ -29,6 +29,8 @@ for module in parent "${modules[@]}"; do
 	mkdir -p "$directory"
 	# shellcheck disable=SC2016
 	sed 's/${revision}/'"$version/" "${module/parent/.}/pom.xml" >"$directory/$name.pom"
+	# Kotlin 2.2 cannot read quickjs-kt, so apps must not compile against it. Maven has no scope for that, like Gradle's `implementation`.
+	[ "$module" != jvm ] || sed -i 's#<artifactId>quickjs-kt-jvm</artifactId>#&<scope>runtime</scope>#' "$directory/$name.pom"
 	if [ "$module" = android ]; then
 		sed -i 's#<packaging>jar<#<packaging>aar<#' "$directory/$name.pom"
 		android/aar.sh "android/target/$name.jar" "$stage/jni" "$directory/$name.aar"

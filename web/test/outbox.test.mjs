@@ -1,9 +1,8 @@
 // Cancelling and editing messages that have not left.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, mark, open, reconnect, texts, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, open, reconnect, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
-import { until } from "./wait.mjs";
 
 let browser, server;
 before(async () => {
@@ -21,9 +20,10 @@ test("a text that waits offline can be cancelled or edited, and the others keep 
   await server.kill();
   await page.locator(".banner").first().waitFor();
   for (const text of ["one", "regret", "tpyo", "two"]) await write(page, text);
-  await mark(page, "two", "queued");
+  const options = page.getByRole("button", { name: "Unsent message" });
+  await options.nth(3).waitFor();
 
-  await page.getByRole("button", { name: "Unsent message" }).nth(1).press("Enter");
+  await options.nth(1).press("Enter");
   await page.getByRole("menuitem", { name: "Don’t send" }).waitFor();
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
@@ -31,7 +31,7 @@ test("a text that waits offline can be cancelled or edited, and the others keep 
 
   await page.locator(".bubble", { hasText: "tpyo" }).click({ button: "right" });
   await page.getByRole("menuitem", { name: "Edit" }).click();
-  await until("the focused input has the text", () => page.evaluate(() => document.activeElement.value === "tpyo"));
+  await page.waitForFunction(() => document.activeElement.value === "tpyo");
   await write(page, "three");
 
   await server.start();

@@ -14,7 +14,7 @@ export { linkImageUrl, linkStatusText } from "./links/link-texts.ts";
 export { openPreviewedThread, previewOf } from "./list/preview.ts";
 export { useUnread } from "./list/use-unread.ts";
 export { useSlowMode } from "./conversation/use-slow-mode.ts";
-export { draftActions } from "./messages/draft-actions.ts";
+export { useDraftActions } from "./messages/use-draft-actions.ts";
 export { mayResend, refusalText, uploadText } from "./messages/draft-status.ts";
 export { actionsOf } from "./messages/message-actions.ts";
 export type { Row } from "./messages/rows.ts";

@@ -115,6 +115,7 @@ test("nested slots get their actions, and the styles apply only to the built-in 
   assert.equal(await style(button("Read log.txt").locator(".avatar"), "width"), "32px");
   await admin(`PATCH /conversations/${id}/controls`, { frozen: true });
   await page.evaluate(async (id) => void (await client.send(id, "late")), id);
+  await page.waitForFunction((id) => client.drafts(id)[0].error, id);
   await button("Drop").click();
   await button("Drop").waitFor({ state: "detached" });
 });

@@ -2,7 +2,6 @@
 import type { Conversation, Draft, Message } from "@parleychat/client";
 import {
   attempt,
-  draftActions,
   hasThread,
   may,
   quotedBy,
@@ -10,11 +9,12 @@ import {
   t,
   tickOf,
   uploadText,
+  useDraftActions,
   useLive,
   useThreadRoot,
   type MessageActions,
 } from "@parleychat/react/internal";
-import { useEffect, useState, type ReactNode } from "react";
+import type { ReactNode } from "react";
 import { ActivityIndicator, Pressable, StyleSheet, View } from "react-native";
 import { TextButton } from "../ui/buttons.tsx";
 import { Label } from "../ui/Label.tsx";
@@ -85,14 +85,8 @@ export function DraftRow({ conversation, draft, first, repliedTo }: Shared & { d
   const { danger, inkSoft } = useColors();
   const { status, upload } = draft;
   const replyTo = quotedBy(draft, useThreadRoot(conversation.id));
-  const { retry, edit, discard } = draftActions(live, conversation, draft, repliedTo);
+  const { retry, edit, discard } = useDraftActions(live, conversation, draft, repliedTo);
   const editButton = edit && <TextButton label={t("Edit")} onPress={edit} />;
-  // The buttons stay hidden for as long as a send usually takes.
-  const [delayed, setDelayed] = useState(false);
-  useEffect(() => {
-    const timer = setTimeout(() => setDelayed(true), 1000);
-    return () => clearTimeout(timer);
-  }, []);
   const quote = !!replyTo && (
     <View style={styles.quote}>
       <Quote message={repliedTo} />
@@ -112,7 +106,7 @@ export function DraftRow({ conversation, draft, first, repliedTo }: Shared & { d
           <TextButton label={t("Cancel upload")} onPress={discard!} />
         </Status>
       )}
-      {status === "queued" && !upload && delayed && (
+      {status === "queued" && !upload && discard && (
         <View style={[layout.row, styles.status]}>
           {editButton}
           <TextButton label={t("Don’t send")} color={danger} onPress={discard!} />

@@ -5,7 +5,7 @@ import { Quote } from "../text/Quote.tsx";
 import { Body } from "./Body.tsx";
 import { PendingRow } from "./PendingRow.tsx";
 import { UploadProgress } from "./UploadProgress.tsx";
-import { draftActions } from "./draft-actions.ts";
+import { useDraftActions } from "./use-draft-actions.ts";
 import { refusalText } from "./draft-status.ts";
 import { quotedBy } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
@@ -24,7 +24,7 @@ export function DraftBubble({ live, conversation, draft: d, answered, first, las
   const quoted = quotedBy(d, useThreadRoot(conversation.id));
   const emoji = d.kind === "text" && !quoted && !d.forwarded && !d.markdown && fewEmoji(d.text ?? "") > 0;
   const failed = d.status === "failed";
-  const actions = draftActions(live, conversation, d, answered);
+  const actions = useDraftActions(live, conversation, d, answered);
   return (
     <PendingRow
       draft={d}

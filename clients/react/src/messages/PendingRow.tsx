@@ -37,7 +37,7 @@ export function PendingRow({ draft, conversation, actions, first, last, classNam
     setMenu(e.type === "click" ? e.currentTarget.getBoundingClientRect() : { x: e.clientX, y: e.clientY });
   };
   const label = t("Unsent message");
-  const options = draft.status === "queued" && (
+  const options = draft.status === "queued" && actions.discard && (
     <button className="icon-button draft-options" aria-label={label} aria-haspopup="menu" onClick={open}>
       <Icon name="dots" />
     </button>

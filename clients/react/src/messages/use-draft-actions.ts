@@ -1,3 +1,4 @@
+import { useEffect, useState } from "react";
 import type { Conversation, Draft, Message } from "@parleychat/client";
 import { t } from "../base/i18n.ts";
 import { may } from "../base/may.ts";
@@ -7,8 +8,16 @@ import type { MessageActions } from "../ui/slots.ts";
 import { attempt } from "../ui/Toasts.tsx";
 import { mayResend } from "./draft-status.ts";
 
+/** A queued text has no actions for so many milliseconds, or their buttons would flash at every send. */
+const usualSend = 1000;
+
 /** Returns what the user can do with a draft. `edit` takes it out of the outbox, and puts its text back into the input. */
-export function draftActions(live: Live, c: Conversation, d: Draft, repliedTo: Message | null | undefined): MessageActions {
+export function useDraftActions(live: Live, c: Conversation, d: Draft, repliedTo: Message | null | undefined): MessageActions {
+  const [delayed, setDelayed] = useState(() => Date.now() - d.createdAt.getTime() > usualSend);
+  useEffect(() => {
+    const timer = setTimeout(() => setDelayed(true), usualSend);
+    return () => clearTimeout(timer);
+  }, []);
   const remove = () => attempt(live.client.discard(d), { bad_request: t("This message may already have been sent.") });
   async function edit(): Promise<void> {
     if (!(await remove())) return;
@@ -20,7 +29,7 @@ export function draftActions(live: Live, c: Conversation, d: Draft, repliedTo: M
     live.setAlsoToChat(input, !d.threadOnly);
     live.requestThread({ conversation: c.id, root: d.thread });
   }
-  if (d.status === "sent") return {};
+  if (d.status === "sent" || !(delayed || d.error || d.upload)) return {};
   // The input cannot hold the other parts of a message.
   const onlyText = d.text && (d.link || !d.card) && !(d.metadata || d.media || d.markdown || d.forwarded);
   return {
