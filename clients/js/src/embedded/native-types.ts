@@ -61,6 +61,7 @@ export interface Conversation extends Omit<
   | "removed"
   | "lastReaction"
   | "call"
+  | "nextSendAt"
 > {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];
@@ -89,6 +90,8 @@ export interface Conversation extends Omit<
   readonly lastReaction?: api.ReceivedReaction;
   /** The sequence of the open voice or video call. Absent if there is none. */
   readonly call?: number;
+  /** In slow mode: when the server takes the user's next message, by this device's clock. It can be in the past. */
+  readonly nextSendAt?: Date;
 }
 
 /** The least role that has a permission. In a change, `default` removes the override. */
