@@ -178,6 +178,25 @@ func TestGroupCallMovesWithoutWhoLostAccess(t *testing.T) {
 	}
 }
 
+func TestSuccessorAnswersNoOtherCall(t *testing.T) {
+	w := newWorld(t, parley.Group)
+	moved, _ := w.call(w.ann, w.bob)
+	w.ok(w.Delete(w.ctx, w.ann, w.c, parley.Seq(moved)))
+	follow := func(u parley.Identity) (*wire.CallStatus, error) {
+		return w.try(u, &wire.Call{Seq: w.card(u), Action: start, Follows: moved})
+	}
+	other, _ := w.call(w.cem)
+	_, err := follow(w.bob)
+	equal(t, "refused as too late", errors.Is(err, parley.TooLate), true)
+	w.expect(other, rules.PhaseRinging)
+	w.ok(w.EndCall(w.ctx, parley.DefaultTenant, w.c))
+	first, err := follow(w.bob)
+	w.ok(err)
+	second, err := follow(w.ann)
+	w.ok(err)
+	equal(t, "the call of a second successor", second.Seq, first.Seq)
+}
+
 func TestCallsThatEndWithoutASuccessor(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind parley.ConversationKind

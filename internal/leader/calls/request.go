@@ -161,9 +161,12 @@ func (r *request) start(ctx context.Context, c *call, video bool, follows parley
 	if err := r.checkStart(ctx, c, follows); err != nil {
 		return nil, err
 	}
-	if open, err := r.prepare(ctx, follows == 0); err != nil {
+	switch open, err := r.prepare(ctx, follows == 0); {
+	case err != nil:
 		return nil, err
-	} else if open != nil {
+	case open != nil && open.Follows < follows: // a successor starts without a click, so it must not answer a new call
+		return nil, fmt.Errorf("%w: call %d cannot continue, because another call is open", parley.TooLate, follows)
+	case open != nil:
 		return r.enter(ctx, open)
 	}
 	if err := r.opts.LiveKit.CreateRoom(ctx, r.roomName(c.id)); err != nil {
