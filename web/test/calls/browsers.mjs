@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { serious } from "../axe.mjs";
-import { begin, logIn, makeGroup, mark, message, open, reconnect, row, write } from "../browser.mjs";
+import { begin, Device, logIn, makeGroup, mark, message, open, reconnect, row, write } from "../browser.mjs";
 import { startServer } from "../server.mjs";
 import { until } from "../wait.mjs";
 import {
@@ -108,6 +108,20 @@ test("development: the server starts LiveKit by itself", async (t) => {
   const [ann, bob] = await Promise.all(["ann", "bob"].map((name) => logIn(stage.browser, server, name)));
   await begin(ann.page, "bob");
   await call(ann.page, bob.page);
+});
+
+test("production: without LiveKit, there is no call button, and no code of calls", async (t) => {
+  const server = await startServer(["serve", "--keys", `${stage.server.data}/dev.key`]);
+  t.after(() => server.stop());
+  let page;
+  for (const user of ["bob", "ann"]) {
+    ({ page } = await Device.open(stage.browser, server));
+    await page.getByLabel("Token").fill(stage.server.token(user));
+    await press(page, "Log in");
+    await page.getByText("No conversations yet").waitFor();
+  }
+  await begin(page, "bob");
+  assert.equal(await page.locator(".call-buttons, link[href*=CallLayer]").count(), 0);
 });
 
 test("history: a missed call can be called back, and declined", async () => {
