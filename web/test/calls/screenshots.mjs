@@ -10,8 +10,9 @@ const shot = (page, name) => page.screenshot({ path: pathOf("web", name) });
 /** Runs in a page, and gives it a camera that shows a drawn person. */
 function paintCamera([wall, shirt, skin, hair, hairLength]) {
   globalThis.probe.camera = () => {
-    const canvas = Object.assign(document.createElement("canvas"), { width: 640, height: 360 });
+    const canvas = Object.assign(document.createElement("canvas"), { width: 476, height: 248 }); // too small for simulcast
     const pen = canvas.getContext("2d");
+    pen.setTransform(0.744, 0, 0, 0.744, 0, -14);
     const oval = (color, x, y, width, height, from = 0, to = 2) => {
       pen.fillStyle = color;
       pen.beginPath();
@@ -28,7 +29,9 @@ function paintCamera([wall, shirt, skin, hair, hairLength]) {
       for (const x of [296, 344]) oval("#2b2320", x, 162, 5, 7);
       oval("#ffffff", 320, 198, 22, 14, 0, 1);
     }, 250);
-    return canvas.captureStream();
+    const stream = canvas.captureStream();
+    stream.getTracks()[0].contentHint = "detail";
+    return stream;
   };
 }
 
@@ -60,7 +63,7 @@ try {
   await together(...pages);
   await press(cleo, "Turn microphone off");
   await ann.getByRole("img", { name: "Microphone off" }).waitFor();
-  await ann.waitForFunction(() => [...document.querySelectorAll("video")].every((video) => video.videoWidth === 640));
+  await ann.waitForFunction(() => [...document.querySelectorAll("video")].every((video) => video.videoWidth > 0));
   await ann.locator(".call-tile.speaking").first().waitFor();
   await shot(ann, "call-desktop-light");
   await shot(bob, "call-phone-dark");

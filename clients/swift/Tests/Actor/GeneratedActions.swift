@@ -24,6 +24,15 @@ import Parley
     request in
     try await request.client().badge()
   }
+  actions["ban"] = {
+    request in
+    try await request.client().ban(
+      request.args[0].read(String.self),
+      user: request.args[1].read(String.self),
+      until: request.args[2]["until"].read(Date?.self),
+      deleteMessages: request.args[2]["deleteMessages"].read(or: false)
+    )
+  }
   actions["block"] = {
     request in
     try await request.client().setBlocked(request.args[1].read(Bool.self), for: request.args[0].read(String.self))
@@ -38,7 +47,8 @@ import Parley
       request.args[0].read(String.self),
       frozen: request.args[1]["frozen"].read(Bool?.self),
       slowMode: request.args[1]["slowMode"].read(TimeInterval?.self),
-      permissions: request.args[1]["permissions"].read(PermissionChange?.self)
+      permissions: request.args[1]["permissions"].read(PermissionChange?.self),
+      public: request.args[1]["public"].read(Bool?.self)
     )
   }
   actions["conversation"] = {
@@ -76,6 +86,10 @@ import Parley
       encrypted: request.args[2]["encrypted"].read(or: false),
       openHistory: request.args[2]["openHistory"].read(Bool?.self)
     )
+  }
+  actions["declineCall"] = {
+    request in
+    try await request.client().declineCall(request.args[0].read(String.self))
   }
   actions["deleteForEveryone"] = {
     request in
@@ -281,6 +295,10 @@ import Parley
       number: request.args[2].read(String?.self)
     )
   }
+  actions["endVisit"] = {
+    request in
+    try await request.client().endVisit(request.args[0].read(String.self))
+  }
   actions["eraseDirectory"] = {
     request in
     try await ParleyClient.erase(
@@ -344,6 +362,17 @@ import Parley
     request in
     try await request.client().join(code: request.args[0].read(String.self))
   }
+  actions["joinCall"] = {
+    request in
+    try await request.client().joinCall(request.args[0].read(String.self))
+  }
+  actions["joinRoom"] = {
+    request in
+    try await request.client().joinRoom(
+      request.args[0].read(String.self),
+      visit: request.args[1]["visit"].read(or: false)
+    )
+  }
   actions["jumpTo"] = {
     request in
     try await request.client().jump(
@@ -355,6 +384,10 @@ import Parley
   actions["leave"] = {
     request in
     try await request.client().leave(request.args[0].read(String.self))
+  }
+  actions["leaveCall"] = {
+    request in
+    try await request.client().leaveCall()
   }
   actions["list"] = {
     request in
@@ -500,6 +533,10 @@ import Parley
   actions["reconnect"] = {
     request in
     try await request.client().reconnect()
+  }
+  actions["rejoinCall"] = {
+    request in
+    try await request.client().rejoinCall()
   }
   actions["removeMembers"] = {
     request in
@@ -721,6 +758,13 @@ import Parley
       until: request.args[2].read(Date?.self)
     )
   }
+  actions["startCall"] = {
+    request in
+    try await request.client().startCall(
+      request.args[0].read(String.self),
+      video: request.args[1].read(or: false)
+    )
+  }
   actions["stopReply"] = {
     request in
     try await request.client().stopReply(request.args[1].read(Int.self), in: request.args[0].read(String.self))
@@ -750,6 +794,10 @@ import Parley
   actions["typing"] = {
     request in
     try await request.client().setTyping(request.args[1].read(Bool.self), in: request.args[0].read(String.self))
+  }
+  actions["unban"] = {
+    request in
+    try await request.client().unban(request.args[0].read(String.self), user: request.args[1].read(String.self))
   }
   actions["upload"] = {
     request in

@@ -35,6 +35,23 @@ extension ParleyClient {
     return try await engine.call("badge", arguments, isolation: isolation, as: Badge.self)
   }
 
+  /// Removes a user of a lower role from a room or public channel, and keeps them out. It needs the permission
+  /// `removeMembers`.
+  ///
+  /// - Parameter until: When the ban ends. By default it lasts until it is lifted.
+  /// - Parameter deleteMessages: Also deletes the user's messages of the last 24 hours.
+  public func ban(
+    _ conversation: String,
+    user: String,
+    until: Date? = nil,
+    deleteMessages: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let optionsFields: [String: Wire] = ["until": until.wire, "deleteMessages": deleteMessages.wire]
+    let arguments: [Wire] = [conversation.wire, user.wire, .fields(optionsFields)]
+    _ = try await engine.call("ban", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// Blocks or unblocks a user, and returns the direct conversation with them. Messages sent while they were
   /// blocked are never delivered. They are not notified.
   @discardableResult
@@ -45,6 +62,11 @@ extension ParleyClient {
   ) async throws -> Conversation {
     let arguments: [Wire] = [user.wire, blocked.wire]
     return try await engine.call("block", arguments, isolation: isolation, as: Conversation.self)
+  }
+
+  /// The calls that ring and the current call, now and after each change. Pass its `access` to LiveKit's SDK.
+  public func callStates() -> AsyncStream<CallState> {
+    engine.stream("callStates")
   }
 
   /// Closes a poll permanently, as its author or an admin. Later votes fail with `tooLate`.
@@ -63,17 +85,21 @@ extension ParleyClient {
   /// - Parameter frozen: Makes the conversation read-only, or lifts that.
   /// - Parameter slowMode: The time between two messages of a member, up to an hour. Zero ends slow mode.
   /// - Parameter permissions: The least role for each permission to change. Absent values stay as they are.
+  /// - Parameter `public`: Lets any user follow a channel and read its whole history, or ends that. It needs the
+  /// feature `ownerRooms`.
   public func control(
     _ conversation: String,
     frozen: Bool? = nil,
     slowMode: TimeInterval? = nil,
     permissions: PermissionChange? = nil,
+    public `public`: Bool? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
     let changeFields: [String: Wire] = [
       "frozen": frozen.wire,
       "slowMode": Wire.seconds(slowMode),
-      "permissions": permissions.wire
+      "permissions": permissions.wire,
+      "public": `public`.wire
     ]
     let arguments: [Wire] = [conversation.wire, .fields(changeFields)]
     _ = try await engine.call("control", arguments, isolation: isolation, as: Wire.self)
@@ -156,6 +182,12 @@ extension ParleyClient {
     ]
     let arguments: [Wire] = [title.wire, users.wire, .fields(optionsFields)]
     return try await engine.call("createGroup", arguments, isolation: isolation, as: Conversation.self)
+  }
+
+  /// Stops the ringing on all of the user's devices, and ends a direct call.
+  public func declineCall(_ conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = [conversation.wire]
+    _ = try await engine.call("declineCall", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Deletes messages for all members: the user's own, or as an admin those of others.
@@ -334,6 +366,13 @@ extension ParleyClient {
     return try await engine.call("edits", arguments, isolation: isolation, as: [Edit].self)
   }
 
+  /// Leaves a room that this device has joined with `visit`, after its queued drafts. Any other follower, and
+  /// staff, stay.
+  public func endVisit(_ conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = [conversation.wire]
+    _ = try await engine.call("endVisit", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// Deletes the stores in a directory that no client has open: for logging out when opening fails.
   public static func erase(
     directory: URL,
@@ -464,6 +503,27 @@ extension ParleyClient {
     return try await engine.call("join", arguments, isolation: isolation, as: Conversation.self)
   }
 
+  /// Answers or joins a conversation's open call. It leaves any other call first. Fails with `tooLate` if there is
+  /// none.
+  public func joinCall(_ conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = [conversation.wire]
+    _ = try await engine.call("joinCall", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// Follows a public channel. It fails with `badInvite` if there is none with this external ID, and with
+  /// `notAllowed` after a ban.
+  ///
+  /// - Parameter visit: Lets `endVisit` leave the room, unless the user follows it already.
+  public func joinRoom(
+    _ externalID: String,
+    visit: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Conversation {
+    let optionsFields: [String: Wire] = ["visit": visit.wire]
+    let arguments: [Wire] = [externalID.wire, .fields(optionsFields)]
+    return try await engine.call("joinRoom", arguments, isolation: isolation, as: Conversation.self)
+  }
+
   /// Moves the conversation's open timelines, or those of a `thread`, to a sequence or to the newest message.
   public func jump(
     to seq: Int? = nil,
@@ -479,6 +539,12 @@ extension ParleyClient {
   public func leave(_ conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [conversation.wire]
     _ = try await engine.call("leave", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// Hangs up.
+  public func leaveCall(isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = []
+    _ = try await engine.call("leaveCall", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Returns a page of the server's list of conversations, with previews.
@@ -710,6 +776,12 @@ extension ParleyClient {
   public func reconnect(isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = []
     _ = try await engine.call("reconnect", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// Call it when LiveKit has disconnected. The current call then gets a new `access`, or ends.
+  public func rejoinCall(isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = []
+    _ = try await engine.call("rejoinCall", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Removes users from a group.
@@ -1263,6 +1335,16 @@ extension ParleyClient {
     _ = try await engine.call("silence", arguments, isolation: isolation, as: Wire.self)
   }
 
+  /// Calls a conversation, or joins its open call. It leaves any other call first.
+  public func startCall(
+    _ conversation: String,
+    video: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, video.wire]
+    _ = try await engine.call("startCall", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// Asks the writer of a streamed reply to finish it.
   public func stopReply(
     _ seq: Int,
@@ -1326,6 +1408,16 @@ extension ParleyClient {
   ) async throws {
     let arguments: [Wire] = [conversation.wire, active.wire]
     _ = try await engine.call("typing", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// Lifts a ban, unless the backend has set it.
+  public func unban(
+    _ conversation: String,
+    user: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, user.wire]
+    _ = try await engine.call("unban", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Uploads a file, encrypted if the conversation is, and returns the ID to send in `media`. `type` is a media

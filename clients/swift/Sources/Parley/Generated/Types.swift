@@ -159,6 +159,90 @@ extension Badge: WireReadable {
   }
 }
 
+/// What LiveKit's SDK needs to connect.
+public struct CallAccess: Sendable, Hashable {
+  public let url: String
+  /// It is valid for 60 seconds.
+  public let token: String
+  /// Set in an encrypted conversation. Pass it to LiveKit's key provider as a string, and subscribe only to
+  /// encrypted tracks.
+  public let key: String?
+}
+
+extension CallAccess: WireReadable {
+  package init(wire: Wire) throws {
+    self.url = try wire["url"].read(String.self)
+    self.token = try wire["token"].read(String.self)
+    self.key = try wire["key"].read(String?.self)
+  }
+}
+
+/// A snapshot of a client's calls.
+public struct CallState: Sendable, Hashable {
+  /// Ring while this is not empty.
+  public let incoming: [IncomingCall]
+  /// Turn the camera and the microphone off while this is absent.
+  public let current: CurrentCall?
+  /// Absent during a call, and after the user has hung up.
+  public let ended: EndedCall?
+}
+
+extension CallState: WireReadable {
+  package init(wire: Wire) throws {
+    self.incoming = try wire["incoming"].read([IncomingCall].self)
+    self.current = try wire["current"].read(CurrentCall?.self)
+    self.ended = try wire["ended"].read(EndedCall?.self)
+  }
+}
+
+/// How far a call has come. `moved` means that it has ended, and that its participants continue in a later
+/// message's call.
+public enum CallStatus: String, Sendable {
+  case active
+  case declined
+  case ended
+  case missed
+  case moved
+  case ringing
+  case unknown
+}
+
+extension CallStatus: WireReadable, WireWritable {
+  package init(wire: Wire) throws {
+    self = Self(rawValue: try wire.read()) ?? .unknown
+  }
+  package var wire: Wire { .string(rawValue) }
+}
+
+/// A call as the history shows it.
+public struct CallSummary: Sendable, Hashable {
+  public let status: CallStatus
+  /// Whether it was started as a video call.
+  public let video: Bool
+  /// The first 20 users who have joined it, including those who have left.
+  public let users: [String]
+  /// Whether the user has joined it, on any device.
+  public let joined: Bool
+  /// Whether the user has declined it, on any device.
+  public let declined: Bool
+  /// The time from the answer to the end. Absent until it has ended, and if nobody answered.
+  public let duration: TimeInterval?
+  /// The sequence of the moved call that it continues.
+  public let follows: Int?
+}
+
+extension CallSummary: WireReadable {
+  package init(wire: Wire) throws {
+    self.status = try wire["status"].read(CallStatus.self)
+    self.video = try wire["video"].read(Bool.self)
+    self.users = try wire["users"].read([String].self)
+    self.joined = try wire["joined"].read(Bool.self)
+    self.declined = try wire["declined"].read(Bool.self)
+    self.duration = try wire["duration"].read(Double?.self).map { $0 / 1000 }
+    self.follows = try wire["follows"].read(Int?.self)
+  }
+}
+
 /// The properties of a client.
 struct ClientState: Sendable {
   /// The user that the token names.
@@ -256,6 +340,8 @@ public struct Controls: Sendable, Hashable {
   public let locked: Bool
   /// The time between two messages of a member, or zero. Admins are exempt.
   public let slowMode: TimeInterval
+  /// Any user can follow the channel without an invitation, and read its history.
+  public let `public`: Bool
   public let permissions: PermissionOverrides
   /// Every member follows each thread, as in a small group. Only the backend sets it.
   public let followThreads: Bool
@@ -267,6 +353,7 @@ extension Controls: WireReadable {
     self.frozenByBackend = try wire["frozenByBackend"].read(Bool.self)
     self.locked = try wire["locked"].read(Bool.self)
     self.slowMode = try wire["slowMode"].read(TimeInterval.self)
+    self.public = try wire["public"].read(or: false)
     self.permissions = try wire["permissions"].read(PermissionOverrides.self)
     self.followThreads = try wire["followThreads"].read(or: false)
   }
@@ -346,9 +433,13 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let encryptedSince: Int?
   /// The number for a badge: `unread` and the replies of `unreadThreads`, without the messages of blocked users.
   public let totalUnread: Int?
+  /// Set with `left` if another user or the backend has removed or banned a channel's follower.
+  public let removed: Bool
   /// Someone's reaction to a message of the user, until the next message arrives. It is set only if this device
   /// held the message before.
   public let lastReaction: ReceivedReaction?
+  /// The sequence of the open voice or video call. Absent if there is none.
+  public let call: Int?
 }
 
 extension Conversation: WireReadable {
@@ -392,7 +483,9 @@ extension Conversation: WireReadable {
     self.unreadThreads = try wire["unreadThreads"].read(or: [])
     self.encryptedSince = try wire["encryptedSince"].read(Int?.self)
     self.totalUnread = try wire["totalUnread"].read(Int?.self)
+    self.removed = try wire["removed"].read(or: false)
     self.lastReaction = try wire["lastReaction"].read(ReceivedReaction?.self)
+    self.call = try wire["call"].read(Int?.self)
   }
 }
 
@@ -434,6 +527,29 @@ extension ConversationKind: WireReadable, WireWritable {
     self = Self(rawValue: try wire.read()) ?? .unknown
   }
   package var wire: Wire { .string(rawValue) }
+}
+
+/// The call that this client is in.
+public struct CurrentCall: Sendable, Hashable {
+  public let conversation: String
+  /// The sequence of its message, or 0 until that is known. It changes when the call moves.
+  public let seq: Int
+  /// Whether it was started as a video call. After a join, it is false until `access` is set.
+  public let video: Bool
+  /// Whether a second user has joined.
+  public let answered: Bool
+  /// Connect again whenever the token changes. Absent while the call starts or moves.
+  public let access: CallAccess?
+}
+
+extension CurrentCall: WireReadable {
+  package init(wire: Wire) throws {
+    self.conversation = try wire["conversation"].read(String.self)
+    self.seq = try wire["seq"].read(Int.self)
+    self.video = try wire["video"].read(Bool.self)
+    self.answered = try wire["answered"].read(Bool.self)
+    self.access = try wire["access"].read(CallAccess?.self)
+  }
 }
 
 /// A kind that a client may send with bytes.
@@ -665,6 +781,22 @@ extension EncryptionStatus: WireReadable {
   }
 }
 
+/// How this client's last call ended.
+public struct EndedCall: Sendable, Hashable {
+  public let conversation: String
+  public let status: CallStatus
+  /// Set if it could not start or continue.
+  public let error: ParleyError?
+}
+
+extension EndedCall: WireReadable {
+  package init(wire: Wire) throws {
+    self.conversation = try wire["conversation"].read(String.self)
+    self.status = try wire["status"].read(CallStatus.self)
+    self.error = try wire["error"].read(ParleyError?.self)
+  }
+}
+
 /// Something that happened in a client.
 public enum Event: Sendable, Hashable {
   /// Earlier messages were edited, deleted or reacted to, or have disappeared. Those that the user can no longer
@@ -831,11 +963,14 @@ extension FailureReason: WireReadable, WireWritable {
 
 /// Something that an older server lacks, or that its operator must turn on.
 public enum Feature: String, Sendable {
+  case calls
   case cards
   case controls
   case linkPreviews = "link_previews"
+  case ownerRooms = "owner_rooms"
   case pins
   case polls
+  case rooms
   case threads
   case waiting
 }
@@ -884,6 +1019,23 @@ extension HeldMessages: WireReadable {
   package init(wire: Wire) throws {
     self.items = try wire["items"].read([Item].self)
     self.holes = try wire["holes"].read([ClosedRange<Int>].self)
+  }
+}
+
+/// A call for which this device should ring.
+public struct IncomingCall: Sendable, Hashable {
+  public let conversation: String
+  public let seq: Int
+  public let from: String
+  public let video: Bool
+}
+
+extension IncomingCall: WireReadable {
+  package init(wire: Wire) throws {
+    self.conversation = try wire["conversation"].read(String.self)
+    self.seq = try wire["seq"].read(Int.self)
+    self.from = try wire["from"].read(String.self)
+    self.video = try wire["video"].read(Bool.self)
   }
 }
 
@@ -1156,6 +1308,10 @@ public struct Message: Sendable, Hashable {
   public let replies: ThreadSummary?
   /// True for a deleted message that an admin, a moderator or the backend removed, and not its author.
   public let moderated: Bool
+  /// In a room: the sender was an admin or an owner when this device received the message.
+  public let fromStaff: Bool
+  /// Set if it is a voice or video call. Show this in place of the text.
+  public let call: CallSummary?
 }
 
 extension Message: WireReadable {
@@ -1200,6 +1356,8 @@ extension Message: WireReadable {
     self.threadOnly = try wire["threadOnly"].read(or: false)
     self.replies = try wire["replies"].read(ThreadSummary?.self)
     self.moderated = try wire["moderated"].read(or: false)
+    self.fromStaff = try wire["fromStaff"].read(or: false)
+    self.call = try wire["call"].read(CallSummary?.self)
   }
 }
 
@@ -1453,10 +1611,11 @@ extension Page: WireReadable {
 }
 
 /// Something that a member may be allowed to do. A conversation can override those from `send` to `leave`, `pin`,
-/// `thread` and `poll`.
+/// `thread`, `poll` and `call`.
 public enum Permission: String, Sendable {
   case addMembers = "add_members"
   case attach
+  case call
   case delete
   case deleteAny = "delete_any"
   case describe
@@ -1506,6 +1665,7 @@ public struct PermissionChange: Sendable, Hashable {
   public var pin: LeastRole?
   public var thread: LeastRole?
   public var poll: LeastRole?
+  public var call: LeastRole?
 
   /// Makes a value. What is left out has its default.
   public init(
@@ -1523,7 +1683,8 @@ public struct PermissionChange: Sendable, Hashable {
     leave: LeastRole? = nil,
     pin: LeastRole? = nil,
     thread: LeastRole? = nil,
-    poll: LeastRole? = nil
+    poll: LeastRole? = nil,
+    call: LeastRole? = nil
   ) {
     self.send = send
     self.attach = attach
@@ -1540,6 +1701,7 @@ public struct PermissionChange: Sendable, Hashable {
     self.pin = pin
     self.thread = thread
     self.poll = poll
+    self.call = call
   }
 }
 
@@ -1560,6 +1722,7 @@ extension PermissionChange: WireReadable {
     self.pin = try wire["pin"].read(LeastRole?.self)
     self.thread = try wire["thread"].read(LeastRole?.self)
     self.poll = try wire["poll"].read(LeastRole?.self)
+    self.call = try wire["call"].read(LeastRole?.self)
   }
 }
 
@@ -1580,7 +1743,8 @@ extension PermissionChange: WireWritable {
       "leave": leave.wire,
       "pin": pin.wire,
       "thread": thread.wire,
-      "poll": poll.wire
+      "poll": poll.wire,
+      "call": call.wire
     ])
   }
 }
@@ -1602,6 +1766,7 @@ public struct PermissionOverrides: Sendable, Hashable {
   public let pin: LeastRole?
   public let thread: LeastRole?
   public let poll: LeastRole?
+  public let call: LeastRole?
 }
 
 extension PermissionOverrides: WireReadable {
@@ -1621,6 +1786,7 @@ extension PermissionOverrides: WireReadable {
     self.pin = try wire["pin"].read(LeastRole?.self)
     self.thread = try wire["thread"].read(LeastRole?.self)
     self.poll = try wire["poll"].read(LeastRole?.self)
+    self.call = try wire["call"].read(LeastRole?.self)
   }
 }
 
