@@ -81,11 +81,12 @@ test("under a path prefix, a new release replaces the stored one", async () => {
     "only the new release is stored",
     async () =>
       (await cached(page))
-        .filter((path) => /(\.js|\/)$/.test(path))
+        .filter((path) => /(\/index-.*\.js|\/)$/.test(path))
         .sort()
         .join(" "),
     (paths) => /^\/chat\/ \/chat\/assets\/[\w-]+-next\.js$/.test(paths),
   );
+  for (const chunk of [/AttachDialog-/, /own-dialogs-/]) assert.match((await cached(page)).join(), chunk);
   down = true;
   await page.reload();
   await page.getByRole("heading", { name: "Parley" }).waitFor();

@@ -173,9 +173,13 @@ test("without the permissions, nothing offers a thread or a poll", async () => {
   await chat.reply("Thanks");
   await chat.say("Hello?");
   await row(page, "Order 5").filter({ hasText: "Hello?" }).click();
-  await button("Create a poll").waitFor();
+  const poll = page.getByRole("menuitem", { name: "Create a poll" });
+  await button("Insert").click();
+  await poll.waitFor();
   await admin(`PATCH ${chat.path}/controls`, { permissions: { thread: "nobody", poll: "nobody" } });
-  await gone(button("Create a poll"));
+  await gone(poll);
+  await button("Insert").click();
+  await gone(page.getByRole("menu"));
   await bubble(page, "Hello?").click({ button: "right" });
   await page.getByRole("menuitem", { name: "Reply", exact: true }).waitFor();
   assert.equal(await page.getByRole("menuitem", { name: "Reply in thread" }).count(), 0);

@@ -50,7 +50,8 @@ async function encryptionUsed(): Promise<boolean> {
 /** Stores the page if it belongs to this version: a newer one needs files that are not stored. */
 async function storePage(response: Response): Promise<boolean> {
   const html = await response.text();
-  if (!response.ok || !ASSETS.every((name) => !/\.(js|css)$/.test(name) || html.includes(name))) return false;
+  // The page does not name the chunks that load on demand, but the hash of its script covers them.
+  if (!response.ok || !ASSETS.every((name) => !name.startsWith("assets/index-") || html.includes(name))) return false;
   const before = await (await stored(scope))?.text();
   if (before && before !== html) await (await caches.open(cacheName)).add(`${scope}manifest.webmanifest`); // the branding may have changed
   // A new response does not record the URL, whose query may be private.
