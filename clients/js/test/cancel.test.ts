@@ -104,6 +104,18 @@ test(
   }),
 );
 
+test("a reply streams although a text before it waits for the connection", async () => {
+  const reader = await parley.online("rita");
+  await (await parley.online("bot")).close();
+  const { id } = await reader.createDirect("bot");
+  const bot = await parley.open("bot");
+  await bot.send(id, "One moment");
+  const reply = bot.streamReply(id);
+  reply.append("Here");
+  await until("the placeholder", () => reader.conversation(id)?.preview?.streaming === true);
+  await reply.finish();
+});
+
 test("the wait of slow mode counts a reply in a thread, on every device and after a restart", async () => {
   const store = new MemoryStore();
   const [owner, member, other] = await Promise.all([parley.online("olga"), parley.online("max", { store }), parley.online("max")]);

@@ -20,7 +20,7 @@ export function replyCalls(core: Needs, asker: Asker) {
         !outbox.drafts.has(draft) &&
         (core.gate.pins.has(id) ||
           core.files.holds(id) ||
-          core.uploads.holds(id) ||
+          core.uploads.holdsFiles(id) ||
           !(await core.online(onlineWait).catch(() => undefined)))
       )
         return 0;

@@ -51,6 +51,12 @@ export class Uploads {
     return this.#queues.has(conversation);
   }
 
+  /** Whether a new draft of a conversation must wait for one with files. */
+  holdsFiles(conversation: string): boolean {
+    const queue = this.#queues.get(conversation);
+    return !!queue && (!!queue.ahead || queue.drafts.some((d) => d.r.files));
+  }
+
   /** Whether an upload is in flight. */
   get busy(): boolean {
     return this.#running.size > 0;
