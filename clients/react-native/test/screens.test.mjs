@@ -295,7 +295,7 @@ test("a long chat opens at the first unread message, marks only what is seen, an
 });
 
 test("a long picture keeps its size, an original can be chosen, and the viewer zooms, swipes, forwards and replies", async () => {
-  await start();
+  await start(() => show({ strict: false }));
   await button(/Lake trip/).click();
   await button("Attach files").click();
   await page.getByRole("checkbox", { name: "Original quality" }).click();
@@ -310,12 +310,7 @@ test("a long picture keeps its size, an original can be chosen, and the viewer z
   await holds(() => bob.conversation(id).preview.attachments[0].height === 2500 && client.drafts(id).length === 0);
 
   const viewer = page.getByRole("dialog", { name: "Photo" });
-  // The list cancels a press while it scrolls to a new message.
-  async function pressNewest() {
-    if ((await button("Close").count()) === 0) await button("View photo").click();
-    return button("Close").count();
-  }
-  await until("the viewer opens", pressNewest, Boolean);
+  await button("View photo").click();
   const picture = (what, wanted) =>
     until(
       what,
@@ -338,7 +333,7 @@ test("a long picture keeps its size, an original can be chosen, and the viewer z
   await page.getByRole("radio", { name: "Lake trip" }).click();
   await page.getByRole("dialog", { name: "Forward" }).getByRole("button", { name: "Send" }).click();
   await holds(() => bob.conversation(id).preview.forwarded && client.drafts(id).length === 0);
-  await until("the viewer opens again", pressNewest, Boolean);
+  await button("View photo").click();
   await button("Reply").click();
   await button("Cancel reply").waitFor();
 });

@@ -1,3 +1,4 @@
+import "../styles/gallery.css";
 import { useState } from "react";
 import type { Conversation, MediaId, Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";

@@ -1,5 +1,4 @@
 // The chunk that on-demand.tsx fetches. Importing these files from anywhere else adds them to the first load.
-import "../styles/gallery.css";
 import "../styles/keys.css";
 import "../styles/picker.css";
 import "../styles/poll-dialogs.css";
@@ -14,7 +13,6 @@ export { DevicesDialog } from "../devices/DevicesDialog.tsx";
 export { EditsDialog } from "../messages/EditsDialog.tsx";
 export { EmojiPicker } from "../reactions/EmojiPicker.tsx";
 export { ForwardDialog } from "../messages/ForwardDialog.tsx";
-export { GalleryDialog } from "../attachments/GalleryDialog.tsx";
 export { InvitationsDialog } from "../groups/InvitationsDialog.tsx";
 export { JoinDialog } from "../groups/JoinDialog.tsx";
 export { JumpToMessage } from "../messages/JumpToMessage.tsx";

@@ -34,7 +34,6 @@ export const DevicesDialog = onDemand("DevicesDialog");
 export const EditsDialog = onDemand("EditsDialog");
 export const EmojiPicker = onDemand("EmojiPicker");
 export const ForwardDialog = onDemand("ForwardDialog");
-export const GalleryDialog = onDemand("GalleryDialog");
 export const InvitationsDialog = onDemand("InvitationsDialog");
 export const JoinDialog = onDemand("JoinDialog");
 export const JumpToMessage = onDemand("JumpToMessage");
