@@ -159,6 +159,8 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	if name == "index.html" || name == consoleIndex {
 		p.allowProvider(h)
+	}
+	if name == "index.html" {
 		p.allowCalls(h)
 	}
 	h.Set("Content-Type", f.kind)

@@ -62,7 +62,7 @@ func (e *event) change(b []byte) error {
 	if len(f.b) > 0 {
 		f.changeFields(e)
 	}
-	if e.kind < 1 || e.kind > 32 || (e.tenant|e.size)>>32 != 0 {
+	if e.kind < 1 || e.kind > 34 || (e.tenant|e.size)>>32 != 0 {
 		return fmt.Errorf("invalid change (type %d, flags %#x, tenant %d, size %d)", e.kind, e.flags, e.tenant, e.size)
 	}
 	return f.left(b)

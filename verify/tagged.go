@@ -110,14 +110,16 @@ func (f *fields) changeFields(e *event) {
 	const (
 		tagSilent, tagLast, tagExternalID, tagVote, tagThreads, tagByFollower = 1, 2, 3, 4, 5, 6
 
-		conversationDeleted, pollVoted = 22, 31 // types of change
+		conversationDeleted, pollVoted, callStarted, callEnded = 22, 31, 33, 34 // types of change
 
 		seqSize = 5
 	)
 	v := f.tagged(tagByFollower)
 	f.marker(v[tagByFollower])
 	f.require(v[tagThreads] == nil || (v[tagLast] != nil && len(v[tagThreads]) == 4+seqSize))
-	if v[tagVote] != nil {
+	if e.kind == callStarted || e.kind == callEnded {
+		f.require(validCall(string(v[tagVote])))
+	} else if v[tagVote] != nil {
 		f.require(e.kind == pollVoted && !e.actor.IsZero()) // an anonymous vote has no value
 	}
 	if id := v[tagExternalID]; id != nil {

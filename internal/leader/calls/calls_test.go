@@ -265,6 +265,12 @@ func TestUnansweredCallsAreLimited(t *testing.T) {
 	}
 	w.refused(w.ann, check, 0, parley.SlowMode)
 	w.refused(w.ann, start, w.card(w.ann), parley.SlowMode)
+	direct := w.c
+	group, err := w.CreateGroup(w.ctx, w.ann, "Another way", []parley.UserID{w.bob.User, w.cem.User})
+	w.ok(err)
+	w.c = group
+	w.refused(w.ann, check, 0, parley.SlowMode)
+	w.c = direct
 	w.do(w.bob, leave, w.do(w.bob, start, w.card(w.bob)).Seq)
 	w.call(w.ann)
 }

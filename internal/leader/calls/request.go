@@ -136,7 +136,7 @@ func (r *request) prepare(ctx context.Context, rings bool) (*call, error) {
 			return c, nil
 		}
 	}
-	if err := r.limits.check(r.who.User, r.id.conversation, rings, r.opts.Now()); err != nil {
+	if err := r.limits.check(r.member, rings, r.opts.Now()); err != nil {
 		return nil, err
 	}
 	if r.Stats().Open >= openMax {
@@ -173,7 +173,7 @@ func (r *request) start(ctx context.Context, c *call, video bool, follows parley
 		return nil, r.mediaError(err)
 	}
 	room, now := r.watch(c.id), r.opts.Now()
-	r.limits.count(r.who.User, r.id.conversation, follows == 0, now)
+	r.limits.count(r.member, follows == 0, now)
 	value := rules.Call{Phase: rules.PhaseRinging, Video: video, Started: now.UnixMicro(), Follows: follows}
 	if follows != 0 {
 		value.Phase, value.Answered = rules.PhaseActive, value.Started
@@ -182,9 +182,6 @@ func (r *request) start(ctx context.Context, c *call, video bool, follows parley
 		return nil, err
 	}
 	r.started.Add(1)
-	if r.id.conversation.IsDirect() { // a call back counts as an answer
-		r.limits.answered(r.member.Peer().User(), r.id.conversation)
-	}
 	room.keys.update(ctx, chat.Groups{Service: r.opts.Service}, c, r.member.Row)
 	return r.enter(ctx, c)
 }
@@ -236,7 +233,7 @@ func (r *request) enter(ctx context.Context, c *call) (_ *wire.CallStatus, err e
 			return nil, err
 		}
 		r.answered.Add(1)
-		r.limits.answered(c.message.From, c.id.conversation)
+		r.limits.answered(c.message.From, r.member.Row)
 	}
 	name, _ := r.opts.Service.Subject(r.who.User) // authorize has loaded the user
 	status := c.status()

@@ -91,7 +91,7 @@ func TestCallsHoldUpNoOtherRequest(t *testing.T) {
 	media.Down.Store(true)
 }
 
-func TestCallsThroughAReleasedGateway(t *testing.T) {
+func TestCallsAcrossShardsAfterAGatewaysUpgrade(t *testing.T) {
 	testenv.LongOnly(t)
 	released, err := server.Output(exec.Command("../../../scripts/released-server.sh", "0.4.0"))
 	check(t, err)
@@ -107,8 +107,16 @@ func TestCallsThroughAReleasedGateway(t *testing.T) {
 		u := user{caller{t, &instance{Process: gateway}, token}, name}
 		return u, u.connect(wire.Binary)
 	}
-	ann, annSocket := signIn("ann")
-	bob, bobSocket := signIn("bob")
+	ann, early := signIn("ann")
+	bob, _ := signIn("bob")
+	direct := ann.direct(bob)
+	early.fails(callAction(direct, 0, wire.CallAction_CALL_ACTION_CHECK), "bad_request", "unknown type") // the gateway drops the body
+	early.must(early.draft(direct, "chat goes on"))
+	gateway.Kill()
+	gateway.Binary = cluster.Binary
+	check(t, gateway.Start())
+	check(t, gateway.AwaitReady())
+	annSocket, bobSocket := ann.connect(wire.Binary), bob.connect(wire.JSON)
 	calls := map[conversation]*livekittest.Participant{}
 	for range 16 { // most are on another shard than the homes of their members
 		c := ann.group(bob)
