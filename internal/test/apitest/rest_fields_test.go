@@ -107,7 +107,9 @@ func (r route) request(w *world) restRequest {
 			"users": list{object{"user": w.bob.name}}}
 	case "join-room":
 		q.body = object{"external_id": w.external}
-	case "list-room-bans", "ban-from-room", "unban-from-room":
+	case "ban-from-room":
+		q.params["conversation"], q.body = w.channel, object{}
+	case "list-room-bans", "unban-from-room":
 		q.params["conversation"] = w.channel
 	case "delete-message":
 		q.params["everyone"] = true
