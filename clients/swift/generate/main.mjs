@@ -175,7 +175,7 @@ function signatureOf(method) {
 function methodOf(method) {
   const { name, own, parameters } = signatureOf(method);
   const local = (p) => ({ id: "conversation", ids: "conversations", path: "file" })[p.name] ?? identifier(p.name);
-  const declared = parameters.map((p) => `${p.label === local(p) ? "" : p.label + " "}${local(p)}: ${declaration(p)}`);
+  const declared = parameters.map((p) => `${p.label === local(p).replaceAll("`", "") ? "" : p.label + " "}${local(p)}: ${declaration(p)}`);
   const documented = parameters.filter((p) => p.doc).flatMap((p) => comment(`- Parameter ${local(p)}: ${p.doc}`));
   const options = own
     .filter((p) => p.spread)
