@@ -46,7 +46,7 @@ export function MessageMenu({ conversation, message, actions, close }: Props) {
           </>
         ) : confirming === "delete" ? (
           <>
-            <Item icon="trash" label={t("Delete for me")} color={colors.danger} onPress={deleteForMe} />
+            {may.deleteForMe(conversation) && <Item icon="trash" label={t("Delete for me")} color={colors.danger} onPress={deleteForMe} />}
             {may.deleteForEveryone(conversation, message, live.lastOnline) && (
               <Item icon="trash" label={t("Delete for everyone")} color={colors.danger} onPress={deleteForEveryone} />
             )}
