@@ -1,7 +1,7 @@
 // Rooms in the messenger and the console.
 import assert from "node:assert/strict";
 import { serious } from "./axe.mjs";
-import { bubble, launch, logIn, longOnly, mark, message, open, write } from "./browser.mjs";
+import { bubble, launch, logIn, mark, message, open, write } from "./browser.mjs";
 import { openConsole } from "./console.mjs";
 import { createRoom } from "./room.mjs";
 import { startServer } from "./server.mjs";
@@ -115,7 +115,7 @@ test("an owner is warned before a channel's history becomes public", async () =>
   await until("it is a room", controls, (c) => c?.public && c.permissions.send === "member");
 });
 
-test("a room is accessible", longOnly, async () => {
+test("a room is accessible", async () => {
   await room.say(["Be kind"], "maya");
   await bubble(ann.page, "Be kind").locator(".staff").waitFor();
   for (const colorScheme of ["light", "dark"]) {

@@ -94,12 +94,12 @@ async function screenshots(page) {
   await page.locator(".parley").screenshot({ path: `${flags.shots}/busy-room-scrolled.png` });
 }
 
-/** Compares the last three samples with the three before. The caches are full after 2,000 senders. */
+/** Compares the least of the last three samples with that of the three before. The caches are full after 2,000 senders. */
 function checkGrowth(rows) {
   assert.ok(rows.at(-1).newest > rows.at(-2).newest, "the room has stopped following new messages");
   if (rows[4].newest - rows[0].newest < 2_000) return console.log("too few messages to check for growth");
   for (const name of ["heapKiB", "nodes", "records"]) {
-    const [earlier, later] = [rows.slice(4, 7), rows.slice(7)].map((part) => Math.max(...part.map((row) => row[name])));
+    const [earlier, later] = [rows.slice(4, 7), rows.slice(7)].map((part) => Math.min(...part.map((row) => row[name])));
     assert.ok(later <= earlier * (name === "heapKiB" ? 1.1 : 1.25), `${name} grew from ${earlier} to ${later}`);
   }
 }

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { chatToken } from "../../../examples/react-app/token.js";
 import { bubble, launch, message } from "../../../web/test/browser.mjs";
-import { call } from "../../../web/test/console.mjs";
+import { binary } from "../../../web/test/server.mjs";
 import { until } from "../../../web/test/wait.mjs";
 import { Parley } from "../../server/node/dist/index.js";
 import * as guide from "./live-stream.mjs";
@@ -15,8 +15,10 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   const [site, browser] = await Promise.all([startSite(), launch()]);
   t.after(() => Promise.all([browser.close(), site.stop()]));
   const { url } = site.parley;
-  const { key } = await call(site.parley, "", "POST /dev/key");
+  const create = ["key", "create", "events", "--scope", "tokens,conversations,users", "--data", site.parley.data];
+  const key = execFileSync(binary, create, { encoding: "utf8", stdio: "pipe" }).trim();
   const parley = new Parley({ url, key });
+  await until("the key takes effect", () => parley.createToken({ user: "ann" }).catch(() => false), Boolean);
   const run = (code) => {
     const input = (guide.backend + code).replace("@parleychat/server", at("../../server/node/dist/index.js"));
     execFileSync(process.execPath, ["--input-type=module"], { input, env: { PARLEY_URL: url, PARLEY_KEY: key } });
