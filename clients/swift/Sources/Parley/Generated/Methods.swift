@@ -92,7 +92,7 @@ extension ParleyClient {
     frozen: Bool? = nil,
     slowMode: TimeInterval? = nil,
     permissions: PermissionChange? = nil,
-    public `public`: Bool? = nil,
+    `public`: Bool? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
     let changeFields: [String: Wire] = [

@@ -409,8 +409,6 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let members: [Member]?
   /// The user is no longer a member. Stored messages stay readable.
   public let left: Bool
-  /// In slow mode: when the server takes the user's next message, by this device's clock. It can be in the past.
-  public let nextSendAt: Date?
   /// How far the user's own messages have come, for every sequence from 1 to `last`, in order.
   public let ticks: [TickRange]
   /// The first of the resent messages that count in `unread` although `read` has passed them. Open the conversation
@@ -440,6 +438,8 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   public let lastReaction: ReceivedReaction?
   /// The sequence of the open voice or video call. Absent if there is none.
   public let call: Int?
+  /// In slow mode: when the server takes the user's next message, by this device's clock. It can be in the past.
+  public let nextSendAt: Date?
 }
 
 extension Conversation: WireReadable {
@@ -472,7 +472,6 @@ extension Conversation: WireReadable {
     self.preview = try wire["preview"].read(Message?.self)
     self.members = try wire["members"].read([Member]?.self)
     self.left = try wire["left"].read(Bool.self)
-    self.nextSendAt = try wire["nextSendAt"].read(Date?.self)
     self.ticks = try wire["ticks"].read([TickRange].self)
     self.firstUnseen = try wire["firstUnseen"].read(Int?.self)
     self.backendOwned = try wire["backendOwned"].read(or: false)
@@ -486,6 +485,7 @@ extension Conversation: WireReadable {
     self.removed = try wire["removed"].read(or: false)
     self.lastReaction = try wire["lastReaction"].read(ReceivedReaction?.self)
     self.call = try wire["call"].read(Int?.self)
+    self.nextSendAt = try wire["nextSendAt"].read(Date?.self)
   }
 }
 
