@@ -66,7 +66,8 @@ type handlers struct {
 	*calls.Switchboard
 }
 
-var errUnknown = fmt.Errorf("%w: request is empty or of an unknown type", parley.BadRequest)
+var errUnknown = fmt.Errorf("%w: request is empty or of an unknown type; the server or its gateway may need an upgrade",
+	parley.BadRequest)
 
 // NewDispatcher returns a dispatcher, and registers the calls that it serves for other shards.
 func NewDispatcher(o Options) *Dispatcher {
