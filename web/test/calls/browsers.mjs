@@ -47,6 +47,11 @@ async function fails(page, cause) {
   await over(page);
 }
 
+async function tokenOf(page) {
+  const socket = await page.evaluate(() => globalThis.probe.sockets.findLast(({ url }) => url.includes("access_token")).url);
+  return new URL(socket).searchParams.get("access_token");
+}
+
 const card = (page, text) => page.locator(".call-card", { hasText: text }).last().waitFor();
 const tones = (page) => page.evaluate(() => globalThis.probe.tones.filter(({ state }) => state === "running").length);
 const keys = (page) => page.evaluate(() => globalThis.probe.keys);
@@ -165,6 +170,31 @@ test("encrypted: frames are decoded with the key, and not with a wrong one", asy
   }
 });
 
+test("unencrypted: an encrypted call does not play an app that ignores the key", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await turnEncryptionOn(ann, bob);
+  await call(ann, bob);
+  const app = await bob.context().newPage();
+  await app.goto(liveKitUrl);
+  await app.addScriptTag({ path: `${import.meta.dirname}/../../../clients/react/node_modules/livekit-client/dist/livekit-client.umd.js` });
+  const join = async (token) => {
+    globalThis.room = new globalThis.LivekitClient.Room();
+    await globalThis.room.connect(location.origin, token);
+  };
+  await app.evaluate(join, await tokenOf(bob));
+  await over(bob); // the app has taken this tab's place
+  const muted = ann.getByRole("img", { name: "Microphone off" });
+  await muted.waitFor();
+  await app.evaluate(async () => {
+    await globalThis.room.localParticipant.setCameraEnabled(true);
+    await globalThis.room.localParticipant.setMicrophoneEnabled(true);
+  });
+  await muted.waitFor({ state: "detached" });
+  await ann.waitForTimeout(3_000); // for a subscription that must not happen
+  assert.equal(await ann.locator(".call-tile:not(.self) .avatar").count(), 1);
+  assert.ok(await ann.evaluate(() => globalThis.probe.players.every((player) => !player.srcObject?.active)));
+});
+
 test("group: three people talk, one rejoins after a reload, and two go on with a new key when the third is removed", async () => {
   const [ann, bob, cat] = await meet("ann", "bob", "cat");
   await turnEncryptionOn(ann, bob, cat);
@@ -173,8 +203,8 @@ test("group: three people talk, one rejoins after a reload, and two go on with a
   await press(cat, "Join with video");
   await together(ann, bob, cat);
 
-  const socket = await cat.evaluate(() => globalThis.probe.sockets.findLast(({ url }) => url.includes("access_token")).url);
-  const validate = () => fetch(`${liveKitUrl}/rtc/validate?access_token=${new URL(socket).searchParams.get("access_token")}`);
+  const token = await tokenOf(cat);
+  const validate = () => fetch(`${liveKitUrl}/rtc/validate?access_token=${token}`);
   assert.equal((await validate()).status, 200);
   await press(ann, "Show chats");
   await ann.getByRole("button", { name: `Options for ${named("cat")}` }).click();
@@ -188,11 +218,12 @@ test("group: three people talk, one rejoins after a reload, and two go on with a
   await becomes("one call in the history", () => bob.locator(".call-card").count(), 1);
 });
 
-test("deleted: a call outlasts its message, and a muted microphone stays off", async () => {
+test("deleted: a call outlasts its message, a muted microphone stays off, and nothing is read behind the call", async () => {
   const [ann, bob] = await meet("ann", "bob");
   await call(ann, bob);
   await press(ann, "Turn microphone off");
   await press(ann, "Show chats");
+  await write(ann, "Behind the call");
   await message(ann, "Video call", "Delete");
   await press(ann, "Delete for everyone");
   await bob.locator(".bubble", { hasText: "This message was deleted" }).first().waitFor();
@@ -200,6 +231,9 @@ test("deleted: a call outlasts its message, and a muted microphone stays off", a
   await receives(bob, 1, 0);
   await receives(ann, 0, 1);
   assert.ok(await ann.evaluate(() => globalThis.probe.tracks.every((track) => track.kind === "video" || !track.enabled)));
+  await mark(ann, "Behind the call", "delivered");
+  await press(bob, "Show chats");
+  await mark(ann, "Behind the call", "read");
 });
 
 test("devices: a refused microphone, a missing camera and a firewall each show their cause", async () => {

@@ -15,18 +15,18 @@ import "../styles/calls.css";
 export function CallLayer() {
   const live = useLive();
   const session = useSession();
+  const { current, incoming } = session.calls.state;
+  const covering = !!current && !session.minimized;
+  useEffect(() => session.run(), [session]);
   useEffect(() => {
-    const stop = session.run();
-    live.callParts = { Buttons: CallButtons, Banner: CallBanner, Card: CallCard };
+    live.callParts = { Buttons: CallButtons, Banner: CallBanner, Card: CallCard, covering };
     live.changed("call parts");
     return () => {
-      stop();
       live.callParts = undefined;
       live.changed("call parts");
     };
-  }, [live, session]);
+  }, [live, covering]);
 
-  const { current, incoming } = session.calls.state;
   const [ringing] = incoming;
   // During a call, a second one gets the quiet tone.
   const waiting = ringing || (current?.access && !current.answered);

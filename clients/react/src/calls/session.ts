@@ -18,6 +18,7 @@ const mediaText = () => t("Sound and video couldn’t connect. A firewall may be
 const refusalText = (e: Failure): string =>
   explain(e, {
     unsupported: e.message.replace(/^unsupported: /, ""), // a development server says how to install LiveKit
+    bad_request: e.message.replace(/^bad_request: /, ""), // it names a gateway that is too old
     unavailable: t("The call server can’t be reached. You can still send messages."),
     slow_mode: t("You have called too often. Try again later."),
     too_late: t("This call has ended."),

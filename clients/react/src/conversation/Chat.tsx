@@ -58,7 +58,7 @@ interface Props {
 export function Chat({ id, back, details = false, setDetails, threads, panel, search, go, hit, only, header, autoFocus = true }: Props) {
   const root = panel?.thread.root;
   const input = inputKey(id, root);
-  const live = useLive(id, input, "connection", "people", "outbox", "minute");
+  const live = useLive(id, input, "connection", "people", "outbox", "minute", "call parts");
   useLive(isRoom(live.client.conversation(id)) ? "list" : id); // a block is a change of another conversation
   const conversation = live.client.conversation(id)!;
   const offers = useFeatures();
@@ -111,9 +111,10 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const seen = useCallback(
     (seq: number, withUnseen: boolean) => {
       if (document.hidden || (sidePane && (!pane.current || covered(pane.current)))) return; // no pane while unmounting
+      if (live.callParts?.covering) return;
       if (withUnseen || timeline?.unreadUpTo(seq)) void timeline?.markRead(seq);
     },
-    [timeline, sidePane],
+    [timeline, sidePane, live],
   );
 
   const sent = useCallback(() => {

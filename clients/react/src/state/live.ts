@@ -31,6 +31,8 @@ export interface CallParts {
   readonly Buttons: ComponentType<{ conversation: Conversation }>;
   readonly Banner: ComponentType<{ conversation: Conversation }>;
   readonly Card: ComponentType<{ message: Message }>;
+  /** The call screen hides the page, so the user reads nothing. */
+  readonly covering: boolean;
 }
 
 /** Begun is what the user writes in a conversation, and what has left the field and is
