@@ -47,6 +47,7 @@ var longCommands = []struct{ name, command string }{
 	{"three-browsers", "make build web/node_modules/.package-lock.json && scripts/tools.sh browsers && " +
 		"npm ci --prefix web/test/engines && node --test web/test/engines/journey.mjs"},
 	{"calls/browsers", "make build livekit js react web/node_modules/.package-lock.json && web/test/calls/run.sh"},
+	{"site-search", "make site web/node_modules/.package-lock.json && node --test web/test/site-search.mjs"},
 	{"react-apps", "make npm-packages && node clients/react/test/new-apps.mjs"},
 	{"phones-together", "make kotlin-actor swift-actor && " +
 		"LONG=1 node clients/conformance/run.mjs together --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh"},
