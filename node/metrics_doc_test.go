@@ -80,7 +80,7 @@ var metricSections = []struct{ title, prefix string }{
 	{"Attachments", "media"},
 	{"Request routing", "cluster"},
 	{"Presence", "presence"},
-	{"Calls", "calls"},
+	{"Voice and video", "calls"},
 	{"Authentication", "auth"},
 	{"REST API", "rest"},
 	{"Gateway links", "link"},

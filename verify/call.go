@@ -2,7 +2,7 @@ package verify
 
 import "github.com/parleychat/parley"
 
-// This file has the values of docs/internals/format/annotations.md#calls.
+// This file has the values of docs/internals/format/annotations.md#voice-and-video.
 
 // validCall checks the length, the phase and the flags.
 func validCall(value string) bool {
