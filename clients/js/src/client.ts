@@ -564,7 +564,13 @@ export class Client implements ClientApi {
 
   /** Freezes a group or channel, or changes its slow mode or permissions, if `Conversation.may` allows. Absent values stay. */
   async control(id: ConversationId, { frozen, slowMode, permissions, public: open }: ControlChange): Promise<void> {
-    return this.#call("control", id, { frozen, slowMode, permissions: overridesOf(permissions), public: open });
+    const others = { frozen, slowMode, permissions: overridesOf(permissions) };
+    if (open !== undefined) {
+      // An older gateway drops this field. Alone, the emptied request fails instead of reporting success.
+      await this.#call("control", id, { public: open });
+      if (frozen === undefined && slowMode === undefined && others.permissions.length === 0) return;
+    }
+    return this.#call("control", id, others);
   }
 
   /** Stops a member of a lower role from writing until a time in the future. `undefined` ends that. */

@@ -177,6 +177,17 @@ test("an older server gets no request that it would misread", async (t) => {
   await Promise.all(calls.map((call) => assert.rejects(call, { code: "unsupported" })));
 });
 
+test("public has a request of its own, so that an older gateway cannot drop it unnoticed", async (t) => {
+  const { c, s } = await (await frozen(t)).fake.online([crowd(0)], {}, welcome);
+  const changing = c.control(room(), { public: false, slowMode: 3 });
+  for (const want of ["false undefined", "undefined 3"]) {
+    const r = await s.request();
+    assert.equal(`${r.control?.public} ${r.control?.slowMode}`, want);
+    s.reply(r, { done: {} });
+  }
+  await changing;
+});
+
 /** Creates a room that `host` owns, and has a user of the same name as the room visit it. */
 async function visited(name: string, beforehand?: (c: Client) => Promise<unknown>) {
   const [host, c] = [await parley.online(`${name}-host`), await parley.online(name)];
