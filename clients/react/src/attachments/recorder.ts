@@ -28,10 +28,14 @@ export async function record(stop: AbortSignal, progress: (seconds: number, leve
       recorder.onstop = resolve;
     });
     recorder.start();
-    stop.addEventListener("abort", () => recorder.stop());
-
     const start = performance.now();
-    const seconds = () => (performance.now() - start) / 1000;
+    let end: number | undefined; // finishing the file takes time, which is no part of the recording
+    stop.addEventListener("abort", () => {
+      end = performance.now();
+      recorder.stop();
+    });
+
+    const seconds = () => ((end ?? performance.now()) - start) / 1000;
     const samples = new Float32Array(analyser.fftSize);
     const peaks: number[] = [];
     timer = window.setInterval(() => {
