@@ -89,7 +89,10 @@ for (const order of ["before", "after"]) {
   test(`a drain that starts ${order} a pause sends a slow file and a text, and disconnects`, async () => {
     let release!: () => void;
     const held = new Promise<void>((resolve) => (release = resolve));
-    const { ann, bob, id } = await pair({ ...plain, files: { ...host.files, upload: (...args) => held.then(() => host.files.upload(...args)) } });
+    const { ann, bob, id } = await pair({
+      ...plain,
+      files: { ...host.files, upload: (...args) => held.then(() => host.files.upload(...args)) },
+    });
     await ann.sendFile(id, new Uint8Array(9), { name: "slow" });
     await ann.send(id, "after the file");
     const early = order === "before" && ann.drainOutbox(late);

@@ -23,7 +23,14 @@ export function followAppState(client: HostClient): void {
   };
   // A photo that was still being prepared enters the outbox later.
   client.on("draft", ({ draft }) => {
-    if (AppState.currentState === "background" && sending === 0 && draft.status === "queued" && !draft.upload?.sent && !draft.upload?.failures) void send();
+    if (
+      AppState.currentState === "background" &&
+      sending === 0 &&
+      draft.status === "queued" &&
+      !draft.upload?.sent &&
+      !draft.upload?.failures
+    )
+      void send();
   });
   // iOS is "inactive" during a system dialog or in the app switcher, which changes nothing.
   const apply = (state: string) => {

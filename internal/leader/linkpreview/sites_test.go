@@ -25,8 +25,11 @@ func TestUsualKindsOfPage(t *testing.T) {
 		"microdata":      {`<meta itemprop="name" content="News"><link itemprop="thumbnailUrl" href="/a/p.png">`, "News"},
 		"base":           {title + `<base href="/a/"><link rel="image_src" href="p.png">`, "News"},
 		"touch icon":     {title + `<meta property="og:image" content="data:,"><link rel="apple-touch-icon" href="/a/p.png">`, "News"},
-		"JSON-LD":        {linked("{") + linked(`{"@graph":[{"@type":"Person","image":"me"},{"headline":"News","image":[{"url":"a/p.png"}]}]}`), "News"},
-		"escaped twice":  {"<title>&amp;quot;A&amp;#39;s&amp;quot; &amp;copy=1</title>" + picture, `"A's" &copy=1`},
+		"JSON-LD": {
+			linked("{") + linked(`{"@graph":[{"@type":"Person","image":"me"},{"headline":"News","image":[{"url":"a/p.png"}]}]}`),
+			"News",
+		},
+		"escaped twice": {"<title>&amp;quot;A&amp;#39;s&amp;quot; &amp;copy=1</title>" + picture, `"A's" &copy=1`},
 
 		"refresh":             {"<title>Redirecting</title>" + refresh("0; URL='/target'"), "News"},
 		"refresh without url": {refresh("1,target"), "News"},

@@ -93,7 +93,10 @@ export function deviceCalls(core: Needs, asker: Asker) {
       const unsent = (...statuses: string[]) =>
         [...core.outbox.drafts.values()].filter((d) => statuses.includes(d.r.status)).length + core.changes.size + Number(core.files.busy);
       if (force && !core.session) return;
-      for (const end = now() + onlineWait; now() < end && (unsent("queued") > 0 || core.preferences.queued || core.gate.layer?.reporting);) {
+      for (
+        const end = now() + onlineWait;
+        now() < end && (unsent("queued") > 0 || core.preferences.queued || core.gate.layer?.reporting);
+      ) {
         core.usable();
         await pause(20);
       }

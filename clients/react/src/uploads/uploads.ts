@@ -24,7 +24,13 @@ export class Uploads {
   }
 
   /** send resolves when the message is in the outbox. `late` has more options, and must resolve soon: later messages wait too. */
-  async send(id: ConversationId, files: readonly Prepared[], caption: string, extras: SendOptions, late?: Promise<SendOptions>): Promise<void> {
+  async send(
+    id: ConversationId,
+    files: readonly Prepared[],
+    caption: string,
+    extras: SendOptions,
+    late?: Promise<SendOptions>,
+  ): Promise<void> {
     this.storing++;
     try {
       this.turn = this.turn.then(() => late);

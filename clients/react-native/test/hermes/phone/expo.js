@@ -59,8 +59,7 @@ const modules = {
 
 export const requireNativeModule = (name) => modules[name] ?? emitter();
 
-export const requireOptionalNativeModule = (name) =>
-  name === "ParleyPlatform" && phone.os === "android" ? ParleyPlatform : null;
+export const requireOptionalNativeModule = (name) => (name === "ParleyPlatform" && phone.os === "android" ? ParleyPlatform : null);
 
 export const isRunningInExpoGo = () => false;
 export const uuid = { v4: () => String(newId()) };
