@@ -112,7 +112,7 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
         className="field-stack"
         onSubmit={send}
         onPaste={(e) => {
-          if (!e.clipboardData?.types.includes("text/plain")) add(e.clipboardData.files);
+          if (e.clipboardData && !e.clipboardData.types.includes("text/plain")) add(e.clipboardData.files);
         }}
       >
         <ul className={`attach-list ${count === 1 ? "single" : ""}`}>
