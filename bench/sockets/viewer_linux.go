@@ -9,11 +9,12 @@ import (
 )
 
 // viewer makes the requests that the TypeScript SDK makes for an open room; clients/js/test/room.test.ts lists them.
-// Unlike the SDK, it fills every gap while it stays connected, so that a lost message shows.
+// Like the SDK, it skips to the newest page if it has missed more than one. While it is connected, that counts as a violation.
 type viewer struct {
 	wanted, asked requests
 	holds         time.Duration // after a refusal, nothing is asked before this
 	marks         time.Duration // when the next read receipt is due
+	refusals      int           // in a row
 	cursor        []byte
 	early         []*wire.Message // pushes that came before the first page
 	joined        bool
@@ -94,8 +95,8 @@ func (c *clients) viewerRequest(u *client, kind requests) *wire.Request {
 	case askJoin:
 		r.Join = &wire.Join{ExternalId: c.Room}
 	case askPage:
-		r.History = &wire.History{Conversation: id, From: u.last + 1}
-		if !v.showing && v.newest > u.last+roomPage {
+		r.History = &wire.History{Conversation: id, From: u.last + 1, Limit: roomPage}
+		if v.newest > u.last+roomPage {
 			r.History = &wire.History{Conversation: id, To: v.newest, Backward: true, Limit: roomPage}
 		}
 	case askProfile:
@@ -157,15 +158,18 @@ func (c *clients) viewerReply(u *client, m *wire.ServerMessage) {
 	v, kind := c.viewer(u), requests(m.ReplyTo)
 	v.asked &^= kind
 	c.touch(u)
-	switch {
-	case m.Error != nil:
+	if m.Error != nil {
 		c.viewerRefused(u, kind, m.Error)
+		return
+	}
+	v.refusals = 0
+	switch {
 	case m.SyncPage != nil:
 		v.cursor = append(v.cursor[:0], m.SyncPage.Cursor...)
 		for _, s := range m.SyncPage.States {
 			v.newest = max(v.newest, s.Last)
 		}
-		if v.joined {
+		if v.joined && (!v.showing || v.newest > u.last) {
 			v.wanted |= askPage
 		}
 	case kind == askJoin:
@@ -188,14 +192,19 @@ func (c *clients) viewerRefused(u *client, kind requests, e *wire.Error) {
 		c.flaws.add(refused, "room: user %d: %s: %s", u.number, e.Name, e.Message)
 		wait = c.Patience
 	}
-	wait += time.Duration(c.random.Int64N(int64(time.Second)))
+	backoff := min(time.Second<<min(v.refusals, 5), 30*time.Second)
+	wait = max(wait, backoff/2) + time.Duration(c.random.Int64N(int64(backoff/2)))
+	v.refusals++
 	v.wanted, v.holds = v.wanted|kind, c.now+wait
 	c.later(u, wait)
 }
 
 func (c *clients) viewerPage(u *client, p *wire.Page) {
 	v := c.viewer(u)
-	if !v.showing && p.From > u.last {
+	if p.From > u.last+1 {
+		if v.showing {
+			c.flaws.add(stuck, "room: user %d fell behind, and skipped %d messages", u.number, p.From-1-u.last)
+		}
 		u.last = p.From - 1
 	}
 	for _, item := range p.Items {
