@@ -237,3 +237,16 @@ describe("in the long form", { skip: !(process.env.LONG || process.env.PARLEY_LO
     assert.ok(bob.requests.some((q) => q.thread));
   });
 });
+
+test("a draft that slow mode has refused leaves the vault when it is cancelled, and the next one arrives", async () => {
+  const [ann, bob, , id] = await group("cancel");
+  await ann.c.control(id, { slowMode: 3600 });
+  await bob.say(id, "first");
+  const draft = await bob.c.send(id, "regret");
+  await eventually(async () => (await bob.stored()).includes('"refused":true'), true);
+  await eventually(() => bob.c.discard(draft).then(() => true, () => false), true);
+  await eventually(async () => (await bob.stored()).includes("/unsent/"), false);
+  await ann.c.control(id, { slowMode: 0 });
+  await bob.say(id, "second");
+  await eventually(async () => (await messages(ann.c, id)).map((m) => m.text), ["first", "second"]);
+});

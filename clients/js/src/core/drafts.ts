@@ -164,6 +164,7 @@ export class Drafts {
     if (!d) return;
     if (d.r.status !== "failed" && !this.#lanes.withdraw(d)) throw new ParleyError("bad_request", `draft ${id} may already be sent`);
     this.#drop(d);
+    this.#core.gate.layer?.discarded(d.r.conversation);
   }
 
   #failed(id: string): Entry {

@@ -28,6 +28,8 @@ export interface Layer {
   changed(id: string): void;
   /** Whether a draft can be encrypted now. If not, the layer prepares the group and then pumps the outbox. */
   ready(s: Session, id: string): boolean;
+  /** A draft was cancelled, so the layer must not keep its plaintext. */
+  discarded(id: string): void;
   /** Up to which sequence the watermarks may rise. */
   markable(id: string): number;
   /** The app has marked messages as read, whether or not that moves the watermark. */

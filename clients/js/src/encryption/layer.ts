@@ -178,6 +178,15 @@ export class MlsLayer implements Layer {
     return c && room ? markable(c, room) : 0;
   }
 
+  discarded(id: string): void {
+    // A waiting draft has no number to find it by, so the other refused drafts are encrypted again.
+    const room = this.#rooms.get(id);
+    room
+      ?.run(() => room.dropUnsent((u) => !!u.refused && u.at === 0))
+      .then(() => this.#vault.flush())
+      .catch(() => {}); // the end of the epoch also cleans up
+  }
+
   marked(id: string, seq: number): void {
     const room = this.#rooms.get(id);
     if (!room || !(seq > room.r.marked)) return;

@@ -118,6 +118,8 @@ export interface Unsent {
   readonly number: number;
   /** Whether sending it again keeps this device's ciphertexts in the order of their keys. */
   reusable: boolean;
+  /** The server has refused every send of it, and so cannot have it. */
+  refused?: boolean;
   /** The message that it changes; or, with `at`, what a receipt reported. */
   seq: number;
   at: number;

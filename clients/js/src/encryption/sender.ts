@@ -2,7 +2,7 @@ import { cardView } from "../card.js";
 import { now } from "../core/clock.js";
 import { hasLink } from "../link.js";
 import { pollOf } from "../poll.js";
-import { NUMBER_REUSED, RETRY_IN_ORDER } from "../views.js";
+import { isRetry, isUnsure, NUMBER_REUSED, RETRY_IN_ORDER } from "../views.js";
 import { fromHex, sameBytes, toHex, utf8, wellFormed } from "../wire/bytes.js";
 import { marshal, unmarshal, type Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
@@ -104,14 +104,16 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
       (x) => x.reusable && x.stream === stream && x.number === number && sameDraft(unmarshal("Content", x.plaintext), plaintext),
     );
     const u = old ?? stage(room, plaintext, stream, number, 0, room.vault.mls.audience(room.id, room.absent(), c.server.now));
+    const onlySend = !old || !!old.refused; // no other send of these bytes can arrive
+    if (u.refused) room.putUnsent(Object.assign(u, { refused: false }));
     const clear = { conversation: room.conversation, stream, number, replyTo, mentions, mentionsEveryone, media, thread, threadOnly };
     const request = { send: { ...clear, kind: wire.KIND_CIPHERTEXT, data: u.ciphertext } };
     const reply = room.vault.flush().then(() => c.server.write(request));
     room.inFlight = Promise.allSettled([room.inFlight, reply]).then(() => {});
-    return { digest: u.digest, plaintext, first: !old, reply };
+    return { digest: u.digest, plaintext, onlySend, reply };
   });
   if (!started) return again(number);
-  const { digest, plaintext, first } = started;
+  const { digest, plaintext, onlySend } = started;
   const m = await started.reply;
   const drop = () => room.dropUnsent((u) => u.digest === digest);
   const later = (task: () => Promise<void> | void) => void room.run(task).catch(() => {}); // the end of the epoch also cleans up
@@ -135,8 +137,14 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
     later(drop);
     return again(number);
   } else if (m.error && isPermanent(new Refused(m.error))) {
-    if (first) later(drop);
+    if (onlySend) later(drop);
     if (m.error.code === NUMBER_REUSED) return (await findEarlier(c, room, stream, number, plaintext)) ?? m;
+  } else if (m.error && onlySend && isRetry(m.error.code) && !isUnsure(m.error.code)) {
+    later(() => {
+      const u = room.unsent.get(digest);
+      if (u) room.putUnsent(Object.assign(u, { refused: true }));
+      return room.vault.flush();
+    });
   }
   return m;
 }
