@@ -1,6 +1,7 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { DialogName as ChatDialog } from "@parleychat/react/src/list/ConversationList.tsx";
 import { Panes } from "@parleychat/react/src/shell/Panes.tsx";
+import { CloseOnBackContext } from "@parleychat/react/src/state/back.ts";
 import { MessageLinkContext } from "@parleychat/react/src/state/message-link.ts";
 import { useBadge } from "@parleychat/react/src/list/use-badge.ts";
 import { chunk } from "@parleychat/react/src/ui/chunk.ts";
@@ -10,7 +11,7 @@ import { useLive } from "./live.ts";
 import type { Login } from "./login.ts";
 import { appName } from "./settings.ts";
 import { MainMenu } from "./MainMenu.tsx";
-import { messageLink, useRoute } from "./route.ts";
+import { closeOnBack, messageLink, useRoute } from "./route.ts";
 import { setBadge } from "./tray.ts";
 import { toneOn } from "./notifications.ts";
 import { FeaturesContext } from "@parleychat/react/src/state/features.ts";
@@ -30,10 +31,12 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
   return (
     <MessageLinkContext.Provider value={messageLink}>
       <FeaturesContext.Provider value={features}>
-        <Panes
-          route={route} wholePage logo={<img src={icon} alt="" />} notify={(...message) => void live.notifications.show(...message)}
-          menu={(show) => <MainMenu login={login} show={(name) => (name === "notifications" || name === "logout" ? setDialog(name) : show(name))} />}
-        />
+        <CloseOnBackContext.Provider value={closeOnBack}>
+          <Panes
+            route={route} wholePage logo={<img src={icon} alt="" />} notify={(...message) => void live.notifications.show(...message)}
+            menu={(show) => <MainMenu login={login} show={(name) => (name === "notifications" || name === "logout" ? setDialog(name) : show(name))} />}
+          />
+        </CloseOnBackContext.Provider>
       </FeaturesContext.Provider>
       <UnreadCount />
       <Calls />

@@ -14,6 +14,7 @@ import type { Route } from "@parleychat/react/src/shell/Panes.tsx";
 interface Entry {
   readonly opened?: boolean;
   readonly details?: boolean;
+  readonly viewer?: boolean;
   readonly thread?: ThreadTarget | null;
   /** The thread that is open on a wide screen, where it has no entry of its own. */
   readonly beside?: ThreadTarget | null;
@@ -56,13 +57,31 @@ function useLinks(): void {
   }, [openThread]);
 }
 
+/** On a phone, gives the photo viewer an entry of its own until the returned function is called. */
+export function closeOnBack(close: () => void): (() => void) | undefined {
+  if (!phone()) return undefined;
+  history.pushState({ ...entry(), viewer: true } satisfies Entry, "");
+  addEventListener("popstate", close);
+  return () => {
+    removeEventListener("popstate", close);
+    leaveViewer();
+  };
+}
+
+/** Leaves the entry of a viewer that is closed, as it also is after a reload or Forward. */
+function leaveViewer(): void {
+  if (entry().viewer) history.back();
+}
+
 export function useRoute(): Route {
   useLinks();
   const [open, setOpen] = useState(here);
   const [details, showDetails] = useState(() => phone() && detailsHere());
   const [thread, showThread] = useState(threadHere);
   useEffect(() => {
-    const follow = () => {
+    leaveViewer();
+    const follow = (e: Event) => {
+      if (e.type === "popstate") leaveViewer();
       setOpen(here());
       showThread(threadHere());
       if (phone()) showDetails(detailsHere());
@@ -83,7 +102,7 @@ export function useRoute(): Route {
     } else if (here() === null) {
       history.pushState({ opened: true } satisfies Entry, "", `#${id}`);
     } else {
-      history.replaceState({ ...now, details: false, thread: null, beside: null } satisfies Entry, "", `#${id}`);
+      history.replaceState({ ...now, details: false, viewer: false, thread: null, beside: null } satisfies Entry, "", `#${id}`);
     }
     setOpen(id);
   };

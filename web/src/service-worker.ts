@@ -5,10 +5,17 @@ import { Tray } from "./tray.ts";
 export const workerTray: Promise<Tray | null> = register().catch(() => null);
 
 /** Has the service worker store the files of encryption, so that the app still opens offline. */
-export async function cacheEncryption(): Promise<void> {
+export const cacheEncryption = (): Promise<void> => cache("encryption");
+
+// The page fetches the viewer with the first photo. The worker does not see the requests of a first visit.
+new PerformanceObserver((list) => {
+  if (list.getEntries().some(({ name }) => name.includes("assets/Viewer-"))) void cache("viewer");
+}).observe({ type: "resource" });
+
+async function cache(part: "encryption" | "viewer"): Promise<void> {
   if (!(await workerTray)) return;
   const r = await navigator.serviceWorker.getRegistration();
-  for (const worker of [r?.installing, r?.waiting, r?.active]) worker?.postMessage("encryption");
+  for (const worker of [r?.installing, r?.waiting, r?.active]) worker?.postMessage(part);
 }
 
 async function register(): Promise<Tray | null> {

@@ -1,6 +1,6 @@
 // Cancelling and editing messages that have not left.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, open, reconnect, texts, write } from "./browser.mjs";
+import { begin, bubble, expectToast, launch, logIn, longOnly, open, photo, reconnect, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -29,8 +29,13 @@ test("a text that waits offline can be cancelled or edited, and the others keep 
   await page.keyboard.press("Enter");
   await bubble(page, "regret").waitFor({ state: "detached" });
 
-  await page.locator(".bubble", { hasText: "tpyo" }).click({ button: "right" });
-  await page.getByRole("menuitem", { name: "Edit" }).click();
+  async function editBeside(typed) {
+    await page.getByLabel("Message", { exact: true }).fill(typed);
+    await bubble(page, "tpyo").click({ button: "right" });
+    await page.getByRole("menuitem", { name: "Edit" }).click();
+  }
+  await expectToast(page, "First send or clear the text that you are writing.", () => editBeside("begun"));
+  await expectToast(page, "This message won’t be sent until you send it again.", () => editBeside(""));
   await page.waitForFunction(() => document.activeElement.value === "tpyo");
   await write(page, "three");
 
@@ -39,4 +44,26 @@ test("a text that waits offline can be cancelled or edited, and the others keep 
   await open(bob.page, "ann");
   await bubble(bob.page, "three").waitFor();
   assert.deepEqual(await texts(bob.page), ["one", "two", "three"]);
+});
+
+test("on a stalled connection, the user learns that a text will be sent, and a photo shows its caption", longOnly, async () => {
+  const { page } = await logIn(browser, server, "cem");
+  await begin(page, "bob");
+  await write(page, "hello");
+  await page.locator("li[data-seq]", { hasText: "hello" }).waitFor();
+  await page.locator("input[type=file]").setInputFiles(await photo(page, 60, 40));
+  await page.getByLabel("Caption").fill("The pier");
+  await page.getByRole("dialog").getByRole("button", { name: "Send" }).click({ trial: true });
+  server.process.kill("SIGSTOP");
+  await page.getByLabel("Caption").press("Enter");
+  await page.locator(".upload").getByText("The pier").waitFor();
+  await page.getByRole("button", { name: "Cancel upload" }).click();
+  await page.locator(".upload").waitFor({ state: "detached" });
+  await write(page, "stalled");
+  await page.getByRole("button", { name: "Unsent message" }).press("Enter");
+  await expectToast(page, "It’s too late to stop this message. It will be sent, and you can delete it then.", () =>
+    page.getByRole("menuitem", { name: "Don’t send" }).click(),
+  );
+  server.process.kill("SIGCONT");
+  await page.locator("li[data-seq]", { hasText: "stalled" }).waitFor();
 });

@@ -203,4 +203,35 @@ test("a link that is sent at once gets its preview, also without a scheme", asyn
   }
 });
 
+test("on a phone, Back closes only the viewer, which also opens after an offline start", longOnly, async () => {
+  const { page: on, context } = await logIn(browser, server, "ann", { viewport: { width: 360, height: 700 } });
+  await open(on, "Album");
+  const viewer = on.locator(".viewer");
+  async function view() {
+    await on.getByRole("button", { name: "View photo" }).last().click();
+    await viewer.waitFor();
+  }
+  for (const leave of [() => on.goBack(), () => on.keyboard.press("Escape"), () => on.reload()]) {
+    await view();
+    assert.ok(await viewer.locator("small").evaluate((date) => date.scrollWidth <= date.clientWidth));
+    await leave();
+    await viewer.waitFor({ state: "detached" });
+    await on.waitForFunction(() => history.state.opened && !history.state.viewer);
+  }
+  const cached = () => on.evaluate(async () => (await (await caches.open((await caches.keys())[0])).keys()).map(({ url }) => url).join());
+  await until("the viewer is stored", cached, (urls) => urls.includes("/Viewer-"));
+  await context.setOffline(true);
+  await on.reload();
+  await view();
+  await context.close();
+});
+
+test("the dialog says that it is preparing a photo", longOnly, async () => {
+  const file = await photo(page, 60, 40);
+  await page.evaluate(() => void (Blob.prototype.arrayBuffer = () => new Promise(() => {})));
+  await attach(file);
+  await dialog().getByText("Preparing…").waitFor();
+  await page.reload();
+});
+
 test("nothing was complained about", () => assert.deepEqual(errors, []));

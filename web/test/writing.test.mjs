@@ -113,6 +113,28 @@ test("a recording waits while its chat is closed, and plays faster", longOnly, a
   );
 });
 
+test("a note pauses for a recording, and keeps its position while its chat is closed", longOnly, async () => {
+  const note = page.locator("li[data-seq] .voice");
+  await note.locator("audio").evaluate((audio) => Object.assign(audio, { loop: true }).play());
+  await button("Record a voice message").click();
+  await button("Play voice message", note).waitFor();
+  await button("Discard").click();
+  await note.getByRole("slider").fill("1");
+  await page.locator(".messages").press("Escape");
+  await note.waitFor({ state: "detached" });
+  await open(page, "bob");
+  await button("Play voice message", note).click();
+  const start = () => note.locator("audio").evaluate(({ played }) => played.length && played.start(0));
+  await until("it plays from there", start, (seconds) => seconds > 0.9);
+});
+
+test("a phone number keeps its order in Arabic text", longOnly, async () => {
+  for (const number of ["+971 50 123 4567", "+1 (555) 123-4567", "050 123 4567"]) {
+    await write(page, `اتصل ${number}`);
+    assert.equal(await bubble(page, number).locator(".body > bdi[dir=ltr]").textContent(), number);
+  }
+});
+
 test("a phone has one menu beside a wide input, and all of it works by touch", longOnly, async () => {
   const { page: on } = await logIn(browser, server, "bob", phone);
   await begin(on, "ann");

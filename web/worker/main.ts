@@ -1,6 +1,6 @@
 // The service worker: it opens the messenger offline, and shows push notifications.
 import { onClick, onPush, onSubscriptionChange } from "./push.ts";
-import { deleteOldShells, respond, storeEncryption, storeShell } from "./shell.ts";
+import { deleteOldShells, respond, storeEncryption, storeShell, storeViewer } from "./shell.ts";
 
 declare const self: ServiceWorkerGlobalScope;
 
@@ -10,6 +10,7 @@ self.addEventListener("activate", (e) => e.waitUntil(deleteOldShells()));
 self.addEventListener("fetch", respond);
 self.addEventListener("message", (e) => {
   if (e.data === "encryption") e.waitUntil(storeEncryption());
+  if (e.data === "viewer") e.waitUntil(storeViewer());
 });
 self.addEventListener("push", (e) => e.waitUntil(onPush(e.data)));
 self.addEventListener("notificationclick", (e) => e.waitUntil(onClick(e.notification)));

@@ -33,6 +33,9 @@ export async function storeShell(): Promise<void> {
 /** Stores the code and the module of encryption for the page. The worker never runs them. */
 export const storeEncryption = (): Promise<void> => storeMissing(ENCRYPTION);
 
+/** Stores the photo viewer, which is too large for the first load. */
+export const storeViewer = (): Promise<void> => storeMissing(ENCRYPTION.filter((name) => name.startsWith("assets/Viewer-")));
+
 async function storeMissing(names: readonly string[]): Promise<void> {
   const cache = await caches.open(cacheName);
   const urls = names.map((name) => scope + name);

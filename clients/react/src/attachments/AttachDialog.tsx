@@ -142,6 +142,11 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
             </label>
           )}
         </div>
+        {prepared.includes(undefined) && (
+          <p className="lead" role="status">
+            {t("Preparing…")}
+          </p>
+        )}
         {revealing.map((name, i) => (
           <p key={i} className="error-text" role="alert">
             {positionWarning(name)}

@@ -91,7 +91,7 @@ export function File({ live, id, media, file: f }: FileProps) {
   const matches = useContext(Matches);
   const name = f.name || kindTitle(f.kind);
   const about = [sound && f.duration ? durationOf(f.duration) : "", sizeOf(f.size)].filter(Boolean).join(" · ");
-  if (sound && f.waveform && f.duration && !src.missing) return <VoiceNote file={f} url={src.url} failed={src.failed} />;
+  if (sound && f.waveform && f.duration && !src.missing) return <VoiceNote file={f} media={media} url={src.url} failed={src.failed} />;
   return (
     <div className="file">
       <span className="file-icon"><Icon name={sound ? "play" : "file"} /></span>

@@ -1,5 +1,5 @@
 import "../styles/viewer.css";
-import { useLayoutEffect, useRef, useState } from "react";
+import { useContext, useLayoutEffect, useRef, useState } from "react";
 import type { SlideData } from "photoswipe";
 import type { Item, MediaId, Message } from "@parleychat/client";
 import { attachedOf, thumbnailOf, type AttachedFile } from "../uploads/attached.ts";
@@ -12,6 +12,7 @@ import { plainText } from "@parleychat/client/text";
 import { useFile } from "./usefile.ts";
 import { may } from "../base/may.ts";
 import { inputKey } from "../base/thread.ts";
+import { CloseOnBackContext } from "../state/back.ts";
 import { useFeatures } from "../state/features.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
 import { ForwardDialog } from "../ui/on-demand.tsx";
@@ -57,6 +58,9 @@ export function Viewer({ message, media, items, live, close, done = close }: Pro
     return () => { opened.destroy(); d.close(); before?.focus?.({ preventScroll: true }); };
   }, []);
 
+  const closeOnBack = useContext(CloseOnBackContext);
+  useLayoutEffect(() => closeOnBack?.(close), []);
+
   function reply() {
     const input = inputKey(m.conversation, thread);
     done();
@@ -71,7 +75,7 @@ export function Viewer({ message, media, items, live, close, done = close }: Pro
       onCancel={(e) => { e.stopPropagation(); if (e.target === box.current) { e.preventDefault(); close(); } }}
     >
       <header>
-        <span className="viewer-who"><bdi className="one-line">{live.name(m.from)}</bdi><small className="one-line">{exactTime(sentAt(m))}</small></span>
+        <span className="viewer-who"><bdi className="one-line">{live.name(m.from)}</bdi><small>{exactTime(sentAt(m))}</small></span>
         {now?.file.kind === "image" && <button className="icon-button" aria-label={t("Zoom")} onClick={() => slides.current!.toggleZoom()}><Icon name="search" /></button>}
         {offers("replies") && c && may.writeIn(c, thread) && <button className="icon-button" aria-label={t("Reply")} onClick={reply}><Icon name="reply" /></button>}
         {offers("forwarding") && may.forward(m) && <button className="icon-button" aria-label={t("Forward")} onClick={() => setForwarding(true)}><Icon name="forward" /></button>}

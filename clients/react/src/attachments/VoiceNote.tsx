@@ -8,19 +8,34 @@ import { Icon } from "../ui/Icon.tsx";
 const speeds = [1, 1.5, 2];
 const keptSpeed = () => speeds.find((speed) => String(speed) === kept.get("voice-speed")) ?? 1;
 
+/** Where the notes that were played last have stopped, in seconds, by media ID. */
+const positions = new Map<string, number>();
+const positionsMax = 200;
+
+/** Pauses every voice note and audio file. */
+export function pauseAudio(): void {
+  for (const audio of document.querySelectorAll<HTMLAudioElement>(".parley audio")) audio.pause();
+}
+
 /** VoiceNote plays a recording. It uses the stored duration, which recorded files often lack. */
 export function VoiceNote({
   file: { waveform = [], duration = 0 },
+  media = "",
   url,
   failed,
 }: {
   file: AttachedFile;
+  media?: string;
   url: string;
   failed?: () => void;
 }) {
   const audio = useRef<HTMLAudioElement>(null);
   const [playing, setPlaying] = useState(false);
-  const [at, setAt] = useState(0);
+  const [at, showAt] = useState(positions.get(media) ?? 0);
+  const setAt = (seconds: number) => {
+    showAt(seconds);
+    if (media && positions.set(media, seconds).size > positionsMax) positions.delete([...positions.keys()][0]!);
+  };
   const seek = (seconds: number) => setAt((audio.current!.currentTime = seconds));
   const [speed, setSpeed] = useState(keptSpeed);
   const faster = () => {
@@ -30,7 +45,8 @@ export function VoiceNote({
     audio.current!.playbackRate = next;
   };
   const toggle = () => {
-    for (const other of document.querySelectorAll<HTMLAudioElement>(".parley audio")) other.pause();
+    pauseAudio();
+    if (at && !audio.current!.readyState) seek(at);
     audio.current!.playbackRate = speed;
     if (!playing) audio.current!.play().catch(() => setPlaying(false));
   };

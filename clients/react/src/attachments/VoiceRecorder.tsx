@@ -7,7 +7,7 @@ import { useLive } from "../state/live.ts";
 import type { Prepared } from "../uploads/prepare.ts";
 import { record } from "./recorder.ts";
 import { attempt } from "../ui/Toasts.tsx";
-import { VoiceNote, Waveform } from "./VoiceNote.tsx";
+import { pauseAudio, VoiceNote, Waveform } from "./VoiceNote.tsx";
 import { inputKey } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
 import { recordingsOf } from "../state/recordings.ts";
@@ -48,6 +48,7 @@ export function VoiceRecorder({ conversation: id, close, sent, children }: Props
   const usable = !!(progress ?? note) && !error;
 
   useLayoutEffect(() => {
+    pauseAudio();
     let closed = false;
     let url = "";
     const stop = new AbortController();

@@ -87,8 +87,15 @@ function renderPieces(inlines: readonly Inline[], mark: Highlighter): ReactNode 
   return inlines.map((inline, i) => <Fragment key={i}>{renderInline(inline, mark)}</Fragment>);
 }
 
+/** A phone number, whose groups would be in reverse order in right-to-left text. */
+const phoneNumber = /(\+\d[\d ()-]{5,18}\d\b|\b0\d{1,4}(?: \d{2,4}){2,4}\b)/;
+
+function renderWords(text: string, mark: Highlighter): ReactNode {
+  return text.split(phoneNumber).map((part, i) => (i % 2 ? <bdi key={i} dir="ltr">{mark(part)}</bdi> : mark(part)));
+}
+
 function renderInline(inline: Inline, mark: Highlighter): ReactNode {
-  if (typeof inline === "string") return mark(inline);
+  if (typeof inline === "string") return renderWords(inline, mark);
   switch (inline.type) {
     case "link":
       return renderLink(inline, mark);
