@@ -244,7 +244,14 @@ test("a draft that slow mode has refused leaves the vault when it is cancelled, 
   await bob.say(id, "first");
   const draft = await bob.c.send(id, "regret");
   await eventually(async () => (await bob.stored()).includes('"refused":true'), true);
-  await eventually(() => bob.c.discard(draft).then(() => true, () => false), true);
+  await eventually(
+    () =>
+      bob.c.discard(draft).then(
+        () => true,
+        () => false,
+      ),
+    true,
+  );
   await eventually(async () => (await bob.stored()).includes("/unsent/"), false);
   await ann.c.control(id, { slowMode: 0 });
   await bob.say(id, "second");

@@ -798,7 +798,8 @@ export default {
   "Report submitted. Thank you.": "تم إرسال البلاغ. شكرًا لك.",
   "Unsent message": "رسالة غير مرسلة",
   "Don’t send": "عدم الإرسال",
-  "It’s too late to stop this message. It will be sent, and you can delete it then.": "فات أوان إيقاف هذه الرسالة. ستُرسل، ويمكنك حذفها بعد ذلك.",
+  "It’s too late to stop this message. It will be sent, and you can delete it then.":
+    "فات أوان إيقاف هذه الرسالة. ستُرسل، ويمكنك حذفها بعد ذلك.",
   "First send or clear the text that you are writing.": "أرسل النص الذي تكتبه أو امسحه أولًا.",
   "This message won’t be sent until you send it again.": "لن تُرسل هذه الرسالة حتى ترسلها مجددًا.",
   "Preparing…": "جارٍ التجهيز…",

@@ -672,7 +672,8 @@ export default {
   "Report submitted. Thank you.": "Meldung gesendet. Danke.",
   "Unsent message": "Nicht gesendete Nachricht",
   "Don’t send": "Nicht senden",
-  "It’s too late to stop this message. It will be sent, and you can delete it then.": "Diese Nachricht lässt sich nicht mehr aufhalten. Sie wird gesendet, danach kannst du sie löschen.",
+  "It’s too late to stop this message. It will be sent, and you can delete it then.":
+    "Diese Nachricht lässt sich nicht mehr aufhalten. Sie wird gesendet, danach kannst du sie löschen.",
   "First send or clear the text that you are writing.": "Sende oder lösche zuerst den Text, den du gerade schreibst.",
   "This message won’t be sent until you send it again.": "Diese Nachricht wird erst gesendet, wenn du sie erneut abschickst.",
   "Preparing…": "Wird vorbereitet…",

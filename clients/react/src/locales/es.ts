@@ -673,7 +673,8 @@ export default {
   "Report submitted. Thank you.": "Denuncia enviada. Gracias.",
   "Unsent message": "Mensaje sin enviar",
   "Don’t send": "No enviar",
-  "It’s too late to stop this message. It will be sent, and you can delete it then.": "Ya es tarde para detener este mensaje. Se enviará y después podrás eliminarlo.",
+  "It’s too late to stop this message. It will be sent, and you can delete it then.":
+    "Ya es tarde para detener este mensaje. Se enviará y después podrás eliminarlo.",
   "First send or clear the text that you are writing.": "Primero envía o borra el texto que estás escribiendo.",
   "This message won’t be sent until you send it again.": "Este mensaje no se enviará hasta que vuelvas a enviarlo.",
   "Preparing…": "Preparando…",

@@ -18,7 +18,8 @@ export function useDraftActions(live: Live, c: Conversation, d: Draft, repliedTo
     const timer = setTimeout(() => setDelayed(true), usualSend);
     return () => clearTimeout(timer);
   }, []);
-  const remove = () => attempt(live.client.discard(d), { bad_request: t("It’s too late to stop this message. It will be sent, and you can delete it then.") });
+  const remove = () =>
+    attempt(live.client.discard(d), { bad_request: t("It’s too late to stop this message. It will be sent, and you can delete it then.") });
   async function edit(): Promise<void> {
     const input = inputKey(c.id, d.thread);
     const occupied = !!live.editing(input) || !["", d.text].includes(live.begun(input).trim());

@@ -91,7 +91,15 @@ function renderPieces(inlines: readonly Inline[], mark: Highlighter): ReactNode 
 const phoneNumber = /(\+\d[\d ()-]{5,18}\d\b|\b0\d{1,4}(?: \d{2,4}){2,4}\b)/;
 
 function renderWords(text: string, mark: Highlighter): ReactNode {
-  return text.split(phoneNumber).map((part, i) => (i % 2 ? <bdi key={i} dir="ltr">{mark(part)}</bdi> : mark(part)));
+  return text.split(phoneNumber).map((part, i) =>
+    i % 2 ? (
+      <bdi key={i} dir="ltr">
+        {mark(part)}
+      </bdi>
+    ) : (
+      mark(part)
+    ),
+  );
 }
 
 function renderInline(inline: Inline, mark: Highlighter): ReactNode {
