@@ -73,8 +73,8 @@ type leader struct {
 	zone, region string
 }
 
-// deposedGrace lets a leader that has handed over deliver its last answers.
-const deposedGrace = 50 * time.Millisecond
+// deposedGrace lets a leader that has handed over deliver its last answers, also from another region.
+const deposedGrace = 250 * time.Millisecond
 
 func (t *tracker) init(c *Client) {
 	t.client, t.watches, t.changed = c, make(map[string]*watch), make(chan struct{})
