@@ -126,6 +126,7 @@ func (l *launcher) start(ctx context.Context, client *http.Client) error {
 	go func() {
 		<-exited
 		l.running.Store(nil)
+		l.logger.Info("LiveKit has exited, and its calls have ended", "status", cmd.ProcessState)
 	}()
 	l.logger.Info("started LiveKit for calls on this machine", "program", path, "url", e.url)
 	return nil
