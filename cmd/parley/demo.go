@@ -86,6 +86,7 @@ func demoRun(cmd *cobra.Command, o demo.Options, f demoFlags) error {
 	}
 	slog.Warn("DEVELOPMENT ONLY: anyone who can reach this port can sign in as any user")
 	said := fmt.Sprintf("listening on %s\nlog in as %s (most conversations), and as %s in a second window to see both sides\n", n.URL(), world.Main, world.Second)
+	said += "to call the other window, click the phone or the camera in a chat; calls need livekit-server, which `make demo` builds\n"
 	if f.live && len(world.Lively) > 0 {
 		said += fmt.Sprintf("write to %s: these simulated users reply\n", strings.Join(world.Lively, ", "))
 	}

@@ -58,7 +58,7 @@ func TestDemo(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
-	for _, want := range []string{"reusing " + dir + ": 8 users, 500 messages", "listening on http://127.0.0.1:", "log in as maya", "write to daniel"} {
+	for _, want := range []string{"reusing " + dir + ": 8 users, 500 messages", "listening on http://127.0.0.1:", "log in as maya", "calls need", "write to daniel"} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("%q was not printed, but:\n%s", want, printed)
 		}

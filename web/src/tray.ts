@@ -8,7 +8,7 @@ export interface NoticeData {
   readonly seq: number;
   /** The root, if the message is only in a thread. */
   readonly thread?: number | undefined;
-  /** The message is a call that rings. Its notification stays on the screen. */
+  /** The message is a call that rings. Its notification stays on the screen for the ring time. */
   readonly call?: boolean;
 }
 
@@ -129,13 +129,14 @@ export class Tray {
     return this.registration.getNotifications();
   }
 
-  private display(title: string, options: NotificationOptions): Promise<void> {
+  /** Shows a notification with the app's icons. */
+  display(title: string, options: NotificationOptions): Promise<void> {
     const { scope } = this.registration;
     return this.registration.showNotification(title, { icon: `${scope}icons/192.png`, badge: `${scope}icons/badge.png`, ...options });
   }
 
   /** Runs one piece of work at a time, across pages and the worker. */
-  private async locked<T>(work: (name: string) => Promise<T>): Promise<T> {
+  async locked<T>(work: (name: string) => Promise<T>): Promise<T> {
     const name = `parley-tray ${this.registration.scope}`;
     return navigator.locks.request(name, () => work(name));
   }

@@ -96,14 +96,28 @@ test("a push wakes the worker with the page closed, and reading elsewhere clears
   await elsewhere.page.goto("about:blank");
 });
 
+/** Runs in the worker, and lists the notifications that stay on the screen. */
+const staying = () =>
+  navigator.locks.request(`parley-tray ${self.registration.scope}`, async () =>
+    (await self.registration.getNotifications()).filter((n) => n.requireInteraction).map((n) => n.title),
+  );
+
 test("a call's notification stays on the screen, and the ordinary one of its message does not replace it", async () => {
   await ann.deliver(payload(8, { call: "video", ring_ms: 45_000 }));
   await ann.deliver(payload(8, { body: "New message" }));
   await ann.deliver(payload(9, { body: "later" }));
   await ann.shows("c8: Video call", "c9: later");
-  const staying = async () => (await globalThis.registration.getNotifications()).filter((n) => n.requireInteraction).map((n) => n.title);
   assert.deepEqual(await ann.inWorker(staying), ["c8"]);
   for (const n of [8, 9]) await ann.deliver(payload(n, { type: "clear" }));
+  await ann.shows();
+});
+
+test("a call's notification becomes an ordinary one after the ring time", async () => {
+  await ann.deliver(payload(8, { seq: 2, call: "voice", ring_ms: 1 }));
+  await ann.shows("c8: Voice call");
+  await until("the end of the ringing", async () => (await ann.inWorker(staying)).length === 0, Boolean);
+  await ann.shows("c8: Voice call");
+  await ann.deliver(payload(8, { seq: 2, type: "clear" }));
   await ann.shows();
 });
 

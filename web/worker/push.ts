@@ -1,6 +1,7 @@
 // Push messages, and clicks on notifications.
 import type { PushContent } from "../../clients/js/src/api.ts";
 import { fragmentOf, setBadge, Tray, type NoticeData, type WorkerMessage } from "../src/tray.ts";
+import { limitRinging } from "./ringing.ts";
 import { isPage } from "./shell.ts";
 
 declare const self: ServiceWorkerGlobalScope;
@@ -31,6 +32,7 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
     const text = callText || (owner.previews && body) || (total > 1 ? many.replace("{count}", String(total)) : one);
     const current =
       content.type === "clear" ? await tray.clear(about) : await tray.show(about, title || (await tray.appName()), text, true);
+    if (current && call) limitRinging(about, content.ring_ms);
     if (current) await setBadge(content.badge);
     if (current && content.type === "message") return;
   }

@@ -135,7 +135,7 @@ test("history: a missed call can be called back, and declined", async () => {
   await ringing(bob).waitFor();
   assert.deepEqual(await capturing(ann), ["audio"]);
   await press(ann, "Hang up");
-  await card(ann, "No answer");
+  await card(ann, "Call cancelled");
   await row(bob, named("ann")).getByText("Missed voice call").waitFor();
   await press(bob, "Call back");
   await press(ann, "Decline");
@@ -150,6 +150,35 @@ test("at once: two users who call each other meet in one call, with one key", as
   await Promise.all(buttons.map((button) => button.dispatchEvent("click")));
   await together(ann, bob);
   assert.equal(await ann.locator(".call-card").count(), 1);
+  for (const page of [ann, bob]) await becomes("no placeholder", () => page.getByText(/deleted/).count(), 0);
+});
+
+test("reload: a bar offers the call with its microphone, camera and timer, and blocking ends it", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await bob.goto(`${stage.server.url}/#chats`);
+  await call(ann, bob);
+  await press(bob, "Turn microphone off");
+  const seconds = async () => (await bob.getByRole("timer").textContent()).split(":").reduce((sum, n) => sum * 60 + Number(n), 0);
+  await until("three seconds", seconds, (n) => n >= 3);
+  await bob.reload();
+  await ann.getByText("Waiting for others to connect…").waitFor();
+  await row(bob, named("ann")).getByText("Call in progress").waitFor();
+  assert.deepEqual(await capturing(bob), []);
+  await press(bob, "Rejoin");
+  assert.ok((await seconds()) >= 3);
+  await receives(ann, 1, 0);
+  assert.ok(await bob.evaluate(() => globalThis.probe.tracks.every((track) => track.kind === "video" || !track.enabled)));
+  await press(bob, "Turn microphone on");
+  await together(ann, bob);
+
+  await press(bob, "Show chats");
+  await open(bob, named("ann"));
+  await bob.locator(".chat-bar .who").click();
+  await press(bob, "Block");
+  await press(bob.getByRole("dialog"), "Block");
+  await over(ann, bob);
+  await card(bob, "Call ended");
+  assert.equal(await bob.getByText(/Call in progress|Call failed/).count(), 0);
 });
 
 test("encrypted: frames are decoded with the key, and not with a wrong one", async () => {
@@ -211,6 +240,7 @@ test("group: three people talk, one rejoins after a reload, and two go on with a
   await ann.getByRole("menuitem", { name: /^Remove/ }).click();
   await press(ann, "Remove");
   await over(cat);
+  assert.equal(await cat.getByText("Call failed").count(), 0);
   await ann.locator(".call-return").click();
   for (const page of [ann, bob]) await becomes("a second key", async () => new Set(await keys(page)).size, 2);
   await together(ann, bob);

@@ -19,6 +19,7 @@ export class ClientCalls implements Calls {
     this.#ringer = new Ringer(this.#signals, () => this.#publish());
     client.on("conversation", ({ id }) => this.#changed(id));
     client.on("gone", ({ id }) => this.#changed(id));
+    client.on("messages", (e) => this.#arrived(e));
     client.on("amended", (e) => this.#amended(e));
     client.on("connection", ({ connection }) => this.#connected(connection));
     this.#connected(client.connection);
@@ -43,7 +44,7 @@ export class ClientCalls implements Calls {
     const { id, call } = this.#find(reference);
     if (!call) return;
     this.#ringer.silence(id);
-    this.#signals.markRead(id, call);
+    void this.#signals.markRead(id, call);
     await this.#signals.ask(id, call, CALL_ACTION_DECLINE);
   }
 
@@ -74,6 +75,11 @@ export class ClientCalls implements Calls {
   #changed(id: ConversationId): void {
     this.#ringer.review(id);
     if (this.state.current?.conversation === id) void this.#latest!.review("change");
+  }
+
+  #arrived({ id, items }: Events["messages"]): void {
+    if (this.state.current?.conversation !== id) return;
+    for (const item of items) if (item.type === "message") this.#latest!.arrived(item);
   }
 
   #amended({ id, items, again }: Events["amended"]): void {

@@ -7,6 +7,7 @@ import { isOpen, isTransient, type Reply, type Signals } from "./signals.js";
 /** Participants take turns at starting a successor, this many milliseconds apart, because each that loses the race leaves a message. */
 const turnLength = 1_000;
 const turnsMax = 6;
+const sparesMax = 100;
 
 /** Participation is this client's part in one call and its successors. Its steps run one at a time. */
 export class Participation {
@@ -16,6 +17,8 @@ export class Participation {
   /** The call in which the server counts this device, or 0. */
   #entered = 0;
   #users: readonly UserId[] = [];
+  /** The others' cards that have not become calls. */
+  readonly #spares = new Set<number>();
 
   constructor(
     private readonly signals: Signals,
@@ -55,8 +58,14 @@ export class Participation {
     return this.steps;
   }
 
-  amended({ seq, call }: Message): void {
+  arrived({ seq, card, call, own }: Message): void {
+    if (card?.type === "call" && !call && !own && this.#spares.size < sparesMax) this.#spares.add(seq);
+  }
+
+  amended({ seq, call, deleted }: Message): void {
+    if (deleted && this.#spares.delete(seq)) void this.#hide(seq);
     if (!call) return;
+    this.#spares.delete(seq);
     // The end does not wait for a step, whose request may be slow.
     if (seq === this.current?.seq && call.status !== "moved") this.#report(call);
     void this.#step(async (current) => {
@@ -105,12 +114,19 @@ export class Participation {
       if (!this.current) return;
       reply = await signals.ask(id, own, CALL_ACTION_START, { video, follows });
     } finally {
-      if (reply?.seq !== own) signals.withdraw(id, own);
+      if (reply?.seq !== own) void signals.withdraw(id, own).then(() => this.#hide(own));
     }
     this.#entered = reply.seq;
     // An earlier card has a key that the removed member knows.
     if (reply.seq <= follows) throw new ParleyError("too_late", "the call has ended");
     this.#enter(reply, await signals.readCard(id, reply.seq));
+  }
+
+  /** Hides a withdrawn card, once the card before it, which has become the call, is read. */
+  async #hide(seq: number): Promise<void> {
+    await this.steps;
+    await this.signals.markRead(this.id, this.#entered);
+    await this.signals.hide(this.id, seq);
   }
 
   async #join(seq: number): Promise<void> {
@@ -124,7 +140,7 @@ export class Participation {
   #enter({ seq, url, token, video, status }: Reply, { message, key }: { message: Message; key?: string }): void {
     if (!this.current) return;
     this.#users = message.call?.users ?? [];
-    this.signals.markRead(this.id, seq);
+    void this.signals.markRead(this.id, seq);
     this.#set({ conversation: this.id, seq, video, answered: status === "active", access: { url, token, ...(key && { key }) } });
   }
 

@@ -71,8 +71,16 @@ export class Signals {
   }
 
   /** Deletes a card that has not become a call. If that fails, it shows as its text. */
-  withdraw(id: ConversationId, seq: number): void {
-    this.client.deleteForEveryone(id, [seq]).catch(() => {});
+  withdraw(id: ConversationId, seq: number): Promise<void> {
+    return this.client.deleteForEveryone(id, [seq]).catch(() => {});
+  }
+
+  /** Hides the placeholder of a withdrawn card. Only a read message can be hidden, so it stays if earlier ones are unread. */
+  async hide(id: ConversationId, seq: number): Promise<void> {
+    const c = this.client.conversation(id);
+    if (!c || (c.read < seq - 1 && c.unread > 0)) return;
+    await this.markRead(id, seq);
+    await this.client.deleteForMe(id, [seq]).catch(() => {});
   }
 
   /** Returns a call's message and its key. An encrypted conversation has no call without a key that was itself encrypted. */
@@ -90,9 +98,9 @@ export class Signals {
   }
 
   /** Marks a call's message as read, unless earlier ones are unread. */
-  markRead(id: ConversationId, seq: number): void {
+  async markRead(id: ConversationId, seq: number): Promise<void> {
     const c = this.client.conversation(id);
     if (!c || c.read >= seq || (c.read < seq - 1 && c.unread > 1)) return;
-    this.client.markRead(id, seq, { timelineOnly: true }).catch(() => {});
+    await this.client.markRead(id, seq, { timelineOnly: true }).catch(() => {});
   }
 }

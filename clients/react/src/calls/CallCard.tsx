@@ -1,18 +1,23 @@
-import type { CallSummary, Message } from "@parleychat/client";
+import type { Conversation, Message } from "@parleychat/client";
 import { callTitle, wasMissed } from "../base/call-title.ts";
 import { durationOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
 import { CallIcon } from "./CallIcon.tsx";
 import { mayCall } from "./may-call.ts";
+import { wasCancelled } from "./remembered.ts";
 import { useSession } from "./session.ts";
 
-function detailOf(call: CallSummary, own: boolean): string {
+function detailOf(message: Message, c: Conversation | undefined): string {
+  const call = message.call!;
+  // A blocker and a former member get no more changes to messages.
+  if ((call.status === "ringing" || call.status === "active") && (c?.blocked || c?.left)) return t("Call ended");
   if (call.status === "ringing") return t("Ringing…");
   if (call.status === "active") return t("Call in progress");
   if (call.status === "declined" || call.declined) return t("Call declined");
   if (call.duration !== undefined) return durationOf(call.duration);
-  return own ? t("No answer") : "";
+  if (!message.own) return "";
+  return wasCancelled(message) ? t("Call cancelled") : t("No answer");
 }
 
 /** CallCard is a call in the history. */
@@ -26,7 +31,7 @@ export function CallCard({ message }: { message: Message }) {
       <CallIcon name={call.video ? "camera" : "phone"} />
       <span>
         <strong>{callTitle(call, message.own)}</strong>
-        <small>{detailOf(call, message.own)}</small>
+        <small>{detailOf(message, c)}</small>
       </span>
       {c && c.call !== message.seq && mayCall(client, c) && (
         <button className="button plain small" onClick={() => void session.start(c.id, call.video)}>

@@ -14,7 +14,8 @@ const control = (label: string, look: string, icon: ReactNode, act: () => void) 
 
 /** CallControls has the buttons of a call. A minimized call keeps those of whatever it is sending. */
 export function CallControls() {
-  const { capture, calls, minimized } = useSession("media");
+  const session = useSession("media");
+  const { capture, minimized } = session;
   const [settings, setSettings] = useState(false);
   const muted = capture.muted || !capture.wants("microphone");
   const [camera, screen] = [capture.wants("camera"), capture.wants("screen")];
@@ -31,7 +32,7 @@ export function CallControls() {
       {(camera || !minimized) && control(labels.camera, camera ? "" : "lit", <CallIcon name="camera" off={!camera} />, toggle("camera"))}
       {(screen || canShare) && control(labels.screen, screen ? "lit" : "", <CallIcon name="screen" />, toggle("screen"))}
       {!minimized && control(t("Call settings"), "", <Icon name="settings" />, () => setSettings(true))}
-      {control(t("Hang up"), "stop", <CallIcon name="hangUp" />, () => void calls.leave())}
+      {control(t("Hang up"), "stop", <CallIcon name="hangUp" />, () => session.hangUp())}
       {settings && <CallSettings close={() => setSettings(false)} />}
     </div>
   );

@@ -6,6 +6,7 @@ import { CallBanner } from "./CallBanner.tsx";
 import { CallButtons } from "./CallButtons.tsx";
 import { CallCard } from "./CallCard.tsx";
 import { CallScreen } from "./CallScreen.tsx";
+import { RejoinBar } from "./RejoinBar.tsx";
 import { RingingDialog } from "./RingingDialog.tsx";
 import { useSession } from "./session.ts";
 import { useTone } from "./use-tone.ts";
@@ -34,6 +35,7 @@ export function CallLayer() {
   return (
     <>
       {current && <CallScreen call={current} />}
+      {session.interrupted && <RejoinBar call={session.interrupted} />}
       {session.failure && (
         <Dialog title={t("Call failed")} close={() => session.dismissFailure()}>
           <p className="lead">{session.failure}</p>

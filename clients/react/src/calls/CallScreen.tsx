@@ -75,5 +75,6 @@ function Status({ call }: { call: CurrentCall }) {
   }, []);
   if (call.access && !call.answered) return <small role="status">{t("Ringing…")}</small>;
   if (!room?.connected || answeredAt === undefined) return <small role="status">{t("Connecting…")}</small>;
-  return <small role="timer">{durationOf((performance.now() - answeredAt) / 1_000)}</small>;
+  if (room.others().length === 0) return <small role="status">{t("Waiting for others to connect…")}</small>;
+  return <small role="timer">{durationOf(Math.max(Date.now() - answeredAt, 0) / 1_000)}</small>;
 }

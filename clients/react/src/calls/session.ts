@@ -5,6 +5,7 @@ import { useLive, type Live } from "../state/live.ts";
 import { explain, toast } from "../ui/Toasts.tsx";
 import { Capture } from "./capture.ts";
 import type { MediaRoom } from "./livekit-room.ts";
+import { lastCall, setCancelled, setLastCall, type LastCall } from "./remembered.ts";
 
 /** A call that ends after its media has been down for this many milliseconds has failed, whichever side gave up first. */
 const outageMin = 8_000;
@@ -30,19 +31,24 @@ export class CallSession {
   readonly calls: Calls;
   readonly capture = new Capture(() => {
     this.room?.publish();
+    this.remember();
     this.live.changed("media");
   });
   room: MediaRoom | undefined;
   minimized = false;
   /** Why the last call failed, until the user dismisses it. */
   failure = "";
-  /** When this tab saw the answer, as `performance.now()` counts. */
+  /** When this tab saw the answer, as `Date.now()` counts. */
   answeredAt: number | undefined;
+  /** The call that this tab was in before a reload. It may have ended since. */
+  interrupted: LastCall | undefined;
   private current: CurrentCall | undefined;
   private downSince: number | undefined;
 
   constructor(private readonly live: Live) {
     this.calls = callsOf(live.client);
+    const last = lastCall(live.client.user);
+    if (last && !last.left) this.interrupted = last;
   }
 
   /** Follows the SDK's calls until the returned function is called, which also hangs up. */
@@ -73,6 +79,17 @@ export class CallSession {
     if (this.current && camera) void this.capture.open("camera");
   }
 
+  /** Leaves the current or the interrupted call on purpose, so that a reload does not offer it. */
+  hangUp(locally = false): void {
+    const { user } = this.live.client;
+    if (this.current?.access && !this.current.answered && !locally) setCancelled(this.current);
+    void this.calls.leave({ locally });
+    const last = lastCall(user);
+    if (last) setLastCall(user, { ...last, left: true });
+    this.interrupted = undefined;
+    this.live.changed("calls");
+  }
+
   setMinimized(minimized: boolean): void {
     this.minimized = minimized;
     this.live.changed("calls");
@@ -81,6 +98,13 @@ export class CallSession {
   dismissFailure(): void {
     this.failure = "";
     this.live.changed("calls");
+  }
+
+  private remember(): void {
+    const { current, capture, answeredAt } = this;
+    if (!current?.access) return;
+    const { conversation, seq } = current;
+    setLastCall(this.live.client.user, { conversation, seq, answeredAt, muted: capture.muted, camera: capture.wants("camera") });
   }
 
   private releaseIfIdle(): void {
@@ -104,13 +128,21 @@ export class CallSession {
     }
     if (current && !before) this.begin(current);
     if (before && !current) this.end(ended);
-    if (current?.answered) this.answeredAt ??= performance.now();
+    if (current?.answered) this.answeredAt ??= Date.now();
+    this.remember();
     if (incoming.length > 0) loadMedia().catch(() => undefined); // so that an answer need not wait for it
     this.live.changed("calls");
   }
 
   /** `video` is set at this point only if the user has started a video call. */
-  private begin({ video }: CurrentCall): void {
+  private begin({ conversation, video }: CurrentCall): void {
+    const { client } = this.live;
+    const last = lastCall(client.user);
+    if (last?.conversation === conversation && last.seq === client.conversation(conversation)?.call) {
+      this.answeredAt = last.answeredAt;
+      if (last.muted) this.capture.setMuted(true);
+    }
+    this.interrupted = undefined;
     this.minimized = false;
     this.failure = "";
     if (!this.capture.wants("microphone")) void this.capture.open("microphone");
@@ -122,7 +154,9 @@ export class CallSession {
     this.capture.closeAll();
     this.answeredAt = this.downSince = undefined;
     if (!ended) return;
-    if (ended.error) this.failure = refusalText(ended.error);
+    const c = this.live.client.conversation(ended.conversation);
+    if (!c || c.left || c.blocked || ended.error?.code === "not_member") toast(t("Call ended"));
+    else if (ended.error) this.failure = refusalText(ended.error);
     else if (outage > outageMin) this.failure = mediaText();
     else if (ended.status === "declined") toast(t("Call declined"));
     else toast(ended.status === "missed" ? t("No answer") : t("Call ended"));
@@ -140,7 +174,7 @@ export class CallSession {
           this.downSince = this.room?.connected ? undefined : (this.downSince ?? performance.now());
           this.live.changed("media");
         },
-        lost: (replaced) => void (replaced ? this.calls.leave({ locally: true }) : this.calls.rejoin()),
+        lost: (replaced) => (replaced ? this.hangUp(true) : void this.calls.rejoin()),
         unpublishable: (source) => {
           this.capture.close(source);
           this.capture.problems.set(source, mediaText());

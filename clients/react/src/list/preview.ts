@@ -45,6 +45,7 @@ export function previewOf(c: Conversation, live: Live, open: boolean, reacted: M
   const unsent = open ? "" : live.begun(c.id);
   if (unsent) return { at, text: unsent.slice(0, 120), state: "unsent" };
   if (draft) return { at, text: summary(draft, live), mark: drafts.some((d) => d.status === "failed") ? "failed" : draft.status };
+  if (c.call && c.call === m?.seq) return { at, text: t("Call in progress") };
   const reaction = totalUnread(c) === 0 && reactionOf(c, live);
   if (reaction) {
     const text = reacted?.seq === reaction.seq ? summary(reacted, live) : "…";
