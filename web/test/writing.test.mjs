@@ -123,9 +123,11 @@ test("a note pauses for a recording, and keeps its position while its chat is cl
   await page.locator(".messages").press("Escape");
   await note.waitFor({ state: "detached" });
   await open(page, "bob");
+  assert.equal(await note.getByRole("slider").inputValue(), "1");
+  await note.locator("audio").evaluate((audio) => void (audio.onplaying = () => (globalThis.startedAt ??= [audio.currentTime])));
   await button("Play voice message", note).click();
-  const start = () => note.locator("audio").evaluate(({ played }) => played.length && played.start(0));
-  await until("it plays from there", start, (seconds) => seconds > 0.9);
+  const [start] = await until("it plays", () => page.evaluate(() => globalThis.startedAt), Boolean);
+  assert.ok(start > 0.9, `it started at ${start}`);
 });
 
 test("a phone number keeps its order in Arabic text", longOnly, async () => {
