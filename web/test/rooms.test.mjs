@@ -73,6 +73,10 @@ test("a blocked user's text is hidden in rows, quotes and the list", async () =>
     () => page.locator(".panes").innerText(),
     (text) => !/rude words/i.test(text),
   );
+  await room.say(numbered("spam", 60), "fan0");
+  await room.say(["After the flood"], "fan3");
+  await bubble(page, "After the flood").waitFor();
+  assert.equal(await page.locator(".blocked-row").count(), 1);
   await press(page.locator(".blocked-row").last(), "Unblock");
   await bubble(page, "More rude words").waitFor();
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { serious } from "../../../web/test/axe.mjs";
 import { Device, launch, photo } from "../../../web/test/browser.mjs";
-import { tokenOf } from "../../../web/test/console.mjs";
+import { backendOf, tokenOf } from "../../../web/test/console.mjs";
 import { pageTitle, startLinkedSite } from "../../../web/test/linked-site.mjs";
 import { until } from "../../../web/test/wait.mjs";
 import { startSite } from "../../react/test/site.mjs";
@@ -245,7 +245,8 @@ test("cards and files are shown, and a refused message can be resent or discarde
   await holds(() => bob.conversation(id).preview.text === "One");
 
   await run(() => bob.control(id, { frozen: true }).then(() => client.send(id, "Refused")));
-  await button("Resend").waitFor();
+  await page.getByText("Not sent: the conversation was read-only.").waitFor();
+  await button("Resend").waitFor({ state: "detached" });
   await run(() => bob.control(id, { frozen: false, slowMode: 3600 }));
   await button("Edit").click();
   await holds(() => document.querySelector("textarea").value === "Refused");
@@ -428,4 +429,20 @@ test("an unread thread opens from the list, takes replies, and can be switched o
   await review("thread-summary");
   await show({ strict: false, features: { threads: false } });
   await shown("A stove").waitFor();
+});
+
+test("a room folds a tall text, and leaves one row of a blocked user", async () => {
+  await start();
+  const admin = await backendOf(site.parley);
+  const controls = { public: true, permissions: { send: "member" } };
+  const room = await admin("POST /conversations", { kind: "channel", title: "Cup final", external_id: "final", controls });
+  await run(() => Promise.all([client, bob].map((user) => user.joinRoom("final"))));
+  for (const text of ["Spam", "tall\n".repeat(150)]) await admin(`POST /conversations/${room.id}/send`, { from: `bob${users}`, text });
+  await button(/Cup final/).click();
+  await button("Read more").waitFor();
+  await run(() => client.block(bob.user, true));
+  await shown("Spam").waitFor({ state: "detached" });
+  assert.equal(await messages().getByText("Message from a blocked user").count(), 1);
+  await button("Unblock").click();
+  await shown("Spam").waitFor();
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { chatToken } from "../../../examples/react-app/token.js";
-import { bubble, launch, message } from "../../../web/test/browser.mjs";
+import { bubble, launch, message, write } from "../../../web/test/browser.mjs";
 import { binary } from "../../../web/test/server.mjs";
 import { until } from "../../../web/test/wait.mjs";
 import { Parley } from "../../server/node/dist/index.js";
@@ -19,9 +19,9 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   const key = execFileSync(binary, create, { encoding: "utf8", stdio: "pipe" }).trim();
   const parley = new Parley({ url, key });
   await until("the key takes effect", () => parley.createToken({ user: "ann" }).catch(() => false), Boolean);
-  const run = (code) => {
-    const input = (guide.backend + code).replace("@parleychat/server", at("../../server/node/dist/index.js"));
-    execFileSync(process.execPath, ["--input-type=module"], { input, env: { PARLEY_URL: url, PARLEY_KEY: key } });
+  const run = (code, ...args) => {
+    const input = code.replace("@parleychat/server", at("../../server/node/dist/index.js"));
+    execFileSync(process.execPath, ["--input-type=module", "-", ...args], { input, env: { PARLEY_URL: url, PARLEY_KEY: key } });
   };
   for (const [path, text] of await roomFiles(site.socket, "match-17")) site.routes.set(path, text);
   site.routes.set("/chat-token", chatToken(parley));
@@ -30,7 +30,8 @@ test("a room, from the backend's call to the clean-up", async (t) => {
 
   const ann = await visit(browser, `${site.url}/?user=ann`);
   await ann.page.getByText("This conversation isn’t available.").waitFor();
-  run(guide.moderators);
+  run(guide.backend + guide.moderators.replaceAll('"ann"', '"never-signed-in"'));
+  run(guide.backend + guide.moderators);
   await press(ann.page, "Try again");
   const guest = await visit(browser, `${site.url}/?user=guest-1`);
   await guide.cheer(guest.page, ann.page);
@@ -42,13 +43,40 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   await guest.page.getByLabel("Message", { exact: true }).waitFor();
 
   await message(ann.page, "What a goal", "Ban");
+  await ann.page.getByText("Already banned?").waitFor();
+  assert.equal(await ann.page.getByText("Lift ban").isVisible(), false);
   await press(ann.page, "Ban");
   await bubble(ann.page, "Removed by a moderator").waitFor();
+  await guest.page.getByText("You were removed or banned").waitFor();
   await press(guest.page, "Join again");
   await guest.page.getByText("You may have been banned").waitFor();
+  await message(ann.page, "Removed by a moderator", "Ban");
+  await ann.page.getByText("Already banned?").click();
+  await press(ann.page, "Lift ban");
+  await ann.page.getByText("can join again").first().waitFor();
+  await parley.setControls("external:match-17", { slow_mode: 0 });
+  await press(guest.page, "Try again");
+  await write(guest.page, "tall\n".repeat(150));
+  await bubble(ann.page, "tall").getByText("Read more").waitFor();
+  assert.ok((await bubble(ann.page, "tall").boundingBox()).height < 150);
+
+  await parley.setControls("external:match-17", { slow_mode: 3600 });
+  await guest.page.getByRole("timer").waitFor();
+  await guest.page.getByText("The channel settings were changed").last().waitFor();
+  for (const text of ["One", "Two"]) await write(guest.page, text);
+  await guest.page.getByText("Not sent: slow mode was on.").first().waitFor();
+  await parley.setControls("external:match-17", { frozen: true });
+  await guest.page.getByText("This conversation is closed.").waitFor();
+  await guest.page.getByText("Resend").first().waitFor({ state: "detached" });
+  await guest.page.reload();
+  await guest.page.getByText("This conversation is closed.").waitFor();
   assert.deepEqual(guest.errors, []);
 
-  run(`const guests = ["guest-1"];\n${guide.cleanUp}`);
+  await guest.page.goto("about:blank");
+  run(guide.cleanUp, "unknown", "guest-1");
+  run(guide.cleanUp, "unknown", "guest-1");
+  await guest.page.goto(`${site.url}/?user=guest-1`);
+  await guest.page.getByText("This room is closed.").waitFor();
   await ann.page.getByText("This conversation is closed.").waitFor();
   assert.deepEqual(ann.errors, []);
 });

@@ -70,9 +70,9 @@ export function governCalls(core: Needs, asker: Asker) {
 
     async joinRoom(externalId: string, visit: boolean): Promise<string> {
       const known = [...core.conversations.values()].find(({ r }) => r.externalId === externalId && !r.left);
-      if (visit && known) return known.r.id;
-      // The sync may not have brought the room yet.
-      const found = visit && !core.session?.synced && await asker.ask({ state: { externalId } }, true).catch(() => undefined);
+      if (visit && known && !known.r.controls?.frozenByBackend) return known.r.id;
+      // The sync may not have brought the room yet. A closed room may be stored from before the user was erased.
+      const found = visit && (known || !core.session?.synced) && await asker.ask({ state: { externalId } }, true).catch(() => undefined);
       return found && !found.state?.left ? made(found) : join({ externalId }, visit);
     },
 

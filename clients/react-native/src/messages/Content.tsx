@@ -7,6 +7,7 @@ import {
   describePlace,
   fewEmoji,
   folded,
+  fromAudience,
   isValid,
   locationOf,
   mentionedIn,
@@ -63,7 +64,8 @@ function Words({ message }: { message: Message | Draft }) {
   const streaming = "from" in message && !!message.streaming;
   const [unfolded, setUnfolded] = useState(streaming);
   const whole = textOf(message);
-  const text = unfolded ? whole : (folded(whole, message.markdown) ?? whole);
+  const brief = "from" in message && fromAudience(live.client.conversation(message.conversation), message);
+  const text = unfolded ? whole : (folded(whole, message.markdown, brief) ?? whole);
   const people = mentionedIn(message, live);
   const blocks = useMemo(
     () => (message.markdown ? parseMarkdown(text, { people, streaming: streaming || text !== whole }) : parseText(text, { people })),

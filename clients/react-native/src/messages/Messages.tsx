@@ -2,6 +2,7 @@ import type { Attachment, Conversation, EncryptionStatus } from "@parleychat/cli
 import {
   actionsOf,
   attempt,
+  collapseBlocked,
   deviceChangeText,
   inputKey,
   noteText,
@@ -60,11 +61,12 @@ export function Messages(given: Props) {
   const [photo, viewPhoto] = useState<Attachment>();
   const [votesOf, showVotes] = useState(0);
   // The parent renders whenever the conversation changes. Scrolling renders only this component, and must not render the rows.
+  const { shown, flooded } = useMemo(() => collapseBlocked(timeline.items, live), [given, unread]);
   const rows = useMemo(
-    () => timelineRows(conversation, timeline, timeline.items, timeline.drafts, unread, encryption?.notices ?? []).reverse(),
+    () => timelineRows(conversation, timeline, shown, timeline.drafts, unread, encryption?.notices ?? []).reverse(),
     [given, unread],
   );
-  const { list, props, away, seen, show, showNewest } = useScrolling(timeline, rows, firstUnread);
+  const { list, props, away, seen, show, showNewest } = useScrolling(timeline, rows, firstUnread, flooded);
 
   const due = watched && (timeline.unreadUpTo(seen) || (!thread && seen >= firstUnseen));
   useEffect(() => {
@@ -110,6 +112,12 @@ export function Messages(given: Props) {
   function renderRow(row: Row) {
     if (row.type === "draft")
       return <DraftRow conversation={conversation} draft={row.draft} first={row.first} repliedTo={find(row.draft.replyTo)} />;
+    if (row.type === "message" && live.hides(row.message))
+      return (
+        <Note text={t("Message from a blocked user")}>
+          <TextButton label={t("Unblock")} onPress={() => void attempt(live.client.block(row.message.from, false))} />
+        </Note>
+      );
     if (row.type === "message")
       return (
         <MessageRow
@@ -132,7 +140,8 @@ export function Messages(given: Props) {
   }
 
   const elements = useMemo(() => rows.map(renderRow), [rows, colors, onVerify]);
-  const older = timeline.partial ? <Note text={t("Older messages will load when you reconnect.")} /> : <Waiting />;
+  const more = flooded ? <TextButton label={t("Show more")} onPress={() => void timeline.older()} /> : <Waiting />;
+  const older = timeline.partial ? <Note text={t("Older messages will load when you reconnect.")} /> : more;
   const { count } = timeline.unread;
   const unreadThreads = (collapseThreads && conversation.unreadThreads) || [];
   if (rows.length === 0 && !timeline.before) return <Empty text={t("No messages yet")} />;

@@ -1,5 +1,5 @@
 import type { Attachment, Draft, Message } from "@parleychat/client";
-import { t, useLanguage, type MessageActions, type Timeline } from "@parleychat/react/internal";
+import { t, useLanguage, useLive, type MessageActions, type Timeline } from "@parleychat/react/internal";
 import { useState } from "react";
 import { StyleSheet, View } from "react-native";
 import { IconButton, TextButton } from "../ui/buttons.tsx";
@@ -24,7 +24,8 @@ function photosIn({ items, drafts }: Timeline) {
 /** Shows the loaded photos of a timeline on the whole screen, one at a time. */
 export function PhotoViewer({ first, timeline, actionsOf, close }: Props) {
   const { dir } = useLanguage();
-  const [all] = useState(() => photosIn(timeline));
+  const live = useLive();
+  const [all] = useState(() => photosIn(timeline).filter(({ message }) => !("from" in message && live.hides(message))));
   const [at, setAt] = useState(() => {
     const index = all.findIndex(({ photo }) => photo.media === first.media);
     // A draft's photo gets another ID when it is sent.

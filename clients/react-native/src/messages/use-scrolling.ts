@@ -11,7 +11,7 @@ const viewabilityConfig = { viewAreaCoveragePercentThreshold: 10 };
 export const seqOf = (row: Row): number => ("message" in row ? row.message.seq : 0);
 
 /** Drives an inverted list of `rows`, newest first: it loads at both ends, goes to a message, and reports which are in view. */
-export function useScrolling(timeline: Timeline, rows: readonly Row[], start: number | undefined) {
+export function useScrolling(timeline: Timeline, rows: readonly Row[], start: number | undefined, flooded: boolean) {
   const list = useRef<FlatList<Row>>(null);
   const [target, setTarget] = useState(start === undefined ? null : { seq: start, seeks: 0 });
   const [visible, setVisible] = useState<readonly Row[]>([]);
@@ -30,7 +30,7 @@ export function useScrolling(timeline: Timeline, rows: readonly Row[], start: nu
   }, [target]);
 
   // This is not left to onEndReached, which fires once, even if the timeline is busy or offline at that moment.
-  const nearOldest = rows.length === 0 || inView(rows.slice(-10));
+  const nearOldest = !flooded && (rows.length === 0 || inView(rows.slice(-10)));
   const nearNewest = inView(rows.slice(0, 10));
   useEffect(() => {
     if (target) return;

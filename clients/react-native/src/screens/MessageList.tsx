@@ -1,4 +1,4 @@
-import type { Conversation } from "@parleychat/client";
+import { isRoom, type Conversation } from "@parleychat/client";
 import {
   t,
   useArrivals,
@@ -55,6 +55,7 @@ function Fetched({ id, watched }: { id: string; watched: boolean }) {
 
 function Opened({ conversation, watched }: { conversation: Conversation; watched: boolean }) {
   const { client } = useLive("people", "outbox", "minute");
+  useLive(isRoom(conversation) ? "list" : conversation.id); // a block is a change of another conversation
   const thread = useThreadRoot(conversation.id);
   const showThread = useContext(ShowThreadContext);
   const { timeline, unread } = useChatTimeline(conversation, { thread, collapseThreads: !!showThread && !thread });

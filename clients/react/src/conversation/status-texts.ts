@@ -24,6 +24,7 @@ export function statusText(c: Conversation, p: Presence | undefined, live: Live)
 
 /** Says why the user cannot write in a conversation. */
 export function closedText(c: Conversation, live: Live): string {
+  if (c.left && c.removed) return t("You were removed or banned from this channel.");
   if (c.left && c.kind === "channel") return t("You are no longer a member of this channel.");
   if (c.left) return c.backendOwned ? t("You are no longer a member of this chat.") : t("You are no longer a member of this group.");
   if (peerErased(c)) return t("This account was deleted.");

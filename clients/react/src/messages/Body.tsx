@@ -1,11 +1,12 @@
 import { useContext, type ReactNode } from "react";
 import type { Conversation, Draft, MediaId, Message } from "@parleychat/client";
 import { Attachment } from "../attachments/Attachment.tsx";
+import { fromAudience } from "../base/waiting.ts";
 import type { Live } from "../state/live.ts";
 import { Card } from "../text/Card.tsx";
 import { mentionedIn } from "../text/everyone.ts";
 import { kindTitle, summary } from "../text/summary.ts";
-import { Text } from "../text/Text.tsx";
+import { BriefContext, Text } from "../text/Text.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { ComponentsContext, Part } from "../ui/parts.tsx";
 import type { MessageActions } from "../ui/slots.ts";
@@ -35,12 +36,12 @@ export function Body(props: Props) {
     );
   // The style sheet hides the second time if the slot renders the built-in content, which has the first.
   return (
-    <>
+    <BriefContext.Provider value={"from" in m && fromAudience(conversation, m)}>
       <Part part="MessageContent" message={m} conversation={conversation} actions={actions}>
         <Content {...props} />
       </Part>
       {replaced && time && <div className="slot-time">{time}</div>}
-    </>
+    </BriefContext.Provider>
   );
 }
 

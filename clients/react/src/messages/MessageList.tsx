@@ -1,6 +1,7 @@
 import { Component, createRef, type KeyboardEvent, type MouseEvent } from "react";
 import type { Conversation, DeviceNotice, Draft, Item, Message, UnverifiedDevice, UserId } from "@parleychat/client";
 import { isRoom } from "@parleychat/client";
+import { collapseBlocked } from "../rooms/collapse-blocked.ts";
 import type { Act } from "../state/actions.ts";
 import { dayTitle } from "../base/format.ts";
 import { inputKey } from "../base/thread.ts";
@@ -82,6 +83,7 @@ export class MessageList extends Component<Props, State> {
   private watch: ResizeObserver | null = null;
   private lookTimer = 0;
   private lookAgain = false;
+  private flooded = false;
   private rows: Row[] = [];
   private sought = 0; // the message to be shown when it is here
   private approached: number | undefined; // the first unseen message, once the view has been at it or above it
@@ -375,7 +377,7 @@ export class MessageList extends Component<Props, State> {
     timeline.hold = () => room && (!this.following || this.paused);
     if (this.following && this.paused) return;
     const margin = room ? aheadInRoom : ahead;
-    if (this.box.current!.scrollTop < (room && this.following ? 1 : margin)) void timeline.older();
+    if (!this.flooded && this.box.current!.scrollTop < (room && this.following ? 1 : margin)) void timeline.older();
     if (!timeline.after || timeline.busy) return;
     if (this.following && this.props.conversation.last - timeline.to > leap) void timeline.newest();
     else if (this.distance() < margin) void timeline.newer();
@@ -429,7 +431,9 @@ export class MessageList extends Component<Props, State> {
   override render() {
     const { live, conversation: c, timeline, items, drafts, notices, unread, act } = this.props;
     const { away, day, mention, missed, opened, menu } = this.state;
-    this.rows = timelineRows(c, timeline, items, drafts, unread, notices);
+    const { shown, flooded } = collapseBlocked(items, live);
+    this.flooded = flooded;
+    this.rows = timelineRows(c, timeline, shown, drafts, unread, notices);
     const empty = timeline.loaded && this.rows.length === 0;
     const chosen = menu && timeline.message(menu.seq);
     const { thread } = timeline.view;
@@ -444,7 +448,7 @@ export class MessageList extends Component<Props, State> {
         )}
         <div className={isRoom(c) ? "messages compact" : "messages"} onTouchStart={this.touched} onTouchEnd={this.touched} onTouchCancel={this.touched} ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={thread ? t("Replies") : t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
           {!timeline.loaded && <Loading />}
-          {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
+          {timeline.before && <div className="loading">{timeline.busy === "older" ? <span className="spinner" /> : flooded && <button className="more" onClick={() => void timeline.older()}>{t("Show more")}</button>}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
           {empty && (
             <Part part="Empty" kind="messages" conversation={c}>
               <div className="empty chat-empty"><Icon name="chat" /><h2>{t("No messages yet")}</h2>{may.write(c) && <p>{t("Say hello.")}</p>}</div>

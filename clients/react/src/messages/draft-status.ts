@@ -9,7 +9,7 @@ const refusals = (c: Conversation): Record<string, string> => ({
   too_large: t("Not sent: the message is too long."),
   not_member: t("Not sent: you are no longer a member."),
   not_allowed: onlyAdminsSend(c) ? t("Not sent: only admins can send messages.") : t("Not sent: you don’t have permission to send this."),
-  slow_mode: `${t("Not sent.")} ${t("Slow mode is on. Try again in a moment.")}`,
+  slow_mode: t("Not sent: slow mode was on."),
   frozen: t("Not sent: the conversation was read-only."),
   silenced: t("Not sent: you were silenced."),
   bad_card: t("Not sent: the card is invalid or too large."),

@@ -37,7 +37,7 @@ export function useDraftActions(live: Live, c: Conversation, d: Draft, repliedTo
   // The input cannot hold the other parts of a message.
   const onlyText = d.text && (d.link || !d.card) && !(d.metadata || d.media || d.markdown || d.forwarded);
   return {
-    retry: d.error && mayResend(d) ? () => void attempt(live.client.resend(d)) : undefined,
+    retry: d.error && mayResend(d) && may.writeIn(c, d.thread) ? () => void attempt(live.client.resend(d)) : undefined,
     edit: onlyText && may.writeIn(c, d.thread) ? () => void edit() : undefined,
     discard: () => void remove(),
   };

@@ -36,9 +36,6 @@ export function BanDialog({ conversation, user, name, close }: Props) {
       close={close}
       footer={
         <>
-          <button className="button plain" onClick={lift}>
-            {t("Lift ban")}
-          </button>
           <button className="button plain" data-first onClick={close}>
             {t("Cancel")}
           </button>
@@ -64,6 +61,13 @@ export function BanDialog({ conversation, user, name, close }: Props) {
           {t("Delete their messages of the last 24 hours")}
         </label>
       </div>
+      {/* The protocol does not tell a client who is banned. */}
+      <details className="lift-ban">
+        <summary>{t("Already banned?")}</summary>
+          <button className="button plain" onClick={lift}>
+            {t("Lift ban")}
+          </button>
+      </details>
     </Dialog>
   );
 }

@@ -1,4 +1,4 @@
-import { useContext, useMemo, useState, type ReactNode } from "react";
+import { createContext, useContext, useMemo, useState, type ReactNode } from "react";
 import { parseText, plainText } from "@parleychat/client/text";
 import { Matches } from "./highlight.tsx";
 import { t } from "../base/i18n.ts";
@@ -9,6 +9,9 @@ import { chunk } from "../ui/chunk.ts";
 
 /** Until the renderer has arrived, or if it cannot be loaded, Markdown is shown as a person's text. */
 const useMarkdown = chunk(() => import("./markdown.tsx"));
+
+/** Whether texts are folded after a few lines. */
+export const BriefContext = createContext(false);
 
 interface Props {
   text: string;
@@ -25,6 +28,7 @@ interface Props {
 export function Text({ text, mentions = [], markdown = false, streaming = false, unfolded = streaming, children }: Props) {
   const [whole, setWhole] = useState(unfolded);
   const matches = useContext(Matches);
+  const brief = useContext(BriefContext);
   const renderer = useMarkdown(markdown);
   const parse = renderer?.parseMarkdown ?? parseText;
   const matched = useMemo(() => {
@@ -32,7 +36,7 @@ export function Text({ text, mentions = [], markdown = false, streaming = false,
     const shown = (renderer?.plainMarkdown ?? plainText)(text);
     return matches.some((match) => shown.includes(match) || text.includes(match));
   }, [text, matches, renderer]);
-  const head = whole || matched ? undefined : folded(text, markdown);
+  const head = whole || matched ? undefined : folded(text, markdown, brief);
   const unfinished = streaming || head !== undefined;
   const blocks = useMemo(
     () => parse(head ?? text, { people: mentions, streaming: unfinished }),

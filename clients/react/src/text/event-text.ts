@@ -12,6 +12,7 @@ const namedMax = 8;
 export function eventText(from: UserId, e: SystemEvent | undefined, live: Live, of?: Noun): string {
   const me = live.client.user;
   const channel = of === "channel";
+  if (channel && e?.type === "policy") return t("The channel settings were changed"); // also reports slow mode
   const users = e?.users ?? [];
   const onlyMe = users.length === 1 && users[0] === me;
   const list = (you: string) =>
