@@ -39,7 +39,9 @@ function Visited({ externalId, autoFocus }: RoomProps) {
   if (error) {
     return (
       <Notice>
-        <p>{explain(error, { ...refusals().join, bad_invite: t("This conversation isn’t available."), frozen: t("This room is closed.") })}</p>
+        <p>
+          {explain(error, { ...refusals().join, bad_invite: t("This conversation isn’t available."), frozen: t("This room is closed.") })}
+        </p>
         <button className="button plain" onClick={join}>
           {t("Try again")}
         </button>

@@ -64,9 +64,9 @@ export function BanDialog({ conversation, user, name, close }: Props) {
       {/* The protocol does not tell a client who is banned. */}
       <details className="lift-ban">
         <summary>{t("Already banned?")}</summary>
-          <button className="button plain" onClick={lift}>
-            {t("Lift ban")}
-          </button>
+        <button className="button plain" onClick={lift}>
+          {t("Lift ban")}
+        </button>
       </details>
     </Dialog>
   );
