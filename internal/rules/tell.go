@@ -213,7 +213,7 @@ func (x *Effects) members(t *Told, row Conversation) (from, to int) {
 	from = len(x.users)
 	for i := range row.Members() {
 		if who := row.Place(i); who.Role() != 0 && (!who.Flag(FlagBlocks) || t.blockers) &&
-			(t.Amendment == nil || who.BelongsAt(t.Amendment.Seq) && who.User() != t.except) {
+			(t.Amendment == nil || (who.BelongsAt(t.Amendment.Seq) && who.User() != t.except)) {
 			x.users = append(x.users, who.User())
 		}
 	}

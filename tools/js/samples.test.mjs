@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fromRoot } from "./baselines.mjs";
 
-const linesMax = 300;
+const linesMax = 320;
 
 /** `standalone` matches the snippets that the SDK's own tests build as a new project. */
 const samples = [

@@ -14,7 +14,7 @@ import { until } from "./wait.js";
 async function bridged(replaced: object): Promise<(method: string, ...args: unknown[]) => Promise<unknown>> {
   const client = await openOffline({});
   await client.close();
-  const methods = methodsOf(Object.assign(client, { pause() {}, resume() {} }, replaced) as unknown as HostClient);
+  const methods = methodsOf(Object.assign(client, { pause() {}, resume() {}, drainOutbox() {} }, replaced) as unknown as HostClient);
   return async (method, ...args) => methods.get(method)!.apply({ signal: new AbortController().signal, progress() {} }, args);
 }
 
