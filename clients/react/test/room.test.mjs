@@ -69,7 +69,7 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   await guest.page.getByText("This conversation is closed.").waitFor();
   await guest.page.getByText("Resend").first().waitFor({ state: "detached" });
   await guest.page.reload();
-  await guest.page.getByText("This conversation is closed.").waitFor();
+  await guest.page.getByText(/This (room|conversation) is closed/).waitFor(); // the old page may have left the room
   assert.deepEqual(guest.errors, []);
 
   await guest.page.goto("about:blank");

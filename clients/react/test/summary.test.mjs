@@ -10,7 +10,8 @@ const { outputFiles } = await build({
   format: "esm",
   write: false,
 });
-const { summary } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
+const built = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
+const summary = (message) => built.summary(message, { hides: () => false });
 
 test("a streamed reply that ends without text has failed", () => {
   const reply = { type: "message", kind: "text", text: "", media: [] };
