@@ -263,7 +263,8 @@ test("a full disk refuses a send, changes nothing, and the client goes on", asyn
   await c.send(room(), "second");
   await Promise.all([c.close(), keys.close()]);
   const { drafts } = await store.load();
-  assert.deepEqual([drafts.map((d) => `${d.number} ${d.text}`).sort(), store.restored], [["1 first", "2 second"], false]);
+  const queue = [...drafts].sort((a, b) => a.order - b.order).map((d) => `${d.number} ${d.text}`); // offline, they have no numbers
+  assert.deepEqual([queue, store.restored], [["0 first", "0 second"], false]);
   await store.close();
 });
 

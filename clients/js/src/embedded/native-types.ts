@@ -118,10 +118,12 @@ export interface PermissionOverrides {
 }
 
 /** Restrictions on what the members of a conversation can do. */
-export interface Controls extends Omit<api.Controls, "permissions" | "followThreads"> {
+export interface Controls extends Omit<api.Controls, "permissions" | "followThreads" | "public"> {
   readonly permissions: PermissionOverrides;
   /** Every member follows each thread, as in a small group. Only the backend sets it. */
   readonly followThreads?: boolean;
+  /** Any user can follow the channel without an invitation, and read its history. */
+  readonly public?: boolean;
 }
 
 /** Changes to a conversation's controls. Absent values stay as they are. */

@@ -59,6 +59,7 @@ const Intl = {
   getCanonicalLocales: (locale) => (locale ? [locale] : []),
   DateTimeFormat: class {
     format = (time) => new Date(time).toISOString();
+    resolvedOptions = () => ({ hourCycle: "h23" });
   },
   NumberFormat: class {
     format = String;

@@ -340,11 +340,11 @@ public struct Controls: Sendable, Hashable {
   public let locked: Bool
   /// The time between two messages of a member, or zero. Admins are exempt.
   public let slowMode: TimeInterval
-  /// Any user can follow the channel without an invitation, and read its history.
-  public let `public`: Bool
   public let permissions: PermissionOverrides
   /// Every member follows each thread, as in a small group. Only the backend sets it.
   public let followThreads: Bool
+  /// Any user can follow the channel without an invitation, and read its history.
+  public let `public`: Bool
 }
 
 extension Controls: WireReadable {
@@ -353,9 +353,9 @@ extension Controls: WireReadable {
     self.frozenByBackend = try wire["frozenByBackend"].read(Bool.self)
     self.locked = try wire["locked"].read(Bool.self)
     self.slowMode = try wire["slowMode"].read(TimeInterval.self)
-    self.public = try wire["public"].read(or: false)
     self.permissions = try wire["permissions"].read(PermissionOverrides.self)
     self.followThreads = try wire["followThreads"].read(or: false)
+    self.public = try wire["public"].read(or: false)
   }
 }
 
