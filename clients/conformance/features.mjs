@@ -142,8 +142,10 @@ async function pushWhilePaused(lab) {
 }
 
 async function notifications(lab) {
+  const withDefaults = (n) => (n ? { video: false, ...n } : undefined); // Kotlin and Swift have no absent booleans
   for (const { name, payload, texts, expected } of JSON.parse(readFileSync(new URL("notifications.json", import.meta.url), "utf8"))) {
-    assert.deepEqual(await lab.actor.call(undefined, "notificationOf", [JSON.stringify(payload), texts]), expected ?? undefined, name);
+    const read = await lab.actor.call(undefined, "notificationOf", [JSON.stringify(payload), texts]);
+    assert.deepEqual(withDefaults(read), withDefaults(expected), name);
   }
 }
 
