@@ -32,6 +32,9 @@ const (
 	// repeatEvery is the pause between checks while a node does not share a directory, or has not said so.
 	repeatEvery = 15 * time.Second
 
+	// confirmEvery is the pause between checks of a watched directory that is shared, because a quick restart can go unnoticed.
+	confirmEvery = 45 * time.Second
+
 	storeTimeout = 15 * time.Second
 
 	// stopWithin keeps a directory that hangs from blocking a shutdown.
@@ -210,7 +213,8 @@ func (d *directory) watch(ctx context.Context, nodes Nodes, self string, logger 
 		changed := nodes.Changed()
 		others := slices.DeleteFunc(nodes.CallableNodes(), func(address string) bool { return address == self })
 		maps.DeleteFunc(asked, func(address string, at time.Time) bool {
-			return !slices.Contains(others, address) || (!d.shares[address] && time.Since(at) >= repeatEvery)
+			age := time.Since(at)
+			return !slices.Contains(others, address) || (!d.shares[address] && age >= repeatEvery) || (d.watched && age >= confirmEvery)
 		})
 		due := slices.DeleteFunc(slices.Clone(others), func(address string) bool { return !asked[address].IsZero() })
 		maps.Copy(d.shares, d.probe(ctx, nodes, due))
@@ -221,7 +225,7 @@ func (d *directory) watch(ctx context.Context, nodes Nodes, self string, logger 
 		maps.DeleteFunc(d.shares, func(address string, shares bool) bool { return !shares && !slices.Contains(others, address) })
 		logged = d.decide(logger, logged)
 		var again <-chan time.Time
-		if slices.ContainsFunc(others, func(address string) bool { return !d.shares[address] }) {
+		if d.watched || slices.ContainsFunc(others, func(address string) bool { return !d.shares[address] }) {
 			again = time.After(repeatEvery)
 		}
 		select {
