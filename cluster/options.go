@@ -7,7 +7,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/livekit"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -79,8 +78,8 @@ type Options struct {
 	// Hook is asked before each send and edit. It may be nil.
 	Hook Hook
 
-	// LiveKit, which a node sets, carries the media of calls. Nil: this server has no calls.
-	LiveKit *livekit.Client
+	// Calls is set by package node, and is opaque to others. Nil: this server has no calls.
+	Calls any
 
 	// ProfileFromToken, unless it is nil, is asked at each login with the verified token and
 	// the user's profile. Change returns the change to make, which is usually none.

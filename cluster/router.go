@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/livekit"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/wire"
 )
@@ -37,9 +38,10 @@ func New(sockets Sockets, verify Verify, opts Options) *Router {
 // Start starts the workers. The registry must report its changes to Changed.
 func (r *Router) Start(s *chat.Service, p Presence) {
 	o := &r.opts
+	liveKit, _ := o.Calls.(*livekit.Client)
 	r.service, r.leader = s, leader.Start(leader.Options{
 		Service: s, Sockets: r.sockets, Runs: o.Runs, Registry: p, Verify: r.verify, Logger: o.Logger,
-		Media: o.Media, Push: o.Push, Hook: o.Hook, LiveKit: o.LiveKit, Leadership: o.Leadership, ProfileFromToken: o.ProfileFromToken,
+		Media: o.Media, Push: o.Push, Hook: o.Hook, LiveKit: liveKit, Leadership: o.Leadership, ProfileFromToken: o.ProfileFromToken,
 		Pool:           work.Options{Workers: o.Workers, QueueMax: o.QueueMax, UserQueueMax: o.UserQueueMax},
 		SubmissionsMax: o.SubmissionsMax, ConversationRate: o.ConversationRate, BodyMax: o.BodyMax,
 		WatchesMax: o.WatchesMax, WatchedMax: o.WatchedMax, FollowersMax: o.FollowersMax, BadgesMax: o.BadgesMax,

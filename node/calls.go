@@ -29,14 +29,14 @@ type CallsConfig struct {
 // prepareCalls makes the client of LiveKit that the leaders of a node share.
 func (c *Config) prepareCalls() (err error) {
 	if o := c.Calls; o.URL+o.APIURL+o.KeyFile != "" {
-		c.Cluster.LiveKit, err = livekit.Open(o.URL, o.APIURL, o.KeyFile)
+		c.liveKit, err = livekit.Open(o.URL, o.APIURL, o.KeyFile)
 		if err != nil {
 			return fmt.Errorf("node: %w", err)
 		}
 	} else if o.Launch && c.Dev {
-		c.Cluster.LiveKit = livekit.Development(cmp.Or(c.Logger, slog.Default()))
+		c.liveKit = livekit.Development(cmp.Or(c.Logger, slog.Default()))
 	}
-	c.Chat.Calls = c.Cluster.LiveKit != nil
+	c.Cluster.Calls, c.Chat.Calls = c.liveKit, c.liveKit != nil
 	return nil
 }
 
@@ -45,8 +45,8 @@ func (c Config) CheckCalls(ctx context.Context) error {
 	if err := c.prepareCalls(); err != nil || !c.Chat.Calls {
 		return err
 	}
-	defer c.Cluster.LiveKit.Close()
-	err := c.Cluster.LiveKit.Check(ctx)
+	defer c.liveKit.Close()
+	err := c.liveKit.Check(ctx)
 	if errors.Is(err, livekit.ErrUnreachable) { // a check must also pass on a machine without network access
 		cmp.Or(c.Logger, slog.Default()).Warn("LiveKit was not checked", "err", err)
 		return nil

@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/gateway"
 	"github.com/parleychat/parley/internal/cluster/backups/unattended"
+	"github.com/parleychat/parley/internal/livekit"
 	"github.com/parleychat/parley/internal/text/wordlist"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
@@ -170,6 +171,8 @@ type Config struct {
 	Logger *slog.Logger
 
 	logo logo // of Brand
+
+	liveKit *livekit.Client // of Calls; nil without calls
 
 	words *wordlist.File // of Hook; the leaders of a node share it
 

@@ -187,7 +187,7 @@ func (n *Node) Close() error {
 	if n.stopping.Swap(true) {
 		return nil
 	}
-	defer n.config.Cluster.LiveKit.Close()
+	defer n.config.liveKit.Close()
 	n.verifier.Close() // first, so that no handshake waits for a JWKS refresh
 	n.backups.StopBackups()
 	n.stores.stop()

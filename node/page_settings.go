@@ -60,8 +60,8 @@ var (
 // is called for each load of the page, and only with OpenID Connect.
 func (c *Config) messenger(providerOrigins func() []string) *page {
 	p := newPage(web.Files(), c.Login)
-	if c.Cluster.LiveKit != nil {
-		p.mediaOrigin = c.Cluster.LiveKit.Origin()
+	if c.liveKit != nil {
+		p.mediaOrigin = c.liveKit.Origin()
 	}
 	s := pageSettings{Name: c.Brand.Name, Logo: c.logo.path, Color: c.Brand.Color, SubjectClaim: c.SubjectClaim}
 	if o := &c.OIDC; o.ClientID != "" {

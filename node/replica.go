@@ -427,7 +427,7 @@ const handOverTimeout = 5 * time.Second
 // Close hands over leadership, drains the sessions, ships the end of the log and stops the node. A second
 // Close returns nil.
 func (r *Replica) Close() error {
-	defer r.config.Cluster.LiveKit.Close()
+	defer r.config.liveKit.Close()
 	if r.stopping.Swap(true) {
 		return nil
 	}
