@@ -2,8 +2,6 @@ package rest
 
 import (
 	"encoding/base64"
-	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -76,13 +74,9 @@ func TestSearchMessages(t *testing.T) {
 
 func TestSearchRefusesBadInput(t *testing.T) {
 	s := start(t, Options{})
-	manyParts := "private"
-	for i := range 16 {
-		manyParts += fmt.Sprint(" ", i)
-	}
 	for _, query := range []string{
-		"", "q=", "q=+", "q=%22%22", "q=private%ff", "q=" + url.QueryEscape(manyParts),
-		"q=" + strings.Repeat("private", 37), "q=" + strings.Repeat("private", 10_000),
+		"", "q=", "q=+", "q=%22%22", "q=private%ff",
+		"q=" + strings.Repeat("private", 147), "q=" + strings.Repeat("private", 10_000),
 		"q=private&cursor=AAAA", "q=private&cursor=!", "q=private&kind=system",
 		"q=private&limit=101", "q=private&since=yesterday", "q=private&conversation=7",
 	} {

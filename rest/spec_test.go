@@ -56,7 +56,7 @@ var bodies = map[string]string{
 	"upload-as": `{"from":"ann","size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
 
 	"preview-link": previewRequest, "admin-preview-link": previewRequest,
-	"vote": `{"options":[0]}`, "vote-as": `{"options":[0]}`,
+	"vote": `{"options":[0]}`, "vote-as": `{"options":[0]}`, "join-room": `{"external_id":"x"}`,
 
 	"update-conversation": `{"title":"x"}`, "admin-add-members": `{"users":["ann"]}`, "admin-set-role": `{"role":"admin"}`,
 	"start-reply": `{"from":"ann"}`, "append-reply": `{"offset":0}`, "finish-reply": `{"text":"x"}`, "edit-any-message": `{"text":"x"}`, "show-typing": `{"from":"ann"}`,
@@ -67,7 +67,7 @@ var bodies = map[string]string{
 
 // bodiless are the operations that change something and want no body.
 var bodiless = []string{
-	"close-report", "suspend-user", "join", "create-stream", "block", "ban",
+	"close-report", "suspend-user", "join", "create-stream", "block", "ban", "ban-from-room",
 	"pin-message", "admin-pin-message", "close-poll", "admin-close-poll", "follow-thread",
 }
 

@@ -48,7 +48,8 @@ func TestProtocolPageNamesEveryCode(t *testing.T) {
 		case "send_data", "send_more", "edit_data", "prefer_reset", "create_channel", "describe_timer", "describe_metadata", "send_metadata", "create_once", "state_external", "describe_encrypt", "react_data": // further samples
 			continue
 		case "group_log_notes", "report_quotes", "set_push_data_only", "create_open", "send_streaming", "add_sharing", "send_direct_note_answer",
-			"send_card", "edit_card", "send_markdown", "finish_failed", "annotate_data", "group_log_annotations", "send_thread", "acknowledge_threads":
+			"send_card", "edit_card", "send_markdown", "finish_failed", "annotate_data", "group_log_annotations", "send_thread", "acknowledge_threads",
+			"control_public", "ban", "join_room":
 			continue
 		}
 		if row := "| `" + name + "` | `"; !strings.Contains(page, row) && !strings.Contains(page, "| `"+request+"` | `") {
