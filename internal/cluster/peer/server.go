@@ -264,6 +264,7 @@ func (s *Server) change(t *Transport, h *hello) error {
 	defer cancel()
 	result := make(chan error, 1)
 	done := func(err error) { result <- err }
+	askedIn := t.group.Status().Term
 	for {
 		switch h.Purpose {
 		case forJoin:
@@ -282,6 +283,9 @@ func (s *Server) change(t *Transport, h *hello) error {
 		case forRelease:
 			t.group.Release(h.Target, done)
 		default:
+			if t.group.Status().Term != askedIn { // repeating it now could undo a later transfer back to this node
+				return replica.ErrNotLeader
+			}
 			t.group.Transfer(h.Target, done)
 		}
 		select {
