@@ -73,7 +73,7 @@ func TestConventionalValues(t *testing.T) {
 		{node + "topologySpreadConstraints.topologyKey", "room"},
 		{node + "initContainers.name", "prepare"},
 		{node + "containers.name", "parley sidecar"},
-		{node + "containers.volumeMounts.mountPath", "/tmp /data /etc/parley/backup /etc/parley/cluster /etc/parley/keys /words"},
+		{node + "containers.volumeMounts.mountPath", "/tmp /data /etc/parley/backup /etc/parley/cluster /etc/parley/keys /etc/parley/livekit /words"},
 		{node + "volumes.configMap.name", "words"},
 		{node + "volumes.secret.secretName", "age talk-cluster talk-keys livekit"},
 		{node + "serviceAccountName", "mine"},
