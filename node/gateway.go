@@ -390,6 +390,7 @@ func (g *Gateway) proxy(t *http.Transport) http.Handler {
 			r.Out.URL.RawQuery = r.In.URL.RawQuery // the proxy would drop a malformed filter, which the API must reject
 			r.Out.Header.Del("Connection")
 			r.Out.Header.Del("Upgrade")
+			r.Out.Header.Set(handover.RepeatsHeader, "1")
 			r.SetXForwarded()
 		},
 		ErrorLog: slog.NewLogLogger(g.config.Logger.Handler(), slog.LevelDebug), // the link says it better

@@ -11,7 +11,15 @@ import (
 
 // dismissal answers a request that is already in flight. If there is none, Go's HTTP client closes the connection.
 // 408 is the only status that it accepts on an idle connection without logging an error.
-const dismissal = "HTTP/1.1 408 Request Timeout\r\n" + refusedHeader + ": 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
+// Gateways up to 0.4.0 pass the answer on to their clients, who expect 503.
+const (
+	dismissalHeaders = refusedHeader + ": 1\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
+	dismissal        = "HTTP/1.1 408 Request Timeout\r\n" + dismissalHeaders
+	oldDismissal     = "HTTP/1.1 503 Service Unavailable\r\n" + dismissalHeaders
+)
+
+// RepeatsHeader marks the requests of a gateway that understands refusals.
+const RepeatsHeader = "Parley-Repeats"
 
 // Grace is how long a former leader keeps its connections open, so that its refusals reach the callers.
 const Grace = 100 * time.Millisecond
@@ -21,10 +29,11 @@ const dismissTimeout = 100 * time.Millisecond
 
 // Idle follows the idle connections of a leader's HTTP server.
 type Idle struct {
-	mu        sync.Mutex // guards conns and active
-	conns     map[net.Conn]struct{}
-	active    map[net.Conn]struct{}
-	dismissed atomic.Bool // written under mu
+	mu         sync.Mutex // guards conns and active
+	conns      map[net.Conn]struct{}
+	active     map[net.Conn]struct{}
+	dismissed  atomic.Bool // written under mu
+	oldGateway atomic.Bool // one without RepeatsHeader has passed on a request
 }
 
 // Follow wraps the handler of a server that has not started, and sets its ConnState.
@@ -32,6 +41,9 @@ func Follow(server *http.Server) *Idle {
 	i, next := &Idle{conns: make(map[net.Conn]struct{}), active: make(map[net.Conn]struct{})}, server.Handler
 	server.ConnState = i.track
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Forwarded-Proto") != "" && r.Header.Get(RepeatsHeader) == "" {
+			i.oldGateway.Store(true)
+		}
 		if i.dismissed.Load() { // the caller may already have read that this request was not executed
 			Refuse(w, r)
 			return
@@ -52,7 +64,7 @@ func (i *Idle) track(conn net.Conn, state http.ConnState) {
 	case state != http.StateIdle && state != http.StateNew: // a caller also pools connections that it has never used
 		delete(i.conns, conn)
 	case i.dismissed.Load():
-		dismiss(conn, time.Now().Add(dismissTimeout))
+		i.dismiss(conn, time.Now().Add(dismissTimeout))
 	default:
 		i.conns[conn] = struct{}{}
 	}
@@ -65,7 +77,7 @@ func (i *Idle) Dismiss() {
 	i.dismissed.Store(true)
 	deadline := time.Now().Add(dismissTimeout)
 	for conn := range i.conns {
-		dismiss(conn, deadline)
+		i.dismiss(conn, deadline)
 	}
 	clear(i.conns)
 }
@@ -83,9 +95,13 @@ func (i *Idle) busy() bool {
 	return len(i.active) > 0
 }
 
-func dismiss(conn net.Conn, deadline time.Time) {
+func (i *Idle) dismiss(conn net.Conn, deadline time.Time) {
+	answer := dismissal
+	if i.oldGateway.Load() {
+		answer = oldDismissal
+	}
 	_ = conn.SetWriteDeadline(deadline) // on a closed connection the write fails too
-	if _, err := io.WriteString(conn, dismissal); err != nil {
+	if _, err := io.WriteString(conn, answer); err != nil {
 		_ = conn.Close()
 	}
 }
