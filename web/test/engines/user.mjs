@@ -38,7 +38,14 @@ export class User {
   }
 
   async click(text, selector = "button") {
-    await this.browser.clickAt(...(await this.waitFor(`${selector} "${text}" can be clicked`, locate, selector, text, true)));
+    const place = () => this.waitFor(`${selector} "${text}" can be clicked`, locate, selector, text, true);
+    const twice = async () => {
+      const before = await place();
+      await new Promise((later) => setTimeout(later, 200)); // a resize or a picture that loads may still move it
+      return [before, await place()];
+    };
+    const [at] = await until(`${selector} "${text}" holds still`, twice, ([a, b]) => String(a) === String(b));
+    await this.browser.clickAt(...at);
   }
 
   async enter(selector, text) {
