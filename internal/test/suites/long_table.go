@@ -5,7 +5,12 @@ package main
 
 // longCommands run in Bash. ${NAME:-default} is a size that the caller can change, as in `make crash N=40`.
 var longCommands = []struct{ name, command string }{
-	// Crashes, simulators and load.
+	// Rows that have never run go in this order, so those that reach the most code come first.
+	{"mutants", "scripts/mutants.sh"},
+	{"sim-long", "scripts/sim-long.sh ${SEEDS:-12000}"},
+	{"cluster-sim", "scripts/cluster-sim.sh ${SEEDS:-2000}"},
+
+	// Crashes and load.
 	{"crash", "scripts/crash.sh ${N:-200}"},
 	{"crash-long/options", "PARLEY_SEEDS=3000 go test ./chat -count=1 -timeout 2h -v -run TestMetamorphic"},
 	{"crash-long/power-cuts", "PARLEY_SEEDS=3000 go test ./engine -count=1 -timeout 2h -v -run TestCrash"},
@@ -13,8 +18,6 @@ var longCommands = []struct{ name, command string }{
 	{"crash-long/flipped-bits", "PARLEY_FLIPS=1 go test ./verify -count=1 -timeout 2h -v -run TestEveryFlippedBit"},
 	{"crash-counts", "PARLEY_MESSAGES=1000000 PARLEY_CRASHES=50 go test ./verify -count=1 -timeout 2h -v -run TestCounts"},
 	{"crash-tiers", "PARLEY_TIER_FAULTS=1000 PARLEY_SEED=$PART go test ./verify -count=1 -timeout 2h -v -run TestTiersUnderFaults"},
-	{"sim-long", "scripts/sim-long.sh ${SEEDS:-12000}"},
-	{"cluster-sim", "scripts/cluster-sim.sh ${SEEDS:-2000}"},
 	{"model-long", "scripts/model-long.sh ${WORLDS:-1000}"},
 	{"lives", "PARLEY_LIVES=${LIVES:-60} go test ./internal/test/e2eetest -count=1 -timeout 2h -v -run '^TestLives$'"},
 	{"soak-short", "LENGTH=15m scripts/soak.sh soak"}, // too short to check memory growth, which `make soak` does
@@ -23,8 +26,7 @@ var longCommands = []struct{ name, command string }{
 	{"cluster-fleet/processes",
 		"PARLEY_LONG=1 PARLEY_FLEET_SHARDS=${SHARDS_FLEET:-240} go test ./" + clusterTests + " -count=1 -timeout 1h -v -run TestFleet"},
 
-	// Tests of the tests, and of the decoders.
-	{"mutants", "scripts/mutants.sh"},
+	// The decoders.
 	{"frame-mutants", "go run ./internal/test/wsconform/mutants"},
 	{"fuzz", "scripts/fuzz.sh ${EACH:-30s}"},
 
