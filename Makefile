@@ -75,8 +75,8 @@ web: $(WEB_DEPS) ## rebuild the messenger's bundle, web/dist
 mls: ## rebuild the MLS module, internal/mls/mls.wasm; needs micromamba
 	scripts/mls.sh
 
-screenshots: build $(WEB_DEPS) ## retake docs/screenshots
-	cd web && node test/screenshots.mjs
+screenshots: build livekit react ## retake docs/screenshots
+	scripts/screenshots.sh
 
 generate: ## regenerate the Protobuf code
 	scripts/generate.sh

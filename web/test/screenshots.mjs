@@ -1,8 +1,6 @@
 // Shows every screen at two widths in both themes, in a world that `parley demo`
-// makes, and keeps them in web/screenshots; the best go to docs/screenshots. With words such
-// as "phone dark" it shows those alone, and keeps none.
-import { execFileSync } from "node:child_process";
-import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
+// makes, and keeps them in web/screenshots. With words such as "phone dark" it shows those alone.
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bubble, Device, encrypt, launch, logIn, mark, menu, message, open, photo, reconnect, row, write } from "./browser.mjs";
@@ -15,7 +13,6 @@ import { startServer } from "./server.mjs";
 import { until } from "./wait.mjs";
 
 const out = fileURLToPath(new URL("../screenshots", import.meta.url));
-const best = fileURLToPath(new URL("../../docs/screenshots", import.meta.url));
 
 const only = process.argv.slice(2);
 const wanted = (...words) => only.length === 0 || only.every((o) => words.includes(o));
@@ -24,22 +21,6 @@ const shapes = {
   desktop: { viewport: { width: 1280, height: 800 } },
   phone: { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true },
 };
-
-/** chosen are those that are shown in the repository. */
-const chosen = [
-  "login desktop light", "login phone dark", "list phone light", "list phone dark",
-  "chat desktop light", "chat desktop dark", "chat phone light", "chat phone dark",
-  "group desktop light", "group desktop dark", "group phone light", "group phone dark",
-  "read-by desktop light", "new-group desktop dark", "new-group phone light",
-  "profile desktop light", "profile phone dark", "devices desktop light", "devices phone dark",
-  "answer desktop light", "message-menu phone dark", "photo phone light", "photo phone dark", "viewer desktop dark",
-  "channel desktop light", "policy phone light", "invite desktop dark", "archive phone light",
-  "offline desktop light", "offline desktop dark", "offline phone light", "unread desktop dark", "revoked phone light",
-  "safety-number desktop light", "console desktop light", "arabic desktop light", "arabic phone dark",
-  "markdown desktop light", "markdown phone dark", "thread desktop light", "poll phone dark", "room desktop light",
-  "poll desktop light", "photo desktop light", "message-menu desktop light",
-  "search desktop light", "slow-mode desktop light", "failed-reply desktop light",
-];
 
 // What the page looks like depends on the system's font. Here it is Inter, if it is
 // installed, as one like it is on most systems; see docs/internals/messenger.md.
@@ -270,7 +251,6 @@ async function main() {
     await browser.close();
     await server.stop();
   }
-  if (only.length === 0) keepBest();
 }
 
 async function one(server, browser, shape, options) {
@@ -392,16 +372,6 @@ async function consoleReport(browser, shape, options) {
   } finally {
     await server.stop();
   }
-}
-
-function keepBest() {
-  mkdirSync(best, { recursive: true });
-  try {
-    execFileSync("pngquant", ["--force", "--ext", ".png", "--skip-if-larger", ...chosen.map((c) => join(out, `${c.replaceAll(" ", "-")}.png`))]);
-  } catch { /* it is not installed: they are larger */ }
-  for (const c of chosen) copyFileSync(join(out, `${c.replaceAll(" ", "-")}.png`), join(best, `${c.replaceAll(" ", "-")}.png`));
-  const bytes = readdirSync(best).reduce((n, f) => n + statSync(join(best, f)).size, 0);
-  console.log(`${readdirSync(out).length} screens in web/screenshots, ${chosen.length} of them (${(bytes / 1024).toFixed(0)} KiB) in docs/screenshots`);
 }
 
 await main();

@@ -1,11 +1,9 @@
-// Keeps the screens of a call in web/screenshots, and two of them in docs/screenshots. Run: web/test/calls/run.sh screenshots.mjs
-import { copyFileSync } from "node:fs";
+// Keeps the screens of a call in web/screenshots. Run: web/test/calls/run.sh screenshots.mjs
 import { join } from "node:path";
 import { makeGroup, open, write } from "../browser.mjs";
 import { over, press, ringing, startStage, together } from "./stage.mjs";
 
-const pathOf = (directory, name) => join(import.meta.dirname, "../../..", directory, "screenshots", `${name}.png`);
-const shot = (page, name) => page.screenshot({ path: pathOf("web", name) });
+const shot = (page, name) => page.screenshot({ path: join(import.meta.dirname, "../../screenshots", `${name}.png`) });
 
 /** Runs in a page, and gives it a camera that shows a drawn person. */
 function paintCamera([wall, shirt, skin, hair, hairLength]) {
@@ -70,7 +68,6 @@ try {
   await press(bob, "Show chats");
   await bob.locator(".call-bar").waitFor();
   await shot(bob, "call-bar-phone-dark");
-  for (const name of ["call-desktop-light", "call-ringing-phone-dark"]) copyFileSync(pathOf("web", name), pathOf("docs", name));
 } finally {
   await stage.stop();
 }
