@@ -82,25 +82,24 @@ const screens = {
     await open(page, "Daniel");
     await page.locator("input[type=file]").setInputFiles(await photo(page, 1600, 1100));
     await page.getByRole("dialog").getByRole("img").first().waitFor();
-    await page.getByLabel("Caption").fill("The pier this morning");
+    await page.getByLabel("Caption").fill("The lake at sunrise");
   },
   photo: async (page) => {
     await screens.attach(page);
     await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
-    await mark(page, "The pier this morning", "read");
+    await mark(page, "The lake at sunrise", "read");
   },
   viewer: async (page) => {
     await open(page, "Daniel");
-    await bubble(page, "The pier this morning").getByRole("button").first().click();
+    await bubble(page, "The lake at sunrise").getByRole("button").first().click();
     await page.getByRole("dialog").waitFor();
   },
   delete: async (page) => {
     await open(page, "Daniel");
-    await message(page, "The pier this morning", "Delete");
+    await message(page, "The lake at sunrise", "Delete");
   },
   poll: async (page) => {
-    await page.locator(".conversation", { hasText: "Team offsite" }).click(); // its preview is a reply, so the thread opens
-    await page.getByRole("button", { name: "Close thread" }).click();
+    await open(page, "Team offsite");
     await page.locator(".thread-summary").waitFor();
   },
   thread: async (page) => {
@@ -274,6 +273,7 @@ async function one(server, browser, shape, options) {
     await home(page);
     if (name === "read-by") await screens.group(page);
     await show(page, daniel.page);
+    await page.locator(".rows").evaluateAll((lists) => lists.forEach((list) => list.scrollTo(0, 0)));
     await shot(page, name);
   }
   await home(page);
