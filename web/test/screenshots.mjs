@@ -24,7 +24,7 @@ const shapes = {
 
 // What the page looks like depends on the system's font. Here it is Inter, if it is
 // installed, as one like it is on most systems; see docs/internals/messenger.md.
-const font = `:root { --font: "Parley Emoji", Inter, system-ui, sans-serif; --parley-font: var(--font); }`;
+const font = `:root, .parley { --font: "Parley Emoji", Inter, system-ui, sans-serif; --parley-font: var(--font); }`;
 
 const questions = ["Shall we ship it on Thursday?", "Who writes the notes?", "I do, then", "Anything that is missing?"];
 
