@@ -35,6 +35,8 @@ func useStolenKey(d *deployment, suffix string, handOver bool) {
 			lacking := v.lacking(c, sent[i].Seq)
 			return unless(len(lacking) == 0, "%s has no confirmation from %v", v.name, lacking)
 		})
+	}
+	for _, v := range authors { // only now, because each must confirm the other's message
 		v.verify(c, bob)
 		v.network.setOffline(true)
 	}
