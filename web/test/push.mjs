@@ -58,6 +58,20 @@ function replacePushManager({ endpoint, ...keys }) {
   };
 }
 
+/**
+ * Runs in each page and in the worker. Without a desktop's notification center, Chromium removes an ordinary notification
+ * after 25 seconds. This makes all of them stay, and marks the ordinary ones by their language.
+ */
+function keepNotifications() {
+  const prototype = globalThis.ServiceWorkerRegistration?.prototype;
+  if (!prototype || globalThis.keepsNotifications) return;
+  globalThis.keepsNotifications = true;
+  const show = prototype.showNotification;
+  prototype.showNotification = function (title, options) {
+    return show.call(this, title, options.requireInteraction ? options : { ...options, requireInteraction: true, lang: "en-x-ordinary" });
+  };
+}
+
 /** Installed is a full Chromium with a profile on disk. The headless shell has no notifications, and
  * an incognito context cannot install apps. */
 export class Installed extends Device {
@@ -73,6 +87,7 @@ export class Installed extends Device {
     });
     context.setDefaultTimeout(late);
     await context.addInitScript(replacePushManager, receiver.subscription);
+    await context.addInitScript(keepNotifications);
     const d = Object.assign(new Installed(context, server), { profile, versions: new Map() });
     // A page of the same origin that is not the messenger.
     d.observer = context.pages()[0];
@@ -107,7 +122,8 @@ export class Installed extends Device {
 
   /** Hands a payload to the service worker as the browser's push client would. */
   async deliver(data) {
-    const { registrationId } = await this.worker();
+    const { registrationId, runningStatus } = await this.worker();
+    if (runningStatus === "running") await this.inWorker(keepNotifications); // otherwise the push must wake it
     await this.session.send("ServiceWorker.deliverPushMessage", { origin: this.server.url, registrationId, data });
   }
 

@@ -99,7 +99,7 @@ test("a push wakes the worker with the page closed, and reading elsewhere clears
 /** Runs in the worker, and lists the notifications that stay on the screen. */
 const staying = () =>
   navigator.locks.request(`parley-tray ${self.registration.scope}`, async () =>
-    (await self.registration.getNotifications()).filter((n) => n.requireInteraction).map((n) => n.title),
+    (await self.registration.getNotifications()).filter((n) => n.requireInteraction && !n.lang).map((n) => n.title),
   );
 
 test("a call's notification stays on the screen, and the ordinary one of its message does not replace it", async () => {

@@ -84,6 +84,7 @@ test("a buyer's thread reply gets a count, a push and a reminder; one click show
   const push = await receiver.payload((c) => c.body?.includes("Wrong address!"));
   const { badge, total, thread } = JSON.parse(push);
   assert.deepEqual([badge, total, thread], [1, 1, first.root]);
+  await seller.deliver(push);
   const reminded = ({ data }) => data.conversation === first.id && data.users[0].user === "ann";
   let [cursor, reminder] = ["oldest"];
   for (let polls = 0; !reminder && polls < 30; polls++) {
@@ -92,7 +93,6 @@ test("a buyer's thread reply gets a count, a push and a reminder; one click show
   }
   assert.deepEqual([reminder?.data.total, reminder?.data.thread], [1, first.root]);
 
-  await seller.deliver(push); // only now, because Chromium removes a notification by itself before the reminder is due
   await second.reply("Is it blue?");
   await seller.deliver(await receiver.payload((c) => c.body?.includes("Is it blue?")));
   page = await seller.sameUserTab();
