@@ -176,7 +176,7 @@ names() { sed -n 's/^\t[A-Za-z]* *Name = "\([^"]*\)".*/\1/p' internal/mutant/*.g
 
 # part keeps the share PART of PARTS. Rows with the same test stay together, since each test also runs without a fault.
 part() {
-	sort -s -k2,4 | awk -v part="${PART:-1}" -v parts="${PARTS:-1}" '{row[NR - 1] = $0}
+	sort -s -b -k2,4 | awk -v part="${PART:-1}" -v parts="${PARTS:-1}" '{row[NR - 1] = $0}
 		END {for (i = 0; i < NR; i++) if (int(i * parts / NR) + 1 == part) print row[i]}'
 }
 
