@@ -2,6 +2,7 @@ package chat
 
 import (
 	"cmp"
+	"context"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -15,6 +16,9 @@ const (
 	followerInterval = time.Second      // between two messages of one follower
 	roomBurst        = time.Second      // a quiet room takes this much of its rate at once
 	restedAfter      = 30 * time.Second // a follower's last message no longer counts against them
+
+	// slowedLevelMax keeps a room open for about two messages a second, however slow a gateway is.
+	slowedLevelMax = roomBurst * 3 / 2
 
 	// The wait in a full room. The next free turn is much sooner, but thousands may be waiting for it.
 	roomWaitMin, roomWaitMax = time.Second, 3 * time.Second
@@ -43,14 +47,51 @@ func (s *Service) limitsOf(m rules.Member) sendLimits {
 // written can fill only half of it, and more the longer they have been idle. So busy accounts always leave turns for others.
 func (x *slowMode) takeRoomTurn(c parley.ConversationID, step, idle time.Duration, now time.Time) (wait time.Duration) {
 	key := slowSender{conversation: c}
-	level := x.last(key).at.Sub(now)
-	if level < 0 || level > 2*roomBurst { // the latter if the clock was set back
-		level = 0
-	}
+	level := x.roomLevel(key, now)
 	rested := float64(min(idle.Abs(), restedAfter)) / float64(restedAfter)
 	if float64(level) > float64(roomBurst-step)*(1+rested)/2 {
 		return roomWaitMax - time.Duration(rested*float64(roomWaitMax-roomWaitMin))
 	}
 	x.remember(key, slowSend{at: now.Add(level + step)}, now)
 	return 0
+}
+
+func (x *slowMode) roomLevel(key slowSender, now time.Time) time.Duration {
+	level := x.last(key).at.Sub(now)
+	if level < 0 || level > 2*roomBurst { // the latter if the clock was set back
+		return 0
+	}
+	return level
+}
+
+// SlowRoom uses up the messages that Options.RoomRate allows a room in the given time.
+// Call it when the delivery of the room's messages falls behind. It does not wait.
+func (s *Service) SlowRoom(c parley.ConversationID, by time.Duration) {
+	s.slow.mu.Lock()
+	defer s.slow.mu.Unlock()
+	key, now := slowSender{conversation: c}, s.now()
+	level := min(s.slow.roomLevel(key, now)+by, slowedLevelMax)
+	s.slow.remember(key, slowSend{at: now.Add(level)}, now)
+}
+
+// limitRoomEdit counts a follower's edit like the message of a busy account, because it is pushed to every viewer too.
+func (s *Service) limitRoomEdit(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
+	if !c.IsChannel() {
+		return nil
+	}
+	var limits sendLimits
+	err := s.ask(ctx, by, c, func(m rules.Member) {
+		if m.Refusal(parley.MayEdit, s.now().UnixMicro()) == parley.OK { // a refused edit takes no turn from others
+			limits = s.limitsOf(m)
+		}
+	})
+	if err != nil || limits.room == 0 {
+		return err
+	}
+	s.slow.mu.Lock()
+	defer s.slow.mu.Unlock()
+	if wait := s.slow.takeRoomTurn(c, limits.room, 0, s.now()); wait > 0 {
+		return &SlowModeError{RetryAfter: wait}
+	}
+	return nil
 }

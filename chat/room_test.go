@@ -13,7 +13,9 @@ import (
 	"github.com/parleychat/parley/internal/rules"
 )
 
-var roomControls = ControlChange{Public: new(true), Permissions: map[parley.Permission]parley.Role{parley.MaySend: parley.RoleMember}}
+var roomControls = ControlChange{Public: new(true), Permissions: map[parley.Permission]parley.Role{
+	parley.MaySend: parley.RoleMember, parley.MayEdit: parley.RoleMember,
+}}
 
 func (w *world) publicRoom(owner Login, followers ...Login) parley.ConversationID {
 	w.t.Helper()
@@ -68,6 +70,37 @@ func TestRoomRate(t *testing.T) {
 	if own, other := w.waitFor(u[2], c), w.waitFor(late, c); own != 300*time.Millisecond || other != 0 {
 		t.Errorf("a sender waits %v and another follower %v, want 300ms and 0s", own, other)
 	}
+}
+
+func TestSlowedRoomStaysOpen(t *testing.T) {
+	w := withStillClock(t, Options{})
+	u := w.users(2)
+	c := w.publicRoom(u[0], u[1])
+	w.SlowRoom(c, time.Hour)
+	if wait := w.waitFor(u[1], c); wait != roomWaitMin {
+		t.Errorf("the wait is %v", wait)
+	}
+	w.say(u[0], c, "staff are exempt")
+	w.clock.pass(roomWaitMin)
+	w.say(u[1], c, "goal")
+}
+
+func TestEditsCannotFloodARoom(t *testing.T) {
+	w := withStillClock(t, Options{})
+	u := w.users(3)
+	c := w.publicRoom(u[0], u[1:]...)
+	w.say(u[1], c, "goal")
+	seq, stored := w.state(u[0], c).Last, 0
+	for i := range 2 * DefaultRoomRate {
+		if err := w.Edit(t.Context(), u[1].Identity, c, seq, fmt.Append(nil, i)); !errors.Is(err, parley.SlowMode) {
+			w.check(err)
+			stored++
+		}
+	}
+	if stored == 0 || stored > DefaultRoomRate/2 {
+		t.Errorf("%d edits were stored at once", stored)
+	}
+	w.say(u[2], c, "others can still write")
 }
 
 func TestBusyAccountsCannotTakeARoom(t *testing.T) {

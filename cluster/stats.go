@@ -23,6 +23,7 @@ type Stats struct {
 	OverloadedUsers       uint64 // requests refused at UserQueueMax
 	OverloadedWatches     uint64 // requests refused at WatchesMax or WatchedMax
 	OverloadedRate        uint64 // sends refused at ConversationRate
+	RoomsSlowed           uint64 // pushes after which a room had to take fewer messages
 	FollowersDropped      uint64 // channels of users that were not taken, at FollowersMax or as somebody follows too many
 
 	ExpireLate time.Duration // for how long messages had been due to disappear, at the last look
@@ -84,6 +85,7 @@ func (r *Router) Stats() Stats {
 	s.Farewells, s.FarewellsDropped = l.Seen.Len(), l.Seen.Dropped.Load()
 	s.Followers, s.FollowersDropped = l.Audience.Len(), l.Audience.Dropped.Load()
 	s.Badges, s.ExpireLate, s.Keys = l.Badges.Len(), l.Expirer.Late(), KeyStats(l.Keys.Stats())
+	s.RoomsSlowed = l.Deliverer.RoomsSlowed.Load()
 	s.Calls = CallStats(l.Calls.Stats())
 	return s
 }

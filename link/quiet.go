@@ -24,7 +24,7 @@ func (o *outlet) flushQuiet() {
 		o.queue = o.queue[:0]
 		return
 	}
-	o.rest = o.takeLocked(time.Time{})[n:]
+	o.rest = o.takeLocked(time.Now())[n:]
 	o.busy, o.draining = len(o.rest), true
 	o.writers.Go(o.drain)
 }

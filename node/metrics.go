@@ -318,6 +318,7 @@ var exported = []metric[Stats]{
 	counter("parley_cluster_overloaded_watches_total", "Requests rejected at the limit on watched conversations or members.", func(s *Stats) uint64 { return s.Cluster.OverloadedWatches }),
 	counter("parley_cluster_overloaded_rate_total", "WebSocket requests rejected by the per-conversation rate limit (--conversation-rate).", func(s *Stats) uint64 { return s.Cluster.OverloadedRate }),
 	counter("parley_cluster_followers_dropped_total", "Channel subscriptions that get no pushes because a follower limit was reached. Those users catch up by sync.", func(s *Stats) uint64 { return s.Cluster.FollowersDropped }),
+	counter("parley_cluster_rooms_slowed_total", "Pushes after which a room took fewer messages than --room-rate, because delivery was behind.", func(s *Stats) uint64 { return s.Cluster.RoomsSlowed }),
 	counter("parley_cluster_key_uploads_total", "Accepted requests that publish MLS key packages.", func(s *Stats) uint64 { return s.Cluster.Keys.Uploads }),
 	counter("parley_cluster_key_claims_total", "One-time MLS key packages handed out.", func(s *Stats) uint64 { return s.Cluster.Keys.OneTime }),
 	counter("parley_cluster_key_last_resort_claims_total", "Last-resort MLS key packages handed out because a device had no one-time package left.", func(s *Stats) uint64 { return s.Cluster.Keys.LastResort }),

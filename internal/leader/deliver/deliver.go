@@ -56,10 +56,13 @@ func (o *Options) online(u parley.UserID, but wire.SessionID) bool {
 type Deliverer struct {
 	// Delivered counts the changes that had an online recipient.
 	Delivered atomic.Uint64
+	// RoomsSlowed counts the pushes after which a room had to take fewer messages.
+	RoomsSlowed atomic.Uint64
 
 	opts       Options
 	prefetcher prefetcher // may be nil
 	pusher     *pusher
+	pacer      pacer
 	backlog    *backlog        // nil without other shards
 	users      []parley.UserID // scratch memory
 }
@@ -72,6 +75,7 @@ func New(opts Options) *Deliverer {
 	}
 	d := &Deliverer{opts: opts, pusher: newPusher(opts)}
 	d.prefetcher, _ = opts.Sockets.(prefetcher)
+	d.pacer.links, _ = opts.Sockets.(linked)
 	if peers := chat.PeersOf(opts.Service); peers.Several() {
 		d.backlog = newBacklog(opts)
 		chat.DirectoryOf(opts.Service).OnHiddenRead(opts.Pool.NewTask(time.Second, newPusher(opts).pushUnhiddenReads).Wake)
@@ -105,11 +109,29 @@ func (d *Deliverer) Deliver(changes []chat.Told) {
 			continue
 		}
 		d.Delivered.Add(uint64(max(len(rules.RunOf(t)), 1)))
-		if d.backlog == nil || !d.backlog.hold(t, to) {
-			d.pusher.push(t, to)
+		if t.Room && len(to) > pacedAbove {
+			d.pushPaced(t, to)
+		} else {
+			d.push(t, to)
 		}
 	}
 	d.pusher.finish()
+}
+
+func (d *Deliverer) push(t *chat.Told, to []parley.UserID) {
+	if d.backlog == nil || !d.backlog.hold(t, to) {
+		d.pusher.push(t, to)
+	}
+}
+
+// pushPaced pushes to a large room, and slows the room down if delivery is behind.
+func (d *Deliverer) pushPaced(t *chat.Told, to []parley.UserID) {
+	start := time.Now()
+	d.push(t, to)
+	if wait := d.pacer.pushed(start, time.Now()); wait > 0 {
+		d.RoomsSlowed.Add(1)
+		d.opts.Service.SlowRoom(t.Conversation, wait)
+	}
 }
 
 // Sessions are prefetched for this many changes at a time, and for at most this many users.
