@@ -76,8 +76,9 @@ async function write(text) {
   await button("Send").click();
 }
 
-/** Opens a message's menu with a long press, and chooses items. */
+/** Opens a message's menu with a long press, and chooses items. Every dialog needs `strict: false`: see web/page.jsx. */
 async function choose(text, ...items) {
+  await shown(text).waitFor(); // a text that was just written may not be in the outbox yet
   await holds(() => client.drafts(id).length === 0);
   await messages().locator('[role="button"][aria-disabled]').waitFor({ state: "detached" }); // the time of a draft
   await shown(text).hover();
@@ -148,7 +149,7 @@ test("the manual's app of at most 20 lines sends, replies, reacts, edits and del
 });
 
 test("the screens are accessible in light, dark, a brand's colour and Arabic", async () => {
-  await start();
+  await start(() => show({ strict: false }));
   await run(async () => {
     await cem.send((await cem.createDirect(client.user)).id, "Could you pick me up at the station on Saturday morning?");
     await client.send((await client.createDirect(bob.user)).id, "Thanks!");
@@ -174,14 +175,14 @@ test("the screens are accessible in light, dark, a brand's colour and Arabic", a
   const looks = { light: {}, dark: { theme: "dark" }, brand: { brandColor: "#5b3fd6" }, arabic: { locale: "ar" } };
   const bubbles = new Set();
   for (const [name, look] of Object.entries(looks)) {
-    await show({ ...look, chat: { conversation: null } });
+    await show({ ...look, strict: false, chat: { conversation: null } });
     await input().waitFor({ state: "detached" });
     await page
       .locator(`main [lang=${look.locale ?? "en"}]`)
       .first()
       .waitFor();
     await review(`list-${name}`);
-    await show({ ...look, chat: { conversation } });
+    await show({ ...look, strict: false, chat: { conversation } });
     await messages().locator('[aria-busy="false"] img').waitFor();
     await review(`chat-${name}`);
     const own = shown("Saturday at nine, then").locator("../..");
