@@ -48,6 +48,21 @@ async function attachments(lab, ann, bob) {
   await rejects(bob.download(plain, "0".repeat(32)), "no_media", "bad_request");
 }
 
+/** The position follows the frames, as on a phone, and the SDK overwrites it in place. */
+async function videoPosition(lab) {
+  const [ann, bob] = await pair(lab);
+  const id = await direct(ann, bob);
+  const frames = Buffer.concat([Buffer.from("sizemdat"), randomBytes(20_000)]);
+  frames.writeUInt32BE(frames.length);
+  const video = (place) => Buffer.concat([frames, Buffer.from(`\0\0\0\x22moov\0\0\0\x08mvhd${place.padEnd(18)}`), frames]);
+  const path = join(lab.directory, "lake.mp4");
+  writeFileSync(path, video("+48.1372+011.5756/"));
+  await ann.sendFile(id, path);
+  const [message] = await holds(bob, id, ["<video>"]);
+  const file = await bob.download(id, message.media[0]);
+  assert.ok(readFileSync(file.path).equals(video("")), "the video must lose its position, and nothing else");
+}
+
 const oddTexts = [
   "👩‍👩‍👧‍👦 🇺🇦 𝒳",
   "a\0b",
@@ -228,6 +243,7 @@ async function withEncryption(lab) {
 export const tests = () => ({
   "attachments-search-link-and-backup": withEncryption,
   text,
+  ...(long && { "video-position": videoPosition }),
   "streamed-reply": streamedReply,
   "push-while-paused": pushWhilePaused,
   notifications,

@@ -26,7 +26,7 @@ const textAt = (bytes: Uint8Array, at: number, length: number): string => String
 export function removePosition(bytes: Uint8Array): boolean {
   const file = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length); // the `fill` of Node's Buffer throws past the end
   return withoutFrames(file)
-    .flatMap((part) => [clearPhotoTags(part), clearVideoTags(part)])
+    .flatMap((part) => [clearPhotoTags(part), hasVideo(part) && clearVideoTags(part)])
     .includes(true);
 }
 
@@ -35,16 +35,19 @@ function withoutFrames(file: Uint8Array): Uint8Array[] {
   const view = viewOf(file);
   for (let at = 0, size = 8; size >= 8 && at + 16 <= file.length; at += size) {
     size = view.getUint32(view.getUint32(at) === 1 ? at + 12 : at); // 1 announces a size of 8 bytes
-    const type = textAt(file, at + 4, 4);
-    if (type === "mdat") return [file.subarray(0, at), file.subarray(at + size)];
-    if (type === "meta" || /^ftyp(he|avi|m[is]f)/.test(textAt(file, at + 4, 8))) break; // a picture has its Exif among the frames
+    if (textAt(file, at + 4, 4) === "mdat") return [file.subarray(0, at), file.subarray(at + size)];
+    if (startsPicture(file, at)) break;
   }
   return [file];
 }
 
+/** Reports whether a box belongs to a picture, which has its Exif among the frames. */
+export const startsPicture = (file: Uint8Array, box: number): boolean => /^(meta|ftyp(he|avi|m[is]f))/.test(textAt(file, box + 4, 8));
+
+const hasVideo = (part: Uint8Array): boolean => textAt(part, 0, 4) === "\x1aE\xdf\xa3" || offsetsOf(part, "mvhd").length > 0;
+
 /** Clears the location boxes of QuickTime and 3GPP, and the ISO 6709 texts that Apple's keys and Matroska's tags hold. */
-function clearVideoTags(part: Uint8Array): boolean {
-  if (textAt(part, 0, 4) !== "\x1aE\xdf\xa3" && offsetsOf(part, "mvhd").length === 0) return false;
+export function clearVideoTags(part: Uint8Array): boolean {
   let found = false;
   for (const at of [...offsetsOf(part, "\xa9xyz"), ...offsetsOf(part, "loci")]) {
     const size = at < 4 ? 0 : viewOf(part).getUint32(at - 4);
@@ -62,7 +65,8 @@ function clearVideoTags(part: Uint8Array): boolean {
   return found;
 }
 
-function clearPhotoTags(photo: Uint8Array): boolean {
+/** Clears the GPS fields of Exif and XMP. */
+export function clearPhotoTags(photo: Uint8Array): boolean {
   const exif = [...offsetsOf(photo, "II*\0"), ...offsetsOf(photo, "MM\0*")].filter((at) =>
     clearExif(photo.subarray(at, endOfExif(photo, at))),
   );

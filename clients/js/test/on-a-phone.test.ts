@@ -1,6 +1,6 @@
 // What a phone needs: opening and preferences without a network, sending in the background, and documents that open.
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { after, before, test } from "node:test";
 import * as sdk from "../src/host/index.js";
@@ -139,4 +139,22 @@ test("a document is downloaded under its name and type, unless it could run", as
   await bob.markRead(id);
   await bob.deleteForMe(id, [seq]);
   await eventually(() => directories.filter(existsSync), []);
+});
+
+test("a video above 64 MiB loses its position, also on a host without ranges", async () => {
+  const tags = "\0\0\0\x22moov\0\0\0\x08mvhd+48.1372+011.5756/";
+  const video = Buffer.alloc(65 << 20);
+  video.writeUInt32BE(video.length - tags.length);
+  video.write("mdat", 4);
+  video.write(tags, video.length - tags.length);
+  const path = `${parley.dir}/long.mp4`;
+  writeFileSync(path, video);
+  video.fill(" ", video.indexOf("+48"));
+  for (const without of [{ read: () => assert.fail("it reads the whole video") }, { readAt: undefined as never }]) {
+    const { ann, id } = await pair({ ...plain, files: { ...plain.files, ...without } });
+    await ann.pause();
+    const draft = await ann.sendFile(id, { path });
+    const copy = await ann.download(id, draft.attachments![0]!.media);
+    assert.ok(readFileSync(copy.path).equals(video), "the copy must lose its position, and nothing else");
+  }
 });

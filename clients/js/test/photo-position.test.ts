@@ -1,6 +1,7 @@
 // Removing a position must not damage a photo whose metadata is unusual or wrong.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { partSize, removeVideoPosition } from "../src/host/video-position.js";
 import { removePosition } from "../src/photo-position.js";
 import { exif, jpeg } from "./photo.js";
 
@@ -39,7 +40,44 @@ function box(type: string, ...parts: (string | Buffer)[]): Buffer {
   return all;
 }
 
-test("a video loses its position, and keeps its frames", () => {
+/** Cleans a file as a phone does, and returns how many bytes that has read. */
+async function cleanInRanges(file: Buffer): Promise<number> {
+  let total = 0;
+  await removeVideoPosition({
+    size: file.length,
+    async read(offset, size) {
+      assert.ok(size > 0 && size < 2 * partSize && offset + size <= file.length);
+      total += size;
+      return Buffer.from(file.subarray(offset, offset + size));
+    },
+    write: async (offset, bytes) => file.set(bytes, offset),
+  });
+  return total;
+}
+
+test("a tag is cleared wherever two parts of a video meet", async () => {
+  for (const tag of [box("loci", "11111111"), Buffer.from("+11.1111+111.1111/"), Buffer.from(' exif:GPSLatitude="11.11N"')]) {
+    for (const edge of [partSize, partSize + 65_536]) {
+      for (const before of [2, 6, tag.length - 3]) {
+        const file = Buffer.alloc(edge + 100);
+        file.set(tag, edge - before);
+        await cleanInRanges(file);
+        assert.ok(!file.includes("1"), `${tag} at ${edge - before}`);
+      }
+    }
+  }
+});
+
+test("the frames of an MP4 file are not read", async () => {
+  const frames = box("mdat", Buffer.alloc(100_000));
+  const wide = Buffer.from(frames);
+  wide.writeUInt32BE(1);
+  wide.writeUInt32BE(wide.length, 12);
+  const file = Buffer.concat([box("ftyp", "isom"), wide, box("moof"), frames, box("moov", box("loci", "1372"))]);
+  assert.deepEqual([(await cleanInRanges(file)) < 1000, file.includes("1372")], [true, false]);
+});
+
+test("a video loses its position, and keeps its frames", async () => {
   const place = "+48.1372+011.5756+520.000/";
   const frames = box("mdat", pixels);
   const start = box("ftyp", "isom");
@@ -56,6 +94,10 @@ test("a video loses its position, and keeps its frames", () => {
   })) {
     const file = Buffer.concat(parts);
     assert.deepEqual([removePosition(file), file.includes("1372"), file.includes(frames)], [true, false, true], name);
+    const ranged = Buffer.concat(parts);
+    await cleanInRanges(ranged);
+    assert.deepEqual(ranged, file, name);
+    for (let size = 0; size < file.length; size++) await cleanInRanges(Buffer.concat(parts).subarray(0, size));
     for (let size = 0; size < file.length; size++) removePosition(Buffer.concat(parts).subarray(0, size));
   }
   assert.equal(removePosition(Buffer.from('<svg><path d="l-48.1372-11.5756"/></svg>')), false);

@@ -28,6 +28,7 @@ interface Request extends SqlStatement {
   id: number;
   ms: number;
   size: number;
+  offset: number;
   db: number;
   socket: number;
   task: number;
@@ -166,6 +167,8 @@ export class ReferenceHost {
       mlsClose: ({ mls }) => void this.instances.delete(mls),
 
       token: task(token),
+      readAt: task((r) => files.readAt!(r.path, r.offset, r.size)),
+      writeAt: task((r) => files.writeAt!(r.path, r.offset, r.data)),
       copy: task((r) => files.copy!(r.from, r.to)),
       digest: task((r) => files.digest(r.path)),
       encrypt: task((r) => files.encrypt(r.from, r.to, r.key)),

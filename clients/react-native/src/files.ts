@@ -1,7 +1,7 @@
 // Files and their transfer, on expo-file-system and expo-crypto. Digests and encryption hold the whole file in memory.
 import type { HostFiles } from "@parleychat/client/host";
 import { aesDecryptAsync, aesEncryptAsync, AESEncryptionKey, AESSealedData, CryptoDigestAlgorithm, digest } from "expo-crypto";
-import { Directory, File, FileMode } from "expo-file-system";
+import { Directory, File, FileMode, type FileHandle } from "expo-file-system";
 import { fetch } from "expo/fetch";
 import { nameOf, parentOf, urlOf } from "./paths.ts";
 
@@ -33,6 +33,10 @@ export const files: HostFiles = {
       await file.write(bytes);
       checkSize(file, bytes.length);
     }),
+
+  readAt: (path, offset, size) => withHandleAt(path, offset, (handle) => handle.readBytes(size)),
+
+  writeAt: (path, offset, bytes) => withHandleAt(path, offset, (handle) => handle.writeBytes(bytes)),
 
   async digest(path) {
     const bytes = await files.read(path);
@@ -104,6 +108,18 @@ async function save(
   } finally {
     handle.close();
   }
+}
+
+function withHandleAt<T>(path: string, offset: number, work: (handle: FileHandle) => T | Promise<T>): Promise<T> {
+  return coded(async () => {
+    const handle = existing(path).open(FileMode.ReadWrite);
+    try {
+      handle.offset = offset;
+      return await work(handle); // asynchronous from Expo 58
+    } finally {
+      handle.close();
+    }
+  });
 }
 
 function checkSize({ size }: File, expected: number): void {

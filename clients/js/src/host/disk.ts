@@ -86,6 +86,11 @@ export class Disk {
     return (this.#closed ??= Promise.allSettled([this.#swept, ...this.#running]).then(() => this.remove(this.#own)));
   }
 
+  /** Whether the host can read and write a part of a file. */
+  get hasRanges(): boolean {
+    return !!this.#files.readAt && !!this.#files.writeAt;
+  }
+
   /** Throws once the files are gone. */
   check(): void {
     if (this.#closed) throw closedError();

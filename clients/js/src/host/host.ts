@@ -44,6 +44,10 @@ export interface HostFiles {
   size?(path: string): Promise<number>;
   read(path: string): Promise<Uint8Array>;
   write(path: string, bytes: Uint8Array): Promise<void>;
+  /** Returns a range that is within a file. Without it and `writeAt`, `sendFile` reads a whole video to remove its position. */
+  readAt?(path: string, offset: number, size: number): Promise<Uint8Array>;
+  /** Overwrites a range that is within a file, and keeps the rest. */
+  writeAt?(path: string, offset: number, bytes: Uint8Array): Promise<void>;
   digest(path: string): Promise<{ readonly size: number; readonly sha256: Uint8Array }>;
   /** AES-256-GCM with a nonce of 12 zero bytes and no associated data. The 16-byte tag follows the ciphertext. */
   encrypt(from: string, to: string, key: Uint8Array): Promise<void>;

@@ -6,6 +6,7 @@ import { mkdir, open, readFile, rename, rm, stat, writeFile } from "node:fs/prom
 import { request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { dirname } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import type { WebSocketConstructor } from "../api.js";
 import { ParleyError } from "../index.js";
@@ -71,6 +72,8 @@ const files: HostFiles = {
   size: async (path) => (await stat(path)).size,
   read: async (path) => new Uint8Array(await readFile(path)),
   write: (path, bytes) => writeFile(path, bytes, privately),
+  readAt: (path, start, size) => buffer(createReadStream(path, { start, end: start + size - 1 })),
+  writeAt: (path, start, bytes) => pipeline([bytes], createWriteStream(path, { flags: "r+", start })),
 
   async digest(path) {
     const hash = createHash("sha256");

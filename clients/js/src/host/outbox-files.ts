@@ -10,11 +10,12 @@ import { sameBytes } from "../wire/bytes.js";
 import type { Attachments } from "./attachments.js";
 import type { Disk } from "./disk.js";
 import type { LocalFile } from "./host.js";
+import { removeVideoPosition } from "./video-position.js";
 
 const PREFIX = "outbox/";
 /** For how many sent copies the media ID is remembered. */
 const sentMax = 1_000;
-/** A photo's position is removed in memory. A larger image is refused, and a larger video goes as it is. */
+/** A photo's position is removed in memory, so a larger image is refused. */
 const photoMax = 64 * 1024 * 1024;
 
 const nameOf = ({ id, type }: Omit<FileRecord, "size">): string => `${id}.${safeType(type).extension}`;
@@ -75,8 +76,7 @@ export class OutboxFiles implements FileCopies {
         );
         await this.#checkSize(copy, size);
       }
-      const isImage = /^image\//i.test(file.type);
-      if (photo && (isImage || size <= photoMax)) await this.#removePosition(copy, size);
+      if (photo) await this.#removePosition(copy, size, file.type);
       const { sha256 } = await disk.digest(copy);
       await this.#records.write(new Map([[PREFIX + nameOf(file), sha256]]));
       await disk.call("creating a directory", (files) => files.makeDirectory(disk.outboxDirectory));
@@ -86,8 +86,16 @@ export class OutboxFiles implements FileCopies {
     return copying.catch(vanished);
   }
 
-  async #removePosition(path: string, size: number): Promise<void> {
-    if (size > photoMax) throw new ParleyError("too_large", `a photo has at most ${photoMax} bytes, not ${size}; send it as a document`);
+  async #removePosition(path: string, size: number, type: string): Promise<void> {
+    if (size > photoMax && /^image\//i.test(type))
+      throw new ParleyError("too_large", `a photo has at most ${photoMax} bytes, not ${size}; send it as a document`);
+    if (this.#disk.hasRanges && (size > photoMax || /^video\//i.test(type))) {
+      return removeVideoPosition({
+        size,
+        read: (offset, length) => this.#disk.call("reading a file", (files) => files.readAt!(path, offset, length)),
+        write: (offset, bytes) => this.#disk.call("writing a file", (files) => files.writeAt!(path, offset, bytes)),
+      });
+    }
     const bytes = await this.#disk.call("reading a file", (files) => files.read(path));
     if (removePosition(bytes)) await this.#disk.call("writing a file", (files) => files.write(path, bytes));
   }

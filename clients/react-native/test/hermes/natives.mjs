@@ -60,6 +60,12 @@ export function createNatives(post) {
     copy: (from, to) => fs.copyFileSync(from, to),
     read: (path) => fs.readFileSync(path),
     write: (path, bytes) => fs.writeFileSync(path, bytes),
+    readAt: (path, offset, size) => fs.readFileSync(path).subarray(offset, offset + size),
+    writeAt(path, bytes, offset) {
+      const descriptor = fs.openSync(path, "r+");
+      fs.writeSync(descriptor, bytes, 0, bytes.length, offset);
+      fs.closeSync(descriptor);
+    },
     append: (path, bytes) => fs.appendFileSync(path, bytes),
   };
 

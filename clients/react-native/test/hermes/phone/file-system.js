@@ -30,7 +30,8 @@ function write(op, path, bytes, handle) {
   function now() {
     if (handle?.closed) throw new Error("file handle is closed");
     checkSpace();
-    callSync(op, path, phone.shortWrites ? bytes.subarray(1) : bytes);
+    callSync(op, path, phone.shortWrites ? bytes.subarray(1) : bytes, handle?.offset);
+    if (handle) handle.offset += bytes.length - (phone.shortWrites ? 1 : 0);
   }
   return phone.expo >= 58
     ? call("kind", path)
@@ -80,7 +81,9 @@ class FileSystemFile extends Entry {
   open() {
     const handle = {
       closed: false,
-      writeBytes: (bytes) => write("append", this.path, bytes, handle),
+      offset: 0,
+      readBytes: (size) => (phone.expo >= 58 ? call : callSync)("readAt", this.path, handle.offset, size),
+      writeBytes: (bytes) => write("writeAt", this.path, bytes, handle),
       close() {
         handle.closed = true;
       },

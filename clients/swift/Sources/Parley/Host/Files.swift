@@ -61,6 +61,22 @@ enum Files {
     try output.synchronize()
   }
 
+  /// Returns a range of a file.
+  static func read(_ file: URL, at offset: Int, count: Int) throws -> Data {
+    let handle = try FileHandle(forReadingFrom: file)
+    defer { try? handle.close() }
+    try handle.seek(toOffset: UInt64(offset))
+    return try handle.read(upToCount: count) ?? Data()
+  }
+
+  /// Overwrites a range of a file.
+  static func write(_ data: Data, to file: URL, at offset: Int) throws {
+    let handle = try FileHandle(forWritingTo: file)
+    defer { try? handle.close() }
+    try handle.seek(toOffset: UInt64(offset))
+    try handle.write(contentsOf: data)
+  }
+
   /// Flushes a file or a directory to the disk.
   private static func sync(_ file: URL) throws {
     let descriptor = open(file.path, O_RDONLY | O_CLOEXEC)

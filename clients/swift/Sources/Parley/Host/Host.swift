@@ -67,7 +67,7 @@ final class Host {
     case "socketClose":
       try sockets.removeValue(forKey: request["socket"].read())?.close(code: request["code"].read(Int?.self) ?? 1000)
 
-    case "token", "copy", "digest", "encrypt", "decrypt", "upload", "download", "post":
+    case "token", "readAt", "writeAt", "copy", "digest", "encrypt", "decrypt", "upload", "download", "post":
       try startTask(operation, request)
     case "abort": tasks[try request["task"].read()]?.cancel()
     case "result", "error", "progress", "item", "state": try calls.receive(operation, request)
@@ -136,6 +136,15 @@ final class Host {
       return try await Files.inBackground {
         let (size, sha256) = try Files.digest(request["path"].file())
         return .object(["size": size.wire, "sha256": sha256.wire])
+      }
+    case "readAt":
+      return try await Files.inBackground {
+        try Files.read(request["path"].file(), at: request["offset"].read(), count: request["size"].read()).wire
+      }
+    case "writeAt":
+      return try await Files.inBackground {
+        try Files.write(request["data"].read(), to: request["path"].file(), at: request["offset"].read())
+        return .null
       }
     case "copy":
       return try await Files.inBackground {

@@ -5,8 +5,10 @@ import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.sync.Mutex
 import kotlinx.coroutines.sync.withLock
 import okio.ByteString
+import okio.ByteString.Companion.readByteString
 import okio.ByteString.Companion.toByteString
 import java.io.IOException
+import java.nio.channels.Channels
 import java.nio.channels.FileChannel
 import java.nio.file.Files
 import java.nio.file.LinkOption
@@ -60,6 +62,22 @@ internal suspend fun copy(
 ) {
     Files.newOutputStream(to).use { out -> forEachChunk(from) { chunk, length -> out.write(chunk, 0, length) } }
     sync(to)
+}
+
+/** Returns a range of a file, and fails if the file ends within it. */
+internal fun readAt(
+    path: Path,
+    offset: Long,
+    size: Int,
+): ByteString = FileChannel.open(path).use { Channels.newInputStream(it.position(offset)).readByteString(size) }
+
+/** Overwrites a range of a file. */
+internal fun writeAt(
+    path: Path,
+    offset: Long,
+    bytes: ByteString,
+) {
+    FileChannel.open(path, StandardOpenOption.WRITE).use { bytes.write(Channels.newOutputStream(it.position(offset))) }
 }
 
 /** Flushes a file or a directory to the disk. Tasks do so for what they write, so that [rename] does not hold up the engine's thread. */

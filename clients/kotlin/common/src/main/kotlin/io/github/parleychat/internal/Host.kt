@@ -76,6 +76,8 @@ internal class Host(
             "mlsClose" -> modules.remove(request["mls"].long)?.close()
             "token" -> task(request, tokenTasks) { token().let { { json(it) } } }
             "digest" -> task(request) { digest(request.path()).let { (size, hash) -> { fields("size" to json(size), "sha256" to json(hash)) } } }
+            "readAt" -> task(request) { readAt(request.path(), request["offset"].long, request["size"].int).let { { json(it) } } }
+            "writeAt" -> task(request) { writeAt(request.path(), request["offset"].long, request.bytes("data")).let { { null } } }
             "copy" -> task(request) { copy(request.path("from"), request.path("to")).let { { null } } }
             "encrypt" -> task(request) { encrypt(request.path("from"), request.path("to"), request.bytes("key")).let { { null } } }
             "decrypt" -> task(request) { decrypt(request.path("from"), request.path("to"), request.bytes("key")).let { { json(it) } } }
