@@ -126,14 +126,14 @@ func (s *Service) editOwn(ctx context.Context, by parley.Identity, c parley.Conv
 	if f.Kind == parley.KindText && !utf8.Valid(body) { // no client could read the page that has it
 		return fmt.Errorf("%w: text is not valid UTF-8", parley.BadRequest)
 	}
-	if f.From == by.User {
+	repeat := f.repeatsEdit(body) && card == f.Card
+	if f.From == by.User && !f.Deleted && !repeat { // the others are pushed to nobody
 		if err := s.limitRoomEdit(ctx, by, c); err != nil {
 			return err
 		}
 	}
 	err = s.storeEdit(ctx, by, &f, kind, body, card)
-	if (errors.Is(err, parley.TooLate) || errors.Is(err, parley.Frozen) || errors.Is(err, parley.Silenced)) && f.From == by.User &&
-		f.repeatsEdit(body) && card == f.Card {
+	if (errors.Is(err, parley.TooLate) || errors.Is(err, parley.Frozen) || errors.Is(err, parley.Silenced)) && f.From == by.User && repeat {
 		return nil
 	}
 	return err

@@ -100,7 +100,12 @@ func TestEditsCannotFloodARoom(t *testing.T) {
 	if stored == 0 || stored > DefaultRoomRate/2 {
 		t.Errorf("%d edits were stored at once", stored)
 	}
+	w.check(w.Edit(t.Context(), u[1].Identity, c, seq, fmt.Append(nil, stored-1))) // a repeat after a lost reply
 	w.say(u[2], c, "others can still write")
+	w.check(w.Delete(t.Context(), u[0].Identity, c, seq))
+	if err := w.Edit(t.Context(), u[1].Identity, c, seq, []byte("late")); !errors.Is(err, parley.TooLate) {
+		t.Errorf("the edit of a deleted message: %v", err)
+	}
 }
 
 func TestBusyAccountsCannotTakeARoom(t *testing.T) {

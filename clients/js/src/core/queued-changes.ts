@@ -15,7 +15,7 @@ const charactersMax = 1024 * 1024;
 /** After so many milliseconds without an answer, a change is stored: the network may be dropping packets. */
 const answerWait = 500;
 /** The codes after which a stored change is sent again. */
-export const temporary = ["network", "overloaded", "stopping", "unavailable", "disk_full", "stale_epoch"];
+export const temporary = ["network", "overloaded", "stopping", "unavailable", "disk_full", "stale_epoch", "slow_mode"];
 
 type Change = Omit<ChangeRecord, "origin">;
 
