@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/livekit/livekittest"
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -20,9 +21,16 @@ func (d *groupDevice) callAction(seq uint64, action wire.CallAction) *wire.Reque
 	return &wire.Request{Call: &wire.Call{Conversation: d.room, Seq: seq, Action: action}}
 }
 
+// enterCall asks again if LiveKit has answered too late. The result is valid until the device's next read.
+func (d *groupDevice) enterCall(seq uint64, action wire.CallAction) *wire.CallStatus {
+	d.t.Helper()
+	m := d.persist(d.callAction(seq, action))
+	wantCode(d.t, m, parley.OK)
+	return m.CallStatus
+}
+
 func (d *groupDevice) startCall() uint64 {
-	q := d.callAction(d.post("Voice call"), wire.CallAction_CALL_ACTION_START)
-	return d.must(q).CallStatus.Seq
+	return d.enterCall(d.post("Voice call"), wire.CallAction_CALL_ACTION_START).Seq
 }
 
 func TestEncryptedCallMovesWhenItsKeyIsExposed(t *testing.T) {
@@ -32,7 +40,7 @@ func TestEncryptedCallMovesWhenItsKeyIsExposed(t *testing.T) {
 	createRoom(&wire.Create{Title: "Team", Members: []string{"bob", "cem"}}, ann, bob, cem)
 	ann.seal(bob, cem)
 	seq := ann.startCall()
-	ticket := bob.must(bob.callAction(seq, wire.CallAction_CALL_ACTION_JOIN)).CallStatus
+	ticket := bob.enterCall(seq, wire.CallAction_CALL_ACTION_JOIN)
 	if _, err := livekittest.Join(t, ticket.Url, ticket.Token); err != nil {
 		t.Fatal(err)
 	}

@@ -136,12 +136,12 @@ export const mark = (page, text, how) => bubble(page, text).locator(`[data-mark=
 export const texts = (page) => page.locator(".bubble .body").evaluateAll((all) =>
   all.map((p) => [...p.childNodes].filter((n) => !(n instanceof Element && n.matches(".meta"))).map((n) => n.textContent).join("")));
 
-/** expectToast runs an action and waits for its toast. The page watches for it, because a toast is removed after 5 seconds. */
+/** expectToast runs an action and waits for its toast, by text or pattern. The page watches for it, because a toast is removed after 5 seconds. */
 export async function expectToast(page, text, action) {
   const watch = await page.evaluateHandle((text) => {
     const state = { seen: false };
     new MutationObserver((_, observer) => {
-      state.seen = [...document.querySelectorAll(".toast")].some((e) => e.textContent === text && e.checkVisibility({ visibilityProperty: true }));
+      state.seen = [...document.querySelectorAll(".toast")].some((e) => (text.test?.(e.textContent) ?? e.textContent === text) && e.checkVisibility({ visibilityProperty: true }));
       if (state.seen) observer.disconnect();
     }).observe(document.body, { childList: true, subtree: true });
     return state;

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { begin, bubble, launch, logIn, mark, message, open, row, write } from "./browser.mjs";
+import { begin, bubble, expectToast, launch, logIn, mark, message, open, row, write } from "./browser.mjs";
 import { backendOf, call, openConsole, tokenOf } from "./console.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -86,8 +86,9 @@ test("a moderator on a phone sees a reported title and the text before an edit, 
   await open(page, "Rude title");
   await page.getByRole("button", { name: /eve, you/ }).click();
   await page.getByRole("button", { name: "Report", exact: true }).click();
-  await page.getByRole("dialog", { name: "Report" }).getByRole("button", { name: "Report" }).click();
-  await page.getByText("Report submitted. Thank you.").first().waitFor();
+  await expectToast(page, "Report submitted. Thank you.", () =>
+    page.getByRole("dialog", { name: "Report" }).getByRole("button", { name: "Report" }).click(),
+  );
   await call(server, eve, `POST /conversations/${id}/messages`, { text: "abuse" });
   await call(server, eve, `PATCH /conversations/${id}/messages/2`, { text: "nice" });
   await call(server, await tokenOf(server, "dora"), `POST /conversations/${id}/reports`, { messages: [2] });

@@ -103,11 +103,17 @@ const staying = () =>
   );
 
 test("a call's notification stays on the screen, and the ordinary one of its message does not replace it", async () => {
+  // The worker's clock stands still, so that the ring time cannot end.
+  await ann.inWorker(() => {
+    const now = Date.now();
+    Date.now = () => now;
+  });
   await ann.deliver(payload(8, { call: "video", ring_ms: 45_000 }));
   await ann.deliver(payload(8, { body: "New message" }));
   await ann.deliver(payload(9, { body: "later" }));
   await ann.shows("c8: Video call", "c9: later");
   assert.deepEqual(await ann.inWorker(staying), ["c8"]);
+  await ann.inWorker(() => void (Date.now = () => new Date().getTime()));
   for (const n of [8, 9]) await ann.deliver(payload(n, { type: "clear" }));
   await ann.shows();
 });

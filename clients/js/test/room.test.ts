@@ -36,7 +36,7 @@ async function requests(c: Client, s: FakeConnection): Promise<string[]> {
 /** Starts a fake server, and stops the clocks that the SDK reads. `pass` moves them. */
 async function frozen(t: TestContext) {
   const fake = await Fake.start();
-  const [date, uptime] = [Date.now(), performance.now()];
+  const [date, uptime] = [Date.now(), Math.ceil(performance.now())]; // sums of whole numbers are exact
   const [realDate, realUptime] = [Date.now, performance.now.bind(performance)];
   let passed = 0;
   Date.now = () => date + passed;
@@ -232,6 +232,7 @@ test("a visit joins again only after another device has left", async () => {
   }
   for (const { states, followers } of [own, removed, banned]) assert.deepEqual([states.length, await followers()], [1, 0]);
 
+  await until("the ban has arrived", () => banned.c.conversation(banned.id)?.left ?? true);
   const refusal = (name: string) => new Promise((resolve) => void visitRoom(banned.c, name, ({ error }) => resolve(error?.code)));
   assert.deepEqual([await refusal("banned"), await refusal("missing")], ["not_allowed", "bad_invite"]);
   await banned.host.unban(banned.id, "banned");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { chatToken } from "../../../examples/react-app/token.js";
-import { bubble, launch, message, write } from "../../../web/test/browser.mjs";
+import { bubble, expectToast, launch, message, write } from "../../../web/test/browser.mjs";
 import { binary } from "../../../web/test/server.mjs";
 import { until } from "../../../web/test/wait.mjs";
 import { Parley } from "../../server/node/dist/index.js";
@@ -52,8 +52,7 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   await guest.page.getByText("You may have been banned").waitFor();
   await message(ann.page, "Removed by a moderator", "Ban");
   await ann.page.getByText("Already banned?").click();
-  await press(ann.page, "Lift ban");
-  await ann.page.getByText("can join again").first().waitFor();
+  await expectToast(ann.page, /can join again/, () => press(ann.page, "Lift ban"));
   await parley.setControls("external:match-17", { slow_mode: 0 });
   await press(guest.page, "Try again");
   await write(guest.page, "tall\n".repeat(150));

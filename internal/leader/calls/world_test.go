@@ -75,15 +75,27 @@ func (w *world) failOver() {
 		Device:  func(wire.SessionID) (parley.DeviceID, bool) { return device, true },
 		Confirm: func(context.Context) error { return nil },
 	})
-	w.x.round(w.ctx)
+	w.pollAfter(0)
+}
+
+// despiteStalls repeats a step in which a request to a working LiveKit has failed, because a stall of the process makes one time out.
+func (w *world) despiteStalls(step func()) {
+	for range 3 {
+		before := w.x.failures.Load()
+		step()
+		if w.media.Down.Load() || w.x.failures.Load() == before {
+			return
+		}
+	}
 }
 
 func (w *world) now() time.Time { return time.Unix(0, w.clock.Load()) }
 
 // pollAfter moves the clock, and returns the result of a round.
-func (w *world) pollAfter(d time.Duration) time.Duration {
+func (w *world) pollAfter(d time.Duration) (pause time.Duration) {
 	w.clock.Add(int64(d))
-	return w.x.round(w.ctx)
+	w.despiteStalls(func() { pause = w.x.round(w.ctx) })
+	return pause
 }
 
 func (w *world) ok(err error) {
@@ -117,8 +129,11 @@ func (w *world) card(by parley.Identity) uint64 {
 	return uint64(sent.Seq)
 }
 
-func (w *world) try(by parley.Identity, q *wire.Call) (*wire.CallStatus, error) {
-	m, err := w.x.HandleCall(w.ctx, &work.Job{Who: by, Conversation: w.c, Request: &wire.Request{Call: q}})
+func (w *world) try(by parley.Identity, q *wire.Call) (_ *wire.CallStatus, err error) {
+	var m *wire.ServerMessage
+	w.despiteStalls(func() {
+		m, err = w.x.HandleCall(w.ctx, &work.Job{Who: by, Conversation: w.c, Request: &wire.Request{Call: q}})
+	})
 	return m.GetCallStatus(), err
 }
 

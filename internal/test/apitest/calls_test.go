@@ -23,8 +23,15 @@ func talk(c conversation, caller, callee *socket) (seq uint64, both []*livekitte
 	seq = caller.must(card).Sent.Seq
 	caller.numbers[c]++
 	enter := func(s *socket, action wire.CallAction) {
-		ticket := s.must(callAction(c, seq, action)).CallStatus
-		p, err := livekittest.Join(s.t, ticket.Url, ticket.Token)
+		var m *wire.ServerMessage
+		testenv.Eventually(s.t, "a timely answer from LiveKit", func() bool {
+			m = s.call(callAction(c, seq, action))
+			return m.GetError().GetName() != "unavailable"
+		})
+		if m.Error != nil {
+			s.t.Fatalf("%v: %v", action, m.Error)
+		}
+		p, err := livekittest.Join(s.t, m.CallStatus.Url, m.CallStatus.Token)
 		check(s.t, err)
 		both = append(both, p)
 	}

@@ -150,13 +150,14 @@ func TestLayoutWithTwoHomes(t *testing.T) {
 	for _, n := range nodes {
 		c.awaitReason(n, "/readyz", `"ok"`)
 	}
-	status := c.mustTool("cluster", "status")
+	const warning = "different home regions"
+	c.awaitStatus(warning)
 	c.cut.Store(true)
 	for _, n := range nodes {
 		c.awaitReason(n, "/readyz", "no leader is reachable for 1 of 2 shards")
 	}
-	if warning := "different home regions"; !strings.Contains(moved, warning) || !strings.Contains(status, warning) {
-		t.Errorf("a warning is missing:\n%s\n%s", moved, status)
+	if !strings.Contains(moved, warning) {
+		t.Errorf("a warning is missing:\n%s", moved)
 	}
 }
 
