@@ -63,3 +63,10 @@ export async function openConsole(browser, server, options = {}) {
   await page.goto(`${server.url}/console`);
   return { page, errors, urls };
 }
+
+/** keepResults keeps an action's result on the screen until the next action. The console would remove it after 6 seconds. */
+export const keepResults = (page) =>
+  page.evaluate(() => {
+    const real = setTimeout;
+    globalThis.setTimeout = (run, delay, ...rest) => real(run, delay === 6000 ? 2 ** 30 : delay, ...rest);
+  });

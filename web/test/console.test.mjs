@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { violations } from "./axe.mjs";
 import { launch, long } from "./browser.mjs";
-import { backendOf, call, openConsole, reportedGroup, spam, tokenOf } from "./console.mjs";
+import { backendOf, call, keepResults, openConsole, reportedGroup, spam, tokenOf } from "./console.mjs";
 import { binary, startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
@@ -415,6 +415,7 @@ test("a moderator sees cards and threads as members do, and looks into their aut
   await click(page, "button", "Suspend Tom Berg");
   await page.getByLabel("Duration").selectOption("7 days");
   await page.getByLabel("Reason").fill("Second warning");
+  await keepResults(page);
   await click(page.getByRole("dialog"), "button", "Suspend");
   await shows(page, "was suspended.");
   assert.equal(Math.round((Date.parse((await admin("GET /users/tom")).suspension.until) - Date.now()) / 86_400_000), 7);

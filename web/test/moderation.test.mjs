@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { begin, bubble, expectToast, launch, logIn, mark, message, open, row, write } from "./browser.mjs";
-import { backendOf, call, openConsole, tokenOf } from "./console.mjs";
+import { backendOf, call, keepResults, openConsole, tokenOf } from "./console.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -101,6 +101,7 @@ test("a moderator on a phone sees a reported title and the text before an edit, 
   await phone.getByRole("button", { name: "Suspend eve" }).click();
   const widthOf = async (label) => (await phone.getByLabel(label).boundingBox()).width;
   assert.equal(await widthOf("Duration"), await widthOf("Reason"));
+  await keepResults(phone);
   await phone.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
   await phone.getByText("was suspended.").waitFor();
   assert.equal((await admin("GET /users/eve")).suspended, true);
