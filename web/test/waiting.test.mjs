@@ -84,6 +84,7 @@ test("a buyer's thread reply gets a count, a push and a reminder; one click show
   const push = await receiver.payload((c) => c.body?.includes("Wrong address!"));
   const { badge, total, thread } = JSON.parse(push);
   assert.deepEqual([badge, total, thread], [1, 1, first.root]);
+  await seller.inWorker(() => undefined); // only the notifications of a running worker stay
   await seller.deliver(push);
   const reminded = ({ data }) => data.conversation === first.id && data.users[0].user === "ann";
   let [cursor, reminder] = ["oldest"];

@@ -186,7 +186,7 @@ function randomOf(seed: number): (n: number) => number {
 }
 
 test("with kills and lost replies, no cancelled text is stored, and the others arrive once and in order", async (t) => {
-  const seed = Number(process.env.SEED ?? Date.now() % 1e9);
+  const seed = Number(process.env.SEED ?? (process.env.LONG === "1" ? Date.now() % 1e9 : 1));
   t.diagnostic(`SEED=${seed}`);
   const [random, delays, disk] = [randomOf(seed), randomOf(seed + 1), new MemoryStore()];
   let ann = await fragile(disk, delays);
