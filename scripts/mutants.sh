@@ -206,8 +206,9 @@ needed() {
 # run FAULT PACKAGE TEST SETTING: succeeds if the test passes, and leaves what it
 # said in $bin/said and how long it took in $took.
 run() {
-	local begun=$EPOCHREALTIME passed=0
-	(cd "$2" && env "PARLEY_MUTANT=$1" "${4:-A=}" timeout 300 "$bin/${2//\//-}" -test.run "^$3\$" -test.v) >"$bin/said" 2>&1 || passed=1
+	local begun=$EPOCHREALTIME passed=0 limit=300
+	[[ $4 != PARLEY_SEEDS=* ]] || limit=$((limit + 2 * ${4#*=}))
+	(cd "$2" && env "PARLEY_MUTANT=$1" "${4:-A=}" timeout $limit "$bin/${2//\//-}" -test.run "^$3\$" -test.v) >"$bin/said" 2>&1 || passed=1
 	grep -q -- '^--- SKIP\|no tests to run' "$bin/said" && passed=1
 	took=$(awk "BEGIN {printf \"%.1f\", $EPOCHREALTIME - $begun}")
 	return $passed
