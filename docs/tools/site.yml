@@ -1,5 +1,6 @@
 # Zensical's configuration. prepare_site.py adds the navigation.
 site_name: Parley
+site_url: https://parleychat.github.io/parley/ # for the sitemap and the 404 page; other links are relative
 copyright: <a href="https://github.com/parleychat/parley">Parley on GitHub</a>, under the Apache 2.0 licence
 extra_css: [site.css]
 theme:

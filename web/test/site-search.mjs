@@ -15,6 +15,10 @@ const searches = {
   HTTPS: "/operate/deployment/",
   calls: "/features/calls/",
   embed: "/sdk/logs/",
+  quickstart: "/start/quickstart/",
+  "getting started": "/start/quickstart/",
+  livestream: "/start/live-stream/",
+  chatbot: "/start/assistant/",
 };
 
 const outDir = fileURLToPath(new URL("../../bin/site", import.meta.url));

@@ -43,7 +43,7 @@ test("the React guide's app needs LiveKit only for calls, and gets them with two
   for (const name of readdirSync(assets)) assert.ok(!/livekit/i.test(readFileSync(join(assets, name), "latin1")), name);
 
   install("livekit-client");
-  const added = [...readFileSync(at("docs/start/react-app.md"), "utf8").matchAll(/^\+(.*)/gm)].map(([, line]) => line);
+  const added = [...readFileSync(at("docs/start/react-app.md"), "utf8").matchAll(/^```jsx\n(.*)/gm)].map(([, line]) => line);
   assert.equal(added.length, 2);
   const main = join(root, "src/main.jsx");
   // Encryption is added too, because the app's bundler must find the worker of encrypted calls.
