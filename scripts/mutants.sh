@@ -163,7 +163,7 @@ faults() {
 # simulate FAULT SEEDS prints the row of the simulator that runs the fault's code.
 simulate() {
 	case $1 in
-	replica-damaged-votes | shard-erasure-skips-silent | split-missed-joins-anew) # few seeds meet them
+	replica-damaged-votes | split-missed-joins-anew) # few seeds meet them
 		echo "$1 internal/test/clustersim TestCluster PARLEY_SEEDS=$(($2 * 5))" ;;
 	clock-far-leads | clock-stamps-alone | clock-deletes-alone) echo "$1 internal/test/clustersim TestCluster PARLEY_SEEDS=$2" ;;
 	clock-*) echo "$1 internal/test/sim TestClocks PARLEY_SEEDS=$2" ;;

@@ -92,7 +92,8 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 	w, response := x.w, httptest.NewRecorder()
 	p := w.leader(shard.ID(id))
 	x.calls++
-	if p == nil || x.calls > callsMax || x.misdirected > misdirectedMax || w.calling.mount.dead || !w.connected(w.calling.node, p.node) {
+	if p == nil || x.calls > callsMax || x.misdirected > misdirectedMax || w.calling.mount.dead || !w.connected(w.calling.node, p.node) ||
+		w.victim.silences(p.serves) {
 		return nil, shard.ErrUnreachable
 	}
 	err = w.call(p, func(context.Context) error {

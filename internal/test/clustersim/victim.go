@@ -19,6 +19,13 @@ type victim struct {
 	streams     uint64
 	due, erased bool
 	erasing     bool
+	listed      bool // an attempt has asked the shards for their conversations
+}
+
+// silences reports whether calls to a shard fail. The first listing never reaches the shard of the direct conversation,
+// because the other faults rarely silence a shard just then.
+func (v *victim) silences(own shard.Range) bool {
+	return v.erasing && !v.listed && own.Has(partitionOf(v.rooms[0]))
 }
 
 // victimText is the number after the marker in all the victim's messages. No draft has it.
@@ -105,6 +112,7 @@ func (w *world) eraseVictimIfDue() {
 		e := &chat.Eraser{Service: s, User: v.Identity, Messages: true}
 		w.callEnds = w.after(40)
 		err := e.Begin(ctx)
+		v.listed = true
 		for done := false; !done && err == nil; {
 			w.callEnds = w.after(25)
 			done, err = e.Step(ctx)
