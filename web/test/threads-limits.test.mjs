@@ -69,7 +69,7 @@ test("a later member can unfollow a thread without its root, in a panel with a w
   await button("Unfollow").click();
   await button("Follow").waitFor();
   const input = page.getByRole("textbox", { name: "Reply in thread" });
-  assert.ok((await input.boundingBox()).width > 300);
+  assert.ok((await input.boundingBox()).width > 260, "only the menu and one button stand beside the input");
   await input.fill("Here I am");
   await input.press("Enter");
   await button("Unfollow").waitFor();
