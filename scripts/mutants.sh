@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 # fault, package, test, setting. A test that says "survives" must pass with the
-# fault alive: it is one that Parley mends.
+# fault alive: it is one that Parley mends. A test that times out has caught its fault only if it says "hangs".
 tests() {
 	cat <<-'END'
 		cut-before-segment       engine        TestCrash
@@ -203,15 +203,26 @@ needed() {
 	esac
 }
 
-# run FAULT PACKAGE TEST SETTING: succeeds if the test passes, and leaves what it
-# said in $bin/said and how long it took in $took.
+# run FAULT PACKAGE TEST SETTING sets $outcome to passed, failed, skipped, killed or "timed out", and $took to the
+# seconds. The test's output is in $bin/said.
 run() {
-	local begun=$EPOCHREALTIME passed=0 limit=300
+	local begun=$EPOCHREALTIME status=0 limit=300 variables=("PARLEY_MUTANT=$1")
 	[[ $4 != PARLEY_SEEDS=* ]] || limit=$((limit + 2 * ${4#*=}))
-	(cd "$2" && env "PARLEY_MUTANT=$1" "${4:-A=}" timeout $limit "$bin/${2//\//-}" -test.run "^$3\$" -test.v) >"$bin/said" 2>&1 || passed=1
-	grep -q -- '^--- SKIP\|no tests to run' "$bin/said" && passed=1
+	[[ $4 != *=* ]] || variables+=("$4")
+	limit=$(awk -v factor="${PARLEY_TIMEOUT_FACTOR:-1}" "BEGIN {print $limit * factor}")
+	(cd "$2" && env "${variables[@]}" timeout "$limit" "$bin/${2//\//-}" -test.run "^$3\$" -test.v) >"$bin/said" 2>&1 || status=$?
+	if [ $status -eq 124 ]; then
+		outcome='timed out'
+	elif [ $status -gt 124 ]; then
+		outcome=killed
+	elif [ $status -ne 0 ]; then
+		outcome=failed
+	elif grep -q -- "^--- PASS: $3 " "$bin/said"; then
+		outcome=passed
+	else
+		outcome=skipped
+	fi
 	took=$(awk "BEGIN {printf \"%.1f\", $EPOCHREALTIME - $begun}")
-	return $passed
 }
 
 failed=0
@@ -219,25 +230,27 @@ line() { printf '%-32s  %-48s  %5s  %s\n' "$@"; }
 line fault 'caught by' seeds seconds
 while read -r package test setting; do
 	[ "$setting" = survives ] && continue
-	if ! run '' "$package" "$test" "$setting"; then
+	run '' "$package" "$test" "$setting"
+	if [ "$outcome" != passed ]; then
 		tail -20 "$bin/said" >&2
-		echo "mutants: $package $test fails without a fault" >&2
+		echo "mutants: without a fault, $package $test: $outcome" >&2
 		failed=1
 	fi
 	line '(none)' "- $package $test" '' "$took"
 done < <(awk '{print $2, $3, $4}' <<<"$rows" | sort -u)
 while read -r fault package test setting; do
-	want=1 word=
-	[ "$setting" = survives ] && want=0 word='survived: ' setting=
-	got=0
-	run "$fault" "$package" "$test" "$setting" || got=1
-	for again in 2 3; do # where goroutines run freely, a run may miss what the next one meets
-		[ $want -eq 1 ] && [ $got -eq 0 ] || break
-		run "$fault" "$package" "$test" "$setting" || got=1
+	run "$fault" "$package" "$test" "$setting"
+	for _ in 2 3; do # where goroutines run freely, a run may miss what the next one meets
+		[[ $setting != survives && $outcome == passed ]] || break
+		run "$fault" "$package" "$test" "$setting"
 	done
-	if [ $got -ne $want ]; then
-		[ $got -eq 0 ] || tail -20 "$bin/said" >&2
-		word='NOT '
+	if [[ $setting == survives && $outcome == passed ]]; then
+		word='survived: '
+	elif [[ $setting != survives && $outcome == failed ]] || [[ $setting == hangs && $outcome == 'timed out' ]]; then
+		word=
+	else
+		[ "$outcome" = passed ] || tail -20 "$bin/said" >&2
+		word="NOT ($outcome) "
 		failed=1
 	fi
 	line "$fault" "$word$package $test" "$(needed "$test")" "$took"
