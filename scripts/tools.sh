@@ -10,30 +10,6 @@ declare -A package=([strace]=strace [chromium]=chromium [chromium-headless-shell
 all=
 [ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy pebble nats-server age ip helm actionlint golangci-lint protoc jdk python-packages; }
 
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/parley/tools
-
-# cached NAME VERSION COMMAND... sets $dir to a tool's directory. Unless that is complete, the command installs it there.
-cached() {
-	dir=$cache/$1-$2
-	mkdir -p "$cache"
-	(
-		! command -v flock >/dev/null || flock 9 # another clone may be installing it
-		[ ! -e "$dir/.complete" ] || exit 0
-		echo "installing $1" >&2
-		rm -rf "$dir"
-		"${@:3}" 9>&-
-		touch "$dir/.complete"
-	) 9>"$dir.lock"
-}
-
-# link NAME TARGET makes bin/NAME a link.
-link() {
-	[ "$(readlink "bin/$1")" != "$2" ] || return 0
-	mkdir -p bin
-	rm -rf "bin/${1:?}"
-	ln -sfn "$2" "bin/$1"
-}
-
 digest() { git hash-object --stdin | cut -c1-12; }
 
 # The clients in TypeScript are built and tested with Node 20.19 or later. Where the
@@ -160,6 +136,7 @@ browsers() {
 }
 
 cd "$(dirname "$0")/.."
+. scripts/cache.sh
 PATH=$PWD/bin/node/node_modules/.bin:$PATH:/usr/sbin
 missing=()
 for tool in "$@"; do
