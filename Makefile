@@ -99,8 +99,8 @@ fmt: $(LINT_DEPS) ## format the Go and Python code, and the TypeScript and JavaS
 	bin/python/bin/ruff format --quiet
 
 ##@ Test
-.PHONY: test test-all test-changed test-long test-go test-race check tools npm-dependencies
-RUN_SUITES := $(GO) run ./internal/test/suites $(if $(filter-out 0,$(LIST)),--list) $(if $(FOR),--for '$(FOR)')
+.PHONY: test test-all test-changed release-check test-long test-go test-race check tools npm-dependencies
+RUN_SUITES := $(GO) run ./internal/test/suites $(if $(filter-out 0,$(LIST)),--list) $(if $(FOR),--for '$(FOR)') $(if $(JOBS),--jobs '$(JOBS)')
 
 test: ## test the message path, and kill a server under load; takes minutes and needs only Go
 	@scripts/test.sh
@@ -120,12 +120,15 @@ test-race: ## the race detector's runs of test-all
 
 check: vet lint js-layering released-exports generate-check swift-generate-check web-check ## the static checks of test-all
 
-test-long: ## run the long tests, the stalest first; FOR=30m limits the time, LIST=1 lists the rows, and make ROW runs one
-	@$(RUN_SUITES) --long
+release-check: ## run each scenario that test-all lacks, unless it has passed with the same inputs; LIST=1 lists the rows
+	@$(RUN_SUITES) --rows release-check
 
-# Any other name is a row of internal/test/suites/long_table.go, or a group of rows.
+test-long: ## search for faults with mutants, fuzzing and new seeds, the stalest row first; FOR=30m limits the time
+	@$(RUN_SUITES) --rows test-long
+
+# Any other name is a row of those two commands, or a group of rows.
 .DEFAULT:
-	@$(RUN_SUITES) --long '$@'
+	@$(RUN_SUITES) --rows '$@'
 
 tools: ## install the programs and packages that test-all needs
 	@scripts/tools.sh

@@ -53,9 +53,7 @@ func TestCostsByRole(t *testing.T) {
 }
 
 func TestLayouts(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("starts two clusters; runs with the long tests")
-	}
+	testenv.LongOnly(t)
 	executable := buildServer(t)
 	r := gatewayRunOf(t, executable, GatewayOptions{
 		Shape: ShapeSpread, Backend: BackendServer, Users: 48, Rate: 200, Duration: 3 * time.Second, Replicas: 3, Layouts: []string{"4x1", "3x2"},

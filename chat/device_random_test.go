@@ -17,11 +17,8 @@ import (
 // random, and holds what is known of them to a model. PARLEY_SEED runs one seed,
 // PARLEY_SEEDS that many.
 func TestDevicesRandom(t *testing.T) {
-	seeds := testenv.Size[uint64](1, 5, 20)
-	first, last := uint64(1), setting(t, "PARLEY_SEEDS", seeds)
-	if one := setting(t, "PARLEY_SEED", 0); one > 0 {
-		first, last = one, one
-	}
+	seeds := testenv.Depth[uint64](1, 5, 20)
+	first, last := testenv.Seeds(t, seeds)
 	for seed := first; seed <= last; seed++ {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) { newRandomDevices(t, seed).run(300) })
 		if !ok {

@@ -28,11 +28,8 @@ import (
 //
 // PARLEY_SEED runs one seed, PARLEY_SEEDS that many.
 func TestMetamorphic(t *testing.T) {
-	seeds := testenv.Size[uint64](4, 20, 100)
-	first, last := uint64(1), setting(t, "PARLEY_SEEDS", seeds)
-	if one := setting(t, "PARLEY_SEED", 0); one > 0 {
-		first, last = one, one
-	}
+	seeds := testenv.Depth[uint64](4, 20, 100)
+	first, last := testenv.Seeds(t, seeds)
 	users := planUsers(t)
 	var sum morphs
 	t.Run("seeds", func(t *testing.T) {

@@ -19,11 +19,8 @@ import (
 // TestRandom does what users do, at random, and holds every answer to the model.
 // PARLEY_SEED runs one seed, PARLEY_SEEDS that many.
 func TestRandom(t *testing.T) {
-	seeds := testenv.Size[uint64](2, 10, 30)
-	first, last := uint64(1), setting(t, "PARLEY_SEEDS", seeds)
-	if one := setting(t, "PARLEY_SEED", 0); one > 0 {
-		first, last = one, one
-	}
+	seeds := testenv.Depth[uint64](2, 10, 30)
+	first, last := testenv.Seeds(t, seeds)
 	for seed := first; seed <= last; seed++ {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) { newRandom(t, seed).run(400) })
 		if !ok {

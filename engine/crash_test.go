@@ -39,10 +39,7 @@ func setting(t testing.TB, name string, otherwise uint64) uint64 {
 //
 // PARLEY_SEED runs one seed, PARLEY_SEEDS that many.
 func TestCrash(t *testing.T) {
-	first, last := uint64(1), setting(t, "PARLEY_SEEDS", testenv.Size[uint64](10, 50, 100))
-	if one := setting(t, "PARLEY_SEED", 0); one > 0 {
-		first, last = one, one
-	}
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](10, 50, 100))
 	var cuts, flushes, replayed atomic.Uint64
 	var seeds sync.WaitGroup
 	next := make(chan uint64)

@@ -139,12 +139,12 @@ func TestCrashWithGrownHeads(t *testing.T) {
 	}
 	var crashes []crash
 	var g *growing
-	fs, rng := vfs.NewCrashableMem(), rand.New(rand.NewPCG(setting(t, "PARLEY_SEED", 1), 1))
+	fs, rng := vfs.NewCrashableMem(), rand.New(rand.NewPCG(testenv.FirstSeed(t), 1))
 	g = openGrowing(t, hooked(fs, func(op errorfs.Op) error {
 		if inFolder(op, catalogueDir) || !changesDisk(op) || g == nil || g.sent < growingRooms {
 			return nil
 		}
-		if g.merges.runs > 0 || rng.IntN(testenv.Size(600, 300, 30)) == 0 {
+		if g.merges.runs > 0 || rng.IntN(testenv.Depth(600, 300, 30)) == 0 {
 			keep := vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(91), RNG: rand.New(rand.NewPCG(rng.Uint64(), 2))}
 			crashes = append(crashes, crash{fs.CrashClone(keep), g.sent})
 		}

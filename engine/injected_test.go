@@ -28,7 +28,7 @@ const injectedOperations = 2000
 // It takes a sample of the operations; PARLEY_INJECT_STEP=1 takes all.
 func TestInjectedErrors(t *testing.T) {
 	testenv.SkipSlow(t)
-	step := int64(setting(t, "PARLEY_INJECT_STEP", testenv.Size[uint64](200, 200, 40)))
+	step := int64(setting(t, "PARLEY_INJECT_STEP", testenv.Depth[uint64](200, 200, 40)))
 	var runs, ended, acknowledged int
 	for at := step; at <= injectedOperations && !t.Failed(); at += step {
 		for _, failure := range []syscall.Errno{syscall.EIO, syscall.ENOSPC} {

@@ -22,7 +22,7 @@ func TestSnapshot(t *testing.T) {
 	written := make(chan error, 1)
 	go func() { written <- tr.run(e, 1, 400, nil) }()
 	var told []int
-	for n := 0; len(written) == 0 && n < testenv.Size(10, 20, 200) || n < 3; n++ {
+	for n := 0; len(written) == 0 && n < testenv.Depth(10, 20, 200) || n < 3; n++ {
 		told = append(told, tr.told())
 		if _, err := e.Snapshot(t.Context(), fmt.Sprint("copy-", n)); err != nil {
 			t.Fatal(err)

@@ -378,7 +378,7 @@ func TestPurgeWithPowerCuts(t *testing.T) {
 	c := fillAllTiers(t)
 	c.split(2)
 	n, split := c.nodes[1], c.nodes[1].disk.CrashClone(vfs.CrashCloneCfg{})
-	for write, cut := 1, true; cut; write += testenv.Size(11, 3, 1) {
+	for write, cut := 1, true; cut; write += testenv.Depth(11, 3, 1) {
 		n.close()
 		n.disk = split.CrashClone(vfs.CrashCloneCfg{})
 		n.open()

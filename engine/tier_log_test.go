@@ -23,7 +23,8 @@ import (
 // Replicas with different options work at random times, through leader changes, power cuts,
 // snapshots and failures of the archive.
 func TestReplicatedTiersRandom(t *testing.T) {
-	for seed := range uint64(testenv.Size(2, 6, 300)) {
+	firstSeed, lastSeed := testenv.Seeds(t, testenv.Depth[uint64](2, 6, 300))
+	for seed := firstSeed; seed <= lastSeed; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			c := newTierCluster(t, seed, nil)
 			c.send(0, segment.PageMessages, 0)
@@ -241,7 +242,7 @@ func TestReplicatedTiersUnreachableArchive(t *testing.T) {
 // uploads and rewrites.
 func TestReplicatedTiersPowerCut(t *testing.T) {
 	for node := range 2 {
-		for write, cut := 1, true; cut; write += testenv.Size(17, 7, 1) {
+		for write, cut := 1, true; cut; write += testenv.Depth(17, 7, 1) {
 			t.Run(fmt.Sprintf("node %d, write %d", node, write), func(t *testing.T) {
 				cut = false
 				c := newTierCluster(t, 1, nil)

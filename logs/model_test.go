@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,11 +35,7 @@ type modelClient struct {
 
 // TestPowerCuts cuts the power while clients write. The seed decides their calls, but not the scheduling of goroutines.
 func TestPowerCuts(t *testing.T) {
-	first, last := uint64(1), testenv.Size[uint64](2, 4, 200)
-	if one := os.Getenv("PARLEY_SEED"); one != "" {
-		first = must(strconv.ParseUint(one, 10, 64))
-		last = first
-	}
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](2, 4, 200))
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("PARLEY_SEED=", seed), func(t *testing.T) { runModel(t, seed) })
 	}

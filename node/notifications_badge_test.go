@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -291,13 +290,9 @@ func (w *iconWorld) run(rounds int) {
 	w.settle(1500 * time.Millisecond) // the first retry is due after a second
 }
 
-func iconSeeds(t *testing.T, count int, run func(*iconWorld)) {
-	first, _ := strconv.ParseUint(os.Getenv("PARLEY_SEED"), 10, 64)
-	if first != 0 {
-		count = 1
-	}
-	for i := range uint64(count) {
-		seed := max(first, 1) + i
+func iconSeeds(t *testing.T, count uint64, run func(*iconWorld)) {
+	first, last := testenv.Seeds(t, count)
+	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { run(newIconWorld(t, seed)) })
 	}
 }
@@ -306,7 +301,7 @@ func iconSeeds(t *testing.T, count int, run func(*iconWorld)) {
 // address after its registration ended.
 func TestIconsFollowTheBadge(t *testing.T) {
 	t.Parallel()
-	iconSeeds(t, testenv.Size(1, 1, 20), func(w *iconWorld) {
+	iconSeeds(t, testenv.Depth[uint64](1, 1, 20), func(w *iconWorld) {
 		dir := w.t.TempDir()
 		n := start(w.t, dir, w.configure)
 		w.server = func() server { return n }
@@ -320,7 +315,7 @@ func TestIconsFollowTheBadge(t *testing.T) {
 			n = start(w.t, dir, w.configure)
 			w.connect()
 		}
-		w.run(testenv.Size(10, 25, 40))
+		w.run(testenv.Depth(10, 25, 40))
 	})
 }
 
@@ -328,7 +323,7 @@ func TestIconsFollowTheBadge(t *testing.T) {
 func TestIconsFollowTheBadgeAcrossShards(t *testing.T) {
 	testenv.LongOnly(t)
 	t.Parallel()
-	iconSeeds(t, 3, func(w *iconWorld) {
+	iconSeeds(t, testenv.Depth[uint64](1, 1, 3), func(w *iconWorld) {
 		cluster := startShards(w.t, 3, 2, func(_ int, c *ReplicaConfig) { w.configure(&c.Config) })
 		w.server, w.sharded = func() server { return cluster.nodes[0] }, true
 		w.restart = func() {

@@ -106,9 +106,7 @@ func TestSlowDestinationDoesNotDelayTheNextTerm(t *testing.T) {
 
 // The hook is still checking a message when its leader dies.
 func TestClusterHookAndPushAcrossFailover(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("set PARLEY_LONG: TestClusterEventsAcrossFailover is the short form")
-	}
+	testenv.LongOnly(t)
 	t.Parallel()
 	m, web := &moderator{t: t, release: make(chan struct{})}, pushtest.NewWeb(t)
 	endpoint, release := httptest.NewServer(m), sync.OnceFunc(func() { close(m.release) })
@@ -164,9 +162,7 @@ func (w *trio) expireAddress(web *pushtest.Web, address string, send func()) {
 }
 
 func TestClusterKafkaAcrossFailover(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("set PARLEY_LONG: a Kafka broker takes long to start twice")
-	}
+	testenv.LongOnly(t)
 	broker, err := kafkatest.Start(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

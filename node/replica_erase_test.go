@@ -97,9 +97,7 @@ func TestDeletedAttachmentRecordLeavesAllDisks(t *testing.T) {
 }
 
 func TestClusterArchiveInS3(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("set PARLEY_LONG: this restarts nodes and an S3 server")
-	}
+	testenv.LongOnly(t)
 	const day = 24 * time.Hour
 	bucket := filepath.Join(t.TempDir(), "s3")
 	server, err := s3test.Start(bucket, s3test.Versity)

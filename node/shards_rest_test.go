@@ -397,9 +397,7 @@ func (w *restWorld) checkNotifications() {
 }
 
 func TestRESTWhileAShardIsDown(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("set PARLEY_LONG: it waits several times for a shard that has no leader")
-	}
+	testenv.LongOnly(t)
 	t.Parallel()
 	w := startRESTWorld(t, 5)
 	w.splitInThirds()

@@ -41,9 +41,7 @@ func (w *registryWorld) say(r *registryRoom, text string) {
 }
 
 func TestKafkaAcrossShards(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("set PARLEY_LONG: a Kafka broker takes long to start twice")
-	}
+	testenv.LongOnly(t)
 	broker, err := kafkatest.Start(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -137,9 +135,7 @@ func TestKafkaAcrossShards(t *testing.T) {
 }
 
 func TestHookAcrossShards(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("set PARLEY_LONG: it starts three nodes and splits their shard")
-	}
+	testenv.LongOnly(t)
 	m := &moderator{t: t}
 	endpoint := httptest.NewServer(m)
 	t.Cleanup(endpoint.Close)
@@ -189,9 +185,7 @@ func TestHookAcrossShards(t *testing.T) {
 }
 
 func TestRegistryAcrossSplits(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("set PARLEY_LONG: it starts a Redis Cluster and splits three times")
-	}
+	testenv.LongOnly(t)
 	redis, err := redistest.Start()
 	if err != nil {
 		t.Fatal(err)

@@ -258,7 +258,7 @@ func TestAbandonedReplyEnds(t *testing.T) {
 
 func TestStreamedRepliesStoreAtMostThreeRecords(t *testing.T) {
 	t.Parallel()
-	replies, parts := testenv.Size(22, 22, 1000), 200 // by edits, the 21st reply fails
+	replies, parts := testenv.Depth(22, 22, 1000), 200 // by edits, the 21st reply fails
 	n := start(t, t.TempDir(), func(c *Config) { c.Gateway.RequestsPerSecond, c.Gateway.UserRequestsPerSecond = 1<<20, 1<<20 })
 	ann, bob := connect(t, n, "ann", wire.Binary), connect(t, n, "bob", wire.Binary)
 	room := ann.direct("bob")

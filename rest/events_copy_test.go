@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,13 +17,7 @@ import (
 // TestCopyFromEventsEqualsTheAdminAPI makes random requests, reads the feed at random moments,
 // and compares the copy that it builds with the admin API. PARLEY_SEED selects one run.
 func TestCopyFromEventsEqualsTheAdminAPI(t *testing.T) {
-	first, last := uint64(1), uint64(3)
-	if testenv.Long() {
-		last = 200
-	}
-	if seed, err := strconv.ParseUint(os.Getenv("PARLEY_SEED"), 10, 64); err == nil {
-		first, last = seed, seed
-	}
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](3, 3, 200))
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			p := &randomRequests{server: startWithEvents(t, Options{}), rng: rand.New(rand.NewPCG(seed, 0))}

@@ -71,7 +71,8 @@ build() {
 encryption() (
 	unset PARLEY_SHARDS PARLEY_NODES
 	echo "Both SDKs of $version beside encryption, threads and polls:"
-	PARLEY_LONG=1 go test -vet=off -count=1 -run "^TestReleasedClients/^$version$" ./internal/test/e2eetest || exit
+	PARLEY_LONG=1 go test -vet=off -count=1 -timeout 30m -run "^(TestReleasedClients|TestDevicesOfAnEarlierRelease)/^$version$" \
+		./internal/test/e2eetest || exit
 	if [ "$version" != 0.1.0 ]; then
 		scripts/tools.sh versitygw || exit
 		# The skipped tests have other clients than the released SDKs.

@@ -5,9 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -237,10 +235,9 @@ func (x *lockstep) run() {
 	}
 }
 
-// PARLEY_SEED chooses the first seed.
 func TestControlsAreDecidedAlike(t *testing.T) {
-	first, _ := strconv.ParseUint(os.Getenv("PARLEY_SEED"), 10, 64) // 0 without one
-	for seed := first; seed < first+uint64(testenv.Size(3, 6, 100)); seed++ {
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](3, 6, 100))
+	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			store := newTimed(t, engine.Options{Manual: true, ScrubEvery: -1, Random: rand.NewChaCha8([32]byte{byte(seed)})})
 			(&lockstep{timed: store, Rand: rand.New(rand.NewPCG(seed, 0)), numbers: map[string]parley.Number{}}).run()

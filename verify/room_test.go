@@ -3,8 +3,6 @@ package verify_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 	"time"
 
@@ -40,10 +38,9 @@ func (x *lockstep) roomStep(id parley.ConversationID) {
 	}
 }
 
-// PARLEY_SEED chooses the first seed.
 func TestRoomsAreDecidedAlike(t *testing.T) {
-	first, _ := strconv.ParseUint(os.Getenv("PARLEY_SEED"), 10, 64) // 0 without one
-	for seed := first; seed < first+uint64(testenv.Size(3, 6, 100)); seed++ {
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](3, 6, 100))
+	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			store := newTimed(t, engine.Options{Manual: true, ScrubEvery: -1, Random: rand.NewChaCha8([32]byte{byte(seed)})})
 			x := &lockstep{timed: store, Rand: rand.New(rand.NewPCG(seed, 0)), numbers: map[string]parley.Number{}}

@@ -310,10 +310,7 @@ func noFurtherFile(t *testing.T, broken errorfs.OpKind, recycle bool) {
 // What was committed and not trimmed is there, in order, and the log goes on
 // behind it. PARLEY_SEED runs one seed, PARLEY_SEEDS that many.
 func TestPowerCut(t *testing.T) {
-	first, last := uint64(1), setting(t, "PARLEY_SEEDS", testenv.Size[uint64](30, 150, 150))
-	if one := setting(t, "PARLEY_SEED", 0); one > 0 {
-		first, last = one, one
-	}
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](30, 150, 150))
 	committed, cuts := LSN(0), 0
 	for seed := first; seed <= last && !t.Failed(); seed++ {
 		r := cutRun{rng: rand.New(rand.NewPCG(seed, 1)), fs: vfs.NewCrashableMem()}

@@ -210,7 +210,7 @@ func (t fusedTransaction) commit(level journal.Durability) error {
 func TestKill(t *testing.T) {
 	w := newWorld(t)
 	bob := w.device("bob")
-	step := testenv.Size(17, 7, 1)
+	step := testenv.Depth(17, 7, 1)
 	for n, killed := 1, true; killed; n += step {
 		killed = killAt(w, bob, n, n%2 == 0)
 		if step == 1 {

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { direct, eventually, group, long, nodeActor, reaches, textOf, written } from "./lab.mjs";
 import { offlinePhoto } from "./offline-photo.mjs";
 
-const kills = Number(process.env.KILLS ?? (long ? 200 : 3));
+const kills = Number(process.env.KILLS ?? (long ? 10 : 3));
 
 /** How many messages one life sends to each conversation, at most. */
 const burst = 8;

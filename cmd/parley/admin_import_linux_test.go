@@ -29,7 +29,7 @@ func peakMiB(p *server.Process) (peak int) {
 func TestImportResumesAfterServerKill(t *testing.T) {
 	testenv.SkipSlow(t)
 	const replyEvery, peakMiBMax = 500, 200
-	count, dir := testenv.Size(2500, 2500, 1_000_000), t.TempDir()
+	count, dir := testenv.Depth(2500, 2500, 1_000_000), t.TempDir()
 	text := func(i int) string { return fmt.Sprint("message ", i, ", which is as long as a typical sentence") }
 	file, err := os.Create(filepath.Join(dir, "messages.jsonl"))
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 func damaged(valid []byte) [][]byte {
 	blanks := append(binary.BigEndian.AppendUint32(nil, 1<<31|1<<20), make([]byte, 1<<20)...)
 	inputs := [][]byte{append(slices.Clone(valid), 0), bytes.Repeat([]byte{0xff}, 100), {0}, {1, 0}, blanks}
-	for i := 0; i < len(valid); i += testenv.Size(23, 7, 1) {
+	for i := 0; i < len(valid); i += testenv.Depth(23, 7, 1) {
 		flipped := slices.Clone(valid)
 		flipped[i] ^= 1 << (i % 8)
 		// 0xbfffffff is the largest length of a vector.

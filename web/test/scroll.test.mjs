@@ -1,12 +1,13 @@
-// A long history: 500 messages in the short form, 100,000 with LONG=1. What is on
+// A long history: 500 messages, or 100,000 with PARLEY_SEARCH=1. What is on
 // the screen stays where it is, few messages are in the page, and memory stays flat.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, long, open, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, open, write } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { late, timeout, until } from "./wait.mjs";
 
+const long = process.env.PARLEY_SEARCH === "1";
 const count = long ? 100_000 : 500;
 const nodesMost = 300;
 

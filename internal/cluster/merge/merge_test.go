@@ -243,7 +243,8 @@ func TestFirstConversationInAShardCausesNoFullListing(t *testing.T) {
 
 func TestSyncAgainstModel(t *testing.T) {
 	complete, partial := 0, 0
-	for seed := range uint64(testenv.Size(200, 400, 20_000)) {
+	firstSeed, lastSeed := testenv.Seeds(t, testenv.Depth[uint64](200, 400, 20_000))
+	for seed := firstSeed; seed <= lastSeed; seed++ {
 		w, d := newWorld(seed, 24), device{states: map[parley.ConversationID]state{}}
 		for round := range 12 {
 			for range w.IntN(12) {
@@ -439,7 +440,8 @@ func (w *world) list(_ context.Context, r shard.Range, cursor []byte, limit int)
 }
 
 func TestListAgainstModel(t *testing.T) {
-	for seed := range uint64(testenv.Size(20, 40, 2000)) {
+	firstSeed, lastSeed := testenv.Seeds(t, testenv.Depth[uint64](20, 40, 2000))
+	for seed := firstSeed; seed <= lastSeed; seed++ {
 		w := newWorld(seed, 24)
 		for range w.IntN(500) {
 			w.create(parley.PartitionID(w.IntN(24)))

@@ -189,7 +189,7 @@ func TestSplitWithPowerCuts(t *testing.T) {
 	founded := newStepped(t, "a")
 	founded.talk()
 	founded.close()
-	for write, cut := 1, true; cut; write += testenv.Size(17, 5, 1) {
+	for write, cut := 1, true; cut; write += testenv.Depth(17, 5, 1) {
 		c := founded.clone()
 		h := c.nodes[0]
 		c.talk()

@@ -240,7 +240,7 @@ func TestRandomDeletions(t *testing.T) {
 	if err != nil {
 		first = rand.Uint64()
 	}
-	for i := range uint64(testenv.Size(2, 2, 100)) {
+	for i := range uint64(testenv.Depth(2, 2, 100)) {
 		t.Run(fmt.Sprint("seed ", first+i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { play(t, first+i) })
 		})

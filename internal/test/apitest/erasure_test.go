@@ -129,7 +129,7 @@ func TestErasureUnderConcurrentWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for range testenv.Size(1, 1, 20) {
+			for range testenv.Depth(1, 1, 20) {
 				eraseWhileWriting(newBackend(t, sharedServer(t, flags...)))
 			}
 		})

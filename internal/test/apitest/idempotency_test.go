@@ -21,10 +21,7 @@ import (
 // the caller has lost access. PARLEY_SEED selects one seed.
 func TestRepeatsGetTheFirstAnswer(t *testing.T) {
 	t.Parallel()
-	first, last := uint64(1), testenv.Size[uint64](2, 2, 200)
-	if one, err := strconv.ParseUint(os.Getenv("PARLEY_SEED"), 10, 64); err == nil {
-		first, last = one, one
-	}
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](2, 2, 200))
 	servers := []*instance{ownServer(t), ownServer(t, permissiveHook(t)...)}
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

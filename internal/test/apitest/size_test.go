@@ -12,9 +12,7 @@ import (
 // Values that are each within their limit must not add up to a reply that closes the session.
 // JSON spells a control character with six bytes.
 func TestLargestRepliesAreDelivered(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("long form: writes tens of megabytes")
-	}
+	testenv.LongOnly(t)
 	t.Parallel()
 	wide := func(n int) string { return strings.Repeat("\x01", n) }
 	metadata := object{"x": strings.Repeat(`"`, 1000)}

@@ -11,7 +11,7 @@ import (
 
 // TestSelfRepair runs PARLEY_SEEDS of the seeds that have self-repair, which are a tenth of TestCluster's.
 func TestSelfRepair(t *testing.T) {
-	first, seeds := setting(t, "PARLEY_FIRST_SEED", 10)/repairEvery, setting(t, "PARLEY_SEEDS", testenv.Size[uint64](1, 4, 200))
+	first, seeds := setting(t, "PARLEY_FIRST_SEED", 10)/repairEvery, setting(t, "PARLEY_SEEDS", testenv.Depth[uint64](1, 4, 200))
 	var (
 		mu      sync.Mutex
 		taken   atomic.Uint64

@@ -37,7 +37,7 @@ func TestCluster(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(runtime.GOMAXPROCS(0)) * 100 << 20))
 	runtime.MemProfileRate = 0 // sampling takes 3 % of the time
-	first, seeds := setting(t, "PARLEY_FIRST_SEED", 1), setting(t, "PARLEY_SEEDS", testenv.Size[uint64](10, 150, 2000))
+	first, seeds := setting(t, "PARLEY_FIRST_SEED", 1), setting(t, "PARLEY_SEEDS", testenv.Depth[uint64](10, 150, 2000))
 	var trace io.Writer
 	if seed := setting(t, "PARLEY_SEED", 0); seed != 0 {
 		first, seeds, trace = seed, 1, os.Stdout
@@ -111,9 +111,13 @@ func TestCluster(t *testing.T) {
 	for _, f := range faults {
 		expected = append(expected, "fault: "+f.name)
 	}
+	missed := t.Errorf
+	if first != 1 { // other seeds can miss a rare event by chance
+		missed = t.Logf
+	}
 	for _, what := range expected {
 		if sum[what] == 0 {
-			t.Errorf("no seed had: %s", what)
+			missed("no seed had: %s", what)
 		}
 	}
 }
@@ -123,7 +127,7 @@ func TestSeedsRepeat(t *testing.T) {
 	lines := func(trace string) []string {
 		return strings.Split(numbered.ReplaceAllString(trace, "catalogue/N"), "\n")
 	}
-	for seed := range testenv.Size[uint64](2, 4, 200) {
+	for seed := range testenv.Depth[uint64](2, 4, 200) {
 		var runs [2]bytes.Buffer
 		for i := range runs {
 			counts, err := Run(seed, &runs[i])

@@ -13,9 +13,7 @@ import (
 // TestSwappedAddresses restarts two nodes on each other's port. Their proxies stand for DNS: new
 // connections follow some seconds later, and open ones stay.
 func TestSwappedAddresses(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("a long form; set PARLEY_LONG=1")
-	}
+	testenv.LongOnly(t)
 	c := newCluster(t)
 	c.start(c.addNodes(3, "", "--shards", "4")...)
 	c.settleShards()

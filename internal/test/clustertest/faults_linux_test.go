@@ -15,7 +15,7 @@ import (
 // returns the function that ends the fault.
 type fault struct {
 	name   string
-	count  int // in the long form
+	count  int // in a search
 	victim func(c *cluster) *node
 	inject func(c *cluster, n *node) (end func())
 }
@@ -115,7 +115,7 @@ func (c *cluster) finish(l *load) {
 	}
 }
 
-// TestFaults injects each fault once, and in the long form many times in random order.
+// TestFaults injects each fault once, in the long form in random order, and in a search many times.
 // With -v it prints the pauses in acknowledgements, which depend on the machine.
 func TestFaults(t *testing.T) {
 	testenv.SkipSlow(t)
@@ -127,7 +127,7 @@ func TestFaults(t *testing.T) {
 			t.Run("full disk", func(t *testing.T) { t.Skip("cannot mount a file system in a user namespace") })
 			continue
 		}
-		plan = append(plan, slices.Repeat([]fault{f}, testenv.Size(1, 1, f.count))...)
+		plan = append(plan, slices.Repeat([]fault{f}, testenv.Depth(1, 1, f.count))...)
 	}
 	if testenv.Long() {
 		rand.Shuffle(len(plan), func(i, j int) { plan[i], plan[j] = plan[j], plan[i] })

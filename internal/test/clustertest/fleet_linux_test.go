@@ -34,11 +34,11 @@ type fleetRoom struct {
 // fleetPatience allows for a thousand shards on a small machine.
 var fleetPatience = testenv.Timeout(15 * time.Minute)
 
-// TestFleet founds PARLEY_FLEET_SHARDS (240) shards. While they rest, it kills one node, pauses another
+// TestFleet founds PARLEY_FLEET_SHARDS (24, in a search 240) shards. While they rest, it kills one node, pauses another
 // and restarts all. It prints how long each step takes until every conversation has an acknowledgement.
 func TestFleet(t *testing.T) {
 	testenv.LongOnly(t)
-	shards, err := strconv.Atoi(cmp.Or(os.Getenv("PARLEY_FLEET_SHARDS"), "240"))
+	shards, err := strconv.Atoi(cmp.Or(os.Getenv("PARLEY_FLEET_SHARDS"), testenv.Depth("24", "24", "240")))
 	f := &fleet{cluster: newCluster(t)}
 	f.must(err)
 	f.rooms = make([]fleetRoom, shards)

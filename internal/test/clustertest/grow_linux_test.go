@@ -31,9 +31,7 @@ func TestGrowWithKills(t *testing.T) {
 
 // TestGrowPauses does the same without kills. With -v it prints how long conversations pause.
 func TestGrowPauses(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("a benchmark; run make cluster-shards")
-	}
+	testenv.LongOnly(t)
 	grow(t, 0)
 }
 

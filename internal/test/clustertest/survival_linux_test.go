@@ -13,9 +13,7 @@ import (
 // TestOneFault leaves each fault in place until every working node takes sends for every shard.
 // With -v it prints how long that took, which depends on the machine and should be below 10 s.
 func TestOneFault(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("a long form; set PARLEY_LONG=1")
-	}
+	testenv.LongOnly(t)
 	c := newCluster(t)
 	c.start(c.addNodes(3, "", "--shards", "4")...)
 	c.settleShards()

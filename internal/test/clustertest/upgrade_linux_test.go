@@ -11,11 +11,14 @@ import (
 )
 
 // TestRollingUpgrade replaces the nodes and then the gateway of each release, one at a time and under load.
+// The short form upgrades only the newest release.
 func TestRollingUpgrade(t *testing.T) {
+	testenv.SkipSlow(t)
+	releases := compat.Releases()[1:] // 0.1.0 has no clusters
 	if !testenv.Long() {
-		t.Skip("builds the released servers; run make rolling-upgrade")
+		releases = releases[len(releases)-1:]
 	}
-	for _, release := range compat.Releases()[1:] { // 0.1.0 has no clusters
+	for _, release := range releases {
 		t.Run(release, func(t *testing.T) { upgradeFrom(t, release) })
 	}
 }
@@ -41,7 +44,7 @@ func upgradeFrom(t *testing.T, release string) {
 		c.leadShard(halves[0].From, first.Peer)
 		c.leadShard(halves[1].From, second.Peer)
 		c.flowing(l, l.rooms)
-		time.Sleep(3 * time.Second) // more load, not synchronisation
+		time.Sleep(testenv.Size(0, 0, 3*time.Second)) // more load, not synchronisation
 	}
 	upgrade := func(n *node) {
 		c.terminate(n)

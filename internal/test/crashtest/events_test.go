@@ -27,7 +27,7 @@ const webhookSecret = "whsec_c2VjcmV0IG9mIHRoZSBjcmFzaCB0ZXN0LCAzMiBieXRlcw==" /
 func TestEventsSurviveKills(t *testing.T) {
 	testenv.Require(t, "bin/kafka", "java", "kcat")
 	testenv.LongOnly(t)
-	kills := setting(t, "PARLEY_EVENT_KILLS", 100)
+	kills := setting(t, "PARLEY_EVENT_KILLS", testenv.Depth(20, 20, 100))
 	r := startEventRig(t)
 	for r.kills["server"]+r.kills["broker"]+r.kills["receiver"] < kills {
 		s := r.serve(t)
@@ -69,7 +69,7 @@ type eventRig struct {
 
 func startEventRig(t *testing.T) *eventRig {
 	dir := t.TempDir()
-	c, err := newCrowd(filepath.Join(dir, "data"), 6, 1, uint64(setting(t, "PARLEY_SEED", 1)), wire.Binary)
+	c, err := newCrowd(filepath.Join(dir, "data"), 6, 1, testenv.FirstSeed(t), wire.Binary)
 	port, portErr := child.FreePort()
 	secret := filepath.Join(dir, "secret")
 	if err := errors.Join(err, portErr, os.WriteFile(secret, []byte(webhookSecret), 0o600)); err != nil {

@@ -22,7 +22,7 @@ import (
 func TestFailedWrites(t *testing.T) {
 	testenv.Require(t, "strace")
 	t.Parallel()
-	last, step := setting(t, "PARLEY_FAULTS", 50), setting(t, "PARLEY_FAULT_STEP", testenv.Size(16, 16, 5))
+	last, step := setting(t, "PARLEY_FAULTS", 50), setting(t, "PARLEY_FAULT_STEP", testenv.Depth(16, 16, 5))
 	for _, f := range []fault{{call: "pwrite64"}, {call: "fdatasync", flags: []string{"--buffered-log"}}} {
 		t.Run(f.call, func(t *testing.T) {
 			t.Parallel()

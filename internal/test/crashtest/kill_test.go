@@ -18,7 +18,7 @@ import (
 // of three come at any time, the third while a closed head waits for its flush. On a busy machine
 // that one can come too late, so there are more of these until one has hit.
 func TestKill(t *testing.T) {
-	k := &killer{seed: uint64(setting(t, "PARLEY_SEED", 1)), kills: setting(t, "PARLEY_KILLS", testenv.Size(6, 6, 20))}
+	k := &killer{seed: testenv.FirstSeed(t), kills: setting(t, "PARLEY_KILLS", testenv.Depth(6, 6, 20))}
 	for k.more() {
 		if err := k.folder(filepath.Join(t.TempDir(), "data")); err != nil {
 			t.Fatalf("kill %d (PARLEY_SEED=%d): %v", k.done+1, k.seed, err)

@@ -23,7 +23,7 @@ const (
 // TestLives has three people write to each other while they sign in, restore, link, revoke, back up, log out, lose devices,
 // leave and rejoin in a random order, and cancels or kills some of those steps halfway. See diary for what must hold.
 //
-// All lives share one server, one Go process and one Node.js process. PARLEY_LIVES=N runs the seeds from 1 to N.
+// All lives share one server, one Go process and one Node.js process. PARLEY_LIVES=N runs N seeds.
 // The steps of a seed depend on timing, so the short form runs only the scripted lives.
 func TestLives(t *testing.T) {
 	t.Parallel()
@@ -60,7 +60,7 @@ func TestLivesInProcesses(t *testing.T) {
 	testenv.LongOnly(t)
 	t.Parallel()
 	var total tally
-	for _, seed := range seeds(t, []uint64{1, 2, 3, 4}) {
+	for _, seed := range seeds(t, testenv.Depth(2, 2, 4)) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			if seed%2 == 0 {
 				live(deploy(t, 3, "--media-store", t.TempDir()), seed, &total)
@@ -72,20 +72,14 @@ func TestLivesInProcesses(t *testing.T) {
 	t.Log(&total)
 }
 
-func seedsOfLives(t *testing.T) (all []uint64) {
-	count := testenv.Size(0, 0, 40)
+func seedsOfLives(t *testing.T) []uint64 {
+	count := testenv.Depth(0, 0, 60)
 	if text := os.Getenv("PARLEY_LIVES"); text != "" {
 		var err error
 		count, err = strconv.Atoi(text)
 		must(t, err)
 	}
-	if os.Getenv("PARLEY_SEEDS") != "" {
-		return seeds(t, nil)
-	}
-	for i := range count {
-		all = append(all, uint64(i+1))
-	}
-	return all
+	return seeds(t, count)
 }
 
 // tally counts what has happened in all lives.

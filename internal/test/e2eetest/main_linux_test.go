@@ -99,11 +99,15 @@ func await(t *testing.T, check func() error) {
 	})
 }
 
-// seeds returns the first of some seeds, all of them in the long form, or those in PARLEY_SEEDS.
-func seeds(t *testing.T, all []uint64) (chosen []uint64) {
+// seeds returns count consecutive seeds, or those in PARLEY_SEEDS. By default they start at 3, with which TestRandom has
+// a cluster and turns encryption on late.
+func seeds(t *testing.T, count int) (chosen []uint64) {
 	list := os.Getenv("PARLEY_SEEDS")
 	if list == "" {
-		return all[:testenv.Size(1, 1, len(all))]
+		for i := range uint64(count) {
+			chosen = append(chosen, testenv.FirstSeed(t)+2+i)
+		}
+		return chosen
 	}
 	for text := range strings.SplitSeq(list, ",") {
 		seed, err := strconv.ParseUint(text, 10, 64)

@@ -73,11 +73,11 @@ type change struct {
 // the same time. Odd seeds run on three nodes and kill the leader. See oracle for what must hold.
 func TestRandom(t *testing.T) {
 	t.Parallel()
-	for _, seed := range seeds(t, []uint64{3, 1, 2, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}) {
+	for _, seed := range seeds(t, testenv.Size(1, 1, testenv.Depth(4, 4, 16))) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			s := &scenario{deployment: deploy(t, 1+2*int(seed%2)), random: rand.New(rand.NewPCG(seed, 0)), changes: make(map[change]*attempt)}
 			s.begin(seed%4 >= 2)
-			rounds := testenv.Size(16, 16, 40)
+			rounds := testenv.Depth(16, 16, 40)
 			for round := range rounds {
 				s.round(s.cluster != nil && round%16 == 8)
 				if round%4 == 3 {

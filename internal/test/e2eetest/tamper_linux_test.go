@@ -64,7 +64,7 @@ func TestTamperedFields(t *testing.T) {
 		cases = append(cases, received.tamperings(m)...)
 	}
 	received[proto.MessageName(forgedTally)] = []protoreflect.Message{forgedTally.ProtoReflect()}
-	every := testenv.Size(1, 41, 1)
+	every := testenv.Depth(1, 41, 1)
 	for _, v := range p.victims {
 		t.Run(string(v.platform), func(t *testing.T) {
 			t.Parallel()

@@ -112,7 +112,7 @@ func TestRepliesVotesAndPinsThroughAFailover(t *testing.T) {
 		})
 	}
 
-	for range testenv.Size(1, 1, 10) {
+	for range testenv.Depth(1, 1, 10) {
 		d.must(d.failOverUnder(voters, room.ID, poll).Start())
 	}
 

@@ -146,7 +146,7 @@ func TestFailoverBehindHAProxy(t *testing.T) {
 	}
 
 	signals := []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM, syscall.SIGSTOP}
-	rounds := testenv.Size(1, 1, 5*len(signals))
+	rounds := testenv.Size(1, 1, testenv.Depth(1, 1, 5)*len(signals))
 	for round := range rounds {
 		leader, signal := d.leader(), signals[round%len(signals)]
 		d.progress(users)

@@ -36,9 +36,9 @@ func TestAlertsFollowWhatWaits(t *testing.T) {
 	if err := s.start(); err != nil {
 		t.Fatal(err)
 	}
-	first := setting(t, "PARLEY_SEED", 1)
-	for seed := first; seed < first+testenv.Size(2, 3, 50) && !t.Failed(); seed++ {
-		x := &alerts{episode: &episode{play: newPlay(s, uint64(seed))}}
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](2, 3, 50))
+	for seed := first; seed <= last && !t.Failed(); seed++ {
+		x := &alerts{episode: &episode{play: newPlay(s, seed)}}
 		if x.playWith(fcm); x.err != nil {
 			t.Errorf("PARLEY_SEED=%d: %v after %q", seed, x.err, x.log[max(0, len(x.log)-15):])
 		}

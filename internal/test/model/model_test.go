@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,10 +38,7 @@ var operators = []limits{
 
 // TestModel plays worlds with one thing after the other, and now and then several at once.
 func TestModel(t *testing.T) {
-	first, last := uint64(1), uint64(setting(t, "PARLEY_SEEDS", testenv.Size(8, 12, 300)))
-	if one := setting(t, "PARLEY_SEED", 0); one > 0 {
-		first, last = uint64(one), uint64(one)
-	}
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](8, 12, 300))
 	lanes := make([][]uint64, 2*len(operators))
 	if shards, _ := server.Layout(); shards > 0 { // each lane runs all its nodes
 		lanes = lanes[:len(operators)]
@@ -129,18 +125,4 @@ func folder(t *testing.T) string {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	return dir
-}
-
-// setting is a number from the environment.
-func setting(t *testing.T, name string, otherwise int) int {
-	t.Helper()
-	text := os.Getenv(name)
-	if text == "" {
-		return otherwise
-	}
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 {
-		t.Fatalf("%s=%s is no number above 0", name, text)
-	}
-	return n
 }

@@ -20,7 +20,7 @@ import (
 func TestGuests(t *testing.T) {
 	var mu sync.Mutex
 	var sum Figures
-	seeds := eachSeed(t, testenv.Size[uint64](3, 6, 100), func(seed uint64) {
+	seeds := eachSeed(t, testenv.Depth[uint64](3, 6, 100), func(seed uint64) {
 		f, err := Run(Options{Seed: seed, Guests: true, Generations: 6, Steps: 200})
 		if err != nil {
 			t.Errorf("%v\nrepeat with: PARLEY_SEED=%d go test ./internal/test/sim -run TestGuests", err, seed)

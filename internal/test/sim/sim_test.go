@@ -2,29 +2,15 @@ package sim
 
 import (
 	"fmt"
-	"os"
 	"runtime"
-	"strconv"
 	"sync"
 	"testing"
 
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-func number(t *testing.T, name string, otherwise uint64) uint64 {
-	s := os.Getenv(name)
-	if s == "" {
-		return otherwise
-	}
-	n, err := strconv.ParseUint(s, 10, 64)
-	if err != nil {
-		t.Fatalf("%s=%q: %v", name, s, err)
-	}
-	return n
-}
-
 // defaultSeeds is the number of seeds unless PARLEY_SEEDS is set.
-func defaultSeeds() uint64 { return testenv.Size[uint64](20, 40, 200) }
+func defaultSeeds() uint64 { return testenv.Depth[uint64](20, 40, 200) }
 
 // TestPowerCuts cuts the power of a node whose goroutines run freely, at a random
 // operation, three times a seed. PARLEY_SEED runs one seed, PARLEY_SEEDS that many from 1 on.
@@ -122,10 +108,7 @@ const progressStep = 2000
 // they mostly wait, and none more once one has failed.
 func eachSeed(t *testing.T, short uint64, run func(seed uint64)) (seeds uint64) {
 	t.Helper()
-	first, last := uint64(1), number(t, "PARLEY_SEEDS", short)
-	if one := number(t, "PARLEY_SEED", 0); one > 0 {
-		first, last = one, one
-	}
+	first, last := testenv.Seeds(t, short)
 	next := make(chan uint64)
 	var workers sync.WaitGroup
 	for range 2 * runtime.GOMAXPROCS(0) {

@@ -34,7 +34,11 @@ type result struct {
 }
 
 func (r result) logFile() string {
-	return filepath.Join(logDir, strings.NewReplacer("/", "-", ":", "-", " ", "-", ".", "root").Replace(r.name)+".log")
+	name := r.name
+	if name == "." {
+		name = "root"
+	}
+	return filepath.Join(logDir, strings.NewReplacer("/", "-", ":", "-", " ", "-").Replace(name)+".log")
 }
 
 // prepare installs and compiles what the suites need. It stops at the first step that fails.
@@ -145,6 +149,15 @@ func execute(s suite, background bool) result {
 
 // measure runs commands one after the other until one fails, and prints a line about them.
 func measure(name string, commands ...*exec.Cmd) result {
+	return runLogged(name, commands...).announce()
+}
+
+func (r result) announce() result {
+	fmt.Printf("%-4s  %s  %.1fs\n", r.verdict(), r.name, r.wall.Seconds())
+	return r
+}
+
+func runLogged(name string, commands ...*exec.Cmd) result {
 	r := result{name: name}
 	start := time.Now()
 	log, err := os.Create(r.logFile())
@@ -168,6 +181,5 @@ func measure(name string, commands ...*exec.Cmd) result {
 	}
 	r.err = errors.Join(r.err, log.Close())
 	r.wall = time.Since(start)
-	fmt.Printf("%-4s  %s  %.1fs\n", r.verdict(), r.name, r.wall.Seconds())
 	return r
 }

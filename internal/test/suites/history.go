@@ -14,12 +14,14 @@ import (
 type record struct {
 	// The last run that passed.
 	Commit string // ends in dirtySuffix if the tree had uncommitted changes
+	Inputs string // the digest of the row's command and input files
 	Time   time.Time
 	Wall   time.Duration
 
 	// The last run, whatever its outcome.
 	Ended  time.Time
 	Failed bool
+	Seed   string // the first seed, if the row takes one
 }
 
 const dirtySuffix = "-dirty"

@@ -29,8 +29,11 @@ func (in inputs) include(file string) bool {
 	case !isGo && covers(in.data, file):
 		return true
 	}
-	return covers(in.paths, file) || covers(sharedInputs, file)
+	return covers(in.paths, file)
 }
+
+// startServer reports whether the tests with these inputs can start the server as a process.
+func (in inputs) startServer() bool { return in.sources["internal/test/server/"] }
 
 func covers(paths []string, file string) bool {
 	return slices.ContainsFunc(paths, func(p string) bool {

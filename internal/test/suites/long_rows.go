@@ -1,20 +1,55 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-const goTest = "go test -vet=off -count=1 -timeout 2h ./"
+const (
+	goTest     = "go test -vet=off -count=1 -timeout 1h ./"
+	raceTest   = "env CGO_ENABLED=1 go test -race -vet=off -count=1 -timeout 2h ./"
+	raceServer = "scripts/race.sh "
 
-// A row is one piece of `make test-long`.
+	// The runner gives FIRST_SEED to the commands that name it.
+	newSeeds = "PARLEY_FIRST_SEED=$FIRST_SEED "
+)
+
+// A form is the way in which one of the two commands runs Go tests.
+type form struct {
+	env      string
+	switches []string // a test that uses none of these does the same in the form before
+}
+
+var (
+	releaseForm = &form{"PARLEY_LONG=1 ", []string{"testenv.Long", "testenv.LongOnly", "testenv.Size"}}
+	searchForm  = &form{"PARLEY_SEARCH=1 " + newSeeds, []string{"testenv.Depth", "testenv.Seeds"}}
+)
+
+// A row is one piece of `make release-check` or `make test-long`. It should take at most rowMax on two cores.
 type row struct {
-	name    string
+	// A name such as "crash/kills" belongs to the group "crash". `make NAME` runs a row or a group.
+	name string
+	// command runs in Bash. ${NAME:-default} is a size that the caller can change, as in `make crash N=40`.
+	// By default it runs the row's Go tests.
 	command string
-	group   string // besides the groups in its name
+	parts   int // splits the row into so many, which get the variables PART (from 1) and PARTS
+
+	dir     string // a Go package, whose inputs the row has
+	tests   string // a pattern for whole names; without it and a command, those that use the form's switches
+	subtest string
+	env     string
+	rest    bool // stands for a row for each package, with the tests that use the form's switches and are in no other row
+
+	paths    []string // further inputs; see inputs.paths
+	noServer bool     // the server's sources are no input
+	rebuilds bool     // it replaces the built JavaScript packages, so it cannot run beside a row that reads them
+
+	// Set by allRows.
+	form    *form
+	goTests []string
+	inputs  inputs
 }
 
 // selectRows returns the row with a name, or else the rows of that group.
@@ -22,9 +57,7 @@ func selectRows(rows []row, name string) []row {
 	if i := slices.IndexFunc(rows, func(r row) bool { return r.name == name }); i >= 0 {
 		return []row{rows[i]}
 	}
-	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool {
-		return r.group != name && !strings.HasPrefix(r.name, name+"/")
-	})
+	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !strings.HasPrefix(r.name, name+"/") })
 }
 
 func (r row) needsTools() bool {
@@ -32,11 +65,16 @@ func (r row) needsTools() bool {
 	return !slices.Contains(goOnlyRows, group)
 }
 
+func (r row) conflicts(other row) bool {
+	const sdk = "clients/js/package.json"
+	return (r.rebuilds && other.inputs.include(sdk)) || (other.rebuilds && r.inputs.include(sdk))
+}
+
 var sizeVariable = regexp.MustCompile(`\$\{(\w+):-`)
 
 // changedBy returns a variable of the environment that makes the row run something else than the table says, or "".
 func (r row) changedBy() string {
-	names := []string{"PARLEY_SEED", "PARLEY_SEEDS", "PARLEY_SHARDS"}
+	names := []string{"PARLEY_SEED", "PARLEY_SEEDS", "PARLEY_SHARDS", "BROWSERS", "KILLS"}
 	for _, match := range sizeVariable.FindAllStringSubmatch(r.command, -1) {
 		names = append(names, match[1])
 	}
@@ -54,57 +92,47 @@ func allRows() ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	releases, err := os.ReadFile("internal/test/compat/testdata/releases")
+	graphs, goInputs := map[string]testGraph{}, map[string]inputs{}
+	for _, dir := range packages.withTests() {
+		graphs[dir], err = packages.scanTests(dir)
+		if err != nil {
+			return nil, err
+		}
+		goInputs[dir], err = packages.testInputs(dir)
+		if err != nil {
+			return nil, err
+		}
+	}
+	releases, err := listReleases()
 	if err != nil {
 		return nil, err
 	}
-	rows := commandRows()
-	for line := range strings.Lines(string(releases)) {
+	browserFiles, err := longBrowserFiles()
+	if err != nil {
+		return nil, err
+	}
+	rows := slices.Concat(
+		expand(releaseTable(releases, browserFiles), releaseForm, graphs),
+		expand(slices.Concat(searchTable, raceRows(goInputs)), searchForm, graphs))
+	server := packages.sources("cmd/parley")
+	for i, r := range rows {
+		in := goInputs[r.dir]
+		if r.dir == "" && !r.noServer {
+			in.sources = server
+		}
+		in.paths = slices.Concat(in.paths, r.paths, rowInputs)
+		in.paths = append(in.paths, scriptsOf(r.command+" "+strings.Join(slices.Concat(r.paths, in.data), " "))...)
+		rows[i].inputs = in
+	}
+	return rows, nil
+}
+
+func listReleases() ([]string, error) {
+	list, err := os.ReadFile("internal/test/compat/testdata/releases")
+	var releases []string
+	for line := range strings.Lines(string(list)) {
 		version, _, _ := strings.Cut(line, " ")
-		if only := strings.Fields(os.Getenv("RELEASES")); len(only) > 0 && !slices.Contains(only, version) {
-			continue
-		}
-		rows = append(rows, row{name: "released-clients/" + version, command: "RELEASES=" + version + " scripts/released-clients.sh"})
-		if version != "0.1.0" { // it has no clusters
-			command := fmt.Sprintf("PARLEY_LONG=1 %s%s -v -run '%s/^%s$'", goTest, clusterTests, upgradeTest, version)
-			rows = append(rows, row{name: "rolling-upgrade/" + version, command: command, group: goGroup})
-		}
+		releases = append(releases, version)
 	}
-	return append(rows, goRows(packages.withTests())...), nil
-}
-
-func commandRows() []row {
-	var rows []row
-	for _, c := range longCommands {
-		parts := longParts[c.name]
-		if parts == 0 {
-			rows = append(rows, row{name: c.name, command: c.command})
-		}
-		for part := 1; part <= parts; part++ {
-			command := fmt.Sprintf("export PART=%d PARTS=%d; %s", part, parts, c.command)
-			rows = append(rows, row{name: fmt.Sprintf("%s/%d", c.name, part), command: command})
-		}
-	}
-	return rows
-}
-
-func goRows(dirs []string) []row {
-	var rows []row
-	taken := map[string][]string{clusterTests: {upgradeTest}}
-	for _, t := range longGoTests {
-		command := fmt.Sprintf("PARLEY_LONG=1 %s%s -v -run '^(%s)'", goTest, t.dir, t.tests)
-		rows = append(rows, row{name: t.name, command: command, group: goGroup})
-		taken[t.dir] = append(taken[t.dir], t.tests)
-	}
-	for _, dir := range dirs {
-		command := "PARLEY_LONG=1 " + goTest + dir
-		if taken[dir] != nil {
-			command += fmt.Sprintf(" -skip '^(%s)'", strings.Join(taken[dir], "|"))
-		}
-		rows = append(rows, row{name: goGroup + "/" + dir, command: command})
-	}
-	for _, dir := range dirs {
-		rows = append(rows, row{name: raceGroup + "/" + dir, command: "CGO_ENABLED=1 " + goTest + dir + " -race"})
-	}
-	return rows
+	return releases, err
 }

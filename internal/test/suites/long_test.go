@@ -1,64 +1,164 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-func at(commit string) func() string { return func() string { return commit } }
+// fakeRunner runs rows on a tree that the test edits.
+func fakeRunner(t *testing.T, files *tree, execute func(row) result) *rowRunner {
+	return &rowRunner{
+		history: history(t.TempDir()), commit: "1", tree: slices.Clone(*files), execute: execute,
+		readTree: func() (tree, error) { return slices.Clone(*files), nil },
+	}
+}
 
-func TestLongRunsInPieces(t *testing.T) {
-	for _, name := range []string{"PARLEY_SEED", "PARLEY_SEEDS", "PARLEY_SHARDS"} {
+func clearSizes(t *testing.T) {
+	for name := (row{}).changedBy(); name != ""; name = (row{}).changedBy() {
 		t.Setenv(name, "")
 	}
+}
+
+func TestReleaseCheckRunsWhatIsDue(t *testing.T) {
+	clearSizes(t)
 	synctest.Test(t, func(t *testing.T) {
-		h := history(t.TempDir())
-		takes := map[string]time.Duration{"a": 10 * time.Minute, "b/1": 15 * time.Minute, "c": time.Minute}
+		files := tree{{name: "a"}, {name: "b"}, {name: "c"}, {name: "manual"}}
+		edit := func(names string) {
+			for i, f := range files {
+				if slices.Contains(strings.Fields(names), f.name) {
+					files[i].sum[0]++
+				}
+			}
+		}
+		var rows []row
+		for _, name := range []string{"a", "b", "c"} {
+			rows = append(rows, row{name: name, inputs: inputs{paths: []string{name}}})
+		}
+		takes := map[string]time.Duration{"a": 10 * time.Minute, "b": 15 * time.Minute, "c": time.Minute}
+		run := fakeRunner(t, &files, nil)
 		for _, step := range []struct {
-			why, commit string
-			limit       time.Duration
-			fails, want string
+			why, before, during, fails, want string
+			limit                            time.Duration
+			complete                         bool
 		}{
-			{"no row starts after the deadline", "1", 20 * time.Minute, "", "a b/1"},
-			{"the next run continues", "1", time.Hour, "", "c"},
-			{"nothing is left", "1", time.Hour, "", ""},
-			{"a row that does not fit is left out", "2", 20 * time.Minute, "", "a c"},
-			{"the stalest comes first", "3", time.Hour, "c", "b/1 a c"},
-			{"a failure cancels an earlier pass", "2", time.Hour, "", "b/1 a c"},
-			{"uncommitted changes", "2-dirty", time.Hour, "", "b/1 a c"},
-			{"other uncommitted changes", "2-dirty", time.Hour, "", "b/1 a c"},
+			{why: "no row starts after the deadline", limit: 20 * time.Minute, want: "a b"},
+			{why: "the next run continues", want: "c", complete: true},
+			{why: "a file that is no input", before: "manual", complete: true},
+			{why: "a row that does not fit is left out", before: "a b c", limit: 20 * time.Minute, want: "a c"},
+			{why: "a failure", fails: "b", want: "b"},
+			{why: "an edit while the row runs", during: "b", want: "b"},
+			{why: "an edit for a row that has passed", during: "a", want: "b"},
+			{why: "the rest", want: "a", complete: true},
 		} {
-			rows := []row{{name: "a"}, {name: "b/1"}, {name: "c"}}
-			sortStalestFirst(rows, h)
+			edit(step.before)
 			var ran []string
-			results := runRows(notPassedAt(step.commit, rows, h), h, at(step.commit), time.Now().Add(step.limit), func(r row) result {
+			run.tree, run.deadline = slices.Clone(files), time.Now().Add(cmp.Or(step.limit, time.Hour))
+			run.execute = func(r row) result {
 				ran = append(ran, r.name)
+				edit(step.during)
 				time.Sleep(takes[r.name])
 				if r.name == step.fails {
 					return result{name: r.name, err: errors.New("failed")}
 				}
 				return result{name: r.name, wall: takes[r.name]}
-			})
+			}
+			results := run.all(run.due(rows), 1)
 			if got := strings.Join(ran, " "); got != step.want || strings.Join(failures(results), " ") != step.fails {
 				t.Errorf("%s: ran %q with the failures %q, want %q and %q", step.why, got, failures(results), step.want, step.fails)
+			}
+			if err := run.checkNoneDue(rows); (err == nil) != step.complete {
+				t.Errorf("%s: the check ended with %v", step.why, err)
+			}
+		}
+		sortStalestFirst(rows, run.history)
+		if got := rows[0].name + rows[1].name + rows[2].name; got != "cba" {
+			t.Errorf("the stalest first: %s", got)
+		}
+	})
+}
+
+func TestRebuildRunsBesideNoReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start, sdk := time.Now(), inputs{paths: []string{"clients/js"}}
+		run := fakeRunner(t, new(tree), func(r row) result {
+			time.Sleep(time.Minute)
+			return result{name: r.name, wall: time.Since(start)}
+		})
+		rows := []row{{name: "1a", inputs: sdk}, {name: "2a", inputs: sdk, rebuilds: true}, {name: "1b"}, {name: "1c", inputs: sdk}}
+		for _, r := range run.all(rows, 3) {
+			if want := time.Duration(r.name[0]-'0') * time.Minute; r.wall != want {
+				t.Errorf("%s ended after %v, want %v", r.name, r.wall, want)
 			}
 		}
 	})
 }
 
+func TestSeedIsNewUnlessItFailed(t *testing.T) {
+	clearSizes(t)
+	var seeds []string
+	run := fakeRunner(t, new(tree), func(r row) result {
+		seeds = append(seeds, r.command)
+		if len(seeds) == 1 {
+			return result{err: errors.New("failed")}
+		}
+		return result{}
+	})
+	for range 3 {
+		run.one(row{name: "a", command: "$FIRST_SEED"})
+	}
+	if seeds[0] != seeds[1] || seeds[1] == seeds[2] {
+		t.Errorf("seeds of a failure and two passes: %q", seeds)
+	}
+}
+
 func TestResizedRowIsNotRecorded(t *testing.T) {
 	t.Setenv("SEEDS", "1")
-	h := history(t.TempDir())
-	runRows([]row{{name: "a", command: "sim ${SEEDS:-4000}"}}, h, at("1"), time.Time{}, func(row) result { return result{} })
-	if got := h.read("a"); got.Commit != "" {
+	run := fakeRunner(t, new(tree), func(row) result { return result{} })
+	run.one(row{name: "a", command: "sim ${SEEDS:-4000}"})
+	if got := run.history.read("a"); got.Commit != "" {
 		t.Errorf("recorded %+v", got)
+	}
+}
+
+var expandOnce = sync.OnceValues(allRows)
+
+// tableRows changes to the root of the repository, and returns all rows.
+func tableRows(t *testing.T) []row {
+	t.Chdir("../../..")
+	rows, err := expandOnce()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rows
+}
+
+func TestInputsOfRows(t *testing.T) {
+	rows := tableRows(t)
+	for _, c := range []struct{ file, affects, spares string }{
+		{"wal/recover.go", "cluster-recovery messenger/rooms race/logs scenarios dist-check", "mls-check site-search"},
+		{"docs/internals/testing.md", "site-search", "cluster-recovery messenger/rooms race/node scenarios dist-check"},
+		{"docs/operate/recovery.md", "cluster-recovery", "messenger/rooms"},
+		{"clients/js/src/client.ts", "released-clients/0.4.0 scenarios long/swift-test", "cluster-recovery"},
+		{"scripts/released.sh", "rolling-upgrade/0.4.0 released-clients/0.1.0 calls/server", "scenarios"},
+		{"deploy/helm/parley/values.yaml", "chart-pods chart-test dist-check", "race/chat"},
+		{"internal/test/clustertest/faults_linux_test.go", "race/faults", "scenarios long/swift-test"},
+	} {
+		for want, names := range map[bool]string{true: c.affects, false: c.spares} {
+			for name := range strings.FieldsSeq(names) {
+				if got := selectRows(rows, name)[0].inputs.include(c.file); got != want {
+					t.Errorf("%s is an input of %s: %t, want %t", c.file, name, got, want)
+				}
+			}
+		}
 	}
 }
 
@@ -83,32 +183,25 @@ func readAll(t *testing.T, patterns ...string) string {
 
 // A row whose test was renamed would pass without running anything.
 func TestRowsNameExistingTests(t *testing.T) {
-	t.Chdir("../../..")
-	rows, err := allRows()
-	if err != nil {
-		t.Fatal(err)
-	}
-	goTest, testName := regexp.MustCompile(`go test.* \./(\S+) .*-run (\S+)`), regexp.MustCompile(`Test\w*`)
-	for _, r := range rows {
-		match := goTest.FindStringSubmatch(r.command)
-		if match == nil {
+	testName := regexp.MustCompile(`Test\w*`)
+	for _, r := range tableRows(t) {
+		if strings.Contains(r.command, "^()$") {
+			t.Errorf("row %s has no test", r.name)
+		}
+		if r.dir == "" {
 			continue
 		}
-		sources := readAll(t, match[1]+"/*_test.go")
-		for _, name := range testName.FindAllString(match[2], -1) {
+		sources := readAll(t, r.dir+"/*_test.go")
+		for _, name := range testName.FindAllString(r.tests+" "+r.command, -1) {
 			if !strings.Contains(sources, "\nfunc "+name) {
-				t.Errorf("row %s: %s has no %s", r.name, match[1], name)
+				t.Errorf("row %s: %s has no %s", r.name, r.dir, name)
 			}
 		}
 	}
 }
 
 func TestMakeTargets(t *testing.T) {
-	t.Chdir("../../..")
-	rows, err := allRows()
-	if err != nil {
-		t.Fatal(err)
-	}
+	rows := tableRows(t)
 	makefiles := readAll(t, "Makefile", "scripts/*.mk")
 	isTarget := func(name string) bool { return strings.Contains(makefiles, "\n"+name+":") }
 	manual := readAll(t, "README.md", "CONTRIBUTING.md", "docs/*/*.md")

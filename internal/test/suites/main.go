@@ -1,13 +1,14 @@
-// Command suites runs the tests for `make test-all`, `make test-changed` and `make test-long`, and prints the time that each took.
+// Command suites runs the tests for `make test-all`, `make test-changed`, `make release-check` and `make test-long`, and
+// prints the time that each took.
 //
 //	suites [--since COMMIT] [--list] [NAME...]
-//	suites --long [--for DURATION] [--list] [NAME...]
+//	suites --rows [--for DURATION] [--jobs N] [--list] release-check | test-long | NAME...
 //
 // A suite is the tests of one Go package, or a target of the Makefile. Everything that the suites need is installed
 // and compiled first. They then run in two lanes, so that the tests on the real clock are not starved of CPU.
 // The command runs in the root of the repository, and keeps each suite's output in bin/test/logs.
 //
-// With --long it runs the rows of the long table instead, one at a time, and remembers where each last passed.
+// With --rows it runs rows of release_table.go and search_table.go instead, and remembers how each last ended.
 package main
 
 import (
@@ -24,15 +25,16 @@ import (
 func main() {
 	since := flag.String("since", "", "run only the suites whose inputs differ from this commit")
 	list := flag.Bool("list", false, "print the names of the suites instead of running them")
-	long := flag.Bool("long", false, "run rows of the long table, the stalest first")
-	limit := flag.String("for", "", "with --long, start only the rows that fit into this time, such as 30m")
+	rows := flag.Bool("rows", false, "run rows of release-check or test-long")
+	limit := flag.String("for", "", "with --rows, start only the rows that fit into this time, such as 30m")
+	jobs := flag.Uint("jobs", 0, "with --rows, run so many rows at once (default 2 for release-check, and otherwise 1)")
 	flag.Parse()
 	var err error
 	switch {
-	case *long:
-		err = runLong(*limit, *list, flag.Args())
+	case *rows:
+		err = runLong(*limit, int(*jobs), *list, flag.Args())
 	case *limit != "":
-		err = errors.New("FOR applies only to the long tests")
+		err = errors.New("FOR applies only to make release-check and make test-long")
 	default:
 		err = run(*since, *list, flag.Args())
 	}

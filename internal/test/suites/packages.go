@@ -88,8 +88,14 @@ func (all packages) addImports(sources map[string]bool, importPaths []string) {
 	}
 }
 
-// treeCheckers are the packages whose tests read the whole repository.
-var treeCheckers = []string{".", "internal/test/compat", "internal/test/suites"}
+// testCode returns the names of a package's test files. Under internal/test, all files count.
+func (all packages) testCode(dir string) []string {
+	files := slices.Concat(all[dir].TestGoFiles, all[dir].XTestGoFiles)
+	if strings.HasPrefix(dir, "internal/test/") {
+		files = append(files, all[dir].GoFiles...)
+	}
+	return files
+}
 
 // pathLiteral matches a string that may be a path, such as "../docs/README.md".
 var pathLiteral = regexp.MustCompile(`"([\w./*-]+)"`)
@@ -97,17 +103,10 @@ var pathLiteral = regexp.MustCompile(`"([\w./*-]+)"`)
 // testInputs returns the inputs of a package's tests: its directory, all that it imports, the server if the tests can
 // start one, and the files and packages that the tests name.
 func (all packages) testInputs(dir string) (inputs, error) {
-	if slices.Contains(treeCheckers, dir) {
-		return inputs{paths: []string{everything}}, nil
-	}
 	p := all[dir]
 	in := inputs{sources: all.sources(dir), paths: []string{dir}}
 	all.addImports(in.sources, slices.Concat(p.TestImports, p.XTestImports))
-	files := slices.Concat(p.TestGoFiles, p.XTestGoFiles)
-	if strings.HasPrefix(dir, "internal/test/") {
-		files = append(files, p.GoFiles...)
-	}
-	for _, file := range files {
+	for _, file := range all.testCode(dir) {
 		text, err := os.ReadFile(path.Join(dir, file))
 		if err != nil {
 			return inputs{}, err
@@ -116,7 +115,7 @@ func (all packages) testInputs(dir string) (inputs, error) {
 			all.addNamed(&in, match[1])
 		}
 	}
-	if in.sources["internal/test/server/"] {
+	if in.startServer() {
 		all.addSources(in.sources, "cmd/parley")
 	}
 	return in, nil

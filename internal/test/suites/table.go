@@ -41,11 +41,14 @@ var targets = []target{
 }
 
 var (
-	scenarioInputs = []string{"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/test"}
-	webInputs      = []string{"web", "clients/js", "clients/react", "clients/server/node/src", "internal/mls"}
-	reactNative    = slices.Concat(webInputs, []string{"clients/react-native", "clients/mls", "docs/sdk/react-native.md"})
-	kotlin         = []string{"clients/kotlin", "clients/mls"}
-	examples       = []string{"examples", "clients/server"}
+	scenarioInputs = []string{
+		"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/mls", "internal/s3test", "internal/leak",
+		"internal/test/scenario", "internal/test/goactor", "internal/test/server", "internal/test/testenv",
+	}
+	webInputs   = []string{"web", "clients/js", "clients/react", "clients/server/node/src", "internal/mls"}
+	reactNative = slices.Concat(webInputs, []string{"clients/react-native", "clients/mls", "docs/sdk/react-native.md"})
+	kotlin      = []string{"clients/kotlin", "clients/mls"}
+	examples    = []string{"examples", "clients/server"}
 
 	reactInputs     = slices.Concat(webInputs, examples, []string{"docs", "internal/test/compat", "clients/react-native/src"})
 	serverSDKInputs = slices.Concat(examples, []string{"docs/openapi.json", "docs/events.schema.json", "web/test", "ruff.toml", "*.py"})
@@ -53,6 +56,9 @@ var (
 
 // sharedInputs are inputs of every suite.
 var sharedInputs = []string{"Makefile", "go.mod", "go.sum", "scripts", "tools", "internal/test/suites"}
+
+// treeCheckers are the packages whose tests read the whole repository.
+var treeCheckers = []string{".", "internal/test/compat", "internal/test/suites"}
 
 // racePackages are the message path, whose tests also run with -race and -short.
 var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/cluster/route", "gateway", "link"}
@@ -112,7 +118,7 @@ func allSuites() ([]suite, error) {
 	server := packages.sources("cmd/parley")
 	var suites []suite
 	for _, t := range targets {
-		s := suite{name: t.name, lane: t.lane, needs: t.needs, inputs: inputs{paths: t.inputs}}
+		s := suite{name: t.name, lane: t.lane, needs: t.needs, inputs: inputs{paths: slices.Concat(t.inputs, sharedInputs)}}
 		if slices.Contains(t.needs, "build") {
 			s.inputs.sources = server
 		}
@@ -126,6 +132,10 @@ func allSuites() ([]suite, error) {
 		s.inputs, err = packages.testInputs(dir)
 		if err != nil {
 			return nil, err
+		}
+		s.inputs.paths = append(s.inputs.paths, sharedInputs...)
+		if slices.Contains(treeCheckers, dir) {
+			s.inputs.paths = []string{everything}
 		}
 		if matches(computePackages, dir) {
 			s.lane = compute

@@ -1,7 +1,10 @@
 // Package testenv tells tests which form of the suite is running.
 //
-// There are three forms. `go test -short` needs nothing but Go. Plain `go test` also runs the tests whose tools are
-// installed; see Require. PARLEY_LONG=1, which `make test-long` sets, adds the long forms.
+// There are four forms, and each includes the one before. `go test -short` needs nothing but Go. Plain `go test` also runs
+// the tests whose tools are installed; see Require. PARLEY_LONG=1, which `make release-check` sets, runs the slow scenarios
+// once. PARLEY_SEARCH=1, which `make test-long` sets, repeats them with many seeds.
+//
+// Command suites finds the tests that call this package's functions, and makes the rows of both commands from them.
 package testenv
 
 import (
@@ -10,10 +13,21 @@ import (
 	"testing"
 )
 
-// Long reports whether the long forms run.
-func Long() bool { return os.Getenv("PARLEY_LONG") != "" }
+// Long reports whether the slow scenarios run.
+func Long() bool { return os.Getenv("PARLEY_LONG") != "" || searching() }
 
-// Size returns the size of a workload, such as a number of seeds, for the running form.
+func searching() bool { return os.Getenv("PARLEY_SEARCH") != "" }
+
+// Depth returns how thoroughly a test repeats one scenario in the running form, such as its number of seeds or the step
+// between injected faults.
+func Depth[T any](short, normal, search T) T {
+	if searching() {
+		return search
+	}
+	return Size(short, normal, normal)
+}
+
+// Size returns the size of a scenario for the running form. If a larger size only repeats the scenario, use Depth.
 func Size[T any](short, normal, long T) T {
 	switch {
 	case Long():

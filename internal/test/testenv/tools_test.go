@@ -18,6 +18,7 @@ func (o *outcome) Fatalf(format string, args ...any) {
 
 func TestMissingTool(t *testing.T) {
 	t.Setenv("PARLEY_LONG", "")
+	t.Setenv("PARLEY_SEARCH", "")
 	for _, c := range []struct{ required, tool, want string }{
 		{"", "no-such-tool", "skip: no-such-tool is missing; run: make tools"},
 		{"1", "no-such-tool", "fail: no-such-tool is missing; run: make tools"},

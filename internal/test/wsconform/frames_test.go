@@ -227,7 +227,7 @@ func limits() (all []exchange) {
 			add(5, i+1, fmt.Sprintf("64 KiB, %d bytes at a time", size), "5.2", chops(frame(fin|opcode, payload), size), echo, 0)
 		}
 		add(7, 1, "an empty message behind others", "5.6", [][]byte{frame(fin|opcode, ask(p, "hello")), nil, frame(fin|opcode, "")}, echoHello, 4200)
-		count := testenv.Size(50, 50, 1000)
+		count := testenv.Depth(50, 50, 1000)
 		for i, size := range sizes {
 			payload, name := askLong(p, max(size, 45))
 			add(7, i+2, fmt.Sprintf("%d messages of %d bytes", count, len(payload)), "5.4", slices.Repeat([][]byte{frame(fin|opcode, payload), nil}, count), slices.Repeat([]string{"echo " + name}, count), 0)

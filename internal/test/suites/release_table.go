@@ -1,0 +1,107 @@
+package main
+
+import (
+	"slices"
+	"strings"
+)
+
+const (
+	clusterTests = "internal/test/clustertest"
+	crashTests   = "internal/test/crashtest"
+	e2eeTests    = "internal/test/e2eetest"
+
+	scenarios  = "node clients/js/scenario/run.mjs"
+	fourShards = "PARLEY_SHARDS=4 PARLEY_NODES=6 "
+	makeTarget = "make --assume-old=build --assume-old=js " // both are built before the first row
+)
+
+// releaseTable returns the rows of `make release-check`, the most important first. Each runs scenarios that
+// `make test-all` lacks, once.
+func releaseTable(releases, browserFiles []string) []row {
+	var upgrades, clients, browsers []row
+	for _, version := range slices.Backward(releases) {
+		if version != "0.1.0" { // it has no clusters
+			upgrades = append(upgrades, row{name: "rolling-upgrade/" + version, dir: clusterTests, tests: "TestRollingUpgrade", subtest: version})
+		}
+		clients = append(clients, row{
+			name: "released-clients/" + version, dir: e2eeTests, tests: "TestReleasedClients.*|TestDevicesOfAnEarlierRelease",
+			command: "RELEASES=" + version + " RELEASED_CLIENTS_SERVER=$PARLEY_TEST_BINARY scripts/released-clients.sh",
+		})
+	}
+	for _, file := range browserFiles {
+		browsers = append(browsers, row{
+			name:    "messenger/" + strings.TrimSuffix(file, ".test.mjs"),
+			command: "cd web && LONG=1 node --test --test-reporter=spec --test-timeout=3600000 test/" + file,
+			paths:   webInputs,
+		})
+	}
+	return slices.Concat(upgrades, clients, clusterRows, []row{{name: "test-go-long", rest: true}}, browsers, laterRows)
+}
+
+var clusterRows = []row{
+	{name: "cluster-recovery", dir: clusterTests, tests: "TestRecover.*|TestNewAddresses"},
+	{name: "cluster-restore", dir: clusterTests, tests: "TestRestore.*|TestStandaloneRestoresAtStart|TestScheduleFollowsTheLeader"},
+	{name: "cluster-disks", dir: clusterTests, tests: "TestEveryLossOfDisks|TestRolledBackDisk"},
+	{name: "cluster-repair", dir: clusterTests, tests: "TestSelfRepair.*"},
+	{name: "cluster-health", dir: clusterTests, tests: "TestHealth.*|TestReadinessWhenCutOff"},
+	{name: "cluster-shards/grow", dir: clusterTests, tests: "TestGrowWithKills"},
+	{name: "cluster-shards/layouts", dir: clusterTests, tests: "TestLayout(Of|Is|Under|With).*"},
+	{name: "cluster-shards/outages", dir: clusterTests, tests: "TestShardDown|TestRegions"},
+	{name: "cluster-balancer", dir: clusterTests, tests: "TestBalancer"},
+	{name: "chart-pods", dir: clusterTests, tests: "TestHelm"},
+	{name: "chart-test", dir: "internal/test/charttest"},
+	{name: "idle-calls", dir: "internal/test/idletest"},
+}
+
+var (
+	swift      = []string{"clients/swift", "clients/mls", "docs/sdk/ios.md"}
+	phoneTests = slices.Concat(scenarioInputs, []string{"tools/js", "mls", "internal/mls", "web/test"})
+)
+
+var laterRows = []row{
+	// Calls and other browsers.
+	{name: "calls/server", command: "scripts/calls-test.sh", dir: "internal/test/apitest",
+		tests: "TestCallsAcrossShardsAfterAGatewaysUpgrade", paths: []string{"internal/livekit", "internal/leader/calls"}},
+	{name: "calls/browsers", command: "scripts/livekit.sh && make react && web/test/calls/run.sh", paths: reactInputs, rebuilds: true},
+	{name: "three-browsers", paths: webInputs,
+		command: "scripts/tools.sh browsers && npm ci --prefix web/test/engines && node --test web/test/engines/journey.mjs"},
+
+	// The race detector, on the packages for which `make test-all` has no time, and in the server's processes.
+	{name: "race/node", dir: "node", command: raceTest + "node -short"},
+	{name: "race/chat", dir: "chat", command: raceTest + "chat -short"},
+	{name: "race/rest", dir: "rest", command: raceTest + "rest -short"},
+	{name: "race/logs", dir: "logs", command: raceTest + "logs -short"},
+	{name: "race/client", dir: "client", command: raceTest + "client -short"},
+	{name: "race/faults", dir: clusterTests, command: raceServer + goTest + clusterTests + " -v -run '^TestFaults$'"},
+
+	// The SDKs.
+	{name: "scenarios", command: "PARLEY_LONG=1 " + scenarios + " --sdk go --sdk js", paths: scenarioInputs},
+	{name: "shard-suites/go", command: fourShards + scenarios + " --sdk go", paths: scenarioInputs},
+	{name: "shard-suites/js", command: fourShards + scenarios + " --sdk js", paths: scenarioInputs},
+	{name: "shard-suites/model", dir: "internal/test/model", command: fourShards + goTest + "internal/test/model"},
+	{name: "long/js-test", command: "LONG=1 node clients/js/test/run.mjs encrypted-features.test.ts", paths: scenarioInputs},
+	{name: "long/react-test", command: makeTarget + "react-test LONG=1", paths: reactInputs, rebuilds: true},
+	{name: "long/react-native-test", command: makeTarget + "react-native-test LONG=1",
+		paths: slices.Concat(phoneTests, reactNative), rebuilds: true},
+	{name: "long/kotlin-test", command: makeTarget + "kotlin-test LONG=1",
+		paths: slices.Concat(phoneTests, kotlin, []string{"docs/sdk/android.md", "scripts/kotlin-pack.sh"}), rebuilds: true},
+	{name: "long/swift-test", command: makeTarget + "swift-test LONG=1",
+		paths: slices.Concat(phoneTests, swift, []string{"scripts/swift-pack.sh", "scripts/publish"}), rebuilds: true},
+	{name: "phones-together", paths: slices.Concat(phoneTests, kotlin, swift), command: makeTarget + "kotlin-actor swift-actor && " +
+		"LONG=1 node clients/conformance/run.mjs together --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh"},
+	{name: "react-apps", command: "scripts/npm-pack.sh && node clients/react/test/new-apps.mjs", paths: reactInputs, rebuilds: true},
+
+	// Builds and release files.
+	{name: "dist-check", dir: "internal/test/deploytest", rebuilds: true,
+		command: "export PLATFORMS=${PLATFORMS:-linux/$(go env GOARCH)}; scripts/dist.sh && scripts/dist-check.sh",
+		paths:   []string{"clients", "deploy", "mls", "tools", "web", "README.md", "LICENSE", "Dockerfile"}},
+	{name: "macos-build", command: "GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/parley"},
+	{name: "mls-check", command: "scripts/mls.sh --check", paths: []string{"mls", "internal/mls"}, noServer: true},
+	{name: "site-search", command: "scripts/site.sh && node --test web/test/site-search.mjs",
+		paths: []string{"docs", "*.md", "web/test"}, noServer: true},
+
+	// A sample of the searches.
+	{name: "new-seeds/kills", dir: crashTests, tests: "TestKill", env: newSeeds + "PARLEY_KILLS=40"},
+	{name: "new-seeds/sim", dir: "internal/test/sim", tests: "TestSimulator", env: newSeeds + "PARLEY_SEEDS=400"},
+	{name: "new-seeds/cluster-sim", dir: "internal/test/clustersim", tests: "TestCluster", env: newSeeds + "PARLEY_SEEDS=150"},
+}
