@@ -12,6 +12,7 @@ const outDir = process.env.WEB_OUT ?? here("dist");
 const license = (name: string, path: string) => `\n${"=".repeat(80)}\n${name} (npm)\n\n${readFileSync(here(path), "utf8").trim()}\n`;
 // sugar-high has no license file. Its manifest names the license and the source.
 const ownLicenses = () => license("sugar-high", "../clients/react/node_modules/sugar-high/package.json") + license("oauth4webapi", "node_modules/oauth4webapi/LICENSE.md") + license("emojibase-data", "../clients/react/node_modules/emojibase-data/LICENSE")
+  + license("preact", "node_modules/preact/LICENSE") + license("qr", "../clients/react/node_modules/qr/LICENSE-MIT")
   + license("photoswipe", "../clients/react/node_modules/photoswipe/LICENSE")
   + license("exifreader, unmodified, with its source at https://github.com/mattiasw/ExifReader", "../clients/react/node_modules/exifreader/LICENSE");
 // livekit-client's file includes its dependencies. Of those, @bufbuild/protobuf has no license file.
@@ -20,12 +21,20 @@ const liveKitFiles = [
   "loglevel/LICENSE-MIT", "machina/LICENSE", "sdp/LICENSE", "sdp-transform/LICENSE", "tslib/LICENSE.txt", "webrtc-adapter/LICENSE.md",
 ];
 const liveKitLicenses = () => liveKitFiles.map((file) => license(file.replace(/\/[^/]+$/, ""), `../clients/react/node_modules/${file}`)).join("");
+const allLicenses = () => licenses() + ownLicenses() + liveKitLicenses();
 
 // The license notices of the MLS module, age, oauth4webapi and Emojibase. They are written last, so that the service worker does not cache them.
 const notices: Plugin = {
   name: "notices",
   apply: "build",
-  closeBundle: () => writeFileSync(outDir + "/THIRD_PARTY_NOTICES.txt", licenses() + ownLicenses() + liveKitLicenses()),
+  generateBundle() {
+    const listed = new Set(allLicenses().match(/^[^\s,]+(?=.* \(npm\)$)/gm));
+    for (const id of this.getModuleIds()) {
+      const name = /.*\/node_modules\/((@[^/]+\/)?[^/]+)/.exec(id)?.[1];
+      if (name && !listed.has(name)) this.error(`${name} is bundled without its license; add it in web/vite.config.ts`);
+    }
+  },
+  closeBundle: () => writeFileSync(outDir + "/THIRD_PARTY_NOTICES.txt", allLicenses()),
 };
 
 // The bundle is committed, so the same source must give the same bytes: names
