@@ -30,7 +30,7 @@ var layers = [][]string{
 	{
 		"auth", "presence", "spans", "tiering/*", "wal", "client/internal/*",
 		"internal/events/push", "internal/importer", "internal/kv", "internal/requests", "internal/runs", "internal/shed",
-		"internal/livekit", "internal/text/match",
+		"internal/access/autotls", "internal/livekit", "internal/text/match",
 		"internal/cluster/bus", "internal/cluster/directory", "internal/cluster/merge", "internal/cluster/registry",
 	},
 	// Components that need no storage engine.

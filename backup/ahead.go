@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -39,17 +40,11 @@ type logFile struct {
 // writeOffer replaces a note durably. If it cannot, as on a full disk, it removes the outdated one.
 func writeOffer(disk vfs.FS, dir, name string, note any) error {
 	path := disk.PathJoin(dir, name)
-	f, err := disk.Create(path+".new", vfs.WriteCategoryUnspecified)
-	if err == nil {
-		err = errors.Join(json.NewEncoder(f).Encode(note), f.Sync(), f.Close())
-	}
-	if err == nil {
-		err = disk.Rename(path+".new", path)
-	}
+	err := durable.Replace(disk, path, ".new", func(w io.Writer) error { return json.NewEncoder(w).Encode(note) })
 	if err != nil {
-		err = errors.Join(err, disk.RemoveAll(path))
+		return errors.Join(err, disk.RemoveAll(path), durable.SyncDir(disk, dir))
 	}
-	return errors.Join(err, durable.SyncDir(disk, dir))
+	return nil
 }
 
 // Ahead reports whether a location has changes that a standalone server's data directory lacks, because that was rolled

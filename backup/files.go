@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/tiering/object"
@@ -101,13 +99,9 @@ func (r *restore) replace(ctx context.Context, path, from string) error {
 	if err != nil {
 		return err
 	}
-	h, err := r.fs.Create(path+".new", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return errors.Join(err, body.Close())
-	}
-	_, err = io.Copy(h, body) // to its end, where the store checks it
-	if err := errors.Join(err, h.Sync(), h.Close(), body.Close()); err != nil {
-		return errors.Join(err, r.fs.Remove(path+".new"))
-	}
-	return errors.Join(r.fs.Rename(path+".new", path), r.sync(r.fs.PathDir(path)))
+	err = durable.Replace(r.fs, path, ".new", func(w io.Writer) error {
+		_, err := io.Copy(w, body) // to its end, where the store checks it
+		return err
+	})
+	return errors.Join(err, body.Close())
 }

@@ -188,13 +188,5 @@ func trimRevocations(fs vfs.FS, path string, before int64) (replaced bool, err e
 	if !replaced {
 		return false, nil
 	}
-	f, err = fs.Create(path+".new", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return false, err
-	}
-	_, err = f.Write(kept)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return false, err
-	}
-	return true, fs.Rename(path+".new", path)
+	return true, durable.Replace(fs, path, ".new", durable.Bytes(kept))
 }

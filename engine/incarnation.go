@@ -109,29 +109,21 @@ func IncarnationBegan(fs vfs.FS, dir string) (time.Time, error) {
 // it is renamed, and puts it in place at once.
 func newIncarnation(fs vfs.FS, dir, name string, random io.Reader) (parley.Incarnation, error) {
 	path := fs.PathJoin(dir, name)
-	f, err := fs.Create(path+".new", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return 0, err
-	}
-	made := identify(fs, path+".new")
 	var b [incarnationSize]byte
 	copy(b[:], incarnationMagic)
 	binary.LittleEndian.PutUint32(b[8:], incarnationVersion)
 	if _, err := io.ReadFull(random, b[16:24]); err != nil {
-		return 0, errors.Join(err, f.Close())
+		return 0, err
 	}
-	binary.LittleEndian.PutUint64(b[24:], made.inode)
-	binary.LittleEndian.PutUint64(b[32:], made.birth)
-	binary.LittleEndian.PutUint32(b[12:], incarnationSum(b[:]))
 	given := parley.Incarnation(binary.LittleEndian.Uint64(b[16:]))
-	_, err = f.Write(b[:])
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return 0, err
-	}
-	if err := fs.Rename(path+".new", path); err != nil {
-		return 0, err
-	}
-	return given, durable.SyncDir(fs, dir)
+	return given, durable.Replace(fs, path, ".new", func(w io.Writer) error {
+		made := identify(fs, path+".new")
+		binary.LittleEndian.PutUint64(b[24:], made.inode)
+		binary.LittleEndian.PutUint64(b[32:], made.birth)
+		binary.LittleEndian.PutUint32(b[12:], incarnationSum(b[:]))
+		_, err := w.Write(b[:])
+		return err
+	})
 }
 
 func incarnationSum(b []byte) uint32 {

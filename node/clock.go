@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/clock"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/durable"
 )
 
 const (
@@ -139,7 +140,7 @@ func (w *clockWatch) save() {
 	defer w.saving.Unlock()
 	b, err := json.Marshal(w.monitor.Record(clock.BootID()))
 	if err == nil {
-		err = replaceFile(filepath.Join(w.data, clockFile), b)
+		err = durable.ReplacePrivate(filepath.Join(w.data, clockFile), ".new", durable.Bytes(b))
 	}
 	if err != nil {
 		w.logger.Warn("cannot store the clock's record; retrying later", "file", clockFile, "err", err)
@@ -213,17 +214,4 @@ func (r *Replica) timestampsAhead() (ahead time.Duration) {
 		ahead = max(ahead, r.clock.timestampsAhead(s.Engine()))
 	}
 	return ahead
-}
-
-// replaceFile never leaves half a file. After a power cut it may leave the previous one.
-func replaceFile(name string, b []byte) error {
-	f, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
 }

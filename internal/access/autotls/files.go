@@ -16,6 +16,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/parleychat/parley/internal/durable"
 )
 
 // File returns the path of the PEM file with the private key and the certificate chain. One rename replaces both.
@@ -99,13 +101,5 @@ func withCertificate(keyPEM, der []byte) []byte {
 
 // replaceFile writes a private file. After a power cut it has its old or its new contents.
 func replaceFile(path string, contents []byte) error {
-	f, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(contents)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	return durable.ReplacePrivate(path, ".tmp", durable.Bytes(contents))
 }

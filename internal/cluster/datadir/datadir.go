@@ -1,13 +1,10 @@
 package datadir
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/durable"
@@ -62,17 +59,5 @@ func HasShards(data string) bool {
 
 // WritePrivate replaces a file atomically and durably, with mode 0600.
 func WritePrivate(dir, name string, content []byte) error {
-	path := filepath.Join(dir, name)
-	f, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return durable.SyncDir(vfs.Default, dir)
+	return durable.ReplacePrivate(filepath.Join(dir, name), ".tmp", durable.Bytes(content))
 }

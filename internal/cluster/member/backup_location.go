@@ -2,10 +2,12 @@ package member
 
 import (
 	"encoding/json"
-	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/parleychat/parley/internal/durable"
 )
 
 const backupLocationFile = "backup-location.json"
@@ -31,14 +33,7 @@ func SetBackupLocation(data string, l BackupLocation) error {
 	if l.URL == "" {
 		return os.RemoveAll(path)
 	}
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(json.NewEncoder(f).Encode(l), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	return durable.ReplacePrivate(path, ".new", func(w io.Writer) error { return json.NewEncoder(w).Encode(l) })
 }
 
 // forgetBackupsOfOriginal removes the record from a directory that may be a copy. A restore of

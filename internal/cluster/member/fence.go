@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"os"
 	"slices"
 	"sync"
@@ -212,15 +213,5 @@ func (d *dataDirectory) readJSON(name string, v any) error {
 
 // writeJSON replaces a file atomically and durably.
 func (d *dataDirectory) writeJSON(name string, v any) error {
-	f, err := os.OpenFile(d.join(name+".new"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(json.NewEncoder(f).Encode(v), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), d.join(name)); err != nil {
-		return err
-	}
-	return durable.SyncDir(vfs.Default, d.path)
+	return durable.ReplacePrivate(d.join(name), ".new", func(w io.Writer) error { return json.NewEncoder(w).Encode(v) })
 }

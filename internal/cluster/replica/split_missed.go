@@ -54,18 +54,8 @@ func reserveID(fs vfs.FS, marker string, heir ID) (bool, error) {
 	} else if !errors.Is(err, os.ErrNotExist) {
 		return false, err
 	}
-	f, err = fs.Create(marker+".new", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return false, err
-	}
-	_, err = f.Write([]byte(heir.String()))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return false, err
-	}
-	if err := fs.Rename(marker+".new", marker); err != nil {
-		return false, err
-	}
-	return true, durable.SyncDir(fs, fs.PathDir(marker))
+	err = durable.Replace(fs, marker, ".new", durable.Bytes([]byte(heir.String())))
+	return err == nil, err
 }
 
 // childMarker returns the file whose existence says that this member's ID was used in a child.

@@ -134,15 +134,5 @@ func EnsureVAPIDKey(dir string) (string, error) {
 	if err := durable.MakeDir(vfs.Default, dir); err != nil {
 		return "", err
 	}
-	f, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return "", err
-	}
-	if err := errors.Join(pem.Encode(f, &pem.Block{Type: "PRIVATE KEY", Bytes: der}), f.Sync(), f.Close()); err != nil {
-		return "", err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return "", err
-	}
-	return path, durable.SyncDir(vfs.Default, dir)
+	return path, durable.ReplacePrivate(path, ".tmp", durable.Bytes(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
 }
