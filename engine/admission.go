@@ -128,7 +128,7 @@ const shrinkEvery = 100 // milliseconds
 // it in memory. Where too many wait, one that would wait too is refused.
 func (e *Engine) admit(b *Batch) (waits, ends int, err error) {
 	crowded := e.waiting.Load() > int64(e.opts.WaitingMax)
-	ahead := placesAhead{e: e, cmds: b.Commands}
+	ahead := placesAhead{e: e, batch: b, cmds: b.Commands}
 	ahead.begin()
 	for i, group := 0, 0; i < len(b.Commands); i++ {
 		for ; group <= i/prefetchTogether; group++ { // each step needs the results of the previous one
@@ -136,7 +136,7 @@ func (e *Engine) admit(b *Batch) (waits, ends int, err error) {
 		}
 		c := &b.Commands[i]
 		c.place, c.beside, c.standing = nil, nil, ready
-		id, ok := e.machine.Conversation(c)
+		id, ok := e.conversationOf(b, i)
 		if !ok {
 			continue
 		}
@@ -162,7 +162,7 @@ func (e *Engine) admit(b *Batch) (waits, ends int, err error) {
 		} else if c.standing == ended {
 			ends++
 		}
-		for c.standing == ready && i+1 < len(b.Commands) && e.admitAfter(b, c, &b.Commands[i+1]) {
+		for c.standing == ready && i+1 < len(b.Commands) && e.admitAfter(b, c, i+1) {
 			if i++; !e.prepare(p, b, i) {
 				ends++
 			}
@@ -174,11 +174,12 @@ func (e *Engine) admit(b *Batch) (waits, ends int, err error) {
 
 // admitAfter pins the conversation of a ready command for a later one, if that needs no other row.
 // A run thus takes one lock and one search. The partition is locked.
-func (e *Engine) admitAfter(b *Batch, first, c *Command) bool {
+func (e *Engine) admitAfter(b *Batch, first *Command, i int) bool {
+	c := &b.Commands[i]
 	if c.Partition != first.Partition {
 		return false
 	}
-	if id, ok := e.machine.Conversation(c); !ok || id != first.place.id || (e.companions != nil && e.companions(c, &b.ids) > 0) {
+	if id, ok := e.conversationOf(b, i); !ok || id != first.place.id || (e.companions != nil && e.companions(c, &b.ids) > 0) {
 		return false
 	}
 	c.place, c.beside, c.standing = first.place, nil, ready

@@ -57,6 +57,8 @@ type Batch struct {
 	// Options.RowsMax is reached.
 	Grows bool
 
+	conversations []parley.ConversationID // of each command, or nil; see enginehook.SetConversations
+
 	ids     [WideCompanionsMax]parley.ConversationID // for Append
 	asked   time.Duration                            // Asked, or when Append was called
 	term    uint64                                   // if not 0, the batch is taken only in this term of a replica

@@ -23,6 +23,7 @@ const prefetchTogether = 16
 // admitted, and with what the step before has brought.
 type placesAhead struct {
 	e       *Engine
+	batch   *Batch
 	cmds    []Command
 	entries [4][prefetchTogether]uint64 // of the tables, by the number of the group
 }
@@ -60,7 +61,7 @@ func (a *placesAhead) seek(group int) {
 	cmds := a.group(group)
 	for i := range cmds {
 		c, hash := &cmds[i], uint64(0)
-		if id, ok := a.e.machine.Conversation(c); ok {
+		if id, ok := a.e.conversationOf(a.batch, group*prefetchTogether+i); ok {
 			hash = hashOf(&id)
 			table := *a.e.partitions[c.Partition].conversations.shown.Load()
 			prefetch.Line(prefetch.Address(&table[hash&uint64(len(table)-1)]))

@@ -80,21 +80,7 @@ func (m *machine) trim(tx *engine.Tx, log *engine.Conversation, through parley.S
 // Conversation implements engine.Machine.
 func (m *machine) Conversation(c *engine.Command) (parley.ConversationID, bool) {
 	name, _, _, ok := parseBody(c)
-	if ok && c.Index == 0 { // not logged yet, so it comes from encode
-		return parley.ConversationID(c.Body[len(c.Body):cap(c.Body)]), true
-	}
 	return m.id(name), ok
-}
-
-// encode appends a command's body and its log's ID to buffer. The engine asks for the ID several times before it
-// logs the command, and Conversation then finds it in the body's spare capacity, without hashing the name again.
-func (m *machine) encode(buffer []byte, c *command) (grown, body []byte, id parley.ConversationID) {
-	start := len(buffer)
-	buffer = c.appendBody(buffer)
-	id = m.id(buffer[start+1:][:len(c.name)])
-	end := len(buffer)
-	buffer = append(buffer, id[:]...)
-	return buffer, buffer[start:end], id
 }
 
 // Repeats implements engine.Machine: all records of a log begin with its name.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/enginehook"
 )
 
 const (
@@ -21,11 +22,14 @@ const (
 	retryPauseMax  = 16 * time.Millisecond
 )
 
+var setConversations = enginehook.SetConversations.(func(*engine.Batch, []parley.ConversationID))
+
 // writer passes one caller's commands to the engine. Writers are pooled, so that an append does not allocate.
 type writer struct {
 	batch   engine.Batch
 	bodies  []byte
-	indexes []int // of the batch's commands among the caller's
+	ids     []parley.ConversationID // of the batch's commands, so that the engine does not hash their names again
+	indexes []int                   // of the batch's commands among the caller's
 	done    chan struct{}
 }
 
@@ -65,11 +69,12 @@ func (s *Store) encode(w *writer, commands []command, results []Result) (n int) 
 			results[n].Err = err
 			continue
 		}
-		bodies, body, id := s.machine.encode(w.bodies, c)
-		w.bodies = bodies
-		encoded := engine.Command{Kind: c.kind, Version: commandVersion, Body: body}
+		start := len(w.bodies)
+		w.bodies = c.appendBody(w.bodies)
+		encoded := engine.Command{Kind: c.kind, Version: commandVersion, Body: w.bodies[start:]}
+		id, _ := s.machine.Conversation(&encoded)
 		encoded.Partition = s.engine.Partition(parley.DefaultTenant, id)
-		w.batch.Commands, w.indexes = append(w.batch.Commands, encoded), append(w.indexes, n)
+		w.batch.Commands, w.ids, w.indexes = append(w.batch.Commands, encoded), append(w.ids, id), append(w.indexes, n)
 	}
 	return n
 }
@@ -89,6 +94,7 @@ func (s *Store) commit(ctx context.Context, w *writer, commands []command, resul
 		if err := cmp.Or(context.Cause(s.running), ctx.Err()); err != nil {
 			return err
 		}
+		setConversations(&w.batch, w.ids)
 		if err := s.engine.Append(&w.batch); errors.Is(err, parley.Overloaded) {
 			continue
 		} else if err != nil {
@@ -108,10 +114,10 @@ func (s *Store) commit(ctx context.Context, w *writer, commands []command, resul
 				results[i] = commands[i].result(r)
 				continue
 			}
-			w.batch.Commands[left], w.indexes[left] = w.batch.Commands[at], i
+			w.batch.Commands[left], w.ids[left], w.indexes[left] = w.batch.Commands[at], w.ids[at], i
 			left++
 		}
-		w.batch.Commands, w.indexes = w.batch.Commands[:left], w.indexes[:left]
+		w.batch.Commands, w.ids, w.indexes = w.batch.Commands[:left], w.ids[:left], w.indexes[:left]
 	}
 	return nil
 }
