@@ -13,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/bench/sockets"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // gatewayRun is one target under load, once.
@@ -266,12 +267,8 @@ func (r *gatewayRun) flaw(n int, format string, args ...any) {
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
+	timing.Sleep(ctx, d)
+	return context.Cause(ctx)
 }
 
 // connect has everybody log in, and then conversations made.

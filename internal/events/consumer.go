@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Sink receives the events of a consumer, one batch at a time and in order.
@@ -132,7 +133,7 @@ func (r *runner) run(ctx context.Context) {
 		case reader.through != a.after || a.failures > 0:
 			r.advance(reader, &a)
 			if !reader.full {
-				sleep(ctx, linger)
+				timing.Sleep(ctx, linger)
 			}
 		case reader.oldest != 0: // held back
 			r.pause(ctx, nil, min(max(time.UnixMicro(reader.oldest).Add(r.Delay).Sub(r.hub.opts.Now()), linger), r.Delay))
@@ -279,17 +280,5 @@ func (r *runner) pause(ctx context.Context, ready <-chan struct{}, d time.Durati
 	case <-t.C:
 	case <-r.moved:
 	case <-ctx.Done():
-	}
-}
-
-// sleep reports false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

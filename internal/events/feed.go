@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // The limits of a page of the pull feed.
@@ -109,7 +110,7 @@ func (h *Hub) await(ctx context.Context, r *reader, sel *selection, wait time.Du
 			return err
 		}
 		sel.after = r.through
-		if (!r.full && (!h.awaitChange(ctx, sel.after) || !sleep(ctx, linger))) || ctx.Err() != nil {
+		if (!r.full && (!h.awaitChange(ctx, sel.after) || !timing.Sleep(ctx, linger))) || ctx.Err() != nil {
 			return nil
 		}
 	}

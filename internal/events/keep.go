@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 // keep stores positions and trims the outbox until ctx ends.
 func (h *Hub) keep(ctx context.Context) {
 	h.dropForeignCursors(ctx)
-	for sleep(ctx, keepEvery) {
+	for timing.Sleep(ctx, keepEvery) {
 		last := h.last()
 		h.saving.Lock()
 		err := errors.Join(h.sync(ctx), h.save(ctx), h.trim(ctx))

@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Each shard has its own outbox and runs every consumer on it. The halves of a split start with
@@ -106,7 +107,7 @@ func (h *Hub) enableOthers(ctx context.Context) bool {
 // spread turns the other shards' outboxes on once this shard needs them. The hubs of a node take
 // turns, so that usually only the first makes any calls.
 func (h *Hub) spread(ctx context.Context) {
-	for needed := false; sleep(ctx, keepEvery); {
+	for needed := false; timing.Sleep(ctx, keepEvery); {
 		needed = needed || h.opts.Everywhere()
 		if !needed {
 			select {

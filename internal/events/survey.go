@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A page of the feed begins with a survey: one call to each node, which answers for all shards that it
@@ -138,7 +139,7 @@ func (h *Hub) serveSurvey(ctx context.Context, q Query) (s stretch, err error) {
 // awaitHead returns when a quiet head has changed, or ctx has ended.
 func (h *Hub) awaitHead(ctx context.Context, f Filter, x head) {
 	for ok := true; ok && x.quiet(); x, ok = h.peek(f, x.Cursor) {
-		if !h.awaitChange(ctx, positionOf(x.Cursor)) || !sleep(ctx, linger) {
+		if !h.awaitChange(ctx, positionOf(x.Cursor)) || !timing.Sleep(ctx, linger) {
 			return
 		}
 	}

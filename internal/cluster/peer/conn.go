@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -129,17 +131,8 @@ func abort(conn net.Conn) {
 	_ = conn.Close() // nothing depends on it
 }
 
-// Sleep waits for a duration, and reports false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
+// Sleep is timing.Sleep.
+func Sleep(ctx context.Context, d time.Duration) bool { return timing.Sleep(ctx, d) }
 
 // release returns the connection for another protocol. It is closed when ctx ends.
 func (c *Conn) release(ctx context.Context) net.Conn {

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Cluster is what the controller observes and changes.
@@ -128,7 +129,7 @@ func Start(o Options) *Controller {
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.running.Go(func() {
-		for warned := time.Now(); c.ctx.Err() == nil; sleep(c.ctx, 2*pollEvery) {
+		for warned := time.Now(); c.ctx.Err() == nil; timing.Sleep(c.ctx, 2*pollEvery) {
 			err := c.load()
 			if err == nil {
 				close(c.loaded)
@@ -149,13 +150,6 @@ func (c *Controller) Close() {
 	c.cancel()
 	c.mu.Unlock()
 	c.running.Wait()
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 // load reads the plan, or makes the first one.
@@ -285,7 +279,7 @@ func (c *Controller) replace(ctx context.Context, p *plan) {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	for ctx.Err() == nil && c.store(p) != nil { // which ends ctx
-		sleep(ctx, retryMax)
+		timing.Sleep(ctx, retryMax)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Observation is the cluster at one time.
@@ -66,7 +67,7 @@ func (c *Controller) observe(ctx context.Context, l *Layout, more ...string) *Ob
 	ctx, cancel := context.WithTimeout(ctx, observeMax)
 	defer cancel()
 	for c.opts.Cluster.Map() == nil && ctx.Err() == nil { // not even this node has answered yet
-		sleep(ctx, pollEvery)
+		timing.Sleep(ctx, pollEvery)
 	}
 	o := c.opts.Cluster.Observe(ctx, append(l.addresses(), without(more, []string{""})...))
 	return &o

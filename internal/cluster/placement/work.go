@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // work carries out one plan.
@@ -48,7 +49,7 @@ func (w *work) drive(ctx context.Context, r shard.Range, split bool) {
 		turn = false
 	}
 	defer yield()
-	for ; ctx.Err() == nil; sleep(ctx, pause) {
+	for ; ctx.Err() == nil; timing.Sleep(ctx, pause) {
 		s, err := w.poll(ctx, r.From, turn)
 		if m := w.opts.Cluster.Map(); err != nil && m != nil {
 			s.To = m.Owner(r.From).To
@@ -153,7 +154,7 @@ func (w *work) do(ctx context.Context, step Step) {
 func (w *work) awaitLeader(ctx context.Context, id shard.ID) {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
-	for ; ctx.Err() == nil; sleep(ctx, pollEvery) {
+	for ; ctx.Err() == nil; timing.Sleep(ctx, pollEvery) {
 		if _, err := w.state(ctx, id); err == nil {
 			return
 		}

@@ -122,13 +122,3 @@ func (c *client) close() {
 	c.cancel()
 	c.CloseAllowingRebalance()
 }
-
-// sleep reports false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

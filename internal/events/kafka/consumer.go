@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -100,7 +102,7 @@ func (c *Consumer) backOff(ctx context.Context, failures int, err error) bool {
 	if failures&(failures+1) == 0 {
 		c.cluster.logger.Warn("cannot consume from Kafka; retrying", "topic", c.topic.name, "group", c.group, "failures", failures+1, "err", err)
 	}
-	return sleep(ctx, min(retryMin<<min(failures, 10), retryMax))
+	return timing.Sleep(ctx, min(retryMin<<min(failures, 10), retryMax))
 }
 
 func (c *Consumer) join(ctx context.Context) error {

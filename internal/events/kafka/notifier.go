@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A backlog is read no faster than the local queue drains, because a full queue drops notifications.
@@ -100,7 +101,7 @@ func (n *notifier) handle(ctx context.Context, records []*kgo.Record) (skipped d
 // that is stuck, because one provider that hangs must not delay the others.
 func (n *notifier) awaitDrain(ctx context.Context) push.Stats {
 	s := n.stats()
-	for waited := time.Duration(0); s.Active > queuedMax && waited < drainMax && sleep(ctx, drainCheck); waited += drainCheck {
+	for waited := time.Duration(0); s.Active > queuedMax && waited < drainMax && timing.Sleep(ctx, drainCheck); waited += drainCheck {
 		before := s.Active
 		s = n.stats()
 		if s.Active >= before {

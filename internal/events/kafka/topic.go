@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // topic is a name, and the settings for creating the topic if it is missing.
@@ -35,7 +37,7 @@ func (t topic) ensure(ctx context.Context, c *client) (int, error) {
 			return 0, fmt.Errorf("it does not exist, and creating it failed; create it or grant the Create permission: %w", err)
 		}
 	}
-	for (errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.LeaderNotAvailable)) && sleep(ctx, 50*time.Millisecond) {
+	for (errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.LeaderNotAvailable)) && timing.Sleep(ctx, 50*time.Millisecond) {
 		n, err = t.describe(ctx, c) // brokers learn of a new topic a moment later
 	}
 	return n, err

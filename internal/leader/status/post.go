@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A node has an inbox for each node whose leaders subscribe to its users. One poll of the inbox
@@ -138,7 +139,7 @@ func (p *post) isIdle(b *inbox, now time.Time) bool {
 
 // check confirms the leaders that have subscriptions, and drops idle ones, until none is left.
 func (p *post) check() {
-	for round := time.Duration(1); sleep(p.node.Context(), pollWait); round++ {
+	for round := time.Duration(1); timing.Sleep(p.node.Context(), pollWait); round++ {
 		p.mu.Lock()
 		publishers := slices.Collect(maps.Keys(p.publishers))
 		p.checking = len(publishers) > 0

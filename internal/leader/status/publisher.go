@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A subscriber makes its update calls one at a time, so it receives each user's changes in
@@ -92,16 +93,6 @@ func startPublisher(s *Source) *publisher {
 	return p
 }
 
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -176,7 +167,7 @@ func (p *publisher) serveUpdate(ctx context.Context, q update) (changes, error) 
 	if own := p.opts.Peers.Own(); q.Home != own {
 		return changes{}, fmt.Errorf("%w: the shard has the partitions %v, not %v", parley.Unavailable, own, q.Home)
 	}
-	if q.Recovering && !sleep(ctx, time.Until(p.settled)) {
+	if q.Recovering && !timing.Sleep(ctx, time.Until(p.settled)) {
 		return changes{}, ctx.Err()
 	}
 	users, reply, err := p.apply(&q)

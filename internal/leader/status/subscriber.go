@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // retryPause separates two attempts to subscribe.
@@ -152,7 +153,7 @@ func (s *subscriber) run(h *home) {
 		recovering = err != nil
 		if recovering {
 			s.fail(h)
-			if !sleep(s.ctx, retryPause) || mutant.On(mutant.LeaderSubscribesOnce) {
+			if !timing.Sleep(s.ctx, retryPause) || mutant.On(mutant.LeaderSubscribesOnce) {
 				return
 			}
 		}

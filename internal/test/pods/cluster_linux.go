@@ -19,6 +19,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Release is the name of the Helm release.
@@ -69,7 +70,7 @@ func Start(t *testing.T, o Options) *Cluster {
 	}
 	k.running.Go(func() { k.serveDNS(dns) })
 	k.running.Go(func() {
-		for sleep(t.Context(), 50*time.Millisecond) {
+		for timing.Sleep(t.Context(), 50*time.Millisecond) {
 			k.reconcile()
 		}
 	})
@@ -79,14 +80,6 @@ func Start(t *testing.T, o Options) *Cluster {
 		k.saveLogs()
 	})
 	return k
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }
 
 func (k *Cluster) saveLogs() {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // restartAfter is the pause before a container that has ended is started again.
@@ -80,7 +81,7 @@ func (p *pod) run() (err error) {
 		p.k.mu.Lock()
 		p.k.restarts++
 		p.k.mu.Unlock()
-		if !sleep(p.ctx, restartAfter) {
+		if !timing.Sleep(p.ctx, restartAfter) {
 			return nil
 		}
 	}
@@ -184,7 +185,7 @@ func (p *pod) repeat(ctx context.Context, r *probe, result func(passed bool) boo
 			failures = 0
 		}
 		decided := failures == 0 || failures >= cmp.Or(r.Threshold, 3)
-		if ctx.Err() != nil || (decided && !result(err == nil)) || !sleep(ctx, time.Duration(cmp.Or(r.Period, 10))*time.Second) {
+		if ctx.Err() != nil || (decided && !result(err == nil)) || !timing.Sleep(ctx, time.Duration(cmp.Or(r.Period, 10))*time.Second) {
 			return
 		}
 	}

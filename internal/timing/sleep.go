@@ -1,0 +1,17 @@
+package timing
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits for a duration or until ctx ends. It returns false if ctx has ended.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
