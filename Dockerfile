@@ -6,13 +6,14 @@ COPY . .
 ARG TARGETOS TARGETARCH VERSION
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH \
     go build -trimpath -ldflags "-s -w -X main.buildVersion=$VERSION" -o /out/parley ./cmd/parley \
+    && scripts/notices.sh /out/parley >/out/THIRD_PARTY_NOTICES \
     && mkdir /out/data /out/root && mkdir -m 1777 /out/root/tmp
 
 FROM scratch
 COPY --from=build /out/root/ /
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/parley /parley
-COPY mls/THIRD_PARTY_NOTICES /THIRD_PARTY_NOTICES
+COPY --from=build /src/LICENSE /out/THIRD_PARTY_NOTICES /
 COPY --from=build --chown=65532:65532 /out/data /data
 USER 65532:65532
 ENV PARLEY_DATA=/data PARLEY_LISTEN=0.0.0.0:8080

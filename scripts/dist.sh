@@ -22,8 +22,8 @@ trap 'rm -rf "$stage"' EXIT
 rm -rf dist
 mkdir -p dist "$stage/files/completions"
 
-cp LICENSE mls/THIRD_PARTY_NOTICES README.md deploy/parley.yaml deploy/systemd/parley.service "$stage/files"
-$go build -o "$stage/parley" ./cmd/parley
+cp LICENSE README.md deploy/parley.yaml deploy/systemd/parley.service "$stage/files"
+$go build -trimpath -ldflags "-s -w" -o "$stage/parley" ./cmd/parley
 for shell in bash zsh fish; do
 	"$stage/parley" completion $shell >"$stage/files/completions/parley.$shell"
 done
@@ -33,6 +33,7 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
 	name=parley_${VERSION}_${os}_$arch
 	cp -r "$stage/files" "$stage/$name"
 	GOOS=$os GOARCH=$arch $go build -trimpath -ldflags "-s -w -X main.buildVersion=v$VERSION" -o "$stage/$name/parley" ./cmd/parley
+	scripts/notices.sh "$stage/$name/parley" >"$stage/$name/THIRD_PARTY_NOTICES"
 	tar --create --directory "$stage" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX \
 		--mtime="@$SOURCE_DATE_EPOCH" "$name" | gzip -n >"dist/$name.tar.gz"
 	if [ "$os" = linux ]; then

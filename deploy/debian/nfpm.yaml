@@ -18,7 +18,7 @@ contents:
   - {src: deploy/parley.yaml, dst: /etc/parley/parley.yaml, type: config}
   - {src: deploy/systemd/parley.service, dst: /lib/systemd/system/parley.service}
   - {src: LICENSE, dst: /usr/share/doc/parley/copyright}
-  - {src: mls/THIRD_PARTY_NOTICES, dst: /usr/share/doc/parley/THIRD_PARTY_NOTICES}
+  - {src: "${FILES}/THIRD_PARTY_NOTICES", dst: /usr/share/doc/parley/THIRD_PARTY_NOTICES, expand: true}
   - {src: "${FILES}/completions/parley.bash", dst: /usr/share/bash-completion/completions/parley, expand: true}
   - {src: "${FILES}/completions/parley.zsh", dst: /usr/share/zsh/vendor-completions/_parley, expand: true}
   - {src: "${FILES}/completions/parley.fish", dst: /usr/share/fish/vendor_completions.d/parley.fish, expand: true}
