@@ -14,7 +14,11 @@ env:
   TAG: ${{ github.ref_name }}
 
 jobs:
-  # Only the builds and the samples run the code of dependencies. They have no secrets and can write nothing.
+  # Only the tests, the builds and the samples run the code of dependencies. They have no secrets and can write nothing.
+  test:
+    uses: ./.github/workflows/test.yml
+    permissions: {contents: read}
+
   # The runner's image sets ANDROID_NDK_HOME, with which `make dist` compiles the MLS module for Android.
   build:
     runs-on: ubuntu-24.04
@@ -100,11 +104,32 @@ jobs:
           xcodebuild -workspace "ios/$name.xcworkspace" -scheme "$name" \
             -destination 'generic/platform=iOS Simulator' CODE_SIGNING_ALLOWED=NO build
 
-  # The server is published first, once every build has ended. A failed sample withholds only its own SDK.
+  macos-archive:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        include: [{arch: arm64, runner: macos-26}, {arch: amd64, runner: macos-15-intel}]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 10
+    steps:
+      - *dist
+      - run: tar -xzf "dist/parley_${TAG#v}_darwin_${{ matrix.arch }}.tar.gz" --strip-components 1
+      - name: Start the server, load the messenger, and stop the server
+        run: |
+          ./parley serve --dev &
+          curl --fail --retry 60 --retry-delay 1 --retry-all-errors http://127.0.0.1:8080/readyz
+          curl --fail --output /dev/null http://127.0.0.1:8080/
+          kill $!
+          wait $!
+
+  # The server is published first, once every test and build has ended. A failed sample withholds only its own SDK.
   # Without its "if", each job from here on would be skipped after any earlier failure, even that of an indirect need.
   github:
-    needs: [build, image-build, android-sample, ios-sample, expo-sample]
-    if: ${{ !cancelled() && needs.build.result == 'success' && needs.image-build.result == 'success' }}
+    needs: [test, build, image-build, macos-archive, android-sample, ios-sample, expo-sample]
+    if: >-
+      !cancelled() && needs.test.result == 'success' && needs.build.result == 'success'
+      && needs.image-build.result == 'success' && needs.macos-archive.result == 'success'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release

@@ -41,7 +41,7 @@ func TestWhatAFailureWithholds(t *testing.T) {
 	if strings.Contains(string(text), "NPM_TOKEN") {
 		t.Error("the workflow must publish to npm as a trusted publisher")
 	}
-	builds := strings.Fields("build image-build android-sample ios-sample expo-sample")
+	builds := strings.Fields("test build image-build macos-archive android-sample ios-sample expo-sample")
 	for name := range file.Jobs {
 		for _, build := range builds {
 			if !slices.Contains(builds, name) && !slices.Contains(file.Jobs.before(name), build) {
@@ -51,7 +51,7 @@ func TestWhatAFailureWithholds(t *testing.T) {
 	}
 	const all = "github image chart npm npm-react-native pypi maven swift go"
 	for failing, want := range map[string]string{
-		"nothing": "", "build": all, "image-build": all, "github": all,
+		"nothing": "", "test": all, "build": all, "image-build": all, "macos-archive": all, "github": all,
 		"android-sample": "maven", "ios-sample": "swift", "expo-sample": "npm-react-native",
 		"npm": "npm npm-react-native", "image": "image chart", "pypi": "pypi", "maven": "maven", "swift": "swift", "go": "go",
 	} {
