@@ -4,9 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
-	"runtime"
-	"runtime/debug"
 	"sync"
 	"testing"
 	"time"
@@ -130,18 +127,14 @@ func checkBooks(t testing.TB, s *Server, b *backend) {
 	}
 }
 
-// resident is the memory of this process, without garbage.
-func resident(t *testing.T) int64 {
-	t.Helper()
-	runtime.GC() // what pools held is given back by the second
-	debug.FreeOSMemory()
-	b, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		t.Fatal(err)
+// nbioOf is the connection of a user's session, if it is open.
+func nbioOf(s *Server, name string) *nbioConn {
+	for _, c := range s.registry.of(user(name)) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if conn, ok := c.conn.(*nbioConn); ok {
+			return conn
+		}
 	}
-	var size, pages int64
-	if _, err := fmt.Sscan(string(b), &size, &pages); err != nil {
-		t.Fatal(err)
-	}
-	return pages * int64(os.Getpagesize())
+	return nil
 }

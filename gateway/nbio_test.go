@@ -1,9 +1,17 @@
+//go:build linux
+
 package gateway
 
 import (
+	"errors"
+	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
+	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -85,18 +93,6 @@ func TestKernelHoldsLittle(t *testing.T) {
 	}
 }
 
-// nbioOf is the connection of a user's session, if it is open.
-func nbioOf(s *Server, name string) *nbioConn {
-	for _, c := range s.registry.of(user(name)) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if conn, ok := c.conn.(*nbioConn); ok {
-			return conn
-		}
-	}
-	return nil
-}
-
 // pair is a connection with a client of the binary subprotocol at one end.
 func pair(t *testing.T) (*client, *net.TCPConn) {
 	t.Helper()
@@ -133,4 +129,115 @@ func fillBelow(t *testing.T, fd int) {
 			return
 		}
 	}
+}
+
+// TestDescriptorsAreNotInherited looks at every descriptor of the process: those
+// of sockets must be closed in child processes.
+func TestDescriptorsAreNotInherited(t *testing.T) {
+	_, _, addr := newServer(t, Options{})
+	c := dial(t, addr, "ann", wire.Binary)
+	c.request(getState(1))
+	c.answer(1)
+	entries, err := os.ReadDir("/proc/self/fd")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sockets := 0
+	for _, e := range entries {
+		target, err := os.Readlink("/proc/self/fd/" + e.Name())
+		if err != nil || !strings.HasPrefix(target, "socket:") {
+			continue
+		}
+		sockets++
+		var fd uintptr
+		fmt.Sscan(e.Name(), &fd)
+		if flags, _, errno := syscall.Syscall(syscall.SYS_FCNTL, fd, syscall.F_GETFD, 0); errno == 0 && flags&syscall.FD_CLOEXEC == 0 {
+			t.Errorf("descriptor %d (%s) is inherited", fd, target)
+		}
+	}
+	if sockets < 4 {
+		t.Errorf("only %d sockets found", sockets)
+	}
+}
+
+// fewDescriptors is set in the environment of TestDescriptorsRunOut's other half.
+const fewDescriptors = "PARLEY_FEW_DESCRIPTORS"
+
+// TestDescriptorsRunOut runs its other half in a process with few descriptors.
+func TestDescriptorsRunOut(t *testing.T) {
+	if os.Getenv(fewDescriptors) != "" {
+		descriptorsRunOut(t)
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run", "^TestDescriptorsRunOut$", "-test.v")
+	child.Env = append(os.Environ(), fewDescriptors+"=1")
+	if out, err := child.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// descriptorsRunOut connects until newcomers are refused, then takes the reserve
+// too, as a store would that does not know of it. Sessions go on; with room there
+// are new ones.
+func descriptorsRunOut(t *testing.T) {
+	limit := syscall.Rlimit{Cur: 128, Max: 128}
+	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	_, _, l := newListening(t, Options{}, ListenerOptions{DescriptorReserve: 40})
+	addr := l.Addr().String()
+	witness := dial(t, addr, "witness", wire.Binary)
+	var clients []*client // their ends are descriptors of ours too
+	for i := 0; ; i++ {
+		c, response := ask(t, local(t, addr), handshakeOf(fmt.Sprint("user", i), wire.Binary, nil))
+		clients = append(clients, c)
+		if response.StatusCode == http.StatusServiceUnavailable {
+			_, _ = io.Copy(io.Discard, c.reader) // to the end: its descriptor is free again
+			break
+		}
+	}
+	if l.Stats().Descriptors == 0 {
+		t.Errorf("stats %+v", l.Stats())
+	}
+	// Nothing may take or leave a descriptor while they are counted below.
+	eventually(t, "all to be settled", func() bool { return l.Stats().Waiting == 0 })
+	late := local(t, addr)
+	eventually(t, "the late one", func() bool { return l.Stats().Waiting == 1 })
+	var files []*os.File
+	for {
+		f, err := os.Open(os.DevNull)
+		if errors.Is(err, syscall.EMFILE) {
+			break
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, f)
+	}
+	if len(files) < 20 {
+		t.Errorf("only %d descriptors were left for others", len(files))
+	}
+	files[0].Close()
+	blocked := local(t, addr) // takes the last one: accept has none
+	eventually(t, "an accept to fail", func() bool { return l.Stats().AcceptErrors > 3 })
+	began, before := time.Now(), l.Stats().AcceptErrors
+	time.Sleep(time.Second)
+	if n := l.Stats().AcceptErrors - before; float64(n) > 10*time.Since(began).Seconds() {
+		t.Errorf("%d accepts in %v", n, time.Since(began))
+	}
+	witness.request(getState(1))
+	witness.answer(1)
+	for _, f := range files[1:] {
+		f.Close()
+	}
+	for _, c := range clients {
+		c.conn.Close()
+	}
+	late.Close()
+	blocked.Close()
+	eventually(t, "room", func() bool {
+		c, response := ask(t, local(t, addr), handshakeOf("new", wire.Binary, nil))
+		c.conn.Close()
+		return response.StatusCode == http.StatusSwitchingProtocols
+	})
 }

@@ -9,10 +9,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -590,33 +588,4 @@ func TestPanicIsTheLast(t *testing.T) {
 		t.Errorf("%d calls of the backend, %d panics", submits, n)
 	}
 	s.counters.panics.Store(0) // meant
-}
-
-// TestDescriptorsAreNotInherited looks at every descriptor of the process: those
-// of sockets must be closed in child processes.
-func TestDescriptorsAreNotInherited(t *testing.T) {
-	_, _, addr := newServer(t, Options{})
-	c := dial(t, addr, "ann", wire.Binary)
-	c.request(getState(1))
-	c.answer(1)
-	entries, err := os.ReadDir("/proc/self/fd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	sockets := 0
-	for _, e := range entries {
-		target, err := os.Readlink("/proc/self/fd/" + e.Name())
-		if err != nil || !strings.HasPrefix(target, "socket:") {
-			continue
-		}
-		sockets++
-		var fd uintptr
-		fmt.Sscan(e.Name(), &fd)
-		if flags, _, errno := syscall.Syscall(syscall.SYS_FCNTL, fd, syscall.F_GETFD, 0); errno == 0 && flags&syscall.FD_CLOEXEC == 0 {
-			t.Errorf("descriptor %d (%s) is inherited", fd, target)
-		}
-	}
-	if sockets < 4 {
-		t.Errorf("only %d sockets found", sockets)
-	}
 }

@@ -66,8 +66,9 @@ rest-check: build ## fuzz the REST API against its OpenAPI specification; LONG=1
 mutants-short: ## check that the tests catch a few injected faults
 	scripts/mutants.sh --quick ack-before-sync cut-past-log repeat-as-new
 
-vet: ## go vet and gofmt
+vet: ## go vet, for macOS too on the packages of make test, and gofmt
 	$(GO) vet ./...
+	GOOS=darwin GOARCH=arm64 $(GO) vet $$(scripts/test.sh --packages)
 	cd internal/test/wsconform/clients && $(GO) vet .
 	@test -z "$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l | tee /dev/stderr)" || { echo 'run: make fmt' >&2; exit 1; }
 

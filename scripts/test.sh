@@ -3,12 +3,21 @@
 # It needs only Go. Go's test cache skips the packages that have not changed.
 #
 # PARLEY_MUTANT=NAME injects a fault of internal/mutant, to see whether these tests notice it.
+# With --packages, it only prints the packages, which `make vet` checks for macOS.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
 
 packages=(./wal ./engine ./logs ./tiering/... ./internal/rules ./chat ./gateway ./rest ./node ./internal/cluster/replica ./internal/test/sim)
 flags=(-short -vet=off -timeout 30m) # make test-all runs vet
+
+if [ "${1-}" = --packages ]; then
+	echo "${packages[@]}" ./internal/test/crashtest
+	exit
+fi
+
+# macOS limits the path of a Unix socket to 103 bytes, and its default temporary directory takes half of that.
+[ "$(uname)" != Darwin ] || export TMPDIR=/tmp
 
 if [ -n "${PARLEY_MUTANT-}" ]; then
 	grep -qF "Name = \"$PARLEY_MUTANT\"" internal/mutant/*.go || {
