@@ -47,8 +47,8 @@ build() {
 		(cd "$tree/$dir" && npm run --silent build)
 	done
 	node "$tree/clients/kotlin/generate/main.mjs"
-	cp -r $compat/testdata/skewed "$tree/cmd/"
-	go build -C "$tree" -trimpath -buildvcs=false -ldflags "-X main.buildVersion=v$version" -o bin/ ./cmd/parley ./cmd/skewed
+	cp -r $compat/testdata/{skewed,logstore} "$tree/cmd/"
+	go build -C "$tree" -trimpath -buildvcs=false -ldflags "-X main.buildVersion=v$version" -o bin/ ./cmd/{parley,skewed,logstore}
 }
 
 record_interfaces() {
@@ -60,6 +60,11 @@ record_interfaces() {
 	PYTHONPATH=$tree/clients/server/python/src:bin/python python3 $compat/python_api.py --print >"$recorded/server-python.txt"
 	node tools/js/native-compat.mjs --record "$tree" "$recorded"
 	node tools/js/css-compat.mjs --record "$tree" "$recorded"
+}
+
+record_log_store() {
+	mkdir "$work/logs"
+	(cd "$work/logs" && "$tree/bin/logstore" && tar --owner=0 --group=0 --numeric-owner --hard-dereference -czf "$recorded/logs.tar.gz" -- *)
 }
 
 # The recorders mostly wait for reminders and expiry, so they run at the same time.
@@ -75,10 +80,11 @@ record_fixtures() {
 # record_with_tests runs the commit's guards, which write their baselines if PARLEY_RECORD is set.
 record_with_tests() {
 	local guards
-	[ -e "$tree/$compat/features_test.go" ] || cp $compat/{features,rules}_test.go "$tree/$compat/" # 0.4.0 has no list of features
+	# The guards of 0.5.0 neither list the features of its rules, nor decrypt a shipped log.
+	[ "$version" != 0.5.0 ] || cp $compat/{features,logs}_test.go "$tree/$compat/"
 	mapfile -t guards < <(git grep -l 'compat\.Check' "$commit" -- '*_test.go' | sed -E 's#^[^:]*:(.*)/.*#./\1#' | sort -u)
 	PARLEY_RECORD=$recorded PARLEY_TEST_BINARY=$tree/bin/parley go test -C "$tree" -trimpath -vet=off -count=1 -short -timeout 30m \
-		-run '^TestReleased' -skip '^TestReleased(Data|GoAPI)|^TestReleasedCluster$/./backup' ./$compat "${guards[@]}"
+		-run '^TestReleased' -skip '^TestReleased(Data|GoAPI|LogStore|Certificates)|^TestReleasedCluster$/./backup' ./$compat "${guards[@]}"
 	for earlier in "$compat/testdata/$(tail -n1 <<<"$releases")"/*; do
 		[ -s "$recorded/${earlier##*/}" ] || refuse "nothing has recorded ${earlier##*/}, which the previous release has"
 	done
@@ -118,7 +124,7 @@ apply() {
 version=$2
 check_arguments "$1"
 make --no-print-directory npm-dependencies
-scripts/tools.sh python-packages
+scripts/tools.sh python-packages openssl pebble
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -131,6 +137,8 @@ build
 step "recording the Go API, the REST API and the SDKs"
 record_interfaces
 step "recording the data fixtures"
+node $compat/record-certificates.mjs "$tree" "$recorded/certificates.tar.gz"
+record_log_store
 record_fixtures
 step "recording flags, metrics, events, the protocol, calls and rules"
 record_with_tests

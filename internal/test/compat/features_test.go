@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,6 +47,38 @@ var features = map[uint32]map[string]feature{
 		"backend-owned conversation": bodyOf(rules.KindCreate, func(b []byte) bool { return parley.UserID(b[idSize:]).IsZero() }),
 		"creation with controls":     bodyOf(rules.KindCreate, createsWithControls),
 	},
+	rules.Version7: {
+		"creation of a room":  bodyOf(rules.KindCreate, createsRoom),
+		"public channel":      controlEndingWith(rules.ControlChange{}.WithPublic(true)),
+		"follow_threads":      controlEndingWith(rules.ControlChange{}.WithFollowThreads(true)),
+		"followers who edit":  permission(parley.MayEdit, parley.RoleMember),
+		"permission thread":   permission(parley.MayThread, parley.RoleAdmin),
+		"permission poll":     permission(parley.MayPoll, parley.RoleAdmin),
+		"permission call":     permission(parley.MayCall, parley.RoleOwner),
+		"restricted leaving":  permission(parley.MayLeave, parley.RoleAdmin),
+		"join without a code": bodyOf(rules.KindJoin, func(b []byte) bool { return bytes.HasPrefix(b[2*idSize:], make([]byte, idSize)) }),
+		"ban by staff":        staffBan(func(x rules.Ban) bool { return x.On && x.Until == 0 }),
+		"timed ban by staff":  staffBan(func(x rules.Ban) bool { return x.Until != 0 }),
+		"ban lifted by staff": staffBan(func(x rules.Ban) bool { return !x.On }),
+
+		"ringing call":      callWith(func(c rules.Call) bool { return c.Phase == rules.PhaseRinging }),
+		"active video call": callWith(func(c rules.Call) bool { return c.Phase == rules.PhaseActive && c.Video }),
+		"missed call":       callWith(func(c rules.Call) bool { return c.Phase == rules.PhaseMissed }),
+		"declined call":     callWith(func(c rules.Call) bool { return c.Phase == rules.PhaseDeclined }),
+		"moved call":        callWith(func(c rules.Call) bool { return c.Phase == rules.PhaseEnded && c.Moved }),
+		"successor call":    callWith(func(c rules.Call) bool { return c.Follows != 0 }),
+		"call answer":       annotation(rules.KindAnnotate, parley.AnnotationCallAnswer),
+
+		"mention in a thread":   sendWith(func(x parley.Extras) bool { return x.ThreadOnly && x.MentionsEveryone }),
+		"reminder of a reply":   bodyOfSize(rules.KindRemind, rules.TargetSize+rootSize),
+		"reminder with a block": bodyOfSize(rules.KindRemind, rules.TargetSize+blockedCountsSize),
+		"leaving after a block": bodyOfSize(rules.KindRemove, 3*idSize+1),
+		"moderated message":     bodyOfSize(rules.KindDelete, rules.TargetSize+1),
+		"moderated reply":       bodyOfSize(rules.KindDelete, rules.TargetSize+rootSize+1),
+		"suspension with terms": bodyOf(rules.KindSuspend, func(b []byte) bool { return rules.SuspendedUntil(b) != 0 }),
+		"end of a suspension":   bodyOf(rules.KindSuspend, func(b []byte) bool { return b[idSize] == 0 && len(b) > idSize+1 }),
+		"name from a token":     bodyOf(rules.KindProfile, func(b []byte) bool { return b[idSize]&rules.ChangeNameIssued != 0 }),
+	},
 }
 
 // Sizes in the bodies of commands, from docs/internals/format.
@@ -55,10 +88,16 @@ const (
 	expireHeaderSize = idSize + 3*8 + 4
 	expireAuthorSize = idSize + 8
 	permanentBanSize = 2*idSize + 1
+
+	blockedCountsSize = 2 * 4
 )
 
 func bodyOf(kind uint8, matches func(body []byte) bool) feature {
 	return func(c engine.Command) bool { return c.Kind == kind && matches(c.Body) }
+}
+
+func bodyOfSize(kind uint8, size int) feature {
+	return bodyOf(kind, func(body []byte) bool { return len(body) == size })
 }
 
 func sendWith(matches func(parley.Extras) bool) feature {
@@ -93,6 +132,33 @@ func createsWithControls(body []byte) bool {
 	d := rules.Decoder{Rest: body[2*idSize:]}
 	_, _, _ = d.U8(), d.Text(), d.Users()
 	return d.U8()&rules.CreateWithControls != 0
+}
+
+func createsRoom(body []byte) bool {
+	room := rules.ControlChange{}.WithPermission(parley.MaySend, parley.RoleMember).WithPublic(true)
+	return createsWithControls(body) && bytes.HasSuffix(body, room)
+}
+
+func controlEndingWith(change rules.ControlChange) feature {
+	return bodyOf(rules.KindControl, func(body []byte) bool { return bytes.HasSuffix(body, change) })
+}
+
+func permission(p parley.Permission, least parley.Role) feature {
+	return bodyOf(rules.KindControl, func(body []byte) bool {
+		_, _, permissions := rules.ControlChangeOf(body)
+		return permissions[p] == least
+	})
+}
+
+func staffBan(matches func(rules.Ban) bool) feature {
+	return bodyOf(rules.KindBan, func(body []byte) bool {
+		x, ok := rules.BanOf(body)
+		return ok && !x.Actor.IsZero() && matches(x)
+	})
+}
+
+func callWith(matches func(rules.Call) bool) feature {
+	return annotateWith(func(a rules.Annotate) bool { return a.Type == parley.AnnotationCall && matches(rules.CallOf(a.Value)) })
 }
 
 // featureSamples returns the first command with each feature of a version.

@@ -151,8 +151,9 @@ export async function devices(checkout, dir, url) {
   }
 
   /** Sends one request of the WebSocket protocol without the SDK, and returns the response. */
-  async function request(user, device, body) {
-    const socket = new (require("ws"))(`ws://${host}/ws?device=${device}`, ["parley.v1.json", `parley.token.${await tokenOf(user)}`]);
+  async function request(user, device, body, token) {
+    token ??= await tokenOf(user);
+    const socket = new (require("ws"))(`ws://${host}/ws?device=${device}`, ["parley.v1.json", `parley.token.${token}`]);
     await once(socket, "open");
     socket.send(`${JSON.stringify({ id: 1, ...body })}\n`);
     for await (const [frame] of on(socket, "message", { signal: AbortSignal.timeout(patience) })) {

@@ -3,12 +3,15 @@ package compat
 import (
 	"bytes"
 	"encoding/binary"
+	"io"
 	"maps"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	"filippo.io/age"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
@@ -56,7 +59,7 @@ func shippedLog(t *testing.T, release string) (log []engine.Command) {
 		}
 		piece := make([]byte, stored.Size)
 		must(t, object.ReadAt(t.Context(), backup, stored.Name, piece, 0))
-		for entries := piece[termSize:]; len(entries) > 0; {
+		for entries := decrypted(t, dir, piece)[termSize:]; len(entries) > 0; {
 			var entry, record []byte
 			entry, entries = cut(entries[termSize:])
 			for records := entry[min(entryHeaderSize, len(entry)):]; len(records) > 0; {
@@ -66,6 +69,22 @@ func shippedLog(t *testing.T, release string) (log []engine.Command) {
 		}
 	}
 	return log
+}
+
+// decrypted returns the plaintext of an object in a fixture's backup location, which has a key since 0.5.0.
+func decrypted(t *testing.T, dir string, stored []byte) []byte {
+	keys, err := os.ReadFile(filepath.Join(dir, "backup.key"))
+	if os.IsNotExist(err) {
+		return stored
+	}
+	must(t, err)
+	identities, err := age.ParseIdentities(bytes.NewReader(keys))
+	must(t, err)
+	r, err := age.Decrypt(bytes.NewReader(stored), identities...)
+	must(t, err)
+	plain, err := io.ReadAll(r)
+	must(t, err)
+	return plain
 }
 
 func commandOf(t *testing.T, record []byte) engine.Command {

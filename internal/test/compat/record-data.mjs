@@ -3,9 +3,9 @@
 //   node record-data.mjs CHECKOUT FIXTURE.tar.gz         a standalone server
 //   node record-data.mjs CHECKOUT FIXTURE.tar.gz PORT    three nodes with two shards, on the ports from PORT
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { createHash, randomUUID } from "node:crypto";
+import { createHash, createHmac, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
@@ -13,10 +13,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { devices, until } from "./js-devices.mjs";
 import { annotatedMessage, useAnnotations } from "./record-annotations.mjs";
 import { recordBackups } from "./record-backups.mjs";
+import { mockLiveKit, useCalls } from "./record-calls.mjs";
 import { useControls } from "./record-controls.mjs";
 import { recordDevices } from "./record-devices.mjs";
 import { admin, distantFuture, mockFcm, seq, useFeatures } from "./record-features.mjs";
 import { mockProvider } from "./record-moderator.mjs";
+import { useModeration, useRooms } from "./record-rooms.mjs";
 
 if (process.argv.length < 4) throw new Error("usage: node record-data.mjs CHECKOUT FIXTURE.tar.gz [PORT]");
 const [checkout, fixture] = process.argv.slice(2, 4).map((path) => resolve(path));
@@ -27,16 +29,18 @@ if (existsSync(fixture)) throw new Error(`${fixture} exists; a fixture is never 
 const cwd = mkdtempSync(join(tmpdir(), "parley-"));
 const run = (args, input) => execFileSync(binary, args, { cwd, input, encoding: "utf8" }).trim();
 const users = ["ann", "bob", "cat", "dan"];
-const expected = { key: "", reads: [], attachments: [] };
+const expected = { key: "", reads: [], attachments: [], rooms: [], openCalls: [], backupKey: "backup.key" };
 const tokens = {};
 // The addresses are stored in the raft logs, so the ports are below those that the system or other tests choose.
 const peers = isCluster ? [0, 1, 2].map((i) => `127.0.0.1:${Number(process.argv[4]) + i}`) : undefined;
 const directories = isCluster ? ["node1", "node2", "node3"] : ["data"];
 const data = ["--data", directories[0]];
-const pushFlags = await mockFcm(cwd);
+const mockFlags = [...(await mockFcm(cwd)), ...(await mockLiveKit(cwd))];
+const withKey = ["--backup-key-file", expected.backupKey];
 let servers = [];
 let runs = 0;
 let url;
+let sdk;
 
 async function launch(program, argumentsOf) {
   servers = directories.map((dir, i) => spawn(program, argumentsOf(dir, i), { cwd, stdio: ["ignore", "pipe", "inherit"] }));
@@ -57,15 +61,15 @@ function hasShards() {
 }
 
 function start(...flags) {
-  const args = ["serve", "--dev", "--listen", "127.0.0.1:0", "--partitions", "4", "--head-size", "1MiB", "--events", ...pushFlags];
-  args.push("--audit=all", "--remind-after", "1m", ...flags);
-  const shared = ["--shards", "2", "--media-store", "media", "--backup-location", "backup"];
+  const args = ["serve", "--dev", "--listen", "127.0.0.1:0", "--partitions", "4", "--head-size", "1MiB", "--events", ...mockFlags];
+  args.push("--audit=all", "--remind-after", "1m", "--room-rate=-1", "--name-claim", "name", ...flags);
+  const shared = ["--shards", "2", "--media-store", "media", "--backup-location", "backup", ...withKey];
   const member = (i) => (isCluster ? ["--cluster-listen", peers[i], "--peers", peers.join(), ...shared] : []);
   return launch(binary, (dir, i) => [...args, "--data", dir, ...member(i)]);
 }
 
-const startSkewed = (offset) =>
-  launch(join(checkout, "bin/skewed"), (dir, i) => [offset, dir, ...(isCluster ? [peers[i], peers.join()] : [])]);
+const startSkewed = (offset, rules) =>
+  launch(join(checkout, "bin/skewed"), (dir, i) => [offset, rules, dir, ...(isCluster ? [peers[i], peers.join()] : [])]);
 
 /** A graceful stop flushes and deletes the write-ahead log, so a copy is kept for TestReleasedRules. */
 function stop(signal) {
@@ -121,7 +125,33 @@ async function send(user, to, body) {
   return `${to}/messages/${sent.seq}`;
 }
 
-const api = { call, create, send, signIn };
+/** Sends a file to a conversation that bob can read. */
+async function attach(user, to, name) {
+  const content = `attachment of ${name}\n`.repeat(100);
+  const sha256 = createHash("sha256").update(content).digest("hex");
+  const file = { size: content.length, type: "text/plain" };
+  const ticket = await call(user, `POST ${to}/media`, { ...file, sha256 });
+  const upload = await fetch(url + ticket.url, { method: "PUT", headers: { "Content-Type": file.type }, body: content });
+  if (!upload.ok) throw new Error(`upload: status ${upload.status}`);
+  expected.attachments.push({ user: "bob", path: `${to}/media/${ticket.media}`, sha256 });
+  const body = { caption: name, files: [{ kind: "document", name: "notes.txt", ...file }] };
+  return send(user, to, { kind: "document", data: btoa(JSON.stringify(body)), media: [ticket.media] });
+}
+
+/** Sends a request of the WebSocket protocol, always from the same device of the user. */
+const socketRequest = (user, body, token) => sdk.request(user, createHash("md5").update(user).digest("hex"), body, token);
+
+/** Connects with a token that has a name and the time of its issue, which those of the development endpoint lack. */
+function connectNamed(user, name) {
+  const [{ alg, kid, k }] = JSON.parse(readFileSync(join(cwd, directories[0], "dev.key"))).keys;
+  const iat = Math.floor(Date.now() / 1000);
+  const claims = { sub: user, name, iat, exp: iat + 3600 };
+  const signed = [{ alg, kid }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+  const signature = createHmac("sha256", Buffer.from(k, "base64url")).update(signed).digest("base64url");
+  return socketRequest(user, { sync: {} }, `${signed}.${signature}`);
+}
+
+const api = { call, create, send, signIn, attach, socketRequest, connectNamed };
 
 /** Uses every kind of write. The name marks the texts, and so shows where a lost one was stored. */
 async function converse(name, { direct, group, channel }) {
@@ -141,14 +171,7 @@ async function converse(name, { direct, group, channel }) {
   await call("ann", `POST ${group}/invitations`, { uses: 5 });
   await call("ann", `PATCH ${group}`, { title: `Team ${name}`, description: name });
   await call("bob", "PATCH /v1/profile", { name: `Bob ${name}`, picture: `https://example.com/${name}.png` });
-
-  const content = `attachment of ${name}\n`.repeat(100);
-  const sha256 = createHash("sha256").update(content).digest("hex");
-  const ticket = await call("ann", `POST ${group}/media`, { size: content.length, type: "text/plain", sha256 });
-  const upload = await fetch(url + ticket.url, { method: "PUT", headers: { "Content-Type": "text/plain" }, body: content });
-  if (!upload.ok) throw new Error(`upload: status ${upload.status}`);
-  await send("ann", group, { kind: "document", data: btoa('{"files":[]}'), media: [ticket.media] });
-  expected.attachments.push({ user: "bob", path: `${group}/media/${ticket.media}`, sha256 });
+  await attach("ann", group, name);
   return first;
 }
 
@@ -208,7 +231,7 @@ async function changeKeys() {
 
 /** Stores events and audit records that are two hours old, and messages that expire in a minute or two. Returns their conversation. */
 async function writeBehind() {
-  await startSkewed("-2h");
+  await startSkewed("-2h", "6"); // a store records when it was upgraded to rules version 7
   expected.key = run(["key", "create", "fixture", "--scope", "tokens,users,conversations,messages,read,audit", ...data]);
   await until("the API key", async () => (await request("", "GET /v1/admin/users")).status === 200);
   await signIn("ann", "bob");
@@ -216,13 +239,15 @@ async function writeBehind() {
   await call("ann", `PATCH ${group}`, { timer: 2 * 3600 + 80 });
   await annotatedMessage(group, api);
   await call("ann", `PATCH ${group}`, { timer: 0 });
+  await signIn("eve");
+  await send("", group, { from: "eve", notice: true, text: "in no list of notices, and erased later" });
   await stop("SIGTERM");
   return group;
 }
 
 /** Stores timestamps that are in the future. Returns the conversation that has them. */
 async function writeAhead() {
-  await startSkewed("15m");
+  await startSkewed("15m", "0");
   await signIn("ann", "bob");
   const group = await create("ann", { kind: "group", title: "From the future", members: ["bob"] });
   await send("bob", group, { text: "sent with a wrong clock" });
@@ -233,7 +258,12 @@ async function writeAhead() {
 /** Waits until the backup has the cluster's log up to now. */
 function shipped() {
   const now = Date.now();
-  const reached = () => /\d{4}-\d\d-\d\dT[\d:]+Z/.exec(run(["backup", "list", "backup"]).split("\n").at(-1))?.[0];
+  const reached = () =>
+    /\d{4}-\d\d-\d\dT[\d:]+Z/.exec(
+      run(["backup", "list", "backup", ...withKey])
+        .split("\n")
+        .at(-1),
+    )?.[0];
   return until("the shipped log", () => Date.parse(reached()) > now);
 }
 
@@ -258,14 +288,16 @@ async function recordReads(chats, others, reads, encrypted) {
 }
 
 async function write() {
+  run(["backup", "keygen", expected.backupKey]);
   const past = await writeBehind();
   const future = await writeAhead();
   await start();
-  if (isCluster) run(["backup", "create", "backup", ...data]); // from here on the cluster ships its log
+  if (isCluster) run(["backup", "create", "backup", ...data, ...withKey]); // from here on the cluster ships its log
   run(["clock", "repair", ...data]);
   await signIn(...users, "eve", "gus", "kim", "pat");
   await stop("SIGTERM");
   await start("--audit-retention", "1h", "--events-retention", "1h");
+  sdk = await devices(checkout, cwd, url);
   await call("", "POST /v1/admin/users", { users: [...users, "eve"].map((user) => ({ user, name: user.toUpperCase() })) });
   const chats = {
     direct: await create("ann", { kind: "direct", peer: "bob" }),
@@ -278,11 +310,13 @@ async function write() {
   const others = ["ann", "eve", "max"];
   const reads = [];
   async function features(name) {
-    for (const use of [useFeatures, useControls, useAnnotations]) {
+    for (const use of [useFeatures, useControls, useAnnotations, useRooms, useModeration, useCalls]) {
       const used = await use(name, api);
       for (const [title, path] of Object.entries(used.chats)) chats[`${title} ${name}`] = path;
       others.push(...used.users);
       reads.push(...used.reads);
+      if (used.room) expected.rooms.push(used.room);
+      if (used.openCall) expected.openCalls.push(used.openCall);
     }
   }
   await call("bob", `POST /v1/invitations/${(await call("ann", `POST ${chats.channel}/invitations`, {})).code}/join`);
@@ -299,17 +333,18 @@ async function write() {
   await send("dan", chats.blocked, { text: "before the block" });
   await call("cat", "PUT /v1/blocks/dan");
   await features("segment");
+  if (!isCluster) expected.plainBackup = run(["backup", "create", "backup", ...data]).split(/\s/)[1];
   await stop("SIGTERM"); // flushes the log into segments
 
   if (!isCluster) await moderate(chats.group);
-  await start("--dev-on-production-data");
+  await start("--dev-on-production-data", ...withKey);
+  sdk = await devices(checkout, cwd, url);
   await changeKeys();
   await converse("backup", chats);
   await features("backup");
-  const sdk = await devices(checkout, cwd, url);
   expected.backups = await recordBackups({ sdk, chat, call });
   const encrypted = [["kim", expected.backups.conversation]];
-  run(["backup", "create", "backup", ...data]);
+  run(["backup", "create", "backup", ...data, ...withKey]);
   if (!isCluster) {
     expected.devices = await recordDevices({ sdk, chat, call });
     encrypted.push(["gus", expected.devices.secret], ["gus", expected.devices.direct]);
@@ -340,7 +375,7 @@ async function write() {
   if (isCluster) await shipped();
   await stop("SIGKILL"); // leaves the log unflushed
   if (!isCluster) {
-    run(["backup", "log", "backup", "--once"]);
+    run(["backup", "log", "backup", "--once", ...withKey]);
     await chat("gus", "devices", ["/to plain", "draft of gus", "/to work", "/poll Queued? | Yes | No"], "1s");
   }
 }
@@ -348,7 +383,7 @@ async function write() {
 try {
   await write();
   writeFileSync(join(cwd, "expected.json"), JSON.stringify(expected));
-  const files = [...directories, ...(isCluster ? ["media"] : ["logs", "devices"]), "backup", "expected.json"];
+  const files = [...directories, ...(isCluster ? ["media"] : ["logs", "devices"]), "backup", expected.backupKey, "expected.json"];
   execFileSync("tar", ["--owner=0", "--group=0", "--numeric-owner", "--hard-dereference", "--exclude=*.sock", "-czf", fixture, ...files], {
     cwd,
   });

@@ -1,8 +1,8 @@
 // Skewed serves the data directories of record-data.mjs with a wrong clock. One that is behind leaves messages,
 // events and audit records to expire, and one that is ahead leaves timestamps for "parley clock repair".
-// scripts/release.sh builds it in a release's sources.
+// scripts/release.sh builds it in a release's sources. RULES is the highest rules version, or 0 for the newest.
 //
-//	skewed OFFSET DIR [ADDRESS PEERS]
+//	skewed OFFSET RULES DIR [ADDRESS PEERS]
 package main
 
 import (
@@ -11,6 +11,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -29,7 +30,11 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	s, err := open(offset, os.Args[2], os.Args[3:])
+	rules, err := strconv.Atoi(os.Args[2])
+	if err != nil {
+		log.Fatal(err)
+	}
+	s, err := open(offset, rules, os.Args[3], os.Args[4:])
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -42,10 +47,11 @@ func main() {
 	}
 }
 
-func open(offset time.Duration, dir string, cluster []string) (server, error) {
+func open(offset time.Duration, rules int, dir string, cluster []string) (server, error) {
 	c := node.Config{Data: dir, Listen: "127.0.0.1:0", Dev: true}
 	c.Chat.Engine.Partitions, c.Chat.Engine.HeadSize = 4, 1<<20
 	c.Chat.Engine.Now = func() time.Time { return time.Now().Add(offset) }
+	c.Chat.Rules = rules
 	c.Audit.Enabled, c.Events.Feed = true, true
 	c.Cluster.ExpireEvery = time.Hour // leaves expiry to a later run, whose log is shipped
 	if len(cluster) == 0 {
