@@ -36,6 +36,15 @@ type expected struct {
 	Backups       *backups
 	Peers         []string // of a cluster
 
+	// Since 0.5.0.
+	Rooms       []room
+	OpenCalls   []string // the IDs of their conversations
+	BackupKey   string   // the file with the key of the backup location
+	PlainBackup string   // the ID of a backup from before that key
+
+	Logs, BackedUpLogs map[string]logContents             // only in logs.tar.gz
+	ACME               struct{ Domain, Directory string } // only in certificates.tar.gz
+
 	release string
 }
 
@@ -57,8 +66,13 @@ func TestReleasedData(t *testing.T) {
 			t.Parallel()
 			dir, want := unpack(t, release, "data")
 			must(t, os.RemoveAll(filepath.Join(dir, "data")))
-			run(t, dir, "backup", "verify", "backup")
-			run(t, dir, "backup", "restore", "backup", "data")
+			run(t, dir, "backup", "verify", "backup", want.keyFlag())
+			if want.BackupKey != "" {
+				refused(t, dir, "set --backup-key-file", "backup", "restore", "backup", "data")
+				run(t, dir, "backup", "restore", "backup", "earlier", "--backup", want.PlainBackup, want.keyFlag())
+				run(t, dir, "verify", "earlier")
+			}
+			run(t, dir, "backup", "restore", "backup", "data", want.keyFlag())
 			s := serve(t, dir, want.flags()...)
 			checkData(t, want, server.Group{s.Process})
 			must(t, s.Stop())
@@ -100,13 +114,13 @@ func TestReleasedCluster(t *testing.T) {
 			t.Parallel()
 			dir, want := unpack(t, release, "cluster")
 			must(t, os.RemoveAll(filepath.Join(dir, nodeDir(0))))
-			run(t, dir, "backup", "verify", "backup")
+			run(t, dir, "backup", "verify", "backup", want.keyFlag())
 			c := newCluster(t, dir, 1, nil, "--shards", "2", "--events")
 			if release == "0.2.0" { // it ships no log
 				run(t, dir, "backup", "restore", "backup", nodeDir(0))
 				run(t, dir, c.initArgs(0)...)
 			} else {
-				run(t, dir, c.tool("restore", "backup", "--data", nodeDir(0), "--cluster-listen", c.Peers[0])...)
+				run(t, dir, c.tool("restore", "backup", "--data", nodeDir(0), "--cluster-listen", c.Peers[0], want.keyFlag())...)
 			}
 			c.start(t, 0)
 			must(t, c.AwaitShards(t.Context(), 2))
@@ -147,6 +161,8 @@ func (e *expected) flags() []string {
 	return []string{fmt.Sprint("--events=", e.Events != nil), "--dev-on-production-data"}
 }
 
+func (e *expected) keyFlag() string { return "--backup-key-file=" + e.BackupKey }
+
 // checkData reads everything twice: from the released files, and after a restart
 // that has flushed the released log. Then it writes to the conversations, and restores a device.
 func checkData(t *testing.T, want *expected, servers server.Group) {
@@ -167,6 +183,8 @@ func checkData(t *testing.T, want *expected, servers server.Group) {
 			t.Errorf("%s: a new message has sequence %d, want %d", c.Path, sent.Seq, conversation.Last+1)
 		}
 	}
+	checkRooms(t, want.Rooms, s)
+	checkOpenCalls(t, want, s)
 	checkEncryptedBackup(t, want.Backups, s)
 }
 

@@ -34,6 +34,9 @@ var dependOnSources = sync.OnceValue(func() error {
 	})
 })
 
+// releasesFrom returns a release and all later ones.
+func releasesFrom(first string) []string { return Releases()[slices.Index(Releases(), first):] }
+
 // command prepares a run of the current parley command in dir.
 func command(t *testing.T, dir string, args ...string) *server.Process {
 	t.Helper()
