@@ -106,6 +106,11 @@ stage_edits() {
 		awk 'NR == FNR {released[$1]; next} !($1 in released)' {"$recorded",$compat/testdata/unreleased}/calls.txt >"$work/unreleased"
 	fi
 	mkdir -p "$staged/$compat/testdata"
+	# The Go names that the commit lists as additions are now released.
+	local additions=$compat/testdata/go-additions.txt
+	if [ -s "$tree/$additions" ]; then
+		awk -F: 'NR == FNR {released[$1]; next} /^#/ || !($1 in released)' {"$tree",.}/"$additions" >"$staged/$additions"
+	fi
 	mv "$recorded" "$staged/$compat/testdata/"
 }
 

@@ -11,8 +11,7 @@ import (
 // wholes are the types that a new function may not take. It should take the few things that it needs.
 var wholes = []string{module + "/chat.Service", module + "/engine.Engine"}
 
-// checkAdditions lists the exports that no release has and that would promise plumbing in the next one.
-func checkAdditions(baselines []*baseline, current map[string]*types.Package) (problems []string) {
+func releasedNames(baselines []*baseline) map[string]bool {
 	released := make(map[string]bool)
 	for _, b := range baselines {
 		for path := range b.files {
@@ -25,12 +24,22 @@ func checkAdditions(baselines []*baseline, current map[string]*types.Package) (p
 			}
 		}
 	}
+	return released
+}
+
+func publicExports(current map[string]*types.Package) map[string]types.Object {
 	exports := make(map[string]types.Object)
 	for path, p := range current {
 		if strings.HasPrefix(path, module) && !isInternal(path) {
 			maps.Copy(exports, exportsOf(p))
 		}
 	}
+	return exports
+}
+
+// checkAdditions lists the exports that no release has and that would promise plumbing in the next one.
+func checkAdditions(baselines []*baseline, current map[string]*types.Package) (problems []string) {
+	released, exports := releasedNames(baselines), publicExports(current)
 	aliased := make(map[*types.TypeName]bool) // types that a released name denotes
 	for name, object := range exports {
 		if named, ok := types.Unalias(object.Type()).(*types.Named); ok && isTypeName(object) && released[name] {

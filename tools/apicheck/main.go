@@ -1,9 +1,10 @@
 // Apicheck compares the Go API of the module in DIR with baselines from apistub. It
 // prints the changes that can break a program in another module, and exits with
 // status 1 if there are any. It does the same for a new export that takes a whole
-// Service or Engine, or that names an internal type.
+// Service or Engine, that names an internal type, or that the file ADDITIONS does not
+// list with its user.
 //
-//	go run -C tools ./apicheck DIR BASELINE...
+//	go run -C tools ./apicheck DIR ADDITIONS BASELINE...
 //
 // It does not use apidiff, which identifies a type of another package by its import
 // path. Here a type may move to an internal package and leave an alias, and the
@@ -27,15 +28,19 @@ const module = "github.com/parleychat/parley"
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) < 3 {
-		log.Fatal("usage: apicheck DIR BASELINE...")
+	if len(os.Args) < 4 {
+		log.Fatal("usage: apicheck DIR ADDITIONS BASELINE...")
 	}
-	if err := check(os.Args[1], os.Args[2:]); err != nil {
+	if err := check(os.Args[1], os.Args[2], os.Args[3:]); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func check(dir string, files []string) error {
+func check(dir, additions string, files []string) error {
+	list, err := os.ReadFile(additions)
+	if err != nil {
+		return err
+	}
 	var baselines []*baseline
 	for _, file := range files {
 		b, err := parseBaseline(file)
@@ -55,14 +60,18 @@ func check(dir string, files []string) error {
 			report = append(append(report, files[i]+":"), breaks...)
 		}
 	}
-	var broken, leaked error
+	var broken, leaked, unlisted error
 	if len(report) > 0 {
 		broken = fmt.Errorf("incompatible with the released Go API\n%s", strings.Join(report, "\n"))
 	}
 	if problems := checkAdditions(baselines, current); len(problems) > 0 {
 		leaked = fmt.Errorf("new exports expose plumbing; move them under internal/, or narrow their types\n%s", strings.Join(problems, "\n"))
 	}
-	return errors.Join(broken, leaked)
+	if problems := checkListed(baselines, current, string(list)); len(problems) > 0 {
+		unlisted = fmt.Errorf("each new export needs a line \"NAME: USER\" in %s; if only this module uses it, move it under internal/\n%s",
+			additions, strings.Join(problems, "\n"))
+	}
+	return errors.Join(broken, leaked, unlisted)
 }
 
 // isInternal reports whether an import path, or a type that is written with import paths, names an internal package.

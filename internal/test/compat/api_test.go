@@ -10,7 +10,7 @@ import (
 func TestReleasedGoAPI(t *testing.T) {
 	t.Parallel()
 	must(t, dependOnSources())
-	check := []string{"run", "-C", root + "/tools", "./apicheck", ".."}
+	check := []string{"run", "-C", root + "/tools", "./apicheck", "..", "../internal/test/compat/testdata/go-additions.txt"}
 	for _, release := range Releases() {
 		check = append(check, "../internal/test/compat/testdata/"+release+"/go-api.txtar.gz")
 	}
