@@ -10,8 +10,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"runtime"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -135,20 +133,4 @@ func TestIdleSessionsAreSmall(t *testing.T) {
 		t.Error(err)
 	}
 	eventually(t, "the end of all sessions", func() bool { return s.Stats().Sessions == 0 })
-}
-
-// resident is the memory of this process, without garbage.
-func resident(t *testing.T) int64 {
-	t.Helper()
-	runtime.GC() // what pools held is given back by the second
-	debug.FreeOSMemory()
-	b, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var size, pages int64
-	if _, err := fmt.Sscan(string(b), &size, &pages); err != nil {
-		t.Fatal(err)
-	}
-	return pages * int64(os.Getpagesize())
 }

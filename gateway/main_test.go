@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
+	"runtime"
+	"runtime/debug"
 	"sync"
 	"testing"
 	"time"
@@ -125,6 +128,22 @@ func checkBooks(t testing.TB, s *Server, b *backend) {
 			t.Errorf("backend heard %d times that session %x ended", n, id)
 		}
 	}
+}
+
+// resident is the memory of this process, without garbage.
+func resident(t *testing.T) int64 {
+	t.Helper()
+	runtime.GC() // what pools held is given back by the second
+	debug.FreeOSMemory()
+	b, err := os.ReadFile("/proc/self/statm")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var size, pages int64
+	if _, err := fmt.Sscan(string(b), &size, &pages); err != nil {
+		t.Fatal(err)
+	}
+	return pages * int64(os.Getpagesize())
 }
 
 // nbioOf is the connection of a user's session, if it is open.
