@@ -20,6 +20,6 @@ cached() {
 link() {
 	[ "$(readlink "bin/$1")" != "$2" ] || return 0
 	mkdir -p "$(dirname "bin/$1")"
-	rm -rf "bin/${1:?}"
+	[ -L "bin/$1" ] || rm -rf "bin/${1:?}"
 	ln -sfn "$2" "bin/$1"
 }

@@ -71,7 +71,7 @@ build() {
 encryption() (
 	unset PARLEY_SHARDS PARLEY_NODES
 	echo "Both SDKs of $version beside encryption, threads and polls:"
-	PARLEY_LONG=1 go test -vet=off -count=1 -timeout 30m -run "^(TestReleasedClients|TestDevicesOfAnEarlierRelease)/^$version$" \
+	PARLEY_LONG=1 go test -vet=off -count=1 -timeout 30m -v -run "^(TestReleasedClients|TestDevicesOfAnEarlierRelease)/^$version$" \
 		./internal/test/e2eetest || exit
 	if [ "$version" != 0.1.0 ]; then
 		scripts/tools.sh versitygw || exit
@@ -119,7 +119,11 @@ matched=false
 for version in ${RELEASES:-$releases}; do
 	commit=$(commit_of "$version")
 	dir=$PWD/bin/released/$version
-	build
+	mkdir -p bin/released
+	(
+		flock 9 # another test may be building it
+		build
+	) 9>"$dir.lock"
 	if [ -z "$only" ] || [ "$only" = --encryption ]; then
 		encryption || status=1
 	fi

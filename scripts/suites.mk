@@ -56,6 +56,10 @@ web-test: build $(WEB_DEPS) ## the messenger in a browser; LONG=1 for the long f
 	scripts/tools.sh pebble
 	cd web && node --test --test-timeout=3600000 $(if $(LONG),--test-concurrency=1 test/*.test.mjs,test/short.mjs)
 
+.PHONY: released-server
+released-server: ## build the newest release's server, from which a test upgrades a cluster
+	scripts/released-server.sh "$$(tail -n1 internal/test/compat/testdata/releases | cut -d' ' -f1)"
+
 .PHONY: manual-examples
 manual-examples: build js ## run the examples with which the manual's feature pages open
 	node --test --test-reporter=spec docs/tools/examples.test.mjs

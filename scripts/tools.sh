@@ -116,16 +116,20 @@ kubernetes() {
 # is only unpacked, because up to Debian 12 that is the server's, whose installation would start a service.
 prometheus_tool() {
 	[ ! -x bin/promtool ] || return 0
-	mkdir -p bin/prometheus
 	if command -v promtool >/dev/null; then
-		ln -sf "$(command -v promtool)" bin/
-	elif (cd bin/prometheus && rm -f ./*.deb && { apt-get download -qq promtool 2>/dev/null || apt-get download -qq prometheus; }); then
-		dpkg-deb --extract bin/prometheus/*.deb bin/prometheus
-		ln -sf prometheus/usr/bin/promtool bin/
+		link promtool "$(command -v promtool)"
 	else
+		cached promtool debian unpack_promtool
+		link promtool "$dir/usr/bin/promtool"
+	fi
+}
+unpack_promtool() {
+	mkdir "$dir"
+	if ! (cd "$dir" && { apt-get download -qq promtool 2>/dev/null || apt-get download -qq prometheus; }); then
 		echo "the long cluster tests need Prometheus's promtool: put it on the PATH, or run apt-get update and try again" >&2
 		exit 1
 	fi
+	dpkg-deb --extract "$dir"/*.deb "$dir"
 }
 
 # Three browser engines, with a screen, sound and codecs.

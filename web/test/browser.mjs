@@ -13,6 +13,9 @@ export const flags = [
 /** long selects the long form of the tests: full sizes, both themes and more rounds. */
 export const long = process.env.LONG === "1";
 
+/** searching selects the sizes and repeats of `make test-long`. */
+export const searching = process.env.PARLEY_SEARCH === "1";
+
 /** longOnly is the option of a test that is too expensive for the short form. */
 export const longOnly = { skip: !long && "runs with LONG=1" };
 

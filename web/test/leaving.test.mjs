@@ -1,12 +1,12 @@
 // A page that is closed while one writes, with the server killed meanwhile: what has
 // left the field is in the outbox, or in the field again. Nothing is lost between.
 import assert from "node:assert/strict";
-import { begin, launch, logIn, long, open, reconnect, texts, title, write } from "./browser.mjs";
+import { begin, launch, logIn, open, reconnect, searching, texts, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
 
-const rounds = long ? 20 : 1;
+const rounds = searching ? 20 : 1;
 const each = 5; // messages of each in a round
 
 let server, browser, ann, bob;

@@ -1,14 +1,13 @@
 // A long history: 500 messages, or 100,000 with PARLEY_SEARCH=1. What is on
 // the screen stays where it is, few messages are in the page, and memory stays flat.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, open, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, open, searching, write } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { late, timeout, until } from "./wait.mjs";
 
-const long = process.env.PARLEY_SEARCH === "1";
-const count = long ? 100_000 : 500;
+const count = searching ? 100_000 : 500;
 const nodesMost = 300;
 
 const words = "so it was that on a day in the spring of the year nobody came and everybody knew why the long road was empty".split(" ");
@@ -94,7 +93,7 @@ test("scrolling through it keeps its place, few nodes, short tasks and a flat he
     let last, since;
     for (let i = 1; ; i++) {
       await turn(page, step);
-      if (i % (long ? 100 : 15) !== 0) continue;
+      if (i % (searching ? 100 : 15) !== 0) continue;
       if (looking) heaps.push(await heap());
       const at = await first(page);
       if (at <= goal) return;
@@ -102,10 +101,10 @@ test("scrolling through it keeps its place, few nodes, short tasks and a flat he
       assert.ok(Date.now() - since < late, `scrolling is stuck at ${at}`);
     }
   };
-  const goal = count - (long ? 6_000 : 400);
-  if (long) await browser.startTracing(page, { categories: ["disabled-by-default-devtools.timeline", "devtools.timeline"] });
-  if (long) await up(count - 3_000, false);
-  const tasks = long ? longest(await browser.stopTracing()) : [];
+  const goal = count - (searching ? 6_000 : 400);
+  if (searching) await browser.startTracing(page, { categories: ["disabled-by-default-devtools.timeline", "devtools.timeline"] });
+  if (searching) await up(count - 3_000, false);
+  const tasks = searching ? longest(await browser.stopTracing()) : [];
   await up(goal, true);
   const reached = await first(page);
   const w = await page.evaluate(() => window.watched);
@@ -113,13 +112,12 @@ test("scrolling through it keeps its place, few nodes, short tasks and a flat he
   assert.ok(w.nodes <= nodesMost, `${w.nodes} message nodes`);
   assert.deepEqual(w.jumps, [], "what is looked at does not move");
   assert.ok(heaps.at(-1) < heaps[0] + 10, `heap ${heaps}`);
-  if (!long) return;
+  if (!searching) return;
   console.log(`of processor time the longest tasks of the page's thread took ${tasks.slice(0, 5).map((t) => t.toFixed(0)).join(" ")} ms`);
   assert.ok(tasks[0] <= 50, "no task above 50 ms");
 });
 
-// The short form has no time for it: it goes through 400 above.
-if (long) test("all of it, to the first message: few nodes and a flat heap", async () => {
+test("all of it, to the first message: few nodes and a flat heap", async () => {
   const { page } = ann;
   const step = 2_500;
   await page.evaluate((s) => { window.wheel = s; window.watched.nodes = 0; }, step);

@@ -73,7 +73,7 @@ func TestLivesInProcesses(t *testing.T) {
 }
 
 func seedsOfLives(t *testing.T) []uint64 {
-	count := testenv.Depth(0, 0, 60)
+	count := testenv.Size(0, 0, testenv.Depth(3, 3, 60))
 	if text := os.Getenv("PARLEY_LIVES"); text != "" {
 		var err error
 		count, err = strconv.Atoi(text)

@@ -41,12 +41,14 @@ func buildRelease(t *testing.T, version string) {
 	unpack.Env = append(os.Environ(), "RELEASES="+version)
 	_, err := server.Output(unpack)
 	must(t, err)
-	sources, copied := filepath.Join(root, "internal/test/goactor"), filepath.Join(releaseDir(version), "current-actor")
+	sources := filepath.Join(root, "internal/test/goactor")
 	if version == firstRelease {
 		sources = "testdata/released"
 	}
-	must(t, os.RemoveAll(copied))
+	copied, err := os.MkdirTemp(releaseDir(version), "actor")
+	must(t, err)
+	defer func() { must(t, os.RemoveAll(copied)) }()
 	must(t, os.CopyFS(copied, os.DirFS(sources)))
-	_, err = server.Output(exec.Command("go", "build", "-C", copied, "-tags", "sdk"+version, "-o", releasedGoActor(version)))
+	_, err = server.Output(exec.Command("go", "build", "-C", copied, "-ldflags=-w", "-tags", "sdk"+version, "-o", releasedGoActor(version)))
 	must(t, err)
 }

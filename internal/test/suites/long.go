@@ -50,6 +50,7 @@ func runLong(limit string, jobs int, list bool, names []string) error {
 	}
 	results := []result{prepareRows(rows)}
 	if len(failures(results)) == 0 {
+		run.server = serverBuildID()
 		run.execute = func(r row) result { return executeRow(r, show) }
 		results = append(results, run.all(rows, max(jobs, 1))...)
 		fmt.Printf("Ran %d of %d rows. LIST=1 shows where each last passed.\n", len(results)-1, len(rows))

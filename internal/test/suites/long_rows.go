@@ -45,6 +45,7 @@ type row struct {
 	paths    []string // further inputs; see inputs.paths
 	noServer bool     // the server's sources are no input
 	rebuilds bool     // it replaces the built JavaScript packages, so it cannot run beside a row that reads them
+	usesHEAD bool     // it tests the commit, so a pass with uncommitted changes does not count
 
 	// Set by allRows.
 	form    *form
@@ -72,9 +73,17 @@ func (r row) conflicts(other row) bool {
 
 var sizeVariable = regexp.MustCompile(`\$\{(\w+):-`)
 
+// harmlessVariables only change time-outs, or are set anyway.
+var harmlessVariables = []string{"PARLEY_TIMEOUT_FACTOR", "PARLEY_PATIENCE", "PARLEY_REQUIRE_TOOLS", "PARLEY_TEST_BINARY"}
+
 // changedBy returns a variable of the environment that makes the row run something else than the table says, or "".
 func (r row) changedBy() string {
-	names := []string{"PARLEY_SEED", "PARLEY_SEEDS", "PARLEY_SHARDS", "BROWSERS", "KILLS"}
+	names := []string{"BROWSERS", "KILLS", "LIVEKIT", "PREVIEWS"}
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "PARLEY") && !slices.Contains(harmlessVariables, name) {
+			names = append(names, name)
+		}
+	}
 	for _, match := range sizeVariable.FindAllStringSubmatch(r.command, -1) {
 		names = append(names, match[1])
 	}

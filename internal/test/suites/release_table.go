@@ -72,7 +72,7 @@ var laterRows = []row{
 	{name: "race/rest", dir: "rest", command: raceTest + "rest -short"},
 	{name: "race/logs", dir: "logs", command: raceTest + "logs -short"},
 	{name: "race/client", dir: "client", command: raceTest + "client -short"},
-	{name: "race/faults", dir: clusterTests, command: raceServer + goTest + clusterTests + " -v -run '^TestFaults$'"},
+	{name: "race/faults", dir: clusterTests, tests: "TestFaults", env: raceServer},
 
 	// The SDKs.
 	{name: "scenarios", command: "PARLEY_LONG=1 " + scenarios + " --sdk go --sdk js", paths: scenarioInputs},
@@ -92,7 +92,7 @@ var laterRows = []row{
 	{name: "react-apps", command: "scripts/npm-pack.sh && node clients/react/test/new-apps.mjs", paths: reactInputs, rebuilds: true},
 
 	// Builds and release files.
-	{name: "dist-check", dir: "internal/test/deploytest", rebuilds: true,
+	{name: "dist-check", dir: "internal/test/deploytest", rebuilds: true, usesHEAD: true,
 		command: "export PLATFORMS=${PLATFORMS:-linux/$(go env GOARCH)}; scripts/dist.sh && scripts/dist-check.sh",
 		paths:   []string{"clients", "deploy", "mls", "tools", "web", "README.md", "LICENSE", "Dockerfile"}},
 	{name: "macos-build", command: "GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/parley"},

@@ -23,6 +23,7 @@ type rowRunner struct {
 	history  history
 	commit   string
 	tree     tree      // from before the server was built
+	server   string    // its build ID
 	deadline time.Time // zero without a limit
 	seed     string    // the caller's FIRST_SEED
 
@@ -131,15 +132,33 @@ func (run *rowRunner) one(r row) result {
 	}
 	if outcome.err == nil {
 		last = record{Commit: run.commit, Inputs: run.tree.digest(r), Time: time.Now(), Wall: outcome.wall}
-		// Rows compile from the working tree, which may change during a run of hours.
-		if now, err := run.readTree(); err != nil || now.digest(r) != last.Inputs {
-			fmt.Printf("The inputs of %s have changed since this run began.\n", r.name)
+		if doubt := run.doubt(r); doubt != "" {
+			fmt.Printf("This pass of %s does not count, because %s.\n", r.name, doubt)
 			last.Commit, last.Inputs = strings.TrimSuffix(run.commit, dirtySuffix)+dirtySuffix, ""
 		}
 	}
 	last.Ended, last.Failed, last.Seed = time.Now(), outcome.err != nil, seed
 	outcome.err = cmp.Or(outcome.err, run.history.write(r.name, last))
 	return outcome
+}
+
+// doubt returns why a row may have tested something else than run.tree, or "". Much can change during a run of hours.
+func (run *rowRunner) doubt(r row) string {
+	now, err := run.readTree()
+	switch {
+	case err != nil || now.digest(r) != run.tree.digest(r):
+		return "its inputs have changed since this run began"
+	case run.server != "" && run.server != serverBuildID():
+		return "bin/parley was replaced during this run"
+	case r.usesHEAD && strings.HasSuffix(run.commit, dirtySuffix):
+		return "it tests the commit, and there are uncommitted changes"
+	}
+	return ""
+}
+
+func serverBuildID() string {
+	id, _ := output(goCommand, "tool", "buildid", "bin/parley") // a missing binary has none
+	return id
 }
 
 // firstSeed returns a new seed, but repeats one that has failed, so that luck cannot hide the fault.

@@ -4,6 +4,9 @@ package main
 var searchTable = []row{
 	{name: "sim-long", dir: "internal/test/sim", tests: "TestSimulator", env: "PARLEY_SEEDS=${SEEDS:-12000}"},
 	{name: "cluster-sim", dir: "internal/test/clustersim", tests: "TestCluster", env: "PARLEY_SEEDS=${SEEDS:-2000}"},
+	// From seed 1 on, the simulator must also reach each of its rare events.
+	{name: "cluster-sim-reach", dir: "internal/test/clustersim",
+		command: "PARLEY_SEEDS=2000 " + goTest + "internal/test/clustersim -run '^TestCluster$'"},
 	{name: "mutants", command: "scripts/mutants.sh", parts: 12},
 
 	// Crashes.
@@ -40,6 +43,9 @@ var searchTable = []row{
 	// The SDKs and the messenger.
 	{name: "search/js-test", command: "SEED=$FIRST_SEED " + makeTarget + "js-test LONG=1", paths: scenarioInputs},
 	{name: "search/scroll", command: "cd web && PARLEY_SEARCH=1 node --test test/scroll.test.mjs", paths: webInputs},
+	{name: "search/leaving", command: "cd web && PARLEY_SEARCH=1 node --test test/leaving.test.mjs", paths: webInputs},
+	{name: "search/shards/go", command: "PARLEY_LONG=1 " + fourShards + scenarios + " --sdk go", paths: scenarioInputs},
+	{name: "search/shards/js", command: "PARLEY_LONG=1 " + fourShards + scenarios + " --sdk js", paths: scenarioInputs},
 	phoneKills("react-native"),
 	phoneKills("kotlin"),
 	phoneKills("swift"),
@@ -48,11 +54,12 @@ var searchTable = []row{
 	{name: "cluster-pauses", dir: clusterTests, tests: benchmarkTests, env: "PARLEY_AVAILABILITY=4m"},
 	{name: "test-peers-long", command: "scripts/peers.sh nats-server redis-server postgres && cd bench/peers && " +
 		"export CGO_ENABLED=1 && go vet ./... && PARLEY_LONG=1 go test -count=1 ./..."},
+	{name: "all-platforms", command: "scripts/dist.sh", paths: scenarioInputs, rebuilds: true},
 	{name: "macos-lint", command: "make lint LONG=1"},
 
 	// raceRows adds the Go packages to this group.
 	{name: raceGroup + "/scenarios", paths: scenarioInputs,
-		command: raceServer + `env CGO_ENABLED=1 GOFLAGS="$GOFLAGS -race" ` + scenarios + " --sdk go"},
+		command: raceServer + `env PARLEY_LONG=1 CGO_ENABLED=1 GOFLAGS="$GOFLAGS -race" ` + scenarios + " --sdk go"},
 }
 
 const (

@@ -129,6 +129,9 @@ func allSuites() ([]suite, error) {
 		base := path.Base(path.Join(module, dir))
 		s := suite{name: dir, dir: dir, namesakes: seen[base], needs: []string{"build", "js"}}
 		seen[base]++
+		if dir == clusterTests {
+			s.needs = append(s.needs, "released-server")
+		}
 		s.inputs, err = packages.testInputs(dir)
 		if err != nil {
 			return nil, err
