@@ -1,4 +1,4 @@
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import type { ConversationId } from "@parleychat/client";
 import { phone } from "@parleychat/react/src/base/device.ts";
 import { useShowMessage, type MessageLink } from "@parleychat/react/src/state/message-link.ts";
@@ -78,7 +78,8 @@ export function useRoute(): Route {
   const [open, setOpen] = useState(here);
   const [details, showDetails] = useState(() => phone() && detailsHere());
   const [thread, showThread] = useState(threadHere);
-  useEffect(() => {
+  // An ordinary effect runs after the first paint, and would miss an address that changes before then.
+  useLayoutEffect(() => {
     leaveViewer();
     const follow = (e: Event) => {
       if (e.type === "popstate") leaveViewer();
