@@ -16,8 +16,8 @@ import (
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/clock"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -97,7 +97,7 @@ func (w *clockWatch) start(stats func() ClockStats, ahead func() time.Duration) 
 		var logged []reason
 		var jump time.Duration
 		saved := time.Now()
-		for ok := true; ok; ok = peer.Sleep(ctx, clockCheckEvery) {
+		for ok := true; ok; ok = timing.Sleep(ctx, clockCheckEvery) {
 			s := stats()
 			logged = w.log(logged, s.reasons(ahead()))
 			if (s.Jump-jump).Abs() > clock.JumpMin || time.Since(saved) > clockSaveEvery {

@@ -16,9 +16,9 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/leak"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -127,7 +127,7 @@ func dialServer(t *testing.T, n server, query string, o client.DialOptions) (*de
 		if err == nil {
 			t.Cleanup(func() { _ = conn.Close() })
 			return &device{t: t, conn: conn, clustered: clustered}, nil
-		} else if !clustered || !peer.Sleep(ctx, retryEvery) {
+		} else if !clustered || !timing.Sleep(ctx, retryEvery) {
 			return nil, err
 		}
 	}

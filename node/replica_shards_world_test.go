@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // startShards starts a cluster whose 8 partitions are split evenly into shards of three replicas.
@@ -48,7 +49,7 @@ func (w *trio) insist(what string, change func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), late)
 	defer cancel()
 	err := change(ctx)
-	for errors.Is(err, parley.NotAllowed) && peer.Sleep(ctx, retryEvery) {
+	for errors.Is(err, parley.NotAllowed) && timing.Sleep(ctx, retryEvery) {
 		err = change(ctx)
 	}
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -221,7 +222,7 @@ func (w *trio) toolAt(id shard.ID, method, path, body string, header ...string) 
 				return r.StatusCode, strings.TrimSpace(string(b))
 			}
 		}
-		if !peer.Sleep(ctx, retryEvery) {
+		if !timing.Sleep(ctx, retryEvery) {
 			w.t.Fatalf("%s %s: %s, %v", method, path, b, err)
 		}
 	}

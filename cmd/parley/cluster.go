@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 func clusterCommand() *cobra.Command {
@@ -145,7 +146,7 @@ func (t *clusterTool) reach(ctx context.Context) (*peer.Status, error) {
 	for end := time.Now().Add(t.timeout); ; {
 		s, err := t.status(ctx, statusTimeout)
 		slow := errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
-		if !slow || time.Now().After(end) || !peer.Sleep(ctx, 100*time.Millisecond) {
+		if !slow || time.Now().After(end) || !timing.Sleep(ctx, 100*time.Millisecond) {
 			return s, err
 		}
 	}

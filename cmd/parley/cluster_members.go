@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 func clusterAddCommand() *cobra.Command {
@@ -99,7 +100,7 @@ func (t *clusterTool) checkNewcomer(ctx context.Context, address string) (*peer.
 func (t *clusterTool) awaitVoter(
 	ctx context.Context, address string, report func(step, detail string),
 ) (*clusterReport, *peer.Node, error) {
-	for ok := true; ok; ok = peer.Sleep(ctx, 100*time.Millisecond) {
+	for ok := true; ok; ok = timing.Sleep(ctx, 100*time.Millisecond) {
 		s, err := t.status(ctx, statusTimeout)
 		if ctx.Err() != nil {
 			break
@@ -200,7 +201,7 @@ func (t *clusterTool) unlist(ctx context.Context, address string) error {
 		case !slices.ContainsFunc(r.Shards, func(s placement.State) bool { return len(s.Replicas) == 0 || slices.Contains(s.Replicas, address) }):
 			_, err = t.plan(ctx, &placement.Change{Remove: address})
 			return err
-		case !peer.Sleep(ctx, 100*time.Millisecond): // the report is from before the removal
+		case !timing.Sleep(ctx, 100*time.Millisecond): // the report is from before the removal
 			return ctx.Err()
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const planHelp = `
@@ -115,7 +115,7 @@ func (t *clusterTool) followPlan(ctx context.Context, r *placement.Report, to io
 			}
 			shards[s.From](r.Steps[i].String(), s.Problem)
 		}
-		if !peer.Sleep(ctx, time.Duration(100+len(r.Shards))*time.Millisecond) { // a report on many shards costs more
+		if !timing.Sleep(ctx, time.Duration(100+len(r.Shards))*time.Millisecond) { // a report on many shards costs more
 			return nil, errors.New(`interrupted; the cluster goes on with the plan unless you run "parley cluster pause"`)
 		}
 		if next, err := t.plan(ctx, nil); err == nil {

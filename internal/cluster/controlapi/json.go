@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Request is an idempotent JSON request to the leader of a shard.
@@ -34,7 +34,7 @@ func (m Request) Send(ctx context.Context, dial Dial) error {
 		if !again {
 			return err
 		}
-		if !peer.Sleep(ctx, 200*time.Millisecond) {
+		if !timing.Sleep(ctx, 200*time.Millisecond) {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A replica that has stopped with replica.ErrForked may have the only copy of acknowledged messages.
@@ -95,7 +96,7 @@ func (m *Member) contradicted(limit time.Duration, insist bool) bool {
 			insist = insist && a.Inventory == nil // which is how release 0.3.0 answers
 		}
 		overdue := time.Since(began) >= limit
-		if answered || (overdue && !insist) || !peer.Sleep(h.ctx, formInterval) {
+		if answered || (overdue && !insist) || !timing.Sleep(h.ctx, formInterval) {
 			break
 		}
 		if overdue {
@@ -185,7 +186,7 @@ func (m *Member) holdDiverged(cause error) error {
 	m.logger.Error("acknowledged messages were lost; see docs/operate/recovery.md", "err", detail)
 	m.enter(peer.StateStopped, detail)
 	m.bound.Store(uint32(m.id))
-	for signal(h.recheck); peer.Sleep(h.ctx, time.Second); {
+	for signal(h.recheck); timing.Sleep(h.ctx, time.Second); {
 		if _, err := os.Stat(m.keptAt(d)); d.Kept && (errors.Is(err, os.ErrNotExist) || m.removed() != nil) {
 			return nil
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A forced recovery discards a group whose majority may come back. Every node stores the fences
@@ -93,7 +94,7 @@ func (h *Host) awaitFences(asked map[string]bool) {
 			return a.Err == nil && a.Status.Cluster == h.data.marked().Cluster &&
 				slices.ContainsFunc(a.Status.Node(a.Status.Self).Shards, func(s peer.Hosted) bool { return s.State == peer.StateRunning })
 		})
-		if !doubt || informed || time.Since(began) >= fenceWaitMax || !peer.Sleep(h.ctx, formInterval) {
+		if !doubt || informed || time.Since(began) >= fenceWaitMax || !timing.Sleep(h.ctx, formInterval) {
 			return
 		}
 		for _, a := range answers { // it may be running by the next round
@@ -104,7 +105,7 @@ func (h *Host) awaitFences(asked map[string]bool) {
 
 // followFences asks each node again whenever it has become reachable.
 func (h *Host) followFences(asked map[string]bool) {
-	for peer.Sleep(h.ctx, formInterval) {
+	for timing.Sleep(h.ctx, formInterval) {
 		changed := h.client.Changed()
 		var connected []string
 		still := map[string]bool{h.address: true}
@@ -114,7 +115,7 @@ func (h *Host) followFences(asked map[string]bool) {
 		asked = still
 		if h.data.marked().Cluster != 0 {
 			if _, complete := h.askForFences(connected, asked); !complete {
-				peer.Sleep(h.ctx, fenceInterval)
+				timing.Sleep(h.ctx, fenceInterval)
 				continue
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const formInterval = 100 * time.Millisecond
@@ -50,7 +51,7 @@ func (m *Member) form() error {
 		default:
 			m.enter(peer.StateWaiting, h.opts.Peers[0]+" will found the cluster")
 		}
-		if !peer.Sleep(h.ctx, formInterval) {
+		if !timing.Sleep(h.ctx, formInterval) {
 			return h.ctx.Err()
 		}
 	}

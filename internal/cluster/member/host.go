@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Host is a running node. Its methods may be called from any goroutine.
@@ -194,7 +195,7 @@ func (h *Host) followMemberships() {
 		if len(h.Members()) == 0 {
 			again = time.After(formInterval)
 		}
-		peer.Sleep(h.ctx, followPause*time.Duration(len(h.client.Map())))
+		timing.Sleep(h.ctx, followPause*time.Duration(len(h.client.Map())))
 		select {
 		case <-changed:
 		case <-h.recheck:

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Loss names an event after which the cluster needs a new incarnation. It is the incarnation in which
@@ -135,7 +136,7 @@ func (h *Host) AnnounceLosses(ctx context.Context, announce func(context.Context
 				warned = time.Now()
 				h.opts.Logger.Warn("cannot notify clients yet that messages may be lost; retrying", "err", err)
 			}
-			if !peer.Sleep(ctx, lossInterval) {
+			if !timing.Sleep(ctx, lossInterval) {
 				return
 			}
 			continue

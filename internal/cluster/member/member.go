@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Member is a node's replica of one shard. Its methods may be called from any goroutine.
@@ -110,7 +111,7 @@ func (m *Member) keepOpen(store Store, err error) error {
 		if time.Since(began) > time.Minute {
 			pause = 0
 		}
-		if !peer.Sleep(m.host.ctx, pause) {
+		if !timing.Sleep(m.host.ctx, pause) {
 			return m.host.ctx.Err()
 		}
 		err = m.recover(m.unlessForked(err))
@@ -154,7 +155,7 @@ func (m *Member) retire(cause error) error {
 			return nil
 		}
 		m.enter(peer.StateStopped, "cannot delete the removed replica; retrying: "+err.Error())
-		if !peer.Sleep(h.ctx, time.Second) {
+		if !timing.Sleep(h.ctx, time.Second) {
 			return h.ctx.Err()
 		}
 	}
@@ -253,7 +254,7 @@ func (m *Member) leave(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handOverMax)
 	defer cancel()
 	for ; g.Err() == nil && (s.Leader == s.Self || s.Leader == 0); s = g.Status() {
-		if !peer.Sleep(ctx, 2*time.Millisecond) {
+		if !timing.Sleep(ctx, 2*time.Millisecond) {
 			return fmt.Errorf("no other node took over the leadership of shard %d: %w", m.id, ctx.Err())
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A node with a new address claims its members' places from all nodes that it reaches; see
@@ -90,7 +91,7 @@ func (h *Host) completeMove() {
 	if len(h.moved.Previous) == 0 || h.moved.Complete {
 		return
 	}
-	for warned := time.Now(); peer.Sleep(h.ctx, claimInterval); {
+	for warned := time.Now(); timing.Sleep(h.ctx, claimInterval); {
 		err := h.claim()
 		for i := 0; err == nil && h.opts.Moved != nil && i < len(h.moved.Previous); i++ {
 			err = h.opts.Moved(h.ctx, h.moved.Previous[i])

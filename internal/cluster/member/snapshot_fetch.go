@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -37,7 +38,7 @@ func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
 		report = func(_, detail string) { m.enter(peer.StateRunning, "repairing its damaged store: "+detail) }
 	}
 	report(peer.StateJoining, "asking the leader")
-	for pause := time.Duration(0); peer.Sleep(ctx, pause); pause = min(2*pause+50*time.Millisecond, time.Second) {
+	for pause := time.Duration(0); timing.Sleep(ctx, pause); pause = min(2*pause+50*time.Millisecond, time.Second) {
 		if m.discarded(ctx) {
 			return replica.ErrReleased
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // pacer spaces out bytes.
@@ -67,7 +68,7 @@ func (s *sender) limit() int64 {
 // pace waits until n more bytes are within both rates.
 func (s *sender) pace(ctx context.Context, n int) error {
 	if wait := max(s.pacer.reserve(n, s.limit()), s.host.pacer.reserve(n, s.host.opts.SnapshotRate)); wait > 0 {
-		peer.Sleep(ctx, wait)
+		timing.Sleep(ctx, wait)
 	}
 	return ctx.Err()
 }

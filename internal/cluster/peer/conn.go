@@ -105,7 +105,7 @@ func (c *Conn) Busy(f func() error) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	pinging.Go(func() {
-		for Sleep(ctx, pingInterval) && c.WriteFrame(nil) == nil {
+		for timing.Sleep(ctx, pingInterval) && c.WriteFrame(nil) == nil {
 		}
 	})
 	return f()
@@ -130,9 +130,6 @@ func abort(conn net.Conn) {
 	}
 	_ = conn.Close() // nothing depends on it
 }
-
-// Sleep is timing.Sleep.
-func Sleep(ctx context.Context, d time.Duration) bool { return timing.Sleep(ctx, d) }
 
 // release returns the connection for another protocol. It is closed when ctx ends.
 func (c *Conn) release(ctx context.Context) net.Conn {

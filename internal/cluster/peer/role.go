@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/handover"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // role is the listener of the leader role's HTTP server in one term.
@@ -51,7 +52,7 @@ func (t *Transport) ServeLeader(term *replica.Term, h http.Handler) (stop func()
 	})
 	return func() {
 		cancel()
-		Sleep(s.ctx, handover.Grace)
+		timing.Sleep(s.ctx, handover.Grace)
 		disconnect()
 		_ = r.Close() // it never fails
 		running.Wait()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // When the link to a node breaks while a third node still reaches both ends, that one relays the
@@ -85,7 +86,7 @@ func (t *tracker) reroute(address string, w *watch, before []string) {
 // probe returns when the direct link to a node works again, or ctx ends.
 func (t *tracker) probe(ctx context.Context, address string) {
 	c := t.client
-	for good := 0; good < probesNeeded && Sleep(ctx, probeInterval); {
+	for good := 0; good < probesNeeded && timing.Sleep(ctx, probeInterval); {
 		conn, _, err := c.dialVia(ctx, c.logger(), "", address, c.hello(request{Purpose: forStatus}))
 		good++
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/clock"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // ServerOptions configure a Server. Only Dialer, Listener, Zone, Region, Credentials, Release, Logger and Clock are optional.
@@ -125,7 +126,7 @@ func (s *Server) Start() {
 			conn, err := s.listener.Accept()
 			switch {
 			case err != nil: // closed, or out of file descriptors
-				Sleep(s.ctx, retryInterval)
+				timing.Sleep(s.ctx, retryInterval)
 			case s.handshakes.Load() >= handshakesMax:
 				abort(conn)
 			default:
@@ -290,7 +291,7 @@ func (s *Server) change(t *Transport, h *hello) error {
 		}
 		select {
 		case err := <-result:
-			if !errors.Is(err, replica.ErrPending) || !Sleep(ctx, retryInterval) {
+			if !errors.Is(err, replica.ErrPending) || !timing.Sleep(ctx, retryInterval) {
 				return err
 			}
 		case <-ctx.Done():

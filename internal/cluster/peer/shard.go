@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Shard reaches the replicas of one shard. Its changes are idempotent, and wait through elections
@@ -62,7 +63,7 @@ func (s Shard) Split(ctx context.Context, at parley.PartitionID) (err error) {
 		} else if ctx.Err() == nil || err == nil {
 			err = last
 		}
-		if !Sleep(ctx, retryInterval) {
+		if !timing.Sleep(ctx, retryInterval) {
 			return errors.Join(ctx.Err(), err)
 		}
 	}
@@ -102,7 +103,7 @@ func (s Shard) Join(ctx context.Context) (replica.ID, error) {
 	r := request{Purpose: forJoin, Shard: s.id}
 	for _, address := range s.addresses() {
 		asking.Go(func() {
-			for Sleep(ctx, 2*pingInterval) {
+			for timing.Sleep(ctx, 2*pingInterval) {
 				if conn, _, err := s.client.open(ctx, address, r); err == nil {
 					conn.Close()
 				}

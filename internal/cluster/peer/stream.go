@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/oneshot"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // stream sends the raft messages of all shards to one address, and reconnects as needed.
@@ -144,7 +145,7 @@ func (s *stream) run(ctx context.Context) {
 			s.take(nil)
 		}
 		if errors.Is(err, ErrWrongNode) { // not cut short by redial, with which such nodes would keep each other dialling
-			Sleep(ctx, redialMax)
+			timing.Sleep(ctx, redialMax)
 			wait = 0
 		}
 		// Every refusal is reported, because a last message of the member may arrive after the first.

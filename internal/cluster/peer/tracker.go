@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // tracker follows the leaders of all shards. It watches every node on a connection of its own, so that a new
@@ -173,7 +174,7 @@ const settleMax = time.Second
 
 // settle waits until the first attempt to watch each known node has had a result.
 func (t *tracker) settle(ctx context.Context) {
-	for t.unsettled() && Sleep(ctx, time.Millisecond) {
+	for t.unsettled() && timing.Sleep(ctx, time.Millisecond) {
 	}
 }
 
@@ -201,7 +202,7 @@ func (t *tracker) watch(address string) {
 	w := &watch{address: address, shards: make(map[shard.ID]struct{}), cancel: cancel, began: time.Now(), route: newRoute("")}
 	t.watches[address] = w
 	t.running.Go(func() {
-		for wait := time.Duration(0); Sleep(ctx, wait); {
+		for wait := time.Duration(0); timing.Sleep(ctx, wait); {
 			began, relays := time.Now(), t.relays(address)
 			dialled, err := t.follow(ctx, address, w)
 			t.update(w, view{}, err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Transport is the replica.Transport of one shard's group. All groups of a node share two streams
@@ -105,7 +106,7 @@ func (t *Transport) Send(address string, m *replica.Message) {
 
 // sweep ends unused streams until the server is closed.
 func (s *Server) sweep() {
-	for Sleep(s.ctx, sweepInterval) {
+	for timing.Sleep(s.ctx, sweepInterval) {
 		s.mu.Lock()
 		for address, r := range s.remotes {
 			if !r.used {

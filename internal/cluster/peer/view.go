@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // view is what a node knows about the shards whose replicas it runs.
@@ -177,7 +178,7 @@ func (vs *views) send(ctx context.Context, c *Conn, w *watcher, deltas bool) (er
 		case <-w.some:
 			err = c.Send(vs.next(w, deltas))
 			c.out = nil // a whole view can be large, and there may be hundreds of watchers
-			Sleep(ctx, pause)
+			timing.Sleep(ctx, pause)
 		case <-pings.C:
 			err = c.WriteFrame(nil)
 		case <-ctx.Done():

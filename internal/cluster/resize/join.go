@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -34,7 +34,7 @@ func (c Cluster) Join(ctx context.Context, self string, logger *slog.Logger) {
 			}
 		}
 		err := c.join(ctx, self, logger)
-		if err == nil || !peer.Sleep(ctx, joinRetry) {
+		if err == nil || !timing.Sleep(ctx, joinRetry) {
 			return
 		}
 		if time.Since(warned) > warnEvery {

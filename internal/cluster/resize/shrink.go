@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // ErrDown is the error of Shrink if a shard has no reachable leader, and Cluster.Size shows that no node
@@ -84,7 +84,7 @@ func (s shrinker) persist(ctx context.Context, attempt func(context.Context) err
 		if err == nil || ctx.Err() == nil { // an attempt that was cut short knows less
 			err = last
 		}
-		if !peer.Sleep(ctx, pollEvery) {
+		if !timing.Sleep(ctx, pollEvery) {
 			return err
 		}
 	}
@@ -246,7 +246,7 @@ func (s shrinker) retireAll(ctx context.Context, leaving []string) error {
 		case len(r.Steps) > 0:
 			s.progress("moving replicas", r.describe())
 		}
-		peer.Sleep(ctx, pollEvery)
+		timing.Sleep(ctx, pollEvery)
 	}
 }
 
@@ -277,6 +277,6 @@ func (s shrinker) retire(ctx context.Context, address string) error {
 func (s shrinker) awaitDeletion(ctx context.Context, retired []string) {
 	for end := time.Now().Add(s.patience); len(s.hosting(ctx, retired)) > 0 && time.Now().Before(end); {
 		s.progress("waiting for the retired nodes to delete their replicas", "")
-		peer.Sleep(ctx, pollEvery)
+		timing.Sleep(ctx, pollEvery)
 	}
 }

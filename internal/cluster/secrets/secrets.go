@@ -13,11 +13,11 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shared"
 	"github.com/parleychat/parley/internal/cluster/values"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // secretsPath is where every leader serves the secrets, as a JSON object of replicated values.
@@ -83,7 +83,7 @@ func Serve(mux *http.ServeMux, table values.Reader) {
 // error from writing or opening them.
 func (f *Files) Fetch(ctx context.Context, host *member.Host) error {
 	client := host.Client()
-	for attempt := 0; !f.inUse.Load() && peer.Sleep(ctx, fetchEvery); attempt++ {
+	for attempt := 0; !f.inUse.Load() && timing.Sleep(ctx, fetchEvery); attempt++ {
 		m := client.Map()
 		if m == nil || host.Status(shard.Meta).Cluster == 0 {
 			continue

@@ -13,10 +13,10 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // followPath makes a leader read the settings of shard 0 at once.
@@ -55,7 +55,7 @@ type Followers struct {
 
 // Check compares the followers' settings with those of shard 0, until ctx ends. peers are the node's.
 func (f *Followers) Check(ctx context.Context, peers *shard.Peers) {
-	for peer.Sleep(ctx, checkEvery) {
+	for timing.Sleep(ctx, checkEvery) {
 		running := make(map[*Leader]*term.Serving)
 		for key := range f.leaders.Range {
 			l := key.(*Leader)
@@ -89,7 +89,7 @@ func (f *Followers) Follow(l *Leader) {
 	for !mutant.On(mutant.ShardSettingsNotPolled) {
 		if err := l.follow(l.term.Context); errors.Is(err, errSettingsRefused) && l.term.Context.Err() == nil {
 			l.logger.Warn("retrying in a minute", "shard", l.term.Store.ID, "err", err)
-			peer.Sleep(l.term.Context, time.Minute) // each attempt may pause the shard
+			timing.Sleep(l.term.Context, time.Minute) // each attempt may pause the shard
 		}
 		select {
 		case <-l.stale:

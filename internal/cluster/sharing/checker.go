@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -142,7 +142,7 @@ func (d *directory) probe(ctx context.Context, nodes Nodes, addresses []string) 
 		asking.Go(func() {
 			dial := func(ctx context.Context) (net.Conn, error) { return nodes.DialNode(ctx, address) }
 			var seen, answered bool
-			for i := 0; i == 0 || (i < attempts && !seen && peer.Sleep(ctx, attemptPause)); i++ {
+			for i := 0; i == 0 || (i < attempts && !seen && timing.Sleep(ctx, attemptPause)); i++ {
 				answered = controlapi.AskLeader(ctx, dial, http.MethodGet, path, &seen) == nil || answered
 			}
 			mu.Lock()
@@ -172,7 +172,7 @@ func (c *Checker) Require(ctx context.Context, nodes Nodes, self string, peers [
 		return nil
 	}
 	var others []string
-	for i := 0; i == 0 || (i < attempts && len(others) < len(peers)-1 && peer.Sleep(ctx, attemptPause)); i++ {
+	for i := 0; i == 0 || (i < attempts && len(others) < len(peers)-1 && timing.Sleep(ctx, attemptPause)); i++ {
 		others = slices.DeleteFunc(nodes.CallableNodes(), func(a string) bool { return a == self || !slices.Contains(peers, a) })
 	}
 	for _, d := range c.directories {
@@ -209,7 +209,7 @@ func (c *Checker) Run(ctx context.Context, nodes Nodes, self string, logger *slo
 
 func (d *directory) watch(ctx context.Context, nodes Nodes, self string, logger *slog.Logger) {
 	asked, logged := make(map[string]time.Time), ""
-	for ok := true; ok; ok = peer.Sleep(ctx, attemptPause) {
+	for ok := true; ok; ok = timing.Sleep(ctx, attemptPause) {
 		changed := nodes.Changed()
 		others := slices.DeleteFunc(nodes.CallableNodes(), func(address string) bool { return address == self })
 		maps.DeleteFunc(asked, func(address string, at time.Time) bool {

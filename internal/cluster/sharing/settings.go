@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -82,7 +82,7 @@ func (s *Settings) Differing() []string {
 func (s *Settings) watch(ctx context.Context, nodes Nodes, self string, logger *slog.Logger) {
 	var asked []string
 	var found map[string][]string
-	for next := time.Now(); peer.Sleep(ctx, attemptPause); {
+	for next := time.Now(); timing.Sleep(ctx, attemptPause); {
 		changed := nodes.Changed()
 		others := slices.DeleteFunc(nodes.CallableNodes(), func(address string) bool { return address == self })
 		slices.Sort(others)

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // TestBalancer checks availability at SDK clients behind HAProxy. With -v it prints the times, which depend on the machine.
@@ -88,7 +88,7 @@ func restartInTurn(b *balanced) {
 	var total, failed atomic.Int64
 	repeat := func(client *http.Client, method, path, token, body string, done *atomic.Int64) {
 		calling.Go(func() {
-			for peer.Sleep(ctx, time.Duration(len(b.rooms))*75*time.Millisecond) { // within the user's rate limit
+			for timing.Sleep(ctx, time.Duration(len(b.rooms))*75*time.Millisecond) { // within the user's rate limit
 				total.Add(1)
 				done.Add(1)
 				if err := server.Request(b.t.Context(), client, method, "http://"+b.address+"/v1"+path, token, body, nil); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // fleet is three nodes with a shard for each partition, and a gateway. Each shard has one conversation.
@@ -121,7 +122,7 @@ func (f *fleet) createRooms(gateway *server.Process) {
 			for ctx.Err() == nil {
 				room, err := u.CreateGroup(ctx, "room")
 				if err != nil {
-					peer.Sleep(ctx, 100*time.Millisecond)
+					timing.Sleep(ctx, 100*time.Millisecond)
 					continue
 				}
 				mu.Lock()

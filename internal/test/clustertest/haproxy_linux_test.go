@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // balancedLayout is a cluster of three nodes behind HAProxy.
@@ -118,7 +118,7 @@ func (b *balanced) startTalking(shards int) {
 	for _, u := range b.users {
 		b.await(u.name+" to see the rooms", func() bool { return len(u.Conversations()) == shards })
 		b.running.Go(func() {
-			for peer.Sleep(ctx, talkEvery) {
+			for timing.Sleep(ctx, talkEvery) {
 				for _, room := range b.rooms {
 					if err := u.send(room, nil); err != nil {
 						b.t.Errorf("%s: %v", u.name, err)

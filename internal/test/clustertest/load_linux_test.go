@@ -15,9 +15,9 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // sendInterval is the time between a user's messages, whether or not they are acknowledged.
@@ -112,7 +112,7 @@ func (c *cluster) startLoad(rooms int, over shard.Map, at ...*node) *load {
 			25 * sendInterval: u.attach,
 		} {
 			l.running.Go(func() {
-				for peer.Sleep(ctx, interval*c.slowdown) {
+				for timing.Sleep(ctx, interval*c.slowdown) {
 					if err := action(ctx, l.rooms[rand.IntN(rooms)]); isFinal(err) {
 						c.t.Errorf("%s: %v", u.name, err)
 						return

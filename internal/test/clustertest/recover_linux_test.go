@@ -24,6 +24,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // pageCommands returns the arguments of the commands in one section of docs/operate/recovery.md.
@@ -172,7 +173,7 @@ func (c *cluster) interruptRecovery(step string) {
 			},
 			Leader: func(ctx context.Context, id shard.ID, method, path string, in, out any) (err error) {
 				body, _ := json.Marshal(in)
-				for err = ctx.Err(); ctx.Err() == nil; peer.Sleep(ctx, 50*time.Millisecond) {
+				for err = ctx.Err(); ctx.Err() == nil; timing.Sleep(ctx, 50*time.Millisecond) {
 					err = server.Request(ctx, c.LeaderClient(id), method, "http://leader"+path, "", string(body), out)
 					if err == nil {
 						break

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // roomID is a conversation's ID in JSON.
@@ -140,7 +140,7 @@ func (u caller) follow(cursor string) *feed {
 	t.Cleanup(reading.Wait)
 	reading.Go(func() {
 		last := make(map[parley.ConversationID]parley.Seq)
-		for cursor := f.start; peer.Sleep(t.Context(), 250*time.Millisecond); {
+		for cursor := f.start; timing.Sleep(t.Context(), 250*time.Millisecond); {
 			var p page
 			err := u.call(t.Context(), "GET /admin/events?types=message.created&limit=1000&wait=1&cursor="+url.QueryEscape(cursor), "", &p)
 			if isFinal(err) {

@@ -20,10 +20,10 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -262,7 +262,7 @@ func (d *disaster) load(c *cluster) (stop func()) {
 	for i, w := range d.writers {
 		c.await("a writer to see the rooms", func() bool { return len(w.Conversations()) == len(d.rooms) })
 		running.Go(func() {
-			for n := 0; peer.Sleep(ctx, 2*sendInterval); n++ {
+			for n := 0; timing.Sleep(ctx, 2*sendInterval); n++ {
 				s := &send{place: place{room: d.rooms[n%len(d.rooms)]}, text: fmt.Sprint("message ", n, " of ", i), called: time.Now()}
 				if len(w.Drafts(s.room)) >= 3 {
 					continue

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // outageAfter is how long sends may fail before operators must be able to see why.
@@ -186,7 +187,7 @@ func (w *watch) status(ctx context.Context) (v verdict, failure, err error) {
 
 func (w *watch) run(ctx context.Context) {
 	shown := make(map[shard.ID]time.Time) // when the outage of a shard was last checked, until its end is shown
-	for peer.Sleep(ctx, 250*time.Millisecond) {
+	for timing.Sleep(ctx, 250*time.Millisecond) {
 		failing, due := w.failing(), make(map[shard.ID]time.Time)
 		for id, since := range failing {
 			if time.Since(since) >= outageAfter && time.Since(shown[id]) >= outageAfter {
@@ -227,7 +228,7 @@ func (w *watch) checkOutages(ctx context.Context, due map[shard.ID]time.Time) er
 			w.mu.Unlock()
 			continue
 		}
-		for w.failing()[id].Equal(since) && peer.Sleep(ctx, 100*time.Millisecond) { // the outage may just have ended
+		for w.failing()[id].Equal(since) && timing.Sleep(ctx, 100*time.Millisecond) { // the outage may just have ended
 			if time.Since(checked) > returnWithin {
 				return fmt.Errorf("sends to shard %d had failed for %v, but the alerts were %v and the status was %+v",
 					id, checked.Sub(since).Round(time.Second), alerts, s)

@@ -36,6 +36,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/release"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -295,7 +296,7 @@ func (r *clusterRestore) meet(ctx context.Context) error {
 		_, _ = r.report(last, err.Error()) // otherwise the others time out
 	}
 	if r.meeting != nil && len(r.Addresses) > 1 {
-		peer.Sleep(ctx, restoreFarewell)
+		timing.Sleep(ctx, restoreFarewell)
 	}
 	_ = server.Close() // nothing is in flight that matters
 	serving.Wait()
@@ -334,7 +335,7 @@ func (r *clusterRestore) work(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if r.meeting == nil {
-		for _, err := r.report(ctx, ""); err != nil && peer.Sleep(ctx, restoreReportEvery); {
+		for _, err := r.report(ctx, ""); err != nil && timing.Sleep(ctx, restoreReportEvery); {
 			_, err = r.report(ctx, "")
 		}
 	} else if err := r.reach(ctx, stageDone); err != nil {

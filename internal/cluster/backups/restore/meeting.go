@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // The nodes of a restore pass its stages together. Each reports its own to the first of the peers,
@@ -236,7 +236,7 @@ func (r *clusterRestore) report(ctx context.Context, failure string) (a restoreA
 // attend reports until ctx ends or the restore fails, and keeps the latest answer in r.latest.
 func (r *clusterRestore) attend(ctx context.Context) error {
 	coordinator := "" // its process, once the shards work together
-	for heard := time.Now(); ctx.Err() == nil; peer.Sleep(ctx, restoreReportEvery) {
+	for heard := time.Now(); ctx.Err() == nil; timing.Sleep(ctx, restoreReportEvery) {
 		a, err := r.report(ctx, "")
 		switch {
 		case r.saved().Committed && r.meeting == nil: // nothing can undo that
@@ -278,7 +278,7 @@ func (r *clusterRestore) reach(ctx context.Context, stage restoreStage) error {
 		if a != nil && time.Since(began) > time.Second {
 			r.Progress("waiting for "+strings.Join(a.Waiting, ", "), 0, 0)
 		}
-		if !peer.Sleep(ctx, restoreReportEvery/4) {
+		if !timing.Sleep(ctx, restoreReportEvery/4) {
 			return context.Cause(ctx)
 		}
 	}

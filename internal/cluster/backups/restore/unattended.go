@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A restore that a server runs has nobody to empty a directory or to run a command again. So it has no time limit,
@@ -178,7 +179,7 @@ func (r *clusterRestore) watch(ctx context.Context) error {
 	client := peer.NewClient(r.Addresses, r.tls)
 	client.Logger = r.Logger
 	defer client.Close()
-	for checked := (time.Time{}); ctx.Err() == nil; peer.Sleep(ctx, watchEvery) {
+	for checked := (time.Time{}); ctx.Err() == nil; timing.Sleep(ctx, watchEvery) {
 		if r.meeting != nil && r.meeting.hasFailingNode() && time.Since(checked) >= supersededEvery {
 			checked = time.Now()
 			if r.superseded(ctx) {

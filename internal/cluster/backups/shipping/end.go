@@ -14,9 +14,9 @@ import (
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A node that stops cannot leave the end of a log to the next leader, which may be stopping too, or
@@ -33,7 +33,7 @@ const (
 func (l *Log) NoteRunning(stop context.Context, address string) {
 	finishAfter(stop, func(context.Context) {
 		for pause := endRetryAfter; ; pause = min(2*pause, shipEvery) {
-			if log, ok := l.shardLog(); (ok && log.Note(stop, address, nil) == nil) || !peer.Sleep(stop, pause) {
+			if log, ok := l.shardLog(); (ok && log.Note(stop, address, nil) == nil) || !timing.Sleep(stop, pause) {
 				return
 			}
 		}
@@ -134,7 +134,7 @@ func (l *Log) noteStop(log shardlog.Log, address string, groups map[shard.ID]*re
 	err := within(noteWithin, func(ctx context.Context) error {
 		for {
 			err := log.Note(ctx, address, stopped)
-			if err == nil || errors.Is(err, shardlog.ErrNotBegun) || !peer.Sleep(ctx, endRetryAfter) {
+			if err == nil || errors.Is(err, shardlog.ErrNotBegun) || !timing.Sleep(ctx, endRetryAfter) {
 				return err
 			}
 		}
@@ -202,7 +202,7 @@ func (l *Log) shipEnd(ctx context.Context) ([]shardlog.Leader, error) {
 		if err == nil && l.Scheduled {
 			_, err = readOwnBackup(ctx, log)
 		}
-		if err == nil || errors.Is(err, shardlog.ErrNotBegun) || errors.Is(err, shardlog.ErrForked) || !peer.Sleep(ctx, endRetryAfter) {
+		if err == nil || errors.Is(err, shardlog.ErrNotBegun) || errors.Is(err, shardlog.ErrForked) || !timing.Sleep(ctx, endRetryAfter) {
 			return leaders, err
 		}
 	}

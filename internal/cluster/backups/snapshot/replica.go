@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shared"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // A snapshot of a cluster node is its store at a checkpoint, and beside it the files in which
@@ -93,7 +94,7 @@ func (n Node) checkpoint(ctx context.Context) (index uint64, err error) {
 		if err == nil {
 			err = errors.Join(json.NewDecoder(io.LimitReader(response.Body, 1<<10)).Decode(&index), response.Body.Close())
 		}
-		if err == nil || time.Now().After(deadline) || !peer.Sleep(ctx, 200*time.Millisecond) {
+		if err == nil || time.Now().After(deadline) || !timing.Sleep(ctx, 200*time.Millisecond) {
 			return index, err
 		}
 	}
@@ -107,7 +108,7 @@ func (n Node) catchUp(ctx context.Context, index uint64) (*engine.Engine, error)
 		if e := n.Store(); e != nil && engine.ReplicaOf(e).Cut().Index >= index {
 			return e, nil
 		}
-		if !peer.Sleep(ctx, 20*time.Millisecond) {
+		if !timing.Sleep(ctx, 20*time.Millisecond) {
 			return nil, fmt.Errorf("this node has not caught up with the leader's entry %d; back up another node, or try again later: %w",
 				index, ctx.Err())
 		}

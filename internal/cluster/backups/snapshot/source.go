@@ -21,8 +21,8 @@ import (
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // Source is a snapshot of everything that a backup must have. It stays as it is until it is closed.
@@ -97,7 +97,7 @@ func (s *Source) takeFromLeaders(ctx context.Context) error {
 			return nil
 		}
 		_ = s.Close() // only connections, which may have ended
-		if time.Now().After(deadline) || !peer.Sleep(ctx, 500*time.Millisecond) {
+		if time.Now().After(deadline) || !timing.Sleep(ctx, 500*time.Millisecond) {
 			return fmt.Errorf(`a backup needs the leader of every shard; check "parley cluster status": %w`, err)
 		}
 	}

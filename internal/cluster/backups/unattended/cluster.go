@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -53,7 +54,7 @@ func (g *Gate) Run(ctx context.Context, host *member.Host, peers []string) error
 	defer g.report("")
 	others := slices.DeleteFunc(slices.Clone(peers), func(address string) bool { return address == host.Address() })
 	joining := false
-	for ; g.Holds() && host.Empty() && ctx.Err() == nil; peer.Sleep(ctx, askEvery) {
+	for ; g.Holds() && host.Empty() && ctx.Err() == nil; timing.Sleep(ctx, askEvery) {
 		withData, absent := g.survey(host.Client().Ask(ctx, others))
 		if withData != "" && !joining && g.RestoreFrom != "" && !g.has(restore.StateFile) {
 			g.Logger.Warn("not restoring, because another node has data; joining its cluster. If most nodes have lost their disks, "+
@@ -72,9 +73,9 @@ func (g *Gate) Run(ctx context.Context, host *member.Host, peers []string) error
 		case ctx.Err() != nil || !host.Empty():
 		case errors.Is(err, object.ErrUnavailable):
 			g.reportUnreachable(err)
-			peer.Sleep(ctx, retryMin)
+			timing.Sleep(ctx, retryMin)
 		case err != nil:
-			peer.Sleep(ctx, refusalDelay)
+			timing.Sleep(ctx, refusalDelay)
 			return err
 		case restores:
 			return ErrRestore

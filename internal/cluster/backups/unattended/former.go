@@ -10,7 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
-	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -79,7 +79,7 @@ func (k *Keeper) checkStopped(ctx context.Context, other parley.Incarnation) err
 		}
 		outlived := wrote.Add(-ahead).After(began.Add(clockSlack))
 		if !outlived && time.Since(wrote.Add(-ahead)) < clockSlack {
-			if !peer.Sleep(ctx, watchFor) {
+			if !timing.Sleep(ctx, watchFor) {
 				return ctx.Err()
 			}
 			again, err := lastWrite(ctx, k.Store, other)

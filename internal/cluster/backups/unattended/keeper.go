@@ -20,7 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -145,7 +145,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for ; ctx.Err() == nil; peer.Sleep(ctx, tick) {
+		for ; ctx.Err() == nil; timing.Sleep(ctx, tick) {
 			k.step(ctx)
 		}
 	}()
@@ -201,7 +201,7 @@ func (k *Keeper) whileLeading(ctx context.Context) (_ context.Context, stop func
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for peer.Sleep(ctx, tick) && k.Leads() {
+		for timing.Sleep(ctx, tick) && k.Leads() {
 		}
 		cancel()
 	})

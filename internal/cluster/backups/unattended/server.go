@@ -17,7 +17,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
-	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 const (
@@ -214,7 +214,7 @@ func (s *Server) shipUntilEnd(ctx context.Context, last bool) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for peer.Sleep(ctx, tick) && k.writable.Load() {
+		for timing.Sleep(ctx, tick) && k.writable.Load() {
 		}
 		cancel(errNotWritable)
 	})

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -66,7 +66,7 @@ func (s *Start) decide(ctx context.Context, check func(context.Context, object.S
 		if !errors.Is(err, object.ErrUnavailable) {
 			return restore, cmp.Or(ctx.Err(), err)
 		}
-		if s.reportUnreachable(err); !peer.Sleep(ctx, retryMin) {
+		if s.reportUnreachable(err); !timing.Sleep(ctx, retryMin) {
 			return false, ctx.Err()
 		}
 	}
@@ -80,7 +80,7 @@ func (s *Start) retryAfter(ctx context.Context, pause *time.Duration, err error)
 	*pause = min(max(2**pause, retryMin), retryMax)
 	s.Logger.Warn("the restore was interrupted; this server tries again by itself", "after", *pause, "err", err)
 	s.report("the restore was interrupted, and is tried again; see the log")
-	return peer.Sleep(ctx, *pause)
+	return timing.Sleep(ctx, *pause)
 }
 
 // logRestored logs the result of a restore, with each decision that it could not repeat.
