@@ -75,8 +75,10 @@ encryption() (
 		./internal/test/e2eetest || exit
 	if [ "$version" != 0.1.0 ]; then
 		scripts/tools.sh versitygw || exit
-		# The skipped tests have other clients than the released SDKs.
-		PATH=$PWD/bin:$PATH go test -C "$(dirname "$(scenario_package)")/e2eetest" -vet=off -count=1 -timeout 30m \
+		tests=$(dirname "$(scenario_package)")/e2eetest
+		[ -d "$tests/node_modules" ] || npm ci --prefix "$tests" --no-audit --no-fund --loglevel error >/dev/null || exit
+		# The skipped tests have other clients than the released SDKs. Any other must not skip for lack of a tool.
+		PARLEY_REQUIRE_TOOLS=1 PATH=$PWD/bin:$PATH go test -C "$tests" -vet=off -count=1 -timeout 30m \
 			-skip '^(TestChatCommand|TestDevicesOfAnEarlierRelease|TestIndependentImplementation|TestPollsAcrossSDKs|TestReleasedClients.*)$'
 	fi
 )
