@@ -137,8 +137,8 @@ func installEverything(t *testing.T, n namespace) {
 	// The Prometheus Operator's kinds are not installed.
 	args := []string{"install", release, chart, everything, "--set=metrics.podMonitor=false,metrics.rules=false"}
 	claim := func(mode string) string {
-		return writeFile(t, filepath.Join(t.TempDir(), "claim.yaml"), "{apiVersion: v1, kind: PersistentVolumeClaim, "+
-			"metadata: {name: shared}, spec: {accessModes: ["+mode+"], resources: {requests: {storage: 1Gi}}}}")
+		return writeFile(t, filepath.Join(t.TempDir(), "claim.yaml"), "apiVersion: v1\nkind: PersistentVolumeClaim\n"+
+			"metadata: {name: shared}\nspec: {accessModes: ["+mode+"], resources: {requests: {storage: 1Gi}}}\n")
 	}
 	n.kubectl("create", "--filename", claim("ReadWriteOnce"))
 	n.refuses("not ReadWriteMany", args...)
