@@ -38,8 +38,9 @@ func scriptsOf(command string) []string {
 type tree []treeFile
 
 type treeFile struct {
-	name string
-	sum  [sha256.Size]byte
+	name       string
+	sum        [sha256.Size]byte
+	executable bool
 }
 
 func readTree() (tree, error) {
@@ -56,7 +57,11 @@ func readTree() (tree, error) {
 		if err != nil {
 			return nil, err
 		}
-		t = append(t, treeFile{name, sha256.Sum256(text)})
+		info, err := os.Stat(name)
+		if err != nil {
+			return nil, err
+		}
+		t = append(t, treeFile{name, sha256.Sum256(text), info.Mode()&0o100 != 0})
 	}
 	return t, nil
 }
@@ -66,7 +71,7 @@ func (t tree) digest(r row) string {
 	all := []byte(r.command)
 	for _, f := range t {
 		if r.inputs.include(f.name) {
-			all = fmt.Appendf(all, "\x00%s\x00%x", f.name, f.sum)
+			all = fmt.Appendf(all, "\x00%s\x00%x%t", f.name, f.sum, f.executable)
 		}
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(all))

@@ -36,8 +36,10 @@ func (in inputs) include(file string) bool {
 func (in inputs) startServer() bool { return in.sources["internal/test/server/"] }
 
 func covers(paths []string, file string) bool {
+	extension := "*" + path.Ext(file)
 	return slices.ContainsFunc(paths, func(p string) bool {
-		return p == everything || p == file || p == "*"+path.Ext(file) || strings.HasPrefix(file, p+"/")
+		rest, below := strings.CutPrefix(file, p)
+		return p == everything || p == file || p == extension || (below && rest[0] == '/')
 	})
 }
 

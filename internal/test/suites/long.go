@@ -5,12 +5,18 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
+	"syscall"
 	"time"
 )
 
 // runLong runs the due rows of "release-check", all rows of "test-long", or the named rows.
-func runLong(limit string, jobs int, list bool, names []string) error {
+func runLong(limit, atOnce string, list bool, names []string) error {
 	start := time.Now()
+	jobs, err := strconv.Atoi(cmp.Or(atOnce, "1"))
+	if err != nil || jobs < 1 {
+		return fmt.Errorf("JOBS is %q; it must be a positive number", atOnce)
+	}
 	run, err := newRowRunner(limit)
 	if err != nil {
 		return err
@@ -23,12 +29,15 @@ func runLong(limit string, jobs int, list bool, names []string) error {
 	releaseCheck, show := slices.Equal(names, []string{"release-check"}), false
 	switch {
 	case releaseCheck:
-		rows, jobs = rowsIn(releaseForm, all), cmp.Or(jobs, 2) // most of these rows wait for half of their time
+		rows = rowsIn(releaseForm, all)
+		if atOnce == "" {
+			jobs = 2 // one of these rows seldom keeps two CPUs busy
+		}
 	case slices.Equal(names, []string{"test-long"}):
 		rows = rowsIn(searchForm, all)
 		sortStalestFirst(rows, run.history)
 	default:
-		show = jobs <= 1 // the output of a named row often has measurements
+		show = jobs == 1 // the output of a named row often has measurements
 		rows, err = namedRows(all, names)
 		if err != nil {
 			return err
@@ -45,20 +54,38 @@ func runLong(limit string, jobs int, list bool, names []string) error {
 		fmt.Println("No row is due.")
 		return nil
 	}
-	if err := os.MkdirAll(logDir, 0o755); err != nil {
+	lock, err := lockClone()
+	if err != nil {
 		return err
 	}
+	defer func() { _ = lock.Close() }()
 	results := []result{prepareRows(rows)}
 	if len(failures(results)) == 0 {
 		run.server = serverBuildID()
 		run.execute = func(r row) result { return executeRow(r, show) }
-		results = append(results, run.all(rows, max(jobs, 1))...)
+		results = append(results, run.all(rows, jobs)...)
 		fmt.Printf("Ran %d of %d rows. LIST=1 shows where each last passed.\n", len(results)-1, len(rows))
 	}
 	if err := conclude(results, time.Since(start)); err != nil || !releaseCheck {
 		return err
 	}
 	return run.checkNoneDue(rowsIn(releaseForm, all))
+}
+
+// lockClone keeps a second run from replacing the builds and logs of this one, until the file is closed.
+func lockClone() (*os.File, error) {
+	if err := os.MkdirAll(logDir, 0o755); err != nil {
+		return nil, err
+	}
+	lock, err := os.Open(logDir)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		_ = lock.Close()
+		return nil, fmt.Errorf("other rows are running in this clone; wait for them, or use another clone: %w", err)
+	}
+	return lock, nil
 }
 
 func rowsIn(f *form, all []row) []row {

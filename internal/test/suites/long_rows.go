@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"regexp"
 	"slices"
@@ -71,7 +72,15 @@ func (r row) conflicts(other row) bool {
 	return (r.rebuilds && other.inputs.include(sdk)) || (other.rebuilds && r.inputs.include(sdk))
 }
 
-var sizeVariable = regexp.MustCompile(`\$\{(\w+):-`)
+var sizeVariable = regexp.MustCompile(`\$\{(\w+):-([^}]*)\}`)
+
+// withSizes returns a command with the sizes that Bash will use, so that a copy of it repeats the run.
+func withSizes(command string) string {
+	return sizeVariable.ReplaceAllStringFunc(command, func(size string) string {
+		match := sizeVariable.FindStringSubmatch(size)
+		return cmp.Or(os.Getenv(match[1]), match[2])
+	})
+}
 
 // harmlessVariables only change time-outs, or are set anyway.
 var harmlessVariables = []string{"PARLEY_TIMEOUT_FACTOR", "PARLEY_PATIENCE", "PARLEY_REQUIRE_TOOLS", "PARLEY_TEST_BINARY"}

@@ -120,6 +120,31 @@ func TestSeedIsNewUnlessItFailed(t *testing.T) {
 	}
 }
 
+func TestDigestFollowsTheWorkingTree(t *testing.T) {
+	t.Chdir(t.TempDir())
+	before := ""
+	for _, step := range []struct {
+		command string
+		changes bool
+	}{
+		{"git init -q && mkdir in && echo 1 >'in/größe 1'", true},
+		{"git add . && echo 1 >inside", false},
+		{"echo 2 >'in/größe 1'", true},
+		{"mv in/g* in/b", true},
+		{"chmod +x in/b", true},
+		{"git add . && touch in/b", false},
+		{"rm in/b", true},
+	} {
+		_, err := output("sh", "-c", step.command)
+		files, treeErr := readTree()
+		after := files.digest(row{inputs: inputs{paths: []string{"in"}}})
+		if err := errors.Join(err, treeErr); err != nil || (after != before) != step.changes {
+			t.Errorf("%s: changed the digest: %t, want %t; %v", step.command, after != before, step.changes, err)
+		}
+		before = after
+	}
+}
+
 func TestResizedRowIsNotRecorded(t *testing.T) {
 	t.Setenv("SEEDS", "1")
 	run := fakeRunner(t, new(tree), func(row) result { return result{} })

@@ -27,12 +27,12 @@ func main() {
 	list := flag.Bool("list", false, "print the names of the suites instead of running them")
 	rows := flag.Bool("rows", false, "run rows of release-check or test-long")
 	limit := flag.String("for", "", "with --rows, start only the rows that fit into this time, such as 30m")
-	jobs := flag.Uint("jobs", 0, "with --rows, run so many rows at once (default 2 for release-check, and otherwise 1)")
+	jobs := flag.String("jobs", "", "with --rows, run so many rows at once (default 2 for release-check, and otherwise 1)")
 	flag.Parse()
 	var err error
 	switch {
 	case *rows:
-		err = runLong(*limit, int(*jobs), *list, flag.Args())
+		err = runLong(*limit, *jobs, *list, flag.Args())
 	case *limit != "":
 		err = errors.New("FOR applies only to make release-check and make test-long")
 	default:

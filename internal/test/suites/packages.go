@@ -115,6 +115,8 @@ func (all packages) testInputs(dir string) (inputs, error) {
 			all.addNamed(&in, match[1])
 		}
 	}
+	slices.Sort(in.data)
+	in.data = slices.Compact(in.data)
 	if in.startServer() {
 		all.addSources(in.sources, "cmd/parley")
 	}

@@ -18,6 +18,9 @@ import (
 // rowMax is how long a row should take at most. A slower one is reported and does not fail, since machines differ.
 const rowMax = 20 * time.Minute
 
+// parent is `go run`, which ends on SIGTERM without passing it on. No row starts after that.
+var parent = os.Getppid()
+
 // A rowRunner runs rows, and records each outcome at once, so that an interrupted run can continue.
 type rowRunner struct {
 	history  history
@@ -105,7 +108,8 @@ func (run *rowRunner) all(rows []row, jobs int) []result {
 		}
 		r := waiting[next]
 		waiting = slices.Delete(waiting, next, next+1)
-		if run.deadline.IsZero() || time.Until(run.deadline) > run.history.read(r.name).Wall {
+		fits := run.deadline.IsZero() || time.Until(run.deadline) > run.history.read(r.name).Wall
+		if fits && os.Getppid() == parent {
 			running = append(running, r)
 			go func() { done <- run.one(r) }()
 		}
@@ -174,7 +178,7 @@ func executeRow(r row, show bool) result {
 	if err != nil {
 		return result{name: r.name, err: err}
 	}
-	fmt.Printf("run   %s: %s\n", r.name, r.command)
+	fmt.Printf("run   %s: %s\n", r.name, withSizes(r.command))
 	cmd := exec.Command("bash", "-ec", r.command)
 	cmd.Env = append(cmd.Environ(), requireTools, "PARLEY_TEST_BINARY="+server)
 	if show {
