@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"maps"
 	"os"
 	"path"
@@ -13,11 +14,12 @@ import (
 	"strings"
 )
 
-// A testGraph has, for each function and variable of a package's tests, the names that it uses. Without type
-// information, methods of the same name count as one, which can only put a test into a row that does not need it.
+// A testGraph has, for each declaration in a package's tests, the names that it uses. A method is declared as
+// "Type.Name". Without type information, a name stands for all that it may mean, which can only put a test into a row
+// that does not need it.
 type testGraph map[string]map[string]bool
 
-// scanTests reads a package's test code. A method or field appears as ".Name", and testenv.Long as "testenv.Long".
+// scanTests reads a package's test code. A method or field is used as ".Name", and testenv.Long as "testenv.Long".
 func (all packages) scanTests(dir string) (testGraph, error) {
 	graph := testGraph{}
 	for _, name := range all.testCode(dir) {
@@ -35,10 +37,14 @@ func (g testGraph) addFile(file *ast.File) {
 		switch node := node.(type) {
 		case *ast.FuncDecl:
 			if node.Recv != nil {
-				g.add("."+node.Name.Name, node)
+				receiver, _, _ := strings.Cut(strings.TrimPrefix(types.ExprString(node.Recv.List[0].Type), "*"), "[")
+				g.add(receiver+"."+node.Name.Name, node)
 			} else {
 				g.add(node.Name.Name, node)
 			}
+			return false
+		case *ast.TypeSpec:
+			g.add(node.Name.Name, node)
 			return false
 		case *ast.ValueSpec:
 			for _, name := range node.Names {
@@ -77,16 +83,41 @@ func (g testGraph) tests() []string {
 
 // testsUsing returns the tests that use one of the names, directly or through their package's functions.
 func (g testGraph) testsUsing(names ...string) []string {
-	users := map[string]bool{}
-	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
-		for name, uses := range g {
-			if uses[queue[0]] && !users[name] {
-				users[name] = true
-				queue = append(queue, name)
+	hasOne := func(uses map[string]bool) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return uses[name] })
+	}
+	if !slices.ContainsFunc(slices.Collect(maps.Values(g)), hasOne) { // as in most packages
+		return nil
+	}
+	return slices.DeleteFunc(g.tests(), func(test string) bool { return !hasOne(g.reach(test)) })
+}
+
+// reach returns all names that a test can use.
+func (g testGraph) reach(test string) map[string]bool {
+	used := map[string]bool{}
+	var use func(name string)
+	use = func(name string) {
+		if !used[name] {
+			used[name] = true
+			for next := range g[name] {
+				use(next)
 			}
 		}
 	}
-	return slices.DeleteFunc(g.tests(), func(name string) bool { return !users[name] && !users["TestMain"] })
+	use("init")
+	use("TestMain")
+	use(test)
+	// A method needs its name, and also its type unless the product declares that.
+	for before := 0; len(used) > before; {
+		before = len(used)
+		for name := range g {
+			receiver, _, isMethod := strings.Cut(name, ".")
+			if isMethod && used[name[len(receiver):]] && (used[receiver] || g[receiver] == nil) {
+				use(name)
+			}
+		}
+	}
+	return used
 }
 
 // longSwitch matches a JavaScript test that has a long form.

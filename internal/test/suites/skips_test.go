@@ -46,6 +46,9 @@ func TestSkipsAreFound(t *testing.T) {
 		func TestHelper(t *testing.T) { newWorld(t).start() }
 		func (w world) start() { cases[0](w.t) }
 		var cases = []func(*testing.T){func(t *testing.T) { testenv.LongOnly(t) }}
+		type world struct{}
+		func newWorld(*testing.T) world
+		func TestOtherType(t *testing.T) { new(server).start() }
 		func TestMachine(t *testing.T) { t.Skip("no io_uring here") }
 		func TestPlain(t *testing.T) { newWorld(t) }`)
 	if want := []string{"TestDirect", "TestHelper"}; !slices.Equal(got, want) {
