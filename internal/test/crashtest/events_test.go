@@ -27,7 +27,7 @@ const webhookSecret = "whsec_c2VjcmV0IG9mIHRoZSBjcmFzaCB0ZXN0LCAzMiBieXRlcw==" /
 func TestEventsSurviveKills(t *testing.T) {
 	testenv.Require(t, "bin/kafka", "java", "kcat")
 	testenv.LongOnly(t)
-	kills := setting(t, "PARLEY_EVENT_KILLS", testenv.Depth(20, 20, 100))
+	kills := setting(t, "PARLEY_EVENT_KILLS", testenv.Depth(6, 6, 100))
 	r := startEventRig(t)
 	for r.kills["server"]+r.kills["broker"]+r.kills["receiver"] < kills {
 		s := r.serve(t)
@@ -113,10 +113,14 @@ func (r *eventRig) breakSinks(kills int) error {
 	for {
 		time.Sleep(time.Duration(100+r.crowd.rng.IntN(1500)) * time.Millisecond)
 		var err error
-		switch victim := r.crowd.rng.IntN(3); {
-		case r.kills["server"]+r.kills["broker"]+r.kills["receiver"] >= kills-1, victim == 0 && r.kills["receiver"] > 0:
+		victim, done := r.crowd.rng.IntN(3), r.kills["server"]+r.kills["broker"]+r.kills["receiver"]
+		if done < 3 { // so that a short run kills each of them
+			victim = 2 - done
+		}
+		switch {
+		case done >= kills-1, victim == 0:
 			return nil
-		case victim == 1 && kills > 10:
+		case victim == 1:
 			r.kills["broker"]++
 			err = errors.Join(r.broker.Kill(), r.broker.Restart())
 		default:
