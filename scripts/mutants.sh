@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 # fault, package, test, setting. A test that says "survives" must pass with the
-# fault alive: it is one that Parley mends. A test that times out has caught its fault only if it says "hangs".
+# fault alive: it is one that Parley repairs. A test that times out has caught its fault only if it says "hangs".
 tests() {
 	cat <<-'END'
 		cut-before-segment       engine        TestCrash
