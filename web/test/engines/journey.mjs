@@ -84,6 +84,7 @@ step("writes a list with bold text and an emoji", async (user, browser) => {
 
 step("replies in a thread", async (user, browser) => {
   await allOpen(groupOf(user));
+  await user.see(`${stored} strong`, "boots");
   await browser.run(() => Object.assign(document.querySelector("li[data-seq]:has(strong)"), { tabIndex: -1 }).focus());
   await browser.press("Enter");
   await user.click("Reply in thread", "[role=menuitem]");
