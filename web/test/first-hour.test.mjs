@@ -73,6 +73,21 @@ const inputs = {
   },
 };
 
+test("a link that is followed while the page starts opens its chat", async () => {
+  const device = await logIn(browser, server, "early", { serviceWorkers: "block" });
+  const { id } = await admin("POST /conversations", { as: "early", kind: "group", title: "Linked", members: ["daniel"] });
+  await device.page.addInitScript((id) => {
+    new MutationObserver((_, observer) => {
+      if (document.querySelector("h1")?.textContent !== "Chats") return;
+      observer.disconnect();
+      location.hash = id;
+    }).observe(document, { childList: true, subtree: true });
+  }, id);
+  await device.page.reload();
+  await title(device.page, "Linked");
+  await device.close();
+});
+
 for (const [user, { options, press, menu }] of Object.entries(inputs)) {
   let device, page;
   const choose = (name) => press(page.getByRole("menuitem", { name, exact: true }));
@@ -388,19 +403,4 @@ test("an encrypted group has the sign for reactions and the list of threads, whi
   await server.kill();
   await ann.getByText("Some threads couldn’t be loaded.").waitFor();
   await button(ann, /Which cake\?.*Lemon/).waitFor();
-});
-
-test("a link that is followed while the page starts opens its chat", async () => {
-  const device = await logIn(browser, server, "early", { serviceWorkers: "block" });
-  const { id } = await admin("POST /conversations", { as: "early", kind: "group", title: "Linked", members: ["daniel"] });
-  await device.page.addInitScript((id) => {
-    new MutationObserver((_, observer) => {
-      if (document.querySelector("h1")?.textContent !== "Chats") return;
-      observer.disconnect();
-      location.hash = id;
-    }).observe(document, { childList: true, subtree: true });
-  }, id);
-  await device.page.reload();
-  await title(device.page, "Linked");
-  await device.close();
 });
