@@ -19,6 +19,8 @@ import (
 // conversations, and a connection that comes back by itself. All methods may be
 // called from any goroutine.
 type Client struct {
+	timeouts timeouts // owned by connect
+
 	writers sync.Map // its keys are the *ReplyWriter that append
 
 	o     Options

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -66,6 +67,8 @@ type Conn struct {
 	deadline   time.Time             // of the socket, for reading
 	first      []*wire.ServerMessage // of the message that began with the welcome
 	readErr    error
+
+	reads atomic.Uint64 // counts the starts and ends of socket reads, so it is odd while Read waits for bytes
 
 	mu      sync.Mutex // guards below
 	out     []byte
@@ -227,7 +230,9 @@ func (c *Conn) fill() error {
 	if err := c.extend(); err != nil {
 		return err
 	}
+	c.reads.Add(1)
 	n, err := c.socket.Read(c.buffer[c.end:])
+	c.reads.Add(1)
 	c.end += n
 	if n > 0 {
 		return nil

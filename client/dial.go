@@ -71,6 +71,12 @@ const (
 //
 // A server that refuses is a *HandshakeError or a *CloseError.
 func Dial(ctx context.Context, serverURL string, o DialOptions) (*Conn, error) {
+	return dialWith(ctx, (&net.Dialer{LocalAddr: o.LocalAddr}).DialContext, serverURL, o)
+}
+
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+func dialWith(ctx context.Context, dial dialFunc, serverURL string, o DialOptions) (*Conn, error) {
 	if o.Subprotocol == 0 {
 		o.Subprotocol = wire.Binary
 	}
@@ -83,7 +89,7 @@ func Dial(ctx context.Context, serverURL string, o DialOptions) (*Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeMax)
 	defer cancel()
-	socket, err := dialSocket(ctx, u, o)
+	socket, err := dialSocket(ctx, dial, u, o)
 	if err != nil {
 		return nil, fmt.Errorf("client: connect to %s: %w", u.Host, err)
 	}
@@ -116,7 +122,7 @@ func parseURL(s string) (*url.URL, error) {
 	return u, nil
 }
 
-func dialSocket(ctx context.Context, u *url.URL, o DialOptions) (net.Conn, error) {
+func dialSocket(ctx context.Context, dial dialFunc, u *url.URL, o DialOptions) (net.Conn, error) {
 	address := u.Host
 	if u.Port() == "" {
 		port := "80"
@@ -125,17 +131,24 @@ func dialSocket(ctx context.Context, u *url.URL, o DialOptions) (net.Conn, error
 		}
 		address = net.JoinHostPort(u.Hostname(), port)
 	}
-	dialer := net.Dialer{LocalAddr: o.LocalAddr}
-	if u.Scheme == "ws" {
-		return dialer.DialContext(ctx, "tcp", address)
+	socket, err := dial(ctx, "tcp", address)
+	if err != nil || u.Scheme == "ws" {
+		return socket, err
 	}
 	config := o.TLS.Clone()
 	if config == nil {
 		config = &tls.Config{MinVersion: tls.VersionTLS12}
 	}
 	config.NextProtos = []string{"http/1.1"}
-	secure := tls.Dialer{NetDialer: &dialer, Config: config}
-	return secure.DialContext(ctx, "tcp", address)
+	if config.ServerName == "" {
+		config.ServerName = u.Hostname()
+	}
+	secure := tls.Client(socket, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = socket.Close()
+		return nil, err
+	}
+	return secure, nil
 }
 
 // handshake upgrades the socket (RFC 6455, section 4.1) and waits for the

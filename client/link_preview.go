@@ -131,8 +131,7 @@ func (c *Client) fetchPreview(ctx context.Context, link string) (*card.Preview, 
 	}
 	q.Header.Set("Content-Type", "application/json")
 	q.Header.Set("Authorization", "Bearer "+token)
-	transport := &http.Transport{TLSClientConfig: c.o.TLS.Clone(), DisableKeepAlives: true}
-	answer, err := transport.RoundTrip(q)
+	answer, err := c.transport(new(stallGuard)).RoundTrip(q)
 	if err != nil {
 		return nil, err
 	}

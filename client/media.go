@@ -10,8 +10,10 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -108,15 +110,47 @@ func (c *Client) fileURL(at string) (string, error) {
 	return server.ResolveReference(u).String(), nil
 }
 
-func (c *Client) putFile(ctx context.Context, to, mediaType string, size int64, file io.Reader) error {
+// putFile restarts an upload that stalls. Only the context limits the second attempt.
+func (c *Client) putFile(ctx context.Context, to, mediaType string, size int64, file io.ReadSeeker) error {
+	guard, first := new(stallGuard), &lentReader{file: file}
+	err := c.putOnce(ctx, guard, to, mediaType, size, first)
+	if err == nil || !guard.stalled.Load() {
+		return err
+	}
+	timing.Sleep(ctx, restartPause) // putOnce reports the end of the context
+	first.revoke()
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return fmt.Errorf("client: upload: %w", err)
+	}
+	return c.putOnce(ctx, nil, to, mediaType, size, file)
+}
+
+// lentReader lends a file to a transport, which may still read after its request has failed.
+type lentReader struct {
+	mu   sync.Mutex
+	file io.Reader
+}
+
+func (r *lentReader) Read(b []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.file.Read(b)
+}
+
+func (r *lentReader) revoke() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.file = http.NoBody
+}
+
+func (c *Client) putOnce(ctx context.Context, guard *stallGuard, to, mediaType string, size int64, file io.Reader) error {
 	q, err := http.NewRequestWithContext(ctx, http.MethodPut, to, io.NopCloser(file)) // it is the caller's to close
 	if err != nil {
 		return fmt.Errorf("client: upload: %w", err)
 	}
 	q.ContentLength = size
 	q.Header.Set("Content-Type", mediaType)
-	transport := &http.Transport{TLSClientConfig: c.o.TLS.Clone(), DisableKeepAlives: true}
-	answer, err := transport.RoundTrip(q)
+	answer, err := c.transport(guard).RoundTrip(q)
 	if err != nil {
 		return fmt.Errorf("client: upload: %w", err)
 	}
@@ -127,6 +161,8 @@ func (c *Client) putFile(ctx context.Context, to, mediaType string, size int64, 
 		return nil
 	case answer.StatusCode >= 500:
 		code = parley.Unavailable
+	case answer.StatusCode == http.StatusConflict: // the server still waits for the first attempt
+		code = parley.Overloaded
 	case answer.StatusCode == http.StatusRequestEntityTooLarge:
 		code = parley.TooLarge
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"net"
 	"runtime"
 	"time"
 
@@ -80,6 +81,9 @@ type Options struct {
 	// confirmWait is how long marks that were sent stay unconfirmed. Tests change it.
 	confirmWait time.Duration
 
+	// dial opens the TCP connections. Tests simulate the network with it.
+	dial dialFunc
+
 	// CloseWait is how long Close waits for answers to what is on its way. The
 	// rest stays in the store. Default 3 s.
 	CloseWait time.Duration
@@ -97,6 +101,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Device.Platform == "" {
 		o.Device.Platform = runtime.GOOS
+	}
+	if o.dial == nil {
+		o.dial = new(net.Dialer).DialContext
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()

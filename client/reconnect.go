@@ -115,9 +115,7 @@ func (c *Client) connectOnce() (token string, welcomed bool, pause time.Duration
 	if err != nil {
 		return "", false, 0, fmt.Errorf("client: token: %w", err)
 	}
-	conn, err := Dial(c.stopping, c.o.URL, DialOptions{
-		Token: token, DeviceID: c.device(), Device: c.o.Device, Subprotocol: c.o.Subprotocol, TLS: c.o.TLS,
-	})
+	conn, err := c.dial(token)
 	if err != nil {
 		if e, ok := errors.AsType[*HandshakeError](err); ok {
 			pause = e.RetryAfter
@@ -130,7 +128,7 @@ func (c *Client) connectOnce() (token string, welcomed bool, pause time.Duration
 		return token, true, 0, err
 	}
 	c.talking.Go(s.write)
-	err = c.read(s)
+	err = c.readWatched(s)
 	c.detach(s)
 	if s.layer != nil {
 		s.layer.Close()

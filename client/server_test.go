@@ -176,6 +176,8 @@ func (e *remote) readLoop(r *bufio.Reader) {
 			for _, q := range requests {
 				e.requests <- proto.Clone(q).(*wire.Request)
 			}
+		case wire.OpPing:
+			_, _ = e.socket.Write(wire.AppendHeader(nil, wire.Header{Fin: true, Opcode: wire.OpPong}))
 		case wire.OpPong:
 			e.requests <- &wire.Request{} // an empty one stands for a pong
 		}

@@ -23,6 +23,7 @@ type session struct {
 	welcome   *wire.Welcome
 	windowMax int
 	wake      chan struct{} // holds a value when there is something to write
+	asked     chan struct{} // wakes the watchdog
 	done      chan struct{} // closed when the session is over
 
 	out     []*wire.Request // to write; bounded by what may be unanswered
@@ -31,6 +32,9 @@ type session struct {
 	over    bool
 	leaving error           // why nothing new begins in this one; nil at first
 	hints   []*wire.Request // to write, without an ID: marks, and one typing hint for each conversation at most
+
+	askedBytes int  // of the requests since none was unanswered; not counted beyond largeWrite
+	pingDue    bool // the watchdog wants one
 
 	unconfirmed map[*conversation]bool // whose sentMarks no reply has confirmed; marksMax at most
 	unanswered  int                    // requests of marks without an ID since the last confirmation
@@ -82,7 +86,7 @@ func (c *Client) newSession(conn *Conn, token string) *session {
 	return &session{
 		c: c, conn: conn, welcome: w, window: window, windowMax: window, token: token,
 		wake: make(chan struct{}, 1), done: make(chan struct{}), answers: make(map[uint32]func(*wire.ServerMessage)),
-		amended: make(map[*conversation]bool), unconfirmed: make(map[*conversation]bool),
+		amended: make(map[*conversation]bool), unconfirmed: make(map[*conversation]bool), asked: make(chan struct{}, 1),
 	}
 }
 
@@ -106,6 +110,7 @@ func (s *session) queue(q *wire.Request, answer func(*wire.ServerMessage)) {
 	for s.lastID++; s.lastID == 0 || s.answers[s.lastID] != nil; s.lastID++ {
 	}
 	q.Id = s.lastID
+	s.expectReply(q)
 	s.answers[q.Id] = answer
 	s.out = append(s.out, q)
 	s.signal()
@@ -165,7 +170,12 @@ func (s *session) write() {
 			out = slices.DeleteFunc(out, s.leaks)
 		}
 		out, s.hints = append(out, s.hints...), nil
+		ping := s.pingDue
+		s.pingDue = false
 		s.c.mu.Unlock()
+		if ping && s.conn.control(wire.OpPing, nil) != nil {
+			return
+		}
 		out = slices.DeleteFunc(out, s.isBad)
 		for len(out) > 0 {
 			n := s.fitting(out)
