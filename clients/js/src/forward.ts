@@ -1,7 +1,8 @@
 // Makes a copy of a message: for another conversation, or as the retry of a failed reply.
 import type { Body, ClientApi, ConversationId, DataKind, MediaId, Message, SendOptions } from "./api.js";
 import type { Link } from "./core/calls.js";
-import { ParleyError, reasonOf } from "./errors.js";
+import { download } from "./download.js";
+import { ParleyError } from "./errors.js";
 
 /** The arguments of `send`. */
 export type Copy = readonly [body: Body, options: SendOptions];
@@ -79,9 +80,6 @@ async function copyFile(c: ClientApi, link: Link, from: ConversationId, media: M
   } catch (e) {
     if (!["encrypted", "unsupported"].includes((e as ParleyError).code)) throw e;
   }
-  const failed = (e: unknown) => Promise.reject(new ParleyError("network", "download failed: " + reasonOf(e), { cause: e }));
   // A page may not be allowed to follow a redirect to the object store.
-  const response = await fetch((await c.url(from, media)) + "?relay").catch(failed);
-  if (!response.ok) throw new ParleyError(response.status === 404 ? "no_media" : "unavailable", `download failed: HTTP ${response.status}`);
-  return c.upload(to, await response.blob().catch(failed));
+  return c.upload(to, await download((await c.url(from, media)) + "?relay"));
 }

@@ -1,6 +1,7 @@
 import type { UploadOptions } from "./api.js";
 import { now } from "./core/clock.js";
 import { ParleyError, reasonOf } from "./errors.js";
+import { bufferedMax, restartStalled, type Moved } from "./stall.js";
 
 /** How long an address is kept: the server's tickets last for an hour at least. */
 const keep = 45 * 60_000;
@@ -58,22 +59,26 @@ export async function uploadBlob(blob: Blob, options: UploadOptions, to: Destina
 export async function put(url: string, file: Blob, type: string, o: UploadOptions): Promise<void> {
   let status: number;
   try {
-    status = await (globalThis.XMLHttpRequest ? request(url, file, type, o) : fetched(url, file, type, o));
+    status = await restartStalled(o.signal, (signal, moved) =>
+      (globalThis.XMLHttpRequest ? request : fetched)(url, file, type, signal, moved, o));
   } catch (e) {
     o.signal?.throwIfAborted();
     throw new ParleyError("network", "upload failed: " + reasonOf(e), { cause: e });
   }
-  if (status >= 300) throw new ParleyError(status === 413 ? "too_large" : status === 429 ? "overloaded" : status >= 500 || status === 408 ? "unavailable" : "refused", `upload failed: HTTP ${status}`);
+  if (status >= 300) throw new ParleyError(status === 413 ? "too_large" : status === 429 || status === 409 ? "overloaded" : status >= 500 || status === 408 ? "unavailable" : "refused", `upload failed: HTTP ${status}`);
   o.progress?.(file.size, file.size);
 }
 
 /** As browsers can: only this says how much has left. */
-function request(url: string, file: Blob, type: string, { progress, signal }: UploadOptions): Promise<number> {
+function request(url: string, file: Blob, type: string, signal: AbortSignal | undefined, moved: Moved, o: UploadOptions): Promise<number> {
   return new Promise((resolve, reject) => {
     const r = new XMLHttpRequest();
     r.open("PUT", url);
     r.setRequestHeader("Content-Type", type);
-    r.upload.onprogress = (e) => progress?.(e.loaded, file.size);
+    r.upload.onprogress = (e) => {
+      moved(Math.min(e.loaded, bufferedMax));
+      o.progress?.(e.loaded, file.size);
+    };
     r.onload = () => resolve(r.status);
     r.onerror = r.onabort = () => reject(new Error("connection closed"));
     signal?.addEventListener("abort", () => r.abort());
@@ -81,6 +86,7 @@ function request(url: string, file: Blob, type: string, { progress, signal }: Up
   });
 }
 
-async function fetched(url: string, body: Blob, type: string, { signal }: UploadOptions): Promise<number> {
+async function fetched(url: string, body: Blob, type: string, signal: AbortSignal | undefined, moved: Moved): Promise<number> {
+  moved(body.size); // fetch reports no progress
   return (await fetch(url, { method: "PUT", body, headers: { "Content-Type": type }, ...(signal && { signal }) })).status;
 }

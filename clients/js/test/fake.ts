@@ -81,6 +81,7 @@ export class FakeConnection {
   }
 
   private received(r: wire.Request): void {
+    if (r.acknowledge?.marks.length === 0 && !this.auto.acknowledge) return this.reply(r, { done: {} }); // a probe
     this.seen.push(r);
     if (r.sync && this.auto.sync) this.reply(r, this.page(this.states));
     else if (r.acknowledge && this.auto.acknowledge) {

@@ -5,6 +5,7 @@ import * as wire from "../wire/schema.js";
 import { backoff, pause, waitMax } from "./clock.js";
 import type { Core } from "./core.js";
 import { CloseError, networkError, Session } from "./session.js";
+import { Watchdog } from "./watchdog.js";
 
 /** How the last attempt ended. */
 interface End {
@@ -23,6 +24,7 @@ export async function connect(core: Core): Promise<void> {
   let attempts = 0;
   let refused: string | undefined; // the token that was refused last, since a welcome
   const next: { token?: string } = {};
+  const watchdog = new Watchdog();
   const { signal } = core.stopping;
   while (!signal.aborted) {
     if (core.o.hooks?.pause.asleep) {
@@ -34,7 +36,7 @@ export async function connect(core: Core): Promise<void> {
     }
     const { signal: ended } = (core.attempt = new AbortController());
     core.connectionIs({ status: "connecting" });
-    const { welcomed, token, synced, backIn, error } = await attempt(core, next, ended);
+    const { welcomed, token, synced, backIn, error } = await attempt(core, next, watchdog, ended);
     if (signal.aborted) return;
     if (welcomed) refused = undefined;
     if (synced) attempts = 0;
@@ -70,7 +72,7 @@ async function pauseFor(core: Core, ms: number): Promise<void> {
 
 /** Connects, and waits until the connection ends. `next` holds a token that was
  * fetched for it already, and is given one for the next. */
-async function attempt(core: Core, next: { token?: string }, signal: AbortSignal): Promise<End> {
+async function attempt(core: Core, next: { token?: string }, watchdog: Watchdog, signal: AbortSignal): Promise<End> {
   let s: Session | undefined;
   let token: string | undefined;
   try {
@@ -79,7 +81,7 @@ async function attempt(core: Core, next: { token?: string }, signal: AbortSignal
     await core.committed(); // the device's id, before anybody hears it
     if (signal.aborted) return { welcomed: false, error: undefined };
     s = await Session.open({
-      url: urlOf(core), token, subprotocol: core.o.subprotocol, webSocket: core.o.webSocket,
+      url: urlOf(core), token, subprotocol: core.o.subprotocol, webSocket: core.o.webSocket, watchdog,
       handle: (session, messages) => handle(core, session, messages, next),
       route: (session, request, answer) => core.gate.ask(session, request, answer),
     }, signal);

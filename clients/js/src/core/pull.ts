@@ -65,7 +65,9 @@ export class Puller {
 
   /** Begins reading while there is room. */
   more(s: Session): void {
-    for (let n = this.#queue.length; n > 0 && s.pulling < pullsMax && s.open; n--) {
+    // The server batches pages into one WebSocket message, which on a slow link could take longer than two heartbeats.
+    const most = s.o.watchdog.slow ? 1 : pullsMax;
+    for (let n = this.#queue.length; n > 0 && s.pulling < most && s.open; n--) {
       const v = this.#queue.shift()!;
       if (now() < v.pullAt) {
         this.#queue.push(v);

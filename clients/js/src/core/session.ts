@@ -4,6 +4,7 @@ import { decodeServer, encodeRequest, join, type Init, type Subprotocol } from "
 import * as wire from "../wire/schema.js";
 import type { WebSocketConstructor, WebSocketLike } from "../api.js";
 import { now } from "./clock.js";
+import type { Watchdog } from "./watchdog.js";
 
 /** How many drafts are on their way at once. */
 const windowMax = 64;
@@ -14,6 +15,8 @@ const perFrameMax = 1024;
 const frameMaxDefault = 64 * 1024;
 /** How long a connection may take to be one. */
 const openWait = 15_000;
+/** The first attempt ends sooner, because a balancer may have picked a frozen server. A server refuses a queued login after 5 s. */
+const firstOpenWait = 6_000;
 /** How long a server that names no heartbeat may be silent. */
 const silenceMax = 120_000;
 /** How many bytes may wait to be handled while the store is slow. */
@@ -36,6 +39,7 @@ export interface SessionOptions {
   readonly token: string;
   readonly subprotocol: Subprotocol;
   readonly webSocket: WebSocketConstructor;
+  readonly watchdog: Watchdog;
   /** Takes what one reading brought; the next is handed over when it resolves. */
   readonly handle: (s: Session, messages: wire.ServerMessage[]) => Promise<void>;
   /** Takes each request of `ask`, and sends it with `write`. */
@@ -103,7 +107,10 @@ export class Session {
    * the WebSocket throws at an URL or a token that can not be. */
   static async open(o: SessionOptions, signal: AbortSignal): Promise<Session> {
     const s = new Session(o);
-    const timer = setTimeout(() => s.#fail("server timed out"), openWait);
+    const timer = setTimeout(() => {
+      o.watchdog.slowOpen = true;
+      s.#fail("server timed out");
+    }, o.watchdog.slowOpen ? openWait : firstOpenWait);
     signal.addEventListener("abort", () => s.close());
     try {
       const first = new Promise<void>((resolve) => {
@@ -111,6 +118,7 @@ export class Session {
       });
       const failed = await Promise.race([first, s.ended]);
       if (failed !== undefined) throw failed;
+      o.watchdog.slowOpen = false;
       return s;
     } finally {
       clearTimeout(timer);
@@ -164,6 +172,8 @@ export class Session {
 
   #received(payload: Payload): void {
     this.#heard = now();
+    this.o.watchdog.stop(false);
+    this.#watch(0);
     this.#inboxBytes += typeof payload === "string" ? 2 * payload.length : payload.byteLength;
     this.#inbox.push(payload);
     if (this.#inboxBytes > inboxMax) this.#fail("receive buffer is full");
@@ -221,6 +231,7 @@ export class Session {
     if (answer === undefined) return false;
     this.#answers.delete(m.replyTo);
     this.#unanswered--;
+    if (!this.asking && !this.#over) this.o.watchdog.stop(true);
     answer(m);
     if (this.#out.length > 0) this.#flushSoon();
     if (this.leaving && this.#answers.size === 0) this.close();
@@ -244,6 +255,7 @@ export class Session {
     let size = 0;
     const write = () => {
       if (parts.length > 0) this.#ws.send(join(this.o.subprotocol, parts));
+      this.#watch(size);
       parts = [];
       size = 0;
     };
@@ -305,11 +317,20 @@ export class Session {
     this.#fail("closed");
   }
 
+  /** A browser cannot send a WebSocket ping. Servers of all releases refuse this request without any work. */
+  #ping(): void {
+    this.write({ acknowledge: { marks: [] } }, () => {});
+  }
+
+  #watch(written: number): void {
+    if (this.asking) this.o.watchdog.watch(written, () => this.#ping(), () => this.#fail("server timed out"));
+  }
+
   /** Expects something from the server soon, or gives the connection up. */
   probe(): void {
     if (!this.open) return;
     const before = now();
-    this.ask({ acknowledge: { marks: [] } }, () => {});
+    this.#ping();
     setTimeout(() => {
       if (this.#heard < before) this.#fail("server timed out");
     }, leaveWait);
@@ -330,6 +351,7 @@ export class Session {
     if (this.#over) return;
     this.#over = true;
     clearInterval(this.#watchdog);
+    this.o.watchdog.stop(true);
     this.#ws.onmessage = null;
     this.#ws.onclose = null;
     this.#end(e);

@@ -1,6 +1,7 @@
 // Attachments: AES-256-GCM with a key that is used once, and therefore a zero nonce.
 import type { Core } from "../core/core.js";
-import { ParleyError, reasonOf } from "../errors.js";
+import { download } from "../download.js";
+import { ParleyError } from "../errors.js";
 import { isDirect } from "../ids.js";
 import { sameBytes, toHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
@@ -98,10 +99,7 @@ export async function contradicts(room: Room, files: readonly wire.FileKey[]): P
 
 export async function downloadFile(core: Core, id: string, media: string, files: readonly wire.FileKey[]): Promise<Blob> {
   const { url } = await core.calls.download(id, media);
-  const failed = (e: unknown) => Promise.reject(new ParleyError("network", "download failed: " + reasonOf(e), { cause: e }));
-  const response = await fetch(addressOf(url, core.o.url), { signal: core.stopping.signal }).catch(failed);
-  if (!response.ok) throw new ParleyError(response.status === 404 ? "no_media" : "unavailable", `download failed: HTTP ${response.status}`);
-  const ciphertext = await response.arrayBuffer().catch(failed);
+  const ciphertext = await (await download(addressOf(url, core.o.url), core.stopping.signal)).arrayBuffer();
   const sha256 = await hashOf(ciphertext);
   for (const file of files.filter((f) => f.key.length === 32 && sameBytes(f.sha256, sha256))) {
     const key = await crypto.subtle.importKey("raw", new Uint8Array(file.key), "AES-GCM", false, ["decrypt"]);

@@ -3,6 +3,7 @@ import type { Post } from "../core/link-route.js";
 import type { Http } from "../encryption/server.js";
 import { reasonOf } from "../errors.js";
 import { ParleyError, StoreError } from "../index.js";
+import { bufferedMax, restartStalled, type Moved } from "../stall.js";
 import { randomHex, textOf } from "../wire/bytes.js";
 import { pathOf, type ServerAddress } from "./addresses.js";
 import { OPAQUE, typeOfPath } from "../file-types.js";
@@ -159,7 +160,8 @@ export class Disk {
     const address = this.#address.resolve(url);
     const status = await this.#transfer("upload", control, Infinity, (files, transfer) => files.upload(address, path, type, transfer));
     if (status >= 200 && status < 300) return;
-    const code = status === 413 ? "too_large" : status === 429 ? "overloaded" : status >= 500 || status === 408 ? "unavailable" : "refused";
+    const busy = status === 429 || status === 409; // 409: the server still waits for the first attempt
+    const code = status === 413 ? "too_large" : busy ? "overloaded" : status >= 500 || status === 408 ? "unavailable" : "refused";
     throw new ParleyError(code, `upload failed: HTTP ${status}`);
   }
 
@@ -207,10 +209,17 @@ export class Disk {
         stop(e); // the app's error must not reach the host
       }
     };
+    const attempt = (aborted: AbortSignal | undefined, advanced: Moved): Promise<T> => {
+      const onProgress = (done: number, size: number): void => {
+        advanced(what === "upload" ? Math.min(done, bufferedMax) : 0);
+        report(done, size);
+      };
+      return this.call(what, (files) => run(files, { progress: onProgress, signal: aborted! }), "network");
+    };
     signal?.addEventListener("abort", abort);
     this.#transfers.add(stop);
     try {
-      const result = await this.call(what, (files) => run(files, { progress: report, signal: controller.signal }), "network");
+      const result = await restartStalled(controller.signal, attempt);
       if (stopped) throw stopped.why;
       return result;
     } catch (e) {
