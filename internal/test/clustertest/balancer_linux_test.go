@@ -17,8 +17,8 @@ import (
 // TestBalancer checks availability at SDK clients behind HAProxy. With -v it prints the times, which depend on the machine.
 func TestBalancer(t *testing.T) {
 	testenv.LongOnly(t)
-	testenv.Require(t, "haproxy")
-	// The cases mostly wait, so more run at once than t.Parallel would allow. All 16 would overload two cores.
+	testenv.Require(t, "haproxy", "node", "clients/js/dist/index.js")
+	// The cases mostly wait, so more run at once than t.Parallel would allow. All 17 would overload two cores.
 	places := make(chan struct{}, 4)
 	var cases sync.WaitGroup
 	defer cases.Wait()
@@ -39,7 +39,8 @@ func TestBalancer(t *testing.T) {
 			run(name+" "+what, layouts[name], test)
 		}
 	}
-	each("frozen", loseOne(func(b *balanced, n *node) { b.must(n.Pause()) }))
+	each("frozen", freeze((*balanced).front))
+	run("node frozen behind gateways", layouts["gateway"], freeze((*balanced).firstLeader))
 	each("restarted in turn", restartInTurn)
 	run("all nodes down", layouts["gateway"], loseAllNodes)
 	each("cut off", loseOne(func(b *balanced, n *node) { b.isolated.Store(&partition{node: n, pid: n.PID()}) }))
@@ -47,13 +48,20 @@ func TestBalancer(t *testing.T) {
 	each("killed", loseOne(func(b *balanced, n *node) { b.kill(n) }))
 }
 
-// loseOne injects a lasting fault into a gateway, or else into the leader of shard 0.
+func (b *balanced) firstLeader() *node { return b.nodeAt(b.settleShards()[0].Replicas[0]) }
+
+// front returns a gateway, or else the leader of shard 0.
+func (b *balanced) front() *node {
+	if len(b.gateways) == 0 {
+		return b.firstLeader()
+	}
+	return b.fronts[0]
+}
+
+// loseOne injects a lasting fault into one of the balancer's servers.
 func loseOne(inject func(*balanced, *node)) func(*balanced) {
 	return func(b *balanced) {
-		victim := b.fronts[0]
-		if len(b.gateways) == 0 {
-			victim = b.nodeAt(b.settleShards()[0].Replicas[0])
-		}
+		victim := b.front()
 		before := b.attempts.Load()
 		inject(b, victim)
 		took := b.resumed(time.Now())

@@ -36,7 +36,6 @@ type balanced struct {
 
 const (
 	balancedUsers = 6
-	heartbeat     = "--heartbeat=5s" // clients leave a frozen process after two
 	talkEvery     = 500 * time.Millisecond
 )
 
@@ -45,7 +44,7 @@ func startBalanced(t *testing.T, layout balancedLayout) *balanced {
 	if layout.regions {
 		shards = 4
 	}
-	for i, n := range c.addNodes(3, "", heartbeat) {
+	for i, n := range c.addNodes(3, "") {
 		if layout.regions {
 			n.Args = append(n.Args, "--shards", fmt.Sprint(shards), "--region", []string{"eu", "us", "ap"}[i])
 		}
@@ -54,7 +53,7 @@ func startBalanced(t *testing.T, layout balancedLayout) *balanced {
 	b := &balanced{cluster: c, fronts: c.nodes}
 	if layout.gateways {
 		for range 3 {
-			c.startGateway("", heartbeat)
+			c.startGateway("")
 		}
 		b.fronts = c.gateways
 	}
