@@ -82,7 +82,7 @@ func KeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	return tls.X509KeyPair(cert, key)
+	return pairInAnyOrder(cert, key)
 }
 
 // CertPool returns the certificates of a file.
