@@ -42,11 +42,11 @@ func TestStoredCertificate(t *testing.T) {
 	must(err)
 	m.unsaved = append(m.heading(), file...)
 	must(os.Mkdir(m.File()+".tmp", 0o700))
-	if _, err := m.renew(t.Context()); err == nil {
+	if _, err := m.renew(t.Context(), nil); err == nil {
 		t.Fatal("a failed write is not reported")
 	}
 	must(os.Remove(m.File() + ".tmp"))
-	_, err = m.renew(t.Context())
+	_, err = m.renew(t.Context(), nil)
 	must(err)
 
 	otherDomain, otherAuthority := m, m

@@ -36,9 +36,19 @@ func (m *Manager) stored() (leaf *x509.Certificate, current bool, err error) {
 	return pair.Leaf, bytes.HasPrefix(file, m.heading()), err
 }
 
+// valid returns the stored certificate, or nil if it has expired or was issued for other settings.
+func (m *Manager) valid() *x509.Certificate {
+	leaf, current, err := m.stored()
+	if err != nil || !current || time.Now().After(leaf.NotAfter) {
+		return nil
+	}
+	return leaf
+}
+
 // Prepare makes sure that listeners can load the file. Without a certificate it writes a self-signed one that has
 // expired, so that health checks work and the alert on expiry fires.
 func (m *Manager) Prepare() error {
+	defer m.reportStatus()
 	_, _, err := m.stored()
 	_, unreadable := errors.AsType[*fs.PathError](err)
 	switch {

@@ -2,23 +2,27 @@ package autotls
 
 import (
 	"context"
+	"crypto"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
 )
 
+func (m *Manager) client(transport http.RoundTripper) *acme.Client {
+	return &acme.Client{Directory: m.Directory, UserAgent: "parley", HTTPClient: &http.Client{Timeout: requestTimeout, Transport: transport}}
+}
+
 // order returns the contents of a new certificate file.
-func (m *Manager) order(ctx context.Context) ([]byte, error) {
+func (m *Manager) order(ctx context.Context, transport http.RoundTripper) ([]byte, error) {
 	solver := challengeFile(m.File() + ".challenge") // see gateway.ListenerOptions.CertFile
 	client := acmez.Client{
-		Client:           &acme.Client{Directory: m.Directory, UserAgent: "parley", HTTPClient: &http.Client{Timeout: time.Minute}},
+		Client:           m.client(transport),
 		ChallengeSolvers: map[string]acmez.Solver{acme.ChallengeTypeTLSALPN01: solver},
 	}
 	accountKey, err := m.accountKey()
@@ -34,7 +38,7 @@ func (m *Manager) order(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	chains, err := client.ObtainCertificateForSANs(ctx, account, key, []string{m.Domain})
+	chains, err := m.obtain(ctx, &client, account, key)
 	if err != nil {
 		return nil, err
 	}
@@ -46,6 +50,29 @@ func (m *Manager) order(ctx context.Context) ([]byte, error) {
 		return nil, fmt.Errorf("the certificate authority returned an unusable certificate: %w", err)
 	}
 	return file, nil
+}
+
+// obtain names the certificate that the new one replaces, which can exempt the order from rate limits.
+func (m *Manager) obtain(ctx context.Context, client *acmez.Client, account acme.Account, key crypto.Signer) ([]acme.Certificate, error) {
+	csr, err := acmez.NewCSR(key, []string{m.Domain})
+	if err != nil {
+		return nil, err
+	}
+	order, err := acmez.OrderParametersFromCSR(account, csr)
+	if err != nil {
+		return nil, err
+	}
+	if m.advice.HasWindow() {
+		order.Replaces = m.valid()
+	}
+	chains, err := client.ObtainCertificate(ctx, order)
+	problem, _ := errors.AsType[acme.Problem](err)
+	refused := problem.Resource == nil && problem.Status/100 == 4 && problem.Status != http.StatusTooManyRequests
+	if refused && order.Replaces != nil { // as when the account key was lost, and the certificate is another account's
+		order.Replaces = nil
+		return client.ObtainCertificate(ctx, order)
+	}
+	return chains, err
 }
 
 // explain adds what the operator can do about a failed validation.
