@@ -233,6 +233,11 @@ zones:
   # version 1.35 on. Before that, or with another label, an admission controller must copy it.
   label: topology.kubernetes.io/zone
 
+regions:
+  # For a Kubernetes cluster that spans three or more regions: the label of its nodes that names their region, usually
+  # topology.kubernetes.io/region. Pods are spread over the regions, and read theirs as they do with zones.label.
+  label: ""
+
 # Never schedules two nodes of a cluster on one machine. Turn it off only to try a cluster on a single machine.
 onePodPerMachine: true
 
@@ -262,7 +267,7 @@ dnsConfig: {}
 
 # These are for the servers' pods, as in a pod's spec. Gateways have their own.
 affinity: {} # onePodPerMachine adds its rule to these
-topologySpreadConstraints: [] # in place of those of zones.spread
+topologySpreadConstraints: [] # in place of those of zones.spread and regions.label
 initContainers: []
 extraContainers: []
 extraVolumes: []

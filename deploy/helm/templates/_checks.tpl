@@ -27,6 +27,14 @@
   {{- fail "service.loadBalancerClass and service.loadBalancerSourceRanges need service.type LoadBalancer" }}
 {{- else if and ($v.httpRoute).enabled (not $v.httpRoute.parentRefs) }}
   {{- fail "httpRoute.enabled needs httpRoute.parentRefs, such as [{name: my-gateway}]" }}
+{{- else if and ($v.regions).label (eq $v.mode "standalone") }}
+  {{- fail "regions.label needs mode=cluster or mode=gateways" }}
+{{- else if and ($v.regions).label (hasKey $v.settings "region") }}
+  {{- fail "settings.region gives all pods one region; remove it or regions.label" }}
+{{- else if and $v.settings.domain (or (eq $v.mode "cluster") $v.tls.existingSecret) }}
+  {{- fail "settings.domain needs mode=standalone, and excludes tls.existingSecret; remove it, and use that Secret or an Ingress" }}
+{{- else if get $v.settings "redirect-listen" }}
+  {{- fail "settings.redirect-listen has no port in the Service; redirect at an Ingress or a Gateway" }}
 {{- else if and $v.persistence.existingClaim (ne $v.mode "standalone") }}
   {{- fail (printf "persistence.existingClaim needs mode=standalone; a cluster adopts claims named data-%s-0 and so on" $name) }}
 {{- else if and ($v.convert).enabled (or (ne $v.mode "cluster") (gt (int $v.shards) 1) (include "parley.hasGateways" .)) }}
@@ -112,6 +120,7 @@
   {{- end }}
   {{- $_ := set $taken $variable (print "settings." $name) }}
 {{- end }}
+{{- if ($v.regions).label }}{{ $_ := set $taken "PARLEY_REGION" "regions.label" }}{{ end }}
 {{- range $v.extraEnv }}
   {{- if hasKey $taken .name }}
     {{- fail (printf "extraEnv must not set %s; use the value %s" .name (get $taken .name)) }}

@@ -51,7 +51,7 @@ items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}, {key: tls.ke
 {{- $selector := include "parley.selector" . }}
 {{- $configuration := include "parley.configuration" . | fromJson }}
 {{- $directories := keys $configuration.secrets | sortAlpha }}
-{{- $scheme := empty $v.tls.existingSecret | ternary "HTTP" "HTTPS" -}}
+{{- $scheme := include "parley.scheme" $ | upper -}}
 metadata:
   labels: {{- include "parley.podLabels" . | nindent 4 }}
   {{- with $v.podAnnotations }}
@@ -88,6 +88,16 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
       labelSelector:
         matchLabels: {{- $selector | nindent 10 }}
+    {{- with ($v.regions).label }}
+    - topologyKey: {{ quote . }}
+      maxSkew: 1
+      {{- if $server }}
+      minDomains: 3
+      {{- end }}
+      whenUnsatisfiable: {{ $server | ternary "DoNotSchedule" "ScheduleAnyway" }}
+      labelSelector:
+        matchLabels: {{- $selector | nindent 10 }}
+    {{- end }}
     {{- if ne $v.zones.spread "none" }}
     - topologyKey: {{ quote $v.zones.label }}
       maxSkew: 1
@@ -115,6 +125,11 @@ spec:
         - name: PARLEY_NAME
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
+        {{- end }}
+        {{- with ($v.regions).label }}
+        - name: PARLEY_REGION
+          valueFrom:
+            fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}
         {{- end }}
         {{- if and $server $v.s3.region }}
         - name: AWS_REGION

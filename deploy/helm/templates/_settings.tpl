@@ -23,6 +23,11 @@
 PARLEY_{{ upper . | replace "-" "_" }}
 {{- end }}
 
+{{/* What the client port speaks. */}}
+{{- define "parley.scheme" -}}
+http{{ if or .Values.tls.existingSecret (and (eq .Values.mode "standalone") .Values.settings.domain) }}s{{ end }}
+{{- end }}
+
 {{/* The settings that the chart sets, each with the value to use instead. */}}
 {{- define "parley.owned" -}}
 config: settings

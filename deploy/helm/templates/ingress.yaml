@@ -2,7 +2,7 @@
 {{- /* The server enforces its own limits on bodies, so the proxy passes them through. */}}
 {{- $annotations := dict }}
 {{- range $name, $value := dict "proxy-read-timeout" "3600" "proxy-send-timeout" "3600" "proxy-body-size" "0"
-      "proxy-request-buffering" "off" "backend-protocol" (empty .Values.tls.existingSecret | ternary "HTTP" "HTTPS") }}
+      "proxy-request-buffering" "off" "backend-protocol" (include "parley.scheme" . | upper) }}
   {{- $_ := set $annotations (print "nginx.ingress.kubernetes.io/" $name) $value }}
 {{- end }}
 apiVersion: networking.k8s.io/v1

@@ -16,7 +16,7 @@ spec:
   {{- end }}
   selector: {{- include "parley.selector" (list . ($gateways | ternary "gateway" $component)) | nindent 4 }}
   ports:
-    - name: {{ empty .Values.tls.existingSecret | ternary "http" "https" }}
+    - name: {{ include "parley.scheme" . }}
       port: {{ int .Values.service.port }}
       targetPort: http
       {{- with .Values.service.nodePort }}
