@@ -8,6 +8,7 @@ admin-listen: 127.0.0.1:8081 # metrics and profiles; keep it private
 
 # For HTTPS on port 443 with a certificate from Let's Encrypt, replace `listen` with:
 # domain: chat.example.com
+# redirect-listen: 0.0.0.0:80 # sends http:// to https://
 
 # Separate processes for client connections, which `systemctl reload parley` needs.
 gateways: 2

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/cluster/datadir"
@@ -46,7 +47,30 @@ func (c ReplicaConfig) Check() error {
 		Listen: c.ClusterListen, Peers: c.Peers, Advertise: c.Advertise, Credentials: credentials,
 		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(),
 	}
-	return errors.Join(o.Check(), checkNATS(c.NATS, c.Region, credentials), c.checkFiles())
+	return errors.Join(o.Check(), checkNATS(c.NATS, c.Region, credentials), c.NATS.checkFiles(), c.checkFiles())
+}
+
+func (c NATSConfig) checkFiles() error {
+	if c.Servers != "" && c.CA != "" {
+		if _, err := textfile.CertPool(c.CA); err != nil {
+			return fmt.Errorf("--nats-ca: %w", err)
+		}
+	}
+	if c.Servers != "" && c.Credentials != "" {
+		if _, err := os.ReadFile(c.Credentials); err != nil {
+			return fmt.Errorf("--nats-credentials: %w", err)
+		}
+	}
+	return nil
+}
+
+// generatedKey returns the path of a key in the data directory, or "" if no start has created it yet.
+func (c *Config) generatedKey(name string) string {
+	path := filepath.Join(c.Data, name)
+	if _, err := os.Stat(path); err != nil {
+		return ""
+	}
+	return path
 }
 
 // checkFiles reads the keys and certificates.
@@ -58,6 +82,9 @@ func (c *Config) checkFiles() error {
 	}
 	if !c.Dev {
 		errs = append(errs, auth.Check(c.Keys, c.authOptions()))
+	} else if file := c.generatedKey(auth.DevelopmentKeyFile); file != "" {
+		_, err := auth.LoadKeys(file)
+		errs = append(errs, err)
 	}
 	if f := &c.Front; f.CertFile != "" {
 		if _, err := textfile.KeyPair(f.CertFile, f.KeyFile); err != nil {
@@ -68,6 +95,9 @@ func (c *Config) checkFiles() error {
 }
 
 func (c Config) checkPush() error {
+	if c.Push.VAPIDKeyFile == "" && (c.Dev || c.Push.Contact != "") {
+		c.Push.VAPIDKeyFile = c.generatedKey(push.VAPIDKeyFile)
+	}
 	if c.Push.VAPIDKeyFile == "" { // the start would create the key
 		if c.Push.Contact != "" {
 			if err := push.CheckContact(c.Push.Contact); err != nil {

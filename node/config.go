@@ -305,6 +305,8 @@ type Stats struct {
 
 	Misconfigured int // the reasons with the code "misconfigured" in /readyz
 
+	certificateFailing bool
+
 	TimestampsAhead time.Duration // of the clock; 0 unless a store needs RepairClock
 
 	Presence presence.Stats
@@ -330,6 +332,7 @@ func (n *Node) Stats() Stats {
 	s.Clock, s.TimestampsAhead = n.clock.stats(), n.timestampsAhead()
 	s.Schedule = ScheduleStats(n.backups.Stats(&s.Backups))
 	s.Misconfigured = len(n.breaches())
+	s.certificateFailing = n.ports.certificateFailing()
 	n.addStats(&s)
 	return s
 }

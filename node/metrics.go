@@ -290,6 +290,8 @@ var exported = []metric[Stats]{
 	counter("parley_media_refused_bytes_total", "Uploads rejected because the content does not match what was declared.", func(s *Stats) uint64 { return s.Media.RefusedBytes }),
 
 	level("parley_config_breaches", "Configuration checks that fail; /readyz names them.", func(s *Stats) int { return s.Misconfigured }),
+	level("parley_tls_certificate_failing", "1 while the certificate is not for --domain, or requests to its authority keep failing.",
+		func(s *Stats) int { return truth(s.certificateFailing) }),
 
 	level("parley_backup_newest_seconds", "Unix time at which the newest backup of this server or cluster started, as far as this process has made it or can see it in --backup-location; 0 if there is none.", func(s *Stats) int64 { return unixOf(s.Backups.Newest) }),
 	level("parley_backup_interval_seconds", "The value of --backup-every; 0 without a schedule.", func(s *Stats) float64 { return s.Schedule.Every.Seconds() }),

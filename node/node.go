@@ -55,6 +55,7 @@ func Open(config Config) (*Node, error) {
 		return nil, fmt.Errorf("node: %w; start it with --peers", err)
 	}
 	n := &Node{leader: leader{config: config}, ports: newPorts(config.Logger)}
+	n.ports.data = config.Data
 	if err := n.hook.build(&n.config); err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}

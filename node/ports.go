@@ -26,6 +26,7 @@ type ports struct {
 	logger *slog.Logger
 	failed chan error // what ended the process, the first of it
 	rest   restMetrics
+	data   string // the data directory of a standalone store, for the state of automatic HTTPS
 
 	public  *http.Server                     // nil until it is opened
 	inner   []*http.Server                   // for operators and their tools

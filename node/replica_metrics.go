@@ -60,7 +60,7 @@ func (r *Replica) metrics() *prometheus.Registry { return newRegistry(totals.Col
 func ofNode(name string) bool {
 	return slices.ContainsFunc([]string{
 		"parley_auth_", "parley_backup_", "parley_clock_", "parley_spans_", "parley_archive_failing", "parley_media_store_failing",
-		"parley_config_breaches",
+		"parley_config_breaches", "parley_tls_certificate_failing",
 	}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 

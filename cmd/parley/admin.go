@@ -49,10 +49,10 @@ or any item in it, fails.`,
 			if o.key == "" && cmd.Name() != "admin" {
 				return usagef(`no API key: set %s or --key; "parley key create" creates one`, keyVariable)
 			}
-			return nil
+			return applyURLVariable(cmd)
 		},
 	}
-	cmd.PersistentFlags().StringVar(&o.url, "url", "http://127.0.0.1:8080", "base `URL` of the server")
+	cmd.PersistentFlags().StringVar(&o.url, "url", "http://127.0.0.1:8080", "base "+urlHelp)
 	cmd.PersistentFlags().StringVar(&o.key, "key", "", "API key; prefer the "+keyVariable+" environment variable, which other users cannot see")
 	cmd.AddCommand(
 		o.tokenCommand(), o.sendCommand(), o.importCommand(), o.eraseCommand(),

@@ -163,6 +163,9 @@ For scripts, each event is one line, with the conversation's name in brackets:
 			if f.as == "" && f.tokenFile == "" {
 				return usagef("set --as USER or --token-file FILE to sign in")
 			}
+			if err := applyURLVariable(cmd); err != nil {
+				return err
+			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			return chatOnce(chatRun(ctx, f, cmd.InOrStdin(), cmd.OutOrStdout()), cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -170,7 +173,7 @@ For scripts, each event is one line, with the conversation's name in brackets:
 	}
 	flags := c.Flags()
 	flags.StringVar(&f.as, "as", "", "`user` to sign in as, on a development server")
-	flags.StringVar(&f.url, "url", "ws://127.0.0.1:8080/ws", "WebSocket `URL` of the server")
+	flags.StringVar(&f.url, "url", "ws://127.0.0.1:8080/ws", "WebSocket "+urlHelp)
 	flags.StringVar(&f.data, "data", "", "data `directory` of a --dev server; its development key signs the token")
 	flags.StringVar(&f.tokenFile, "token-file", "", "`file` that contains a token; read again at every sign-in")
 	flags.StringVar(&f.store, "store", "", "`directory` that keeps messages and encryption keys between runs (default: memory only, without encryption)")

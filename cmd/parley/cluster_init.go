@@ -48,7 +48,7 @@ A restored backup of several shards keeps its shards and its head size. They spr
 	f.StringVar(&c.Data, "data", "data", "data `directory` of the server")
 	f.StringVar(&listen, "cluster-listen", "", "cluster `address` on which this node will listen, as HOST:PORT, or PORT for loopback")
 	f.StringVar(&advertise, "cluster-advertise", "", "this node's `address` in --peers (default: the one that matches --cluster-listen)")
-	f.Var(&head, "head-size", "size of each head (memtable) on all nodes, from 64KiB to 1GiB; it cannot be changed later; "+
+	f.Var(&head, "head-size", "size of each head (memtable) on all nodes, from 8MiB to 1GiB; it cannot be changed later; "+
 		"a container memory limit can lower the default")
 	f.StringVar(&stores[0], "media-store", "", "`location` of attachments that all nodes can reach; required if the server has attachments")
 	f.StringVar(&stores[1], "archive", "",
@@ -96,7 +96,8 @@ A restored backup of several shards keeps its shards and its head size. They spr
 			}
 			*s.to = store
 		}
-		c.HeadSize = int(head)
+		warnAboutHeadSize(head)
+		c.HeadSize = usableHeadSize(head)
 		if !f.Changed("head-size") && memoryLimit() > 0 {
 			c.HeadSize = fitted(c.HeadSize, memoryLimit()/32) // as the server does with its default of four heads
 		}

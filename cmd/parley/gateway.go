@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley/internal/access/autotls"
 	"github.com/parleychat/parley/node"
 )
 
@@ -37,6 +38,11 @@ only to gateways are ignored.`,
 				return err
 			}
 			logStart(cmd)
+			if !supervised { // only "parley serve" manages a certificate
+				if err := autotls.SetFailing(c.Data, false); err != nil {
+					return err
+				}
+			}
 			c.Gateways = true
 			return serve(cmd, c, supervised)
 		},

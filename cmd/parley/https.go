@@ -15,14 +15,17 @@ import (
 
 // httpsFlags are the settings of automatic HTTPS.
 type httpsFlags struct {
-	manager autotls.Manager
-	started bool
+	manager  autotls.Manager
+	redirect string
+	started  bool
 }
 
 func (h *httpsFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&h.manager.Domain, "domain", "", "public domain `name` of a standalone server, for which it gets and renews a TLS "+
 		"certificate; accepts the authority's terms of service, and changes the default of --listen to 0.0.0.0:443")
 	f.StringVar(&h.manager.Directory, "acme-directory", autotls.LetsEncrypt, "ACME directory `URL` of the certificate authority for --domain")
+	f.StringVar(&h.redirect, "redirect-listen", "", "`address`, usually 0.0.0.0:80, on which plain HTTP is redirected to HTTPS "+
+		"on port 443 of --domain (default: disabled)")
 	group(f, groupNetwork)
 }
 
@@ -31,6 +34,9 @@ func (h *httpsFlags) enabled() bool { return h.manager.Domain != "" }
 // check validates the settings, and sets the default of --listen.
 func (h *httpsFlags) check(f *pflag.FlagSet) error {
 	if !h.enabled() {
+		if h.redirect != "" {
+			return usagef("--redirect-listen requires --domain, the name to redirect to")
+		}
 		return nil
 	}
 	domain, err := autotls.ParseDomain(h.manager.Domain)
@@ -56,13 +62,15 @@ func (h *httpsFlags) check(f *pflag.FlagSet) error {
 	return f.Set("listen", "0.0.0.0:443")
 }
 
+// certificateDir is hidden, because a data directory with only hidden entries counts as empty for a restore.
+func certificateDir(data string) string { return filepath.Join(data, ".tls") }
+
 // prepare points --tls-cert and --tls-key at the managed file, so that gateway processes get them too.
 func (h *httpsFlags) prepare(f *pflag.FlagSet, data string) error {
 	if !h.enabled() {
-		return nil
+		return autotls.SetFailing(data, false)
 	}
-	// For a restore, a data directory with only hidden entries is empty.
-	h.manager.Dir, h.manager.Logger = filepath.Join(data, ".tls"), slog.Default()
+	h.manager.Dir, h.manager.Logger = certificateDir(data), slog.Default()
 	if err := h.manager.Prepare(); err != nil {
 		return fmt.Errorf("--domain: %w", err)
 	}

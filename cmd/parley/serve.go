@@ -98,10 +98,16 @@ failed. Acknowledged messages survive either way.`,
 				return err
 			}
 			c.Front = sockets.Front
+			stopRedirect, err := https.openRedirect(c.Front)
+			if err != nil {
+				return err
+			}
+			defer stopRedirect()
 			if gateways > 0 {
 				return supervise(cmd, gateways, &sockets, https.start)
 			}
 			if len(cluster.config.Peers) > 0 {
+				c.Chat.Engine.HeadGrowth = 1 // as in every replica, so that no memory is counted for it
 				return serveWith(cmd, c, false, cluster.open)
 			}
 			return serveWith(cmd, c, false, func(ctx context.Context, c node.Config) (storeProcess, error) {

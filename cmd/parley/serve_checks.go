@@ -108,7 +108,7 @@ func preflight(f *pflag.FlagSet) error {
 		text, _ := f.GetString(name) // empty if the command has no such flag
 		return text
 	}
-	for _, name := range []string{"listen", "admin-listen", "cluster-listen"} {
+	for _, name := range []string{"listen", "admin-listen", "cluster-listen", "redirect-listen"} {
 		if address := value(name); address != "" {
 			_, port, err := net.SplitHostPort(address)
 			if err == nil && !strings.HasPrefix(address, "fd:") {

@@ -30,6 +30,9 @@ func checkOnly(cmd *cobra.Command, c node.Config, cluster *clusterFlags) error {
 	if err := check(); err != nil {
 		return err
 	}
+	if err := checkDirectories(cmd.Flags()); err != nil {
+		return err
+	}
 	if err := c.CheckIssuer(cmd.Context()); errors.Is(err, auth.ErrProviderUnreachable) {
 		slog.Warn("the issuer was not checked", "err", err) // a check must also pass on a machine without network access
 	} else if err != nil {

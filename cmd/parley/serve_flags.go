@@ -102,7 +102,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.IntVar(&c.Chat.Rules, "rules-version", 0, "highest rules `version` to enable in the store; keep the current one to allow a rollback after an upgrade (default: the newest)")
 	group(f, groupStorage)
 
-	f.Var(&s.head, "head-size", "size of each head (memtable) and its log file, up to 1GiB; larger heads mean fewer row writes but slower starts; a container memory limit can lower the default")
+	f.Var(&s.head, "head-size", "size of each head (memtable) and its log file, from 8MiB to 1GiB; larger heads mean fewer row writes but slower starts; a container memory limit can lower the default")
 	f.DurationVar(&c.Chat.Engine.CommitInterval, "commit-interval", node.DefaultCommitInterval,
 		"how long a busy server or shard (from about 200 messages/s) collects messages for each sync, at most 40ms; "+
 			"0 turns that off, which lowers latency and costs more CPU")
@@ -153,7 +153,7 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 	}
 	c.Console = c.Console || (c.Dev || len(c.Moderators.Scopes) > 0) && !f.Changed("console")
 	c.Chat.UserSearch = c.Chat.UserSearch || c.Dev && !f.Changed("user-search")
-	c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = int(s.head), uint64(s.reserve)
+	c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = usableHeadSize(s.head), uint64(s.reserve)
 	if c.Chat.Engine.ScrubRate = int(s.scrubRate); c.Chat.Engine.ScrubEvery == 0 {
 		c.Chat.Engine.ScrubEvery = -1 // the engine's 0 is its default
 	}

@@ -25,7 +25,8 @@ func configurable(cmd *cobra.Command) *cobra.Command {
 
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		sources, err := config.Load(cmd.Flags(), configSchema(cmd))
+		schema := configSchema(cmd)
+		sources, err := config.Load(cmd.Flags(), schema)
 		logs.apply() // also after an error, which is then reported in the chosen format
 		if err != nil {
 			return fmt.Errorf("%w: %w", errUsage, err)
@@ -36,7 +37,8 @@ func configurable(cmd *cobra.Command) *cobra.Command {
 		if err := checkFilters(cmd.Flags(), sources); err != nil {
 			return sources.Explain(err)
 		}
-		return sources.Explain(run(cmd, args))
+		warnAboutUnusedDomain(cmd.Flags(), schema)
+		return sources.Explain(withCure(run(cmd, args)))
 	}
 	return cmd
 }
@@ -83,8 +85,9 @@ func logStart(cmd *cobra.Command) {
 // warnAboutSettings logs settings that are valid but probably mistakes.
 func warnAboutSettings(cmd *cobra.Command) {
 	warnAboutMediaEndpoint(cmd.Flags())
+	warnAboutIneffective(cmd.Flags())
 	for variable, nearest := range config.Unknown(configSchema(gatewayCommand())) {
-		if variable != keyVariable {
+		if variable != keyVariable && variable != urlVariable {
 			slog.Warn("ignoring unknown environment variable", "variable", variable, "nearest", nearest)
 		}
 	}

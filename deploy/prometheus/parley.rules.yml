@@ -189,6 +189,16 @@ groups:
           runbook: docs/reference/alerts.md#process-alerts
           runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleycertificateends
 
+      - alert: ParleyCertificateFailing
+        expr: parley_tls_certificate_failing > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Automatic HTTPS on {{ $labels.instance }} is failing."
+          description: The certificate is for another name, or requests to its authority keep failing. The log has the cause.
+          runbook: docs/reference/alerts.md#process-alerts
+          runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleycertificatefailing
+
       - alert: ParleyCertificateRefused
         expr: increase(parley_tls_certificate_errors_total[1h]) > 0
         labels: {severity: ticket}

@@ -282,6 +282,11 @@ func TestBadValues(t *testing.T) {
 		{"parley", "backup.location=s3://b,media.store=s3://b/m", "put none inside another"},
 		{"parley", "mode=cluster,image.tag=0.3.0,backup.location=s3://b/p,backup.every=1h", "would make no backups"},
 		// Only in the long form, because each case starts helm.
+		{"parley", "regions.label=region", "regions.label needs mode=cluster"},
+		{"parley", "mode=cluster,regions.label=region,settings.region=eu", "remove it or regions.label"},
+		{"parley", "mode=cluster,regions.label=region,extraEnv[0].name=PARLEY_REGION", "use the value regions.label"},
+		{"parley", "mode=cluster,settings.domain=chat.test", "settings.domain needs mode=standalone"},
+		{"parley", "settings.domain=chat.test,settings.redirect-listen=80", "has no port in the Service"},
 		{"parley", "mode=cluster,replicas=0", "a cluster needs at least 3 nodes"},
 		{"parley", "mode=gateways,gateways.replicas=1", "needs gateways.peers"},
 		{"parley", "mode=cluster,gateways.peers={a:7400}", "needs mode=gateways"},
