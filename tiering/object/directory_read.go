@@ -140,6 +140,13 @@ func (d *Directory) list(ctx context.Context, folder, prefix string, yield func(
 			if errors.Is(err, ErrNotFound) {
 				continue // deleted since
 			}
+			if errors.Is(err, ErrCorrupt) { // Get reports that; one short file must not hide the others
+				f, failed := d.root.Lstat(name)
+				if failed != nil {
+					continue
+				}
+				info, err = Info{Name: name, Time: f.ModTime()}, nil
+			}
 			if !yield(info, err) || err != nil {
 				return false
 			}
