@@ -3,9 +3,11 @@ package encrypted
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -156,6 +158,34 @@ func TestKeyFile(t *testing.T) {
 			}
 		} else if more := must(Generate(path)); err != nil || more[0].id != keys.Newest() || must(Load(path)).Newest() != more[1].id {
 			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestKeyFileOnOneLine(t *testing.T) {
+	path, identity := filepath.Join(t.TempDir(), "key"), must(age.GenerateHybridIdentity())
+	byAge := fmt.Sprintf("# created: 2026-01-02T03:04:05Z\n# public key: %s\n%s\n", identity.Recipient(), identity)
+	must(Generate(path))
+	one := string(must(os.ReadFile(path)))
+	sameID := func(a, b *key) bool { return a.id == b.id }
+	for _, text := range []string{one, byAge, one + byAge} {
+		want := must(parse(text))
+		for _, lineBreak := range []string{" ", "", `\n`, `\r\n`, "\t"} {
+			got, err := Load(must(path, os.WriteFile(path, []byte(strings.ReplaceAll(text, "\n", lineBreak)), 0o600)))
+			if !slices.EqualFunc(got, want, sameID) {
+				t.Errorf("joined with %q: %d of %d keys, %v", lineBreak, len(got), len(want), err)
+			}
+			if more := must(Generate(path)); len(more) != len(want)+1 {
+				t.Errorf("joined with %q: %d keys after adding one to %d", lineBreak, len(more), len(want))
+			}
+		}
+	}
+	for _, text := range []string{"# my key " + identity.String(), strings.ReplaceAll(one[:len(one)-9], "\n", " ")} {
+		if _, err := parse(text); err == nil || !strings.Contains(err.Error(), "line 1 has a key inside a comment") {
+			t.Errorf("only a comment: %v", err)
+		}
+		if keys, err := parse(one + text); len(keys) != 1 {
+			t.Errorf("a comment after a key: %d keys, %v", len(keys), err)
 		}
 	}
 }

@@ -37,6 +37,12 @@ var ErrKey = errors.New("missing backup key")
 // secretKey finds a key that was given in place of a path, which no error may quote.
 var secretKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]{20}`)
 
+// A field for one line puts the keys of a file after its first comment, which "parley backup keygen" or age-keygen wrote.
+var (
+	firstComment = regexp.MustCompile(`(?i)^\s*(Parley backup key|created:)`)
+	wholeKey     = regexp.MustCompile(`AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]{58}`)
+)
+
 // Keys are those of a key file, oldest first. They are empty without a file.
 type Keys []*key
 
@@ -74,11 +80,15 @@ func Load(path string) (Keys, error) {
 
 // parse never quotes a line, which may be a secret. A byte order mark can start any line of files that were joined.
 func parse(text string) (keys Keys, err error) {
+	commented := 0 // a line whose comment has a key
 	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(text), "\n") {
 		line, comment, _ := strings.Cut(line, "#")
 		line = strings.TrimSpace(line)
 		switch {
 		case line == "":
+			if secretKey.MatchString(comment) {
+				keys, commented = append(keys, joinedKeys(comment, keysMax-len(keys))...), i+1
+			}
 			continue
 		case strings.Contains(comment, "AGE-SECRET-KEY-"):
 			return nil, fmt.Errorf("line %d has several keys; put each on its own line", i+1)
@@ -91,10 +101,27 @@ func parse(text string) (keys Keys, err error) {
 		}
 		keys = append(keys, k)
 	}
+	if len(keys) == 0 && commented > 0 {
+		return nil, fmt.Errorf("line %d has a key inside a comment, as if its line breaks were lost; keep this file, and put each "+
+			"complete AGE-SECRET-KEY-... on its own line, without #", commented)
+	}
 	if len(keys) == 0 {
 		return nil, errors.New(`it has no key; create one with "parley backup keygen"`)
 	}
 	return keys, nil
+}
+
+// joinedKeys returns the keys of a file that has lost its line breaks, if all are valid. A key in any other comment is disabled.
+func joinedKeys(comment string, limit int) (keys Keys) {
+	for _, text := range wholeKey.FindAllString(strings.ToUpper(comment), limit) {
+		if k, err := parseKey(text); err == nil {
+			keys = append(keys, k)
+		}
+	}
+	if !firstComment.MatchString(comment) || len(keys) != len(secretKey.FindAllString(comment, -1)) {
+		return nil
+	}
+	return keys
 }
 
 func parseKey(line string) (*key, error) {
