@@ -33,6 +33,7 @@
 //     sent that did not end;
 //   - what a run has sent, and what it takes over, stands in its partial list, which Prune
 //     honours for a week, or is younger than the day for which Prune leaves every object.
+//     PruneOptions.Reclaim shortens that only for runs that have ended.
 //
 // Between two backups SendLog sends the log, from which Restore can go to any moment.
 //

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -135,7 +134,7 @@ func (p *pruning) retire(ctx context.Context, info object.Info, state encrypted.
 	case p.o.DryRun:
 		return nil
 	}
-	return rewrite(ctx, p.store, info.Name)
+	return encrypted.Of(p.store).Rewrite(ctx, info.Name)
 }
 
 // isRetired reports whether a key is an earlier one of a location, or none.
@@ -181,18 +180,4 @@ func (p *pruning) stillNeeds(info object.Info) bool {
 		}
 		return strings.HasPrefix(info.Name, schedule)
 	})
-}
-
-// rewrite stores an object again, with the key that is in use.
-func rewrite(ctx context.Context, s object.Store, name string) error {
-	r, err := s.Get(ctx, name, 0, -1)
-	if err != nil {
-		return err
-	}
-	body, err := io.ReadAll(r)
-	if err := errors.Join(err, r.Close()); err != nil {
-		return err
-	}
-	_, err = s.Put(ctx, name, bytes.NewReader(body), int64(len(body)), object.PutOptions{})
-	return err
 }

@@ -2,10 +2,13 @@ package backup
 
 import (
 	"errors"
+	"io"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
@@ -69,5 +72,38 @@ func TestRetiringSparesAFileShippedAgain(t *testing.T) {
 	}
 	if _, err := place.Stat(ctx, listed.Name); err != nil {
 		t.Errorf("the record with the new key: %v", err)
+	}
+}
+
+func TestRetiringStreamsALargeAttachment(t *testing.T) {
+	const name, size = files + "media/video", 16 << 20
+	s, ctx, body := newShop(t), t.Context(), strings.Repeat("x", size)
+	raw, err := object.Open(t.TempDir())
+	noError(t, err)
+	defer raw.Close()
+	_, err = raw.Put(ctx, name, strings.NewReader(body), size, object.PutOptions{})
+	noError(t, err)
+	keys, err := encrypted.Generate(filepath.Join(t.TempDir(), "key"))
+	place := keys.Wrap(raw, "")
+	noError(t, errors.Join(err, errors.Join(place.Adopt(ctx, nil))))
+	s.clock.now = time.Now()
+	_, err = s.back(ctx, place)
+	noError(t, err)
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err = Prune(ctx, place, Keep{}, PruneOptions{})
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > size/2 {
+		t.Errorf("pruning allocated %d bytes: %v", allocated, err)
+	}
+	if key, err := place.KeyOf(ctx, name); key != keys.Newest() {
+		t.Errorf("the attachment has key %q: %v", key, err)
+	}
+	r, err := place.Get(ctx, name, 0, -1)
+	noError(t, err)
+	defer r.Close()
+	if got, err := io.ReadAll(r); err != nil || string(got) != body {
+		t.Errorf("read %d bytes: %v", len(got), err)
 	}
 }

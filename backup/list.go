@@ -161,7 +161,7 @@ func Read(ctx context.Context, s object.Store, id string) (*Backup, error) {
 
 // idsOf lists what is below a prefix, oldest first.
 func idsOf(ctx context.Context, s object.Store, prefix string) (ids []string, err error) {
-	for info, err := range s.List(ctx, prefix) {
+	for info, err := range encrypted.Of(s).List(ctx, prefix) {
 		if err != nil {
 			return nil, fmt.Errorf("backup: %w", err)
 		}
@@ -173,7 +173,7 @@ func idsOf(ctx context.Context, s object.Store, prefix string) (ids []string, er
 // IsEmpty reports whether a place has no backup, nor a part of one.
 func IsEmpty(ctx context.Context, s object.Store) (bool, error) {
 	for _, prefix := range []string{backups, partials} {
-		for _, err := range s.List(ctx, prefix) {
+		for _, err := range encrypted.Of(s).List(ctx, prefix) {
 			return false, err
 		}
 	}

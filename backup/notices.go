@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -27,7 +28,7 @@ const (
 
 // noticesOf reads one of the lists.
 func noticesOf(ctx context.Context, s object.Store, list string) (names []string, err error) {
-	for info, err := range s.List(ctx, list) {
+	for info, err := range encrypted.Of(s).List(ctx, list) {
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -56,6 +57,10 @@ type PruneOptions struct {
 	DryRun bool             // say what would go, and delete nothing
 	Log    time.Duration    // how long the log stays that SendLog has sent; that behind the newest backup always does
 	Now    func() time.Time // the clock. Default time.Now
+
+	// Reclaim is for a full location. It deletes at once the files of pruned backups, which otherwise stay until they are a
+	// day old, and the log before the oldest backup that stays. A running restore of a pruned backup then fails.
+	Reclaim bool
 }
 
 // Pruned is what Prune took away.
@@ -74,7 +79,7 @@ func Prune(ctx context.Context, s object.Store, k Keep, o PruneOptions) (*Pruned
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	p := &pruning{store: s, o: o, decided: make(map[string]bool)}
+	p := &pruning{store: encrypted.Of(s), o: o, decided: make(map[string]bool), unfinished: make(map[string]bool)}
 	if err := p.prune(ctx, k); err != nil {
 		return nil, fmt.Errorf("prune: %w", err)
 	}
@@ -90,6 +95,8 @@ type pruning struct {
 	reaches []time.Time     // for each backup that stays, from when on a restore of it repeats revocations
 	kept    []*Backup       // those backups, oldest first and without their files
 	decided map[string]bool // their objects, and those that a dry run would have deleted
+
+	unfinished map[string]bool // the IDs of the runs that have a partial list
 }
 
 func (p *pruning) prune(ctx context.Context, k Keep) error {
@@ -103,6 +110,11 @@ func (p *pruning) prune(ctx context.Context, k Keep) error {
 	}
 	if p.done.Backups, err = k.choose(ids); err != nil {
 		return err
+	}
+	if len(ids) > 1 {
+		if err := p.checkComplete(ctx, ids[len(ids)-1]); err != nil {
+			return fmt.Errorf("nothing was deleted: %w", err)
+		}
 	}
 	for _, id := range p.done.Backups {
 		if err := p.delete(ctx, backups+id); err != nil {
@@ -143,7 +155,8 @@ func (p *pruning) sweepLog(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if p.o.Now().Sub(info.Time) < p.o.Log || strings.HasPrefix(info.Name, behind) && uint64(l.end()) > newest.Record+1 {
+		recent := p.o.Now().Sub(info.Time) < p.o.Log && !p.reclaimsLog(info)
+		if recent || strings.HasPrefix(info.Name, behind) && uint64(l.end()) > newest.Record+1 {
 			continue
 		}
 		if err := p.drop(ctx, info); err != nil {
@@ -163,7 +176,8 @@ func (p *pruning) sweepFiles(ctx context.Context, newest *Backup) error {
 		if err != nil {
 			return err
 		}
-		if p.o.Now().Sub(info.Time) < p.o.Log+orphanLife || newest.Time.Sub(info.Time) < orphanLife {
+		recent := p.o.Now().Sub(info.Time) < p.o.Log+orphanLife || newest.Time.Sub(info.Time) < orphanLife
+		if recent && !p.reclaimsLog(info) {
 			continue
 		}
 		if err := p.drop(ctx, info); err != nil {
@@ -200,6 +214,7 @@ func (p *pruning) needed(ctx context.Context) (map[string]bool, error) {
 			}
 			continue
 		}
+		p.unfinished[strings.TrimPrefix(info.Name, partials)] = true
 		if err := p.need(ctx, needed, partials, strings.TrimPrefix(info.Name, partials)); err != nil {
 			return nil, err
 		}
@@ -249,7 +264,7 @@ func (p *pruning) sweep(ctx context.Context, needed map[string]bool) error {
 		if err != nil {
 			return err
 		}
-		if needed[info.Name] || p.o.Now().Sub(info.Time) < orphanLife {
+		if needed[info.Name] || (p.o.Now().Sub(info.Time) < orphanLife && !p.reclaimsData(info.Name)) {
 			continue
 		}
 		if err := p.drop(ctx, info); err != nil {

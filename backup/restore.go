@@ -22,6 +22,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -88,7 +89,7 @@ type restore struct {
 // server opens the folder (engine.ErrRestoring), and a Restore that broke off is gone on with by
 // the next one.
 func Restore(ctx context.Context, s object.Store, id string, disk vfs.FS, dir string, o RestoreOptions) (*Restored, error) {
-	r := &restore{store: s, fs: disk, dir: dir, rules: o.Rules, progress: progress{tell: o.Progress}}
+	r := &restore{store: encrypted.Of(s), fs: disk, dir: dir, rules: o.Rules, progress: progress{tell: o.Progress}}
 	begun, err := r.begun()
 	if err != nil {
 		return nil, fmt.Errorf("restore: %w", err)

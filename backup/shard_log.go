@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -59,8 +58,9 @@ func (p *pruning) sweepShardLog(ctx context.Context, newest *Backup) error {
 		if err != nil {
 			return err
 		}
+		recent := p.o.Now().Sub(info.Time) < p.o.Log && !p.reclaimsLog(info)
 		// The store's clock may count whole seconds.
-		if p.o.Now().Sub(info.Time) < p.o.Log || info.Time.After(newest.Time.Add(-time.Second)) || l.Needs(info.Name, bases) {
+		if recent || info.Time.After(newest.Time.Add(-time.Second)) || l.Needs(info.Name, bases) {
 			continue
 		}
 		if err := p.drop(ctx, info); err != nil {
@@ -72,15 +72,19 @@ func (p *pruning) sweepShardLog(ctx context.Context, newest *Backup) error {
 
 // noteShipped is called with the backups in order.
 func (v *verification) noteShipped(b *Backup) {
+	v.latest = b
+	if _, known := v.oldest[b.Incarnation]; !known && b.Member == "" {
+		v.oldest[b.Incarnation] = b.Record
+	}
 	v.shipped = slices.DeleteFunc(v.shipped, func(x *Backup) bool { return x.Incarnation == b.Incarnation })
 	if b.shipsLog() {
 		v.shipped = append(v.shipped, b)
 	}
 }
 
-// checkShardLogs reads a sample of the pieces, and looks for a gap after the newest backup.
+// checkShardLogs reads a sample of the pieces, and plans a restore of the newest backup.
 func (v *verification) checkShardLogs(ctx context.Context, sample float64) error {
-	for i, b := range v.shipped {
+	for _, b := range v.shipped {
 		l, _ := b.shardLog(v.store)
 		c, err := l.Check(ctx, sample)
 		if err != nil {
@@ -88,19 +92,22 @@ func (v *verification) checkShardLogs(ctx context.Context, sample float64) error
 		}
 		r := &v.report
 		r.Objects, r.Read, r.Bytes = r.Objects+c.Objects, r.Read+c.Read, r.Bytes+c.Bytes
-		if i == len(v.shipped)-1 && len(c.Faults) == 0 {
-			switch until, gap, err := b.Shipped(ctx, v.store); {
-			case errors.Is(err, shardlog.ErrDamaged), errors.Is(err, object.ErrCorrupt):
-				c.Faults = append(c.Faults, err)
-			case err != nil:
-				return err
-			case gap:
-				c.Faults = append(c.Faults, fmt.Errorf("after backup %s: %w; make a new backup", b.ID, &GapError{until}))
-			}
-		}
 		for _, fault := range c.Faults {
 			r.Flaws = append(r.Flaws, fault.Error())
 		}
+	}
+	if v.latest == nil || len(v.latest.Shards) == 0 {
+		return nil
+	}
+	l, bases := v.latest.shardLog(v.store)
+	_, err := l.Cut(ctx, bases, time.Time{})
+	switch _, incomplete := errors.AsType[*shardlog.IncompleteError](err); {
+	case errors.Is(err, shardlog.ErrDamaged), errors.Is(err, object.ErrCorrupt):
+		v.report.Flaws = append(v.report.Flaws, err.Error())
+	case !incomplete:
+		return err
+	case v.latest.shipsLog():
+		v.flawAfter(v.latest, err)
 	}
 	return nil
 }

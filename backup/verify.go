@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -31,13 +32,17 @@ type Report struct {
 	Read    int   // of them
 	Bytes   int64 // that were read
 
-	// Flaws name each file that can not be restored, with a backup that has it.
+	// Flaws name each file that can not be restored, with a backup that has it, each corrupt object of the
+	// shipped log, and a gap after the latest backup.
 	Flaws []string
 }
 
 // Verify holds all backups to what is there. An error says that it could not be found out.
 func Verify(ctx context.Context, s object.Store, o VerifyOptions) (*Report, error) {
-	v := &verification{store: s, needed: make(map[string]*File), by: make(map[string]string), stored: make(map[string]int64)}
+	v := &verification{
+		store: encrypted.Of(s), needed: make(map[string]*File), by: make(map[string]string), stored: make(map[string]int64),
+		oldest: make(map[parley.Incarnation]uint64),
+	}
 	if err := v.readLists(ctx); err != nil {
 		return nil, err
 	}
@@ -48,6 +53,9 @@ func Verify(ctx context.Context, s object.Store, o VerifyOptions) (*Report, erro
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	if err := v.checkShardLogs(ctx, o.Sample); err != nil {
+		return nil, fmt.Errorf("backup: %w", err)
+	}
+	if err := v.checkLog(ctx, o.Sample); err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	slices.Sort(v.report.Flaws)
@@ -62,6 +70,9 @@ type verification struct {
 	stored  map[string]int64  // its size at the location
 	shipped []*Backup         // the newest backup of each cluster that ships its log
 	report  Report
+
+	latest *Backup
+	oldest map[parley.Incarnation]uint64 // the Record of each standalone store's first backup
 }
 
 // readLists finds out which objects are needed.
@@ -128,7 +139,7 @@ func (v *verification) read(ctx context.Context, o VerifyOptions) error {
 	err := each(ctx, len(drawn), func(ctx context.Context, i int) error {
 		f := v.needed[drawn[i]]
 		err := v.readOne(ctx, f)
-		if errors.Is(err, ErrDamaged) || errors.Is(err, object.ErrNotFound) {
+		if isGone(err) {
 			damaged[i], err = err, nil
 		}
 		p.add(f.Size)

@@ -99,7 +99,7 @@ func (s *Store) Adopt(ctx context.Context, ready func() error) (postponed, err e
 	s.mu.Lock()
 	name := fmt.Sprintf("%s%06d-%s", keyObjects, max(state.number, s.state.number)+1, id)
 	s.mu.Unlock()
-	if _, err := s.Store.Put(ctx, name, strings.NewReader(""), 0, object.PutOptions{}); err != nil {
+	if _, err := s.putRaw(ctx, name, strings.NewReader(""), 0, object.PutOptions{}); err != nil {
 		return nil, err
 	}
 	_, err = s.State(ctx)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"filippo.io/age"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -39,13 +40,16 @@ type Store struct {
 	scratch string
 	large   chan struct{} // held while a backup has a temporary file
 
-	mu    sync.Mutex // guards state
-	state State
+	refusals atomic.Uint64
+
+	mu     sync.Mutex // guards below
+	state  State
+	strays map[string]bool // that were logged
 }
 
 // Wrap returns a location that uses the keys. scratch is a directory for temporary files, or "" for the system's.
 func (keys Keys) Wrap(s object.Store, scratch string) *Store {
-	return &Store{Store: s, keys: keys, scratch: scratch, large: make(chan struct{}, 1)}
+	return &Store{Store: s, keys: keys, scratch: scratch, large: make(chan struct{}, 1), strays: make(map[string]bool)}
 }
 
 // Of returns s if it is a Store, and otherwise wraps it without keys.
@@ -65,26 +69,65 @@ func (s *Store) StoredSize(id string, size int64) int64 {
 	return k.header + size + (size+chunkSize-1)/chunkSize*tagSize
 }
 
-// Put implements object.Store. A store reads a body several times, and age never gives the same bytes twice, so the
-// whole object is encrypted first.
+// Refusals counts the writes that the location has refused, as a full one does.
+func (s *Store) Refusals() uint64 { return s.refusals.Load() }
+
+// putRaw writes an object as it is.
+func (s *Store) putRaw(ctx context.Context, name string, body io.ReaderAt, size int64, o object.PutOptions) (object.Info, error) {
+	info, err := s.Store.Put(ctx, name, body, size, o)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, object.ErrUnavailable) {
+		s.refusals.Add(1)
+	}
+	return info, err
+}
+
+// Put implements object.Store.
 func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int64, o object.PutOptions) (object.Info, error) {
 	if size == 0 { // an erasure must be recorded even without the key
-		return s.Store.Put(ctx, name, body, size, o)
+		return s.putRaw(ctx, name, body, size, o)
 	}
 	id, err := s.Current(ctx)
 	if err != nil {
 		return object.Info{}, err
 	}
 	if id == "" {
-		return s.Store.Put(ctx, name, body, size, o)
+		return s.putRaw(ctx, name, body, size, o)
 	}
+	return s.putEncrypted(ctx, name, id, io.NewSectionReader(body, 0, size), size, o)
+}
+
+// Rewrite stores an object again, with the key that is in use. It reads the object twice: first for its size.
+func (s *Store) Rewrite(ctx context.Context, name string) error {
+	id, err := s.Current(ctx)
+	if err != nil || id == "" {
+		return err
+	}
+	body, err := s.Get(ctx, name, 0, -1)
+	if err != nil {
+		return err
+	}
+	size, err := io.Copy(io.Discard, body)
+	if err := errors.Join(err, body.Close()); err != nil {
+		return err
+	}
+	body, err = s.Get(ctx, name, 0, -1)
+	if err != nil {
+		return err
+	}
+	_, err = s.putEncrypted(ctx, name, id, body, size, object.PutOptions{})
+	return errors.Join(err, body.Close())
+}
+
+// putEncrypted encrypts the whole object first, because a store reads a body several times, and age never gives the same
+// bytes twice.
+func (s *Store) putEncrypted(ctx context.Context, name, id string, body io.Reader, size int64, o object.PutOptions) (object.Info, error) {
 	stored := s.StoredSize(id, size)
 	if size <= memoryMax {
 		b := bytes.NewBuffer(make([]byte, 0, stored))
 		if err := s.encrypt(ctx, b, id, body, size); err != nil {
 			return object.Info{}, fmt.Errorf("encrypt %s: %w", name, err)
 		}
-		return s.Store.Put(ctx, name, bytes.NewReader(b.Bytes()), int64(b.Len()), o)
+		return s.putRaw(ctx, name, bytes.NewReader(b.Bytes()), int64(b.Len()), o)
 	}
 	if strings.HasPrefix(name, backupFiles) { // the log does not wait for these
 		select {
@@ -102,7 +145,7 @@ func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int
 	if err != nil {
 		return object.Info{}, fmt.Errorf("encrypt %s: %w", name, err)
 	}
-	return s.Store.Put(ctx, name, f, stored, o)
+	return s.putRaw(ctx, name, f, stored, o)
 }
 
 // temporary returns a file without a name, so that a crash leaves nothing.
@@ -120,7 +163,7 @@ func (s *Store) temporary(size int64) (*os.File, error) {
 	return f, nil
 }
 
-func (s *Store) encrypt(ctx context.Context, to io.Writer, id string, body io.ReaderAt, size int64) error {
+func (s *Store) encrypt(ctx context.Context, to io.Writer, id string, body io.Reader, size int64) error {
 	k, err := s.keys.find(id, "the backup location")
 	if err != nil {
 		return err
@@ -129,15 +172,19 @@ func (s *Store) encrypt(ctx context.Context, to io.Writer, id string, body io.Re
 	if err != nil {
 		return err
 	}
-	r, buffer := io.NewSectionReader(body, 0, size), make([]byte, min(size, 4*chunkSize))
-	for left := size; left > 0; left -= int64(len(buffer)) {
-		buffer = buffer[:min(left, int64(len(buffer)))]
-		if _, err := io.ReadFull(r, buffer); err != nil || ctx.Err() != nil {
-			return errors.Join(err, ctx.Err())
+	for buffer, read := make([]byte, min(size+1, 4*chunkSize)), int64(0); ; {
+		n, err := body.Read(buffer) // to its end, where a store checks it
+		read += int64(n)
+		if _, failed := w.Write(buffer[:n]); failed != nil || ctx.Err() != nil {
+			return errors.Join(failed, ctx.Err())
 		}
-		if _, err := w.Write(buffer); err != nil {
+		switch ended := err == io.EOF; { //nolint:errorlint // a lost connection can wrap io.EOF
+		case ended && read == size:
+			return w.Close()
+		case ended:
+			return fmt.Errorf("it has %d bytes instead of %d", read, size)
+		case err != nil:
 			return err
 		}
 	}
-	return w.Close()
 }
