@@ -39,6 +39,7 @@ type Log struct {
 	shipper  atomic.Pointer[shardlog.Shipper]
 	sent     atomic.Int64 // when the last complete round began, in microseconds
 	failures atomic.Uint64
+	attempts Attempts
 	forked   atomic.Bool // a round has failed with shardlog.ErrForked, and none has succeeded since
 }
 
@@ -64,6 +65,14 @@ func (l *Log) Stopped() string {
 		return ""
 	}
 	return "backups have stopped, because --backup-location has changes that the cluster lacks; see docs/operate/rollbacks.md"
+}
+
+// Failure describes a lasting failure to ship, or returns "". The Log may be nil.
+func (l *Log) Failure() string {
+	if l == nil || l.forked.Load() {
+		return ""
+	}
+	return l.attempts.Failure("log shipping")
 }
 
 // Run ships at an interval until stop ends, and then once more. An interval of 0 means 2 seconds.
@@ -114,7 +123,13 @@ func (l *Log) shipOnce(ctx context.Context) error {
 	}
 	var err error
 	if len(leaders) > 0 {
+		l.attempts.Begin()
 		err = l.shipper.Load().Round(ctx, now, leaders)
+	}
+	if errors.Is(err, shardlog.ErrNotBegun) { // package unattended reports a missing backup
+		l.attempts.End(nil)
+	} else {
+		l.attempts.End(err)
 	}
 	if err == nil {
 		l.sent.Store(now.UnixMicro())

@@ -51,6 +51,14 @@ func (r *RevocationUpload) FailingFor() time.Duration {
 	return 0
 }
 
+// Lapse describes a lasting failure, or returns "".
+func (r *RevocationUpload) Lapse() string {
+	if r.FailingFor() < hangsAfter {
+		return ""
+	}
+	return "erasures and revocations are not being uploaded, so a restore would undo them; see the log"
+}
+
 // Run uploads until stop ends, and then once more.
 func (r *RevocationUpload) Run(stop context.Context, data string, client *peer.Client, stores *term.Stores, logger *slog.Logger) {
 	finishAfter(stop, func(ctx context.Context) {

@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/timing"
@@ -93,6 +94,10 @@ type Keeper struct {
 	former         former
 	key            string // the ID of the one that the location uses
 	postponed      string // why that is not the newest
+	owned          bool   // at the last look, this store could use the location and had its latest backup
+	createFailed   bool   // since the last reclaim
+	refusals       uint64 // of the location, at that time
+	reclaiming     backoff
 
 	newest       atomic.Int64  // when this store's latest backup began, in microseconds
 	record       atomic.Uint64 // the last one in that backup
@@ -100,6 +105,8 @@ type Keeper struct {
 	pruneFailing atomic.Bool
 	foreign      atomic.Bool
 	keyPending   atomic.Bool
+	gapStays     atomic.Bool           // a gap follows the latest backup, and no schedule closes it
+	results      shipping.Attempts     // of keep
 	lastErr      atomic.Pointer[error] // of keep
 	writable     atomic.Bool           // the location was found to be this store's, or free
 }
@@ -173,12 +180,14 @@ func (k *Keeper) step(ctx context.Context) {
 		ctx, stop = k.whileLeading(ctx)
 		defer stop()
 	}
+	k.reclaim(ctx)
 	limit := min(cmp.Or(k.Every, backoffMax), backoffMax)
 	if !k.work.over() {
 		return
 	}
 	err := k.keep(ctx)
 	k.lastErr.Store(&err)
+	k.observe(err)
 	switch {
 	case ctx.Err() != nil:
 	case err != nil && leads && k.Every > 0:
@@ -191,7 +200,7 @@ func (k *Keeper) step(ctx context.Context) {
 	default:
 		k.work = backoff{}
 		if k.pruneDue && k.pruning.over() {
-			k.prune(ctx)
+			k.prune(ctx, false)
 		}
 	}
 }
@@ -227,6 +236,7 @@ func (k *Keeper) keep(ctx context.Context) error {
 	}
 	gap, began, early := k.gap, time.Now(), !k.old()
 	b, err := k.create(ctx)
+	k.createFailed = isLocationFault(err) && !errors.Is(err, object.ErrUnavailable) // another node may have done the upload
 	if err != nil {
 		return err
 	}
@@ -272,6 +282,7 @@ func (k *Keeper) old() bool {
 
 // look reads the latest backup. On the server that leads, it fails unless that may write to the location.
 func (k *Keeper) look(ctx context.Context) error {
+	k.owned = false
 	if _, err := encrypted.Of(k.Store).State(ctx); err != nil {
 		return err
 	}
@@ -306,6 +317,7 @@ func (k *Keeper) look(ctx context.Context) error {
 		}
 		k.compared = k.compared || err == nil
 		if err == nil {
+			k.owned = ours
 			err = k.adoptKey(ctx)
 		}
 		k.foreign.Store(errors.Is(err, errForeign) || errors.Is(err, errAhead))
@@ -389,8 +401,9 @@ func (k *Keeper) readNotes(ctx context.Context) error {
 	return nil
 }
 
-func (k *Keeper) prune(ctx context.Context) {
+func (k *Keeper) prune(ctx context.Context, reclaim bool) {
 	keep, o, _ := k.Config.pruning()
+	o.Reclaim = reclaim
 	var p *backup.Pruned
 	err := k.checkPrunable(ctx)
 	if err == nil {

@@ -231,6 +231,9 @@ func TestPruning(t *testing.T) {
 			if stats, _ := n.stats(); stats.PruneFailing != (test.want < 5) {
 				t.Errorf("%s: while deletions fail: %+v", name, stats)
 			}
+			if test.want < 5 {
+				wantReport(t, n.Lapse(), "pruning is failing")
+			}
 			denied.Store(false)
 			after(80 * time.Second)
 			wantBackups(t, s, name+": in the end", test.want)

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -41,16 +42,23 @@ func isDirectory(location string) bool {
 	return !strings.Contains(strings.TrimPrefix(location, "file://"), "://")
 }
 
+// Directory returns the path of a location, or "" if it is not a directory.
+func Directory(location string) string {
+	if !isDirectory(location) {
+		return ""
+	}
+	if u, err := url.Parse(location); err == nil && u.Scheme == "file" {
+		return u.Path
+	}
+	return location
+}
+
 // isMissing reports whether a location is a directory that does not exist.
 func isMissing(location string) bool {
 	if !isDirectory(location) {
 		return false
 	}
-	dir := location
-	if u, err := url.Parse(location); err == nil && u.Scheme == "file" {
-		dir = u.Path
-	}
-	_, err := os.Stat(dir)
+	_, err := os.Stat(Directory(location))
 	return errors.Is(err, fs.ErrNotExist)
 }
 
@@ -136,7 +144,7 @@ func (d *lateDirectory) Close() error {
 
 // backupIDs lists the backups, newest first.
 func backupIDs(ctx context.Context, s object.Store) (ids []string, err error) {
-	for info, err := range s.List(ctx, manifests) {
+	for info, err := range encrypted.Of(s).List(ctx, manifests) {
 		if err != nil {
 			return nil, err
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
 	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/timing"
 )
 
@@ -37,6 +38,7 @@ type Server struct {
 	files    func(*engine.Command) []string
 	started  time.Time
 	endLimit time.Duration
+	attempts shipping.Attempts // to ship the log
 
 	stopKeeping, stopShipping context.CancelFunc
 	keeping                   sync.WaitGroup
@@ -72,10 +74,11 @@ func StartServer(c Config, data string, files func(*engine.Command) []string, li
 		s.keeper.gap = s.started
 	}
 	keeping, stopKeeping := context.WithCancel(context.Background())
-	shipping, stopShipping := context.WithCancel(context.Background())
+	sending, stopShipping := context.WithCancel(context.Background())
 	s.stopKeeping, s.stopShipping = stopKeeping, stopShipping
 	s.keeping.Go(func() { s.keeper.Run(keeping) })
-	go func() { s.shipped <- s.ship(shipping) }()
+	s.keeping.Go(func() { s.watchShipping(keeping) })
+	go func() { s.shipped <- s.ship(sending) }()
 	return s, nil
 }
 
@@ -176,6 +179,9 @@ func (s *Server) ship(ctx context.Context) error {
 		err := s.shipUntilEnd(ctx, last)
 		if err == nil || last || ctx.Err() != nil {
 			return err
+		}
+		if !errors.Is(err, errOtherShipper) && !errors.Is(err, errNotWritable) {
+			s.attempts.End(err)
 		}
 		pause := shipRetry
 		if errors.Is(err, errNotWritable) { // the Keeper says why

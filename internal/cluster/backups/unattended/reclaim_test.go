@@ -1,0 +1,86 @@
+package unattended
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/tiering/object"
+)
+
+// smallDisk refuses what would exceed its capacity.
+type smallDisk struct {
+	object.Store
+	capacity int64
+}
+
+func (d *smallDisk) used(ctx context.Context) (size int64) {
+	for info := range d.List(ctx, "") {
+		size += info.Size
+	}
+	return size
+}
+
+func (d *smallDisk) Put(ctx context.Context, name string, body io.ReaderAt, size int64, o object.PutOptions) (object.Info, error) {
+	if d.used(ctx)+size > d.capacity {
+		return object.Info{}, syscall.ENOSPC
+	}
+	return d.Store.Put(ctx, name, body, size, o)
+}
+
+func TestFullLocationIsPruned(t *testing.T) {
+	const size = 10_000
+	for _, first := range []string{"backup", "gap", "key", "log"} { // what the server writes first
+		t.Run(first, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				disk, data, ctx := &smallDisk{Store: object.NewMemory(time.Now)}, t.TempDir(), t.Context()
+				for i := range 4 {
+					_, err := backUp(ctx, disk.Store, data, ours, time.Now())
+					must(t, err)
+					must(t, os.WriteFile(filepath.Join(data, "snapshot", "segment"), make([]byte, size+i), 0o600))
+					after(time.Minute)
+				}
+				disk.capacity = disk.used(ctx) - 1
+				c, s := Config{Location: "s3://b", Every: time.Hour, Keep: backup.Keep{Last: 1}}, encrypted.Of(disk)
+				switch first {
+				case "backup":
+					after(c.Every)
+				case "key":
+					keys, err := encrypted.Generate(filepath.Join(t.TempDir(), "key"))
+					must(t, err)
+					s = keys.Wrap(disk, "")
+				}
+				began, n := time.Now(), startNode(t, s, c, data, true)
+				ship := func() error {
+					name := fmt.Sprintf(walPieces+"1-1-1-1-1-1", ours)
+					_, err := s.Put(ctx, name, bytes.NewReader(make([]byte, size)), size, object.PutOptions{})
+					return err
+				}
+				if first == "gap" {
+					n.gaps.Add(1)
+				} else if first == "log" && ship() == nil {
+					t.Fatal("the disk is not full")
+				}
+				after(time.Minute)
+				wantBackups(t, s, "after a minute", 1)
+				if r, err := backup.Verify(ctx, s, backup.VerifyOptions{Sample: 1}); err != nil || len(r.Flaws) > 0 {
+					t.Errorf("verify: %+v, %v", r, err)
+				}
+				if _, newest := n.stats(); first == "log" {
+					must(t, ship())
+				} else if newest.Before(began) {
+					t.Error("there is no new backup")
+				}
+			})
+		})
+	}
+}
