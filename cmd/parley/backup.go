@@ -8,12 +8,9 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"os"
 	"os/signal"
-	"os/user"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"syscall"
 	"text/tabwriter"
 	"time"
@@ -56,7 +53,10 @@ func withBackups(cmd *cobra.Command, at string, do func(ctx context.Context, s o
 		return err
 	}
 	scratch, _ := cmd.Flags().GetString("data") // the commands that upload files have the flag
-	s, err := object.Open(at)
+	if cmd.Name() == "restore" {                // of a cluster, if it has that flag
+		warnOfRootRestore(scratch)
+	}
+	s, err := openLocation(cmd, at)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
@@ -108,7 +108,7 @@ latest backup there belongs to another store.`,
 		Example: `  parley backup create s3://backups/parley --data /var/lib/parley --rate 50MiB`,
 		Args:    exactly(1, "a backup location"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkUser(from); err != nil {
+			if err := cmp.Or(checkUser(from), checkLocationOwner(args[0])); err != nil {
 				return err
 			}
 			return withBackups(cmd, args[0], func(ctx context.Context, s object.Store) error {
@@ -168,22 +168,8 @@ func checkUser(from string) error { return checkOwner(from, "backup") }
 
 // checkOwner is checkUser for any command.
 func checkOwner(from, command string) error {
-	info, err := os.Stat(filepath.Join(from, "catalogue"))
-	if err != nil { // a node need not have shard 0
-		info, err = os.Stat(filepath.Join(from, "cluster.json"))
-	}
-	if err != nil || os.Geteuid() != 0 {
-		return nil // where there is no store, others say so
-	}
-	owner := info.Sys().(*syscall.Stat_t).Uid
-	if owner == 0 {
-		return nil
-	}
-	name := strconv.Itoa(int(owner))
-	if u, err := user.LookupId(name); err == nil {
-		name = u.Username
-	}
-	return fmt.Errorf("%s belongs to user %s, who could not open files created by root; run this as that user: runuser -u %s -- parley %s", from, name, name, command)
+	// A node need not have shard 0.
+	return refuseRoot(from, cmp.Or(otherOwner(filepath.Join(from, "catalogue")), otherOwner(filepath.Join(from, "cluster.json"))), command)
 }
 
 func backupLogCommand() *cobra.Command {
@@ -203,7 +189,7 @@ revocations. Use that if the server itself cannot write to the location, and wit
 		Example: `  parley backup log /mnt/backups --data /var/lib/parley`,
 		Args:    exactly(1, "a backup location"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkUser(from); err != nil {
+			if err := cmp.Or(checkUser(from), checkLocationOwner(args[0])); err != nil {
 				return err
 			}
 			if err := backup.CheckStandalone(vfs.Default, from); err != nil && !revocationsOnly {
@@ -278,7 +264,8 @@ func backupVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify LOCATION",
 		Short: "Check that every backup can be restored",
-		Long: `Check that every object that the backups need exists and matches its checksum.
+		Long: `Check that every object that the backups need exists and matches its checksum, and
+that the shipped log is intact and has no gap after the latest backup.
 
 Each problem is printed on a line that starts with "flaw". If there are none, the last
 line is "sound" and the exit status is 0; otherwise it is 1.`,
@@ -349,6 +336,7 @@ Each one that cannot be is printed on a line that starts with "undone".`,
 					return usagef("--to cannot be combined with --backup; remove one")
 				}
 			}
+			warnOfRootRestore(args[1])
 			defer syscall.Umask(syscall.Umask(0o077)) // the folder may be there, and open to others
 			return withBackups(cmd, args[0], func(ctx context.Context, s object.Store) error {
 				b, err := backup.Restore(ctx, s, id, vfs.Default, filepath.Clean(args[1]), o)
@@ -404,6 +392,11 @@ It is safe to run while a backup is being created.`,
 				atLeast("keep-monthly", keep.Monthly, 0), atLeast("keep-yearly", keep.Yearly, 0)); err != nil {
 				return err
 			}
+			if !o.DryRun {
+				if err := checkLocationOwner(args[0]); err != nil {
+					return err
+				}
+			}
 			return withBackups(cmd, args[0], func(ctx context.Context, s object.Store) error {
 				p, err := backup.Prune(ctx, s, keep, o)
 				if err != nil {
@@ -429,6 +422,8 @@ It is safe to run while a backup is being created.`,
 	f.IntVar(&keep.Monthly, "keep-monthly", 0, "keep the latest backup of each of the last `N` months that have one")
 	f.IntVar(&keep.Yearly, "keep-yearly", 0, "keep the latest backup of each of the last `N` years that have one")
 	f.DurationVar(&o.Log, "keep-log", unattended.DefaultKeepLog, "how long to keep the uploaded log; the log after the latest backup is always kept")
+	f.BoolVar(&o.Reclaim, "reclaim", false,
+		"for a full location: also delete unused files that are under a day old, and the log before the oldest remaining backup")
 	f.BoolVar(&o.DryRun, "dry-run", false, "print what would be deleted without deleting it")
 	return cmd
 }
