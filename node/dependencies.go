@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -26,9 +27,11 @@ var (
 	mediaService    = dependency{"media_store", "the attachment store"}
 	archiveService  = dependency{"archive", "the archive"}
 	backupService   = dependency{"backup_location", "the backup location"}
+	liveKitService  = dependency{"livekit", "LiveKit"}
 
 	dependencies = []dependency{
 		redisService, natsService, kafkaService, webhookService, hookService, identityService, mediaService, archiveService, backupService,
+		liveKitService,
 	}
 )
 
@@ -54,15 +57,20 @@ func (o outages) withProvider(v *auth.Verifier) outages {
 	return o.with(identityService, v.Stats().JWKSFailing)
 }
 
-// withBackend adds the services that a leader calls. It may wait for the outbox's disk, so health checks do not use it.
+// withBackend adds the services that a leader calls.
 func (o outages) withBackend(l *leader) outages {
-	if l.config.wantsEvents() {
-		for _, c := range l.consumers.hub.Stats().Consumers {
-			o = o.with(kafkaService, c.Error != "" && c.Name == "kafka")
-			o = o.with(webhookService, c.Error != "" && strings.HasPrefix(c.Name, "webhook"))
-		}
+	for _, name := range l.consumers.hub.Failing() {
+		o = o.with(kafkaService, name == "kafka").with(webhookService, strings.HasPrefix(name, "webhook"))
 	}
-	return o.with(hookService, l.hook.gate.Stats().Failing)
+	return o.with(kafkaService, l.consumers.kafka.failing()).with(hookService, l.hook.gate.Stats().Failing)
+}
+
+// backupReasons reports the first of some descriptions that is not empty.
+func backupReasons(failures ...string) []reason {
+	if failure := cmp.Or(failures...); failure != "" {
+		return []reason{{"backup_failing", failure, false}}
+	}
+	return nil
 }
 
 // reasons never make a process unready, because the others depend on the same services.
@@ -86,13 +94,13 @@ func (r regions) unreachable() outages {
 // unreachable returns the outages that have no other health code.
 func (n *Node) unreachable() outages {
 	return outages{}.withProvider(n.verifier).with(redisService, !n.presence.Stats().DegradedSince.IsZero()).
-		with(backupService, n.backups.Unreachable())
+		with(backupService, n.backups.Unreachable()).with(liveKitService, n.config.liveKit.Failing()).withBackend(&n.leader)
 }
 
 func (g *Gateway) unreachable() outages { return g.cluster.regions.unreachable() }
 
 func (r *Replica) unreachable() outages {
-	o := r.regions.unreachable().with(backupService, r.backups.keeper.Unreachable())
+	o := r.regions.unreachable().with(backupService, r.backups.keeper.Unreachable()).with(liveKitService, r.config.liveKit.Failing())
 	if keys := r.keys.Load(); keys != nil {
 		return o.withProvider(keys.verifier)
 	}
@@ -100,15 +108,18 @@ func (r *Replica) unreachable() outages {
 }
 
 func (n *Node) collectOutages(to chan<- prometheus.Metric) {
-	n.unreachable().withStores(n.stores.stats()).withBackend(&n.leader).collect(to)
+	n.unreachable().withStores(n.stores.stats()).with(backupService, n.backups.Failure() != "").collect(to)
 }
 
 func (g *Gateway) collectOutages(to chan<- prometheus.Metric) {
 	g.unreachable().with(redisService, len(g.registryReasons()) > 0).collect(to)
 }
 
+func (r *Replica) backupFailure() string { return cmp.Or(r.backups.keeper.Failure(), r.log.Failure()) }
+
 func (r *Replica) findOutages() outages {
 	o := r.unreachable().withStores(r.stores.stats()).with(redisService, len(r.gateway.registryReasons()) > 0)
+	o = o.with(backupService, r.backupFailure() != "")
 	for _, s := range r.replicas.All() {
 		s.Use(func(*chat.Service) {
 			if l := r.leaderOf(s.ID); l != nil {
@@ -119,12 +130,20 @@ func (r *Replica) findOutages() outages {
 	return o
 }
 
-// outageWatch keeps the names of a node's outages for its status, which is built once for each shard and must not wait.
+// outageWatch keeps the names of a node's outages for its status and its health checks, which must not wait.
 type outageWatch struct{ last atomic.Value }
 
 func (w *outageWatch) names() []string {
 	names, _ := w.last.Load().([]string)
 	return names
+}
+
+// ofBackend returns the outages that withBackend has found.
+func (w *outageWatch) ofBackend() (o outages) {
+	for _, d := range []dependency{kafkaService, webhookService, hookService} {
+		o = o.with(d, slices.Contains(w.names(), d.name))
+	}
+	return o
 }
 
 func (w *outageWatch) run(ctx context.Context, find func() outages) {

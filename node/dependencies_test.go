@@ -25,14 +25,14 @@ func awaitSeries(t *testing.T, p monitored, line string) {
 	})
 }
 
-// awaitOutage also requires a health code, unless that is empty.
+// awaitOutage also requires a health code.
 func awaitOutage(t *testing.T, p monitored, label, code string) {
 	t.Helper()
 	awaitSeries(t, p, `parley_dependency_failing{dependency="`+label+`"} 1`)
 	testenv.Eventually(t, code+" from a ready process", func() bool {
 		status, body := get(t, p.URL()+"/readyz")
 		_, codes := told(t, body)
-		return status == http.StatusOK && (code == "" || slices.Contains(codes, code))
+		return status == http.StatusOK && slices.Contains(codes, code)
 	})
 }
 
@@ -90,8 +90,8 @@ func TestClusterNamesFailingServices(t *testing.T) {
 	}{
 		{"redis", "Redis", "registry_unreachable", []monitored{r, g}},
 		{"nats", "NATS", "nats_unreachable", []monitored{r, g}},
-		{"webhook", "a webhook", "", []monitored{r}},
-		{"hook", "the moderation hook", "", []monitored{r}},
+		{"webhook", "a webhook", "webhook_unreachable", []monitored{r}},
+		{"hook", "the moderation hook", "hook_unreachable", []monitored{r}},
 	} {
 		for _, p := range x.at {
 			awaitOutage(t, p, x.label, x.code)
@@ -109,9 +109,9 @@ func TestStandaloneNamesFailingServices(t *testing.T) {
 	broken := brokenService(t)
 	n := start(t, t.TempDir(), func(c *Config) {
 		c.Dev, c.Issuer, c.Audience, c.JWKSURL = false, "test", "chat", "http://"+broken
-		c.Presence.Addresses = []string{broken}
+		c.Presence.Addresses, c.Calls = []string{broken}, CallsConfig{URL: "ws://" + broken, KeyFile: testCalls(t).KeyFile}
 	})
-	for _, label := range []string{"redis", "identity_provider"} {
+	for _, label := range []string{"redis", "identity_provider", "livekit"} {
 		awaitOutage(t, n, label, label+"_unreachable")
 	}
 	awaitSeries(t, n, `parley_dependency_failing{dependency="nats"} 0`)

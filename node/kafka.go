@@ -128,6 +128,9 @@ func (k *kafkaClient) routeNotifications(local push.Queue, invalid func(context.
 	return k.queue
 }
 
+// failing also covers the topics of notifications and feedback.
+func (k *kafkaClient) failing() bool { return k != nil && k.cluster.Failing() }
+
 // resign lets another leader join the consumer groups, while this one still has to leave them.
 func (k *kafkaClient) resign() {
 	if k == nil {

@@ -48,6 +48,8 @@ func (r *Replica) health() health {
 	others = append(others, misconfigured(r.breaches())...)
 	others = append(others, r.layoutReasons()...)
 	others = append(others, r.unreachable().reasons()...)
+	others = append(others, r.outages.ofBackend().reasons()...)
+	others = append(others, backupReasons(r.backupFailure(), r.backups.keeper.Lapse(), r.revocations.Lapse())...)
 	others = append(others, r.clockStats().reasons(r.timestampsAhead())...)
 	return because(slices.Concat(own, r.gateway.health().Reasons, r.stores.stats().reasons(), others)...)
 }

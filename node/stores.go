@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley/internal/cluster/sharing"
+	"github.com/parleychat/parley/internal/livekit"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -14,10 +15,11 @@ import (
 // works or is not configured.
 type StoreStats struct{ MediaFault, ArchiveFault string }
 
-// storeMonitors check the object stores of a node. A failing store degrades the node but does not
-// stop it, because messaging needs neither.
+// storeMonitors check the object stores of a node, and LiveKit. A failing one degrades the node but does not
+// stop it, because messaging needs none of them.
 type storeMonitors struct {
 	media, archive *object.Monitor // nil if not configured
+	liveKit        *livekit.Client // likewise
 	sharing        sharing.Checker // empty outside a cluster
 
 	breaches []string // see Config.checkRequirements
@@ -33,7 +35,7 @@ func (s *storeMonitors) share(c *Config) {
 
 // wrap replaces the stores in c with monitored ones.
 func (s *storeMonitors) wrap(c *Config) {
-	s.breaches = c.checkRequirements()
+	s.breaches, s.liveKit = c.checkRequirements(), c.liveKit
 	if c.Media.Store != nil {
 		s.media = object.NewMonitor(c.Media.Store)
 		c.Media.Store = s.media
@@ -47,6 +49,9 @@ func (s *storeMonitors) wrap(c *Config) {
 func (s *storeMonitors) start(logger *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel
+	if s.liveKit != nil {
+		s.running.Go(func() { s.liveKit.Watch(ctx) })
+	}
 	for flag, m := range map[string]*object.Monitor{"--media-store": s.media, "--archive": s.archive} {
 		if m != nil {
 			s.running.Go(func() { m.Run(ctx, logger.With("store", flag)) })

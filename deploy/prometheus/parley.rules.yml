@@ -286,6 +286,16 @@ groups:
           runbook: docs/reference/alerts.md#dependency-alerts
           runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleyidentityproviderunreachable
 
+      - alert: ParleyLiveKitUnreachable
+        expr: parley_dependency_failing{dependency="livekit"} == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use LiveKit."
+          description: Nobody can start or join a call. Chat is not affected. The log names the cause.
+          runbook: docs/reference/alerts.md#dependency-alerts
+          runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleylivekitunreachable
+
       - alert: ParleyRegistryFailing
         # The counter catches lookups that keep failing while the gauges are 0 at each scrape.
         expr: parley_registry_unreachable_buckets > 0 or parley_registry_impaired_shards > 0 or rate(parley_registry_lookups_failed_total[2m]) > 0

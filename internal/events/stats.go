@@ -50,3 +50,15 @@ func (h *Hub) Stats() Stats {
 	}
 	return all
 }
+
+// Failing returns the names of the consumers whose last attempt has failed. Unlike Stats, it never waits for the disk.
+func (h *Hub) Failing() (names []string) {
+	for _, r := range h.runners {
+		r.mu.Lock()
+		if r.stats.Error != "" {
+			names = append(names, r.Name)
+		}
+		r.mu.Unlock()
+	}
+	return names
+}

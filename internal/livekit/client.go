@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"time"
 )
 
@@ -34,11 +35,14 @@ type Client struct {
 	http     *http.Client
 	fixed    *endpoint // nil with a launcher
 	launcher *launcher
+
+	failing atomic.Bool
+	failed  chan struct{} // wakes Watch
 }
 
 func newClient() *Client {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: idleConnections, IdleConnTimeout: time.Minute}
-	return &Client{http: &http.Client{Transport: transport, Timeout: requestTimeout}}
+	return &Client{http: &http.Client{Transport: transport, Timeout: requestTimeout}, failed: make(chan struct{}, 1)}
 }
 
 // endpoint returns nil while a development server does not run.
@@ -145,7 +149,8 @@ func allowMissing(err error) error {
 }
 
 // call sends one request of the room API with a token that has only the given grant.
-func (c *Client) call(ctx context.Context, method string, grant, in object, out any) error {
+func (c *Client) call(ctx context.Context, method string, grant, in object, out any) (err error) {
+	defer func() { c.observe(err) }()
 	e := c.endpoint()
 	if e == nil {
 		return errNoRoom

@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -64,6 +65,26 @@ type Cluster struct {
 
 	attemptMax time.Duration // limits one write, or one check of a topic
 	settle     time.Duration // how long a notifier has to attempt a notification before its offset is committed
+
+	failed atomic.Pointer[time.Time] // when a producer or a consumer last failed repeatedly
+}
+
+const (
+	failuresLasting = 3                // in a row
+	failingFor      = 30 * time.Second // longer than an attempt and the pause before it
+)
+
+// Failing reports whether any producer or consumer has recently failed several times in a row. It goes by time, because a
+// consumer without partitions never succeeds, and neither does a producer that is no longer used.
+func (k *Cluster) Failing() bool {
+	at := k.failed.Load()
+	return at != nil && time.Since(*at) < failingFor
+}
+
+func (k *Cluster) noteFailures(inARow int) {
+	if inARow >= failuresLasting {
+		k.failed.Store(new(time.Now()))
+	}
 }
 
 // New checks the configuration. It does not connect.

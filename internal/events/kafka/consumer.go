@@ -99,6 +99,7 @@ func (c *Consumer) backOff(ctx context.Context, failures int, err error) bool {
 	c.mu.Lock()
 	c.stats.Failures++
 	c.mu.Unlock()
+	c.cluster.noteFailures(failures + 1)
 	if failures&(failures+1) == 0 {
 		c.cluster.logger.Warn("cannot consume from Kafka; retrying", "topic", c.topic.name, "group", c.group, "failures", failures+1, "err", err)
 	}

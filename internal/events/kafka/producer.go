@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,6 +25,8 @@ type producer struct {
 	cluster *Cluster
 	topic   topic
 	turns   chan struct{} // one for each write in progress
+
+	failures atomic.Int64 // in a row
 
 	mu   sync.Mutex // guards idle
 	idle []*client  // the one used last is taken first
@@ -97,8 +100,17 @@ func (p *producer) write(ctx context.Context, records []kgo.Record) error {
 		p.Close() // the other clients would each fail once for the same reason
 		err = fmt.Errorf("write to Kafka topic %s: %w", p.topic.name, err)
 	}
+	if err == nil {
+		p.failures.Store(0)
+	} else if !errors.Is(err, context.Canceled) && !isTooLarge(err) {
+		p.cluster.noteFailures(int(p.failures.Add(1)))
+	}
 	pending.Wait()
 	return err
+}
+
+func isTooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
 type timeoutError time.Duration

@@ -2,13 +2,11 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/parleychat/parley/chat"
@@ -74,7 +72,7 @@ func (s *Sink) Publish(ctx context.Context, b *events.Batch) error {
 		}
 	}
 	err := s.write(ctx, m.records)
-	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
+	if isTooLarge(err) {
 		return fmt.Errorf("%w; the topic's max.message.bytes should be at least 1 MiB: %w", events.ErrTooLarge, err)
 	}
 	return err

@@ -1,0 +1,201 @@
+package node
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/redistest"
+	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/tiering/object"
+	"github.com/parleychat/parley/wire"
+)
+
+// serviceFault is how all outside services fail. The zero value is no fault.
+type serviceFault struct {
+	name   string
+	status int // of S3 and LiveKit
+	s3     string
+	kafka  int16
+	redis  []string // commands; without any, Redis is killed
+}
+
+var serviceFaults = []serviceFault{
+	{"the key is refused", 401, "InvalidAccessKeyId", kerr.TopicAuthorizationFailed.Code, []string{"acl setuser p off", "client kill user p"}},
+	{"the service is missing", 404, "NoSuchBucket", kerr.UnknownTopicOrPartition.Code, nil},
+	{"the error is unknown", 507, "Surprise", kerr.UnknownServerError.Code, []string{"config set min-replicas-to-write 1"}},
+}
+
+type faultyServices struct {
+	t     *testing.T
+	fault atomic.Pointer[serviceFault]
+}
+
+// proxy returns the URL of a proxy for an HTTP service.
+func (s *faultyServices) proxy(address string) string {
+	next := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if f := s.fault.Load(); f.status != 0 {
+			http.Error(w, "<Error><Code>"+f.s3+"</Code></Error>", f.status)
+		} else {
+			next.ServeHTTP(w, r)
+		}
+	}))
+	s.t.Cleanup(front.Close)
+	return front.URL
+}
+
+// kafka returns the address of a broker that discards what is produced. A real one cannot be made to give any error.
+func (s *faultyServices) kafka() string {
+	l := httptest.NewUnstartedServer(nil).Listener
+	s.t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go s.serveKafka(conn)
+		}
+	}()
+	return l.Addr().String()
+}
+
+func (s *faultyServices) serveKafka(conn net.Conn) {
+	defer conn.Close()
+	for size := uint32(0); binary.Read(conn, binary.BigEndian, &size) == nil; {
+		request, code := make([]byte, size), s.fault.Load().kafka
+		if _, err := io.ReadFull(conn, request); err != nil {
+			return
+		}
+		response := kmsg.ResponseForKey(int16(binary.BigEndian.Uint16(request)))
+		response.SetVersion(int16(binary.BigEndian.Uint16(request[2:])))
+		switch r := response.(type) {
+		case *kmsg.ApiVersionsResponse:
+			for key, version := range map[kmsg.Key]int16{kmsg.ApiVersions: 3, kmsg.Metadata: 4, kmsg.InitProducerID: 1, kmsg.Produce: 7} {
+				r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: version})
+			}
+		case *kmsg.MetadataResponse:
+			r.ControllerID, r.Brokers = 0, []kmsg.MetadataResponseBroker{{Host: "127.0.0.1", Port: int32(conn.LocalAddr().(*net.TCPAddr).Port)}}
+			r.Topics = []kmsg.MetadataResponseTopic{
+				{Topic: new(DefaultKafkaTopic), ErrorCode: code, Partitions: make([]kmsg.MetadataResponseTopicPartition, 1)},
+			}
+		case *kmsg.InitProducerIDResponse:
+			r.ProducerID = 1
+		case *kmsg.ProduceResponse:
+			r.Topics = []kmsg.ProduceResponseTopic{{Topic: DefaultKafkaTopic, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: code}}}}
+		}
+		body := response.AppendTo(request[4:8]) // after the correlation ID
+		_, _ = conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...))
+	}
+}
+
+func TestEveryOutsideServiceFails(t *testing.T) {
+	testenv.LongOnly(t)
+	testenv.Require(t, "redis-server", "versitygw")
+	t.Setenv("AWS_ACCESS_KEY_ID", s3test.AccessKey)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", s3test.SecretKey)
+	s, check := &faultyServices{t: t}, (&trio{t: t}).check
+	s3, err := s3test.Start(t.TempDir(), s3test.Versity)
+	check(err)
+	redis, err := redistest.StartStandalone(false)
+	check(err)
+	t.Cleanup(func() { check(errors.Join(s3.Close(), redis.Close())) })
+	set := func(f serviceFault) {
+		s.fault.Store(&f)
+		for _, command := range f.redis {
+			_, err := redis.AskMaster(0, strings.Fields(command)...)
+			check(err)
+		}
+	}
+	working := serviceFault{redis: []string{"acl setuser p on >secret ~* &* +@all", "config set min-replicas-to-write 0"}}
+	set(working)
+	endpoint, broker, calls := s.proxy(s3.Address()), s.kafka(), testCalls(t)
+	calls.APIURL = s.proxy(strings.TrimPrefix(calls.URL, "ws://"))
+	configure := func(c *Config, name string) {
+		at := func(use string) string {
+			return fmt.Sprintf("s3://%s/%s-%s?style=path&endpoint=%s", s3test.Bucket, name, use, endpoint)
+		}
+		for use, to := range map[string]*object.Store{"media": &c.Media.Store, "archive": &c.Chat.Engine.Archive} {
+			store, err := object.Open(at(use))
+			check(err)
+			t.Cleanup(func() { _ = store.Close() })
+			*to = store
+		}
+		c.Backup, c.Calls, c.Kafka.Brokers = BackupConfig{Location: at("backups"), Every: time.Hour}, calls, []string{broker}
+		c.Presence.Addresses, c.Presence.Username, c.Presence.Password, c.Presence.Prefix = redis.Addresses(), "p", "secret", name
+	}
+	n := start(t, t.TempDir(), func(c *Config) {
+		configure(c, "standalone")
+		split(c)
+	})
+	front := startGateway(t, n.config.Data, "front", "127.0.0.1:0")
+	r := startNodes(t, 1, func(_ int, c *ReplicaConfig) { configure(&c.Config, "cluster") }).nodes[0]
+	g, err := OpenGateway(GatewayConfig{
+		Peers: r.config.Peers, Listen: "127.0.0.1:0", Logger: quiet(), DrainTimeout: 1, Redis: r.config.Presence,
+	})
+	check(err)
+	t.Cleanup(func() { check(g.Close()) })
+	defer s.fault.Store(&working) // so that the servers can stop
+
+	common := []string{"backup_failing", "archive_failing", "media_store_failing", "kafka_unreachable", "livekit_unreachable"}
+	processes := map[server][]string{
+		front: append([]string{"redis_unreachable"}, common...),
+		r:     append([]string{"registry_unreachable"}, common...),
+		g:     {"registry_unreachable"},
+	}
+	await := func(when string, failing bool) {
+		testenv.Await(t, func() (err error) {
+			for p, expected := range processes {
+				status, body := get(t, p.URL()+"/readyz")
+				_, codes := told(t, body)
+				if status != http.StatusOK || slices.ContainsFunc(expected, func(c string) bool { return slices.Contains(codes, c) != failing }) {
+					err = errors.Join(err, fmt.Errorf("%s: %T answers %d with %q", when, p, status, codes))
+				}
+			}
+			return err
+		})
+		t.Log(when)
+	}
+	chat := func() {
+		for p := range processes {
+			bob, ann := connect(t, p, "bob", wire.Binary), connect(t, p, "ann", wire.Binary)
+			wantCode(t, ann.persist(ann.text(ann.direct("bob"), 1, "hello")), parley.OK)
+			check(errors.Join(ann.conn.Close(), bob.conn.Close()))
+		}
+	}
+	await("at the start", false)
+	testenv.Eventually(t, "the first backups", func() bool {
+		return !n.Stats().Backups.Newest.IsZero() && !r.Stats().Backups.Newest.IsZero()
+	})
+	for _, f := range serviceFaults {
+		if set(f); f.redis == nil {
+			check(redis.Kill(0))
+		}
+		chat()
+		for _, c := range []*Config{&n.config, &r.config.Config} { // what a download, old history and a call would do
+			_ = object.ReadAt(t.Context(), c.Media.Store, "file", make([]byte, 1), 0)
+			_ = object.ReadAt(t.Context(), c.Chat.Engine.Archive, "page", make([]byte, 1), 0)
+			_ = c.liveKit.Ready(t.Context())
+		}
+		await("while "+f.name, true)
+		chat()
+		if f.redis == nil {
+			check(redis.Restart(0))
+		}
+		set(working)
+		await("after "+f.name, false)
+	}
+}
