@@ -39,7 +39,7 @@ var secretKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]{20}`)
 
 // A field for one line puts the keys of a file after its first comment, which "parley backup keygen" or age-keygen wrote.
 var (
-	firstComment = regexp.MustCompile(`(?i)^\s*(Parley backup key|created:)`)
+	firstComment = regexp.MustCompile(`(?i)^\W*(Parley\Wbackup\Wkey|created:)`)
 	wholeKey     = regexp.MustCompile(`AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]{58}`)
 )
 
