@@ -199,3 +199,33 @@ func TestEveryOutsideServiceFails(t *testing.T) {
 		await("after "+f.name, false)
 	}
 }
+
+func TestServersWithDataStartWhateverTheBucketDoes(t *testing.T) {
+	testenv.LongOnly(t)
+	t.Setenv("AWS_ACCESS_KEY_ID", s3test.AccessKey)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", s3test.SecretKey)
+	var c Config
+	w := startNodes(t, 1, nil)
+	w.stop(0)
+	w.check(start(t, t.TempDir(), func(own *Config) { c = *own }).Close())
+	silent := httptest.NewUnstartedServer(nil)
+	defer silent.Close()
+	endpoints := []string{"http://" + silent.Listener.Addr().String(), "http://" + brokenService(t)}
+	for _, f := range serviceFaults {
+		s := &faultyServices{t: t}
+		s.fault.Store(&f)
+		endpoints = append(endpoints, s.proxy(""))
+	}
+	for _, endpoint := range endpoints {
+		location, replica := "s3://backups?style=path&endpoint="+endpoint, w.configs[0]
+		c.Backup, c.endWithin = BackupConfig{Location: location, RestoreFrom: location, Every: time.Hour}, time.Millisecond
+		replica.Backup, replica.endWithin = c.Backup, c.endWithin
+		w.check(errors.Join(c.Prepare(t.Context()), replica.Prepare(t.Context())))
+		n, err := Open(c)
+		w.check(err)
+		r, err := OpenReplica(replica)
+		w.check(err)
+		testenv.Eventually(t, "both to be ready", func() bool { return n.health().Status != "unready" && r.health().Status != "unready" })
+		_, _ = n.Close(), r.Close() // they cannot ship the end of the log
+	}
+}
