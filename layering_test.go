@@ -168,7 +168,7 @@ var libraries = map[string]struct {
 		why: "the catalogue belongs to the engine; verify reads it independently, and bench compares the engine with Pebble",
 	},
 	"github.com/twmb/franz-go": {
-		in:  []string{"internal/events/kafka"},
+		in:  []string{"internal/events/kafka", "internal/test/kafkatest"},
 		why: "other packages see only sinks and queues",
 	},
 	"github.com/nats-io": {

@@ -1,11 +1,8 @@
 package node
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -16,12 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/redistest"
 	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/test/kafkatest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
@@ -37,9 +32,9 @@ type serviceFault struct {
 }
 
 var serviceFaults = []serviceFault{
-	{"the key is refused", 401, "InvalidAccessKeyId", kerr.TopicAuthorizationFailed.Code, []string{"acl setuser p off", "client kill user p"}},
-	{"the service is missing", 404, "NoSuchBucket", kerr.UnknownTopicOrPartition.Code, nil},
-	{"the error is unknown", 507, "Surprise", kerr.UnknownServerError.Code, []string{"config set min-replicas-to-write 1"}},
+	{"the key is refused", 401, "InvalidAccessKeyId", kafkatest.NotAuthorized, []string{"acl setuser p off", "client kill user p"}},
+	{"the service is missing", 404, "NoSuchBucket", kafkatest.UnknownTopic, nil},
+	{"the error is unknown", 507, "Surprise", kafkatest.UnknownError, []string{"config set min-replicas-to-write 1"}},
 }
 
 type faultyServices struct {
@@ -61,45 +56,12 @@ func (s *faultyServices) proxy(address string) string {
 	return front.URL
 }
 
-// kafka returns the address of a broker that discards what is produced. A real one cannot be made to give any error.
+// kafka returns the address of a fake broker.
 func (s *faultyServices) kafka() string {
 	l := httptest.NewUnstartedServer(nil).Listener
 	s.t.Cleanup(func() { _ = l.Close() })
-	go func() {
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			go s.serveKafka(conn)
-		}
-	}()
+	go kafkatest.ServeFake(l, DefaultKafkaTopic, func() int16 { return s.fault.Load().kafka })
 	return l.Addr().String()
-}
-
-func (s *faultyServices) serveKafka(conn net.Conn) {
-	defer conn.Close()
-	for size := uint32(0); binary.Read(conn, binary.BigEndian, &size) == nil; {
-		request, code := make([]byte, size), s.fault.Load().kafka
-		if _, err := io.ReadFull(conn, request); err != nil {
-			return
-		}
-		response := kmsg.ResponseForKey(int16(binary.BigEndian.Uint16(request)))
-		response.SetVersion(int16(binary.BigEndian.Uint16(request[2:])))
-		switch r := response.(type) {
-		case *kmsg.ApiVersionsResponse:
-			for key, version := range map[kmsg.Key]int16{kmsg.ApiVersions: 3, kmsg.Metadata: 4, kmsg.InitProducerID: 1, kmsg.Produce: 7} {
-				r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: version})
-			}
-		case *kmsg.MetadataResponse:
-			r.ControllerID, r.Brokers = 0, []kmsg.MetadataResponseBroker{{Host: "127.0.0.1", Port: int32(conn.LocalAddr().(*net.TCPAddr).Port)}}
-			r.Topics = []kmsg.MetadataResponseTopic{
-				{Topic: new(DefaultKafkaTopic), ErrorCode: code, Partitions: make([]kmsg.MetadataResponseTopicPartition, 1)},
-			}
-		case *kmsg.InitProducerIDResponse:
-			r.ProducerID = 1
-		case *kmsg.ProduceResponse:
-			r.Topics = []kmsg.ProduceResponseTopic{{Topic: DefaultKafkaTopic, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: code}}}}
-		}
-		body := response.AppendTo(request[4:8]) // after the correlation ID
-		_, _ = conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...))
-	}
 }
 
 func TestEveryOutsideServiceFails(t *testing.T) {
