@@ -185,6 +185,7 @@ func TestTornWriteChangesIncarnation(t *testing.T) {
 		return e.Incarnation() != before
 	}
 	for range 2 {
+		send(t, e, room(2), 1, parley.Number(len(seen)), "the end mark covers the first frame of a file")
 		if r := send(t, e, room(1), 1, 1, "acknowledged"); r.Seq != 1 || r.Repeat {
 			t.Fatalf("%+v", r)
 		}

@@ -43,7 +43,7 @@ func TestHeadsMax(t *testing.T) {
 	if s.HeadsWaiting != s.HeadsMax || s.RefusedFull == 0 {
 		t.Errorf("held up: %+v", s)
 	}
-	if logs := len(names(t, g, testDir, logDir)) - 1; logs > s.HeadsMax+2 { // without the lock
+	if logs := len(names(t, g, testDir, logDir)) - 2; logs > s.HeadsMax+2 { // without LOCK and END
 		t.Errorf("%d log files, want at most %d", logs, s.HeadsMax+2)
 	}
 	rng := rand.New(rand.NewPCG(1, 1))

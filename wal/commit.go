@@ -110,6 +110,9 @@ func (l *Log) write(f *frame) error {
 	err := f.file.writeAt(f.file.buffer[f.start:end], int64(f.start))
 	began := time.Duration(l.began.Load() - 1)
 	f.took, f.began = time.Since(l.opened)-began, timing.Of(l.opened)+began
+	if err == nil {
+		err = l.advanceMark(f)
+	}
 	l.began.Store(0)
 	f.discardBefore()
 	return err

@@ -37,6 +37,8 @@
 //     never taken for a frame.
 //   - A failed write or sync ends the log: its pages may already be marked
 //     clean, so it is never tried again.
+//   - The file END names a committed record in the newest file with records, so
+//     Open notices the loss of that file, and returns ErrShort.
 //   - A file is recycled only when Trim has passed its last record.
 //
 // The buffer of a file mirrors the file byte for byte. With Options.Retain the

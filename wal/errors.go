@@ -30,7 +30,7 @@ var (
 	// ErrClosed reports a use after Close.
 	ErrClosed = errors.New("wal: closed")
 
-	// ErrShort reports a log that ends before Options.From: files were lost or
+	// ErrShort reports a log that ends before Options.From or a committed record: files were lost or
 	// an older copy of the folder was put in place.
 	ErrShort = errors.New("wal: log ends before the last required record")
 

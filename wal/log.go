@@ -23,6 +23,8 @@ type Log struct {
 	opened time.Time
 	wg     sync.WaitGroup
 
+	end endMark
+
 	prepare chan struct{} // a file is wanted; capacity 1
 	wake    chan struct{} // there is something to commit; sent once for each time that asleep was set
 	stop    chan struct{} // closed by Close
@@ -138,6 +140,7 @@ func (l *Log) all() []*file {
 }
 
 func (l *Log) closeFiles() {
+	l.end.close()
 	for _, f := range l.all() {
 		f.close()
 	}

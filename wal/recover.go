@@ -81,7 +81,7 @@ func (l *Log) recover() error {
 	}
 	s := scanner{
 		fs: l.fs, dir: l.dir, direct: l.direct(), alone: l.opts.Manual, retain: l.opts.Retain,
-		from: l.opts.From, handle: l.opts.Replay, progress: l.opts.Progress, next: 1,
+		from: l.opts.From, handle: l.opts.Replay, progress: l.opts.Progress, next: 1, unmarked: !l.marksEnd(),
 	}
 	err = s.scan(numbers, func(c *contents) {
 		c.file.used = c.end
@@ -108,6 +108,9 @@ func (l *Log) recover() error {
 		}
 	}
 	if err := l.settle(&s); err != nil {
+		return err
+	}
+	if err := l.openMark(&s); err != nil {
 		return err
 	}
 	l.nextLSN = s.next

@@ -263,7 +263,7 @@ func noFurtherFile(t *testing.T, broken errorfs.OpKind, recycle bool) {
 	var tries atomic.Int64
 	mem := vfs.NewMem()
 	l := open(t, hooked(mem, func(op errorfs.Op) error {
-		if sick.Load() && op.Kind == broken && !writesFrame(op) {
+		if sick.Load() && op.Kind == broken && !writesFrame(op) && op.Path != testDir+"/END" { // those need no space
 			tries.Add(1)
 			return syscall.ENOSPC
 		}

@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/logend"
 )
 
 // Scan reads the log in a folder without changing anything there and passes
@@ -63,6 +65,7 @@ type scanner struct {
 	direct   bool // read past the page cache
 	alone    bool // start no goroutine
 	retain   bool // leave the files their buffers
+	unmarked bool // ignore the end mark
 	from     LSN  // 0: from the oldest there is
 	handle   func(Group) error
 	progress func(done, total int64)
@@ -101,6 +104,10 @@ func (s *scanner) all(took func(*contents)) error {
 // on other goroutines.
 func (s *scanner) scan(numbers []uint64, took func(*contents)) error {
 	defer s.freeSpare()
+	mark, err := logend.Read(s.fs, s.dir)
+	if err != nil {
+		return err
+	}
 	if err := s.measure(numbers); err != nil {
 		return err
 	}
@@ -134,7 +141,10 @@ func (s *scanner) scan(numbers []uint64, took func(*contents)) error {
 			took(c)
 		}
 	}
-	return nil
+	if s.unmarked {
+		return nil
+	}
+	return s.checkEnd(mark)
 }
 
 // measure finds out how much there is to read, where somebody wants to know.

@@ -31,6 +31,9 @@ type written struct {
 
 func (j *journal) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := j.FS.OpenReadWrite(name, c, opts...)
+	if _, isLog := parseFileName(j.PathBase(name)); !isLog {
+		return f, err
+	}
 	return &journalFile{f, j, j.PathBase(name)}, err
 }
 

@@ -13,6 +13,9 @@ type Log struct {
 
 	// IdleAfter is the time without an append after which the log returns to its smallest files.
 	IdleAfter time.Duration
+
+	// Replicated says that other voters have the records, so the log opens even if it has lost its end.
+	Replicated bool
 }
 
 // slack is how many times larger than needed a file may be before it is replaced.

@@ -109,6 +109,9 @@ func (s *storage) open(cut engine.ReplicaCut, o wal.Options) error {
 	if len(s.conf.GetVoters()) > 1 {
 		o.SealAfter = logSealAfter
 	}
+	voters := s.conf.GetVoters()
+	alone := len(voters) == 1 && s.state.Configured.Index <= cut.Index && voters[0] == uint64(s.state.ID)
+	o.Elastic.Replicated = !alone
 	err := errNoLog
 	if s.state.Log != 0 {
 		err = s.openLog(o)
@@ -119,8 +122,8 @@ func (s *storage) open(cut engine.ReplicaCut, o wal.Options) error {
 	}
 	damaged := errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrShort)
 	switch {
-	case damaged && len(s.conf.GetVoters()) == 1 && s.state.Configured.Index <= cut.Index && s.conf.GetVoters()[0] == uint64(s.state.ID):
-		return fmt.Errorf("the log of the cluster's only voter is damaged: %w", err)
+	case damaged && alone:
+		return fmt.Errorf(`the log of the cluster's only voter is damaged: %w; put the files back, or run "parley cluster restore"`, err)
 	case damaged:
 		o.Logger.Error("raft log is damaged; discarding it, and catching up from the other members", "err", err)
 		s.suspect(true)
