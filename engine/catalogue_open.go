@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -33,9 +35,19 @@ func openCatalogue(fs vfs.FS, dir string, logger *slog.Logger, node *budget.Node
 	}
 	if err != nil {
 		c.leaveBudget()
+		if exists && isIncomplete(err) {
+			err = fmt.Errorf("%w: %w", ErrCorrupt, err)
+		}
 		return nil, c.explain(fmt.Errorf("catalogue: %w", err), 0)
 	}
 	return c, nil
+}
+
+// isIncomplete recognises the damage that Pebble does not report as corruption: a missing file, a table of the wrong size, an empty
+// manifest, and a changed name in its OPTIONS file.
+func isIncomplete(err error) bool {
+	texts := []string{"object size mismatch", "malformed manifest", "is not pristine", "name from file"}
+	return errors.Is(err, os.ErrNotExist) || slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(err.Error(), text) })
 }
 
 // makeWritable reopens the catalogue for writing, which also makes everything in it durable. It must be called

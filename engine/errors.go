@@ -8,7 +8,7 @@ var (
 	// does not help; the message says where and what to do.
 	ErrCorrupt = errors.New("engine: corrupt")
 
-	// ErrLogLost reports a log that ends before the cut: its files were lost or
+	// ErrLogLost reports a log that ends before the cut or a committed record: its files were lost or
 	// replaced by an older copy. The store must not be opened, for sequences
 	// would be given twice.
 	ErrLogLost = errors.New("engine: log ends before the checkpoint")

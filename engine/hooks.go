@@ -7,6 +7,7 @@ import (
 
 func init() {
 	enginehook.SetConversations = func(b *Batch, ids []parley.ConversationID) { b.conversations = ids }
+	enginehook.ReadCut = readCut
 }
 
 // conversationOf returns the conversation of a batch's command. It asks the machine unless the batch has the IDs.

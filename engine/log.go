@@ -18,6 +18,9 @@ type localLog struct {
 
 func openLocalLog(fs vfs.FS, dir string, opts Options) OpenLog {
 	return func(from wal.LSN, sink Sink) (Log, error) {
+		if err := checkLogDir(fs, dir); err != nil {
+			return nil, err
+		}
 		w, err := wal.Open(fs, dir, wal.Options{
 			FileSize: opts.HeadSize, FilesMax: opts.logFilesMax(), From: from,
 			Replay: sink.Replay, Checked: sink.Checked, Commit: sink.Commit, Failed: sink.Failed,

@@ -122,6 +122,9 @@ func (e *Engine) load() error {
 		if e.opts.Replicated {
 			return ErrNotReplicated
 		}
+		if err := e.markLogDir(); err != nil {
+			return err
+		}
 		partitions = e.opts.Partitions
 		if err := e.catalogue.makeStoreFor(e.machine, partitions); err != nil {
 			return err
@@ -184,7 +187,7 @@ func (e *Engine) recover() error {
 	e.oldest.Store(number)
 	e.openHead(number)
 	if err := e.replayLog(); err != nil {
-		return err
+		return suspectCatalogue(err, e.replay.cut.lsn, paths)
 	}
 	e.evictReplayed()
 	e.inheritGrowth()

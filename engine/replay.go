@@ -99,7 +99,7 @@ func (e *Engine) replayLog() error {
 		Failed: func(err error) { e.hand(commit{failed: err}) },
 	})
 	if errors.Is(err, wal.ErrShort) {
-		return fmt.Errorf("%w at record %d: log files were lost or replaced by older ones; restore the whole data directory from a single backup: %w", ErrLogLost, e.replay.cut.lsn, err)
+		return lostLog(err, e.replay.cut.lsn)
 	}
 	if err != nil {
 		return err

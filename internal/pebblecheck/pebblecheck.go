@@ -63,12 +63,15 @@ func Logs(fs vfs.FS, dir string) (*CorruptError, error) {
 	return nil, nil
 }
 
-// Manifest reports whether there is a store in dir, and returns a *CorruptError if its manifest has an unreadable
-// record that is not a torn write. Such a store must not be opened: Pebble would forget tables and delete them.
+// Manifest reports whether there is a store in dir, and returns a *CorruptError if its manifest is lost or outdated, or has an
+// unreadable record that is not a torn write. Such a store must not be opened: Pebble would forget tables and delete them.
 func Manifest(fs vfs.FS, dir string) (exists bool, err error) {
 	desc, err := pebble.Peek(dir, fs)
-	if err != nil || !desc.Exists {
+	if err != nil {
 		return false, err
+	}
+	if !desc.Exists {
+		return false, checkUnused(fs, dir)
 	}
 	f, err := fs.Open(desc.ManifestFilename)
 	if err != nil {
@@ -81,7 +84,7 @@ func Manifest(fs vfs.FS, dir string) (exists bool, err error) {
 	if end, whole := readable(b); !whole && !torn(b, end) {
 		return true, unreadable(desc.ManifestFilename, int64(end))
 	}
-	return true, nil
+	return true, checkLogsFollow(fs, dir, desc.ManifestFilename, b)
 }
 
 // readable returns where the valid records of a manifest end, and whether that is the end of the file.

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -152,20 +151,12 @@ func (d *directory) openStore(marker marker, open func() (Store, error)) (Store,
 	switch standalone := errors.Is(err, engine.ErrNotReplicated); {
 	case err == nil:
 		return store, nil
-	case d.root && marker.Founding && (standalone || isDamage(err)):
+	case d.root && marker.Founding && (standalone || engine.IsDamage(err)):
 		return nil, errNoStore
-	case standalone && joined && !d.hasFiles(standaloneLog), isDamage(err) && (joined || d.hasFiles(replica.Dir)):
+	case standalone && joined && !d.hasFiles(standaloneLog), engine.IsDamage(err) && (joined || d.hasFiles(replica.Dir)):
 		return nil, fmt.Errorf("%w: %w", replica.ErrDamaged, err)
 	}
 	return nil, err
-}
-
-// isDamage adds what Pebble does not report as corruption: a table of the catalogue that is
-// missing or has the wrong size, and a changed name in its OPTIONS file.
-func isDamage(err error) bool {
-	says := func(text string) bool { return strings.Contains(err.Error(), text) }
-	return engine.IsDamage(err) ||
-		(says("catalogue: ") && (errors.Is(err, os.ErrNotExist) || says("object size mismatch") || says("name from file")))
 }
 
 func needsSnapshot(err error) bool {
