@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"io/fs"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -12,11 +13,12 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/tiering/object"
+	"github.com/parleychat/parley/wal"
 )
 
 // Before a standalone store uploads a piece of its log or a manifest, it records the last record of that in its data
-// directory, durably. So a location never has more than the directory knows of, whatever a crash has dropped from the
-// log, unless the directory is an old copy or was rolled back. A restored directory has no such notes.
+// directory, durably. So a location never has more than the directory knows of, unless the directory is an old copy or
+// was rolled back. Only durable records are shipped, so a log that lacks one is damaged. A restored directory has no such notes.
 
 // offer is the last record that a store may have uploaded.
 type offer struct {
@@ -55,16 +57,28 @@ func Ahead(ctx context.Context, s object.Store, disk vfs.FS, dir string, own par
 		return o.Incarnation == own || (o.Incarnation != 0 && (latest == nil || latest.Incarnation != own))
 	}
 	var log, now logFile
-	if readNote(disk, disk.PathJoin(dir, logNotesFile), &log); counts(log.Offered) {
-		all, err := pieces(ctx, s, log.Offered.Incarnation)
-		if err != nil {
+	readNote(disk, disk.PathJoin(dir, logNotesFile), &log)
+	shipper := own
+	if counts(log.Offered) {
+		shipper = log.Offered.Incarnation
+	}
+	all, err := pieces(ctx, s, shipper)
+	if err != nil {
+		return false, err
+	}
+	inLog := false
+	if shipper == own && len(all) > 0 {
+		inLog, err = hasShipped(disk, dir, all[len(all)-1].place)
+		if errors.Is(err, errLogBehind) {
+			return true, nil
+		} else if err != nil {
 			return false, err
 		}
-		readNote(disk, disk.PathJoin(dir, logNotesFile), &now) // a SendLog may be running
-		beyond := func(p piece) bool { return uint64(p.end())-1 > now.Offered.Record }
-		if now.Offered.Incarnation == log.Offered.Incarnation && slices.ContainsFunc(all, beyond) {
-			return true, nil
-		}
+	}
+	readNote(disk, disk.PathJoin(dir, logNotesFile), &now) // a SendLog may be running
+	beyond := func(p piece) bool { return uint64(p.end())-1 > now.Offered.Record }
+	if !inLog && now.Offered.Incarnation == shipper && slices.ContainsFunc(all, beyond) {
+		return true, nil
 	}
 	var last offer
 	readNote(disk, disk.PathJoin(dir, offerFile), &last)
@@ -77,4 +91,29 @@ func Ahead(ctx context.Context, s object.Store, disk vfs.FS, dir string, own par
 		return latest.Record > max(last.Record, log.Offered.Record), nil
 	}
 	return latest.Record > last.Record, nil
+}
+
+var errLogBehind = errors.New("the backup location has records that the data directory lacks, so its log is not shipped; " +
+	"restore into an empty directory, or delete INCARNATION and restart the server to go on without them")
+
+// hasShipped reports whether a directory's log still has the last shipped record. It returns errLogBehind if the log ends
+// before that, or has given its number to another record.
+func hasShipped(disk vfs.FS, dir string, shipped wal.Place) (bool, error) {
+	log := wal.ReadBehind(disk, disk.PathJoin(dir, "wal"), wal.Place{File: shipped.File})
+	defer log.Close()
+	for {
+		g, ok, err := log.Next()
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // the engine reports that
+			return false, nil
+		case err != nil:
+			return false, err
+		case ok && g.File > shipped.File && g.First >= shipped.Next: // the file was recycled
+			return false, nil
+		case !ok || log.Place().Epoch != shipped.Epoch:
+			return false, errLogBehind
+		case g.Last()+1 >= shipped.Next:
+			return true, nil
+		}
+	}
 }

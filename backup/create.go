@@ -95,6 +95,7 @@ func (r *run) create(ctx context.Context, from Source, tell func(done, total int
 	if r.backup.ID, err = newID(r.backup.Time, r.known.newest); err != nil {
 		return err
 	}
+	all = r.keepLostAttachments(all)
 	r.progress.tell = tell
 	for i := range all {
 		r.progress.total += all[i].Size

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"time"
 
@@ -116,6 +117,9 @@ func (f *sending) begin() (err error) {
 	place := wal.Place{}
 	if n := len(all); n > 0 {
 		place, f.number = all[n-1].place, all[n-1].number
+		if _, err := hasShipped(f.fs, f.dir, place); err != nil {
+			return err
+		}
 	}
 	if readNote(f.fs, f.fs.PathJoin(f.dir, logNotesFile), &f.notes); f.notes.Offered.Incarnation != f.incarnation {
 		f.notes.Offered, f.notes.Skipped = offer{Incarnation: f.incarnation}, 0
@@ -143,6 +147,9 @@ func (f *sending) step() (more bool, err error) {
 			f.notes.Sent = now
 			f.note()
 			return false, nil
+		}
+		if g.First < f.next {
+			return false, errLogBehind
 		}
 		if g.First > f.next {
 			f.notes.Skipped = uint64(g.First) - 1
@@ -201,6 +208,9 @@ func (f *sending) send() error {
 		return errors.New("the data directory was restored; restart the log backup")
 	}
 	if f.piece.count > 0 {
+		if err := f.syncLog(); err != nil {
+			return err
+		}
 		f.number++
 		f.piece.number = f.number
 		f.notes.Offered.Record = max(f.notes.Offered.Record, uint64(f.piece.end())-1)
@@ -229,6 +239,20 @@ func (f *sending) send() error {
 			return err
 		}
 	}
+}
+
+// syncLog makes the piece's last frame durable. It may have been read while the server was still writing it.
+func (f *sending) syncLog() error {
+	file, err := f.fs.Open(f.fs.PathJoin(f.dir, "wal", fmt.Sprintf("%012d.wal", f.piece.place.File)))
+	if errors.Is(err, fs.ErrNotExist) { // it was recycled
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if err := file.SyncData(); err != nil { // the log of a failing disk needs shipping most
+		f.o.Logger.Warn("cannot sync the log before shipping it", "err", err)
+	}
+	return file.Close()
 }
 
 // note tells the server how it goes.

@@ -70,7 +70,8 @@ func pieces(ctx context.Context, s object.Store, i parley.Incarnation) (all []pi
 }
 
 // valid is the log of which pieces are. Where several have the same record, the last one is
-// right: the server had lost the others, in a power cut, before anybody was told of them.
+// right: the server had lost the others, in a power cut, before anybody was told of them. Only
+// releases before 0.6.0 ship such pieces.
 func valid(all []piece) (log []piece) {
 	for _, p := range all {
 		for len(log) > 0 && log[len(log)-1].first >= p.first {
