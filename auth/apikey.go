@@ -167,6 +167,17 @@ func readUnlinked(path string) ([]byte, error) {
 
 // ListAPIKeys are those of a data folder, none where there is no file.
 func ListAPIKeys(dir string) ([]APIKey, error) {
+	// An older copy of the file must not bring a revoked key back.
+	text, err := os.ReadFile(filepath.Join(dir, revokedKeysFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("auth: API keys: %w", err)
+	}
+	revoked := strings.Fields(string(text))
+	keys, err := readAPIKeys(dir)
+	return slices.DeleteFunc(keys, func(k APIKey) bool { return slices.Contains(revoked, k.ID) }), err
+}
+
+func readAPIKeys(dir string) ([]APIKey, error) {
 	text, err := os.ReadFile(filepath.Join(dir, APIKeyFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -200,7 +211,7 @@ func changeAPIKeys(dir string, change func([]APIKey) ([]APIKey, error)) error {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return fmt.Errorf("auth: API keys: %w", err)
 	}
-	keys, err := ListAPIKeys(dir)
+	keys, err := readAPIKeys(dir)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func LoadOrCreateDevelopmentKey(dir string) (*Key, string, error) {
 	}
 	keys, err := LoadKeys(file)
 	if err != nil {
-		return nil, "", err
+		return nil, "", fmt.Errorf("%w; or remove this file to get a new development key", err)
 	}
 	if keys[0].sign == nil {
 		return nil, "", fmt.Errorf("%w: %s: the first key is a public key and cannot sign tokens", ErrBadKeyFile, file)
