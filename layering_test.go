@@ -39,7 +39,7 @@ var layers = [][]string{
 	// Storage, replication and the chat rules.
 	{"engine", "client/*", "internal/cluster/route"},
 	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog", "internal/cluster/backups/encrypted"},
-	{"backup", "chat", "internal/cluster/peer", "internal/logtuning"},
+	{"backup", "chat", "internal/cluster/peer", "internal/logtuning", "internal/salvage"},
 	{"logs"},
 
 	// What the leader's features share, events, and cluster membership.
@@ -195,7 +195,7 @@ var libraries = map[string]struct {
 		in: []string{
 			"backup", "bench", "chat", "cmd/parley", "demo", "engine", "logs", "media", "node", "tiering/segment", "verify", "wal",
 			"internal/budget", "internal/cluster/*", "internal/direct", "internal/durable", "internal/events/push", "internal/pebblecheck",
-			"internal/kv", "internal/cluster/backups/*", "internal/test/*",
+			"internal/kv", "internal/logend", "internal/salvage", "internal/cluster/backups/*", "internal/test/*",
 		},
 		why: "only packages that store data use the file system whose power tests can cut",
 	},

@@ -43,6 +43,7 @@ type Folder struct {
 	days    map[uint32]*day
 	today   uint32
 	quotas  map[parley.UserID]quota // of today
+	damaged map[parley.MediaID]bool
 	coming  map[parley.MediaID]bool
 	comers  map[parley.UserID]int // how many of coming are his
 	promise int64                 // bytes of coming
@@ -76,7 +77,7 @@ type counters struct {
 func New(fs vfs.FS, dir string, opts Options) *Folder {
 	f := &Folder{
 		fs: fs, dir: dir, opts: opts.withDefaults(), days: make(map[uint32]*day), quotas: make(map[parley.UserID]quota),
-		coming: make(map[parley.MediaID]bool), comers: make(map[parley.UserID]int),
+		damaged: make(map[parley.MediaID]bool), coming: make(map[parley.MediaID]bool), comers: make(map[parley.UserID]int),
 	}
 	if f.meta = (localMetadata{f}); opts.Shared != nil {
 		f.meta = newSharedMetadata(f)
@@ -150,7 +151,7 @@ func (f *Folder) openKey() error {
 		err = f.write(b, keyFile)
 	}
 	if err == nil && len(b) != len(f.key) {
-		err = fmt.Errorf("%s is %d bytes, expected %d", f.path(keyFile), len(b), len(f.key))
+		err = fmt.Errorf("%s is %d bytes, expected %d; remove this file, which only invalidates the issued URLs", f.path(keyFile), len(b), len(f.key))
 	}
 	copy(f.key[:], b)
 	return err
@@ -209,7 +210,7 @@ func (f *Folder) Stats() Stats {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	s.Uploads = len(f.coming)
+	s.Uploads, s.Damaged = len(f.coming), len(f.damaged)
 	for _, d := range f.days {
 		s.Files, s.Bytes = s.Files+d.files, s.Bytes+d.bytes
 	}

@@ -90,6 +90,7 @@ type Stats struct {
 	Directed            uint64 // answers that sent a client to the store
 	StoreFailed         uint64 // uploads, downloads and deletions that the store failed or refused
 	DiskFailed          uint64 // uploads and downloads that failed on the local disk
+	Damaged             int    // local files that readers have found missing or incomplete, at most 1,000
 	Swept               uint64 // files that were deleted, for no message shows them
 
 	RefusedSize    uint64 // tickets refused at SizeMax

@@ -28,8 +28,16 @@ func (f *Folder) lock(id parley.MediaID) *sync.Mutex { return &f.records[id[15]%
 // Find tells of a file. One that is not there is parley.NoMedia.
 func (f *Folder) Find(id parley.MediaID) (*Record, error) {
 	r, err := f.load(id)
-	if err == nil && !r.away {
-		_, err = f.fs.Stat(f.pathOf(id)) // after a crash one may be there without the other
+	whole := err == nil
+	if whole && !r.away {
+		var file fs.FileInfo
+		file, err = f.fs.Stat(f.pathOf(id)) // after a crash one may be there without the other
+		whole = err == nil && file.Size() == r.Size
+	}
+	if whole {
+		f.forgetDamage(id)
+	} else {
+		f.checkDamage(id)
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errForeign) || err == nil && r.moving {
 		return nil, cmp.Or(f.meta.confirm(), error(parley.NoMedia))

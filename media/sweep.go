@@ -267,6 +267,7 @@ func (f *Folder) forget(ctx context.Context, r *Record) (removed bool, err error
 
 // delete removes what there is of a file that is not there for anybody, or not in the store.
 func (f *Folder) delete(ctx context.Context, id parley.MediaID) error {
+	defer f.forgetDamage(id)
 	if r, err := f.load(id); err == nil && r.away {
 		return f.deleteAway(ctx, r)
 	} else if errors.Is(err, errForeign) {

@@ -41,6 +41,7 @@ func (n *Node) health() health {
 		return because(reason{"store_failed", "a write to the store failed; the node is shutting down", true})
 	}
 	why := append(diskReasons(n.service.Engine().Health(), n.config.SlowSync), n.stores.stats().reasons()...)
+	why = append(why, attachmentReasons(n.media.Stats().Damaged)...)
 	why = append(why, misconfigured(n.breaches())...)
 	why = append(why, n.ports.certificateReasons()...)
 	why = append(why, n.unreachable().reasons()...)

@@ -143,9 +143,12 @@ func (n *Node) open() error {
 	if n.sampler != nil {
 		options.Engine.SampleEvery, options.Engine.Sampled = n.sampler.every, n.sampler.sampled
 	}
-	var err error
-	if n.service, err = chat.Open(vfs.Default, c.Data, options); err != nil {
-		return fmt.Errorf("node: %w", err)
+	err := unattended.RequireShipped(c.Data)
+	if err == nil {
+		n.service, err = chat.Open(vfs.Default, c.Data, options)
+	}
+	if err != nil {
+		return fmt.Errorf("node: %w", withWaysOut(err, c.Data))
 	}
 	if err := n.start(); err != nil {
 		return errors.Join(fmt.Errorf("node: %w", err), n.service.Close())

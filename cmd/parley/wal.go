@@ -21,15 +21,15 @@ func walCommand() *cobra.Command {
 		Use:   "wal",
 		Short: "Inspect the write-ahead log",
 		Long: `Inspect the write-ahead log in DIR, which is a data directory or a directory of log
-files. These commands are read-only. Stop the server first.
+files. Only accept-loss changes it. Stop the server first.
 
 If the log is corrupt, the exit status is 1 and the error names the file and offset.`,
 		Example: `  parley wal verify /var/lib/parley
   parley wal dump /var/lib/parley --from 1000 --limit 20 --hex`,
-		Args: exactly(0, "dump or verify"),
+		Args: exactly(0, "dump, verify or accept-loss"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	c.AddCommand(walDumpCommand(), walVerifyCommand())
+	c.AddCommand(walDumpCommand(), walVerifyCommand(), walAcceptLossCommand())
 	return c
 }
 

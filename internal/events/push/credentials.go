@@ -120,7 +120,9 @@ func parseVAPIDKey(text string) (*ecdsa.PrivateKey, error) {
 // key durably if there is none. The caller must have the directory to itself.
 func EnsureVAPIDKey(dir string) (string, error) {
 	path := filepath.Join(dir, VAPIDKeyFile)
-	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+	if info, err := os.Stat(path); err == nil && info.Size() == 0 {
+		return "", fmt.Errorf("%s is empty; copy it from a restored backup, or remove this file, which voids all Web Push subscriptions", path)
+	} else if !errors.Is(err, fs.ErrNotExist) {
 		return path, err
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

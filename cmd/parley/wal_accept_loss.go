@@ -1,0 +1,49 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/spf13/cobra"
+
+	"github.com/parleychat/parley/internal/salvage"
+)
+
+func walAcceptLossCommand() *cobra.Command {
+	confirm := false
+	c := &cobra.Command{
+		Use:   "accept-loss DIR",
+		Short: "Let a standalone server start without lost log records",
+		Long: `Keep the records before the first missing or corrupt one, and give up the rest: messages,
+and also deletions, bans and revocations. If the log was shipped to a backup location,
+restore from there instead. Stop the server first, and run this as the server's user.
+
+The old files move to DIR/wal.damaged. The server then starts a new incarnation, so that
+clients compare their messages with its own. Without --confirm, nothing is changed.`,
+		Example: `  parley wal accept-loss /var/lib/parley
+  parley wal accept-loss /var/lib/parley --confirm`,
+		Args: exactly(1, "a data directory"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := checkOwner(args[0], "wal accept-loss"); err != nil {
+				return err
+			}
+			r, err := salvage.Log(vfs.Default, args[0], confirm)
+			if err != nil {
+				return err
+			}
+			next := "nothing was changed; pass --confirm to give up all later records"
+			if confirm {
+				next = "start the server; then delete " + r.Aside + ", because erasures do not reach it"
+			}
+			kept := "nothing"
+			if r.Kept > 0 {
+				kept = fmt.Sprintf("up to record %d, of %s", r.Kept, time.UnixMicro(r.Time).UTC().Format(time.RFC3339))
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "damage  %v\nkept    %s\n%s\n", r.Damage, kept, next)
+			return err
+		},
+	}
+	c.Flags().BoolVar(&confirm, "confirm", false, "replace the log, instead of only reporting what would be kept")
+	return c
+}

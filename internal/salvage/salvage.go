@@ -1,0 +1,174 @@
+// Package salvage makes a standalone store open again after its write-ahead log has lost records.
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/enginehook"
+	"github.com/parleychat/parley/wal"
+)
+
+var readCut = enginehook.ReadCut.(func(vfs.FS, string) (wal.LSN, int64, error))
+
+// ErrIntact says that there is no loss to accept.
+var ErrIntact = errors.New("the write-ahead log is intact, so there is no loss to accept")
+
+// Report describes a damaged log.
+type Report struct {
+	Damage error
+	Kept   wal.LSN // the last record that the store keeps
+	Time   int64   // of that record, in microseconds
+	Aside  string  // the directory for the old files
+}
+
+// Log replaces the log of a stopped store by one with the records before the damage, and makes the store start a new incarnation.
+// Without confirm, it only reports. If it is interrupted, the store stays refused until it is run again.
+func Log(fs vfs.FS, data string, confirm bool) (r Report, err error) {
+	if _, err := fs.Stat(fs.PathJoin(data, "catalogue")); err != nil {
+		return r, fmt.Errorf("%s is not a data directory: %w", data, err)
+	}
+	lock, err := wal.Lock(fs, data, "LOCK")
+	if err != nil {
+		return r, err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	cut, cutTime, err := readCut(fs, data)
+	if err != nil {
+		return r, err
+	}
+	dir := fs.PathJoin(data, "wal")
+	aside, fresh := dir+".damaged", dir+".new"
+	source := dir
+	if isEmpty(fs, dir) { // the files are lost, or an interrupted run has moved them
+		source = aside
+	}
+	r, err = examine(fs, source, cut)
+	r.Aside, r.Time = aside, cmp.Or(r.Time, cutTime)
+	switch {
+	case err != nil:
+		return r, err
+	case source == aside:
+		r.Damage = fmt.Errorf("%s is empty", dir)
+	case r.Damage == nil:
+		return r, ErrIntact
+	case !isEmpty(fs, aside):
+		return r, fmt.Errorf("%s has the files of an earlier loss; move or delete it first", aside)
+	}
+	if !confirm {
+		return r, nil
+	}
+	if err := rewrite(fs, source, fresh, cut, r.Kept); err != nil {
+		return r, errors.Join(err, fs.RemoveAll(fresh))
+	}
+	if err := errors.Join(fs.RemoveAll(fs.PathJoin(data, "INCARNATION")), durable.SyncDir(fs, data)); err != nil {
+		return r, err
+	}
+	if source == dir {
+		if err := move(fs, dir, aside); err != nil {
+			return r, err
+		}
+	}
+	return r, move(fs, fresh, dir)
+}
+
+func isEmpty(fs vfs.FS, dir string) bool {
+	names, err := fs.List(dir)
+	return errors.Is(err, os.ErrNotExist) || (err == nil && len(names) == 0)
+}
+
+// move renames a directory durably, over an empty one.
+func move(fs vfs.FS, from, to string) error {
+	if err := fs.Remove(to); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return errors.Join(fs.Rename(from, to), durable.SyncDir(fs, fs.PathDir(to)))
+}
+
+// examine finds how far a log continues from the cut.
+func examine(fs vfs.FS, dir string, cut wal.LSN) (Report, error) {
+	r := Report{Kept: cut}
+	if isEmpty(fs, dir) {
+		return r, nil
+	}
+	next, _, err := wal.Scan(fs, dir, cut+1, nil)
+	switch {
+	case errors.Is(err, wal.ErrCorrupt), errors.Is(err, wal.ErrShort):
+		r.Damage = err
+	case err != nil:
+		return r, err
+	case next <= cut:
+		r.Damage = fmt.Errorf("the log ends at record %d, before the checkpoint at %d", next-1, cut)
+	}
+	err = eachGroup(fs, dir, cut, func(g wal.Group) error {
+		for lsn, record := range g.Records() {
+			c, err := engine.ParseRecord(record)
+			if err != nil {
+				return err
+			}
+			r.Kept, r.Time = lsn, c.Time
+		}
+		return nil
+	})
+	return r, err
+}
+
+// eachGroup visits the groups that follow the cut without a gap. Unlike wal.Scan, it passes damage in files before the cut.
+func eachGroup(fs vfs.FS, dir string, cut wal.LSN, visit func(wal.Group) error) error {
+	reader := wal.ReadBehind(fs, dir, wal.Place{})
+	defer reader.Close()
+	for last := cut; ; {
+		g, ok, err := reader.Next()
+		if !ok || g.First > last+1 {
+			return err
+		}
+		if g.Last() <= last {
+			continue
+		}
+		if err := visit(g); err != nil {
+			return err
+		}
+		last = g.Last()
+	}
+}
+
+// rewrite creates a log with the records after the cut.
+func rewrite(fs vfs.FS, from, to string, cut, kept wal.LSN) error {
+	if err := errors.Join(fs.RemoveAll(to), wal.Begin(fs, to, cut+1, nil)); err != nil || kept == cut {
+		return err
+	}
+	log, err := wal.Open(fs, to, wal.Options{
+		From: cut + 1, FileSize: 16 << 20, FilesMax: math.MaxInt, Manual: true, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return err
+	}
+	last := cut
+	err = eachGroup(fs, from, cut, func(g wal.Group) error {
+		var records []wal.Record
+		for lsn, record := range g.Records() {
+			if lsn > last {
+				records = append(records, wal.Record{Body: record})
+			}
+		}
+		last = g.Last()
+		_, err := log.Append(records)
+		for errors.Is(err, wal.ErrFull) && log.Step() {
+			_, err = log.Append(records)
+		}
+		return err
+	})
+	if err == nil {
+		err = log.Wait(context.Background(), last)
+	}
+	return errors.Join(err, log.Close())
+}
