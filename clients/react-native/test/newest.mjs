@@ -27,7 +27,7 @@ function unpack(name, version = "latest") {
 const reexported = { expo: "expo-modules-core", "react-native": "@react-native/virtualized-lists" };
 
 try {
-  for (const name of Object.keys(json("example/package.json").dependencies)) {
+  for (const name of Object.keys({ ...json("package.json").dependencies, ...json("example/package.json").dependencies })) {
     const { dependencies } = unpack(name === "react" ? "@types/react" : name);
     if (reexported[name]) unpack(reexported[name], dependencies[reexported[name]]);
   }
