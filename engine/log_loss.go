@@ -4,15 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/enginehook"
 	"github.com/parleychat/parley/internal/logend"
 	"github.com/parleychat/parley/wal"
 )
 
-// markLogDir puts a file into the log's directory before a store is created. So that of an existing store is never empty.
+// markLogDir puts a file into the log's directory before a store is created. An empty one has therefore lost its files.
 func (e *Engine) markLogDir() error {
 	dir := e.fs.PathJoin(e.dir, logDir)
 	w, err := logend.Open(e.fs, dir)
@@ -45,31 +48,40 @@ func lostLog(err error, cut wal.LSN) error {
 
 // suspectCatalogue adds the other cause of a gap right after the cut: those records were flushed, and the catalogue has lost that.
 func suspectCatalogue(err error, cut wal.LSN, unlisted []string) error {
+	unlisted = slices.DeleteFunc(unlisted, isAside)
 	if gap, ok := errors.AsType[*wal.CorruptError](err); ok && gap.Missing && gap.Next <= cut+1 && len(unlisted) > 0 {
-		return fmt.Errorf("the catalogue does not list %s, so its newest .log file may be missing or an older copy: %w", unlisted[0], err)
+		return fmt.Errorf("%w: the catalogue lacks %s, so its newest .log file may be missing or an older copy: %w", ErrCorrupt, unlisted[0], err)
 	}
 	return err
 }
 
-// readCut returns the last record that the segments of a closed standalone store have, and its time. It changes nothing.
-func readCut(fs vfs.FS, dir string) (_ wal.LSN, micros int64, err error) {
+func isAside(path string) bool { return strings.HasSuffix(path, asideSuffix) }
+
+// readCut returns the checkpoint of a closed standalone store. It changes nothing.
+func readCut(fs vfs.FS, dir string) (none enginehook.Cut, err error) {
 	if err := CheckCatalogue(fs, dir); err != nil {
-		return 0, 0, err
+		return none, err
 	}
 	c, err := openCatalogue(fs, fs.PathJoin(dir, catalogueDir), slog.New(slog.DiscardHandler), nil)
 	if err != nil {
-		return 0, 0, err
+		return none, err
 	}
 	defer func() { err = errors.Join(err, c.close()) }()
 	if at, err := c.replicaCut(); err != nil {
-		return 0, 0, err
+		return none, err
 	} else if at != nil {
-		return 0, 0, ErrReplicated
+		return none, ErrReplicated
 	}
 	partitions, err := c.store()
 	if err != nil {
-		return 0, 0, err
+		return none, err
 	}
 	at, err := c.cut(partitions)
-	return at.lsn, at.time(), err
+	named, namedErr := c.segments(keySegment)
+	pages, pagesErr := c.segments(keyPages)
+	if err := errors.Join(err, namedErr, pagesErr); err != nil {
+		return none, err
+	}
+	unlisted, err := (&Engine{fs: fs, dir: dir}).unnamed(slices.Concat(named, pages))
+	return enginehook.Cut{Record: uint64(at.lsn), Time: at.time(), Unlisted: slices.DeleteFunc(unlisted, isAside)}, err
 }

@@ -12,11 +12,11 @@ import (
 func withWaysOut(err error, data string) error {
 	const restore = `To get the data back from a backup, run "parley backup restore LOCATION NEW-DIRECTORY", and serve that directory`
 	switch {
+	case engine.IsDamage(err):
+		return fmt.Errorf("%w. Starting could lose messages, users and memberships. %s", err, restore)
 	case errors.Is(err, wal.ErrShort), errors.Is(err, wal.ErrCorrupt):
 		return fmt.Errorf(`%w. Starting would lose the newest acknowledged messages. %s. To go on without them, `+
 			`run "parley wal accept-loss %s"`, err, restore, data)
-	case engine.IsDamage(err):
-		return fmt.Errorf("%w. Starting could lose messages, users and memberships. %s", err, restore)
 	}
 	return err
 }
@@ -26,5 +26,5 @@ func attachmentReasons(damaged int) []reason {
 	if damaged == 0 {
 		return nil
 	}
-	return []reason{{"media_damaged", fmt.Sprintf("%d attachments are missing or incomplete on the disk; the log names them", damaged), false}}
+	return []reason{{"media_damaged", fmt.Sprintf("local attachments are missing or incomplete (%d); the log names them", damaged), false}}
 }

@@ -168,7 +168,7 @@ func TestDamageIsNamed(t *testing.T) {
 			for _, path := range files(t, fs, "wal", ".wal") {
 				file(t, fs, path, gone)
 			}
-		}, "before the checkpoint"},
+		}, ".wal is missing"},
 		{"the log ends before the cut", value("c", add(0, 10_000)), "before the checkpoint"},
 		{"a bit of the log is flipped", flipLog, "log:"},
 		{"the cut's indexes are lower", value("c", func(v []byte) []byte {

@@ -6,6 +6,12 @@ package enginehook
 // would return for each of its commands, so that Append need not ask. The IDs apply until they are set again.
 var SetConversations any
 
-// ReadCut is a func(vfs.FS, string) (wal.LSN, int64, error). It returns the checkpoint of a closed standalone store with any
-// machine, and its time in microseconds.
+// ReadCut is a func(vfs.FS, string) (Cut, error). It reads a closed standalone store with any machine.
 var ReadCut any
+
+// Cut is a store's checkpoint.
+type Cut struct {
+	Record   uint64
+	Time     int64    // in microseconds
+	Unlisted []string // segments that the catalogue does not have
+}

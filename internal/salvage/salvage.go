@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -18,7 +19,7 @@ import (
 	"github.com/parleychat/parley/wal"
 )
 
-var readCut = enginehook.ReadCut.(func(vfs.FS, string) (wal.LSN, int64, error))
+var readCut = enginehook.ReadCut.(func(vfs.FS, string) (enginehook.Cut, error))
 
 // ErrIntact says that there is no loss to accept.
 var ErrIntact = errors.New("the write-ahead log is intact, so there is no loss to accept")
@@ -42,43 +43,57 @@ func Log(fs vfs.FS, data string, confirm bool) (r Report, err error) {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	cut, cutTime, err := readCut(fs, data)
+	at, err := readCut(fs, data)
 	if err != nil {
 		return r, err
 	}
-	dir := fs.PathJoin(data, "wal")
+	dir, cut := fs.PathJoin(data, "wal"), wal.LSN(at.Record)
 	aside, fresh := dir+".damaged", dir+".new"
 	source := dir
-	if isEmpty(fs, dir) { // the files are lost, or an interrupted run has moved them
+	interrupted := isEmpty(fs, dir) && !isEmpty(fs, aside) && !isEmpty(fs, fresh) // between the two renames
+	if interrupted {
 		source = aside
 	}
 	r, err = examine(fs, source, cut)
-	r.Aside, r.Time = aside, cmp.Or(r.Time, cutTime)
+	r.Aside, r.Time = aside, cmp.Or(r.Time, at.Time)
 	switch {
 	case err != nil:
 		return r, err
-	case source == aside:
-		r.Damage = fmt.Errorf("%s is empty", dir)
 	case r.Damage == nil:
 		return r, ErrIntact
-	case !isEmpty(fs, aside):
+	case !interrupted && !isEmpty(fs, aside):
 		return r, fmt.Errorf("%s has the files of an earlier loss; move or delete it first", aside)
-	}
-	if !confirm {
+	case r.Kept == cut && len(at.Unlisted) > 0:
+		return r, fmt.Errorf("the catalogue may be the damaged part, because it lacks the segments %v; restore a backup, "+
+			"or move those files away to give up their messages too", at.Unlisted)
+	case isElsewhere(dir, data):
+		return r, fmt.Errorf("%s is a mount point or a link; move its files into a plain directory of that name first", dir)
+	case !confirm:
 		return r, nil
 	}
-	if err := rewrite(fs, source, fresh, cut, r.Kept); err != nil {
-		return r, errors.Join(err, fs.RemoveAll(fresh))
+	if !interrupted {
+		if err := rewrite(fs, dir, fresh, cut, r.Kept); err != nil {
+			return r, errors.Join(err, fs.RemoveAll(fresh))
+		}
 	}
 	if err := errors.Join(fs.RemoveAll(fs.PathJoin(data, "INCARNATION")), durable.SyncDir(fs, data)); err != nil {
 		return r, err
 	}
-	if source == dir {
+	if !isEmpty(fs, dir) {
 		if err := move(fs, dir, aside); err != nil {
 			return r, err
 		}
 	}
 	return r, move(fs, fresh, dir)
+}
+
+// isElsewhere reports whether a directory is a symbolic link, or on another file system than its parent.
+func isElsewhere(dir, parent string) bool {
+	var own, above syscall.Stat_t
+	if syscall.Lstat(dir, &own) != nil || syscall.Stat(parent, &above) != nil {
+		return false
+	}
+	return own.Mode&syscall.S_IFMT == syscall.S_IFLNK || own.Dev != above.Dev
 }
 
 func isEmpty(fs vfs.FS, dir string) bool {
@@ -98,6 +113,7 @@ func move(fs vfs.FS, from, to string) error {
 func examine(fs vfs.FS, dir string, cut wal.LSN) (Report, error) {
 	r := Report{Kept: cut}
 	if isEmpty(fs, dir) {
+		r.Damage = fmt.Errorf("%s is empty", dir)
 		return r, nil
 	}
 	next, _, err := wal.Scan(fs, dir, cut+1, nil)

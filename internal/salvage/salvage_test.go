@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"strings"
 	"testing"
 
@@ -135,5 +136,27 @@ func TestInterruptedRun(t *testing.T) {
 		_, err := Log(vfs.Default, dir, true)
 		check(t, err)
 		wantMessages(t, dir, 3, old)
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	for want, prepare := range map[string]func(dir string) error{
+		"an earlier loss":    func(dir string) error { return os.Rename(dir+"/wal", dir+"/wal.damaged") },
+		"lacks the segments": func(dir string) error { return os.WriteFile(dir+"/segments/000000000002.seg", nil, 0o600) },
+		"or a link": func(dir string) error {
+			return errors.Join(os.Rename(dir+"/wal", dir+"/other"), os.Symlink("other", dir+"/wal"))
+		},
+	} {
+		dir, image, _ := killedStore(t, 2)
+		remove(".wal")(image)
+		image.Write(t, dir)
+		check(t, prepare(dir))
+		before := filedamage.Read(t, dir)
+		if _, err := Log(vfs.Default, dir, true); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		if !maps.EqualFunc(before, filedamage.Read(t, dir), bytes.Equal) {
+			t.Errorf("%s: the directory has changed", want)
+		}
 	}
 }
