@@ -94,7 +94,7 @@ func Ahead(ctx context.Context, s object.Store, disk vfs.FS, dir string, own par
 }
 
 var errLogBehind = errors.New("the backup location has records that the data directory lacks, so its log is not shipped; " +
-	"restore into an empty directory, or delete INCARNATION and restart the server to go on without them")
+	"restore into an empty directory, or go on without them: stop the server, delete INCARNATION, and choose another location")
 
 // hasShipped reports whether a directory's log still has the last shipped record. It returns errLogBehind if the log ends
 // before that, or has given its number to another record.

@@ -176,8 +176,8 @@ func (p *pruning) sweepFiles(ctx context.Context, newest *Backup) error {
 		if err != nil {
 			return err
 		}
-		recent := p.o.Now().Sub(info.Time) < p.o.Log+orphanLife || newest.Time.Sub(info.Time) < orphanLife
-		if recent && !p.reclaimsLog(info) {
+		recent := p.o.Now().Sub(info.Time) < p.o.Log+orphanLife && !p.reclaimsLog(info)
+		if recent || newest.Time.Sub(info.Time) < orphanLife {
 			continue
 		}
 		if err := p.drop(ctx, info); err != nil {

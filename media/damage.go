@@ -14,7 +14,10 @@ const damagedMax = 1000
 func (f *Folder) isDamaged(id parley.MediaID) bool {
 	r, recordErr := f.load(id)
 	file, fileErr := f.fs.Stat(f.pathOf(id))
+	_, systemErr := errors.AsType[*fs.PathError](recordErr)
 	switch {
+	case systemErr && !errors.Is(recordErr, fs.ErrNotExist): // as when the process has no descriptor left
+		return false
 	case recordErr != nil:
 		return fileErr == nil
 	case r.away:

@@ -274,6 +274,8 @@ func (f *Folder) delete(ctx context.Context, id parley.MediaID) error {
 		return nil // the object is another shard's; DropForeign removes the record
 	} else if f.opts.Shared != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err // the record is all that leads to the object
+	} else if err == nil {
+		_ = f.store(r) // a backup keeps a missing file whose record is unchanged; a full disk must not stop the deletion
 	}
 	path := f.pathOf(id)
 	file, err := f.fs.Stat(path)

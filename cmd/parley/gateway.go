@@ -39,9 +39,7 @@ only to gateways are ignored.`,
 			}
 			logStart(cmd)
 			if !supervised { // only "parley serve" manages a certificate
-				if err := autotls.SetFailing(c.Data, false); err != nil {
-					return err
-				}
+				_ = autotls.SetFailing(c.Data, false) // an outdated status is no reason to refuse clients
 			}
 			c.Gateways = true
 			return serve(cmd, c, supervised)

@@ -23,7 +23,7 @@ func (s *backupFlags) add(f *pflag.FlagSet, c *node.BackupConfig) {
 		"`file` of age keys (see \"parley backup keygen\"); the last encrypts backups and the shipped log, and all decrypt them")
 	f.DurationVar(&c.Every, "backup-every", 0, "make a backup whenever the latest one in --backup-location is this old (default: never)")
 	f.Var(&s.rate, "backup-rate", "maximum bytes per second that a scheduled backup reads; 0 means no limit")
-	const prune = "after each scheduled backup, delete those that no --backup-keep flag selects; this one keeps "
+	const prune = "after each scheduled backup or refused write, delete backups that no --backup-keep flag selects; this one keeps "
 	f.IntVar(&c.Keep.Last, "backup-keep-last", 0, prune+"the latest `N`")
 	f.IntVar(&c.Keep.Daily, "backup-keep-daily", 0, prune+"one for each of the last `N` days")
 	f.IntVar(&c.Keep.Weekly, "backup-keep-weekly", 0, prune+"one for each of the last `N` weeks")
