@@ -111,8 +111,11 @@ func (p *pruning) prune(ctx context.Context, k Keep) error {
 	if p.done.Backups, err = k.choose(ids); err != nil {
 		return err
 	}
+	if p.done.Backups, err = p.spareFormerSeries(ctx, ids, p.done.Backups); err != nil {
+		return err
+	}
 	if len(ids) > 1 {
-		if err := p.checkComplete(ctx, ids[len(ids)-1]); err != nil {
+		if err := p.checkComplete(ctx, ids); err != nil {
 			return fmt.Errorf("nothing was deleted: %w", err)
 		}
 	}

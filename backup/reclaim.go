@@ -11,7 +11,8 @@ import (
 
 // checkComplete fails unless all objects of the latest backup exist with their sizes. Otherwise an earlier backup, with its
 // log, may be the last that can be restored.
-func (p *pruning) checkComplete(ctx context.Context, latest string) error {
+func (p *pruning) checkComplete(ctx context.Context, ids []string) error {
+	latest := ids[len(ids)-1]
 	b, err := Read(ctx, p.store, latest)
 	if err != nil {
 		return err
@@ -25,6 +26,9 @@ func (p *pruning) checkComplete(ctx context.Context, latest string) error {
 			return fmt.Errorf("%w: %s of the latest backup is missing or has the wrong size; make a new backup, or delete the object %s",
 				ErrDamaged, f.Path, backups+latest)
 		}
+	}
+	if len(ids)-len(p.done.Backups) == 1 {
+		return p.checkOnlyBackup(ctx, b, ids[0])
 	}
 	return nil
 }

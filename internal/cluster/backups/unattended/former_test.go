@@ -37,7 +37,7 @@ func TestRestoredStoreLeavesALiveOriginalAlone(t *testing.T) {
 				must(t, err)
 				must(t, putJSON(t.Context(), s, test.object, struct{}{}))
 				must(t, backup.NoteRestored(vfs.Default, data, b.Time))
-				n := startNode(t, s, Config{Location: "s3://b", Every: 24 * time.Hour, Keep: backup.Keep{Last: 1}}, data, false)
+				n := startNode(t, s, Config{Location: "s3://b", Every: 24 * time.Hour, Keep: backup.Keep{Last: 1}, KeepLog: time.Second}, data, false)
 				n.before.Store(new(func(context.Context) error {
 					time.Sleep(10 * time.Second)
 					return nil
@@ -60,7 +60,7 @@ func TestRestoredStoreLeavesALiveOriginalAlone(t *testing.T) {
 func TestNextLeaderKeepsTheBackupsOfALiveOriginal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, data := object.NewMemory(time.Now), t.TempDir()
-		c := Config{Location: "s3://b", Every: time.Hour, Keep: backup.Keep{Last: 1}}
+		c := Config{Location: "s3://b", Every: time.Hour, Keep: backup.Keep{Last: 1}, KeepLog: time.Second}
 		b, err := backUp(t.Context(), s, t.TempDir(), ours+1, time.Now().Add(-time.Hour))
 		must(t, err)
 		must(t, backup.NoteRestored(vfs.Default, data, b.Time))
@@ -84,7 +84,7 @@ func TestForkedLocationIsNotPruned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := object.NewMemory(time.Now)
 		must(t, putJSON(t.Context(), s, shardlog.Log{Incarnation: ours}.Marks()+"forked", struct{}{}))
-		startNode(t, s, Config{Location: "s3://b", Every: time.Minute, Keep: backup.Keep{Last: 1}}, t.TempDir(), true)
+		startNode(t, s, Config{Location: "s3://b", Every: time.Minute, Keep: backup.Keep{Last: 1}, KeepLog: time.Second}, t.TempDir(), true)
 		after(90 * time.Second)
 		wantBackups(t, s, "after a fork", 2)
 	})

@@ -66,6 +66,7 @@ func startNode(t *testing.T, s object.Store, c Config, data string, leads bool) 
 	})
 	n.create = func(ctx context.Context) (*backup.Backup, error) {
 		n.attempts.Add(1)
+		began := time.Now()
 		if f := n.before.Load(); f != nil {
 			if err := (*f)(ctx); err != nil {
 				return nil, err
@@ -75,7 +76,7 @@ func startNode(t *testing.T, s object.Store, c Config, data string, leads bool) 
 			from := backup.Source{FS: vfs.Default, Data: data, Member: "m", Cluster: c, Snapshot: engine.Snapshot{Incarnation: ours}}
 			return backup.Create(ctx, s, from, backup.CreateOptions{})
 		}
-		return backUp(ctx, s, data, ours, time.Now())
+		return backUp(ctx, s, data, ours, began)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -255,7 +256,7 @@ func TestOnlyOwnLocationIsWritten(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, data := object.NewMemory(time.Now), t.TempDir()
-			for _, age := range []time.Duration{2 * time.Hour, time.Hour} {
+			for _, age := range []time.Duration{3 * time.Hour, 2 * time.Hour, time.Hour} {
 				_, err := backUp(t.Context(), s, t.TempDir(), ours+1, time.Now().Add(-age))
 				must(t, err)
 			}
@@ -266,7 +267,7 @@ func TestOnlyOwnLocationIsWritten(t *testing.T) {
 			after(time.Minute)
 			stats, newest := n.stats()
 			if stats.Foreign != test.foreign || newest.IsZero() != test.foreign || (n.attempts.Load() == 0) != test.foreign ||
-				(count(t, s) == 2) != test.foreign {
+				(count(t, s) > 2) != test.foreign { // pruning leaves the last backup of each store
 				t.Errorf("%s: %+v, newest %v, %d attempts, %d backups", name, stats, newest, n.attempts.Load(), count(t, s))
 			}
 		})

@@ -1,0 +1,49 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/parleychat/parley/tiering/object"
+)
+
+// spareFormerSeries returns the chosen backups without the last one before a recent restore or accepted loss. Its log may have
+// messages that the later backups lack, so it stays as long as that log does, unless it would keep an old key in use.
+func (p *pruning) spareFormerSeries(ctx context.Context, ids, chosen []string) ([]string, error) {
+	if p.o.Reclaim || p.o.Log == 0 {
+		return chosen, nil
+	}
+	var doomed []string
+	for _, id := range chosen {
+		b, err := Read(ctx, p.store, id)
+		var next *Backup
+		if err == nil {
+			next, err = Read(ctx, p.store, ids[slices.Index(ids, id)+1]) // the latest backup is never chosen
+		}
+		if errors.Is(err, object.ErrUnavailable) {
+			return nil, err
+		}
+		if err != nil || b.Member != "" || next.Key != b.Key || next.Incarnation == b.Incarnation || p.o.Now().Sub(next.Time) >= p.o.Log {
+			doomed = append(doomed, id)
+		}
+	}
+	return doomed, nil
+}
+
+// checkOnlyBackup reads what the latest backup does not share with the oldest, before all others are deleted.
+func (p *pruning) checkOnlyBackup(ctx context.Context, latest *Backup, oldest string) error {
+	v := verification{store: p.store}
+	return each(ctx, len(latest.Files), func(ctx context.Context, i int) error {
+		f := &latest.Files[i]
+		if f.Run <= oldest {
+			return nil
+		}
+		err := v.readOne(ctx, f)
+		if isGone(err) {
+			return fmt.Errorf("%w: %s of the latest backup is corrupt; delete the object %s, and make a new backup", ErrDamaged, f.Path, f.object())
+		}
+		return err
+	})
+}
