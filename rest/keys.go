@@ -36,7 +36,7 @@ func openKeys(dir string) (*keys, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("rest: %w", err)
 	}
-	db, err := bbolt.Open(filepath.Join(dir, keysFile), 0o600, &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType})
+	db, err := openKeysFile(filepath.Join(dir, keysFile))
 	if err != nil {
 		return nil, fmt.Errorf("rest: idempotency keys: %w", err)
 	}
