@@ -24,7 +24,9 @@ func LoadOrCreateDevelopmentKey(dir string) (*Key, string, error) {
 		}
 	}
 	keys, err := LoadKeys(file)
-	if err != nil {
+	if errors.As(err, new(*fs.PathError)) {
+		return nil, "", err
+	} else if err != nil {
 		return nil, "", fmt.Errorf("%w; or remove this file to get a new development key", err)
 	}
 	if keys[0].sign == nil {

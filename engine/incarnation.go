@@ -53,7 +53,7 @@ func openIncarnation(fs vfs.FS, dir string, opts Options) (parley.Incarnation, e
 		return 0, err
 	}
 	if short || string(b[:8]) != incarnationMagic || binary.LittleEndian.Uint32(b[12:]) != incarnationSum(b) {
-		return 0, fmt.Errorf("%w: cannot decode %s; if the data directory was restored, remove this file", ErrCorrupt, path)
+		return 0, fmt.Errorf("%w: cannot decode %s; remove this file to start a new incarnation", ErrCorrupt, path)
 	}
 	if v := binary.LittleEndian.Uint32(b[8:]); v != incarnationVersion {
 		return 0, fmt.Errorf("engine: %s has version %d, but this build supports version %d", path, v, incarnationVersion)

@@ -25,6 +25,20 @@ func (e *Engine) markLogDir() error {
 	return errors.Join(w.Close(), durable.SyncDir(e.fs, dir))
 }
 
+// checkOnlySegments refuses to create a store over the segments of one that has lost both its catalogue and its log.
+func (e *Engine) checkOnlySegments() error {
+	missing := CheckCatalogue(e.fs, e.dir)
+	if missing == nil {
+		return nil
+	}
+	files, logErr := wal.List(e.fs, e.fs.PathJoin(e.dir, logDir))
+	segments, err := e.unnamed(nil)
+	if len(files) == 0 && len(segments) > 0 {
+		return missing
+	}
+	return errors.Join(logErr, err)
+}
+
 // checkLogDir notices the loss of the whole log, which the cut does not show before the first flush.
 func checkLogDir(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)

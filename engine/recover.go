@@ -84,6 +84,9 @@ func (e *Engine) open() error {
 	if err := durable.SyncDir(e.fs, e.dir); err != nil {
 		return err
 	}
+	if err := e.checkOnlySegments(); err != nil {
+		return err
+	}
 	c, err := openCatalogue(e.fs, e.fs.PathJoin(e.dir, catalogueDir), e.opts.Logger, e.opts.Budget)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ func (f *folder) checkIncarnation(name string) error {
 		err = nil
 	case err != nil:
 	case string(b[:8]) != "PARLYINC" || crc32.Update(crc32.Checksum(b[:12], castagnoli), castagnoli, b[16:]) != binary.LittleEndian.Uint32(b[12:]):
-		f.report.flaw("%s: corrupt; if the data directory was restored, remove this file", name)
+		f.report.flaw("%s: corrupt; remove this file to start a new incarnation", name)
 	case binary.LittleEndian.Uint32(b[8:]) != 1:
 		f.report.flaw("%s: unknown version %d", name, binary.LittleEndian.Uint32(b[8:]))
 	}

@@ -81,6 +81,9 @@ func (c *contents) readHeader(r *reading) (begun bool, err error) {
 		return false, nil
 	case version != formatVersion:
 		c.err = fmt.Errorf("%w: %s has version %d, but this build supports version %d", ErrVersion, f.name, version, formatVersion)
+	case h.size < uint64(f.size):
+		reason := fmt.Sprintf("file is %d bytes, but its header says %d (truncating it to that size loses no record)", f.size, h.size)
+		c.err = &CorruptError{File: f.name, Offset: int64(f.size), Reason: reason}
 	case h.size != uint64(f.size):
 		c.err = &CorruptError{File: f.name, Offset: int64(f.size), Reason: fmt.Sprintf("file is %d bytes, but its header says %d", f.size, h.size)}
 	}

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 
@@ -166,6 +167,9 @@ func (s *scanner) measure(numbers []uint64) error {
 func (s *scanner) take(c *contents) error {
 	f := c.file
 	err := c.err
+	if corrupt, ok := errors.AsType[*CorruptError](err); ok {
+		corrupt.Next = max(s.next, s.from)
+	}
 	for _, at := range c.frames {
 		if err != nil {
 			break

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -25,7 +26,7 @@ clients compare their messages with its own. Without --confirm, nothing is chang
   parley wal accept-loss /var/lib/parley --confirm`,
 		Args: exactly(1, "a data directory"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkOwner(args[0], "wal accept-loss"); err != nil {
+			if err := checkOwner(args[0], "wal accept-loss "+args[0]); err != nil {
 				return err
 			}
 			r, err := salvage.Log(vfs.Default, args[0], confirm)
@@ -34,13 +35,14 @@ clients compare their messages with its own. Without --confirm, nothing is chang
 			}
 			next := "nothing was changed; pass --confirm to give up all later records"
 			if confirm {
-				next = "start the server; then delete " + r.Aside + ", because erasures do not reach it"
+				next = "start the server, and repeat the later erasures, revocations and bans\nthen delete " + r.Aside + ", which erasures do not reach"
 			}
+			damage, _, _ := strings.Cut(r.Damage.Error(), "; do not modify")
 			kept := "nothing"
 			if r.Kept > 0 {
 				kept = fmt.Sprintf("up to record %d, of %s", r.Kept, time.UnixMicro(r.Time).UTC().Format(time.RFC3339))
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "damage  %v\nkept    %s\n%s\n", r.Damage, kept, next)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "damage  %v\nkept    %s\n%s\n", damage, kept, next)
 			return err
 		},
 	}

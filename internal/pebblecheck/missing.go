@@ -17,7 +17,7 @@ func checkUnused(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	for _, name := range names {
 		if strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".log") {
-			return &CorruptError{Path: fs.PathJoin(dir, "marker.manifest.*"), Reason: "this empty file is missing"}
+			return &CorruptError{Path: dir, Reason: "its marker.manifest file is missing"}
 		}
 	}
 	return err
