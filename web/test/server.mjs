@@ -1,5 +1,6 @@
 // A real server, in a process of its own, that a test may kill.
 import { execFileSync, spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -72,6 +73,11 @@ class Server {
 export async function freePort() {
   for (;;) {
     const port = 20_000 + Math.floor(Math.random() * 12_000);
+    // The Go tests claim a port by holding its UDP socket, and a DNS server needs that.
+    const udp = createSocket("udp4");
+    const claimed = await new Promise((done) => { udp.once("error", () => done(true)).bind(port, "127.0.0.1", () => done(false)); });
+    await new Promise((done) => { udp.close(done); });
+    if (claimed) continue;
     const s = createServer();
     const free = await new Promise((done) => { s.once("error", () => done(false)).listen(port, "127.0.0.1", () => done(true)); });
     if (!free) continue;
