@@ -114,7 +114,7 @@ func unflushed(t *testing.T, files int) (*vfs.MemFS, *traffic) {
 	e := open(t, g, testDir, Plain{}, Options{HeadSize: 64 << 10, HeadsMax: files + 2})
 	g.hold()
 	tr := newTraffic(4, 2, 3000, 4)
-	for len(names(t, g, testDir, logDir)) < files+2 {
+	for len(names(t, g, testDir, logDir)) < files+3 { // with LOCK, END and the prepared file
 		if err := tr.run(e, 1, 3, nil); err != nil {
 			t.Fatal(err)
 		}

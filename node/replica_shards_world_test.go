@@ -81,7 +81,9 @@ func (w *trio) awaitShards(n int) {
 			return len(m) == n && h.Status != "unready" && !slices.ContainsFunc(m, func(s shard.Range) bool {
 				_, led := r.host.Client().Shard(s.From).Leader()
 				return !led
-			}) && !slices.ContainsFunc(h.Reasons, func(why reason) bool { return why.Code != "members_down" && why.Code != "disk_slow" })
+			}) && !slices.ContainsFunc(h.Reasons, func(why reason) bool {
+				return !slices.Contains([]string{"members_down", "disk_slow", "webhook_unreachable"}, why.Code)
+			})
 		})
 	}
 }

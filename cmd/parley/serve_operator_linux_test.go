@@ -122,7 +122,8 @@ func TestIneffectiveSettingsWarn(t *testing.T) {
 		"DOMAIN --listen 0.0.0.0:443 --redirect-listen 80": {"0.0.0.0:80"},
 	} {
 		out, err := m.serve(flags + " --check").Command(t.Context()).CombinedOutput()
-		ok := err == nil && strings.Contains(string(out), "WARN") == (wants != nil)
+		ofRunner := strings.Count(string(out), " variable=PARLEY_") - strings.Count(string(out), " variable=PARLEY_URL")
+		ok := err == nil && (strings.Count(string(out), "WARN") > ofRunner) == (wants != nil)
 		for _, want := range wants {
 			ok = ok && strings.Contains(string(out), want)
 		}

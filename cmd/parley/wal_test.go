@@ -150,6 +150,12 @@ func TestWALVerify(t *testing.T) {
 	if err := os.WriteFile(file, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := runWAL(t, "verify", dir); !errors.Is(err, wal.ErrShort) {
+		t.Errorf("a torn frame that the end mark covers: %v", err)
+	}
+	if err := os.Remove(dir + "/wal/END"); err != nil {
+		t.Fatal(err)
+	}
 	out, err = runWAL(t, "verify", dir)
 	if err != nil || !strings.Contains(out, "torn at 1024") || !strings.Contains(out, "acknowledged messages may be affected") || !strings.HasSuffix(out, "next record 3\nsound\n") {
 		t.Errorf("%v\n%s", err, out)

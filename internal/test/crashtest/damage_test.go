@@ -37,6 +37,9 @@ func TestLastAcknowledgedMessageIsDamaged(t *testing.T) {
 	if err := os.WriteFile(file, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Remove(filepath.Join(dir, "wal", "END")); err != nil { // it was advanced with the seal
+		t.Fatal(err)
+	}
 	s = mustStart(t, launch{dir: dir})
 	if said := s.Log.String(); !strings.Contains(said, "acknowledged messages may be lost") {
 		t.Errorf("not sealed: %q", said)

@@ -268,7 +268,7 @@ func TestOlderLogIsRefused(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(filepath.Join(dir, "wal")), os.Rename(older, filepath.Join(dir, "wal"))); err != nil {
 		t.Fatal(err)
 	}
-	if said := refuses(t, launch{dir: dir}); !strings.Contains(said, "log ends before the checkpoint") || !strings.Contains(said, "restore the whole data directory from a single backup") {
+	if said := refuses(t, launch{dir: dir}); !strings.Contains(said, "log files were lost or replaced") || !strings.Contains(said, "restore the whole data directory") {
 		t.Errorf("it says %q", said)
 	}
 }
@@ -302,8 +302,8 @@ func TestTornTailIsCut(t *testing.T) {
 	t.Parallel()
 	dir, room := filled(t, 8)
 	file, content, at := logFile(t, dir, longText(8))
-	clear(content[at+1000 : at+len(longText(8))+4096]) // and the seal, if there was time for one
-	if err := os.WriteFile(file, content, 0o600); err != nil {
+	clear(content[at+1000 : at+len(longText(8))+4096]) // and the seal and its end mark, if there was time for them
+	if err := errors.Join(os.WriteFile(file, content, 0o600), os.Remove(filepath.Join(dir, "wal", "END"))); err != nil {
 		t.Fatal(err)
 	}
 	s := mustStart(t, launch{dir: dir})
