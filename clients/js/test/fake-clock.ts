@@ -1,6 +1,6 @@
 import type { TestContext } from "node:test";
 
-/** Replaces the timers and `performance.now` for a test. Time passes only in `run` and `skip`. */
+/** Replaces the timers and `performance.now` for a test. Time passes only in `run` and `suspend`. */
 export function fakeClock(t: TestContext) {
   const timers = new Set<{ due: number; call: () => void; every: number | undefined }>();
   let time = 1_000;
@@ -39,7 +39,7 @@ export function fakeClock(t: TestContext) {
   return {
     run,
     /** Lets time pass as in a suspended process. */
-    skip: (ms: number) => void (time += ms),
+    suspend: (ms: number) => void (time += ms),
     /** Runs the timers until a promise settles, and fails after `ms`. */
     async within<T>(ms: number, promise: Promise<T>): Promise<T> {
       let settled = false;

@@ -144,7 +144,7 @@ test("a suspended process does not blame the server", async (t) => {
   const { clock, net, c } = await connect(t);
   const call = c.devices();
   await clock.run(10);
-  clock.skip(20_000);
+  clock.suspend(20_000);
   await clock.within(1_000, call);
   assert.equal(net.sockets.length, 1);
 });

@@ -172,7 +172,7 @@ func TestInputsOfRows(t *testing.T) {
 		{"wal/recover.go", "cluster-recovery messenger/rooms race/logs scenarios dist-check", "mls-check site-search"},
 		{"docs/internals/testing.md", "site-search", "cluster-recovery messenger/rooms race/node scenarios dist-check"},
 		{"docs/operate/recovery.md", "cluster-recovery", "messenger/rooms"},
-		{"clients/js/src/client.ts", "released-clients/0.4.0 scenarios long/swift-test", "cluster-recovery"},
+		{"clients/js/src/client.ts", "released-clients/0.4.0 scenarios long/swift-test cluster-balancer", "race/logs"},
 		{"scripts/released.sh", "rolling-upgrade/0.4.0 released-clients/0.1.0 calls/server", "scenarios"},
 		{"deploy/helm/parley/values.yaml", "chart-pods chart-test dist-check", "race/chat"},
 		{"internal/test/clustertest/faults_linux_test.go", "race/faults", "scenarios long/swift-test"},

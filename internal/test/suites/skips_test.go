@@ -96,7 +96,7 @@ func TestEverySkippedJavaScriptTestHasARow(t *testing.T) {
 	short := readAll(t, "web/test/short.mjs")
 	for file := range strings.FieldsSeq(files) {
 		name, source := path.Base(file), readAll(t, file)
-		inGate := strings.Contains(name, ".test.") || name == "short.mjs" || name == "suite.mjs"
+		inGate := strings.Contains(name, ".test.") || name == "short.mjs" || name == "suite.mjs" || name == "fake-clock.ts"
 		inGate = inGate && !skips.MatchString(source) && !strings.Contains(short, `"`+name+`"`)
 		inRow := regexp.MustCompile(`[ /]` + regexp.QuoteMeta(name)).MatchString(commands)
 		if path.Dir(file) == "clients/react/test" {
