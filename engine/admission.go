@@ -142,6 +142,9 @@ func (e *Engine) admit(b *Batch) (waits, ends int, err error) {
 		}
 		p := e.partitions[c.Partition]
 		p.mu.Lock()
+		if b.mayWait && !crowded { // else a command could pass an earlier one that was refused
+			e.loadCached(p, &id)
+		}
 		if crowded && !p.closed && e.mustLoad(p, b, c, &id) {
 			e.stats.refusedWaiting.Add(1)
 			e.end(p, b, i, Result{Code: parley.Overloaded, Time: p.time})
@@ -504,6 +507,9 @@ func (e *Engine) Look(ctx context.Context, at parley.PartitionID, id parley.Conv
 	}
 	p := e.partitions[at]
 	p.mu.Lock()
+	if e.loadCached(p, &id) {
+		noteLoad(ctx, p, id)
+	}
 	if p.closed {
 		p.mu.Unlock()
 		return ErrClosed

@@ -58,6 +58,7 @@ type Batch struct {
 	Grows bool
 
 	conversations []parley.ConversationID // of each command, or nil; see enginehook.SetConversations
+	mayWait       bool                    // the caller of Append may wait for the disk, unlike a poller
 
 	ids     [WideCompanionsMax]parley.ConversationID // for Append
 	asked   time.Duration                            // Asked, or when Append was called

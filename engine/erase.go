@@ -89,6 +89,9 @@ func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure
 	if err != nil {
 		return nil, nil, err
 	}
+	if l.role == young {
+		useShortBlocks(out.Writer, r.segments.cache, readersOf(from))
+	}
 	purges := r.catalogue.hasForeign(o)
 	erased, rows, err := r.merger.mergeSegments(r.pacer(), out.Writer, []*segment.Reader{in}, nil)
 	if err != nil || len(erased) == 0 && !rows && !purges {

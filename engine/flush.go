@@ -204,6 +204,7 @@ func (e *Engine) writeSegment(h *head) (*listed, error) {
 	if err != nil {
 		return nil, err
 	}
+	useShortBlocks(w, e.segments.cache, nil)
 	pace := &flushPacer{e: e}
 	if err := e.writeRows(w, h, order, pace); err != nil {
 		return nil, errors.Join(err, w.Abort(), e.unwrite(h))

@@ -3,10 +3,18 @@ package engine
 import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/enginehook"
+	"github.com/parleychat/parley/internal/segmenthook"
+	"github.com/parleychat/parley/tiering/segment"
+)
+
+var (
+	cachedRow      = segmenthook.CachedRow.(func(*segment.Reader, segment.Key, []byte) ([]byte, bool))
+	useShortBlocks = segmenthook.UseShortBlocks.(func(*segment.Writer, *segment.BlockCache, []*segment.Reader))
+	chargeIndex    = segmenthook.ChargeIndex.(func(*segment.Reader))
 )
 
 func init() {
-	enginehook.SetConversations = func(b *Batch, ids []parley.ConversationID) { b.conversations = ids }
+	enginehook.SetConversations = func(b *Batch, ids []parley.ConversationID) { b.conversations, b.mayWait = ids, true }
 	enginehook.ReadCut = readCut
 }
 

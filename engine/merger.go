@@ -38,6 +38,7 @@ func (m *merger) merge(from []*openSegment) error {
 	if err != nil {
 		return err
 	}
+	useShortBlocks(out.Writer, m.segments.cache, readersOf(from))
 	erased, _, err := m.mergeSegments(&pacer{m: m}, out.Writer, readersOf(from), nil)
 	if err != nil {
 		return errors.Join(err, out.abort())

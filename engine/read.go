@@ -118,6 +118,7 @@ type reading struct {
 	conversation parley.ConversationID
 	want         parley.SeqRange
 	last         parley.Seq // of the conversation
+	flushed      parley.Seq // its last in a segment
 	lastIn       uint64     // see Engine.read
 	yield        func(Message, error) bool
 	stopped      bool
@@ -179,7 +180,7 @@ func (r *reading) copyFromHeads() (newest uint64, found bool, err error) {
 		}
 		r.last = c.last
 		r.want.To = min(r.want.To, c.last)
-		newest = c.newest
+		newest, r.flushed = c.newest, c.last
 		for w := r.p.walk(c); w.next(); {
 			if w.change.last == 0 {
 				continue
@@ -189,7 +190,7 @@ func (r *reading) copyFromHeads() (newest uint64, found bool, err error) {
 				found = true
 				return
 			}
-			newest = w.change.previous
+			newest, r.flushed = w.change.previous, w.change.first-1
 		}
 	})
 	return newest, found, err
@@ -242,17 +243,19 @@ func (r *reading) give(m Message) error {
 func (r *reading) readSegments(newest uint64) error {
 	set := r.e.segments.acquire()
 	defer r.e.segments.release(set)
-	way, err := r.way(set, newest)
+	k := segment.Key{Partition: r.p.id, Conversation: r.conversation}
+	s := newSeeker(set, k, r.want)
+	defer s.release()
+	way, err := r.way(s, newest)
 	if err != nil {
 		return err
 	}
-	k := segment.Key{Partition: r.p.id, Conversation: r.conversation}
 	if o := way[0]; o.remote != nil && o.copy == nil && !r.e.opts.Manual && o.remote.Holds(k.Partition, k.Conversation, r.want.To) {
 		r.e.archive.readAhead(set, k, r.oldest)
 	}
 	due := r.want.From
 	for _, o := range slices.Backward(way) {
-		if err := r.readSegment(o); err != nil || r.stopped || r.want.Empty() {
+		if err := r.readSegment(s, o); err != nil || r.stopped || r.want.Empty() {
 			return err
 		}
 	}
@@ -264,35 +267,35 @@ func (r *reading) readSegments(newest uint64) error {
 
 // way walks back from the newest segment to the one that holds the first message wanted, and
 // returns those on its way that have some. Where a message of long ago is wanted it begins in its neighbourhood.
-func (r *reading) way(set *segmentSet, newest uint64) (way []*openSegment, err error) {
+func (r *reading) way(s *seeker, newest uint64) ([]*openSegment, error) {
 	if r.e.segments.isClosed() { // else their files stay open as long as the set is held
 		return nil, ErrClosed
 	}
-	k := segment.Key{Partition: r.p.id, Conversation: r.conversation}
-	head, from := newest, young
+	set, k := s.set, s.key
+	head, from, last := newest, young, r.flushed
 	if o := holding(set.all, r.lastIn); r.lastIn != 0 && o != nil && o.role == young { // a seal moves messages to other heads' segments
-		head = r.lastIn
+		head, last = r.lastIn, r.want.To
 	} else if r.last >= r.want.To+skipBeyond {
 		if o, run := set.skip(k, r.want.To); o != nil {
-			head, from = run.Previous, o.role
+			head, from, last = run.Previous, o.role, run.First-1
 		}
 	}
 	for {
-		o, run, err := set.run(k, head, from)
+		o, run, err := s.run(head, from, last)
 		if err != nil {
 			return nil, err
 		}
 		if run.First <= r.want.To {
-			way = append(way, o)
+			s.way = append(s.way, o)
 		}
 		if run.First <= r.want.From {
 			r.oldest = run
-			return way, nil
+			return s.way, nil
 		}
 		if run.Previous >= head {
 			return nil, fmt.Errorf("%w: segment of heads %d to %d has an invalid link to previous head %d", ErrCorrupt, o.first, o.id, run.Previous)
 		}
-		head, from = run.Previous, o.role
+		head, from, last = run.Previous, o.role, run.First-1
 	}
 }
 
@@ -310,7 +313,9 @@ func (e *Engine) Away(ctx context.Context, p parley.PartitionID, c parley.Conver
 	}
 	set := e.segments.acquire()
 	defer e.segments.release(set)
-	way, err := r.way(set, newest)
+	seek := newSeeker(set, segment.Key{Partition: p, Conversation: c}, r.want)
+	defer seek.release()
+	way, err := r.way(seek, newest)
 	if err != nil {
 		return false, err
 	}
@@ -318,21 +323,41 @@ func (e *Engine) Away(ctx context.Context, p parley.PartitionID, c parley.Conver
 	return first.remote != nil && first.copy == nil, nil
 }
 
-func (r *reading) readSegment(o *openSegment) error {
+func (r *reading) readSegment(s *seeker, o *openSegment) error {
 	if r.e.segments.isClosed() {
 		return ErrClosed
 	}
-	for m, err := range o.read(r.ctx, segment.Key{Partition: r.p.id, Conversation: r.conversation}, r.want) {
-		if err != nil {
+	if o.reader == nil {
+		return r.readArchived(s.key, o)
+	}
+	s.Want(s.key, r.want)
+	for s.Begin(o.reader); !r.stopped; {
+		m, err := s.Next()
+		if m == nil {
 			return err
 		}
-		c := Command{
-			Partition: r.p.id, Kind: m.Kind, Version: m.Version, Tenant: m.Tenant, Key: m.Key, Term: m.Term,
-			Index: m.Index, Time: m.Time, Body: m.Body,
-		}
-		if err := r.give(Message{Seq: m.Seq, Ordinal: m.Ordinal, Erased: m.Erased, Command: c}); err != nil || r.stopped {
+		if err := r.giveStored(m); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (r *reading) readArchived(k segment.Key, o *openSegment) error {
+	for m, err := range o.read(r.ctx, k, r.want) {
+		if err != nil {
+			return err
+		}
+		if err := r.giveStored(&m); err != nil || r.stopped {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reading) giveStored(m *segment.Message) error {
+	return r.give(Message{Seq: m.Seq, Ordinal: m.Ordinal, Erased: m.Erased, Command: Command{
+		Partition: r.p.id, Kind: m.Kind, Version: m.Version, Tenant: m.Tenant, Key: m.Key, Term: m.Term,
+		Index: m.Index, Time: m.Time, Body: m.Body,
+	}})
 }

@@ -43,7 +43,8 @@ type segments struct {
 type segmentSet struct {
 	all   []*openSegment
 	pages []*openSegment
-	users int // guarded by segments.mu; the set in force counts as one
+	users int  // guarded by segments.mu; the set in force counts as one
+	ended bool // it has given up its segments; a closed store's last set can still be acquired
 }
 
 // role is what a segment is for. Each has a folder of its own, for the names say the heads
@@ -138,6 +139,9 @@ func (s *segments) openOne(l listed) (*openSegment, error) {
 		return nil, errors.Join(fmt.Errorf("%w: segment contains heads %d to %d, expected %d to %d", ErrCorrupt, i.First, i.ID, l.first, l.id), r.Close())
 	}
 	o.reader = r
+	if l.role == young {
+		chargeIndex(r)
+	}
 	if l.role == pages {
 		if o.directory, err = s.openDirectory(r, files[1]); err != nil {
 			return nil, errors.Join(err, r.Close())
@@ -324,9 +328,10 @@ func (s *segments) release(set *segmentSet) {
 // drop ends one use of a set, and returns the segments that no set has any more.
 // The lock is held.
 func (s *segments) drop(set *segmentSet) (over []*openSegment) {
-	if set.users--; set.users > 0 {
+	if set.users--; set.users > 0 || set.ended {
 		return nil
 	}
+	set.ended = true
 	for o := range set.each() {
 		if o.sets--; o.sets == 0 {
 			over = append(over, o)

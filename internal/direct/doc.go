@@ -7,6 +7,8 @@
 // Only vfs.Default on Linux is passed by; on every other file system, one in
 // memory above all, the same calls go through it.
 //
+// OpenCached is for the small reads that users wait for, which gain from the page cache.
+//
 // A Queue reads many places of many files with one call of the kernel (io_uring), or
 // with preads where it may not.
 package direct

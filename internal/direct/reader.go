@@ -26,6 +26,10 @@ func Open(fs vfs.FS, path string) (*Reader, error) {
 	if f, size, ok := openDirect(fs, path); ok {
 		return &Reader{file: f, size: size, direct: true}, nil
 	}
+	return openOrdinary(fs, path)
+}
+
+func openOrdinary(fs vfs.FS, path string) (*Reader, error) {
 	f, err := fs.Open(path, vfs.RandomReadsOption)
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ package enginehook
 
 // SetConversations is a func(*engine.Batch, []parley.ConversationID). It gives a batch the ID that Machine.Conversation
 // would return for each of its commands, so that Append need not ask. The IDs apply until they are set again.
+// Append then also loads rows from the page cache itself, so its caller must be free to wait for the disk.
 var SetConversations any
 
 // ReadCut is a func(vfs.FS, string) (Cut, error). It reads a closed standalone store with any machine.

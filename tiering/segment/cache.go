@@ -10,12 +10,15 @@ import (
 
 // BlockCache keeps decoded message blocks, those used last, up to a number of
 // bytes. Readers share it; its methods may be called from any goroutine. A block
-// that several ask for at once is read once.
+// of a local file enters when it is missed twice in a short time.
 type BlockCache struct {
 	shards  [cacheShards]cacheShard
 	readers atomic.Uint64 // numbers given
 	hits    atomic.Uint64
 	misses  atomic.Uint64
+	size    atomic.Int64
+	index   atomic.Int64       // bytes of index entries for short blocks, which count against size
+	missed  [512]atomic.Uint64 // hashes of the keys that were missed last
 }
 
 const cacheShards = 16
@@ -37,7 +40,6 @@ type cacheShard struct {
 	all   map[cacheKey]*list.Element
 	order list.List // of *cached, the one used last in front
 	bytes int64
-	max   int64
 }
 
 type cached struct {
@@ -54,18 +56,18 @@ func NewBlockCache(bytes int64) *BlockCache {
 	c := new(BlockCache)
 	for i := range c.shards {
 		c.shards[i].all = make(map[cacheKey]*list.Element)
-		c.shards[i].max = bytes / cacheShards
 	}
+	c.size.Store(bytes)
 	return c
 }
 
 // Resize changes the number of bytes, and drops what is above it.
 func (c *BlockCache) Resize(bytes int64) {
+	c.size.Store(bytes)
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		s.max = bytes / cacheShards
-		s.shrink()
+		s.shrink(c.shardLimit())
 		s.mu.Unlock()
 	}
 }
@@ -83,8 +85,24 @@ func (c *BlockCache) Stats() CacheStats {
 	return s
 }
 
-func (c *BlockCache) shard(k cacheKey) *cacheShard {
-	return &c.shards[mix(k.reader<<44^uint64(k.block))%cacheShards]
+func (c *BlockCache) indexLimit() int64 { return c.size.Load() / 2 }
+
+func (c *BlockCache) shardLimit() int64 {
+	return (c.size.Load() - min(c.index.Load(), c.indexLimit())) / cacheShards
+}
+
+func (k cacheKey) hash() uint64 { return mix(k.reader<<44 ^ uint64(k.block)) }
+
+func (c *BlockCache) shard(k cacheKey) *cacheShard { return &c.shards[k.hash()%cacheShards] }
+
+// admits reports whether a block is cached, or was missed recently. Otherwise it records a miss. Most blocks are read
+// once, and allocating them would cost more than reading them from the page cache.
+func (c *BlockCache) admits(k cacheKey) bool {
+	if h := k.hash(); c.has(k) || c.missed[h%uint64(len(c.missed))].Swap(h) == h {
+		return true
+	}
+	c.misses.Add(1)
+	return false
 }
 
 // get reads a block unless it is there. Of several who ask at once one reads; if his context
@@ -116,14 +134,14 @@ func (c *BlockCache) get(ctx context.Context, k cacheKey, read func() (*block, e
 	s.mu.Unlock()
 	c.misses.Add(1)
 	b.block, b.err = read()
-	s.settle(e)
+	s.settle(e, c.shardLimit())
 	close(b.ready)
 	return b.block, b.err
 }
 
 // settle counts a block that was read. One that could not be read goes: another try may do
 // better.
-func (s *cacheShard) settle(e *list.Element) {
+func (s *cacheShard) settle(e *list.Element, limit int64) {
 	b := e.Value.(*cached)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -134,7 +152,7 @@ func (s *cacheShard) settle(e *list.Element) {
 	default:
 		b.bytes = b.block.size()
 		s.bytes += b.bytes
-		s.shrink()
+		s.shrink(limit)
 	}
 }
 
@@ -158,7 +176,7 @@ func (c *BlockCache) put(k cacheKey, b *block) {
 	close(n.ready)
 	s.all[k] = s.order.PushFront(n)
 	s.bytes += n.bytes
-	s.shrink()
+	s.shrink(c.shardLimit())
 }
 
 func (s *cacheShard) remove(e *list.Element) {
@@ -170,8 +188,8 @@ func (s *cacheShard) remove(e *list.Element) {
 
 // shrink pushes out what was used longest ago. What is being read counts
 // nothing yet, and stays.
-func (s *cacheShard) shrink() {
-	for e := s.order.Back(); e != nil && s.bytes > s.max; {
+func (s *cacheShard) shrink(limit int64) {
+	for e := s.order.Back(); e != nil && s.bytes > limit; {
 		before := e.Prev()
 		if e.Value.(*cached).bytes > 0 {
 			s.remove(e)

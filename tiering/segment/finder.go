@@ -1,6 +1,8 @@
 package segment
 
 import (
+	"cmp"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/direct"
@@ -46,7 +48,7 @@ func (f *Finder) Ask(r *Reader, k Key, n int) bool {
 		return false
 	}
 	at, size := r.rowBlock(i)
-	f.queue.Add(r.file.(*direct.Reader), at, int(size)) // who looks for rows has files
+	f.queue.Add(cmp.Or(r.cached, r.file.(*direct.Reader)), at, int(size)) // who looks for rows has files
 	f.asked = append(f.asked, asked{r, k, i, n})
 	return true
 }
@@ -65,13 +67,31 @@ func (f *Finder) Run(found func(n int, image []byte, ok bool, err error)) {
 
 // find looks for the row in its block, which was read with an error or none.
 func (a *asked) find(b []byte, err error) (image []byte, ok bool, _ error) {
+	at, size := a.r.rowBlock(a.block)
 	if err != nil {
-		at, size := a.r.rowBlock(a.block)
 		return nil, false, a.r.readError(err, at, int(size))
 	}
 	rows, err := a.r.rowsOf(a.block, b)
 	if err != nil {
-		return nil, false, err
+		return nil, false, a.r.evictIfBad(at, size, err)
 	}
 	return rows.find(a.key)
+}
+
+// cachedRow looks for a row in the page cache. image is in buf, or nil if the segment has no such row. known is false
+// if a Finder must look, because the block is not cached, is larger than buf, or is damaged.
+func (r *Reader) cachedRow(k Key, buf []byte) (image []byte, known bool) {
+	if !r.filter.has(keyHash(k)) {
+		return nil, true
+	}
+	a := asked{r: r, key: k, block: r.findRow(k)}
+	if a.block < 0 {
+		return nil, true
+	}
+	at, size := r.rowBlock(a.block)
+	if r.cached == nil || size > int64(len(buf)) || !r.cached.TryReadAt(buf[:size], at) {
+		return nil, false
+	}
+	image, _, err := a.find(buf[:size], nil)
+	return image, err == nil
 }

@@ -396,7 +396,7 @@ func (j *joined) add(c *runCursor) error {
 func (j *joined) messages(c *runCursor, p *piece) error {
 	// What is packed already, and fills a block, need not be packed again. A block
 	// that is cut short for it is the price.
-	if b := &c.decoded; j.w.compress && b.packed != nil && len(b.pieces) == 1 && b.unpacked+len(b.apart) >= blockTarget/2 && (j.to != nil || j.mayLeave(c.r) && p.to-p.from >= PageMessages) && !j.erases(p.First, p.end()-1) {
+	if b := &c.decoded; j.w.mayCopyFrom(c.r) && b.packed != nil && len(b.pieces) == 1 && b.unpacked+len(b.apart) >= blockTarget/2 && (j.to != nil || j.mayLeave(c.r) && p.to-p.from >= PageMessages) && !j.erases(p.First, p.end()-1) {
 		if j.to == nil {
 			if err := j.begin(j.pages); err != nil {
 				return err

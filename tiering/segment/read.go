@@ -1,47 +1,11 @@
 package segment
 
 import (
-	"context"
 	"encoding/binary"
 	"iter"
-	"sync"
 
 	"github.com/parleychat/parley"
 )
-
-// blocks holds blocks whose memory is used again, where there is no cache.
-var blocks = sync.Pool{New: func() any { return new(block) }}
-
-// acquire reads the i-th message block, of which the messages are not open; release gives it back.
-func (r *Reader) acquire(i int) (*block, error) {
-	if r.cache != nil {
-		return r.cache.get(context.Background(), cacheKey{r.number, int64(i)}, func() (*block, error) {
-			b := &block{frugal: true} // the cache is to hold it once
-			return b, r.readBlock(i, b)
-		})
-	}
-	b := blocks.Get().(*block)
-	if err := r.readBlock(i, b); err != nil {
-		blocks.Put(b)
-		return nil, err
-	}
-	return b, nil
-}
-
-func (r *Reader) release(b *block) {
-	if r.cache == nil {
-		blocks.Put(b)
-	}
-}
-
-func (r *Reader) readBlock(i int, b *block) error {
-	at, size := r.messageBlock(i)
-	b.file = grow(b.file, int(size))
-	if err := r.readAt(b.file, at); err != nil {
-		return err
-	}
-	return r.decodePieces(i, b, b.file)
-}
 
 // decodeBlock is decodePieces, and opens the block.
 func (r *Reader) decodeBlock(i int, b *block, file []byte) error {
@@ -127,27 +91,14 @@ func (r *Reader) Messages(p parley.PartitionID, c parley.ConversationID, want pa
 		if want.Empty() || !r.filter.has(keyHash(k)) {
 			return
 		}
-		var scratch []byte
-		for i := r.findBlock(k, want.From); i < r.messageBlocks(); i++ {
-			if start, first := r.blockStart(i); start.Compare(k) > 0 || start == k && first > want.To {
-				return
-			}
-			b, err := r.acquire(i)
+		s := seeker{key: k, want: want}
+		defer s.Release()
+		for s.Begin(r); ; {
+			m, err := s.Next()
 			if err != nil {
 				yield(Message{}, err)
-				return
 			}
-			more := true
-			if piece := b.find(k); piece != nil {
-				if err := r.open(i, b); err != nil {
-					yield(Message{}, err)
-					more = false
-				} else {
-					scratch, more = b.yield(piece, want, scratch, yield)
-				}
-			}
-			r.release(b)
-			if !more {
+			if m == nil || !yield(*m, nil) {
 				return
 			}
 		}
@@ -179,29 +130,7 @@ func (b *block) yield(p *piece, want parley.SeqRange, scratch []byte, yield func
 // Run finds the run of a conversation: its first sequence and the segment
 // before it. It reports false if the segment holds none.
 func (r *Reader) Run(p parley.PartitionID, c parley.ConversationID) (Run, bool, error) {
-	k := Key{p, c}
-	if !r.filter.has(keyHash(k)) {
-		return Run{}, false, nil
-	}
-	// The run begins in the last block whose first piece is before it, or in the
-	// one after, if that begins with it.
-	for i := r.findBlock(k, 0); i < r.messageBlocks(); i++ {
-		if start, _ := r.blockStart(i); start.Compare(k) > 0 {
-			break
-		}
-		b, err := r.acquire(i)
-		if err != nil {
-			return Run{}, false, err
-		}
-		piece := b.find(k)
-		var run Run
-		if piece != nil {
-			run = piece.Run
-		}
-		r.release(b)
-		if piece != nil {
-			return run, true, nil
-		}
-	}
-	return Run{}, false, nil
+	s := seeker{key: Key{p, c}}
+	defer s.Release()
+	return s.Run(r)
 }

@@ -27,6 +27,10 @@ type Reader struct {
 	filter     filter
 	cache      *BlockCache
 	number     uint64 // in the cache
+	charged    int64  // to the cache, for short blocks
+
+	// cached is the same file through the page cache, or nil. Scans, merges and verification never use it.
+	cached *direct.Reader
 }
 
 // source is where the bytes of a segment are, as direct.Reader reads them.
@@ -46,8 +50,8 @@ type named struct {
 
 // ReaderOptions says how a segment is read.
 type ReaderOptions struct {
-	// Cache keeps the message blocks used last, for Messages and Run. It may be
-	// shared by readers. Nil: none.
+	// Cache keeps the message blocks that Messages and Run use repeatedly. It may be shared by readers. With a cache,
+	// those two and a Finder also read through the page cache. Nil: none.
 	Cache *BlockCache
 }
 
@@ -63,7 +67,11 @@ func OpenWith(fs vfs.FS, path string, o ReaderOptions) (*Reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("segment: open: %w", err)
 	}
-	return openSource(fs.PathBase(path), f, o)
+	r, err := openSource(fs.PathBase(path), f, o)
+	if err == nil && o.Cache != nil && f.IsDirect() {
+		r.cached, _ = direct.OpenCached(fs, path) // without a second descriptor, all reads are direct
+	}
+	return r, err
 }
 
 func openSource(name string, f source, o ReaderOptions) (*Reader, error) {
@@ -94,6 +102,10 @@ func (r *Reader) MayHave(p parley.PartitionID, c parley.ConversationID) bool {
 func (r *Reader) Close() error {
 	if r.cache != nil {
 		r.cache.drop(r.number)
+		r.cache.index.Add(-r.charged)
+	}
+	if r.cached != nil {
+		return errors.Join(r.cached.Close(), r.file.Close())
 	}
 	return r.file.Close()
 }
@@ -260,6 +272,14 @@ func (r *Reader) readAt(b []byte, off int64) error {
 		return r.readError(err, off, len(b))
 	}
 	return nil
+}
+
+// evictIfBad returns the result of a block's check. It drops a bad block from the page cache, since the disk may have a good one.
+func (r *Reader) evictIfBad(at, size int64, err error) error {
+	if err != nil && r.cached != nil {
+		r.cached.Evict(at, size)
+	}
+	return err
 }
 
 // readError says where n bytes could not be read.

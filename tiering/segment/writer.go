@@ -28,6 +28,7 @@ type Writer struct {
 	info Info
 
 	compress       bool
+	short          shortBlocks
 	pending        []pendingBlock // a ring
 	oldest, queued int            // in pending
 	first          Run            // of the block in columns
@@ -93,7 +94,7 @@ func (w *Writer) Run(r Run) error {
 		invariant.Violated("run of %v written out of order after %v", r.Conversation, c.run.Conversation)
 	}
 	c.end()
-	if c.size() >= blockTarget {
+	if size := c.size(); size >= blockTarget || (size >= shortBlockMin && w.short.take()) {
 		if err := w.flush(); err != nil {
 			return err
 		}
@@ -168,6 +169,7 @@ func (w *Writer) copy(from *block) error {
 // Finish completes the segment and syncs it. The name in its folder is the
 // caller's to sync. The writer is closed, whatever the error.
 func (w *Writer) Finish() (Info, error) {
+	defer w.short.release()
 	if err := w.finish(); err != nil {
 		return Info{}, errors.Join(err, w.Abort())
 	}
@@ -202,6 +204,7 @@ func (w *Writer) finish() error {
 
 // Abort closes an unfinished segment; its file is the caller's to remove.
 func (w *Writer) Abort() error {
+	w.short.release()
 	for i := range w.pending {
 		w.pending[i].encoding.Wait()
 	}
