@@ -14,7 +14,7 @@ const aheadMin = 4
 // Conversations and places lie anywhere, and to wait for one after the other would be
 // most of what a message costs here.
 func (u *user) ahead(messages []*wire.ServerMessage) {
-	if !prefetch.Peeks || len(messages) < aheadMin {
+	if !prefetch.Peeks || len(messages) < aheadMin || u.run.Scenario.SDK.enabled() { // a draft has chosen its place
 		return
 	}
 	near, sent := u.near[:0], 0

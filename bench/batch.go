@@ -61,7 +61,7 @@ func (b *batch) acknowledge(id uint32) {
 }
 
 // mark adds watermarks to the last Acknowledge.
-func (b *batch) mark(conversation []byte, upTo uint64) {
+func (b *batch) mark(conversation []byte, delivered, read uint64) {
 	r := b.marks[b.used-1]
 	var m *wire.Mark
 	if n := len(b.free); n > 0 {
@@ -69,7 +69,7 @@ func (b *batch) mark(conversation []byte, upTo uint64) {
 	} else {
 		m = &wire.Mark{}
 	}
-	m.Conversation, m.Delivered, m.Read = conversation, upTo, upTo
+	m.Conversation, m.Delivered, m.Read = conversation, delivered, read
 	r.Acknowledge.Marks = append(r.Acknowledge.Marks, m)
 	b.bytes += 28
 }

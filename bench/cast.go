@@ -46,6 +46,9 @@ func (r *run) cast() {
 	r.conversations = make([]conversation, len(r.members))
 	for _, u := range r.users {
 		u.places, u.byID = make([]place, len(u.rooms)), newIDTable(len(u.rooms))
+		if s.SDK.enabled() && len(u.places) > 0 {
+			u.screen.open = u.draw()
+		}
 	}
 	for _, i := range random.Perm(s.Users) {
 		if u := r.users[i]; len(u.places) > 0 { // others have nobody to talk to

@@ -68,8 +68,16 @@ func (s *Server) votes(ctx context.Context, voters int) bool {
 
 // ready adds "once", or a node would take the checks for a load balancer, and delay its stop.
 func (s *Server) ready(ctx context.Context) bool {
-	_, err := get(ctx, http.MethodGet, "http://"+s.address+"/readyz?once", nil)
-	return err == nil
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.public("http", "/readyz?once"), nil)
+	if err != nil {
+		return false
+	}
+	response, err := s.do(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	return response.StatusCode == http.StatusOK
 }
 
 // pids returns the processes of all nodes, with their children.

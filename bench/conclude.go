@@ -97,6 +97,7 @@ func (u *user) confirm() {
 	for i := range u.places {
 		at := &u.places[i]
 		at.marked, at.unmarked = at.held.prefix, 0
+		at.seen, at.unread = at.marked, false
 		u.conversation(int32(i)).confirmed.Add(1)
 		marks = append(marks, &wire.Mark{Conversation: at.id[:], Delivered: at.marked, Read: at.marked})
 		if err == nil && (len(marks) == marksPerRequest || i == len(u.places)-1) {

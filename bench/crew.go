@@ -98,6 +98,7 @@ func (h *heard) add(t *sockets.Tally) error {
 	h.Receipts += t.Receipts
 	h.Frames += t.Frames
 	h.Reads += t.Reads
+	h.Writes += t.Writes
 	h.Lost += t.Lost
 	h.Turned += t.Turned
 	h.Refused += t.Refused

@@ -14,9 +14,10 @@ import (
 type footprint struct {
 	at       time.Time
 	cpu      time.Duration
-	resident uint64 // bytes now
-	writes   uint64 // calls of write, to sockets and files
-	written  uint64 // bytes, to disks
+	threads  map[string]time.Duration // CPU of each
+	resident uint64                   // bytes now
+	writes   uint64                   // calls of write, to sockets and files
+	written  uint64                   // bytes, to disks
 }
 
 // family is a process and all that came of it.
@@ -38,13 +39,17 @@ func family(pid int) []int {
 
 // footprintOf adds up processes. Those that have ended count for nothing.
 func footprintOf(pids []int) footprint {
-	f := footprint{at: time.Now()}
+	f := footprint{at: time.Now(), threads: map[string]time.Duration{}}
 	for _, pid := range pids {
 		cpu, err := processCPU(pid)
 		if err != nil {
 			continue
 		}
 		f.cpu += cpu
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
+		for _, file := range threads {
+			f.threads[file], _ = statCPU(file)
+		}
 		kib, _ := procField(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:")
 		f.resident += kib << 10
 		writes, _ := procField(fmt.Sprintf("/proc/%d/io", pid), "syscw:")

@@ -8,6 +8,7 @@ import "time"
 type footprint struct {
 	at       time.Time
 	cpu      time.Duration
+	threads  map[string]time.Duration // CPU of each
 	resident uint64
 	writes   uint64
 	written  uint64

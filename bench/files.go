@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -54,8 +55,9 @@ type file struct {
 const transfers = 256
 
 // newTransfers is for files alone, so that a slow one holds up nothing else.
-func newTransfers() *http.Client {
-	return &http.Client{Transport: &http.Transport{MaxConnsPerHost: transfers, MaxIdleConnsPerHost: transfers}, Timeout: time.Minute}
+func newTransfers(trust *tls.Config) *http.Client {
+	t := &http.Transport{MaxConnsPerHost: transfers, MaxIdleConnsPerHost: transfers, TLSClientConfig: trust}
+	return &http.Client{Transport: t, Timeout: time.Minute}
 }
 
 // fileNoise is the share of files that do not compress: pictures and sounds are packed already.
@@ -153,16 +155,15 @@ func (u *user) put(f *file, where string) {
 // get brings a file from where its ticket says, and looks whether it is the right one.
 func (u *user) get(f *file, where string) {
 	u.run.living.Go(func() {
-		b, err := u.run.transfer(http.MethodGet, where, nil)
+		got, err := u.run.transfer(http.MethodGet, where, nil)
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		u.fetching--
-		s, ok := readStamp(b, fileNoise)
 		switch {
 		case err != nil:
 			u.run.flaws.add(newFlaw(lost, "user %d: download: %v", u.index, err).at(u, f.place))
-		case !ok || s.run != u.run.id || int32(s.conversation) != u.rooms[f.place] || len(b) != u.run.fileSize(s):
-			u.run.flaws.add(newFlaw(altered, "file %x: the %d bytes downloaded differ from the upload", f.media, len(b)).at(u, f.place))
+		case got.differs || got.stamp.run != u.run.id || int32(got.stamp.conversation) != u.rooms[f.place] || got.size != u.run.fileSize(got.stamp):
+			u.run.flaws.add(newFlaw(altered, "file %x: the %d bytes downloaded differ from the upload", f.media, got.size).at(u, f.place))
 		default:
 			u.tally.filesGot++
 			u.run.asides.record(asideGet, u.run.now()-f.since)
@@ -175,7 +176,7 @@ func (u *user) get(f *file, where string) {
 const transferMax = 2 * time.Minute
 
 // transfer puts or gets a file, again and again while the server has no room or is away.
-func (r *run) transfer(method, where string, body []byte) ([]byte, error) {
+func (r *run) transfer(method, where string, body []byte) (*fileCheck, error) {
 	address, err := r.httpURL(where)
 	if err != nil {
 		return nil, err
@@ -183,9 +184,9 @@ func (r *run) transfer(method, where string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, transferMax)
 	defer cancel()
 	for wait := redialMin; ; wait = min(2*wait, redialMax) {
-		b, again, err := r.transferOnce(ctx, method, address, body)
+		got, again, err := r.transferOnce(ctx, method, address, body)
 		if !again || ctx.Err() != nil {
-			return b, err
+			return got, err
 		}
 		select {
 		case <-ctx.Done():
@@ -196,7 +197,7 @@ func (r *run) transfer(method, where string, body []byte) ([]byte, error) {
 }
 
 // transferOnce reports whether it may be tried again.
-func (r *run) transferOnce(ctx context.Context, method, address string, body []byte) (b []byte, again bool, err error) {
+func (r *run) transferOnce(ctx context.Context, method, address string, body []byte) (got *fileCheck, again bool, err error) {
 	q, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
 	if err != nil {
 		return nil, false, err
@@ -207,16 +208,15 @@ func (r *run) transferOnce(ctx context.Context, method, address string, body []b
 		return nil, true, err
 	}
 	defer a.Body.Close()
-	if b, err = io.ReadAll(io.LimitReader(a.Body, fileMax+1)); err != nil {
-		return nil, true, err
-	}
 	switch a.StatusCode {
 	case http.StatusOK, http.StatusCreated:
-		return b, false, nil
+		got, err = checkFile(a.Body)
+		return got, err != nil, err
 	case http.StatusConflict, http.StatusServiceUnavailable, http.StatusInsufficientStorage, http.StatusBadGateway:
 		again = true
 	}
-	return nil, again, fmt.Errorf("%s: %s", a.Status, b[:min(len(b), 200)])
+	reason, _ := io.ReadAll(io.LimitReader(a.Body, tailMax))
+	return nil, again, fmt.Errorf("%s: %.200s", a.Status, reason)
 }
 
 // fileType is what files are uploaded as: the server looks into no other.

@@ -140,6 +140,15 @@ func (o *GatewayOptions) params() map[string]any {
 	if o.Replicas > 0 {
 		p["replicas"] = o.Replicas
 	}
+	if o.TLS {
+		p["tls"] = true
+	}
+	if o.Members > 0 {
+		p["members"] = o.Members
+	}
+	if o.RareReaders > 0 {
+		p["rare_readers"] = o.RareReaders
+	}
 	if o.Heedless {
 		p["heedless"] = true
 	}

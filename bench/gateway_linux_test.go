@@ -45,7 +45,7 @@ func TestSinglesAndSerialStages(t *testing.T) {
 func TestKillReportsRecovery(t *testing.T) {
 	t.Parallel()
 	o := bulkOptions()
-	o.Trouble = TroubleKill
+	o.Trouble, o.TLS = TroubleKill, true
 	if m := gatewayRunOf(t, buildServer(t), o).Metrics; m["recovery_s"] <= 0 || m["lost_connections"] < float64(o.Users) {
 		t.Errorf("got %v", m)
 	}

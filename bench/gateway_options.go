@@ -68,6 +68,10 @@ type GatewayOptions struct {
 	Singles  int  // more senders beside the load, with one message at a time and a latency of their own
 	Stages   bool // profiles the server for the CPU of each stage, if Duration is at least a second
 
+	TLS         bool // clients connect with TLS
+	Members     int  // of each group of ShapeFanout; 0 is 500
+	RareReaders int  // members of each group who read only when many messages wait, which leaves the CPU to the server
+
 	Executable string    // of parley
 	Server     string    // another parley program to run as the server; empty is Executable
 	Peers      string    // the program of bench/peers
@@ -84,6 +88,8 @@ func (o GatewayOptions) withDefaults() GatewayOptions {
 		users = 10_000
 	case ShapePipelined:
 		users, inFlight = 200, 32
+	case ShapeFanout:
+		users -= users % o.members()
 	case ShapeChannel:
 		users = 2000
 	case ShapeRoom:
@@ -112,7 +118,7 @@ func (o GatewayOptions) withDefaults() GatewayOptions {
 func (o *GatewayOptions) members() int {
 	switch o.Shape {
 	case ShapeFanout:
-		return sockets.GroupMax
+		return cmp.Or(o.Members, sockets.GroupMax)
 	case ShapeChannel, ShapeRoom:
 		return o.Users
 	}
@@ -146,6 +152,14 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --baseline single requires --replicas", ErrOptions)
 	case o.Deaf > 0 && (o.Shape != ShapeFanout || o.Backend != BackendServer):
 		return fmt.Errorf("%w: --deaf requires --shape fanout and --backend server", ErrOptions)
+	case o.TLS && (o.Backend != BackendServer || len(o.Baselines) > 0 || o.Replicas > 0):
+		return fmt.Errorf("%w: --tls requires --backend server, and cannot be combined with --baseline or --replicas", ErrOptions)
+	case o.Members != 0 && (o.Shape != ShapeFanout || o.Members < 3 || o.Members > sockets.GroupMax || o.Users%o.Members != 0):
+		return fmt.Errorf("%w: --members (%d) must be between 3 and %d and divide --users (%d), and requires --shape fanout",
+			ErrOptions, o.Members, sockets.GroupMax, o.Users)
+	case o.RareReaders != 0 && (o.Shape != ShapeFanout || !serverOnly || o.Deaf > 0 || o.Messages > 0):
+		return fmt.Errorf("%w: --rare-readers requires --shape fanout and --backend server, "+
+			"and cannot be combined with --baseline, --deaf or --messages", ErrOptions)
 	case o.Marks < 0 || o.Marks > 0 && (o.Shape != ShapeFanout || o.Backend != BackendServer):
 		return fmt.Errorf("%w: --marks must be positive, and requires --shape fanout and --backend server", ErrOptions)
 	case o.Shape == ShapeChannel && (o.Backend != BackendServer || len(o.Baselines) > 0 || o.Clients > 1):
@@ -203,6 +217,9 @@ func (o *GatewayOptions) crews(target string) []sockets.Options {
 			crews[i].Serves = sockets.Chat
 		case target == BackendEcho:
 			crews[i].Serves = sockets.Requests
+		}
+		if o.RareReaders != 0 {
+			crews[i].Deaf, crews[i].Rare = o.RareReaders, true
 		}
 		crews[i].Messages = (o.Messages + i) / o.Clients
 		crews[i].Answered = o.answered(target)

@@ -41,13 +41,13 @@ func createRoom(ctx context.Context, s *Server) error {
 	}
 	const room = `{"kind": "channel", "title": "Benchmark", "external_id": "` + roomID + `",
 		"controls": {"public": true, "permissions": {"send": "member"}}}`
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.address+"/v1/admin/conversations", strings.NewReader(room))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.public("http", "/v1/admin/conversations"), strings.NewReader(room))
 	if err != nil {
 		return err
 	}
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(key)))
 	request.Header.Set("Content-Type", "application/json")
-	response, err := asker.Do(request)
+	response, err := s.do(request)
 	if err != nil {
 		return fmt.Errorf("create the room: %w", err)
 	}

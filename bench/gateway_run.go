@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/bench/sockets"
 	"github.com/parleychat/parley/internal/timing"
 )
@@ -94,7 +92,7 @@ func (r *gatewayRun) start(ctx context.Context) (err error) {
 		if r.Gateways > 0 {
 			arguments = append(slices.Clone(arguments), "--gateways", strconv.Itoa(r.Gateways))
 		}
-		r.server, err = StartServer(ctx, ServerOptions{Executable: program, Parent: r.Data, Arguments: arguments})
+		r.server, err = StartServer(ctx, ServerOptions{Executable: program, Parent: r.Data, Arguments: arguments, TLS: r.TLS})
 	case r.target == BackendEcho:
 		r.server, err = startProgram(ctx, program, "bench", "echo", "--members", members)
 	case slices.Contains(gatewayPeers, r.target):
@@ -116,13 +114,14 @@ func (r *gatewayRun) start(ctx context.Context) (err error) {
 		if err := createRoom(ctx, r.server); err != nil {
 			return err
 		}
-		r.say("  room %q is at http://%s", roomID, r.server.address)
+		r.say("  room %q is at %s", roomID, r.server.public("http", ""))
 	}
 	options := r.GatewayOptions.crews(r.target)
 	for i := range options {
 		options[i].Address, options[i].Away = r.nodes[i%len(r.nodes)].address, r.away
 		if r.target == BackendServer {
-			options[i].Keys = filepath.Join(r.server.Data(), auth.DevelopmentKeyFile)
+			a := r.server.access()
+			options[i].Keys, options[i].Certificate = a.KeyFile, a.Certificate
 		}
 	}
 	r.crews, err = startCrews(ctx, r.Executable, options)
@@ -435,6 +434,8 @@ func (r *gatewayRun) addLoad(h *heard, before, after *glance) {
 	if told := after.told[writes] - before.told[writes]; told > 0 { // the log has writes of its own
 		m["frames_per_write"] = (after.told[frames] - before.told[frames]) / told
 	}
+	addServerCosts(m, before.told, after.told, float64(h.Writes), float64(h.Sent), seconds)
+	addBusiestThread(m, before.server, after.server)
 	addPercentiles(m, "ack", h.ack)
 	addPercentiles(m, "deliver", h.deliver)
 	addPercentiles(m, "late", h.late)

@@ -68,9 +68,10 @@ func testShapes(t *testing.T, executable string) {
 		{"channel", GatewayOptions{Shape: ShapeChannel, Backend: BackendServer, Users: 700, Duration: seldom}, []string{"spread_ms_p50", "deliver_ms_p99"}},
 		{"room", GatewayOptions{Shape: ShapeRoom, Backend: BackendServer, Users: 100, Clients: 2, Singles: 2, Duration: seldom}, []string{"join_s", "deliver_ms_p99", "single_ms_p99"}},
 		{"room-failover", GatewayOptions{Shape: ShapeRoom, Backend: BackendServer, Users: 600, Replicas: 3, Trouble: TroubleFailover, Duration: seldom}, []string{"back_ms", "deliver_ms_p99"}},
+		{"rare", GatewayOptions{Shape: ShapeFanout, Backend: BackendServer, Users: 20, Members: 10, RareReaders: 8, TLS: true, Size: 5000}, []string{"socket_writes_per_send", "busiest_thread_pct"}},
 		{"deaf", GatewayOptions{Shape: ShapeFanout, Backend: BackendServer, Users: 500, Deaf: 400, Rate: 50}, []string{"outbox_kib_per_deaf", "msgs_per_s"}},
 	} {
-		if !testenv.Long() && !slices.Contains([]string{"idle", "spread", "together", "channel", "room"}, test.name) {
+		if !testenv.Long() && !slices.Contains([]string{"idle", "spread", "together", "channel", "room", "rare"}, test.name) {
 			continue
 		}
 		t.Run(test.name, func(t *testing.T) {
@@ -128,6 +129,9 @@ func TestGatewayOptions(t *testing.T) {
 		"trouble":  func(o *GatewayOptions) { o.Trouble = "rain" },
 		"deaf":     func(o *GatewayOptions) { o.Deaf = 1 },
 		"gateways": func(o *GatewayOptions) { o.Backend, o.Gateways = BackendEcho, 2 },
+		"members":  func(o *GatewayOptions) { o.Shape, o.Members, o.Users = ShapeFanout, 49, 100 },
+		"rare":     func(o *GatewayOptions) { o.Shape, o.RareReaders = ShapeFanout, 499 },
+		"tls":      func(o *GatewayOptions) { o.TLS, o.Replicas = true, 3 },
 		"duration": func(o *GatewayOptions) { o.Duration = 0 },
 	} {
 		o := good

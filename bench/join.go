@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/wire"
 )
@@ -21,7 +22,7 @@ func (r *run) patience(ctx context.Context) (context.Context, context.CancelFunc
 
 // join makes the users known to the server, and returns the streams of their outboxes.
 func (r *run) join(ctx context.Context) ([]uint64, error) {
-	token, err := devTokens(r.URL)
+	token, err := r.tokens()
 	if err != nil {
 		return nil, err
 	}
@@ -35,6 +36,17 @@ func (r *run) join(ctx context.Context) ([]uint64, error) {
 		streams[i] = u.stream
 	}
 	return streams, nil
+}
+
+// tokens signs tokens if this process can read the server's key, which saves a connection for each user. Otherwise it asks the server.
+func (r *run) tokens() (func(context.Context, string) (string, error), error) {
+	keys, err := auth.LoadKeys(r.access.KeyFile)
+	if err != nil {
+		return devTokens(r.URL)
+	}
+	return func(_ context.Context, user string) (string, error) {
+		return auth.Sign(keys[0], auth.Claims{Subject: user, Expires: time.Now().Add(24 * time.Hour)})
+	}, nil
 }
 
 // found makes the conversations, and returns where they are.

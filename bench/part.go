@@ -39,6 +39,7 @@ type role struct {
 	At       time.Duration // since the run began
 
 	StuckAfter time.Duration // as in RunOptions
+	Access     access
 }
 
 // answer is what came of an order. One is sent each second while there is none.
@@ -110,7 +111,9 @@ func (r *run) castParts(ctx context.Context) error {
 			<-ctx.Done()
 			_ = p.stream.Close() // what went wrong there was told
 		})
-		told.Go(func() { _, errs[i] = p.ask(&role{r.Scenario, r.URL, r.id, i + 1, r.parts, r.now(), r.stuckAfter}) })
+		told.Go(func() {
+			_, errs[i] = p.ask(&role{r.Scenario, r.URL, r.id, i + 1, r.parts, r.now(), r.stuckAfter, r.access})
+		})
 	}
 	told.Wait()
 	return cmp.Or(errs...)

@@ -153,6 +153,8 @@ func (u *user) answered(m *wire.ServerMessage, now time.Duration) {
 		if answered = m.Ticket != nil; answered {
 			u.transfer(s, m.Ticket)
 		}
+	case slotWatch:
+		answered = m.Presences != nil
 	case slotPresence:
 		answered = m.Presences != nil
 		u.presences(s, m.Presences, now)

@@ -117,6 +117,7 @@ type place struct {
 	id        parley.ConversationID
 	held      held   // the sequences that he has
 	marked    uint64 // his watermarks, as last sent
+	seen      uint64 // with Scenario.SDK, the read watermark; marked is then only the delivered one
 	unmarked  uint64 // the first sequence of another one above them; 0 where none is known
 	pushed    uint64 // the last that came unasked, on this connection
 	delivered uint64 // the watermarks of the other one of two, as last heard
@@ -124,6 +125,7 @@ type place struct {
 	number    uint32 // the last that he gave to a message
 	dirty     bool   // listed to be sent
 	repeated  bool   // listed in user.unconfirmed
+	unread    bool   // with Scenario.SDK: the user plans to read it
 	pulling   bool
 	pair      bool // it has two members
 	listed    bool // in the list that he compares at the end

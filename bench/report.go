@@ -95,6 +95,9 @@ var rows = []struct {
 	{"send delay", []string{"late_ms_p50", "late_ms_p99", "late_ms_max"}, "p50 %.3g, p99 %.3g, max %.3g ms (load generator; included in the latencies above)"},
 	{"server", []string{"cpu_us_per_msg", "server_cores", "rss_mb"}, "%.2f µs CPU/message, %.2f cores, peak RSS %.0f MiB"},
 	{"gateways", []string{"gateway_cpu_us_per_msg"}, "%.2f µs of that in gateway processes, the rest in the store process"},
+	{"sockets", []string{"socket_reads_per_send", "socket_writes_per_send", "socket_writes_per_s"}, "%.2f reads and %.2f writes in the server per message sent; %.0f writes/s"},
+	{"apply", []string{"applier_us_per_send"}, "busy for %.2f µs per message sent"},
+	{"threads", []string{"busiest_thread_pct"}, "the busiest has %.0f %% of the server's CPU"},
 	{"clients", []string{"harness_cpu_us_per_msg", "harness_cores", "lost_connections"}, "%.2f µs CPU/message, %.2f cores; %.0f connections lost"},
 	{"fault", []string{"back_ms", "lost_connections", "turned_away", "again"}, "all reconnected after %.0f ms; %.0f connections lost, %.0f handshakes deferred, %.0f messages resent"},
 	{"recovery", []string{"recovery_s", "replay_mb"}, "ready %.2f s after the kill, with at most %.0f MiB of log to replay"},
@@ -209,6 +212,12 @@ func (r *run) report(metrics map[string]float64) *Report {
 		Course: r.ledger.course(r.before, ack, deliver), Vitals: r.vitals, Way: wayBetween(&r.before, &r.after),
 	}
 	report.ForeignCPU = r.addUsage(metrics, r.before, r.after, float64(t.acknowledged))
+	if r.before.pid == r.after.pid { // a restart resets the counters
+		addServerCosts(metrics, r.before.metrics, r.after.metrics, float64(t.windowWrites), float64(t.acknowledged), seconds)
+	}
+	if r.trust != nil {
+		report.Params["tls"] = true
+	}
 	r.addParts(report, float64(t.acknowledged))
 	r.flaws.mu.Lock()
 	defer r.flaws.mu.Unlock()
@@ -272,8 +281,8 @@ func (r *run) addUsage(metrics map[string]float64, before, after usage, messages
 		metrics["server_cores"] = server.Seconds() / wall.Seconds()
 		metrics["disk_bytes_per_msg"] = float64(after.written-before.written) / messages
 	}
-	if before.flushes >= 0 && after.flushes >= 0 && r.met["kill"]+r.met["restart"] == 0 {
-		metrics["flushes"] = after.flushes - before.flushes
+	if before.metrics != nil && after.metrics != nil && r.met["kill"]+r.met["restart"] == 0 {
+		metrics["flushes"] = after.metrics[flushesMetric] - before.metrics[flushesMetric]
 	}
 	if resident := r.Server.resident(); resident > 0 {
 		metrics["rss_mb"] = float64(resident) / (1 << 20)

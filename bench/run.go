@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/schollz/progressbar/v3"
+
+	"github.com/parleychat/parley/bench/sockets"
 )
 
 // RunOptions say which scenario is played, and where.
@@ -50,6 +53,9 @@ type run struct {
 	part  int    // the number of this process
 	parts int    // of all
 	began time.Time
+
+	access access
+	trust  *tls.Config // nil for the system's roots
 
 	users         []*user
 	conversations []conversation
@@ -138,15 +144,16 @@ func (o *RunOptions) checkServer() error {
 
 // newRun makes the run that this process leads.
 func newRun(o RunOptions) *run {
-	return newPartOfRun(o, role{ID: rand.Uint64(), Parts: 1 + len(o.With)})
+	return newPartOfRun(o, role{ID: rand.Uint64(), Parts: 1 + len(o.With), Access: o.Server.access()})
 }
 
 func newPartOfRun(o RunOptions, as role) *run {
 	r := &run{
 		RunOptions: o, id: as.ID, part: as.Part, parts: as.Parts, began: time.Now().Add(-as.At),
 		latencies: newLatencies(), late: newHistogram(), dialers: make(chan struct{}, max(1, dialersMax/as.Parts)), met: make(map[string]int),
-		asides: newAsides(), files: newTransfers(),
+		asides: newAsides(), access: as.Access, trust: sockets.Trust(as.Access.Certificate),
 	}
+	r.files = newTransfers(r.trust)
 	if r.stuckAfter == 0 {
 		r.stuckAfter = 15 * time.Second
 	}

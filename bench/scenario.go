@@ -34,6 +34,7 @@ type Scenario struct {
 	Think    time.Duration `yaml:"think"`    // of a closed loop: mean time from a receipt to the next message
 	Files    Files         `yaml:"files"`    // that some messages show
 	Presence time.Duration `yaml:"presence"` // mean time after which a user asks who is online; 0 is never
+	SDK      SDK           `yaml:"sdk"`      // of an open loop; the zero value is a client that only sends and marks
 
 	Peak       float64       `yaml:"peak"` // of an open loop: the busiest moment over the mean
 	Day        time.Duration `yaml:"day"`  // how long one is, each with its peak; 0 is the measured window
@@ -103,7 +104,7 @@ func ParseScenario(b []byte) (Scenario, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(b))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&s); err != nil && !errors.Is(err, io.EOF) {
-		return s, fmt.Errorf("%w: %s", ErrOptions, strings.NewReplacer(" in type bench.Scenario", "", " in type bench.Conversations", "", " in type bench.Files", "").Replace(err.Error()))
+		return s, fmt.Errorf("%w: %s", ErrOptions, strings.NewReplacer(" in type bench.Scenario", "", " in type bench.Conversations", "", " in type bench.Files", "", " in type bench.SDK", "").Replace(err.Error()))
 	}
 	return s, s.Check()
 }
@@ -126,6 +127,10 @@ func (s *Scenario) Check() error {
 		wrong = fmt.Sprintf("set exactly one of messages, rate and in_flight to a positive value (in_flight at most %d)", inFlightMax)
 	case s.Peak < 1 || s.Peak > peakMax || s.Peak > 1 && s.InFlight > 0:
 		wrong = fmt.Sprintf("peak must be between 1 and %d, and cannot be combined with in_flight", peakMax)
+	case s.SDK.Typing < 0 || s.SDK.Typing > 10*time.Second || s.SDK.ReadAfter < 0:
+		wrong = "sdk: typing must be between 0s and 10s, and read_after must not be negative"
+	case s.SDK.enabled() && s.InFlight > 0:
+		wrong = "sdk requires an open loop (messages or rate)"
 	case s.Think > 0 && s.InFlight == 0:
 		wrong = "think requires a closed loop (in_flight)"
 	case s.Duration < time.Second || s.Warmup < 0 || s.Session < 0 || s.Think < 0 || s.Presence < 0:
@@ -224,6 +229,9 @@ func (s *Scenario) params() map[string]any {
 	}
 	if f := &s.Files; f.Share > 0 {
 		p["files"] = fmt.Sprintf("%v of the messages, %v of them fetched, sizes %v", f.Share, f.Fetched, f.Sizes)
+	}
+	if s.SDK.enabled() {
+		p["typing_s"], p["read_after_s"] = s.SDK.Typing.Seconds(), s.SDK.ReadAfter.Seconds()
 	}
 	if s.Day > 0 {
 		p["day_s"] = s.Day.Seconds()

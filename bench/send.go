@@ -17,10 +17,7 @@ func (u *user) proceed(now time.Duration) {
 		return
 	}
 	b := batches.Get().(*batch)
-	err := errors.Join(u.retry(b, now), u.sync(b), u.tellMarks(b, now), u.pull(b), u.fetch(b), u.askPresence(b, now))
-	if err == nil && u.blocked == 0 {
-		err = errors.Join(u.attached(b), u.load(b, now))
-	}
+	err := u.gather(b, now)
 	if err == nil {
 		err = u.write(b)
 	}
@@ -29,12 +26,22 @@ func (u *user) proceed(now time.Duration) {
 		u.broken = err
 	}
 	batches.Put(b)
+	u.setTimer(now)
 	leaves := err == nil && !u.wanted && u.idle()
 	if err != nil || leaves {
 		u.dropped = u.dropped || leaves // he may be wanted again before the end is seen
 		u.since.Store(0)
 		_ = u.conn.Close() // the goroutine that reads goes on from here
 	}
+}
+
+// gather adds the requests that are due to a batch.
+func (u *user) gather(b *batch, now time.Duration) error {
+	err := errors.Join(u.retry(b, now), u.sync(b), u.act(b, now), u.tellMarks(b, now), u.pull(b), u.fetch(b), u.askPresence(b, now))
+	if err == nil && u.blocked == 0 {
+		err = errors.Join(u.attached(b), u.load(b, now))
+	}
+	return err
 }
 
 // flush writes what a batch holds once it is full.
@@ -48,6 +55,9 @@ func (u *user) flush(b *batch) error {
 func (u *user) write(b *batch) error {
 	if len(b.out) > 0 {
 		u.tally.writes++
+		if u.run.inWindow(u.run.now()) {
+			u.tally.windowWrites++
+		}
 		u.tally.written += uint64(len(b.out))
 	}
 	return b.write(u.conn)
@@ -55,7 +65,10 @@ func (u *user) write(b *batch) error {
 
 // tellMarks sends the watermarks that have risen, unless a request of watermarks awaits its reply.
 func (u *user) tellMarks(b *batch, now time.Duration) (err error) {
-	for len(u.dirty) > 0 && u.marking == 0 && err == nil {
+	for len(u.dirty) > 0 && u.marking == 0 && now >= u.screen.markAt && err == nil {
+		if u.run.Scenario.SDK.enabled() {
+			u.screen.markAt = now + marksApart
+		}
 		some := u.dirty[:min(len(u.dirty), marksPerRequest)]
 		for _, p := range some {
 			at := &u.places[p]
@@ -84,7 +97,12 @@ func (u *user) tellMarks(b *batch, now time.Duration) (err error) {
 func (u *user) addMarks(b *batch, id uint32, places []int32) {
 	b.acknowledge(id)
 	for _, p := range places {
-		b.mark(u.places[p].id[:], u.places[p].marked)
+		at := &u.places[p]
+		read := at.marked
+		if u.run.Scenario.SDK.enabled() {
+			read = min(read, at.seen)
+		}
+		b.mark(at.id[:], at.marked, read)
 	}
 	u.tally.marks += uint64(len(places))
 }
@@ -229,7 +247,11 @@ func (u *user) arrive(intended, now time.Duration) {
 		u.run.giveUp(fmt.Errorf("%d messages of user %d are queued: the server cannot sustain this rate", dueMax, u.index))
 		return
 	}
-	u.due.push(intended)
+	if u.run.Scenario.SDK.enabled() {
+		u.draft(u.draw(), intended)
+	} else {
+		u.due.push(intended)
+	}
 	u.proceed(now)
 }
 
@@ -264,6 +286,8 @@ func (u *user) compose(b *batch, i uint16) {
 		b.add(&wire.Request{Id: id, Upload: u.uploadOf(s.file)}, 2*requestOverhead)
 	case slotDownload:
 		b.add(&wire.Request{Id: id, Download: &wire.Download{Conversation: u.places[s.file.place].id[:], Media: s.file.media}}, requestOverhead)
+	case slotWatch:
+		b.add(&wire.Request{Id: id, Watch: &wire.Watch{Conversations: [][]byte{u.places[u.screen.open].id[:]}}}, requestOverhead)
 	case slotPresence:
 		q := u.presenceOf(s.place)
 		b.add(&wire.Request{Id: id, Presence: q}, 32*len(q.Users))

@@ -12,12 +12,14 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
+	"github.com/parleychat/parley/auth"
 	ports "github.com/parleychat/parley/internal/child"
 )
 
@@ -27,6 +29,7 @@ type ServerOptions struct {
 	Data       string   // folder; empty means a temporary one, removed by Stop
 	Parent     string   // of a temporary one; empty means that of all temporary files
 	Arguments  []string // of serve, besides those that Chat needs
+	TLS        bool     // serve with a self-signed certificate
 }
 
 // Server is a server in a process of its own, a child of this one.
@@ -40,6 +43,8 @@ type Server struct {
 	exited    chan struct{} // closed when the process is gone
 	past      usage         // of the processes before it
 	peak      uint64        // the most bytes that one of those had resident
+
+	certificate []byte // PEM; nil without TLS
 }
 
 // startMax is how long a server may take until it listens: it may have a log to
@@ -63,6 +68,13 @@ func StartServer(ctx context.Context, o ServerOptions) (*Server, error) {
 	}
 	s.admin = admin
 	arguments := append([]string{"serve", "--dev", "--listen", listen, "--admin-listen", admin, "--data", s.data}, o.Arguments...)
+	if o.TLS {
+		flags, err := s.certify()
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("create a TLS certificate: %w", err), s.removeData())
+		}
+		arguments = append(arguments, flags...)
+	}
 	return s.start(ctx, o.Executable, arguments)
 }
 
@@ -127,7 +139,20 @@ func (s *Server) follow(output io.Reader, listening chan<- struct{}) {
 }
 
 // URL is where clients connect.
-func (s *Server) URL() string { return "ws://" + s.address + "/ws" }
+func (s *Server) URL() string { return s.public("ws", "/ws") }
+
+// access is what clients need for a server that the run has started.
+type access struct {
+	KeyFile     string // signs tokens
+	Certificate []byte
+}
+
+func (s *Server) access() access {
+	if s == nil {
+		return access{}
+	}
+	return access{filepath.Join(s.data, auth.DevelopmentKeyFile), s.certificate}
+}
 
 // Admin is where metrics and profiles are.
 func (s *Server) Admin() string { return "http://" + s.admin }
@@ -228,14 +253,6 @@ func (s *Server) pid() int {
 
 // flushesMetric is the server's count of heads written as segments.
 const flushesMetric = "parley_engine_flushes_total"
-
-// flushes asks the server's metrics; -1 where they do not say.
-func (s *Server) flushes(ctx context.Context) float64 {
-	if n, ok := s.metrics(ctx)[flushesMetric]; ok {
-		return n
-	}
-	return -1
-}
 
 // metrics are all that the server tells, those of several gateways added up. They
 // are none where it tells nothing.

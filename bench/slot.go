@@ -29,6 +29,7 @@ const (
 	slotUpload
 	slotDownload
 	slotPresence
+	slotWatch
 )
 
 // slotsMax bounds the requests of one user that wait for a reply.

@@ -32,7 +32,7 @@ func loopbackSources(server string, part int) []net.IP {
 
 // dialOptions say who connects, and from where.
 func (u *user) dialOptions() client.DialOptions {
-	o := client.DialOptions{Token: u.token}
+	o := client.DialOptions{Token: u.token, TLS: u.run.trust}
 	if from := u.run.Sources; len(from) > 0 {
 		o.LocalAddr = &net.TCPAddr{IP: from[int(u.index)%len(from)]}
 	}

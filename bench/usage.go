@@ -9,12 +9,12 @@ import (
 // usage is what the machine and the two processes have used so far.
 type usage struct {
 	at          time.Time
-	harness     time.Duration // CPU
-	server      time.Duration // CPU; 0 without a server of ours
-	machine     time.Duration // CPU of everybody
-	written     uint64        // bytes that the server gave to its disk
-	flushes     float64       // of the server's heads; -1 where unknown
-	allocations uint64        // of the harness
+	harness     time.Duration      // CPU
+	server      time.Duration      // CPU; 0 without a server of ours
+	machine     time.Duration      // CPU of everybody
+	written     uint64             // bytes that the server gave to its disk
+	metrics     map[string]float64 // of the server; nil where unknown
+	allocations uint64             // of the harness
 	way         map[string]*stageTimes
 	pid         int // of the server that way is of
 }
@@ -40,7 +40,7 @@ func (s *Server) usage(ctx context.Context) (usage, error) {
 	if sample[0].Value.Kind() == metrics.KindUint64 {
 		u.allocations = sample[0].Value.Uint64()
 	}
-	u.flushes = s.flushes(ctx)
+	u.metrics = s.metrics(ctx)
 	u.pid, u.way = s.pid(), s.way(ctx)
 	return u, nil
 }

@@ -61,7 +61,11 @@ func machineCPU() (time.Duration, error) {
 }
 
 func processCPU(pid int) (time.Duration, error) {
-	name := fmt.Sprintf("/proc/%d/stat", pid)
+	return statCPU(fmt.Sprintf("/proc/%d/stat", pid))
+}
+
+// statCPU reads the CPU time in the stat file of a process or thread.
+func statCPU(name string) (time.Duration, error) {
 	b, err := os.ReadFile(name)
 	if err != nil {
 		return 0, err

@@ -73,7 +73,8 @@ type user struct {
 	markRequests int           // since the last reply to such a request
 	firstMarked  time.Duration // when the first of them was sent
 
-	tally tally
+	screen screen // only with Scenario.SDK
+	tally  tally
 
 	drawn []int32         // places to which he writes next
 	near  []*conversation // of ahead
@@ -96,13 +97,14 @@ type tally struct {
 	connections             uint64
 	reads, read             uint64 // wake-ups, and messages in them
 	writes, written         uint64 // and requests in them
+	windowWrites            uint64 // writes inside the measured window
 }
 
 // counts are all but refused, always in the same order.
 func (t *tally) counts() []*uint64 {
 	return []*uint64{
 		&t.acknowledged, &t.delivered, &t.messages, &t.marks, &t.marksTold, &t.pushesLost, &t.caughtUp, &t.connections,
-		&t.reads, &t.read, &t.writes, &t.written, &t.filesPut, &t.filesGot, &t.wondered,
+		&t.reads, &t.read, &t.writes, &t.written, &t.filesPut, &t.filesGot, &t.wondered, &t.windowWrites,
 	}
 }
 
@@ -205,6 +207,7 @@ func (u *user) open(conn *client.Conn) {
 	defer u.mu.Unlock()
 	u.conn, u.pushes, u.marking, u.retries = conn, 0, 0, u.retries[:0]
 	u.tally.connections++
+	u.screen.watched = false
 	u.forgetMarks()
 	for i := range u.slots {
 		switch u.slots[i].kind {
@@ -283,7 +286,9 @@ func (u *user) ended(ctx context.Context, err error) bool {
 }
 
 // idle reports whether nothing keeps him from leaving.
-func (u *user) idle() bool { return u.inFlight+u.fetching+u.due.len()+len(u.dirty) == 0 }
+func (u *user) idle() bool {
+	return u.inFlight+u.fetching+u.screen.drafts+u.due.len()+len(u.dirty) == 0
+}
 
 // underWay counts what he waits for, and the messages that he lacks.
 func (u *user) underWay() (n uint64) {
@@ -292,7 +297,7 @@ func (u *user) underWay() (n uint64) {
 	if !u.living {
 		return 0
 	}
-	n = uint64(u.inFlight + u.fetching + u.due.len() + len(u.dirty) + u.marking)
+	n = uint64(u.inFlight + u.fetching + u.screen.drafts + u.due.len() + len(u.dirty) + u.marking)
 	if u.conn == nil || u.dropped || u.syncing || u.syncDue {
 		n++
 	}

@@ -1,6 +1,7 @@
 package sockets
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -28,6 +29,8 @@ type clients struct {
 	run     uint64 // in every body
 	pool    []byte // that bodies are taken from
 	server  unix.SockaddrInet4
+	trust   *tls.Config // nil without TLS
+	plain   []byte      // the last read, decrypted
 
 	all           []client
 	conversations []conversation
@@ -91,6 +94,7 @@ type client struct {
 	marked   time.Duration // when the oldest unconfirmed receipt was sent
 	in, out  []byte        // the rest of a frame, and what the kernel did not take
 	token    string
+	tunnel   *tunnel // nil without TLS
 }
 
 type state uint8
@@ -150,6 +154,7 @@ func (c *clients) prepare() (err error) {
 		c.Patience = 20 * time.Second
 	}
 	c.random = rand.New(rand.NewPCG(c.Seed, uint64(c.First)))
+	c.trust = Trust(c.Certificate)
 	c.run = rand.Uint64()
 	c.pool, c.handed.Message = newPool(), new(wire.Message)
 	c.marks.Acknowledge = &wire.Acknowledge{Marks: []*wire.Mark{{}}}
@@ -251,10 +256,26 @@ func (c *clients) hearAll() {
 		if u.state == away {
 			c.queue(u)
 		} else if u.fd != 0 {
+			c.setLowWater(u)
 			_ = c.poll.watch(change, int(u.fd), c.interest(u), u.number, u.turn)
 			c.touch(u)
 		}
 	}
+}
+
+// rareBytes is how much a rare reader lets the kernel collect.
+const rareBytes = 16_000
+
+// setLowWater has the kernel wake a rare reader only for rareBytes, until the load ends.
+func (c *clients) setLowWater(u *client) {
+	if !c.Rare || !c.slow(u) {
+		return
+	}
+	bytes := rareBytes
+	if c.hearing {
+		bytes = 1
+	}
+	_ = unix.SetsockoptInt(int(u.fd), unix.SOL_SOCKET, unix.SO_RCVLOWAT, bytes)
 }
 
 // sendAway ends the connections of the deaf ones.

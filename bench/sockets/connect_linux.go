@@ -73,6 +73,9 @@ func (c *clients) open(u *client) {
 	}
 	c.dialing++
 	u.fd, u.state, u.full = int32(fd), shaking, true
+	if c.trust != nil {
+		u.tunnel = newTunnel(c.trust)
+	}
 	u.out = append(u.out[:0], "GET /ws HTTP/1.1\r\nHost: "+c.Address+"\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: "+key+"\r\nSec-WebSocket-Protocol: "+wire.Binary.String()+
 		"\r\nAuthorization: Bearer "+u.token+"\r\n\r\n"...)
@@ -145,6 +148,7 @@ func (c *clients) shake(u *client, b []byte) (rest []byte) {
 func (c *clients) enter(u *client) {
 	u.state, u.refusals, u.pushes, u.comes = in, 0, 0, 0
 	c.in++
+	c.setLowWater(u)
 	c.moved, c.lastIn = c.now, c.now
 	if u.talk.made && c.Serves == Chat {
 		u.pulling, u.asks = false, c.Receipts && c.sends(u)
@@ -163,6 +167,10 @@ func (c *clients) enter(u *client) {
 // lose ends a connection, or sees that it has ended.
 func (c *clients) lose(u *client) {
 	_ = unix.Close(int(u.fd))
+	if u.tunnel != nil {
+		u.tunnel.stop()
+		u.tunnel = nil
+	}
 	switch u.state {
 	case shaking:
 		c.dialing--

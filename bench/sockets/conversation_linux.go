@@ -68,7 +68,7 @@ func (c *clients) sends(u *client) bool { return u.number == u.talk.first }
 func (c *clients) slow(u *client) bool { return int(u.number)%c.Members >= c.Members-c.Deaf }
 
 // deaf reports whether a client does not read now.
-func (c *clients) deaf(u *client) bool { return !c.hearing && c.slow(u) }
+func (c *clients) deaf(u *client) bool { return !c.hearing && !c.Rare && c.slow(u) }
 
 // advance looks how far a conversation is done. Who sends may go on then.
 func (c *clients) advance(t *conversation) {

@@ -26,6 +26,8 @@ type Options struct {
 	Serves  string // Frames, Requests or Chat
 	Keys    string // of Chat: the file of the key that tokens are signed with
 
+	Certificate []byte // of the server, as PEM; enables TLS
+
 	First   int // number of the first user; the first of all is 0
 	Users   int
 	Members int  // of each conversation; the first of them sends
@@ -46,6 +48,7 @@ type Options struct {
 	Together bool          // requests that are ready together go in one WebSocket message
 	Deaf     int           // so many members of each conversation, the last ones, never read
 	Away     bool          // the deaf ones are not even connected while there is load
+	Rare     bool          // the deaf ones do read, whenever rareBytes are waiting
 
 	Dialing  int  // handshakes under way at once; 0 is no bound
 	Heedless bool // who is refused or lost comes back at once, whatever he was told
@@ -109,6 +112,7 @@ type Tally struct {
 	Receipts     uint64 // receipts that recipients sent
 	Frames       uint64 // replies, pushes and the like that came
 	Reads        uint64 // that brought them
+	Writes       uint64 // to sockets
 
 	Lost    uint64 // connections that the server ended
 	Turned  uint64 // handshakes refused with a word when to come back

@@ -10,7 +10,7 @@ import (
 // read takes what a connection has.
 func (c *clients) read(u *client) {
 	c.now = time.Since(c.began)
-	b, err := c.input.read(u.fd, u.in)
+	b, err := c.receive(u)
 	if err != nil {
 		c.dropped(u)
 		return
@@ -52,7 +52,7 @@ func (c *clients) frame(u *client, h wire.Header, payload []byte) {
 		if err != nil || !code.Retry() {
 			c.flaws.add(disconnected, "user %d: closed with %v, %q", u.number, code, reason)
 		}
-		_, _ = send(u.fd, appendMasked(nil, wire.OpClose, payload, c.mask())) // he is going anyhow
+		_, _, _ = c.transmit(u, appendMasked(nil, wire.OpClose, payload, c.mask())) // he is going anyhow
 		c.dropped(u)
 	default:
 		if c.Serves == Chat && c.room == nil && h.Fin && len(payload) > 0 {

@@ -29,16 +29,13 @@ func (c *clients) flush(u *client) {
 	if u.state == in {
 		c.say(u)
 	}
-	if len(c.output) == 0 {
-		return
-	}
-	rest, err := send(u.fd, c.output)
+	rest, full, err := c.transmit(u, c.output)
 	if err != nil {
 		c.dropped(u)
 		return
 	}
 	u.out = keep(u.out, rest)
-	if len(rest) > 0 {
+	if full {
 		u.full = true
 		_ = c.poll.watch(change, int(u.fd), c.interest(u), u.number, u.turn)
 	}

@@ -31,7 +31,7 @@ Shapes:
   connect    all clients connect, are reset, and reconnect
   spread     pairs of users with one message in flight
   pipelined  pairs of users with many messages in flight
-  fanout     groups of 500
+  fanout     groups of 500, or of --members
   channel    one channel that all users follow
   room       one room, whose viewers make the SDK's requests and write 20 messages/s
 
@@ -65,6 +65,9 @@ in order, or if a connection was lost unexpectedly.`,
 	flags.IntVar(&o.Size, "size", 200, "message body size in bytes")
 	flags.BoolVar(&o.Together, "together", false, "batch requests into one WebSocket message, as the SDKs do")
 	flags.IntVar(&o.Deaf, "deaf", 0, "slow consumers per group, who read nothing until the load ends; adds a run without them for comparison")
+	flags.IntVar(&o.RareReaders, "rare-readers", 0, "members per group who read only when 16 kB are waiting, which leaves the CPU to the server")
+	flags.IntVar(&o.Members, "members", 0, "members per group of the fanout shape (default 500)")
+	flags.BoolVar(&o.TLS, "tls", false, "connect with TLS; the server gets a self-signed certificate")
 	flags.DurationVar(&o.Marks, "marks", 0, "group members send receipts about this long after a message (default: never)")
 	flags.StringVar(&o.Trouble, "trouble", "", "fault to inject after the warm-up: "+strings.Join(bench.Troubles, ", "))
 	flags.BoolVar(&o.Heedless, "heedless", false, "clients reconnect without backoff, ignoring retry delays")

@@ -22,6 +22,7 @@ type runFlags struct {
 	data, json, html string
 	server           string
 	serve            []string
+	tls              bool
 	duration         time.Duration
 	others           othersFlags
 }
@@ -44,6 +45,7 @@ Exits with status 1 if an acknowledged message was lost, duplicated, reordered o
 altered, or if a count was wrong. The report lists the violations, and the server's
 data directory is kept.`, strings.Join(bench.Scenarios(), ", ")),
 		Example: `  parley bench run peak
+  parley bench run everyday --tls
   parley bench run seed-day --duration 2m --html day.html
   parley bench run office.yaml --url ws://127.0.0.1:8080/ws`,
 		Args: exactly(1, "a scenario: "+strings.Join(bench.Scenarios(), ", ")+", or a file"),
@@ -63,6 +65,7 @@ data directory is kept.`, strings.Join(bench.Scenarios(), ", ")),
 	flags.StringVar(&f.data, "data", "", "data directory of the started server (default: temporary)")
 	flags.StringVar(&f.server, "server", "", "parley program to start as the server, such as an older release (default: this program)")
 	flags.StringArrayVar(&f.serve, "serve", nil, "extra flag for the started server, such as --serve=--seal-after=48h (repeatable)")
+	flags.BoolVar(&f.tls, "tls", false, "connect with TLS; the started server gets a self-signed certificate")
 	flags.DurationVar(&f.duration, "duration", 0, "measurement time (default: the scenario's duration)")
 	flags.StringVar(&o.Profiles, "profiles", "", "directory for pprof CPU profiles of the started server and the load generator")
 	flags.StringVar(&f.json, "json", "", "write the JSON report to this file; - prints it instead of the text report")
@@ -74,6 +77,9 @@ data directory is kept.`, strings.Join(bench.Scenarios(), ", ")),
 func benchRun(cmd *cobra.Command, o bench.RunOptions, f *runFlags) error {
 	if o.URL != "" && (f.data != "" || f.server != "" || o.Profiles != "" || len(f.serve) > 0) {
 		return fmt.Errorf("%w: --data, --serve, --server and --profiles cannot be combined with --url", errUsage)
+	}
+	if o.URL != "" && f.tls {
+		return fmt.Errorf("%w: --tls cannot be combined with --url; use a wss:// URL", errUsage)
 	}
 	if err := f.others.check(); err != nil {
 		return err
@@ -122,7 +128,7 @@ func startBenchServer(ctx context.Context, o *bench.RunOptions, f *runFlags) err
 		arguments = append(arguments, "--gateways", strconv.Itoa((n+connectionsMax-1)/connectionsMax))
 	}
 	executable = cmp.Or(f.server, executable)
-	o.Server, err = bench.StartServer(ctx, bench.ServerOptions{Executable: executable, Data: f.data, Arguments: append(arguments, f.serve...)})
+	o.Server, err = bench.StartServer(ctx, bench.ServerOptions{Executable: executable, Data: f.data, TLS: f.tls, Arguments: append(arguments, f.serve...)})
 	if err == nil && o.Progress != nil {
 		fmt.Fprintf(o.Progress, "server: %s, profiles at %s/debug/pprof/\n", o.Server.URL(), o.Server.Admin())
 	}
