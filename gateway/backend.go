@@ -21,7 +21,7 @@ type Backend interface {
 
 	// Submit takes the requests that one read of a session brought, in order. It
 	// neither waits nor keeps anything: requests are borrowed until it returns. Every
-	// request is answered exactly once by Server.Reply.
+	// request is answered exactly once by Server.Reply. See Options.Pollers for concurrent calls.
 	Submit(session wire.SessionID, who parley.Identity, requests []*wire.Request)
 
 	// Ended says that a session is gone, or with session 0 that none came of an

@@ -4,7 +4,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/wire"
 )
 
 // A push to crowdMin users or more costs mostly its socket writes. Sessions that get such pushes
@@ -24,10 +26,17 @@ const (
 // to few. A stamp that wraps around only makes one push wait.
 type crowdStamp uint16
 
-// alwaysWaits is the stamp of a push to more than crowdSlice users.
-const alwaysWaits crowdStamp = 1
+const (
+	// deferredPush is the stamp of a runs.Deferred push.
+	deferredPush crowdStamp = 1
+	// alwaysWaits is the stamp of a push to more than crowdSlice users.
+	alwaysWaits crowdStamp = 2
+)
 
-func stampFor(users int) crowdStamp {
+func stampFor(users int, but wire.SessionID) crowdStamp {
+	if but == runs.Deferred {
+		return deferredPush
+	}
 	if users < crowdMin {
 		return 0
 	}
@@ -44,7 +53,9 @@ func (c *session) markPushLocked(at crowdStamp) {
 		busy = c.crowdAt != 0 && at-c.crowdAt < crowdStamp(crowdEvery/time.Millisecond)
 		c.crowdAt = at
 	}
-	switch f := &c.server.flusher; {
+	switch f := &c.lane.flusher; {
+	case at == deferredPush:
+		c.deferLocked()
 	case !busy:
 		c.markLocked()
 	case c.dirty:

@@ -12,7 +12,7 @@ import (
 
 func TestOtherWritesGoAheadOfALargeCrowd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, b := newFakeServer(t, Options{Heartbeat: time.Hour})
+		s, b := newFakeServer(t, Options{Heartbeat: time.Hour, Pollers: 1})
 		var viewers []*fake
 		var room []parley.UserID
 		for i := range 2*crowdSlice + 1 {
@@ -23,17 +23,17 @@ func TestOtherWritesGoAheadOfALargeCrowd(t *testing.T) {
 		synctest.Wait()
 		last := viewers[len(viewers)-1]
 
-		wake := s.flusher.wake.Swap(nil) // the test takes the poller's turns
+		wake := s.lanes[0].flusher.wake.Swap(nil) // the test takes the poller's turns
 		s.Push(room, 0, message(1))
-		s.flusher.flush()
+		s.lanes[0].flusher.flush()
 		s.Push(room, 0, message(2))
 		s.Push([]parley.UserID{user("ann")}, 0, message(1))
-		s.flusher.flush()
+		s.lanes[0].flusher.flush()
 		if direct, crowd := ann.got(), last.got(); len(direct) != 1 || len(crowd) != 0 {
 			t.Errorf("after two turns Ann has %v and the last viewer %v; want only Ann's message", direct, crowd)
 		}
 
-		s.flusher.start(*wake)
+		s.lanes[0].flusher.start(*wake)
 		time.Sleep(crowdEvery)
 		synctest.Wait()
 		for i, v := range viewers {

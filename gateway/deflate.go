@@ -134,7 +134,7 @@ func (c *session) compress(w sealed) sealed {
 		return w
 	}
 	before := len(w.bytes())
-	w = c.server.deflater.shrink(w, c.protocol.Opcode())
+	w = c.lane.deflater.shrink(w, c.protocol.Opcode())
 	if saved := before - len(w.bytes()); saved > 0 {
 		c.written(saved)
 		c.server.counters.compressed.Add(1)
@@ -226,7 +226,7 @@ func (f *inflater) read(limit int) error {
 // session ends for it.
 func (c *session) inflate(frame *wire.Frame) bool {
 	s := c.server
-	payload, err := s.inflater.inflate(frame.Payload, s.options.FrameMax)
+	payload, err := c.lane.inflater.inflate(frame.Payload, s.options.FrameMax)
 	if err == nil && frame.Opcode == wire.OpText && !utf8.Valid(payload) {
 		err = errText
 	}

@@ -39,7 +39,7 @@ func (s *Server) ReplyEncoded(session wire.SessionID, items []byte) error {
 // PushEncoded is Push with one or more encoded messages.
 func (s *Server) PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error {
 	var e translation
-	n, count, at := runs.Count(items), uint64(0), stampFor(len(to))
+	n, count, at := runs.Count(items), uint64(0), stampFor(len(to), but)
 	for _, user := range to {
 		for _, c := range s.registry.of(user) {
 			if c.id == but {

@@ -44,18 +44,20 @@ func newFakeServer(t testing.TB, o Options) (*Server, *backend) {
 	t.Helper()
 	s := New(quiet(o))
 	b := newBackend(s)
-	asked := make(chan struct{}, 2) // start wakes once without being asked, and nobody takes the last
-	s.loops.Go(func() {             // as the poller does
-		for {
-			select {
-			case <-s.context.Done():
-				return
-			case <-asked:
-				s.flusher.flush()
+	for _, l := range s.lanes {
+		asked := make(chan struct{}, 2) // start wakes once without being asked, and nobody takes the last
+		s.loops.Go(func() {             // as the poller does
+			for {
+				select {
+				case <-s.context.Done():
+					return
+				case <-asked:
+					l.flusher.flush()
+				}
 			}
-		}
-	})
-	s.flusher.start(func() { asked <- struct{}{} })
+		})
+		l.flusher.start(func() { asked <- struct{}{} })
+	}
 	s.start(b)
 	return s, b
 }

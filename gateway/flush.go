@@ -22,6 +22,8 @@ type flusher struct {
 	asked atomic.Bool            // it will
 	due   atomic.Int64           // when it was asked to, as timing.Now has it
 
+	pending atomic.Bool // sessions were added since the last take; written under mu
+
 	// Owned by the poller.
 	list                []*session
 	listDue, crowdedDue time.Duration // since when those in the list are due, and those of a crowd there
@@ -49,6 +51,9 @@ func (f *flusher) start(wake func()) {
 // add puts a session in the list. Its lock is held.
 func (f *flusher) add(c *session) {
 	f.mu.Lock()
+	if len(f.dirty) == 0 {
+		f.pending.Store(true)
+	}
 	f.dirty = append(f.dirty, c)
 	f.mu.Unlock()
 }
@@ -58,6 +63,7 @@ func (f *flusher) addCrowd(c *session) {
 	f.mu.Lock()
 	if len(f.crowd) == 0 {
 		f.first = timing.Now()
+		f.pending.Store(true)
 	}
 	f.crowd = append(f.crowd, c)
 	f.mu.Unlock()
@@ -69,6 +75,7 @@ func (f *flusher) take() (more bool) {
 	clear(f.list)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.pending.Store(false)
 	f.list, f.dirty = f.dirty, f.list[:0]
 	if f.next == len(f.pass) {
 		f.startPassLocked()
@@ -130,7 +137,13 @@ func (f *flusher) waits() bool {
 
 // Flush ends a batch of replies and pushes: what has gathered is written now.
 // Without it, it is written within a quarter of a second.
-func (s *Server) Flush() { s.flusher.ask() }
+func (s *Server) Flush() {
+	for _, l := range s.lanes {
+		if l.flusher.pending.Load() {
+			l.flusher.ask()
+		}
+	}
+}
 
 // ask has the poller flush.
 func (f *flusher) ask() {
@@ -147,7 +160,7 @@ func (f *flusher) ask() {
 func (c *session) markLocked() {
 	if !c.dirty {
 		c.dirty = true
-		c.server.flusher.add(c)
+		c.lane.flusher.add(c)
 	}
 }
 
@@ -162,8 +175,8 @@ func (c *session) flush(began time.Duration) (now time.Duration) {
 	}
 	w = c.compress(w)
 	c.conn.write(w.bytes())
-	c.server.counters.wrote(w.frames, len(w.bytes()))
-	now = c.server.passages.wrote(c, w.frames, w.due, began)
+	c.lane.wrote(w.frames, len(w.bytes()))
+	now = c.lane.passages.wrote(c, w.frames, w.due, began)
 	c.endWrite(w)
 	return now
 }
@@ -201,7 +214,7 @@ func (c *session) startWrite() (sealed, bool) {
 
 // dueLocked is since when the session could have been written.
 func (c *session) dueLocked() time.Duration {
-	f := &c.server.flusher
+	f := &c.lane.flusher
 	switch {
 	case c.due > 0:
 		return c.due
@@ -246,7 +259,7 @@ func (c *session) endWrite(w sealed) {
 	defer c.mu.Unlock()
 	if c.state == closing {
 		c.markLocked() // to finish
-		c.server.Flush()
+		c.lane.flusher.ask()
 	}
 	if c.backlog > 0 {
 		c.server.heart.watch(c, c.turn)
@@ -265,7 +278,7 @@ func (c *session) written(n int) {
 	}
 	c.mu.Unlock()
 	if wake {
-		c.server.Flush()
+		c.lane.flusher.ask()
 	}
 }
 

@@ -41,13 +41,14 @@ type event struct {
 type eventKind uint8
 
 const (
-	eventBeat   eventKind = iota // heartbeat
-	eventSilent                  // was nothing heard for too long?
-	eventCheck                   // tell the count of pushes
-	eventSlow                    // is that write still not read?
-	eventLinger                  // the close frame has had its time
-	eventExpiry                  // the token expires, or is about to
-	eventForget                  // the user may have no session any more
+	eventBeat     eventKind = iota // heartbeat
+	eventSilent                    // was nothing heard for too long?
+	eventCheck                     // tell the count of pushes
+	eventSlow                      // is that write still not read?
+	eventLinger                    // the close frame has had its time
+	eventExpiry                    // the token expires, or is about to
+	eventForget                    // the user may have no session any more
+	eventDeferred                  // deferred pushes are due
 )
 
 func newHeart(s *Server) *heart {
@@ -150,6 +151,8 @@ func (h *heart) happen(e event) {
 		c.hangUp()
 	case eventExpiry:
 		h.expire(c)
+	case eventDeferred:
+		c.deferredDue()
 	case eventForget:
 		h.server.registry.forget(c)
 	}

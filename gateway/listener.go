@@ -275,7 +275,7 @@ func (l *Listener) enqueue(conn net.Conn) {
 	c := &accepted{TCPConn: tcp, listener: l}
 	if descriptorOf(tcp) >= l.descriptors {
 		l.counters.descriptors.Add(1)
-		c.refusal = again(http.StatusServiceUnavailable, "too many connections")
+		c.refusal = again(http.StatusServiceUnavailable, "too many connections: the server is low on file descriptors")
 		if !l.hears(c) {
 			_ = c.Close()
 			return

@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -89,8 +90,11 @@ func (b *backend) Ended(session wire.SessionID, _ parley.Identity, _ parley.Devi
 	b.ended[session]++
 }
 
-// quiet options log nothing.
+// quiet options log nothing, and take the number of pollers from the environment as the server does.
 func quiet(o Options) Options {
+	if o.Pollers == 0 {
+		o.Pollers, _ = strconv.Atoi(os.Getenv("PARLEY_POLLERS"))
+	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}

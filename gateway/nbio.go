@@ -17,7 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/timing"
 )
 
-// poller is nbio's epoll loop: one goroutine that reads all sockets and calls
+// poller is nbio's epoll loop: one goroutine that reads the sockets of a lane and calls
 // their sessions.
 //
 // nbio names a connection by its file descriptor, in its table and in the events
@@ -41,6 +41,7 @@ import (
 // Never with Writev, which drops what the kernel does not take.
 type poller struct {
 	server *Server
+	lane   *lane
 	engine *nbio.Engine
 	bell   *nbio.Conn      // this end of the pair
 	ring   net.Conn        // the other
@@ -85,8 +86,8 @@ func init() { logging.SetLogger(nbioLogger{}) }
 
 // openPoller starts the loop and waits until it runs: an engine that is stopped
 // before that never ends.
-func openPoller(s *Server) (*poller, error) {
-	p := &poller{server: s}
+func openPoller(s *Server, l *lane) (*poller, error) {
+	p := &poller{server: s, lane: l}
 	if err := p.makeBell(); err != nil {
 		return nil, err
 	}
@@ -196,7 +197,7 @@ func (p *poller) post(t task) bool {
 	}
 	p.tasks = append(p.tasks, t)
 	if !p.rung.Swap(true) {
-		p.server.input.Waking(timing.Now())
+		p.lane.input.Waking(timing.Now())
 		// A byte always fits: one is on its way at most. It fails only when the
 		// poller has been stopped, and then stop does what is left.
 		_, _ = p.ring.Write([]byte{1})
@@ -218,7 +219,7 @@ func (p *poller) work() {
 	tasks := p.tasks
 	p.tasks, p.spare = p.spare[:0], nil
 	p.rung.Store(false)
-	p.server.input.Woken()
+	p.lane.input.Woken()
 	p.mu.Unlock()
 	for _, t := range tasks {
 		p.do(t)
@@ -243,9 +244,9 @@ func (p *poller) do(t task) {
 	case taskEnded:
 		t.conn.ended()
 	case taskFlush:
-		p.server.flusher.flush()
+		p.lane.flusher.flush()
 	case taskBarrier:
-		p.server.counters.pollerThread.CompareAndSwap(0, thisThread()) // the first task; the poller keeps its thread
+		p.lane.thread.CompareAndSwap(0, thisThread()) // the first task; the poller keeps its thread
 		close(t.done)
 	}
 }
@@ -267,9 +268,9 @@ func (p *poller) join(t task) {
 		return
 	}
 	t.conn.session.open(t.conn)
-	p.server.passages.reading = timing.Now()
+	p.lane.passages.reading = timing.Now()
 	t.conn.begin(t.buffered)
-	p.server.Flush()
+	p.lane.flusher.ask()
 }
 
 func onWritten(c *nbio.Conn, _ []byte, n int) {

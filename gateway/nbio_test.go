@@ -25,7 +25,7 @@ import (
 // connection that was closed while its event waits in the poller's batch. The
 // event must not end the newcomer.
 func TestNewcomerSurvivesItsPredecessor(t *testing.T) {
-	s, b, addr := newServer(t, Options{})
+	s, b, addr := newServer(t, Options{Pollers: 1})
 	answer := b.submit
 	entered, leave := make(chan struct{}), make(chan struct{})
 	b.submit = func(session wire.SessionID, who parley.Identity, requests []*wire.Request) {
@@ -44,7 +44,7 @@ func TestNewcomerSurvivesItsPredecessor(t *testing.T) {
 	<-entered // The poller is held. What happens now is one batch, in this order:
 	gate.request(getState(2))
 	time.Sleep(20 * time.Millisecond)
-	s.poller.post(task{kind: taskBarrier, done: make(chan struct{})}) // the bell
+	s.lanes[0].poller.post(task{kind: taskBarrier, done: make(chan struct{})}) // the bell
 	time.Sleep(20 * time.Millisecond)
 	_ = old.conn.(*net.TCPConn).SetLinger(0)
 	old.conn.Close()
@@ -58,7 +58,7 @@ func TestNewcomerSurvivesItsPredecessor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.poller.adopt(newcomer, c, nil); err != nil {
+	if err := s.lanes[0].poller.adopt(newcomer, c, nil); err != nil {
 		t.Fatal(err)
 	}
 	leave <- struct{}{}
@@ -67,7 +67,7 @@ func TestNewcomerSurvivesItsPredecessor(t *testing.T) {
 	if got := nbioOf(s, "fresh").conn.Hash(); got != predecessor.Hash() {
 		t.Fatalf("the newcomer has descriptor %d, its predecessor had %d: nothing was tested", got, predecessor.Hash())
 	}
-	s.poller.barrier() // the batch is over
+	s.lanes[0].poller.barrier() // the batch is over
 	client.request(getState(1))
 	client.answer(1)
 }

@@ -22,6 +22,11 @@ type Options struct {
 	// limit of the process. Default 16,000.
 	SessionsMax int
 
+	// Pollers is the number of threads that read and write sockets, at most 32. All sessions of a
+	// user share one. With several, Backend.Submit and Backend.Ended are called concurrently for
+	// different users. Default 1.
+	Pollers int
+
 	// UserSessionsMax bounds the sessions of one user; past it a handshake is
 	// refused with 429. Default 16.
 	UserSessionsMax int
@@ -134,6 +139,7 @@ const (
 
 func (o Options) withDefaults() Options {
 	o.SessionsMax = cmp.Or(o.SessionsMax, 16_000)
+	o.Pollers = min(max(o.Pollers, 1), pollersMax)
 	o.UserSessionsMax = cmp.Or(o.UserSessionsMax, 16)
 	o.HandshakesMax = cmp.Or(o.HandshakesMax, 256)
 	o.HandshakesWaitingMax = cmp.Or(o.HandshakesWaitingMax, 4096)

@@ -103,7 +103,15 @@ func (p *passages) stats() Stages {
 // ReadBefore finds the read of a session that brought what the backend was given at a
 // moment. It is false where that is not known any more.
 func (s *Server) ReadBefore(session wire.SessionID, given time.Duration) (Read, bool) {
-	p := &s.passages
+	for _, l := range s.lanes {
+		if r, ok := l.passages.readBefore(session, given); ok {
+			return r, true
+		}
+	}
+	return Read{}, false
+}
+
+func (p *passages) readBefore(session wire.SessionID, given time.Duration) (Read, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for n := p.reads.First(func(r *Read) bool { return r.Decoded > given }) - 1; ; n-- {
@@ -122,15 +130,30 @@ func (s *Server) ReadBefore(session wire.SessionID, given time.Duration) (Read, 
 // written nothing since are not in it, nor those that came later. It is false where not all
 // writes since then are remembered.
 func (s *Server) WritesAfter(users []parley.UserID, from, to time.Duration) ([]Write, bool) {
+	byLane := make(map[*lane][]parley.UserID)
+	for _, u := range users {
+		l := s.laneOf(u)
+		byLane[l] = append(byLane[l], u)
+	}
+	list, all := []Write{}, true
+	for l, users := range byLane {
+		writes, whole := l.passages.writesAfter(users, from, to)
+		list, all = append(list, writes...), all && whole
+	}
+	slices.SortFunc(list, func(a, b Write) int { return cmp.Compare(a.Left, b.Left) })
+	return list, all
+}
+
+func (p *passages) writesAfter(users []parley.UserID, from, to time.Duration) ([]Write, bool) {
 	wanted, found := make(map[parley.UserID]bool, len(users)), make(map[wire.SessionID]*carrier)
 	var initials [256]bool // of their ids, which are random: most writes need no closer look
 	for _, u := range users {
 		wanted[u], initials[u[0]] = true, true
 	}
-	next, newest, all := s.passages.since(from)
+	next, newest, all := p.since(from)
 	for all && next <= newest {
 		end := min(next+writesChunk, newest+1)
-		all = s.passages.look(next, end, func(w *passed) {
+		all = p.look(next, end, func(w *passed) {
 			if initials[w.user[0]] && wanted[w.user] && w.admitted < to {
 				c := found[w.session]
 				if c == nil {
@@ -147,7 +170,6 @@ func (s *Server) WritesAfter(users []parley.UserID, from, to time.Duration) ([]W
 	for _, c := range found {
 		list = append(list, c.Write)
 	}
-	slices.SortFunc(list, func(a, b Write) int { return cmp.Compare(a.Left, b.Left) })
 	return list, all
 }
 

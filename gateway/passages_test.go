@@ -28,7 +28,7 @@ func TestWritesAfter(t *testing.T) {
 	} {
 		s := New(quiet(Options{}))
 		for _, w := range c.writes {
-			s.passages.writes.Add(w)
+			s.laneOf(w.user).passages.writes.Add(w)
 		}
 		if got, whole := s.WritesAfter([]parley.UserID{ann, bob}, 100, 200); !whole || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %+v, %v; want %+v", c.name, got, whole, c.want)
@@ -40,7 +40,7 @@ func TestWritesAfter(t *testing.T) {
 func TestWritesAreForgotten(t *testing.T) {
 	s := New(quiet(Options{}))
 	for i := range time.Duration(writesMax + 100) {
-		s.passages.writes.Add(passed{session: 1, user: user("ann"), began: 10 * i, left: 10*i + 5})
+		s.laneOf(user("ann")).passages.writes.Add(passed{session: 1, user: user("ann"), began: 10 * i, left: 10*i + 5})
 	}
 	for _, c := range []struct {
 		from  time.Duration
@@ -56,7 +56,7 @@ func TestWritesAreForgotten(t *testing.T) {
 func TestReadBefore(t *testing.T) {
 	s := New(quiet(Options{}))
 	for i := range time.Duration(readsMax + 100) {
-		s.passages.reads.Add(Read{Session: wire.SessionID(i % 10), Decoded: 10 * i})
+		s.laneOf(user("ann")).passages.reads.Add(Read{Session: wire.SessionID(i % 10), Decoded: 10 * i})
 	}
 	for _, c := range []struct {
 		session wire.SessionID
@@ -76,8 +76,8 @@ func BenchmarkPassages(b *testing.B) {
 	requests := []*wire.Request{{Send: &wire.Send{}}}
 	now := time.Duration(0)
 	for b.Loop() {
-		s.passages.read(c, requests)
-		now = s.passages.wrote(c, 2, now, now)
+		s.lanes[0].passages.read(c, requests)
+		now = s.lanes[0].passages.wrote(c, 2, now, now)
 	}
 }
 
@@ -86,7 +86,7 @@ func BenchmarkPassages(b *testing.B) {
 func BenchmarkWritesAfter(b *testing.B) {
 	s := New(quiet(Options{}))
 	for i := range time.Duration(writesMax) {
-		s.passages.writes.Add(passed{session: wire.SessionID(i % 1000), user: parley.UserID{byte(i), byte(i >> 8)}, began: 10 * i, left: 10*i + 5})
+		s.lanes[0].passages.writes.Add(passed{session: wire.SessionID(i % 1000), user: parley.UserID{byte(i), byte(i >> 8)}, began: 10 * i, left: 10*i + 5})
 	}
 	users := []parley.UserID{{1}, {2}}
 	for b.Loop() {

@@ -59,6 +59,6 @@ func (b *readBatch) handle() {
 func (d *socketData) handle() {
 	c := d.conn.session
 	defer c.guard()
-	c.server.passages.reading = d.began
+	c.lane.passages.reading = d.began
 	d.conn.received(d.data)
 }

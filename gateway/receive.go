@@ -18,7 +18,7 @@ func (c *session) received(b []byte) {
 		c.heard.Store(tick)
 	}
 	c.now = time.Since(c.server.began)
-	c.server.gathered = c.server.gathered[:0]
+	c.lane.gathered = c.lane.gathered[:0]
 	if c.partial != nil {
 		c.partial.B = append(c.partial.B, b...)
 		b = c.partial.B
@@ -28,7 +28,7 @@ func (c *session) received(b []byte) {
 	c.keep(rest)
 	if c.answered {
 		c.answered = false
-		c.server.Flush()
+		c.lane.flusher.ask()
 	}
 }
 
@@ -147,28 +147,26 @@ func (c *session) message(frame wire.Frame, size int) {
 		c.refuseRequests(requests, parley.Overloaded)
 		return
 	}
-	if len(s.gathered)+len(requests) > wire.RequestsPerFrameMax {
+	if len(c.lane.gathered)+len(requests) > wire.RequestsPerFrameMax {
 		c.submitGathered()
 	}
-	s.gathered = append(s.gathered, requests...)
+	c.lane.gathered = append(c.lane.gathered, requests...)
 }
 
 // decode reads requests, and leaves those alone that have gathered.
 func (c *session) decode(payload []byte) ([]*wire.Request, error) {
-	s := c.server
-	if len(s.gathered) > 0 {
-		return s.decoder.DecodeMore(c.protocol, payload)
+	if len(c.lane.gathered) > 0 {
+		return c.lane.decoder.DecodeMore(c.protocol, payload)
 	}
-	return s.decoder.Decode(c.protocol, payload)
+	return c.lane.decoder.Decode(c.protocol, payload)
 }
 
 // submitGathered gives the backend what has gathered.
 func (c *session) submitGathered() {
-	s := c.server
-	if len(s.gathered) > 0 {
-		c.submit(s.gathered)
-		clear(s.gathered)
-		s.gathered = s.gathered[:0]
+	if len(c.lane.gathered) > 0 {
+		c.submit(c.lane.gathered)
+		clear(c.lane.gathered)
+		c.lane.gathered = c.lane.gathered[:0]
 	}
 }
 
@@ -203,8 +201,8 @@ func (c *session) submit(requests []*wire.Request) {
 		c.unanswered.Add(-int32(len(requests)))
 		return
 	}
-	s.counters.requests.Add(uint64(len(requests)))
-	s.passages.read(c, requests)
+	c.lane.requests.Add(uint64(len(requests)))
+	c.lane.passages.read(c, requests)
 	s.backend.Submit(c.id, c.who, requests)
 }
 

@@ -199,7 +199,7 @@ func (s *Server) Reply(session wire.SessionID, m *wire.ServerMessage) {
 // used again afterwards.
 func (s *Server) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage) {
 	var e *encoding
-	count, at := uint64(0), stampFor(len(to))
+	count, at := uint64(0), stampFor(len(to), but)
 	for _, user := range to {
 		for _, c := range s.registry.of(user) {
 			if c.id == but {

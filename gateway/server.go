@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/shed"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
@@ -18,12 +17,10 @@ type Server struct {
 	options  Options
 	began    time.Time // what meters count from
 	registry *registry
-	flusher  flusher
-	input    shed.Input
+	lanes    []*lane
 	heart    *heart
 	shutOut  shutOut
 	counters counters
-	passages passages
 
 	line *line // of handshakes whose token is to be checked
 
@@ -31,18 +28,12 @@ type Server struct {
 
 	// Set by Start.
 	backend Backend
-	poller  *poller
 	context context.Context // done by Close
 	cancel  context.CancelFunc
 	loops   sync.WaitGroup
 
-	// Owned by the poller.
-	decoder  wire.RequestDecoder
-	gathered []*wire.Request // of the read that is being handled
-	inflater inflater
-	deflater deflater
-
 	refusalTold atomic.Int64 // the second in which a refused handshake was logged last
+	fullLogged  atomic.Int64 // the minute in which the session limit was logged last
 
 	draining  atomic.Bool
 	closed    atomic.Bool
@@ -61,9 +52,9 @@ func New(o Options) *Server {
 		sessionRates: o.sessionRates(),
 		userRates:    o.userRates(),
 		registry:     newRegistry(o.SessionsMax, o.UserSessionsMax),
+		lanes:        newLanes(o.Pollers),
 		line:         newLine(o.HandshakesMax, o.HandshakesWaitingMax),
 	}
-	s.passages.reads.Max, s.passages.writes.Max = readsMax, writesMax
 	s.heart = newHeart(s)
 	s.context, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -72,12 +63,9 @@ func New(o Options) *Server {
 // Start begins to serve a backend. It is called once, before the first request
 // comes to ServeHTTP.
 func (s *Server) Start(b Backend) error {
-	p, err := openPoller(s)
-	if err != nil {
+	if err := s.startPollers(); err != nil {
 		return err
 	}
-	s.poller = p
-	s.flusher.start(func() { p.post(task{kind: taskFlush}) })
 	s.start(b)
 	return nil
 }
@@ -93,7 +81,7 @@ func (s *Server) start(b Backend) {
 func (s *Server) admit(who parley.Identity, device parley.DeviceID, token [16]byte, p wire.Subprotocol, expires time.Time) (*session, error) {
 	c := &session{
 		server: s, who: who, device: device, token: token, protocol: p, expires: expires, admitted: timing.Now(),
-		frames: wire.Reassembler{Server: true, Limit: s.options.FrameMax},
+		lane: s.laneOf(who.User), frames: wire.Reassembler{Server: true, Limit: s.options.FrameMax},
 	}
 	if err := s.registry.admit(c); err != nil {
 		return nil, err
@@ -130,12 +118,8 @@ func (s *Server) Close() error {
 	for c := range s.registry.all() {
 		c.end(wire.CloseGoingAway, "server is shutting down")
 	}
-	if s.poller != nil {
-		for s.flusher.waits() { // close frames first, then the ends of the streams
-			s.Flush()
-			s.poller.barrier()
-		}
-		s.poller.stop()
+	for _, l := range s.lanes {
+		l.stop()
 	}
 	return nil
 }

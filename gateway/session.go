@@ -51,6 +51,7 @@ type session struct {
 	deflate  deflateWindow
 	id       wire.SessionID
 	server   *Server
+	lane     *lane
 	self     [1]*session // the sessions of a user who has no other
 
 	mu       sync.Mutex // guards below
@@ -59,6 +60,7 @@ type session struct {
 	crowd    bool // in that of those that may wait
 	waiting  bool // a flush came while the backlog was not empty
 	checkSet bool // the wheel has an event for checkAt
+	deferred bool // the wheel has an eventDeferred
 	crowdAt  crowdStamp
 	pushes   uint64 // sent or dropped
 	told     uint64 // pushes in the last check

@@ -9,7 +9,7 @@ import (
 // requests, in the same slice.
 func (c *session) shedSends(requests []*wire.Request) []*wire.Request {
 	s, sends := c.server, shed.Sends(requests)
-	if sends == 0 || s.input.Admit(s.passages.reading, sends) {
+	if sends == 0 || c.lane.input.Admit(c.lane.passages.reading, sends) {
 		return requests
 	}
 	s.counters.shed.Add(uint64(sends))

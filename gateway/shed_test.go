@@ -20,9 +20,9 @@ func TestSendsAreShedWhileThePollerIsBehind(t *testing.T) {
 			}
 		}
 		f := connect(t, s, "ann", wire.Binary, time.Time{})
-		s.input.Waking(time.Second)
-		s.input.Admit(time.Second, 1<<20)
-		s.passages.reading = time.Minute
+		f.session.lane.input.Waking(time.Second)
+		f.session.lane.input.Admit(time.Second, 1<<20)
+		f.session.lane.passages.reading = time.Minute
 		f.request(send(1, 1), getState(2), send(3, 1))
 		synctest.Wait()
 		got := f.got()
@@ -32,7 +32,7 @@ func TestSendsAreShedWhileThePollerIsBehind(t *testing.T) {
 		if e := got[1].Error; e.GetCode() != uint32(parley.Overloaded) || e.RetryAfterMs == 0 {
 			t.Errorf("the error is %v", e)
 		}
-		s.input.Woken()
+		f.session.lane.input.Woken()
 		f.request(send(4, 1))
 		if !slices.Equal(asked, []uint32{2, 4}) || f.session.unanswered.Load() != 2 {
 			t.Errorf("the backend got %v, and %d are unanswered", asked, f.session.unanswered.Load())

@@ -13,7 +13,12 @@ type Stats struct {
 
 	PartialBytes int64 // now: what came of messages that are not whole
 
-	PollerCPU time.Duration // of the thread that reads and writes all sockets; 0 except on Linux
+	SessionsMax int // Options.SessionsMax
+	Pollers     int // Options.Pollers
+
+	// PollerCPUs has the CPU time of each poller's thread, and PollerCPU is their mean. They are 0 except on Linux.
+	PollerCPUs [pollersMax]time.Duration
+	PollerCPU  time.Duration
 
 	Opened uint64 // sessions
 	Ended  uint64 // sessions
@@ -83,11 +88,8 @@ type counters struct {
 	outboxBytes            atomic.Int64
 	_                      [64]byte
 	opened, ended          atomic.Uint64
-	requests               atomic.Uint64
-	frames, writes, bytes  atomic.Uint64
 	compressed, saved      atomic.Uint64
 	bombs                  atomic.Uint64
-	pollerThread           atomic.Int32 // 0 until the poller runs
 	panics                 atomic.Uint64
 	partialBytes           atomic.Int64
 	handshakes             atomic.Uint64
@@ -108,29 +110,19 @@ type counters struct {
 	memory, shed           atomic.Uint64
 }
 
-// wrote counts one write.
-func (c *counters) wrote(frames, bytes int) {
-	c.writes.Add(1)
-	c.frames.Add(uint64(frames))
-	c.bytes.Add(uint64(bytes))
-}
-
 // Stats is a look at the counters, each read for itself.
 func (s *Server) Stats() Stats {
 	c := &s.counters
 	outboxes, stale, memory := c.outboxes.Load(), c.stale.Load(), c.memory.Load()
-	return Stats{
-		Sessions:    s.registry.len(),
+	stats := Stats{
+		Sessions: s.registry.len(), SessionsMax: s.options.SessionsMax,
 		OutboxBytes: c.outboxBytes.Load(), PartialBytes: c.partialBytes.Load(),
 		Handshakes: int(s.line.waiting.Load()),
 		Opened:     c.opened.Load(), Ended: c.ended.Load(),
-		Requests: c.requests.Load(),
-		Frames:   c.frames.Load(), Writes: c.writes.Load(), Bytes: c.bytes.Load(),
 		Compressed: c.compressed.Load(), Saved: c.saved.Load(),
 		Pushes: c.pushes.Load(), PushesDropped: outboxes + stale + memory,
 		Hints: c.hints.Load(), HintsDropped: c.hintsDropped.Load(),
-		Panics: c.panics.Load(), PollerCPU: threadCPU(c.pollerThread.Load()),
-		Stages: s.passages.stats(),
+		Panics: c.panics.Load(),
 		Refused: Refused{
 			Handshakes: c.handshakes.Load(), Authenticating: c.authenticating.Load(),
 			Sessions: c.sessions.Load(), UserSessions: c.userSessions.Load(),
@@ -145,4 +137,6 @@ func (s *Server) Stats() Stats {
 			Outboxes: outboxes, Stale: stale, Memory: memory,
 		},
 	}
+	s.addLaneStats(&stats)
+	return stats
 }

@@ -125,6 +125,9 @@ func (s *Server) login(ctx context.Context, h handshake) (*session, *wire.Welcom
 
 func (s *Server) refuseSession() *refusal {
 	s.counters.sessions.Add(1)
+	if minute := time.Now().Unix() / 60; s.fullLogged.Swap(minute) != minute {
+		s.options.Logger.Warn("refusing clients at the session limit; raise it, or add a gateway", "sessions", s.options.SessionsMax)
+	}
 	return again(http.StatusServiceUnavailable, "too many sessions")
 }
 
@@ -161,8 +164,8 @@ func (s *Server) upgrade(w http.ResponseWriter, h handshake, c *session, welcome
 	c.deflate, c.frames.Compression = h.deflate, h.deflate != 0
 	answer := s.appendWelcome(h.appendAnswer(make([]byte, 0, 512)), h.protocol, welcome)
 	if err = write(conn, answer); err == nil {
-		s.counters.wrote(1, len(answer))
-		err = s.poller.adopt(conn, c, buffered)
+		c.lane.wrote(1, len(answer))
+		err = c.lane.poller.adopt(conn, c, buffered)
 	}
 	if err != nil { // the client has gone, or we are going
 		_ = conn.Close()

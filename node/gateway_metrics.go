@@ -1,6 +1,12 @@
 package node
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 var leaderless = level("parley_shards_leaderless", "Shards of which this node or gateway reaches no leader.",
 	func(l *leaders) int { return l.Leaderless() })
@@ -26,7 +32,31 @@ func (c gatewayCollector) Collect(to chan<- prometheus.Metric) {
 		c.gateway.ports.rest.collect(to)
 	}
 	stats := c.gateway.Stats()
+	collectSockets(to, []*SocketStats{&stats})
+}
+
+var pollerCPU = timeSpent("parley_gateway_poller_thread_cpu_seconds_total",
+	"CPU time of each poller, by the label poller (Linux only). At a rate near 1, that poller is saturated.",
+	func(cpu *time.Duration) time.Duration { return *cpu })
+
+// collectSockets exports the sums over the processes of one gateway, with its name as a label if that is given.
+func collectSockets(to chan<- prometheus.Metric, processes []*SocketStats, name ...string) {
+	var labels []string
+	if len(name) > 0 {
+		labels = []string{"gateway"}
+	}
 	for i := range exportedOfSockets {
-		to <- exportedOfSockets[i].value(exportedOfSockets[i].desc(), &stats)
+		m := &exportedOfSockets[i]
+		to <- m.together(m.desc(labels...), processes, name...)
+	}
+	byPoller := make(map[int][]*time.Duration)
+	for _, p := range processes {
+		for i := range min(p.Gateway.Pollers, len(p.Gateway.PollerCPUs)) {
+			byPoller[i] = append(byPoller[i], &p.Gateway.PollerCPUs[i])
+		}
+	}
+	desc := pollerCPU.desc(append(labels, "poller")...)
+	for i, times := range byPoller {
+		to <- pollerCPU.together(desc, times, slices.Concat(name, []string{strconv.Itoa(i)})...)
 	}
 }

@@ -378,8 +378,9 @@ var exported = []metric[Stats]{
 // gateways that are processes of their own it has the name as a label.
 var exportedOfSockets = []metric[SocketStats]{
 	level("parley_gateway_sessions", "Open WebSocket sessions.", func(s *SocketStats) int { return s.Gateway.Sessions }),
+	level("parley_gateway_sessions_max", "Limit on WebSocket sessions (--sessions).", func(s *SocketStats) int { return s.Gateway.SessionsMax }),
 	level("parley_gateway_outbox_bytes", "Bytes queued in all session outboxes.", func(s *SocketStats) int64 { return s.Gateway.OutboxBytes }),
-	timeSpent("parley_gateway_poller_cpu_seconds_total", "CPU time of the thread that reads and writes all sockets of a process (Linux only). At a rate near 1, it is saturated.", func(s *SocketStats) time.Duration { return s.Gateway.PollerCPU }),
+	timeSpent("parley_gateway_poller_cpu_seconds_total", "Mean CPU time of the pollers, which read and write the sockets of a process (Linux only). At a rate near 1, all are saturated.", func(s *SocketStats) time.Duration { return s.Gateway.PollerCPU }),
 	level("parley_gateway_partial_bytes", "Bytes buffered for partially received messages.", func(s *SocketStats) int64 { return s.Gateway.PartialBytes }),
 	stage("parley_stage_in_seconds", "Time to read a message from its socket and decrypt it, including the wait for its batch of reads.", func(s *SocketStats) *timing.Histogram { return &s.Gateway.Stages.In }),
 	stage("parley_stage_decode_seconds", "Time to decode a message after it is read.", func(s *SocketStats) *timing.Histogram { return &s.Gateway.Stages.Decode }),
@@ -472,6 +473,7 @@ func newCollector(stats func() Stats, linked bool) *collector {
 	for i := range exportedOfSockets {
 		c.sockets = append(c.sockets, exportedOfSockets[i].desc(labels...))
 	}
+	c.sockets = append(c.sockets, pollerCPU.desc(append(labels, "poller")...))
 	return c
 }
 
@@ -489,9 +491,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		to <- exported[i].value(c.descs[i], &stats)
 	}
 	if !c.linked {
-		for i := range exportedOfSockets {
-			to <- exportedOfSockets[i].value(c.sockets[i], &stats.SocketStats)
-		}
+		collectSockets(to, []*SocketStats{&stats.SocketStats})
 		return
 	}
 	byName := gatewaysByName(&stats.Link)
@@ -499,9 +499,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		byName[c.own] = []*SocketStats{&stats.SocketStats}
 	}
 	for name, gateways := range byName {
-		for i := range exportedOfSockets {
-			to <- exportedOfSockets[i].together(c.sockets[i], gateways, name)
-		}
+		collectSockets(to, gateways, name)
 	}
 }
 

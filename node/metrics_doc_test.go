@@ -125,6 +125,7 @@ func metricsPage() string {
 	for _, m := range exportedOfSockets {
 		row(m.name, m.kind, m.help)
 	}
+	row(pollerCPU.name, pollerCPU.kind, pollerCPU.help)
 	section("Cluster nodes")
 	for _, m := range exportedOfReplicas {
 		row(m.name, m.kind, m.help)

@@ -107,11 +107,8 @@ func (r *Replica) collect(to chan<- prometheus.Metric) {
 	}
 	collectAll(to, exportedOfNodes, &hostStats{r.host.Status(shard.Meta).Node(r.host.Address()), r.host.Diverged()})
 	gateways[r.gatewayName()] = []*SocketStats{&node.SocketStats}
-	for i := range exportedOfSockets {
-		m := &exportedOfSockets[i]
-		for name, stats := range gateways {
-			to <- m.together(m.desc("gateway"), stats, name)
-		}
+	for name, stats := range gateways {
+		collectSockets(to, stats, name)
 	}
 }
 

@@ -18,6 +18,10 @@ type Sockets interface {
 	PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error
 }
 
+// Deferred, in place of a push's excluded session, lets the push wait two seconds for another write to the
+// same socket. No session has this ID, so sockets that do not know it exclude nobody and write at once.
+const Deferred = ^wire.SessionID(0)
+
 // Cut returns the first item, with its length prefix, and the rest. A malformed item extends to the end.
 func Cut(items []byte) (item, rest []byte) {
 	size, n := binary.Uvarint(items)

@@ -141,6 +141,9 @@ func execute(s suite, background bool) result {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = filepath.Join(root, s.dir)
 	cmd.Env = append(cmd.Environ(), requireTools, "PARLEY_TEST_BINARY="+filepath.Join(root, "bin", "parley"))
+	if s.race {
+		cmd.Env = append(cmd.Env, strings.TrimSpace(fourPollers))
+	}
 	if !matches(defaultGCPackages, s.dir) {
 		cmd.Env = append(cmd.Env, lazyGC)
 	}

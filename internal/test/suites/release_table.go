@@ -10,9 +10,10 @@ const (
 	crashTests   = "internal/test/crashtest"
 	e2eeTests    = "internal/test/e2eetest"
 
-	scenarios  = "node clients/js/scenario/run.mjs"
-	fourShards = "PARLEY_SHARDS=4 PARLEY_NODES=6 "
-	makeTarget = "make --assume-old=build --assume-old=js " // both are built before the first row
+	scenarios   = "node clients/js/scenario/run.mjs"
+	fourShards  = "PARLEY_SHARDS=4 PARLEY_NODES=6 "
+	fourPollers = "PARLEY_POLLERS=4 "                        // a machine with few cores would choose one
+	makeTarget  = "make --assume-old=build --assume-old=js " // both are built before the first row
 )
 
 // releaseTable returns the rows of `make release-check`, the most important first. Each runs scenarios that
@@ -72,7 +73,11 @@ var laterRows = []row{
 	{name: "race/rest", dir: "rest", command: raceTest + "rest -short"},
 	{name: "race/logs", dir: "logs", command: raceTest + "logs -short"},
 	{name: "race/client", dir: "client", command: raceTest + "client -short"},
-	{name: "race/faults", dir: clusterTests, tests: "TestFaults", env: raceServer},
+	{name: "race/faults", dir: clusterTests, tests: "TestFaults", env: fourPollers + raceServer},
+	{name: "race/kills", dir: crashTests, tests: "TestKill|TestStoreKilledBehindGateways|TestGatewayKilled",
+		env: fourPollers + "PARLEY_KILLS=8 " + raceServer},
+
+	{name: "pollers/crash", dir: crashTests, command: fourPollers + goTest + crashTests},
 
 	// The SDKs.
 	{name: "scenarios", command: "PARLEY_LONG=1 " + scenarios + " --sdk go --sdk js", paths: scenarioInputs},
