@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/leak"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/presence"
 	"github.com/parleychat/parley/wire"
@@ -30,16 +31,17 @@ func TestMain(m *testing.M) { leak.Main(m) }
 // sockets records what sessions are told. Session n is the n-th of online, who
 // may be there several times.
 type sockets struct {
-	mu      sync.Mutex
-	online  []parley.UserID
-	told    map[wire.SessionID][]*wire.ServerMessage
-	hinted  map[wire.SessionID][]*wire.ServerMessage
-	devices map[wire.SessionID]parley.DeviceID
-	shutOut []parley.DeviceID // by EndDevice
-	answers int
-	flushes int
-	pushes  int
-	changed chan struct{} // closed and made anew at every Flush
+	mu       sync.Mutex
+	online   []parley.UserID
+	told     map[wire.SessionID][]*wire.ServerMessage
+	hinted   map[wire.SessionID][]*wire.ServerMessage
+	devices  map[wire.SessionID]parley.DeviceID
+	shutOut  []parley.DeviceID // by EndDevice
+	answers  int
+	flushes  int
+	pushes   int
+	deferred []parley.UserID // recipients of runs.Deferred pushes
+	changed  chan struct{}   // closed and made anew at every Flush
 }
 
 func newSockets() *sockets {
@@ -62,6 +64,9 @@ func (s *sockets) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMes
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pushes++
+	if but == runs.Deferred {
+		s.deferred = append(s.deferred, to...)
+	}
 	for i, u := range s.online {
 		if id := wire.SessionID(i + 1); slices.Contains(to, u) && id != but {
 			s.told[id] = append(s.told[id], proto.CloneOf(m))

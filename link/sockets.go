@@ -127,7 +127,9 @@ func (p *port) push(to []parley.UserID, but wire.SessionID, item []byte) {
 		return
 	}
 	except := wire.SessionID(0) // another gateway's session means nothing there
-	if p.hub.number(but) == p.number {
+	if but == runs.Deferred {
+		except = but
+	} else if p.hub.number(but) == p.number {
 		except = p.hub.local(but)
 	}
 	b = appendU32(appendU64(b, uint64(except)), uint32(len(to)))

@@ -45,6 +45,7 @@ type Options struct {
 	FirstMessage func(who parley.Identity, c parley.ConversationID)
 
 	registry *registry.Fanout // nil if every session is attached
+	writers  *latestWriters
 }
 
 // online reports whether a user may have a session other than the given one.
@@ -73,6 +74,7 @@ func New(opts Options) *Deliverer {
 		opts.registry = r.Registry()
 		opts.registry.Retain(opts.Audience.has)
 	}
+	opts.writers = new(latestWriters)
 	d := &Deliverer{opts: opts, pusher: newPusher(opts)}
 	d.prefetcher, _ = opts.Sockets.(prefetcher)
 	d.pacer.links, _ = opts.Sockets.(linked)

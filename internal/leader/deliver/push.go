@@ -2,6 +2,7 @@ package deliver
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -80,6 +81,8 @@ func (p *pusher) push(t *chat.Told, to []parley.UserID) {
 		if t.Message.Event != nil {
 			p.markChanged(t, 0, t.To...)
 			p.markEarly(t, joined(t))
+		} else if len(t.To) > promptMembersMax && !t.Public {
+			p.writers.set(t.Conversation, t.Message.From)
 		}
 	case t.Amendment != nil:
 		p.pushEarly(t.Conversation)
@@ -197,7 +200,17 @@ func (p *pusher) pushMarks(t *chat.Told) {
 		}
 	}
 	p.marks.Conversation, p.marks.Version, p.marks.User = t.Conversation[:], uint64(t.Version), p.encoder.Subject(t.Marker)
-	p.Sockets.Push(p.to, 0, &p.marksPush)
+	prompt := len(p.to)
+	if len(t.To) > promptMembersMax {
+		prompt = 0
+		if i := slices.Index(p.to, p.writers.of(t.Conversation)); i >= 0 {
+			p.to[0], p.to[i], prompt = p.to[i], p.to[0], 1
+		}
+		p.Sockets.Push(p.to[prompt:], runs.Deferred, &p.marksPush)
+	}
+	if prompt > 0 {
+		p.Sockets.Push(p.to[:prompt], 0, &p.marksPush)
+	}
 	p.marks.Conversation = nil
 }
 
