@@ -142,6 +142,8 @@ func runGateway(cmd *cobra.Command, c node.GatewayConfig, supervised bool) error
 	slog.SetDefault(slog.Default().With("process", c.Name))
 	logStart(cmd)
 	fitSocketMemory(&c.Gateway, memoryLimit())
+	gateways, _ := strconv.Atoi(os.Getenv(gatewaysVariable))
+	fitSockets(&c.Gateway, cmd.Flags(), resourcesOfProcess(max(gateways, 1), c.Store != "", &c.Front), slog.Default())
 	ctx := untilTold(supervised)
 	g, err := node.OpenGateway(c)
 	if err != nil {

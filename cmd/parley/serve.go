@@ -157,6 +157,9 @@ func serveWith(cmd *cobra.Command, c node.Config, supervised bool, open opener) 
 	collectSooner()
 	fitStoreMemory(&c, cmd.Flags(), memoryLimit(), slog.Default())
 	chooseHeadGrowth(&c, cmd.Flags(), memoryLimit(), machineMemory())
+	if !c.Gateways {
+		fitSockets(&c.Gateway, cmd.Flags(), resourcesOfProcess(1, true, &c.Front), slog.Default())
+	}
 	ctx := untilTold(supervised)
 	c.Chat.Engine.Progress = longStart()
 	for {

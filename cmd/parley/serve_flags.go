@@ -206,7 +206,9 @@ func addSocketFlags(f *pflag.FlagSet, c *node.GatewayConfig) {
 	addFrontFlags(f, c)
 	f.StringSliceVar(&c.Gateway.Origins, "origin", nil, "browser `origins` allowed to connect and to call the REST API, in addition to the server's own, such as https://app.example.com; * allows all")
 	f.BoolVar(&c.Gateway.Compression, "compression", false, "enable WebSocket compression (permessage-deflate) for clients that support it")
-	f.IntVar(&c.Gateway.SessionsMax, "sessions", 16_000, "maximum WebSocket sessions per process; each uses a file descriptor")
+	f.IntVar(&c.Gateway.SessionsMax, "sessions", sessionsDefaultMin,
+		"maximum WebSocket sessions per process; unless it is set, the default rises as far as file descriptors and memory allow, up to 250,000")
+	f.IntVar(&c.Gateway.Pollers, "pollers", 0, "threads per process that read and write sockets (default: one for every two cores, at most 8)")
 	f.DurationVar(&c.Gateway.Heartbeat, "heartbeat", 30*time.Second, "interval between pings; a session that is silent for two intervals is closed")
 	f.DurationVar(&c.DrainTimeout, "drain-timeout", 10*time.Second,
 		"how long a graceful shutdown waits for sessions to receive pending responses; in a cluster, also the longest wait for a load balancer")
@@ -216,6 +218,9 @@ func addSocketFlags(f *pflag.FlagSet, c *node.GatewayConfig) {
 func checkSocketFlags(c *node.GatewayConfig) error {
 	if n := c.Gateway.SessionsMax; n < 1 || n > node.SessionsMax {
 		return usagef("--sessions (%d) must be between 1 and %d", n, node.SessionsMax)
+	}
+	if n := c.Gateway.Pollers; n < 0 || n > pollersMax {
+		return usagef("--pollers (%d) must be between 1 and %d, or 0 to follow the number of cores", n, pollersMax)
 	}
 	for _, o := range c.Gateway.Origins {
 		if !originForm.MatchString(o) || ownPort.MatchString(o) {

@@ -30,6 +30,8 @@ func TestServeUsage(t *testing.T) {
 		{"serve", "--dev", "--gateways", "-1"},
 		{"serve", "--dev", "--gateways", "999"},
 		{"serve", "--dev", "--sessions", "0"},
+		{"serve", "--dev", "--pollers", "-1"},
+		{"serve", "--dev", "--pollers", "33"},
 		{"serve", "--dev", "--origin", "https://a.example/"},
 		{"serve", "--dev", "--origin", "https://a.example,b.example"},
 		{"serve", "--dev", "--origin", "https://*.example"},

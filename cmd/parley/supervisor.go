@@ -24,6 +24,10 @@ import (
 // while one is replaced there are two.
 const gatewaysMax = 120
 
+// gatewaysVariable has the number of gateways that share the machine. It is not a flag, because
+// an earlier release, started by a rollback, would refuse that.
+const gatewaysVariable = "PARLEY_GATEWAYS"
+
 // supervisor runs the processes of one server: one with the store, and gateways.
 //
 // It holds no state, but the sockets on which clients connect: each is one
@@ -63,6 +67,9 @@ func supervise(cmd *cobra.Command, gateways int, c *node.GatewayConfig, ready fu
 	}
 	unsetConfigVariables()
 	if err := exportPrivateFlags(cmd.Flags()); err != nil {
+		return err
+	}
+	if err := os.Setenv(gatewaysVariable, strconv.Itoa(gateways)); err != nil {
 		return err
 	}
 	patience := c.DrainTimeout + endTimeout

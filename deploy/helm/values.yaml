@@ -68,7 +68,7 @@ persistence:
   storageClass: "" # default: that of the Kubernetes cluster; it must provide a local file system, not NFS
   existingClaim: "" # a claim of your own, for a standalone server; the data is in its directory "parley"
 
-# The server sizes its caches to fit the memory limit, so one is required.
+# The server sizes its caches to fit the memory limit, so one is required. 2Gi allows about 50,000 sessions.
 resources:
   requests: {cpu: "1", memory: 2Gi}
   limits: {memory: 2Gi}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"cmp"
+	"log/slog"
+	"runtime"
+	"syscall"
+
+	"github.com/spf13/pflag"
+
+	"github.com/parleychat/parley/gateway"
+)
+
+const (
+	// Memory never lowers the default session limit below sessionsDefaultMin. The session tables
+	// are allocated at the start, so it is at most sessionsDefaultMax.
+	sessionsDefaultMin = 16_000
+	sessionsDefaultMax = 250_000
+
+	// The memory of a session, including the kernel's and the garbage collector's share.
+	sessionMemory    = 16 << 10
+	tlsSessionMemory = 24 << 10
+
+	// Each poller has a table of up to 16 MiB, so a small container on a large host gets few.
+	pollersDefaultMax = 8
+	memoryPerPoller   = 256 << 20
+	pollersMax        = len(gateway.Stats{}.PollerCPUs)
+)
+
+// initialCores reflects GOMAXPROCS and a container's CPU limit, before addProcessors raises it.
+var initialCores = runtime.GOMAXPROCS(0)
+
+// socketResources are what one process may use for client connections.
+type socketResources struct {
+	cores, descriptors int
+	memory             int  // 0 if unknown
+	besideStore        bool // a store needs a part of the memory
+	tls                bool
+}
+
+// resourcesOfProcess returns the share of one of several processes that hold connections.
+func resourcesOfProcess(processes int, besideStore bool, front *gateway.ListenerOptions) socketResources {
+	var limit syscall.Rlimit
+	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) // the listener reports a failure
+	machine, container := machineMemory(), memoryLimit()
+	return socketResources{
+		cores: initialCores / processes, descriptors: int(min(limit.Cur, 1<<30)), //nolint:gosec // it is limited here
+		memory:      min(cmp.Or(container, machine), cmp.Or(machine, container)) / processes,
+		besideStore: besideStore, tls: front.CertFile != "",
+	}
+}
+
+// pollers returns the default number of pollers.
+func (r socketResources) pollers() int {
+	n := min(r.cores/2, pollersDefaultMax)
+	if r.memory > 0 {
+		n = min(n, r.memory/memoryPerPoller)
+	}
+	return max(n, 1)
+}
+
+// connections returns how many the listener accepts at most; see gateway.ListenerOptions.DescriptorReserve.
+func (r socketResources) connections() int { return r.descriptors - min(r.descriptors/16, 1024) }
+
+// sessions returns the default session limit, and what sets it.
+func (r socketResources) sessions() (limit int, limitedBy string) {
+	// An eighth of the descriptors is left for the store's files, uploads and handshakes.
+	byDescriptors := max(r.descriptors-r.descriptors/8, min(r.connections(), sessionsDefaultMin))
+
+	memory, each := r.memory/5*4, sessionMemory
+	if r.besideStore {
+		memory /= 2
+	}
+	if r.tls {
+		each = tlsSessionMemory
+	}
+	byMemory := max(memory/each, sessionsDefaultMin)
+
+	limit = min(byDescriptors, byMemory, sessionsDefaultMax)
+	switch limit {
+	case byDescriptors:
+		return limit, "file descriptors"
+	case byMemory:
+		return limit, "memory"
+	default:
+		return limit, "the highest default"
+	}
+}
+
+// fitSockets chooses the session limit and the number of pollers, unless the operator has set them.
+func fitSockets(o *gateway.Options, flags *pflag.FlagSet, r socketResources, log *slog.Logger) {
+	o.Pollers = cmp.Or(o.Pollers, r.pollers())
+	limitedBy := "--sessions"
+	if !flags.Changed("sessions") {
+		o.SessionsMax, limitedBy = r.sessions()
+	}
+	log.Info("connection capacity", "sessions", o.SessionsMax, "limited_by", limitedBy,
+		"descriptors", r.descriptors, "memory", size(r.memory>>20<<20).String(), "pollers", o.Pollers)
+	if o.SessionsMax > r.connections() {
+		log.Warn("the file descriptor limit allows fewer connections than --sessions; raise it with ulimit -Hn or LimitNOFILE=",
+			"sessions", o.SessionsMax, "connections", r.connections())
+	}
+}
