@@ -434,7 +434,7 @@ func (c *Client) Close() error {
 func (c *Client) settle(deadline time.Time) {
 	c.mu.Lock()
 	c.settling++
-	if s := c.session; s != nil && len(s.unconfirmed) > 0 {
+	if s := c.session; s != nil && len(s.unconfirmed)+len(c.unmarked) > 0 {
 		c.attend(time.Now())
 	}
 	c.mu.Unlock()

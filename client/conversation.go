@@ -30,6 +30,7 @@ type conversation struct {
 
 	sentMarks    parley.Watermarks // sent to the server in this session
 	markedAt     time.Time         // when marks were last sent
+	unmarkedAt   time.Time         // when it entered Client.unmarked
 	unsaved      bool              // the delivered mark is not in the store yet
 	pulling      bool              // a History is on its way, or waits for its turn
 	membersStale bool              // a change may have been missed

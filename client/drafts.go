@@ -70,7 +70,7 @@ func (c *Client) enter(id parley.ConversationID, kind parley.Kind, body []byte, 
 	c.drafts[d.ID] = d
 	c.waiting++
 	c.waitingBytes += d.size()
-	delete(c.people.typed, id) // the message itself ends it
+	c.setTyping(id, false)
 	c.storeLane(l, d)
 	c.enqueue(l)
 	return d

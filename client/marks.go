@@ -2,6 +2,7 @@ package client
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -139,8 +140,8 @@ func (c *Client) dueMarks(of ...*conversation) {
 			c.threadMarked[v] = true
 			c.attend(time.Now().Add(marksWait))
 		}
-		if v.mark() != nil {
-			c.unmarked[v] = true
+		if v.mark() != nil && !c.unmarked[v] {
+			c.unmarked[v], v.unmarkedAt = true, time.Now()
 		}
 	}
 	if c.session != nil && len(c.unmarked) > 0 {
@@ -229,6 +230,10 @@ func (c *Client) takeMarks(s *session, now time.Time) (marks []*wire.Mark) {
 		if len(s.unconfirmed) == marksMax {
 			break
 		}
+		if until := v.unmarkedAt.Add(c.o.readWait); now.Before(until) && c.expectsRead(v) {
+			c.attend(until)
+			continue
+		}
 		delete(c.unmarked, v)
 		m := s.clearedMark(v)
 		if m == nil || c.conversations[v.ID] != v {
@@ -243,6 +248,11 @@ func (c *Client) takeMarks(s *session, now time.Time) (marks []*wire.Mark) {
 		}
 	}
 	return marks
+}
+
+// expectsRead reports whether a read mark is likely to follow the delivered mark, so that one request can carry both.
+func (c *Client) expectsRead(v *conversation) bool {
+	return c.settling == 0 && v.Marks.Read <= max(v.Confirmed.Read, v.sentMarks.Read) && slices.Contains(c.people.watched, v.ID)
 }
 
 // confirmMarks sends all unconfirmed marks in a request with an ID.

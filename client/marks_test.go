@@ -289,3 +289,14 @@ func TestOfflineLogOutWithMarksEndsWithItsContext(t *testing.T) {
 		t.Fatalf("got %v, want %v", err, context.Canceled)
 	}
 }
+
+func TestWatchedConversationSendsOneMark(t *testing.T) {
+	r := openReader(t, func(o *Options) { o.readWait = time.Hour })
+	r.Client.mu.Lock()
+	r.people.watched = []parley.ConversationID{room(1)}
+	r.Client.mu.Unlock()
+	r.remote.push(push(message(1, 51)), push(message(2, 51)))
+	wantReads(t, r.next(false).Acknowledge, map[int]uint64{2: 0})
+	r.markRead(1, 51)
+	wantReads(t, r.next(false).Acknowledge, map[int]uint64{1: 51})
+}

@@ -78,6 +78,13 @@ type Options struct {
 	// long it holds that somebody does. Tests shorten them.
 	typingEvery, typingEnds time.Duration
 
+	// typingStopWait is how long a stop waits for a message that replaces it. typingRestartWait is the least
+	// time between two starts: the server drops one within 2 seconds of the last. Tests change them.
+	typingStopWait, typingRestartWait time.Duration
+
+	// readWait is how long the delivered mark of a watched conversation waits for the read mark. Tests change it.
+	readWait time.Duration
+
 	// confirmWait is how long marks that were sent stay unconfirmed. Tests change it.
 	confirmWait time.Duration
 
@@ -117,6 +124,9 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.lateWait, time.Second)
 	setDefault(&o.typingEvery, 4*time.Second)
 	setDefault(&o.typingEnds, 6*time.Second)
+	setDefault(&o.typingStopWait, 500*time.Millisecond)
+	setDefault(&o.typingRestartWait, 2200*time.Millisecond)
+	setDefault(&o.readWait, 250*time.Millisecond)
 	setDefault(&o.confirmWait, 10*time.Second)
 	setDefault(&o.CloseWait, 3*time.Second)
 	return o

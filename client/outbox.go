@@ -331,6 +331,7 @@ func (c *Client) arrived(l *lane, d *draft, w *wire.Sent) {
 // sentAs takes a draft out of its lane: it is the message seq now.
 func (c *Client) sentAs(l *lane, d *draft, seq parley.Seq, at time.Time) {
 	c.leave(l, d)
+	c.typingEnded(d.Conversation)
 	c.waitingBytes -= d.size()
 	c.waiting--
 	d.Status, d.Seq, d.At, d.Body, d.Metadata, d.Card = Sent, seq, at, nil, "", ""

@@ -62,7 +62,7 @@ type people struct {
 	watched   []parley.ConversationID
 	presences map[string]Presence                            // of who belongs to them
 	typing    map[parley.ConversationID]map[string]time.Time // who writes there, until
-	typed     map[parley.ConversationID]time.Time            // when it was told that the user writes
+	typed     map[parley.ConversationID]*indicator           // the user's own
 	profiles  map[string]Profile                             // that changed, and were not told yet
 	erased    map[string]*erasure                            // for news that arrives late; at most one per direct conversation
 }
@@ -71,7 +71,7 @@ func newPeople() people {
 	return people{
 		presences: make(map[string]Presence),
 		typing:    make(map[parley.ConversationID]map[string]time.Time),
-		typed:     make(map[parley.ConversationID]time.Time),
+		typed:     make(map[parley.ConversationID]*indicator),
 		profiles:  make(map[string]Profile),
 		erased:    make(map[string]*erasure),
 	}
@@ -327,35 +327,6 @@ func (c *Client) wrote(v *conversation, m *Message) {
 	if m.Seq == v.Last {
 		c.stopTyping(v.ID, m.From)
 	}
-}
-
-// Typing says that the user writes in a conversation, or that he stopped. Call
-// it with each key that he hits: it tells the server every 4 seconds at most,
-// that he stopped only where it was told that he writes, and nothing while there
-// is no connection. It waits for nothing.
-func (c *Client) Typing(id parley.ConversationID, active bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s := c.session
-	if s == nil || s.leaving != nil {
-		return
-	}
-	now := time.Now()
-	for other, at := range c.people.typed {
-		if now.Sub(at) >= c.o.typingEnds {
-			delete(c.people.typed, other) // it has ended by itself
-		}
-	}
-	told, is := c.people.typed[id]
-	switch {
-	case active && is && now.Sub(told) < c.o.typingEvery, !active && !is:
-		return
-	case active:
-		c.people.typed[id] = now
-	default:
-		delete(c.people.typed, id)
-	}
-	s.hint(&wire.Typing{Conversation: slices.Clone(id[:]), Active: active})
 }
 
 // hint has something written that nobody answers. What waits is replaced by what

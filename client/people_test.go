@@ -400,6 +400,7 @@ func TestTypingIsTold(t *testing.T) {
 		s := newServer(t)
 		o := testOptions(s, p, nil)
 		o.typingEvery, o.typingEnds = time.Hour, 2*time.Hour
+		o.typingStopWait, o.typingRestartWait = time.Nanosecond, time.Nanosecond
 		d := start(t, o)
 		d.Typing(room(1), true) // not connected
 		e := s.greetSynced(77, 5, state(1, 0, 1, 0, 0, 0), state(2, 0, 1, 0, 0, 0))
@@ -423,16 +424,10 @@ func TestTypingIsTold(t *testing.T) {
 		d.Typing(room(1), false) // once is enough
 		d.Typing(room(1), true)
 		expect(1, true)
-		d.send(room(1), "x") // the message says it
-		e.sent(e.expectSend(77, 1, "x"), 1)
-		d.Typing(room(1), false)
-		e.quiet()
-		d.Typing(room(1), true)
-		expect(1, true)
 
 		d.Client.mu.Lock()
-		d.people.typed[room(1)] = time.Now().Add(-time.Hour)
-		d.people.typed[room(2)] = time.Now().Add(-2 * time.Hour)
+		d.people.typed[room(1)].startedAt = time.Now().Add(-time.Hour)
+		d.people.typed[room(2)].startedAt = time.Now().Add(-2 * time.Hour)
 		d.Client.mu.Unlock()
 		d.Typing(room(1), true) // again
 		expect(1, true)

@@ -173,6 +173,7 @@ func (c *Client) tend(now time.Time) {
 		if s.synced {
 			c.rewatch(s)
 		}
+		c.sendTyping(s, now)
 		c.sendMarks(s)
 		c.pullMore(s)
 	}
