@@ -7,14 +7,14 @@ import { buildEmbedded } from "./embedded.mjs";
 import { notices } from "./notices.mjs";
 import { portableAge } from "./portable.mjs";
 
-// An app that bundles the sources loads search and forwarding on demand. Within one file, esbuild would wrap those
+// An app that bundles the sources loads search, forwarding and photo cleaning on demand. Within one file, esbuild would wrap those
 // modules and all that they import in initializers, which no later bundler can drop. So the package imports them statically.
 const inline = {
   name: "inline",
-  setup: (b) => b.onLoad({ filter: /src[\\/](client|core[\\/]history-calls)\.ts$/ }, ({ path }) => {
+  setup: (b) => b.onLoad({ filter: /src[\\/](client|core[\\/](history-calls|file-copies))\.ts$/ }, ({ path }) => {
     let imports = "";
-    const code = readFileSync(path, "utf8").replace(/\(await import\("\.\/(search|forward)\.js"\)\)/g, (_, name) => {
-      imports += `import * as ${name}Module from "./${name}.js";\n`;
+    const code = readFileSync(path, "utf8").replace(/\(await import\("(\.+\/(search|forward|photo)[\w-]*\.js)"\)\)/g, (_, file, name) => {
+      imports += `import * as ${name}Module from "${file}";\n`;
       return name + "Module";
     });
     return { contents: code + imports, loader: "ts" };
@@ -51,7 +51,7 @@ await build({
   entryPoints: { "host": "src/host/index.ts", "host-node": "src/host/node.ts" },
   outdir: "dist",
   external: ["node:*"],
-  plugins: [shared, portableAge],
+  plugins: [inline, shared, portableAge],
   bundle: true,
   format: "esm",
   platform: "neutral",

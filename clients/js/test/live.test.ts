@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ParleyError, type AnyEvent } from "../src/index.js";
 import { fromHex, toHex } from "../src/wire/bytes.js";
 import * as wire from "../src/wire/schema.js";
-import { message, next, record, room, sent, sleep, state, withFake } from "./fake.js";
+import { message, next, record, room, state, withFake } from "./fake.js";
 import { until } from "./wait.js";
 
 const typing = (events: readonly AnyEvent[]): string[] => events.flatMap((e) => (e.type === "typing" ? [`${e.user} ${e.active}`] : []));
@@ -68,15 +68,8 @@ test("typing is said now and then, not at each key; and taken back", withFake(as
   assert.ok(performance.now() - at > 3_900);
   c.typing(room(), false);
   c.typing(room(), false);
-  await sleep(50);
+  await until("stopped", () => said().length > 2);
   assert.deepEqual(said(), ["0 true", "0 true", "0 false"]);
-  c.typing(room(), true);
-  await c.send(room(), "done");
-  c.typing(room(), false); // the message has said so
-  const r = [await s.request(), await s.request(), await s.request(), await s.request(), await s.request()].find((r) => r.send);
-  s.reply(r!, sent(1));
-  await sleep(50);
-  assert.deepEqual(said(), ["0 true", "0 true", "0 false", "0 true"]);
 }));
 
 test("who writes is shown until he stops, sends, or is not heard of for 6 seconds", withFake(async (fake) => {

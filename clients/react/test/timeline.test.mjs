@@ -20,3 +20,16 @@ test("the timeline stays busy until the latest jump has ended", async () => {
   await second;
   assert.equal(timeline.busy, null);
 });
+
+test("a few of the user's own messages need no read mark", () => {
+  function needsMark(senders, more) {
+    const conversation = { read: 5, last: 5 + senders.length, unread: senders.includes("bob") ? 1 : 0, ...more };
+    const timeline = new Timeline({ conversation: () => conversation }, "id", () => {});
+    timeline.items = senders.map((from, i) => ({ type: "message", seq: 6 + i, own: from === "ann" }));
+    return timeline.unreadUpTo(conversation.last);
+  }
+  assert.equal(needsMark(["ann", "ann"]), false);
+  assert.equal(needsMark(["bob", "ann"]), true);
+  assert.equal(needsMark(["ann"], { markedUnread: true }), true);
+  assert.equal(needsMark(Array(11).fill("ann")), true);
+});

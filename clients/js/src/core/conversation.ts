@@ -100,7 +100,7 @@ export class Conv {
   reading = 0;
   /** No pull before, by the monotonic clock. */
   pullAt = 0;
-  /** In a room, no mark is sent before this time. */
+  /** No mark is sent before this time. */
   markAt = 0;
   /** When it was looked at last, by a counter. */
   touched = 0;

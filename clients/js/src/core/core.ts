@@ -33,6 +33,7 @@ import { Silences } from "./silences.js";
 import { asStoreError, readMax, StoreWriter } from "./store-writer.js";
 import { Syncer } from "./sync.js";
 import { ThreadMarks } from "./thread-marks.js";
+import { Typing } from "./typing.js";
 import { Waiting } from "./waiting.js";
 import { Uploads } from "./uploads.js";
 
@@ -74,6 +75,7 @@ export class Core {
   readonly waiting = new Waiting(this);
   readonly restorer = new Restorer(this);
   readonly live = new Live(this);
+  readonly typing = new Typing(this);
   readonly replies = new Replies(this);
   readonly silences = new Silences(this);
   readonly expiry = new OfflineExpiry(this);
@@ -297,6 +299,7 @@ export class Core {
     this.writer.retry();
     this.wakeOnline();
     this.live.close();
+    this.typing.clear();
     this.uploads.close();
     this.silences.close();
     this.expiry.close();

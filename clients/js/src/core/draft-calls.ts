@@ -21,7 +21,7 @@ export function draftCalls(core: Core) {
   ): Promise<Draft> {
     return core.files.inOrder(conversation, () => {
       const d = core.outbox.drafts.enter(id, conversation, kind, text, data, extras);
-      core.live.sent(conversation);
+      core.typing.set(conversation, false);
       return entered(d);
     });
   }
@@ -45,7 +45,7 @@ export function draftCalls(core: Core) {
     draftFileRecord,
 
     sendFiles(message: FileMessage): Promise<Draft> {
-      core.live.sent(message.conversation);
+      core.typing.set(message.conversation, false);
       return new Promise((resolve, reject) => {
         core.files.enter(message, (d) => resolve(entered(d))).catch(reject);
       });

@@ -3,7 +3,6 @@ import type { MediaId, UploadOptions } from "../api.js";
 import type { FileContent } from "../attachment-api.js";
 import { ParleyError, reasonOf } from "../errors.js";
 import { uploadBlob } from "../media.js";
-import { removePosition } from "../photo-position.js";
 import type { FileRecord, SideRecords, Store } from "../store.js";
 import type { Core } from "./core.js";
 import type { LayerCalls } from "./layer.js";
@@ -65,7 +64,7 @@ export class StoredCopies implements FileCopies {
     const buffer = await blob.arrayBuffer().catch((cause: unknown) => {
       throw new ParleyError("no_media", "reading a file failed: " + reasonOf(cause), { cause });
     });
-    if (photo) removePosition(new Uint8Array(buffer));
+    if (photo) (await import("../photo-position.js")).removePosition(new Uint8Array(buffer));
     await this.#records.write(new Map([[PREFIX + id, new Uint8Array(buffer)]]));
     return buffer.byteLength;
   }

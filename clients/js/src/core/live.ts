@@ -13,8 +13,7 @@ import type { Session } from "./session.js";
 const watchMax = 8;
 /** For how many timelines the messages are kept. A tab can end without closing its own. */
 const timelinesMax = 64;
-/** While the user writes, it is said so often; and believed so long. */
-const typingEvery = 4_000;
+/** How long another user's typing indicator lasts. */
 const typingLasts = 6_000;
 /** How many profiles are kept, and for how long. */
 const profilesMax = 2_000;
@@ -29,8 +28,6 @@ export class Live {
   #watched = "";
   readonly #timelines = new Map<string, { readonly id: string; readonly spans: readonly Span[] }>();
   readonly #typists = new Map<string, { readonly timer: ReturnType<typeof setTimeout>; readonly stop: () => void }>();
-  /** When it was last said that the user writes, by conversation. */
-  readonly #writing = new Map<string, number>();
   readonly #profiles = new Map<string, { readonly profile: Profile; readonly at: number; readonly carried: boolean }>();
 
   readonly #core: Core;
@@ -52,7 +49,7 @@ export class Live {
 
   attached(): void {
     this.#watched = "";
-    this.#writing.clear();
+    this.#core.typing.clear();
   }
 
   /** Replaces what a tab watches. */
@@ -136,23 +133,6 @@ export class Live {
   /** A message came: its sender does not write any more. */
   wrote(id: string, user: string): void {
     this.#typists.get(id + user)?.stop();
-  }
-
-  /** Says that the user writes, but not at each key; or that he has stopped. */
-  typing(id: string, active: boolean): void {
-    const s = this.#core.session;
-    const last = this.#writing.get(id);
-    const v = this.#core.conversations.get(id);
-    if (v?.room && v.r.role === wire.ROLE_MEMBER) return;
-    if (!s || (active ? last !== undefined && now() < last + typingEvery : last === undefined)) return;
-    if (active) this.#writing.set(id, now());
-    else this.#writing.delete(id);
-    s.tell({ typing: { conversation: fromHex(id), active } });
-  }
-
-  /** The user has sent what he wrote, which says by itself that he has stopped. */
-  sent(id: string): void {
-    this.#writing.delete(id);
   }
 
   // Profiles

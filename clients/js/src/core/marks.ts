@@ -11,6 +11,8 @@ import type { Session } from "./session.js";
 
 /** Acknowledgements are at least so far apart. */
 const marksWait = 1_000;
+/** How long the delivered mark of an open conversation waits for the read mark, so that one request carries both. */
+const readWait = 250;
 /** The time between two marks of a room. */
 const roomWait = 30_000;
 /** The age of unconfirmed marks at which the next request confirms them. With `marksWait`, it limits the requests without an ID. */
@@ -130,7 +132,12 @@ export class Marks {
    * were sent just now. */
   due(v: Conv): void {
     this.#core.threadMarks.due(v);
-    if (this.#markOf(v) === undefined) return;
+    const mark = this.#markOf(v);
+    if (!mark) return;
+    if (!v.room) {
+      if (mark.read > Math.max(v.r.confirmedRead, v.sentRead)) v.markAt = 0;
+      else if (!this.#unmarked.has(v) && this.#core.live.watches(v.r.id)) v.markAt = now() + readWait;
+    }
     this.#unmarked.add(v);
     if (this.#core.session) this.#core.attend(Math.max(now(), this.#sentAt + marksWait, v.markAt));
   }

@@ -10,7 +10,7 @@ import { sendReadMark } from "./preferences.js";
 /** How many ranges one request deletes, and how many messages for everyone. */
 const deletedMax = 100;
 
-type Needs = Pick<Core, "amender" | "changes" | "committed" | "conversations" | "meta" | "online" | "put">;
+type Needs = Pick<Core, "amender" | "changes" | "committed" | "conversations" | "marks" | "meta" | "online" | "put">;
 
 /** The calls that edit, delete, react to and report messages. */
 export function messageCalls(core: Needs, asker: Asker, lookup: Lookup) {
@@ -38,7 +38,9 @@ export function messageCalls(core: Needs, asker: Asker, lookup: Lookup) {
     async deleteForMe(id: string, which: readonly number[] | Range): Promise<void> {
       const v = lookup.get(id);
       const all = "from" in which ? [{ from: Math.max(which.from, 1), to: Math.min(which.to, v.r.last) }] : rangesOf(which);
-      // The server deletes only messages that it knows to be read.
+      // The server deletes only messages that it knows to be read. The user's own may have no mark yet.
+      const onlyOwn = v.r.own - v.r.ownAtRead === v.r.last - v.r.read;
+      if (onlyOwn && all.some((r) => r.to > v.r.read)) await core.marks.read(v, v.r.last, true);
       if (all.some((r) => r.to > v.r.confirmedRead && r.to <= v.r.read)) await sendReadMark(core, asker, v);
       for (const part of chunks(all, deletedMax)) {
         await asker.ask({ delete: { conversation: fromHex(id), ranges: part } }, true);

@@ -383,6 +383,7 @@ export class Outbox {
     this.#leave(l, d);
     this.#store(l, d);
     this.drafts.markSent(d, seq);
+    this.#core.typing.ended(d.r.conversation);
   }
 
   /** Takes a draft out of its lane with the server's reason. */

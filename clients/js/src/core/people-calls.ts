@@ -10,7 +10,7 @@ import type { Core } from "./core.js";
 const usersMax = 200;
 
 /** The calls for presence, typing and profiles. */
-export function peopleCalls(core: Pick<Core, "live" | "marks" | "names" | "session" | "store">, asker: Asker) {
+export function peopleCalls(core: Pick<Core, "live" | "marks" | "names" | "session" | "store" | "typing">, asker: Asker) {
   /** Answers from the device. Profiles that are missing or old, or all with `refresh`, are fetched and follow as events. */
   function knownProfiles(users: readonly string[], refresh = false): Promise<Profile[]> {
     const { live, names } = core;
@@ -40,7 +40,7 @@ export function peopleCalls(core: Pick<Core, "live" | "marks" | "names" | "sessi
     },
 
     typing(id: string, active: boolean): void {
-      core.live.typing(id, active);
+      core.typing.set(id, active);
     },
 
     async profiles(users: readonly string[]): Promise<Profile[]> {

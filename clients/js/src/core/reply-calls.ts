@@ -7,7 +7,7 @@ import { onlineWait, type Asker } from "./ask.js";
 import { pause } from "./clock.js";
 import type { Core } from "./core.js";
 
-type Needs = Pick<Core, "files" | "gate" | "live" | "online" | "outbox" | "uploads" | "usable">;
+type Needs = Pick<Core, "files" | "gate" | "online" | "outbox" | "typing" | "uploads" | "usable">;
 
 /** The calls that write or stop a streamed reply. */
 export function replyCalls(core: Needs, asker: Asker) {
@@ -25,7 +25,7 @@ export function replyCalls(core: Needs, asker: Asker) {
       )
         return 0;
       const d = outbox.drafts.enter(draft, id, wire.KIND_TEXT, "", undefined, { ...extras, streaming: true });
-      core.live.sent(id);
+      core.typing.set(id, false);
       while (d.r.status === "queued" && outbox.drafts.has(draft)) {
         await pause(20);
         core.usable();

@@ -1,13 +1,12 @@
 import { useState } from "react";
 import type { Conversation, Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";
-import { DeleteDialog } from "./DeleteDialog.tsx";
 import { exactTime, sentAt } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
 import { may } from "../base/may.ts";
-import { ForwardDialog } from "../ui/on-demand.tsx";
+import { DeleteDialog, ForwardDialog } from "../ui/on-demand.tsx";
 import { summary } from "../text/summary.ts";
 import { toast } from "../ui/Toasts.tsx";
 import { useFeatures } from "../state/features.ts";

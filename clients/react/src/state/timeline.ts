@@ -2,6 +2,8 @@ import type { Client, ConversationId, Draft, Item, Message, Timeline as Source, 
 
 /** A page is drawn within a frame, and every row that is kept is in the DOM. */
 const limits = { pageSize: 16, rowsMax: 140 };
+/** How many of the user's own messages in a row go without a read mark. Unread messages are looked for from that mark on. */
+const unmarkedMax = 10;
 const none: readonly never[] = [];
 
 /** Which of a conversation's messages to show. By default, all are shown. */
@@ -109,13 +111,15 @@ export class Timeline {
     return thread ? inThreads : (c?.mentions ?? 0) - inThreads;
   }
 
-  /** Reports whether `markRead` would change anything. */
+  /** Reports whether `markRead` is worth a request. The user's own messages are never unread. */
   unreadUpTo(seq: number): boolean {
     const c = this.client.conversation(this.id);
     const { thread } = this.view;
     if (!c) return false;
     if (thread) return !!c.unreadThreads?.some(({ root, first }) => root === thread && first <= seq);
-    return seq > c.read || this.shownThreads(seq).length > 0;
+    const own = this.items.filter((i) => i.type === "message" && i.own && i.kind !== "system" && !i.threadOnly && i.seq > c.read).length;
+    const onlyOwn = own === c.last - c.read && own <= unmarkedMax && !c.markedUnread && c.unread === 0;
+    return (seq > c.read && !onlyOwn) || this.shownThreads(seq).length > 0;
   }
 
   /** Returns the unread threads that the timeline shows up to a sequence. A collapsed one shows those whose root is out of reach. */

@@ -29,6 +29,7 @@ function onDemand<Name extends keyof typeof Dialogs>(name: Name): LazyDialog<Nam
 export const AddMembersDialog = onDemand("AddMembersDialog");
 export const BackupDialog = onDemand("BackupDialog");
 export const DateDialog = onDemand("DateDialog");
+export const DeleteDialog = onDemand("DeleteDialog");
 export const DescribeDialog = onDemand("DescribeDialog");
 export const DevicesDialog = onDemand("DevicesDialog");
 export const EditsDialog = onDemand("EditsDialog");
@@ -38,6 +39,7 @@ export const InvitationsDialog = onDemand("InvitationsDialog");
 export const JoinDialog = onDemand("JoinDialog");
 export const JumpToMessage = onDemand("JumpToMessage");
 export const MyThreads = onDemand("MyThreads");
+export const NewChatDialog = onDemand("NewChatDialog");
 export const NewGroupDialog = onDemand("NewGroupDialog");
 export const NewPollDialog = onDemand("NewPollDialog");
 export const PolicyDialog = onDemand("PolicyDialog");
