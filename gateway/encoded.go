@@ -40,7 +40,8 @@ func (s *Server) ReplyEncoded(session wire.SessionID, items []byte) error {
 func (s *Server) PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error {
 	var e translation
 	n, count, at := runs.Count(items), uint64(0), stampFor(len(to), but)
-	for _, user := range to {
+	for i, user := range to {
+		s.expectNext(to, i)
 		for _, c := range s.registry.of(user) {
 			if c.id == but {
 				continue

@@ -33,6 +33,16 @@ func (s *Server) Expect(users []parley.UserID) {
 	}
 }
 
+// prefetchPushes is the number of a group's sessions that are prefetched together.
+const prefetchPushes = 16
+
+// expectNext precedes the push to users[i].
+func (s *Server) expectNext(users []parley.UserID, i int) {
+	if len(users) > 2 && i%prefetchPushes == 0 {
+		s.Expect(users[i:min(i+prefetchPushes, len(users))])
+	}
+}
+
 // prefetchWrites is the number of sessions whose writes are prefetched together.
 const prefetchWrites = 16
 

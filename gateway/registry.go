@@ -37,7 +37,12 @@ type registry struct {
 	// lone has most sessions that are the only one of their user, by the end of his id: a
 	// push finds them without the map and its lock. Of two users with the same end one is
 	// there at most. An entry is changed under the lock of their shard.
-	lone []atomic.Pointer[session]
+	lone []loneEntry
+}
+
+type loneEntry struct {
+	atomic.Pointer[session]
+	sessions atomic.Int32 // of all users with this entry; with none, an offline user needs no lookup either
 }
 
 const userShards = 64
@@ -59,6 +64,7 @@ type person struct {
 // set has the user of a session have these. The lock of his shard is held.
 func (r *registry) set(of *session, sessions []*session) {
 	entry := r.entry(&of.who.User)
+	entry.sessions.Add(int32(len(sessions) - len(of.user.sessions)))
 	if len(sessions) == 1 {
 		sessions = sessions[0].self[:] // takes no memory of its own
 		entry.Store(sessions[0])
@@ -69,13 +75,13 @@ func (r *registry) set(of *session, sessions []*session) {
 }
 
 // entry is a user's in lone.
-func (r *registry) entry(u *parley.UserID) *atomic.Pointer[session] {
+func (r *registry) entry(u *parley.UserID) *loneEntry {
 	return &r.lone[binary.BigEndian.Uint32(u[12:])&uint32(len(r.lone)-1)]
 }
 
 func newRegistry(sessionsMax, userMax int) *registry {
 	r := &registry{userMax: userMax, places: make([]atomic.Pointer[session], sessionsMax)}
-	r.lone = make([]atomic.Pointer[session], max(userShards, 2<<bits.Len(uint(sessionsMax))))
+	r.lone = make([]loneEntry, max(userShards, 2<<bits.Len(uint(sessionsMax))))
 	for i := range sessionsMax {
 		r.free = append(r.free, uint32(sessionsMax-1-i))
 	}
@@ -183,8 +189,12 @@ func (r *registry) forget(c *session) {
 
 // of is the sessions of a user. They may leave at any moment.
 func (r *registry) of(u parley.UserID) []*session {
-	if c := r.entry(&u).Load(); c != nil && c.who.User == u {
+	entry := r.entry(&u)
+	if c := entry.Load(); c != nil && c.who.User == u {
 		return c.self[:]
+	}
+	if entry.sessions.Load() == 0 {
+		return nil
 	}
 	shard := r.shard(u)
 	shard.mu.RLock()

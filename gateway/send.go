@@ -200,7 +200,8 @@ func (s *Server) Reply(session wire.SessionID, m *wire.ServerMessage) {
 func (s *Server) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage) {
 	var e *encoding
 	count, at := uint64(0), stampFor(len(to), but)
-	for _, user := range to {
+	for i, user := range to {
+		s.expectNext(to, i)
 		for _, c := range s.registry.of(user) {
 			if c.id == but {
 				continue

@@ -136,12 +136,8 @@ func (d *Deliverer) pushPaced(t *chat.Told, to []parley.UserID) {
 	}
 }
 
-// Sessions are prefetched for this many changes at a time, and for at most this many users.
-// More would not stay in the L1 cache.
-const (
-	prefetchChanges = 32
-	prefetchUsers   = 64
-)
+// Sessions are prefetched for this many changes at a time. More would not stay in the L1 cache.
+const prefetchChanges = 32
 
 func (d *Deliverer) prefetch(changes []chat.Told) {
 	if d.prefetcher == nil || len(changes) < prefetchChanges/4 { // too few to gain anything
@@ -149,7 +145,9 @@ func (d *Deliverer) prefetch(changes []chat.Told) {
 	}
 	d.users = d.users[:0]
 	for i := range changes {
-		d.users = append(d.users, changes[i].To[:min(len(changes[i].To), prefetchUsers-len(d.users))]...)
+		if to := changes[i].To; len(to) <= 2 { // the sockets prefetch a group's sessions themselves
+			d.users = append(d.users, to...)
+		}
 	}
 	d.prefetcher.Expect(d.users)
 }
