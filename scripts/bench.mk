@@ -81,7 +81,7 @@ capacity: build ## regenerate docs/internals/capacity.md from the recorded resul
 	bin/parley bench model --page docs/internals/capacity.md --svg docs/internals/capacity.svg
 
 .PHONY: bench-logs build-logbench
-bench-logs: build-logbench ## package logs beside SQLite, bbolt, Pebble and engine.Plain, and its memory; DATA=DIR measures another disk
+bench-logs: build-logbench ## package logs beside SQLite, bbolt and Pebble, and its memory; DATA=DIR measures another disk
 	bin/logbench -data $(or $(DATA),bin)
 	bin/logbench -data $(or $(DATA),bin) -memory 1000
 	bin/logbench -data $(or $(DATA),bin) -memory 1000000

@@ -1,16 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -19,17 +16,20 @@ const (
 	logsPerLong = 25 // one log in so many is long enough for a read
 )
 
-// store is one of the compared stores. The caller counts the sequences, which spares the peers a lookup.
+// store is one of the compared stores.
 type store interface {
-	// append returns once the record is synced.
-	append(log string, seq uint64, data []byte) error
+	// append returns the record's sequence once it is synced. The caller passes that sequence if it has
+	// appended to the log since it opened the store. Otherwise it passes 0, and the store looks it up.
+	append(log string, seq uint64, data []byte) (uint64, error)
+	// put appends a batch.
+	put([]entry) error
 	// tail returns copies of the last tailSize records, newest first.
-	tail(log string, last uint64) ([][]byte, error)
+	tail(log string) ([][]byte, error)
 	Close() error
 }
 
 var openers = map[string]func(dir string) (store, error){
-	"logs": openLogs, "engine.Plain": openPlain, "SQLite": openSQLite, "bbolt": openBolt, "Pebble": openPebble,
+	"logs": openLogs, "SQLite": openSQLite, "bbolt": openBolt, "Pebble": openPebble,
 }
 
 type workload struct {
@@ -42,107 +42,118 @@ type subject struct {
 	workload
 	name, dir string
 	store     store
+	stride    int      // one log in so many is read
 	last      []uint64 // by log
+	known     []bool   // by log: it was appended to in this turn
 
-	bytes                           int64
-	reads, alone, concurrent, first []float64 // calls a second, by round
+	bytes                                       int64
+	firstReads, reads, alone, concurrent, first []float64 // calls a second, by round
+	cold                                        []float64 // microseconds, by read
 }
 
+// compare returns the table of appends, and those of reads from small and large stores.
 func compare(dir string, names []string, w workload) (string, error) {
-	var subjects []*subject
+	small, err := compareReads(filepath.Join(dir, "small-"), names, w, (*subject).fillSmall)
+	if err != nil {
+		return "", err
+	}
+	if err := interleave(small, w.rounds, (*subject).measureAppends); err != nil {
+		return "", err
+	}
+	table := "| Store | Appends/s, 1 goroutine | Appends/s, 256 goroutines | The same, after opening |\n|---|---|---|---|\n"
+	for _, s := range small {
+		table += fmt.Sprintf("| %s | %.0f | %.0f | %.0f |\n", s.name, median(s.alone), median(s.concurrent), median(s.first))
+	}
+	large, err := compareReads(filepath.Join(dir, "large-"), names, w, (*subject).fillLarge)
+	return table + readTable(small, 3*w.logs) + readTable(large, tailSize*w.logs), err
+}
+
+// compareReads creates the stores, and measures their size and their reads.
+func compareReads(prefix string, names []string, w workload, fill func(*subject) error) (subjects []*subject, err error) {
 	for _, name := range names {
 		if openers[name] == nil {
-			return "", fmt.Errorf("unknown store %q", name)
+			return nil, fmt.Errorf("unknown store %q", name)
 		}
-		s := &subject{workload: w, name: name, dir: filepath.Join(dir, name), last: make([]uint64, w.logs)}
-		if err := errors.Join(s.turn((*subject).fill), s.measureDisk()); err != nil {
-			return "", fmt.Errorf("%s: %w", name, err)
+		s := &subject{workload: w, name: name, dir: prefix + name, last: make([]uint64, w.logs)}
+		if err := s.turn(func(s *subject) error { return errors.Join(fill(s), s.settle()) }); err != nil {
+			return nil, err
+		}
+		if err := s.turn((*subject).settle); err != nil { // closing and opening flush the last memtable
+			return nil, err
+		}
+		s.bytes, err = diskSpace(s.dir)
+		if err != nil {
+			return nil, err
 		}
 		subjects = append(subjects, s)
 	}
-	// Reads come first, while all stores have the same records.
-	for _, measure := range []func(*subject) error{(*subject).measureReads, (*subject).measureAppends} {
-		for _, s := range slices.Repeat(subjects, w.rounds) {
-			if err := s.turn(measure); err != nil {
-				return "", fmt.Errorf("%s: %w", s.name, err)
-			}
+	err = errors.Join(interleave(subjects, w.rounds, (*subject).measureWarmReads), interleave(subjects, 1, (*subject).measureColdReads))
+	if err != nil {
+		return nil, err
+	}
+	return subjects, nil
+}
+
+func readTable(subjects []*subject, records int) string {
+	table := fmt.Sprintf("\n| Store of %d MB | Warm reads/s | The same, after opening | Cold read, µs | Disk, MB |\n|---|---|---|---|---|\n",
+		records*recordSize/1e6)
+	for _, s := range subjects {
+		table += fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %d |\n", s.name, median(s.reads), median(s.firstReads), median(s.cold), s.bytes/1e6)
+	}
+	return table
+}
+
+// interleave gives each store one turn in each round, with its files in the page cache.
+func interleave(subjects []*subject, rounds int, measure func(*subject) error) error {
+	for _, s := range slices.Repeat(subjects, rounds) {
+		if err := errors.Join(eachFile(s.dir, preload), s.turn(measure)); err != nil {
+			return err
 		}
 	}
-	table := "| Store | Appends/s, 1 goroutine | Appends/s, 256 goroutines | The same, after opening | " +
-		"Reads/s of the last 50 | Disk, MB |\n|---|---|---|---|---|---|\n"
-	for _, s := range subjects {
-		table += fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f | %d |\n",
-			s.name, median(s.alone), median(s.concurrent), median(s.first), median(s.reads), s.bytes/1e6)
-	}
-	return table, nil
+	return nil
 }
 
 func (s *subject) turn(work func(*subject) error) (err error) {
+	s.known = make([]bool, s.logs)
 	s.store, err = openers[s.name](s.dir)
-	if err != nil {
-		return err
+	if err == nil {
+		err = errors.Join(work(s), s.store.Close())
 	}
-	return errors.Join(work(s), s.store.Close())
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.name, err)
+	}
+	return nil
 }
 
 func (s *subject) append(log int) error {
 	s.last[log]++
-	return s.store.append(logName(log), s.last[log], record(log, s.last[log]))
-}
-
-// fill gives every log a record, and between those gives the long logs tailSize more.
-func (s *subject) fill() error {
-	return parallel(s.logs/logsPerLong, func(worker int) error {
-		long := worker * logsPerLong
-		for i := range logsPerLong {
-			if err := errors.Join(s.append(long+i), s.append(long), s.append(long)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// measureDisk counts allocated blocks, because bbolt's file is sparse.
-func (s *subject) measureDisk() error {
-	return filepath.Walk(s.dir, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil {
-			s.bytes += info.Sys().(*syscall.Stat_t).Blocks * 512
-		}
-		return err
-	})
-}
-
-func (s *subject) measureReads() error {
-	reads, err := rate(1, s.step, func(int) error {
-		log := rand.IntN(s.logs/logsPerLong) * logsPerLong
-		got, err := s.store.tail(logName(log), s.last[log])
-		if err != nil {
-			return err
-		}
-		for i := range tailSize {
-			if seq := s.last[log] - uint64(i); len(got) != tailSize || !bytes.Equal(got[i], record(log, seq)) {
-				return fmt.Errorf("record %d of %s is wrong or missing", seq, logName(log))
-			}
-		}
-		return nil
-	})
-	s.reads = append(s.reads, reads)
+	var seq uint64
+	if s.known[log] {
+		seq = s.last[log]
+	}
+	s.known[log] = true
+	seq, err := s.store.append(logName(log), seq, record(log, s.last[log]))
+	if err == nil && seq != s.last[log] {
+		return fmt.Errorf("record %d of %s got the sequence %d", s.last[log], logName(log), seq)
+	}
 	return err
 }
 
-// measureFirstAppends appends once to every log, in random order. That also warms the caches.
+// measureFirstAppends appends once to every log, in random order, or to as many as it can in four steps.
 func (s *subject) measureFirstAppends() error {
+	var calls atomic.Int64
 	order, start := rand.Perm(s.logs), time.Now()
 	err := parallel(256, func(worker int) error {
-		for i := worker; i < len(order); i += 256 {
+		for i := worker; i < len(order) && time.Since(start) < 4*s.step; i += 256 {
 			if err := s.append(order[i]); err != nil {
 				return err
 			}
+			calls.Add(1)
 		}
 		return nil
 	})
-	s.first = append(s.first, float64(s.logs)/time.Since(start).Seconds())
+	s.first = append(s.first, float64(calls.Load())/time.Since(start).Seconds())
+	s.known = slices.Repeat([]bool{true}, s.logs) // so that the later measurements have no lookups
 	return err
 }
 
@@ -160,7 +171,7 @@ func (s *subject) measureAppends() (err error) {
 	}
 	s.concurrent = append(s.concurrent, measure(256, 12*s.step)) // long enough for several compactions
 	s.alone = append(s.alone, measure(1, s.step))
-	return err
+	return errors.Join(err, s.settle())
 }
 
 // rate has each worker repeat a call for some time, and returns the calls a second.

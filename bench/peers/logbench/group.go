@@ -17,7 +17,7 @@ type group struct {
 
 type entry struct {
 	log  string
-	seq  uint64
+	seq  uint64 // the commit replaces 0 with the next sequence
 	data []byte
 }
 
@@ -27,13 +27,13 @@ type transaction struct {
 	err     error
 }
 
-func (g *group) append(log string, seq uint64, data []byte) error {
+func (g *group) append(log string, seq uint64, data []byte) (uint64, error) {
 	g.mu.Lock()
 	leads := g.open == nil
 	if leads {
 		g.open = &transaction{done: make(chan struct{})}
 	}
-	tx := g.open
+	tx, i := g.open, len(g.open.entries)
 	tx.entries = append(tx.entries, entry{log, seq, data})
 	g.mu.Unlock()
 	if leads {
@@ -47,5 +47,5 @@ func (g *group) append(log string, seq uint64, data []byte) error {
 		close(tx.done)
 	}
 	<-tx.done
-	return tx.err
+	return tx.entries[i].seq, tx.err
 }

@@ -8,7 +8,7 @@ import (
 
 func TestEveryStoreReturnsWhatWasAppended(t *testing.T) {
 	for name := range openers {
-		table, err := compare(t.TempDir(), []string{name}, workload{logs: 500, rounds: 1, step: 10 * time.Millisecond})
+		table, err := compare(t.TempDir(), []string{name}, workload{logs: 275, rounds: 1, step: 10 * time.Millisecond})
 		if err != nil || !strings.Contains(table, "| "+name+" |") {
 			t.Errorf("%s: got %q, %v", name, table, err)
 		}

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"encoding/binary"
 	"errors"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 	_ "github.com/mattn/go-sqlite3"
@@ -12,6 +13,14 @@ import (
 )
 
 func key(log string, seq uint64) []byte { return binary.BigEndian.AppendUint64([]byte(log), seq) }
+
+// seqOf returns the sequence in a key, or 0 if that is not one of the log's.
+func seqOf(log string, key []byte) uint64 {
+	if seq, ok := bytes.CutPrefix(key, []byte(log)); ok {
+		return binary.BigEndian.Uint64(seq)
+	}
+	return 0
+}
 
 type pebbleStore struct{ *pebble.DB }
 
@@ -27,16 +36,41 @@ func openPebble(dir string) (store, error) {
 	return pebbleStore{db}, err
 }
 
-func (s pebbleStore) append(log string, seq uint64, data []byte) error {
-	return s.Set(key(log, seq), data, pebble.Sync)
+func (s pebbleStore) iterate(log string) (*pebble.Iterator, error) {
+	return s.NewIter(&pebble.IterOptions{LowerBound: key(log, 0), UpperBound: key(log, math.MaxUint64)})
 }
 
-func (s pebbleStore) tail(log string, last uint64) (records [][]byte, err error) {
-	it, err := s.NewIter(&pebble.IterOptions{LowerBound: key(log, last-tailSize+1), UpperBound: key(log, last+1)})
+func (s pebbleStore) append(log string, seq uint64, data []byte) (uint64, error) {
+	if seq == 0 {
+		it, err := s.iterate(log)
+		if err != nil {
+			return 0, err
+		}
+		seq = 1
+		if it.Last() {
+			seq += seqOf(log, it.Key())
+		}
+		if err := it.Close(); err != nil {
+			return 0, err
+		}
+	}
+	return seq, s.Set(key(log, seq), data, pebble.Sync)
+}
+
+func (s pebbleStore) put(entries []entry) (err error) {
+	b := s.NewBatch()
+	for _, e := range entries {
+		err = errors.Join(err, b.Set(key(e.log, e.seq), e.data, nil))
+	}
+	return errors.Join(err, b.Commit(pebble.Sync), b.Close())
+}
+
+func (s pebbleStore) tail(log string) (records [][]byte, err error) {
+	it, err := s.iterate(log)
 	if err != nil {
 		return nil, err
 	}
-	for ok := it.Last(); ok; ok = it.Prev() {
+	for ok := it.Last(); ok && len(records) < tailSize; ok = it.Prev() {
 		records = append(records, bytes.Clone(it.Value()))
 	}
 	return records, it.Close()
@@ -62,7 +96,12 @@ func (s *boltStore) put(entries []entry) error {
 		if err != nil {
 			return err
 		}
-		for _, e := range entries {
+		for i := range entries {
+			e := &entries[i]
+			if e.seq == 0 {
+				last, _ := seekLast(b.Cursor(), e.log)
+				e.seq = seqOf(e.log, last) + 1
+			}
 			if err := b.Put(key(e.log, e.seq), e.data); err != nil {
 				return err
 			}
@@ -71,10 +110,18 @@ func (s *boltStore) put(entries []entry) error {
 	})
 }
 
-func (s *boltStore) tail(log string, last uint64) (records [][]byte, err error) {
+// seekLast moves to the last record that does not belong to a later log.
+func seekLast(c *bbolt.Cursor, log string) (k, v []byte) {
+	if after, _ := c.Seek(key(log, math.MaxUint64)); after == nil {
+		return c.Last()
+	}
+	return c.Prev()
+}
+
+func (s *boltStore) tail(log string) (records [][]byte, err error) {
 	err = s.View(func(tx *bbolt.Tx) error {
 		c := tx.Bucket(bucket).Cursor()
-		for k, v := c.Seek(key(log, last)); k != nil && len(records) < tailSize; k, v = c.Prev() {
+		for k, v := seekLast(c, log); k != nil && len(records) < tailSize; k, v = c.Prev() {
 			records = append(records, bytes.Clone(v))
 		}
 		return nil
@@ -85,7 +132,7 @@ func (s *boltStore) tail(log string, last uint64) (records [][]byte, err error) 
 type sqliteStore struct {
 	*sql.DB
 	group
-	insert, newest *sql.Stmt
+	insert, next, newest *sql.Stmt
 }
 
 func openSQLite(path string) (store, error) {
@@ -101,6 +148,9 @@ func openSQLite(path string) (store, error) {
 		s.insert, err = db.Prepare("INSERT INTO records VALUES (?, ?, ?)")
 	}
 	if err == nil {
+		s.next, err = db.Prepare("SELECT coalesce(max(seq), 0) + 1 FROM records WHERE log = ?")
+	}
+	if err == nil {
 		s.newest, err = db.Prepare("SELECT data FROM records WHERE log = ? ORDER BY seq DESC LIMIT ?")
 	}
 	if err != nil {
@@ -114,8 +164,14 @@ func (s *sqliteStore) put(entries []entry) error {
 	if err != nil {
 		return err
 	}
-	insert := tx.Stmt(s.insert)
-	for _, e := range entries {
+	insert, next := tx.Stmt(s.insert), tx.Stmt(s.next)
+	for i := range entries {
+		e := &entries[i]
+		if e.seq == 0 {
+			if err := next.QueryRow(e.log).Scan(&e.seq); err != nil {
+				return errors.Join(err, tx.Rollback())
+			}
+		}
 		if _, err := insert.Exec(e.log, int64(e.seq), e.data); err != nil {
 			return errors.Join(err, tx.Rollback())
 		}
@@ -123,7 +179,7 @@ func (s *sqliteStore) put(entries []entry) error {
 	return tx.Commit()
 }
 
-func (s *sqliteStore) tail(log string, _ uint64) (records [][]byte, err error) {
+func (s *sqliteStore) tail(log string) (records [][]byte, err error) {
 	rows, err := s.newest.Query(log, tailSize)
 	if err != nil {
 		return nil, err
