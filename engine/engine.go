@@ -260,6 +260,9 @@ func (e *Engine) Close() error {
 	if failed == nil {
 		failed = e.awaitFlushes(context.Background())
 	}
+	if failed == nil && e.opts.embedded {
+		failed = e.finishMerges()
+	}
 	return errors.Join(failed, e.stop())
 }
 

@@ -16,6 +16,8 @@ var (
 func init() {
 	enginehook.SetConversations = func(b *Batch, ids []parley.ConversationID) { b.conversations, b.mayWait = ids, true }
 	enginehook.ReadCut = readCut
+	enginehook.FreeRowMemory = func(e *Engine) int64 { return e.rowLimit.Load() - e.rowBytes.Load() }
+	enginehook.Embed = func(o *Options) { o.embedded = true }
 }
 
 // conversationOf returns the conversation of a batch's command. It asks the machine unless the batch has the IDs.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/enginehook"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -21,13 +22,17 @@ func openLocalLog(fs vfs.FS, dir string, opts Options) OpenLog {
 		if err := checkLogDir(fs, dir); err != nil {
 			return nil, err
 		}
-		w, err := wal.Open(fs, dir, wal.Options{
+		o := wal.Options{
 			FileSize: opts.HeadSize, FilesMax: opts.logFilesMax(), From: from,
 			Replay: sink.Replay, Checked: sink.Checked, Commit: sink.Commit, Failed: sink.Failed,
 			Retain: true, Buffered: opts.Buffered, Logger: opts.Logger,
 			Manual: opts.Manual, Random: opts.Random,
 			Progress: opts.progress("log"),
-		})
+		}
+		if opts.embedded {
+			enginehook.EmbedLog.(func(*wal.Options))(&o)
+		}
+		w, err := wal.Open(fs, dir, o)
 		if err != nil {
 			return nil, err
 		}

@@ -79,6 +79,7 @@ func (m *merges) work(worker int) {
 		m.mu.Lock()
 		if m.looks == seen || m.ended {
 			m.working[worker] = false
+			m.news.Broadcast()
 			m.mu.Unlock()
 			return
 		}
@@ -117,12 +118,17 @@ func (m *merges) inTurn(quiet bool, from []*openSegment, merge func([]*openSegme
 	return err
 }
 
-// stop waits for the merges that run, which give up.
-func (m *merges) stop() {
+// end lets no more merges begin.
+func (m *merges) end() {
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	m.ended = true
 	m.news.Broadcast()
-	m.mu.Unlock()
+}
+
+// stop waits for the merges that run, which give up.
+func (m *merges) stop() {
+	m.end()
 	m.merger.stopping.Store(true)
 	m.rewrites.end()
 	m.wg.Wait()
@@ -137,9 +143,11 @@ func (m *merges) step(quiet bool) bool {
 		m.sealer.log.look()
 	}
 	set, from, merge := m.begin(quiet)
-	if from == nil {
-		return false
-	}
+	return from != nil && m.perform(quiet, set, from, merge)
+}
+
+// perform runs a merge of claimed segments, and reports whether to look for another.
+func (m *merges) perform(quiet bool, set *segmentSet, from []*openSegment, merge func([]*openSegment) error) bool {
 	err := m.inTurn(quiet, from, merge)
 	m.segments.release(set) // before Settle hears of it: the old files go with the set
 	damaged := damagedOf(from, err)
@@ -225,11 +233,16 @@ func (m *merges) begin(quiet bool) (_ *segmentSet, from []*openSegment, merge fu
 	if from == nil {
 		return nil, nil, nil
 	}
+	return m.claim(from), from, merge
+}
+
+// claim marks free segments as the inputs of a merge. The lock is held.
+func (m *merges) claim(from []*openSegment) *segmentSet {
 	for _, o := range from {
 		m.busy[handOf(o)] = true
 	}
 	m.runs++
-	return m.segments.hold(from...), from, merge // only a merge takes segments out, and these were free
+	return m.segments.hold(from...) // only a merge takes segments out, and these were free
 }
 
 // next finds what is to be merged where there is room.

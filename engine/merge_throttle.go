@@ -13,9 +13,12 @@ import (
 // five sixths of the cores or the log is congested, and resume below two thirds, or when the debt reaches a limit.
 type throttle struct {
 	cores    int
+	debtMax  int
 	deferMax time.Duration // from the first wait until the debt is paid
 	sample   func() activity
 	settling atomic.Int32 // callers of Settle, who wait for the merges
+	full     atomic.Bool  // the debt was at its limit in the last sample
+	urgent   atomic.Bool  // that, or an erasure was due, or disk space was short
 
 	mu     sync.Mutex // guards below
 	last   activity
@@ -39,6 +42,8 @@ const (
 	// debtMax limits the segments that wait. With the default heads, that is about 25 million messages.
 	// The segment of a large head counts as headGrowthMax.
 	debtMax = 128
+	// embeddedDebtMax is lower, because the program may not stay to pay the debt.
+	embeddedDebtMax = 32
 	// probesMax limits the filter probes per message. A lookup probes each segment, and beyond
 	// this the debt costs about half of what merging it would.
 	probesMax = 8
@@ -56,8 +61,13 @@ const (
 var initialProcs = runtime.GOMAXPROCS(0)
 
 func (e *Engine) newThrottle() *throttle {
+	limit := debtMax
+	if e.opts.embedded {
+		limit = embeddedDebtMax
+	}
 	return &throttle{
-		cores: min(runtime.NumCPU(), initialProcs, runtime.GOMAXPROCS(0)), deferMax: min(deferMax, e.opts.EraseWithin/10),
+		debtMax: limit,
+		cores:   min(runtime.NumCPU(), initialProcs, runtime.GOMAXPROCS(0)), deferMax: min(deferMax, e.opts.EraseWithin/10),
 		sample: func() activity {
 			owed := mergeDebt(e.segments.current.Load().all, &e.opts)
 			erased := e.rewrites.oldest.Load()
@@ -92,7 +102,9 @@ func (t *throttle) wait(at time.Duration) bool {
 	messages, probes := now.messages-t.last.messages, (now.lookups-t.last.lookups)*uint64(now.segments)
 	t.last = now
 	heads := now.segments + (headGrowthMax-1)*now.large
-	t.waits = t.budget < 0 && t.settling.Load() == 0 && heads < debtMax && now.room && !now.erasing &&
+	t.full.Store(heads >= t.debtMax)
+	t.urgent.Store(t.full.Load() || !now.room || now.erasing)
+	t.waits = t.budget < 0 && t.settling.Load() == 0 && !t.urgent.Load() &&
 		probes < probesMax*messages && (t.since == 0 || now.at-t.since < t.deferMax)
 	if t.waits && t.since == 0 {
 		t.since = now.at

@@ -13,7 +13,7 @@ type throttled struct {
 
 func newThrottled() *throttled {
 	x := &throttled{now: activity{segments: mergeWidth, room: true}}
-	x.throttle = &throttle{cores: 2, deferMax: time.Minute, sample: func() activity { return x.now }}
+	x.throttle = &throttle{cores: 2, debtMax: debtMax, deferMax: time.Minute, sample: func() activity { return x.now }}
 	return x
 }
 

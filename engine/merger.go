@@ -23,6 +23,7 @@ type merger struct {
 	flushesLag func() bool
 	throttle   *throttle
 	stopping   atomic.Bool // running work gives up
+	closing    atomic.Bool // long work gives up
 }
 
 // merge writes one segment in place of several: first the file, then the
@@ -182,6 +183,7 @@ func mergedAgainSoon(from []*openSegment) bool {
 type pacer struct {
 	m     *merger
 	quiet bool
+	input int64 // bytes in the segments that it reads
 
 	since time.Time // when it went on last
 	sent  uint64    // messages applied, for which it had done all that they allow
@@ -205,6 +207,9 @@ func (p *pacer) pace(n int) error {
 	if p.since.IsZero() {
 		p.since = now
 	}
+	if !p.quiet {
+		n /= spreadFaster
+	}
 	p.owed += uint64(n)
 	until, enough := now.Add(quietRest*now.Sub(p.since)), p.sent+p.owed/quietBytes
 	for {
@@ -213,7 +218,7 @@ func (p *pacer) pace(n int) error {
 			return errMergeEnds
 		default:
 		}
-		if p.m.stopping.Load() {
+		if p.m.stopping.Load() || (p.input > shortMergeBytes && p.m.closing.Load()) {
 			return errMergeEnds
 		}
 		if p.m.space.low.Load() { // a flush may be waiting for what this takes
@@ -222,8 +227,8 @@ func (p *pacer) pace(n int) error {
 		before := p.seen
 		p.seen = p.m.stats.applied.Load()
 		messages := p.m.stats.messages.Load()
-		rests := p.quiet && p.seen != before && messages < enough && time.Now().Before(until)
-		if !rests && !p.m.flushesLag() && (p.quiet || !p.m.throttle.wait(timing.Now())) {
+		rests := p.spreads() && p.seen != before && messages < enough && time.Now().Before(until)
+		if !p.yields() && !rests { // in this order, so that the throttle's sample stays fresh
 			p.since = time.Now()
 			if messages >= enough {
 				p.sent, p.owed = max(enough, messages-min(messages, quietAhead)), 0
@@ -232,6 +237,24 @@ func (p *pacer) pace(n int) error {
 		}
 		time.Sleep(paceStep)
 	}
+}
+
+// spreadFaster is how many times quietBytes an ordinary merge may read and write for each message.
+const spreadFaster = 2
+
+// spreads reports whether the merge rests while messages arrive. In an embedded store ordinary merges do too, unless
+// they are urgent: at full speed one takes a fifth of the rate of a lone writer, which the throttle sees as no peak.
+func (p *pacer) spreads() bool {
+	t := p.m.throttle
+	return p.quiet || (p.m.opts.embedded && t.settling.Load() == 0 && !t.urgent.Load())
+}
+
+// yields reports whether flushes or senders go first. At the limit of the debt, neither do: a steady load would starve the merges.
+func (p *pacer) yields() bool {
+	if p.quiet {
+		return p.m.flushesLag()
+	}
+	return p.m.throttle.wait(timing.Now()) || (p.m.flushesLag() && !p.m.throttle.full.Load())
 }
 
 // mergeConcurrency is the number of blocks that a merge compresses at once. That is two thirds of its work.
@@ -247,6 +270,12 @@ func (m *merger) mergeSegments(pace *pacer, w *segment.Writer, from []*segment.R
 	o := segment.MergeOptions{Pace: pace.pace, Pages: pages, PagesByCount: m.opts.Replicated, Eraser: &x}
 	if !pace.quiet { // other goroutines would not have the low priority
 		o.Concurrency = mergeConcurrency
+		if pace.spreads() { // one core is left to the program
+			o.Concurrency = min(mergeConcurrency, m.throttle.cores-1)
+		}
+	}
+	for _, r := range from {
+		pace.input += r.Info().Size
 	}
 	if m.catalogue.wasSplit() {
 		o.Keep = m.catalogue.owned().Has

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -35,6 +36,9 @@ const RestoringFile = "RESTORING"
 // log ends before the cut (ErrLogLost), whose restore did not end (ErrRestoring), or that is damaged (ErrCorrupt,
 // wal.ErrCorrupt, segment.ErrCorrupt): it never guesses.
 func Open(fs vfs.FS, dir string, m Machine, opts Options) (*Engine, error) {
+	if runtime.GOOS == "windows" { // the engine syncs directories, and removes files that are open
+		return nil, fmt.Errorf("engine: cannot open a store on Windows; run the program on Linux or in WSL 2: %w", errors.ErrUnsupported)
+	}
 	e := &Engine{
 		fs: fs, dir: dir, opts: opts.withDefaults(), machine: m,
 		timings: newTimings(), landed: landed{some: make(chan struct{}, 1)}, commits: make(chan commit, commitQueue), ended: make(chan struct{}),
@@ -70,6 +74,9 @@ func Open(fs vfs.FS, dir string, m Machine, opts Options) (*Engine, error) {
 	e.startLoaders()
 	e.flusher.Go(e.flushLoop)
 	e.applier.Go(e.applyLoop)
+	if e.opts.embedded {
+		e.merges.finishOverdue()
+	}
 	e.merges.start()
 	e.startUpkeep()
 	return e, nil

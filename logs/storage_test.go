@@ -186,3 +186,15 @@ func FuzzParseBody(f *testing.F) {
 		}
 	})
 }
+
+func TestShortRunsLeaveFewSegments(t *testing.T) {
+	testenv.Simulate(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		for range 17 {
+			s := openOn(t, fs, "data", tiny(Options{}))
+			add(t, s, "log", "a")
+			is(t, s.Close(), nil)
+		}
+		equal(t, len(must(fs.List("data/segments"))), 3)
+	})
+}

@@ -155,7 +155,7 @@ func (l *Log) rotate() error {
 	l.current.used = l.open.start
 	l.frames = append(l.frames, l.open)
 	l.full = append(l.full, l.current)
-	l.current, l.next = l.next, nil
+	l.current, l.next, l.rotated = l.next, nil, true
 	l.open = l.newFrame(l.current, blockSize)
 	l.wantFile()
 	return nil

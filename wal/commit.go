@@ -24,6 +24,7 @@ func (l *Log) commitLoop() {
 	s := sealer{log: l, timer: time.NewTimer(0), due: l.Durable() > 0}
 	defer s.timer.Stop()
 	for {
+		l.gather()
 		switch l.commitNext() {
 		case stepDone:
 			s.due, s.written, s.grown = true, true, l.elastic()
@@ -128,6 +129,9 @@ func (l *Log) committed(f *frame) {
 	l.durable.Store(uint64(f.last()))
 	l.count(f)
 	l.timeFrame(f)
+	if l.opts.embedded {
+		l.crowd = max(f.count, l.crowd-l.crowd/8-1)
+	}
 	if l.elastic() {
 		l.noteWrite(f)
 	}

@@ -23,7 +23,8 @@ type Log struct {
 	opened time.Time
 	wg     sync.WaitGroup
 
-	end endMark
+	end   endMark
+	crowd int // the decaying maximum of records in an embedded log's frames; only the committer uses it
 
 	prepare chan struct{} // a file is wanted; capacity 1
 	wake    chan struct{} // there is something to commit; sent once for each time that asleep was set
@@ -53,6 +54,7 @@ type Log struct {
 	ended    bool // nothing more is committed
 	kept     bool // closed, with buffers that are Release's to give back
 	asleep   bool // the committer is to be woken
+	rotated  bool // since Open
 	stats    Stats
 	slow     slow
 	stuck    bool // the preparer is at the limit on files, or has failed
@@ -99,6 +101,9 @@ func (l *Log) Close() error {
 	}
 	for _, f := range uncommitted {
 		f.copied() // of a log that failed, into a buffer that will be gone
+	}
+	if l.opts.embedded && failed == nil {
+		l.removeSpares()
 	}
 	l.closeFiles()
 	if !l.opts.Retain {

@@ -85,6 +85,8 @@ type Options struct {
 
 	// Logger receives events a human should see. Default slog.Default().
 	Logger *slog.Logger
+
+	embedded bool // see enginehook.EmbedLog
 }
 
 const (

@@ -1,4 +1,4 @@
-// Package logtuning sizes the engine for package logs. The benchmark gives engine.Plain the same options.
+// Package logtuning sizes the engine for package logs.
 package logtuning
 
 import (
@@ -6,20 +6,23 @@ import (
 	"math"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/enginehook"
 )
 
 // Options returns the engine's options for the sizes in logs.Options. Zero selects the default.
 func Options(writeBufferSize, cacheSize int) engine.Options {
 	head, cache := cmp.Or(writeBufferSize, 6<<20), cmp.Or(cacheSize, 64<<20)
-	return engine.Options{
+	o := engine.Options{
 		Partitions:   32,
 		HeadSize:     head,
-		HeadsMax:     2, // the log keeps two more buffers
-		RowMemory:    cache / 4 * 3,
+		HeadsMax:     2,             // the log keeps two more buffers
+		RowMemory:    cache / 4 * 3, // package logs caches records in what rows leave of it
 		BlockCache:   cache / 4,
 		ReserveBytes: 8 * uint64(head),
 		// Callers wait for their results, which limits the queue. This limit would refuse single
 		// records of a batch, and let later ones of the same log pass them.
 		WaitingMax: math.MaxInt32,
 	}
+	enginehook.Embed.(func(*engine.Options))(&o)
+	return o
 }
