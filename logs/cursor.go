@@ -1,7 +1,6 @@
 package logs
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -23,6 +22,7 @@ const (
 type cursor struct {
 	engine    *engine.Engine
 	machine   *machine
+	cache     *recordCache
 	name      string
 	id        parley.ConversationID
 	partition parley.PartitionID
@@ -38,12 +38,13 @@ type cursor struct {
 }
 
 func (s *Store) cursor(ctx context.Context, name string) (*cursor, error) {
-	c := &cursor{engine: s.engine, machine: &s.machine, name: name, pageSize: segment.PageMessages}
+	c := &cursor{engine: s.engine, machine: &s.machine, cache: &s.cache, name: name, pageSize: segment.PageMessages}
 	if err := checkName(name); err != nil {
 		return c, err
 	}
 	c.id = s.machine.id([]byte(name))
 	c.partition = s.engine.Partition(parley.DefaultTenant, c.id)
+	defer s.cache.shrink()
 	return c, c.refresh(ctx)
 }
 
@@ -128,25 +129,61 @@ func (c *cursor) backward(ctx context.Context, yield func(Record, error) bool) e
 // Call noticeTrims before using a record: it may have been erased meanwhile.
 func (c *cursor) load(ctx context.Context, from, to uint64) error {
 	clear(c.page)
-	c.page = slices.Grow(c.page[:0], int(to-from+1))
-	size := 0
-	for m, err := range c.engine.Read(ctx, c.partition, c.id, parley.SeqRange{From: parley.Seq(from), To: parley.Seq(to)}) {
-		if err != nil {
-			return translate(err)
-		}
-		_, _, data, ok := parseBody(&m.Command)
-		if !ok && !m.Erased {
-			return fmt.Errorf("%w: cannot decode record %d of %q", ErrCorrupt, m.Seq, c.name)
-		}
-		c.page = append(c.page, Record{Seq: uint64(m.Seq), Time: time.UnixMicro(m.Time), Data: bytes.Clone(data)})
-		size += len(data)
-		if size >= pageBytesMax {
-			c.pageSize = uint64(len(c.page))
-			return nil
-		}
+	key, size := pageKey{c.id, c.trimmed, from}, 0
+	if to == c.last {
+		key.from = 0
 	}
-	if size < pageBytesMax/2 {
+	c.page, size = c.cache.get(slices.Grow(c.page[:0], int(to-from+1)), key, from, to)
+	from += uint64(len(c.page))
+	if from <= to && size < pageBytesMax {
+		added, err := c.read(ctx, from, to, pageBytesMax-size)
+		if err != nil {
+			return err
+		}
+		size += added
+		c.cache.put(key, c.page, size)
+	}
+	if size >= pageBytesMax {
+		c.pageSize = uint64(len(c.page))
+	} else if size < pageBytesMax/2 {
 		c.pageSize = min(2*c.pageSize, pageRecordsMax)
 	}
 	return nil
+}
+
+// read appends a range from the engine to the page, and stops early once its data has reached a size.
+func (c *cursor) read(ctx context.Context, from, to uint64, sizeMax int) (size int, _ error) {
+	var slab slab
+	for m, err := range c.engine.Read(ctx, c.partition, c.id, parley.SeqRange{From: parley.Seq(from), To: parley.Seq(to)}) {
+		if err != nil {
+			return 0, translate(err)
+		}
+		_, _, data, ok := parseBody(&m.Command)
+		if !ok && !m.Erased {
+			return 0, fmt.Errorf("%w: cannot decode record %d of %q", ErrCorrupt, m.Seq, c.name)
+		}
+		r := Record{Seq: uint64(m.Seq), Time: time.UnixMicro(m.Time), Data: slab.take(len(data), int(to-uint64(m.Seq)+1))}
+		size += copy(r.Data, data)
+		c.page = append(c.page, r)
+		if size >= sizeMax {
+			break
+		}
+	}
+	return size, nil
+}
+
+// slabSize limits the memory that a small record keeps alive.
+const slabSize = 4 << 10
+
+// slab lets neighbouring records share an allocation.
+type slab []byte
+
+// take returns n bytes for the first of several records.
+func (s *slab) take(n, records int) []byte {
+	if *s == nil || n > len(*s) {
+		*s = make([]byte, n*min(records, max(slabSize/max(n, 1), 1)))
+	}
+	b := (*s)[:n:n]
+	*s = (*s)[n:]
+	return b
 }

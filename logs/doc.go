@@ -36,6 +36,9 @@
 //
 // # Caveats
 //
+// Linux is the supported platform. The package compiles for macOS, but is not tested there. On Windows it compiles,
+// and [Open] returns an error that matches [errors.ErrUnsupported].
+//
 // Only one process at a time can open a directory. There are no transactions: each record is stored whole or not
 // at all, independently of the others. If the disk fails a write to the store's manifest, the process logs the
 // error and exits; no acknowledged record is lost.

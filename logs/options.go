@@ -44,6 +44,7 @@ type Options struct {
 	WriteBufferSize int
 
 	// CacheSize is the memory in bytes for recently used logs and records. Default 64 MiB, at least 8 MiB.
+	// Other records are read through the page cache of the operating system.
 	CacheSize int
 
 	// Logger receives reports of recovery and background work. By default, warnings and errors go to standard

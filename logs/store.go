@@ -30,6 +30,7 @@ type Store struct {
 	dir     string
 	engine  *engine.Engine
 	machine machine
+	cache   recordCache
 	cold    object.Store // may be nil
 
 	running context.Context // ends with ErrClosed or ErrFailed as its cause
@@ -42,6 +43,7 @@ type Store struct {
 
 // Open opens the store in a directory, or creates one if the directory is missing or empty. After a crash it
 // recovers every acknowledged write. Pass nil for the default options. Relative paths are resolved once, by this call.
+// If earlier runs were too short for a compaction and it is overdue, Open finishes it first.
 //
 // It returns [ErrLocked] if the directory is already open, and [ErrNotStore] if it holds something else.
 func Open(dir string, options *Options) (*Store, error) {
@@ -64,6 +66,7 @@ func Open(dir string, options *Options) (*Store, error) {
 func open(fs vfs.FS, dir string, o engine.Options) (*Store, error) {
 	s := &Store{fs: fs, dir: dir, cold: o.Archive, backingUp: make(chan struct{}, 1)}
 	s.machine.id = hashName
+	s.cache.pages, s.cache.limit = make(map[pageKey]cachedPage), func() int64 { return freeRowMemory(s.engine) }
 	s.writers.New = func() any { return newWriter() }
 	s.running, s.stop = context.WithCancelCause(context.Background())
 	o.Failed = func(err error) { s.stop(translate(err)) }
@@ -107,9 +110,12 @@ func checkDirectory(fs vfs.FS, dir string) error {
 
 // Close finishes the writes that the store has accepted, and releases the directory. Followers, backups and all
 // later calls end with [ErrClosed]. Closing again does nothing.
+//
+// If a compaction is due, Close waits for it for up to two seconds.
 func (s *Store) Close() (err error) {
 	s.closing.Do(func() {
 		s.stop(ErrClosed)
+		s.cache.close()
 		s.backingUp <- struct{}{}
 		if s.engine != nil {
 			err = translate(s.engine.Close())

@@ -53,6 +53,7 @@ func (s *Store) write(ctx context.Context, commands []command, results []Result)
 			}
 			return // the engine may still be using w
 		}
+		s.cache.shrink()
 		commands, results = commands[n:], results[n:]
 	}
 	if cap(w.bodies) <= pooledBytesMax {
