@@ -27,7 +27,13 @@ func BenchmarkQueue(b *testing.B) {
 	if err := w.Finish(); err != nil {
 		b.Fatal(err)
 	}
-	r, err := Open(vfs.Default, path)
+	b.Run("direct", func(b *testing.B) { benchmarkQueue(b, Open, path) })
+	b.Run("cached", func(b *testing.B) { benchmarkQueue(b, OpenCached, path) })
+}
+
+// benchmarkQueue starts each run with nothing in the page cache.
+func benchmarkQueue(b *testing.B, open func(vfs.FS, string) (*Reader, error), path string) {
+	r, err := open(vfs.Default, path)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -40,11 +46,13 @@ func BenchmarkQueue(b *testing.B) {
 				if preads {
 					q.Close()
 				}
+				r.Evict(0, r.Size())
+				b.ResetTimer()
 				b.ReportAllocs()
 				began := processorTime(b)
 				for n := 0; n < b.N; n += together {
 					for range together {
-						q.Add(r, rand.Int64N(size/Align)*Align, Align)
+						q.Add(r, rand.Int64N(r.Size()/Align)*Align, Align)
 					}
 					q.Run(func(_ int, _ []byte, err error) {
 						if err != nil {
