@@ -35,7 +35,8 @@ func (m *merger) merge(from []*openSegment) error {
 	if err := m.space.roomToMerge(from); err != nil {
 		return err
 	}
-	out, err := m.output(listed{first: first, id: id, level: level}, m.opts.compresses(level) && !mergedAgainSoon(from))
+	raw := mergedAgainSoon(from) || (level == 1 && m.inBusyPeriod(from[0]))
+	out, err := m.output(listed{first: first, id: id, level: level}, m.opts.compresses(level) && !raw)
 	if err != nil {
 		return err
 	}
@@ -175,6 +176,17 @@ func mergedAgainSoon(from []*openSegment) bool {
 		size += o.size
 	}
 	return mergedLevel(from) == 1 && size >= rawMergeMin
+}
+
+// inBusyPeriod reports whether the heads before a segment, in its seal period, were enough for a second merge.
+// Segments of level 1 are then short-lived, and decompressing them would be the largest cost of reading recent messages.
+func (m *merger) inBusyPeriod(o *openSegment) bool {
+	for _, first := range m.segments.current.Load().all {
+		if first.role == young && period(first.until, m.opts.SealEvery) == period(o.until, m.opts.SealEvery) {
+			return o.first >= first.first+wideMergeHeads
+		}
+	}
+	return false
 }
 
 // pacer lets what waits for senders go first: a merge sleeps while heads wait for their flush, or the throttle says so.
