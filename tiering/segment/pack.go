@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
@@ -91,9 +92,27 @@ var decoder = func() *zstd.Decoder {
 // may scribble there.
 const unpackSlack = 32
 
+// A packer's frame begins with the magic number, a descriptor without flags, and one byte for the window size.
+const (
+	frameBegins      = "\x28\xb5\x2f\xfd\x00"
+	frameHeaderSize  = len(frameBegins) + 1
+	frameHasSizeFlag = 0x80 // four bytes of content size follow the window size
+)
+
+var sizedFrames = sync.Pool{New: func() any { return new([]byte) }}
+
 // unpack decodes a frame of exactly n bytes into dst, which has a capacity of
 // unpackSlack more, or fails.
 func unpack(dst, packed []byte, n int) bool {
+	// The decoder uses the slack only if the frame states its size, which the packer's do not.
+	if len(packed) > frameHeaderSize && string(packed[:len(frameBegins)]) == frameBegins {
+		sized := sizedFrames.Get().(*[]byte)
+		defer sizedFrames.Put(sized)
+		b := append((*sized)[:0], packed[:frameHeaderSize]...)
+		b[len(frameBegins)-1] = frameHasSizeFlag
+		packed = append(binary.LittleEndian.AppendUint32(b, uint32(n)), packed[frameHeaderSize:]...)
+		*sized = packed
+	}
 	out, err := decoder.DecodeAll(packed, dst[:0:n+unpackSlack])
 	return err == nil && len(out) == n
 }
