@@ -27,17 +27,20 @@ func BenchmarkQueue(b *testing.B) {
 	if err := w.Finish(); err != nil {
 		b.Fatal(err)
 	}
-	b.Run("direct", func(b *testing.B) { benchmarkQueue(b, Open, path) })
-	b.Run("cached", func(b *testing.B) { benchmarkQueue(b, OpenCached, path) })
-}
-
-// benchmarkQueue starts each run with nothing in the page cache.
-func benchmarkQueue(b *testing.B, open func(vfs.FS, string) (*Reader, error), path string) {
-	r, err := open(vfs.Default, path)
+	r, err := Open(vfs.Default, path)
 	if err != nil {
 		b.Fatal(err)
 	}
-	defer func() { _ = r.Close() }()
+	b.Run("direct", func(b *testing.B) { benchmarkQueue(b, r) })
+	_ = r.Close()
+	if r := OpenCached(path); r != nil {
+		b.Run("cached", func(b *testing.B) { benchmarkQueue(b, r) })
+		_ = r.Close()
+	}
+}
+
+// benchmarkQueue starts each run with nothing in the page cache.
+func benchmarkQueue(b *testing.B, r *Reader) {
 	for _, preads := range []bool{false, true} {
 		for _, together := range []int{1, 16, 64, 128, 256} {
 			b.Run(fmt.Sprintf("preads=%v/%d", preads, together), func(b *testing.B) {

@@ -2,27 +2,36 @@ package direct
 
 import (
 	"os"
+	"sync"
+	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 )
 
-// openCached returns an *os.File, which a Queue can read with its io_uring.
-func openCached(fs vfs.FS, path string) (file, int64, bool) {
-	if fs != vfs.Default {
-		return nil, 0, false
+// descriptorShare limits the readers of OpenCached to one in this many of the process's file descriptors.
+const descriptorShare = 16
+
+var cachedFiles atomic.Int64
+
+// OpenCached opens a file a second time, for small random reads through the page cache. It returns nil if it cannot,
+// or if descriptors are scarce. The caller then reads directly.
+func OpenCached(path string) *Reader {
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) != nil || uint64(cachedFiles.Load()) >= limit.Cur/descriptorShare {
+		return nil
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, 0, false
+		return nil
 	}
 	info, err := f.Stat()
 	if err != nil {
 		_ = f.Close()
-		return nil, 0, false
+		return nil
 	}
 	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM)
-	return f, info.Size(), true
+	cachedFiles.Add(1)
+	return &Reader{file: f, size: info.Size(), closed: sync.OnceFunc(func() { cachedFiles.Add(-1) })}
 }
 
 func (r *Reader) cachedDescriptor() (int, bool) {

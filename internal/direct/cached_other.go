@@ -2,9 +2,8 @@
 
 package direct
 
-import "github.com/cockroachdb/pebble/v2/vfs"
-
-func openCached(vfs.FS, string) (file, int64, bool) { return nil, 0, false }
+// OpenCached returns nil: only on Linux does Open bypass the page cache.
+func OpenCached(string) *Reader { return nil }
 
 // TryReadAt returns false: only Linux can say what the page cache has.
 func (r *Reader) TryReadAt([]byte, int64) bool { return false }

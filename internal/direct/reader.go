@@ -13,6 +13,7 @@ type Reader struct {
 	file   file
 	size   int64
 	direct bool
+	closed func() // may be nil
 }
 
 // file is what is asked of either kind of file.
@@ -26,10 +27,6 @@ func Open(fs vfs.FS, path string) (*Reader, error) {
 	if f, size, ok := openDirect(fs, path); ok {
 		return &Reader{file: f, size: size, direct: true}, nil
 	}
-	return openOrdinary(fs, path)
-}
-
-func openOrdinary(fs vfs.FS, path string) (*Reader, error) {
 	f, err := fs.Open(path, vfs.RandomReadsOption)
 	if err != nil {
 		return nil, err
@@ -44,8 +41,16 @@ func openOrdinary(fs vfs.FS, path string) (*Reader, error) {
 // Size is that of the file when it was opened.
 func (r *Reader) Size() int64 { return r.size }
 
+// IsDirect reports whether reads bypass the page cache.
+func (r *Reader) IsDirect() bool { return r.direct }
+
 // Close releases the file.
-func (r *Reader) Close() error { return r.file.Close() }
+func (r *Reader) Close() error {
+	if r.closed != nil {
+		r.closed()
+	}
+	return r.file.Close()
+}
 
 // ReadAt reads len(b) bytes at an offset, whatever its alignment; a buffer of
 // Buffer at a multiple of Align saves a copy. It returns io.ErrUnexpectedEOF

@@ -27,8 +27,7 @@ func openDiverged(t *testing.T, disk, cached []byte) *Reader {
 		t.Skip("the temporary directory has no direct I/O")
 	}
 	noError(t, r.cached.Close())
-	r.cached, err = direct.OpenCached(vfs.Default, path+".cached")
-	noError(t, err)
+	r.cached = direct.OpenCached(path + ".cached")
 	return r
 }
 
@@ -118,4 +117,19 @@ func TestBlockIsCachedAtSecondMiss(t *testing.T) {
 			t.Errorf("%+v, want %+v", got, want)
 		}
 	}
+}
+
+func TestLargeBatchBypassesCachedRows(t *testing.T) {
+	s := manyRuns(60, 10)
+	good, bad := goodAndBad(t, s, WriterOptions{})
+	r, f := openDiverged(t, good, bad), NewFinder(vfs.Default, directBatchMin, 2)
+	defer f.Close()
+	for n := range directBatchMin {
+		f.Ask(r, s.rows[n].Key, n)
+	}
+	f.Run(func(n int, image []byte, _ bool, err error) {
+		if err != nil || !bytes.Equal(image, s.rows[n].Image) {
+			t.Errorf("row %d is %q: %v", n, image, err)
+		}
+	})
 }

@@ -1,8 +1,6 @@
 package segment
 
 import (
-	"cmp"
-
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/direct"
@@ -47,8 +45,6 @@ func (f *Finder) Ask(r *Reader, k Key, n int) bool {
 	if i < 0 {
 		return false
 	}
-	at, size := r.rowBlock(i)
-	f.queue.Add(cmp.Or(r.cached, r.file.(*direct.Reader)), at, int(size)) // who looks for rows has files
 	f.asked = append(f.asked, asked{r, k, i, n})
 	return true
 }
@@ -56,6 +52,10 @@ func (f *Finder) Ask(r *Reader, k Key, n int) bool {
 // Run reads what was asked for since the last, and calls found for each: image is that
 // of the row, valid until found returns, and ok is false if there is none.
 func (f *Finder) Run(found func(n int, image []byte, ok bool, err error)) {
+	for _, a := range f.asked {
+		at, size := a.r.rowBlock(a.block)
+		f.queue.Add(a.r.rowFile(len(f.asked)), at, int(size))
+	}
 	f.queue.Run(func(i int, b []byte, err error) {
 		a := &f.asked[i]
 		image, ok, err := a.find(b, err)
@@ -63,6 +63,22 @@ func (f *Finder) Run(found func(n int, image []byte, ok bool, err error)) {
 	})
 	clear(f.asked)
 	f.asked = f.asked[:0]
+}
+
+// directBatchMin is the number of rows from which a batch bypasses the page cache. Such a batch shows that the loaders
+// are busy, and a read that misses the page cache takes twice the CPU of a direct one.
+const directBatchMin = 32
+
+// rowFile returns the descriptor for one row of a batch.
+func (r *Reader) rowFile(batch int) *direct.Reader {
+	started := r.rowsStarted.Load() > 0
+	if started {
+		r.rowsStarted.Add(-1)
+	}
+	if r.cached != nil && (started || batch < directBatchMin) {
+		return r.cached
+	}
+	return r.file.(*direct.Reader) // only local segments have rows
 }
 
 // find looks for the row in its block, which was read with an error or none.
@@ -89,7 +105,11 @@ func (r *Reader) cachedRow(k Key, buf []byte) (image []byte, known bool) {
 		return nil, true
 	}
 	at, size := r.rowBlock(a.block)
-	if r.cached == nil || size > int64(len(buf)) || !r.cached.TryReadAt(buf[:size], at) {
+	if r.cached == nil || size > int64(len(buf)) {
+		return nil, false
+	}
+	if !r.cached.TryReadAt(buf[:size], at) {
+		r.rowsStarted.Add(1)
 		return nil, false
 	}
 	image, _, err := a.find(buf[:size], nil)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -31,6 +32,8 @@ type Reader struct {
 
 	// cached is the same file through the page cache, or nil. Scans, merges and verification never use it.
 	cached *direct.Reader
+	// rowsStarted estimates the reads that cachedRow has started and no Finder has finished. A direct read would repeat them.
+	rowsStarted atomic.Int64
 }
 
 // source is where the bytes of a segment are, as direct.Reader reads them.
@@ -69,7 +72,7 @@ func OpenWith(fs vfs.FS, path string, o ReaderOptions) (*Reader, error) {
 	}
 	r, err := openSource(fs.PathBase(path), f, o)
 	if err == nil && o.Cache != nil && f.IsDirect() {
-		r.cached, _ = direct.OpenCached(fs, path) // without a second descriptor, all reads are direct
+		r.cached = direct.OpenCached(path)
 	}
 	return r, err
 }

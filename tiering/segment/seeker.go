@@ -2,6 +2,7 @@ package segment
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -183,6 +184,8 @@ func (s *seeker) read(r *Reader, i int, b *block) error {
 		if s.missed != nil {
 			s.missed()
 		}
+		// The read has started. A blocked system call keeps its CPU from other goroutines for a while, so let them start theirs.
+		runtime.Gosched()
 		if err := r.cached.ReadAt(b.file, at); err != nil {
 			return r.readError(err, at, len(b.file))
 		}
