@@ -38,7 +38,7 @@ type largeStore struct {
 
 // BenchmarkLargeStore measures what a user waits for: the last 50 messages of a conversation, a list of 50 with
 // previews, and a search of their 5,000 messages. Rows are in memory. Segments are in the page cache (warm), or are
-// dropped from it before each operation (cold). The store must be on a disk. Run it with -benchtime 300x.
+// dropped from it before each operation (cold). The store must be on a disk. Run it with -benchtime 2s.
 func BenchmarkLargeStore(b *testing.B) {
 	dir := cmp.Or(*largeDir, b.TempDir())
 	s := openLargeStore(b, dir)
