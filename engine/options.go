@@ -56,6 +56,7 @@ type Options struct {
 
 	// BlockCache bounds the memory of blocks of messages that were read, in
 	// bytes. Default 64 MiB.
+	// Up to half of it holds a finer index of recent segments.
 	BlockCache int
 
 	// MergeRaw has merged segments stay uncompressed: a third of the CPU of a

@@ -129,7 +129,7 @@ func allSuites() ([]suite, error) {
 		base := path.Base(path.Join(module, dir))
 		s := suite{name: dir, dir: dir, namesakes: seen[base], needs: []string{"build", "js"}}
 		seen[base]++
-		if dir == clusterTests {
+		if dir == clusterTests || dir == "internal/test/compat" {
 			s.needs = append(s.needs, "released-server")
 		}
 		s.inputs, err = packages.testInputs(dir)
