@@ -14,7 +14,7 @@ import (
 // harmlessSkip matches the skips that do not apply to `make test-all` on a machine that has everything.
 var harmlessSkip = regexp.MustCompile(strings.Join([]string{
 	"race detector", "on Linux only", "only root", "io_uring", "open files are too few", "user namespace", "ptrace_scope",
-	"no creation times", "other half of BenchmarkFront",
+	"no creation times", "the temporary directory", "other half of BenchmarkFront",
 }, "|"))
 
 // skippingTests returns the tests in some sources that can skip for another reason than those.
