@@ -98,6 +98,13 @@ func (c *counted) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// ReadFrom lets the underlying writer choose how to copy a file.
+func (c *counted) ReadFrom(r io.Reader) (int64, error) {
+	n, err := io.Copy(c.ResponseWriter, r)
+	c.bytes += uint64(n)
+	return n, err
+}
+
 // problem is an error as clients see it. One without a code is logged.
 func (f *Folder) problem(err error) *problem {
 	switch {

@@ -23,6 +23,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/route"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/handover"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/presence"
@@ -302,7 +303,7 @@ func (g *Gateway) routes() http.Handler {
 		}
 		ready.ServeHTTP(w, r)
 	})
-	mux.Handle(media.Path, paced(g.proxy(g.files)))
+	mux.Handle(media.Path, paced(yield.Turn, g.proxy(g.files)))
 	mux.Handle("/v1/", g.proxy(g.api))
 	mux.Handle(rest.SpecPath, g.proxy(g.pages))
 	mux.Handle("/", g.proxy(g.pages))
@@ -384,7 +385,8 @@ func storeTransport(dial hostDial) *http.Transport {
 // link, whatever a stranger asks for: an upgrade is not passed on.
 func (g *Gateway) proxy(t *http.Transport) http.Handler {
 	proxy := &httputil.ReverseProxy{
-		Transport: t,
+		Transport:  t,
+		BufferPool: fileBuffers{},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", hostOf(r.In)
 			r.Out.URL.RawQuery = r.In.URL.RawQuery // the proxy would drop a malformed filter, which the API must reject

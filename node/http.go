@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 )
@@ -59,7 +60,7 @@ func (l *leader) mux(page http.Handler) *http.ServeMux {
 		api = l.node.sampler.tracing(api)
 	}
 	mux.Handle("/v1/", api)
-	mux.Handle(media.Path, l.confirmed(paced(l.media)))
+	mux.Handle(media.Path, l.confirmed(paced(yield.Turn, l.media)))
 	mux.Handle("/", withConsole(l.config.Console, page))
 	return mux
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/parleychat/parley/internal/yield"
 )
 
 // pipes is a listener whose connections are in memory, so that a test has its own time.
@@ -30,7 +32,7 @@ func (p pipes) Addr() net.Addr { return &net.UnixAddr{} }
 func request(t *testing.T, h http.HandlerFunc, head string, talk func(c net.Conn)) {
 	t.Helper()
 	at, ended := make(pipes), make(chan struct{})
-	server := http.Server{Handler: deadlines(paced(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := http.Server{Handler: deadlines(paced(yield.Turn, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer close(ended)
 		h(w, r)
 	})))}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -34,11 +35,13 @@ func (l *leader) dropForeignMedia(ctx context.Context) {
 
 // paced gives files the time that they take to come and to go, in place of the deadlines
 // for pages. Who stops in the middle, or hardly moves, does not keep his place that long.
-func paced(next http.Handler) http.Handler {
+// It calls turn before each piece of work, so that messages go first.
+func paced(turn func(), next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		a := &pacedAnswer{ResponseWriter: w, control: http.NewResponseController(w)}
+		turn()
+		a := &pacedAnswer{ResponseWriter: w, control: http.NewResponseController(w), turn: turn}
 		if r.Body != http.NoBody {
-			a.body = &pacedBody{ReadCloser: r.Body, control: a.control, pace: pace{began: time.Now()}}
+			a.body = &pacedBody{ReadCloser: r.Body, control: a.control, turn: turn, pace: pace{began: time.Now()}}
 			_ = a.control.SetReadDeadline(a.body.due()) // a connection that is gone needs none
 			r.Body = a.body
 		}
@@ -58,6 +61,7 @@ func (p *pace) due() time.Time { return p.began.Add(answerTimeout + media.TimeFo
 type pacedBody struct {
 	io.ReadCloser
 	control *http.ResponseController
+	turn    func()
 	pace
 	ended atomic.Bool // all of it was read
 }
@@ -65,6 +69,7 @@ type pacedBody struct {
 // Read implements io.Reader.
 func (b *pacedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
+	b.turn() // after the wait for the client, and before the bytes are hashed and stored
 	switch b.bytes += int64(n); err {
 	case nil:
 		_ = b.control.SetReadDeadline(b.due())
@@ -79,6 +84,7 @@ type pacedAnswer struct {
 	http.ResponseWriter
 	control *http.ResponseController
 	body    *pacedBody // nil if there is none
+	turn    func()
 	pace
 }
 
@@ -97,11 +103,33 @@ func (a *pacedAnswer) Write(b []byte) (int, error) {
 	if a.began.IsZero() {
 		a.WriteHeader(http.StatusOK)
 	}
+	a.turn()
 	n, err := a.ResponseWriter.Write(b)
 	a.bytes += int64(n)
 	_ = a.control.SetWriteDeadline(a.due())
 	return n, err
 }
+
+// ReadFrom copies a file through a pooled buffer.
+func (a *pacedAnswer) ReadFrom(r io.Reader) (int64, error) {
+	b := fileBuffers{}.Get()
+	defer fileBuffers{}.Put(b)
+	return io.CopyBuffer(struct{ io.Writer }{a}, r, b)
+}
+
+// filePiece is how many bytes of a download are written in one turn.
+const filePiece = 64 << 10
+
+var filePieces = sync.Pool{New: func() any { return new([filePiece]byte) }}
+
+// fileBuffers is an httputil.BufferPool.
+type fileBuffers struct{}
+
+// Get returns a buffer of filePiece bytes.
+func (fileBuffers) Get() []byte { return filePieces.Get().(*[filePiece]byte)[:] }
+
+// Put takes back a buffer from Get.
+func (fileBuffers) Put(b []byte) { filePieces.Put((*[filePiece]byte)(b)) }
 
 // Unwrap is for http.ResponseController.
 func (a *pacedAnswer) Unwrap() http.ResponseWriter { return a.ResponseWriter }

@@ -20,7 +20,7 @@ const everything = ""
 
 var targets = []target{
 	{"web-test", realClock, []string{"build", "js"}, webInputs},
-	{"js-test", realClock, []string{"build", "js"}, slices.Concat(scenarioInputs, examples, []string{"docs/start", "wire"})},
+	{"js-test", realClock, []string{"build", "js"}, slices.Concat(scenarioInputs, examples, []string{"docs/start", "wire", "bench/testdata"})},
 	{"js-scenarios", realClock, []string{"build", "js"}, scenarioInputs},
 	{"go-scenarios", realClock, []string{"build"}, scenarioInputs},
 	{"react-test", realClock, []string{"build", "js"}, reactInputs},
