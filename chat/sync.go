@@ -46,8 +46,8 @@ const tombstones = 90 * 24 * time.Hour
 // since; a zero change means that the listing has not begun. The flag says that
 // the listing, or one that this one completes, tells all there is. Flag 2 is hourly.
 //
-// The cursors of a listing that is under way are of the second version. They end
-// with its versions (8), see note.
+// The cursors of a listing that is under way are of the third version. They end with its
+// buckets (16 × 4), see note. The second version ended with one sum (8), which is ignored.
 type cursor struct {
 	whole        bool
 	hourly       bool // see hidesTime
@@ -55,16 +55,18 @@ type cursor struct {
 	since, until int64
 	changed      int64
 	conversation parley.ConversationID
-	versions     uint64
+	versions     [buckets]uint32
 }
 
 const (
 	cursorVersion  = 1
-	cursorUnderWay = 2
+	cursorOneSum   = 2
+	cursorUnderWay = 3
+	buckets        = 16
 	cursorSize     = 2 + 4*8 + 16
 )
 
-// note adds the version that the user sees of a conversation to the listing's, if its
+// note adds the version that the user sees of a conversation to the sum of its bucket, if its
 // line does not say that it changed before the listing began. The first page notes them,
 // and so does the last: where the sums are equal, nothing has changed between. Stamps
 // cannot tell, for of some conversations the hour alone is known.
@@ -75,7 +77,17 @@ func (c *cursor) note(d *due, v parley.Version) {
 	id := d.Conversation
 	high, low := bits.Mul64(binary.LittleEndian.Uint64(id[:])^0x9e3779b97f4a7c15, binary.LittleEndian.Uint64(id[8:])^uint64(d.Hour))
 	high, low = bits.Mul64(high^low^uint64(v), 0xd6e8feb86659fd93)
-	c.versions += high ^ low
+	c.versions[d.bucket()] += uint32(high ^ low)
+}
+
+// bucket spreads a user's conversations over the sums of a cursor. Those that were left have their own
+// half, so that messages elsewhere never have them listed again.
+func (d *due) bucket() uint32 {
+	n := uint32(binary.LittleEndian.Uint64(d.Conversation[8:])*0x9e3779b97f4a7c15>>56) % (buckets / 2)
+	if d.Left {
+		n += buckets / 2
+	}
+	return n
 }
 
 // stale reports whether what was left since may be forgotten, so that the whole
@@ -83,7 +95,7 @@ func (c *cursor) note(d *due, v parley.Version) {
 func (c cursor) stale() bool { return c.since == 0 || c.since < c.until-tombstones.Microseconds() }
 
 func (c cursor) encode() Cursor {
-	b := make([]byte, 0, cursorSize+8)
+	b := make([]byte, 0, cursorSize+4*buckets)
 	b = append(b, cursorVersion, 0)
 	if c.changed != 0 {
 		b[0] = cursorUnderWay
@@ -100,7 +112,9 @@ func (c cursor) encode() Cursor {
 	b = rules.AppendU64(b, uint64(c.changed))
 	b = append(b, c.conversation[:]...)
 	if c.changed != 0 {
-		b = rules.AppendU64(b, c.versions)
+		for _, sum := range c.versions {
+			b = binary.LittleEndian.AppendUint32(b, sum)
+		}
 	}
 	return b
 }
@@ -110,10 +124,11 @@ func (b Cursor) decode() (cursor, error) {
 	if b.borrowed() {
 		return b.decodeBorrowed()
 	}
-	if len(b) == 0 || b[0] != cursorVersion && b[0] != cursorUnderWay {
+	if len(b) == 0 || b[0] < cursorVersion || b[0] > cursorUnderWay {
 		return cursor{}, nil
 	}
-	if len(b) != cursorSize+8*int(b[0]-cursorVersion) {
+	sums := [...]int{cursorOneSum: 8, cursorUnderWay: 4 * buckets}
+	if len(b) != cursorSize+sums[b[0]] {
 		return cursor{}, fmt.Errorf("%w: invalid cursor (%d bytes)", parley.BadRequest, len(b))
 	}
 	d := rules.Decoder{Rest: b[2:]}
@@ -123,7 +138,9 @@ func (b Cursor) decode() (cursor, error) {
 		changed: int64(d.U64()), conversation: d.Conversation(),
 	}
 	if b[0] == cursorUnderWay {
-		c.versions = d.U64()
+		for i := range c.versions {
+			c.versions[i] = binary.LittleEndian.Uint32(d.Rest[4*i:])
+		}
 	}
 	return c, nil
 }
@@ -133,8 +150,8 @@ func (b Cursor) decode() (cursor, error) {
 // everything.
 //
 // A change while a listing is under way moves its conversation to the front,
-// where the listing has been already. So one of several pages is followed by
-// another, of what changed since its first page, until nothing did.
+// where the listing has been already. So the last of several pages adds what changed
+// since the first. If that is more than a page, another listing follows.
 //
 // It may wait for the list and for rows.
 func (s *Service) Sync(ctx context.Context, by parley.Identity, from Cursor, limit int) (SyncPage, error) {
@@ -159,7 +176,7 @@ func (s *Service) SyncLive(ctx context.Context, by parley.Identity, from Cursor,
 	}
 	began := at.changed != 0
 	if !began {
-		at.until, at.versions = floor, 0
+		at.until, at.versions = floor, [buckets]uint32{}
 		if at.stale() { // the device drops what an authoritative listing omits
 			at.whole, at.since = true, 0
 		}
@@ -176,21 +193,29 @@ func (s *Service) SyncLive(ctx context.Context, by parley.Identity, from Cursor,
 		}
 	}
 	told, more, err := l.page(limit, func(some []due, places []place) error { return s.changedAt(ctx, by, &at, some, places) })
-	moved := false
+	var moved []place
 	if err == nil && began && !more {
 		moved, err = s.moved(ctx, by, at, hears)
 	}
 	if err != nil {
 		return SyncPage{}, err
 	}
+	rest := slices.DeleteFunc(slices.Clone(told), func(p place) bool {
+		return slices.ContainsFunc(moved, func(m place) bool { return m.conversation == p.conversation })
+	})
+	if len(moved) <= limit && len(moved)+len(rest) > limit { // they get a page of their own
+		more, l.before = true, told[len(told)-1]
+	}
 	switch {
 	case more:
 		page.More = true
 		at.changed, at.conversation = l.before.at, l.before.conversation
-	case moved:
+	case len(moved) > limit:
 		page.More = true
 		at = cursor{whole: at.whole, incarnation: at.incarnation, since: at.until}
 	default:
+		told = slices.Concat(moved, rest)
+		slices.SortFunc(told, func(a, b place) int { return b.compare(&a) })
 		page.Authoritative = at.whole
 		at = cursor{incarnation: at.incarnation, since: at.until}
 	}
@@ -267,27 +292,36 @@ func (s *Service) dues(ctx context.Context, by parley.Identity, hears func([]par
 	return nil
 }
 
-// moved reports whether something has changed since a listing began, which its pages may
-// have missed.
-func (s *Service) moved(ctx context.Context, by parley.Identity, at cursor, hears func([]parley.ConversationID)) (bool, error) {
-	now := cursor{until: at.until}
-	var some []due
+// moved returns the conversations that may have changed since a listing began. One whose
+// time is known only by the hour is among them only if the sum of its bucket has changed.
+func (s *Service) moved(ctx context.Context, by parley.Identity, at cursor, hears func([]parley.ConversationID)) ([]place, error) {
+	now := cursor{hourly: at.hourly, since: at.until, until: at.until}
+	var some, left []due
 	err := s.dues(ctx, by, hears, func(d due) {
 		switch {
+		case d.until <= at.until:
 		case d.Left:
 			now.note(&d, 0)
-		case d.until > at.until:
+			left = append(left, d)
+		default:
 			some = append(some, d)
 		}
 	})
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	changed, err := s.changed(ctx, by, some)
-	for i := range changed {
-		now.note(&some[i], changed[i].version)
+	places := make([]place, len(some))
+	err = s.changedAt(ctx, by, &now, some, places)
+	for _, d := range left {
+		some, places = append(some, d), append(places, place{d.from(), d.Conversation})
 	}
-	return now.versions != at.versions, err
+	var moved []place
+	for i, p := range places {
+		if b := some[i].bucket(); !p.conversation.IsZero() && now.versions[b] != at.versions[b] {
+			moved = append(moved, p)
+		}
+	}
+	return moved, err
 }
 
 // changedAt finds where some conversations stand that changed since a cursor. For the first

@@ -273,7 +273,7 @@ func TestCursors(t *testing.T) {
 	_, err = w.Sync(w.t.Context(), u[0].Identity, last.Cursor[:20], 10)
 	want(t, err, parley.BadRequest)
 	underWay := at
-	underWay.whole, underWay.until, underWay.changed, underWay.versions = true, 5, 4, 3
+	underWay.whole, underWay.until, underWay.changed, underWay.versions = true, 5, 4, [buckets]uint32{3, 15: 2}
 	for _, at := range []cursor{at, underWay} {
 		if again, err := at.encode().decode(); err != nil || again != at {
 			t.Errorf("%+v was read again as %+v, %v", at, again, err)
@@ -281,7 +281,7 @@ func TestCursors(t *testing.T) {
 	}
 	// Before there were versions, listings under way had cursors like others.
 	older := underWay.encode()[:cursorSize]
-	older[0], underWay.versions = cursorVersion, 0
+	older[0], underWay.versions = cursorVersion, [buckets]uint32{}
 	if again, err := older.decode(); err != nil || again != underWay {
 		t.Errorf("%+v of the first version was read as %+v, %v", underWay, again, err)
 	}
