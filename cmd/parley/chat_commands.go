@@ -125,7 +125,7 @@ func (s *chatSession) send(text string) error {
 func (s *chatSession) enter(v client.Conversation) error {
 	s.open = v.ID
 	s.watchOpen()
-	s.of(v.ID).unread = 0
+	s.of(v.ID).unread, s.of(v.ID).skipped = 0, false
 	s.title(chatPrompt(v))
 	s.print("[" + chatName(v) + "] open")
 	s.showLock(v)

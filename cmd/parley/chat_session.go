@@ -66,6 +66,7 @@ type chatShown struct {
 
 	lines map[parley.Seq]string // see noteLine
 
+	skipped    bool // unread messages were not printed, so later ones are not marked as read
 	onScreen   bool // one of its messages was printed
 	encryption chatEncryption
 }
@@ -376,12 +377,15 @@ func (s *chatSession) received(v client.Conversation, e client.Received) {
 	}
 	s.showNewNotices(v)
 	x := s.of(v.ID)
+	if !e.Hole.Empty() && e.Hole.To > v.Marks.Read {
+		x.skipped = true
+	}
 	for i := range e.Messages {
 		if e.Messages[i].Seq > x.newest { // else it was shown as history
 			s.message(v, &e.Messages[i])
 		}
 	}
-	if n := len(e.Messages); n > 0 && v.ID == s.open && (v.Unread() > 0 || v.HasThreads) {
+	if n := len(e.Messages); n > 0 && v.ID == s.open && !x.skipped && (v.Unread() > 0 || v.HasThreads) {
 		s.say(s.c.MarkRead(v.ID, e.Messages[n-1].Seq))
 	}
 }
