@@ -224,6 +224,7 @@ func (c *Client) Members(ctx context.Context, id parley.ConversationID) (members
 // sequence. Of more than MessagesMax sequences it reads the last; earlier ones
 // are read by calling again.
 func (c *Client) History(ctx context.Context, id parley.ConversationID, r parley.SeqRange) ([]Message, error) {
+	defer c.pin(id, true)()
 	for {
 		messages, holes, err := c.Messages(id, r)
 		if err != nil || len(holes) == 0 {

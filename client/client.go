@@ -24,7 +24,7 @@ type Client struct {
 	writers sync.Map // its keys are the *ReplyWriter that append
 
 	o     Options
-	store Store
+	store *erasurePass
 	layer layer.Layer // nil without Options.Encryption
 	log   *slog.Logger
 	notes *notes
@@ -69,6 +69,8 @@ type Client struct {
 	isClosed   bool
 	loggedOut  bool // Close empties the stores
 
+	heldRoom int // how many messages may be added before evict counts again
+
 	threadMarked map[*conversation]bool // with ThreadMarks
 	blocked      map[string]bool        // the cache of blocks; nil after a change
 }
@@ -112,7 +114,7 @@ func Open(o Options) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{
-		o: o, store: o.Store, log: o.Logger, notes: newNotes(),
+		o: o, store: &erasurePass{Store: o.Store}, log: o.Logger, notes: newNotes(),
 		closed: make(chan struct{}), calls: make(chan struct{}, callsMax), wake: make(chan struct{}, 1), online: make(chan struct{}),
 		meta:          saved.Meta,
 		conversations: make(map[parley.ConversationID]*conversation),
@@ -196,6 +198,10 @@ func (c *Client) load(saved *Saved) error {
 		c.enqueue(l)
 	}
 	slices.SortFunc(c.busy, func(a, b *lane) int { return cmp.Compare(a.oldest(), b.oldest()) })
+	if c.meta.Erasures != "" {
+		c.putMeta()
+		return c.store.resume(c.meta.Erasures, c.groupsAndChannels())
+	}
 	return nil
 }
 
@@ -255,14 +261,15 @@ func (c *Client) keep() {
 // in memory would not be true any more.
 func (c *Client) apply() {
 	c.mu.Lock()
+	c.evict()
 	p := c.pending
 	c.pending = newPending(p.generation + 1)
 	failed := c.storeErr
 	c.fill(p)
 	ready := c.readied(p)
 	c.mu.Unlock()
-	for i := 0; failed == nil && i < len(p.erasures); i++ {
-		failed = p.erasures[i].apply(c.store, &p.changes)
+	if failed == nil {
+		failed = c.eraseSome(p)
 	}
 	if failed == nil && !p.changes.empty() {
 		failed = c.store.Apply(&p.changes)
@@ -503,6 +510,7 @@ const MessagesMax = 1000
 // that the device has heard of; To 0 means that. Of more than MessagesMax
 // sequences it looks at the last.
 func (c *Client) Messages(id parley.ConversationID, r parley.SeqRange) (messages []Message, holes []parley.SeqRange, err error) {
+	defer c.pin(id, true)()
 	c.mu.Lock()
 	v := c.conversations[id]
 	if c.isClosed {

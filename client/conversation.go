@@ -40,6 +40,10 @@ type conversation struct {
 	pullAt       time.Time         // no pull before
 	named        parley.Seq        // the newest renaming that was heard of as a message
 
+	// See eviction.go.
+	readers  int
+	viewedAt time.Time
+
 	// See amendment.go.
 	behind   bool           // changes of messages may be missing here
 	unasked  ranges         // of what is held: the rest of a question for them

@@ -1,12 +1,10 @@
 package client
 
 import (
-	"math"
 	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/client/internal/layer"
 )
 
 // erasure removes an erased user's name from the messages on this device.
@@ -15,9 +13,8 @@ import (
 // the erasure, only messages up to the time of that report are changed.
 type erasure struct {
 	user   string
-	layer  layer.Layer // nil without Options.Encryption
 	direct parley.ConversationID
-	others []parley.ConversationID // groups and channels
+	others map[parley.ConversationID]bool // groups and channels
 	at     time.Time
 }
 
@@ -31,7 +28,7 @@ func (v *conversation) peerErased() bool {
 }
 
 // forgetPeer drops the name and profile of the erased peer of a direct conversation, there
-// and in groups and channels. The next write to the store changes the messages. c.mu is held.
+// and in groups and channels. An erasurePass changes the messages. c.mu is held.
 func (c *Client) forgetPeer(direct *conversation, at time.Time) {
 	i := slices.IndexFunc(direct.Members, func(m Member) bool { return m.User != "" })
 	if i < 0 {
@@ -42,12 +39,9 @@ func (c *Client) forgetPeer(direct *conversation, at time.Time) {
 	delete(c.people.presences, peer.User)
 	delete(c.people.profiles, peer.User)
 
-	e := &erasure{user: peer.User, layer: c.layer, direct: direct.ID, at: at}
-	for _, v := range c.conversations {
-		if v.ID.IsDirect() || v.Kind == parley.Direct {
-			continue
-		}
-		e.others = append(e.others, v.ID)
+	e := &erasure{user: peer.User, direct: direct.ID, others: c.groupsAndChannels(), at: at}
+	for id := range e.others {
+		v := c.conversations[id]
 		i, found := v.member(peer.User)
 		if !found {
 			continue
@@ -62,52 +56,31 @@ func (c *Client) forgetPeer(direct *conversation, at time.Time) {
 	c.people.erased[e.user] = e
 	p := c.change()
 	p.erasures = append(p.erasures, e)
+	c.putMeta()
 }
 
-// apply rewrites the stored messages, and those in next, which the caller stores afterwards.
-// Because next holds the state that reported the erasure, a crash in between makes the
-// following sync report it again. Only the goroutine that writes to the store may call it.
-func (e *erasure) apply(store Store, next *Changes) error {
-	if e.layer != nil {
-		if err := e.layer.Erase(e.user); err != nil {
-			return err
+// groupsAndChannels returns the conversations that are not direct. c.mu is held.
+func (c *Client) groupsAndChannels() map[parley.ConversationID]bool {
+	all := make(map[parley.ConversationID]bool)
+	for id, v := range c.conversations {
+		if !id.IsDirect() && v.Kind != parley.Direct {
+			all[id] = true
 		}
 	}
-	for _, id := range append(e.others, e.direct) {
-		if err := e.rewrite(store, id); err != nil {
-			return err
-		}
-	}
+	return all
+}
+
+// covers reports whether a conversation may name the user.
+func (e *erasure) covers(id parley.ConversationID) bool { return id == e.direct || e.others[id] }
+
+// anonymizeChanges removes the name from a batch that is about to be stored.
+func (e *erasure) anonymizeChanges(next *Changes) {
 	for i := range next.Messages {
 		e.anonymize(&next.Messages[i])
 	}
 	for i := range next.Amendments {
-		if a := &next.Amendments[i]; a.Conversation == e.direct || slices.Contains(e.others, a.Conversation) {
+		if a := &next.Amendments[i]; e.covers(a.Conversation) {
 			a.Reactions, a.Annotations = e.reactions(a.Reactions), e.annotations(a.Annotations)
-		}
-	}
-	return nil
-}
-
-// rewrite changes the stored messages of one conversation, a page at a time.
-func (e *erasure) rewrite(store Store, id parley.ConversationID) error {
-	for from := parley.Seq(1); ; {
-		page, err := store.Messages(id, parley.SeqRange{From: from, To: math.MaxInt64}, MessagesMax)
-		if err != nil || len(page) == 0 {
-			return err
-		}
-		from = page[len(page)-1].Seq + 1
-		var changes Changes
-		for i := range page {
-			if m := page[i]; e.anonymize(&m) {
-				changes.Messages = append(changes.Messages, m)
-			}
-		}
-		if changes.empty() {
-			continue
-		}
-		if err := store.Apply(&changes); err != nil {
-			return err
 		}
 	}
 }
@@ -124,7 +97,7 @@ func (e *erasure) anonymize(m *Message) bool {
 	if m.Event != nil && m.Event.Type == parley.EventLeft {
 		until = until.Add(departureMax)
 	}
-	if !named || (m.Conversation != e.direct && (m.At.After(until) || !slices.Contains(e.others, m.Conversation))) {
+	if !named || (m.Conversation != e.direct && (m.At.After(until) || !e.others[m.Conversation])) {
 		return false
 	}
 	if m.From == e.user {

@@ -305,6 +305,7 @@ const eventMessagesMax = 200
 
 // received brings the next part of what was received and is durable.
 func (c *Client) received(id parley.ConversationID) (Event, error) {
+	defer c.pin(id, false)()
 	c.mu.Lock()
 	v := c.conversations[id]
 	if v == nil {
@@ -343,9 +344,13 @@ func (c *Client) received(id parley.ConversationID) (Event, error) {
 // amended brings messages that were told, as they are now. What was not told yet is read
 // when it is.
 func (c *Client) amended(x note) (Event, error) {
+	defer c.pin(x.conversation, false)()
 	c.mu.Lock()
 	v := c.conversations[x.conversation]
-	if v == nil || x.messages.From > v.told {
+	if v != nil && c.o.HeldMax > 0 && len(v.Held) > 0 { // an evicted message must not look hidden
+		x.messages.From = max(x.messages.From, v.Held[0].From)
+	}
+	if v == nil || x.messages.From > min(v.told, x.messages.To) {
 		c.mu.Unlock()
 		return nil, nil
 	}

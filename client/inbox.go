@@ -140,6 +140,7 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 	if ranges(v.Hidden).contains(m.Seq) {
 		return true // it was taken away before it came
 	}
+	c.heldRoom--
 	v.count(m.Seq, c.tallyOf(&m, ordinal))
 	v.HasThreads = v.HasThreads || m.Thread > 0
 	if m.From != c.meta.User {

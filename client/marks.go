@@ -34,6 +34,7 @@ func (c *Client) MarkRead(id parley.ConversationID, seq parley.Seq) error {
 }
 
 func (c *Client) markRead(id parley.ConversationID, seq parley.Seq, timelineOnly bool) error {
+	defer c.pin(id, true)()
 	c.mu.Lock()
 	if err := c.usable(); err != nil {
 		c.mu.Unlock()

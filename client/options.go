@@ -65,6 +65,11 @@ type Options struct {
 	// a hole before it. Default 1,000.
 	CatchUpMax int
 
+	// HeldMax limits the messages in the store. Above it, the client evicts old messages of the conversations
+	// that were read or marked least recently, and History fetches them again. Encrypted conversations neither
+	// count nor are evicted, and messages stay until Events has returned them. Default no limit.
+	HeldMax int
+
 	// BackoffMin and BackoffMax bound the pauses between attempts: the nth is a
 	// random part of BackoffMin·2ⁿ, at most of BackoffMax, so that many clients do
 	// not come back at once. Default 500 ms and 30 s.

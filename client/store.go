@@ -50,6 +50,8 @@ type Meta struct {
 	Controls bool
 	// Waiting is whether both the server and the SDK had FeatureWaiting at the last connection.
 	Waiting bool `json:",omitempty"`
+	// Erasures is the progress of removing erased users from the stored messages. It is opaque, and usually empty.
+	Erasures string `json:",omitempty"`
 	// Stream is given to conversations that begin; Streams are all that this
 	// device has used, the newest last.
 	Stream    parley.StreamID

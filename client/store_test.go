@@ -29,7 +29,7 @@ func kill(t testing.TB, d *device) (file string) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), "copy.db")
 	d.Client.mu.Lock()
-	err := d.store.(*FileStore).db.Update(func(tx journal.Tx) error {
+	err := d.o.Store.(*FileStore).db.Update(func(tx journal.Tx) error {
 		data, err := os.ReadFile(tx.Bucket(bucketMeta).Tx().DB().Path())
 		return errors.Join(err, os.WriteFile(file, data, 0o600))
 	})
