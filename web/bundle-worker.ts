@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { build, type Plugin, type ResolvedConfig, type Rolldown } from "vite";
 
 /** The chunks that are not in the first script, but that every user needs offline. */
-const offlineChunks = ["own-dialogs", "AttachDialog"];
+const offlineChunks = ["own-dialogs", "AttachDialog", "message-menus"];
 
 /** Returns the files of offlineChunks and of all that they import. */
 function offlineFiles(bundle: Rolldown.OutputBundle): Set<string> {

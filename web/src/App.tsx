@@ -4,8 +4,8 @@ import { AppLogin } from "./AppLogin.tsx";
 import { Live, LiveContext } from "./live.ts";
 import { loadEncryption } from "./load-encryption.ts";
 import { LoginScreen } from "./LoginScreen.tsx";
-import { Messenger } from "./Messenger.tsx";
-import { StoppedScreen } from "./StoppedScreen.tsx";
+import { Messenger, useOwnDialogs } from "./Messenger.tsx";
+import type { StoppedScreen } from "./StoppedScreen.tsx";
 import { markTab } from "./demo-tabs.ts";
 import { deviceName, platform } from "@parleychat/react/src/base/device.ts";
 import { t } from "@parleychat/react/src/base/i18n.ts";
@@ -126,11 +126,18 @@ export function App() {
   if (!login && settings.oidc) return <OidcScreen enter={enter} left={left} />;
   if (!login && appAt !== null) return <AppLogin enter={enter} left={left} />;
   if (!login) return <LoginScreen enter={enter} />;
-  if (stopped) return <StoppedScreen why={stopped} login={login} enter={enter} leave={leave} />;
+  if (stopped) return <Stopped why={stopped} login={login} enter={enter} leave={leave} />;
   if (!live) return null;
   return (
     <LiveContext.Provider value={live}>
       <Messenger login={login} logOut={logOut} />
     </LiveContext.Provider>
   );
+}
+
+/** Shows the bare reason if the screen's code cannot be fetched. */
+function Stopped(props: Parameters<typeof StoppedScreen>[0]) {
+  const [failed, setFailed] = useState(false);
+  const dialogs = useOwnDialogs(true, () => setFailed(true));
+  return dialogs ? <dialogs.StoppedScreen {...props} /> : <main class="login">{failed && <p role="alert">{props.why.message}</p>}</main>;
 }

@@ -45,7 +45,7 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
   );
 }
 
-const useOwnDialogs = chunk(() => import("./own-dialogs.ts"));
+export const useOwnDialogs = chunk(() => import("./own-dialogs.ts"));
 
 function ShownDialog({ name, close, logOut }: { name: OwnDialog; close: () => void; logOut: (force: boolean) => Promise<void> }) {
   const dialogs = useOwnDialogs(true, () => giveUp(close));

@@ -75,8 +75,8 @@ test("scrolling through it keeps its place, few nodes, short tasks and a flat he
   const { page } = ann;
   await page.reload();
   await page.locator(".bubble").first().waitFor(); // it opens where she has read to
-  await page.locator(".messages").press("End"); // that may be the end already: she has looked on while bob wrote
-  await bubble(page, `${count}:`).waitFor();
+  // If the sync brings more after the key was pressed, the view stops at those.
+  await until("at the end", () => page.locator(".messages").press("End").then(() => bubble(page, `${count}:`).count()), Boolean);
   const session = await page.context().newCDPSession(page);
   await session.send("HeapProfiler.enable");
   const heap = async () => {

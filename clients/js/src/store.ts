@@ -143,6 +143,8 @@ export interface MemberRecord {
 
 /** What a device knows of a conversation besides its messages. */
 export interface ConversationRecord {
+  /** When the app last used it, in milliseconds since 1970. It is stored with the next change. */
+  viewedAt?: number;
   readonly id: string;
   kind: number;
   title: string;
@@ -366,6 +368,8 @@ export interface MetaRecord {
   waiting?: boolean;
   /** Edits and reactions that were made without a connection, oldest first. */
   changes?: readonly ChangeRecord[];
+  /** The erased users that stored messages still name, and the conversation and sequence at which their removal continues. */
+  erasing?: { users: readonly { user: string; at: number; direct: string }[]; id: string; from: number } | undefined;
 }
 
 export interface Saved {

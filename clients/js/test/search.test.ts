@@ -1,6 +1,7 @@
 // Search on the server and on the device, against a real server.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { MemoryEncryptionStore } from "../src/encryption.js";
 import { MemoryStore, type SearchCursor, type SearchOptions } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
 import { Device, messages } from "./encrypted.js";
@@ -90,6 +91,22 @@ test("pages merge plain and encrypted hits, newest first, and continue offline",
   } finally {
     await parley.run();
   }
+});
+
+test("eviction keeps the decrypted messages that a new key store lacks", async () => {
+  const [ann, bob] = [await device("ann-evicts"), await device("bob-evicts")];
+  const { id } = await ann.c.createDirect(bob.user, { encrypted: true });
+  await ann.say(id, "the only copy");
+  await holds(bob, id, 1);
+  await bob.c.markRead(id);
+  await bob.c.close();
+  bob.keys = new MemoryEncryptionStore();
+  await bob.online({ messagesMax: 10 });
+  await bob.say(id, ...Array.from({ length: 105 }, (_, i) => "filler " + i));
+  await bob.c.markRead(id);
+  await until("evicted", async () => (await bob.c.messages(id)).holes.some(({ to }) => to > 3));
+  assert.ok((await bob.store.messages(id, 1, 3, 3)).some((m) => m.text === "the only copy"));
+  assert.deepEqual(await found(bob, "filler 20", { conversation: id }), ["filler 20"]);
 });
 
 test("the key store is searched for what the client's store lacks", async () => {

@@ -264,6 +264,24 @@ test("cards and files are shown, and a refused message can be resent or discarde
   await page.getByText("This conversation isn’t available.").waitFor();
 });
 
+test("an open chat stops at the first message that arrived while the user was away", async () => {
+  await start();
+  await run(() => bob.send(id, "Hello"));
+  await button(/Lake trip.*Hello/).click();
+  await holds(() => client.conversation(id).read === 2);
+  await show({ chat: { focused: false } });
+  await run(async () => {
+    for (let i = 1; i <= 40; i++) await bob.send(id, `Message ${i}`);
+  });
+  await holds(() => client.conversation(id).unread === 40);
+  await show();
+  await holds(() => client.conversation(id).unread < 40);
+  assert.ok((await run(() => client.conversation(id).unread)) > 15);
+  await inView("New messages");
+  await button(/^Jump to latest/).click();
+  await holds(() => client.conversation(id).unread === 0);
+});
+
 test("a long chat opens at the first unread message, marks only what is seen, and loads in both directions", async () => {
   await start();
   await run(async () => {

@@ -220,7 +220,7 @@ export class Amender {
     const { r } = v;
     const [from, to] = ranges.run(r.held, r.last) ?? [1, 0];
     for (let end = to; end >= from; end -= lookMax) {
-      const m = (await core.store.messages(r.id, Math.max(end - lookMax + 1, from), end, lookMax)).at(-1);
+      const m = (await core.messages(r.id, Math.max(end - lookMax + 1, from), end, lookMax)).at(-1);
       if (!m) continue;
       if (v.r !== r || r.preview && r.preview.seq >= m.seq) return;
       r.preview = m;

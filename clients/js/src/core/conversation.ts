@@ -102,8 +102,6 @@ export class Conv {
   pullAt = 0;
   /** No mark is sent before this time. */
   markAt = 0;
-  /** When it was looked at last, by a counter. */
-  touched = 0;
   /** What the app was shown last, and parts of it that are used again while they
    * have not changed. */
   shown: ConversationData | undefined;

@@ -2,7 +2,7 @@ import type { AnyEvent, Connection, Item, Options } from "../api.js";
 import { closedError, ParleyError } from "../errors.js";
 import type { Owner } from "../owner.js";
 import * as ranges from "../ranges.js";
-import type { MetaRecord, Saved, Store } from "../store.js";
+import type { MessageRecord, MetaRecord, Saved, Store } from "../store.js";
 import { conversationData, draftView } from "../views.js";
 import { randomHex } from "../wire/bytes.js";
 import type { Subprotocol } from "../wire/codec.js";
@@ -12,12 +12,13 @@ import { atMost, now, pause, waitMax } from "./clock.js";
 import { connect } from "./connect.js";
 import { blankRecord, Conv } from "./conversation.js";
 import { DraftFiles } from "./draft-files.js";
+import { Erasures } from "./erasure.js";
 import { Gate, providerOf } from "./gate.js";
 import type { Hooks } from "./hooks.js";
 import { Inbox } from "./inbox.js";
 import { Live } from "./live.js";
 import { Marks } from "./marks.js";
-import { MessageCache } from "./message-cache.js";
+import { MessageCache, storedCount } from "./message-cache.js";
 import { Names } from "./names.js";
 import { OfflineExpiry } from "./offline-expiry.js";
 import { Outbox } from "./outbox.js";
@@ -60,6 +61,7 @@ export class Core {
   readonly conversations = new Map<string, Conv>();
   readonly writer = new StoreWriter(this);
   readonly cache = new MessageCache(this);
+  readonly erasures = new Erasures(this);
   readonly outbox = new Outbox(this);
   readonly files = new DraftFiles(this);
   readonly uploads = new Uploads(this);
@@ -131,7 +133,7 @@ export class Core {
       if (v.stated && !r.left && (r.metadata === undefined || r.groupEntries === undefined)) this.meta.cursor = new Uint8Array();
       if (r.encryptedSince) this.gate.pins.add(r.id);
       this.conversations.set(r.id, v);
-      this.cache.size += ranges.size(r.held);
+      this.cache.size += storedCount(r, r.held);
       // Finds the messages again that were not folded into the counts.
       for (const [from, to] of ranges.within(r.held, r.counted + 1, r.last)) {
         for (const m of await this.store.messages(r.id, from, to, readMax)) v.count(m.seq, this.inbox.tallyOf(m, 0));
@@ -147,6 +149,7 @@ export class Core {
     this.gate.start();
     this.files.start();
     this.expiry.start();
+    if (this.meta.erasing) this.putMeta();
     for (const v of this.conversations.values()) this.silences.check(v);
     this.#connecting = connect(this);
   }
@@ -231,6 +234,12 @@ export class Core {
   // -------------------------------------------------------------------------
   // What is held
   // -------------------------------------------------------------------------
+
+  /** Reads stored messages, without the erased users that the store still names. */
+  async messages(id: string, from: number, to: number, max: number): Promise<MessageRecord[]> {
+    const { erasing } = this.meta; // the pass may end during the read
+    return this.erasures.anonymized(await this.store.messages(id, from, to, max), this.meta.erasing ?? erasing);
+  }
 
   /** A conversation, made if it is new. */
   known(id: string): Conv {

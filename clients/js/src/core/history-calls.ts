@@ -28,7 +28,7 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
   }
 
   async function storedItems(id: string, span: Span): Promise<Item[]> {
-    return core.shown(itemsOf(id, span, await core.store.messages(id, span[0], span[1], messagesMax), core.meta.user));
+    return core.shown(itemsOf(id, span, await core.messages(id, span[0], span[1], messagesMax), core.meta.user));
   }
 
   async function history(id: string, q: HistoryQuery): Promise<Page> {

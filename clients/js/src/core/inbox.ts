@@ -8,7 +8,6 @@ import { fromHex, toHex } from "../wire/bytes.js";
 import { backoff, now } from "./clock.js";
 import { memberOf, messageOf, type Conv, type Tally } from "./conversation.js";
 import type { Core } from "./core.js";
-import { Erasure } from "./erasure.js";
 import type { Session } from "./session.js";
 
 /** The system events after which the state is read again. */
@@ -95,7 +94,7 @@ export class Inbox {
       this.#core.sync.gone(v);
       return undefined;
     }
-    if (w.peer?.user === "" && peer?.user) this.#core.change().erasures.push(new Erasure(this.#core, peer.user, v.r.changed, v));
+    if (w.peer?.user === "" && peer?.user) this.#core.erasures.add(peer.user, v.r.changed, id);
     // The server's watch ends with the membership.
     if (left && !v.r.left && this.#core.session) this.#core.live.watchAgain(this.#core.session);
     this.grown(v);
@@ -131,7 +130,7 @@ export class Inbox {
     }
     if (v.r.kind === wire.CONVERSATION_GROUP && (m.event || m.from === this.#core.meta.user && !v.r.membersKnown)) v.membersStale = true;
     if (this.#core.store.sideRecords && !v.room) this.#core.names.want(m.from, false);
-    this.#core.cache.add(v, m);
+    this.#core.cache.add(m);
     this.#core.amender.summarize(v, m);
   }
 

@@ -32,6 +32,8 @@ export interface Layer {
   discarded(id: string): void;
   /** Up to which sequence the watermarks may rise. */
   markable(id: string): number;
+  /** The sequence after which the key store has a copy of every decrypted message, if it has the conversation. */
+  copiedAfter(id: string): number | undefined;
   /** The app has marked messages as read, whether or not that moves the watermark. */
   marked(id: string, seq: number): void;
   /** The app has marked messages of `ConversationRecord.unseen` read. Resolves once that is durable. */

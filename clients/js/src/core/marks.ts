@@ -107,7 +107,7 @@ export class Marks {
     const [came, known] = [counts.since.length, !v.stale];
     if (held <= countMax) {
       for (const [from, to] of behind) {
-        for (const m of await this.#core.store.messages(r.id, from, to, countMax)) {
+        for (const m of await this.#core.messages(r.id, from, to, countMax)) {
           const t = this.#core.inbox.tallyOf(m, 0);
           if (t.counts) counting++;
           if (t.counts && t.own) own++;

@@ -1,15 +1,22 @@
 import * as ranges from "../ranges.js";
-import type { MessageRecord } from "../store.js";
+import type { ConversationRecord, MessageRecord, Span } from "../store.js";
+import * as wire from "../wire/schema.js";
 import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
 
-/** How many messages of a conversation are kept when others are dropped. */
-const keepMin = 100;
+/** How many messages of a conversation are kept when others are dropped, if `messagesMax` allows that many. */
+const keepMax = 100;
 /** How many of a room's newest messages are kept, and how many older ones gather before they are evicted. */
 const roomKeep = 500;
 const roomBatch = 100;
 
-type Needs = Pick<Core, "change" | "conversations" | "live" | "o" | "put">;
+type Needs = Pick<Core, "change" | "conversations" | "gate" | "live" | "meta" | "o" | "put">;
+
+/** Returns how many messages some held ranges have. */
+export function storedCount(r: ConversationRecord, held: readonly Span[]): number {
+  const readable = held.flatMap((span) => ranges.missing(r.withheld?.spans ?? [], ...span));
+  return ranges.size(readable.flatMap((span) => ranges.missing(r.hidden, ...span)));
+}
 
 /** Counts the messages on the device, and evicts old ones above `messagesMax`. */
 export class MessageCache {
@@ -24,9 +31,8 @@ export class MessageCache {
   }
 
   /** Stores a message. */
-  add(v: Conv, m: MessageRecord): void {
+  add(m: MessageRecord): void {
     this.size++;
-    v.touched = ++this.#clock;
     this.#core.change().changes.messages.push(m);
   }
 
@@ -37,17 +43,18 @@ export class MessageCache {
 
   /** Marks a conversation as recently used. */
   touch(v: Conv): void {
-    v.touched = ++this.#clock;
+    v.r.viewedAt = this.#clock = Math.max(this.#clock + 0.001, Date.now());
   }
 
   /** Evicts old messages of the least recently used conversations, if there are more than `max`. */
   trim(max = this.#core.o.messagesMax): void {
     if (this.size <= max) return;
     const target = max * 0.9;
-    for (const v of [...this.#core.conversations.values()].sort((a, b) => a.touched - b.touched)) {
+    const all = [...this.#core.conversations.values()].sort((a, b) => (a.r.viewedAt ?? 0) - (b.r.viewedAt ?? 0));
+    const keep = Math.min(Math.floor(this.#core.o.messagesMax / 2 / all.length), keepMax);
+    for (const v of all) {
       if (this.size <= target) return;
-      // Messages stay until they are reported and acknowledged.
-      this.#evict(v, Math.min(v.r.last - keepMin, v.r.confirmedDelivered, v.r.read), 1);
+      this.#evict(v, v.r.last - keep, 1);
     }
   }
 
@@ -58,10 +65,18 @@ export class MessageCache {
 
   /** Evicts the messages up to a sequence that no screen shows, if there are at least `min`. */
   #evict(v: Conv, to: number, min: number, except: readonly number[] = []): void {
-    const used = except.reduce((all, seq) => ranges.add(all, seq, seq), this.#core.live.onScreen(v.r.id));
+    const { gate, live, meta } = this.#core;
+    const { id, encryptedSince, left } = v.r;
+    let used = except.reduce((all, seq) => ranges.add(all, seq, seq), live.onScreen(id));
+    // A decrypted message can be read again only by a member whose key store has it.
+    if (encryptedSince && meta.encryption) used = ranges.add(used, encryptedSince, left ? to : (gate.layer?.copiedAfter(id) ?? to));
     const unused = ranges.missing(used, 1, Math.min(to, v.r.tail, v.told, v.r.counted));
-    const dropped = ranges.size(unused.flatMap((span) => ranges.within(v.r.held, ...span)));
+    const dropped = storedCount(
+      v.r,
+      unused.flatMap((span) => ranges.within(v.r.held, ...span)),
+    );
     if (dropped < min || v.reading > 0 || v.r.doubt.length > 0) return;
+    if (v.r.kind !== wire.CONVERSATION_CHANNEL) v.r.delivered = Math.max(v.r.delivered, v.durable); // `prefix` continues from here
     v.r.held = v.r.held.flatMap((span) => ranges.missing(unused, ...span));
     for (const span of unused) this.#core.change().cut(v.r.id, ...span);
     this.dropped(dropped);

@@ -3,7 +3,6 @@ import { profileView } from "../views.js";
 import { fromHex, sameBytes, textOf, toHex, utf8 } from "../wire/bytes.js";
 import { CONVERSATION_DIRECT } from "../wire/schema.js";
 import { Asker } from "./ask.js";
-import { Erasure } from "./erasure.js";
 
 const PREFIX = "profile/";
 /** How many profiles are stored, and how many one request names. */
@@ -86,10 +85,9 @@ export class Names extends Asker {
       const { page } = await this.ask({ history: { conversation: fromHex(id), from: seq, to: seq } }, true);
       const current = page?.items[0]?.message;
       if (current?.from !== "") continue;
-      const [stored] = await core.store.messages(id, seq, seq, 1);
+      const [stored] = await core.messages(id, seq, seq, 1);
       if (stored?.from !== from || stored.at !== current.at) continue;
-      core.change().erasures.push(new Erasure(core, from, stored.at));
-      core.put(v);
+      core.erasures.add(from, stored.at);
       await core.committed();
     }
   }

@@ -73,7 +73,7 @@ export class OfflineExpiry extends Asker {
       let timer: number | undefined;
       for (let next = from; next <= to;) {
         this.core.usable();
-        const page = await this.core.store.messages(r.id, next, to, readMax);
+        const page = await this.core.messages(r.id, next, to, readMax);
         for (const { seq, at, event, deleted } of page) {
           if (event?.type === EVENT_TIMER) timer = event.timer ?? 0;
           // The encryption layer expires its own messages.

@@ -32,7 +32,7 @@ export interface Patch {
 const eventMax = 500;
 
 /** Returns events for the stored messages that the app has not received yet, and marks them as received. */
-export async function messageEvents(core: Pick<Core, "holds" | "live" | "meta" | "store">, of: readonly Conv[]): Promise<AnyEvent[]> {
+export async function messageEvents(core: Pick<Core, "holds" | "live" | "messages" | "meta">, of: readonly Conv[]): Promise<AnyEvent[]> {
   const events: AnyEvent[] = [];
   for (const v of of) {
     while (core.holds(v) && v.tellable > v.told) {
@@ -40,7 +40,7 @@ export async function messageEvents(core: Pick<Core, "holds" | "live" | "meta" |
       const next = ranges.within(v.r.held, from, v.tellable)[0];
       if (!next) break;
       const span = [next[0], Math.min(next[1], next[0] + eventMax - 1)] as const;
-      const stored = recent(v, span) ?? (await core.store.messages(v.r.id, span[0], span[1], eventMax));
+      const stored = recent(v, span) ?? (await core.messages(v.r.id, span[0], span[1], eventMax));
       const messages = stored.filter((m) => !ranges.run(v.r.hidden, m.seq)); // hidden during the read
       if (v.told + 1 !== from) continue; // a restore happened during the read
       v.told = span[1];

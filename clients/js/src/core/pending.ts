@@ -37,8 +37,6 @@ export class Pending {
   readonly events: AnyEvent[] = [];
   /** Ranges that a restore took: own messages in them become failed drafts. */
   readonly lost: { conversation: string; from: number; to: number }[] = [];
-  /** Users to remove from the stored messages first. Each comes with a conversation to store. */
-  readonly erasures: { apply(next: Changes): Promise<void> }[] = [];
   /** Resolves once it is applied, and rejects if it never will be. */
   readonly done: Promise<void>;
   #resolve!: () => void;
@@ -94,7 +92,6 @@ export class Pending {
     for (const l of p.lanes) this.lanes.add(l);
     for (const d of p.drafts) this.drafts.add(d);
     this.dropped.unshift(...p.dropped);
-    this.erasures.unshift(...p.erasures);
     this.meta ||= p.meta;
     this.events.unshift(...p.events);
     this.done.then(() => p.settle(), (e: unknown) => p.settle(e));

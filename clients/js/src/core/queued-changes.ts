@@ -93,7 +93,7 @@ export class QueuedChanges extends Asker {
   async #check({ conversation, seq, emoji, text, data = "", card }: Change): Promise<undefined> {
     if (emoji !== undefined) return;
     const { core } = this;
-    const [message] = await core.store.messages(conversation, seq, seq, 1);
+    const [message] = await core.messages(conversation, seq, seq, 1);
     const body = text === undefined ? fromHex(data) : utf8(text);
     const setsText = text || (text === "" && card === undefined);
     if (setsText && message?.media?.length && describesFiles(message.data) && !describesFiles(body)) {

@@ -75,7 +75,7 @@ export class Restorer {
     const empty = page.to < page.from;
     const from = empty ? 1 : Math.max(page.from, 1);
     await this.#core.committed();
-    const ours = await this.#core.store.messages(v.r.id, from, top, pageMax);
+    const ours = await this.#core.messages(v.r.id, from, top, pageMax);
     if (!here() || ranges.top(v.r.doubt) !== top) return;
     const theirs = new Map(page.items.flatMap(({ message }) => (message ? [[message.seq, messageOf(v.r.id, message)] as const] : [])));
     const same = empty ? 0 : Math.max(0, ...ours.filter((m) => isSame(m, theirs.get(m.seq))).map((m) => m.seq));

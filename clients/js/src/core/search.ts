@@ -78,7 +78,7 @@ async function plainGap(core: Core, { r }: Conv, f: Filter): Promise<Span | unde
   const encrypted = encryptedFrom(core, r.id);
   if (encrypted === Infinity) return [1, r.last];
   const gap = ranges.missing(r.held, isDirect(r.id) ? 1 : 2, encrypted - 1).at(-1); // a group begins with the event of its creation
-  const [next] = gap && f.since ? await core.store.messages(r.id, gap[1] + 1, r.last, 1) : [];
+  const [next] = gap && f.since ? await core.messages(r.id, gap[1] + 1, r.last, 1) : [];
   return next && next.at < f.since ? undefined : gap;
 }
 
@@ -86,7 +86,7 @@ async function plainGap(core: Core, { r }: Conv, f: Filter): Promise<Span | unde
 async function probe({ core, fill }: Host, v: Conv, f: Filter): Promise<void> {
   for (let pages = 0; pages < probeMax; pages++) {
     const gap = await plainGap(core, v, f);
-    if (!gap || (await core.store.messages(v.r.id, 1, encryptedFrom(core, v.r.id) - 1, 1)).length > 0) return;
+    if (!gap || (await core.messages(v.r.id, 1, encryptedFrom(core, v.r.id) - 1, 1)).length > 0) return;
     if (!(await isOnline(core)) || !(await fill(v, gap))) return;
     await core.settled();
   }
@@ -168,7 +168,7 @@ async function scan(
   if (!r || to === 0) return { to: 0, newest: 0, hits: [], unreadable: [] };
   const from = Math.max(to - scanMax + 1, s.from);
   const { held } = r;
-  const all = (await core.store.messages(s.id, from, to, scanMax)).filter((m) => ranges.run(held, m.seq));
+  const all = (await core.messages(s.id, from, to, scanMax)).filter((m) => ranges.run(held, m.seq));
   const rest = ranges.missing(held, from, to).flatMap((span) => ranges.within(s.stored, ...span));
   if (rest.length > 0) all.push(...((await layerCall(core, "decrypted", s.id, rest, [f.sender, ...r.members.map((m) => m.user)])) ?? []));
   all.sort((a, b) => b.seq - a.seq);

@@ -64,7 +64,7 @@ export class StoreWriter {
     let amended: MessageRecord[] = [];
     try {
       if (changes !== undefined) {
-        for (const erasure of p.erasures) await erasure.apply(changes);
+        if (this.#core.meta.erasing) await this.#core.erasures.step(changes);
         amended = await this.#core.store.apply(changes);
       }
     } catch (e) {
@@ -82,7 +82,7 @@ export class StoreWriter {
       v.tellable = Math.max(v.tellable, tail);
       v.durable = prefix;
     }
-    const different = this.#core.amender.changed(amended);
+    const different = this.#core.amender.changed(this.#core.erasures.anonymized(amended));
     const arrived = await messageEvents(
       this.#core,
       ready.map((r) => r.v),
@@ -150,7 +150,7 @@ export class StoreWriter {
   async #unsend(lost: { conversation: string; from: number; to: number }): Promise<void> {
     let { from } = lost;
     for (;;) {
-      const messages = await this.#core.store.messages(lost.conversation, from, lost.to, readMax);
+      const messages = await this.#core.messages(lost.conversation, from, lost.to, readMax);
       for (const m of messages)
         if (m.from === this.#core.meta.user && !m.deleted && this.#core.outbox.isOurs(m.stream)) this.#core.outbox.drafts.unsend(m);
       if (messages.length < readMax) return this.#core.outbox.detachReplies(lost);

@@ -1,10 +1,10 @@
-import * as ranges from "../ranges.js";
 import * as wire from "../wire/schema.js";
 import { isRetry } from "../views.js";
 import { toHex } from "../wire/bytes.js";
 import { backoff, now } from "./clock.js";
 import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
+import { storedCount } from "./message-cache.js";
 import type { Session } from "./session.js";
 
 /** How many conversations a page of a sync lists. */
@@ -125,7 +125,7 @@ export class Syncer {
   gone(v: Conv): void {
     // A full sync omits conversations that were left long ago, so their absence shows no loss.
     if (v.r.incarnation !== this.#core.meta.incarnation && !v.r.left) this.#core.restorer.lose(v, v.r.held, 1);
-    else this.#core.cache.dropped(ranges.size(v.r.held));
+    else this.#core.cache.dropped(storedCount(v.r, v.r.held));
     this.#core.conversations.delete(v.r.id);
     if (v.r.blocked) this.#core.waiting.blocksChanged();
     this.#core.change().gone(v);

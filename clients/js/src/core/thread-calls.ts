@@ -28,7 +28,7 @@ export interface Replies<M> {
   readonly partial: boolean;
 }
 
-type Needs = Pick<Core, "conversations" | "gate" | "meta" | "settled" | "shown" | "store">;
+type Needs = Pick<Core, "conversations" | "gate" | "meta" | "settled" | "shown" | "messages">;
 
 /** The calls that read and follow threads. */
 export function threadCalls(core: Needs, asker: Asker) {
@@ -48,7 +48,7 @@ export function threadCalls(core: Needs, asker: Asker) {
       let [first, last] = unread.at(backward ? -1 : 0)!;
       if (backward) first = Math.max(first, last - readMax + 1);
       else last = Math.min(last, first + readMax - 1);
-      const replies = (await core.store.messages(v.r.id, first, last, readMax)).filter((m) => m.thread === root && !m.deleted);
+      const replies = (await core.messages(v.r.id, first, last, readMax)).filter((m) => m.thread === root && !m.deleted);
       found = backward ? [...replies, ...found] : [...found, ...replies];
       unread = backward ? ranges.within(unread, from, first - 1) : ranges.within(unread, last + 1, to);
       scanned += last - first + 1;

@@ -178,6 +178,11 @@ export class MlsLayer implements Layer {
     return c && room ? markable(c, room) : 0;
   }
 
+  copiedAfter(id: string): number | undefined {
+    const r = this.#rooms.get(id)?.r;
+    return r && (r.copiedAfter ?? r.first - 1);
+  }
+
   discarded(id: string): void {
     // A waiting draft has no number to find it by, so the other refused drafts are encrypted again.
     const room = this.#rooms.get(id);
@@ -210,7 +215,8 @@ export class MlsLayer implements Layer {
   #room(id: string): Room {
     let room = this.#rooms.get(id);
     if (!room) {
-      this.#rooms.set(id, (room = new Room(this.#vault, id, roomRecord({ replacements: this.#account.replacements }))));
+      const copiedAfter = this.#core.conversations.get(id)?.r.held.at(-1)?.[1] ?? 0;
+      this.#rooms.set(id, (room = new Room(this.#vault, id, roomRecord({ replacements: this.#account.replacements, copiedAfter }))));
       room.save();
     }
     this.#screen(room);

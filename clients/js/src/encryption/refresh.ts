@@ -39,7 +39,7 @@ export async function refresh(c: Context, room: Room): Promise<void> {
   const last = r.refresh.at(-1);
   if (!v || !last) return;
   const span = within([last], last[1] - pageMax + 1, last[1])[0]!;
-  const held = await core.store.messages(room.id, ...span, pageMax);
+  const held = await core.messages(room.id, ...span, pageMax);
   const records = await recordsAt(
     room,
     held.map((m) => m.seq),

@@ -38,6 +38,8 @@ export interface RoomRecord extends Progress {
   /** The lowest sequence with a stored message, or 0; and the version up to which deletions were applied. */
   first: number;
   amended: number;
+  /** The end of what the core held when this record was made. A key store that was lost may have decrypted those messages. */
+  copiedAfter?: number;
   membersStale: boolean;
   /** The hash of a direct conversation's peer, as first listed. */
   peer?: string;

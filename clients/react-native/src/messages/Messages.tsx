@@ -38,7 +38,7 @@ interface Props {
   conversation: Conversation;
   timeline: Timeline;
   encryption: EncryptionStatus | undefined;
-  /** The first message that was unread when the conversation opened. */
+  /** The first message that was unread when the conversation opened, or when the user came back. */
   firstUnread: number | undefined;
   /** Whether the user can see the screen. */
   watched: boolean;
@@ -57,6 +57,7 @@ export function Messages(given: Props) {
   const colors = useColors();
   const { onVerify } = useContext(OptionsContext);
   const [unread, setUnread] = useState(firstUnread);
+  useEffect(() => setUnread(firstUnread), [firstUnread]);
   const [menu, setMenu] = useState(0);
   const [photo, viewPhoto] = useState<Attachment>();
   const [votesOf, showVotes] = useState(0);
@@ -66,7 +67,7 @@ export function Messages(given: Props) {
     () => timelineRows(conversation, timeline, shown, timeline.drafts, unread, encryption?.notices ?? []).reverse(),
     [given, unread],
   );
-  const { list, props, away, seen, show, showNewest } = useScrolling(timeline, rows, firstUnread, flooded);
+  const { list, listKey, props, away, seen, show, showNewest } = useScrolling(timeline, rows, firstUnread, flooded, watched);
 
   const due = watched && (timeline.unreadUpTo(seen) || (!thread && seen >= firstUnseen));
   useEffect(() => {
@@ -157,6 +158,7 @@ export function Messages(given: Props) {
         </View>
       )}
       <FlatList
+        key={listKey}
         ref={list}
         {...props}
         inverted

@@ -4,6 +4,7 @@ import { Platform, type FlatList, type FlatListProps } from "react-native";
 
 const followWithin = 40; // points from the end, within which the list follows new messages
 const awayBeyond = 300; // points
+const addedMax = 5; // missed messages; with more, a new list starts, which has no outdated measurements or running animation
 const seeksMax = 50;
 const viewabilityConfig = { viewAreaCoveragePercentThreshold: 10 };
 
@@ -11,7 +12,7 @@ const viewabilityConfig = { viewAreaCoveragePercentThreshold: 10 };
 export const seqOf = (row: Row): number => ("message" in row ? row.message.seq : 0);
 
 /** Drives an inverted list of `rows`, newest first: it loads at both ends, goes to a message, and reports which are in view. */
-export function useScrolling(timeline: Timeline, rows: readonly Row[], start: number | undefined, flooded: boolean) {
+export function useScrolling(timeline: Timeline, rows: readonly Row[], start: number | undefined, flooded: boolean, watched: boolean) {
   const list = useRef<FlatList<Row>>(null);
   const [target, setTarget] = useState(start === undefined ? null : { seq: start, seeks: 0 });
   const [visible, setVisible] = useState<readonly Row[]>([]);
@@ -29,14 +30,43 @@ export function useScrolling(timeline: Timeline, rows: readonly Row[], start: nu
     return () => clearTimeout(timer);
   }, [target]);
 
+  // A list that follows new messages goes back to the first missed one each time that more are added, until they fill the screen.
+  const following = useRef(true);
+  const offset = useRef(0);
+  const arrival = `${timeline.missed} ${timeline.to}`;
+  const [placedFor, setPlacedFor] = useState(start !== undefined && start >= timeline.from && start <= timeline.to ? arrival : "");
+  const [listKey, setListKey] = useState("");
+  const catchingUp = !!timeline.missed && arrival !== placedFor;
+  useEffect(() => {
+    timeline.hold = () => !following.current;
+    if (!following.current) timeline.missed = undefined;
+    if (!catchingUp || !watched || timeline.seekMissed()) return;
+    setPlacedFor(arrival);
+    if (!timeline.missed) return;
+    setTarget({ seq: timeline.missed, seeks: 0 });
+    if (timeline.to - timeline.missed < addedMax) return;
+    setListKey(arrival);
+    setVisible([]);
+    offset.current = 0;
+  });
+  const seeking = catchingUp || !!target;
+  function scrolledTo(y: number) {
+    offset.current = y;
+    if (!seeking) following.current = y <= followWithin;
+    if (!following.current) timeline.missed = undefined;
+    setAway(y > awayBeyond);
+  }
+  useEffect(() => scrolledTo(offset.current), [seeking]);
+
   // This is not left to onEndReached, which fires once, even if the timeline is busy or offline at that moment.
   const nearOldest = !flooded && (rows.length === 0 || inView(rows.slice(-10)));
   const nearNewest = inView(rows.slice(0, 10));
+  const placing = !!target || (catchingUp && watched);
   useEffect(() => {
-    if (target) return;
+    if (placing) return;
     if (nearNewest && timeline.after) void timeline.newer();
     else if (nearOldest) void timeline.older();
-  }, [target, nearOldest, nearNewest, timeline.from, timeline.to, timeline.after, timeline.busy, timeline.partial]);
+  }, [placing, nearOldest, nearNewest, timeline.from, timeline.to, timeline.after, timeline.busy, timeline.partial]);
 
   // A list that keeps its position reports no visible rows from a new row until the next scroll event. Android sends none if all rows fit.
   const [fits, setFits] = useState(true);
@@ -57,7 +87,7 @@ export function useScrolling(timeline: Timeline, rows: readonly Row[], start: nu
       [],
     ),
     scrollEventThrottle: 50,
-    onScroll: ({ nativeEvent }) => setAway(nativeEvent.contentOffset.y > awayBeyond),
+    onScroll: ({ nativeEvent }) => scrolledTo(nativeEvent.contentOffset.y),
     onScrollToIndexFailed({ index, averageItemLength }) {
       list.current?.scrollToOffset({ offset: index * averageItemLength, animated: false });
     },
@@ -65,16 +95,20 @@ export function useScrolling(timeline: Timeline, rows: readonly Row[], start: nu
 
   return {
     list,
+    listKey,
     props,
     /** Whether the newest message is out of view. */
     away: away || timeline.after,
     /** The newest sequence number that the user can see, or 0. */
-    seen: target ? 0 : inView(rows.slice(0, 1)) ? timeline.to : Math.max(0, ...visible.map(seqOf)),
+    seen: seeking ? 0 : inView(rows.slice(0, 1)) ? timeline.to : Math.max(0, ...visible.map(seqOf)),
     async show(seq: number) {
+      timeline.missed = undefined;
       if (seq < timeline.from || seq > timeline.to) await timeline.open(seq);
       setTarget({ seq, seeks: 0 });
     },
     async showNewest() {
+      timeline.missed = undefined;
+      following.current = true;
       if (timeline.after) await timeline.newest();
       setTarget(null);
       list.current?.scrollToOffset({ offset: 0, animated: false });

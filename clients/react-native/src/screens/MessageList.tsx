@@ -58,7 +58,7 @@ function Opened({ conversation, watched }: { conversation: Conversation; watched
   useLive(isRoom(conversation) ? "list" : conversation.id); // a block is a change of another conversation
   const thread = useThreadRoot(conversation.id);
   const showThread = useContext(ShowThreadContext);
-  const { timeline, unread } = useChatTimeline(conversation, { thread, collapseThreads: !!showThread && !thread });
+  const { timeline, unread } = useChatTimeline(conversation, { thread, collapseThreads: !!showThread && !thread }, () => watched);
   const encryption = useEncryptionStatus(conversation);
   const offers = useFeatures();
   useArrivals((id, _, text) => {

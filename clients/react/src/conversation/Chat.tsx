@@ -12,13 +12,13 @@ import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
 import { isAdmin, may } from "../base/may.ts";
-import { MessageDialog } from "../messages/MessageDialog.tsx";
+import { MessageDialog, SelectionBar, useMenus } from "../messages/lazy-menus.tsx";
 import { MessageList } from "../messages/MessageList.tsx";
 import { usePrefetchDetails } from "./lazy-details.tsx";
 import { DateDialog, JumpToMessage, NewPollDialog, SenderDialog, VerifyDialog } from "../ui/on-demand.tsx";
 import { Part } from "../ui/parts.tsx";
 import { ResendNotice } from "../encryption/ResendNotice.tsx";
-import { copyMessages, SelectionBar } from "../messages/SelectionBar.tsx";
+import { copyMessages } from "../messages/copy.ts";
 import { attempt } from "../ui/Toasts.tsx";
 import { useEncryptionStatus } from "../state/use-encryption.ts";
 import { useSelection } from "../messages/use-selection.ts";
@@ -69,6 +69,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
   const [files, attach] = useState<readonly File[] | null>(null);
   useAttachPreload();
+  useMenus(true);
   const [over, setOver] = useState(false); // files are held over the page
   const [polling, setPolling] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
@@ -83,8 +84,12 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   usePanelFocus(pane, !!panel);
   const pins = usePins(offers("pins") && !panel && only !== "composer" && !!conversation.pinnedMessages?.length);
 
+  const sidePane = details || !!threads?.current;
+  // There is no pane while unmounting.
+  const obscured = () => document.hidden || (sidePane && (!pane.current || covered(pane.current))) || live.callParts?.covering;
+  const visible = () => !obscured() && !!pane.current?.clientHeight;
   const target = panel ? panel.thread.seq : threads && hit?.message.threadOnly ? hit.message.thread : hit?.message.seq;
-  const { timeline, unread, setUnread } = useChatTimeline(conversation, { thread: root, collapseThreads: !!threads }, !target);
+  const { timeline, unread, setUnread } = useChatTimeline(conversation, { thread: root, collapseThreads: !!threads }, visible, !target);
   useEffect(() => {
     if (target) list.current?.show(target);
   }, [hit, panel?.thread, timeline]);
@@ -96,22 +101,9 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
     setJump(requested);
   }, [requested]);
 
-  // What comes while nobody looks is marked as new, once.
-  useEffect(
-    () =>
-      live.client.on("messages", (e) => {
-        const first = e.items.find((i) => i.type === "message" && !i.own && !(threads && i.threadOnly) && i.kind !== "system");
-        if (e.id === id && !root && document.hidden && first?.type === "message")
-          setUnread((u) => (u !== undefined && live.client.conversation(id)!.unread > e.items.length ? u : first.seq));
-      }),
-    [live, id, !threads],
-  );
-
-  const sidePane = details || !!threads?.current;
   const seen = useCallback(
     (seq: number, withUnseen: boolean) => {
-      if (document.hidden || (sidePane && (!pane.current || covered(pane.current)))) return; // no pane while unmounting
-      if (live.callParts?.covering) return;
+      if (obscured()) return;
       if (withUnseen || timeline?.unreadUpTo(seq)) void timeline?.markRead(seq);
     },
     [timeline, sidePane, live],

@@ -8,11 +8,16 @@ import { useTimeline } from "../state/use-conversation.ts";
 
 const halfScreen = 12; // messages; a kept place is at the top of the view
 
-/** Opens a conversation or a thread. `unread` is its first unread message. Without `load`, the caller loads the first page. */
-export function useChatTimeline(conversation: Conversation, view: UseConversationOptions, load = true) {
+/**
+ * Opens a conversation or a thread. `unread` is its first unread message. `visible` reports whether the user can see the list.
+ * Without `load`, the caller loads the first page.
+ */
+export function useChatTimeline(conversation: Conversation, view: UseConversationOptions, visible: () => boolean, load = true) {
   const { id } = conversation;
   const live = useLive("connection");
   const [unread, setUnread] = useState<number | undefined>(undefined);
+  const isVisible = useRef(visible);
+  isVisible.current = visible;
   const timeline = useTimeline(
     id,
     (opened) => {
@@ -22,6 +27,8 @@ export function useChatTimeline(conversation: Conversation, view: UseConversatio
       const mayBeFarUp = count > 15 || c?.firstUnseen || (!view.thread && count !== c?.unread);
       setUnread(first);
       const place = c && live.places.get(inputKey(id, view.thread));
+      opened.trackMissed(() => isVisible.current(), setUnread);
+      if (load && !place) opened.missed = first;
       if (load) void opened.open(place ? Math.min(place.seq + halfScreen, c.last) : mayBeFarUp ? first : undefined);
     },
     view,

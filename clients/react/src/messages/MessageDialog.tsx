@@ -1,7 +1,8 @@
 import type { Conversation, Item, Message } from "@parleychat/client";
 import type { Action } from "../state/actions.ts";
 import type { Live } from "../state/live.ts";
-import { DeleteDialog, EditsDialog, ForwardDialog, ReactedDialog, ReportDialog, RestrictDialog, VotesDialog } from "../ui/on-demand.tsx";
+import { DeleteDialog } from "./DeleteDialog.tsx";
+import { EditsDialog, ForwardDialog, ReactedDialog, ReportDialog, RestrictDialog, VotesDialog } from "../ui/on-demand.tsx";
 import { Viewer } from "../attachments/lazy-viewer.tsx";
 import { t } from "../base/i18n.ts";
 import { Confirm } from "../ui/Dialog.tsx";

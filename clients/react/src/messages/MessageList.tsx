@@ -15,7 +15,7 @@ import type { Live } from "../state/live.ts";
 import { may } from "../base/may.ts";
 import type { Place } from "../ui/Menu.tsx";
 import { MessageBubble } from "./MessageBubble.tsx";
-import { MessageMenu } from "./MessageMenu.tsx";
+import { MessageMenu } from "./lazy-menus.tsx";
 import { MessageTools } from "./MessageTools.tsx";
 import { attempt } from "../ui/Toasts.tsx";
 import { Part } from "../ui/parts.tsx";
@@ -132,6 +132,7 @@ export class MessageList extends Component<Props, State> {
 
   /** show goes to a message, reading it first if it is not here. */
   show = (seq: number): void => {
+    this.props.timeline.missed = undefined;
     if (this.isHere(seq)) return this.reveal(seq);
     this.following = false;
     this.sought = seq;
@@ -207,6 +208,7 @@ export class MessageList extends Component<Props, State> {
     const { timeline } = this.props;
     const smooth = !timeline.after && !still() && this.distance() < 4000;
     this.following = true;
+    timeline.missed = undefined;
     if (timeline.after) void timeline.newest();
     else if (smooth) this.box.current!.scrollTo({ top: this.box.current!.scrollHeight, behavior: "smooth" });
     else this.follow();
@@ -304,7 +306,21 @@ export class MessageList extends Component<Props, State> {
   private follow(): void {
     if (this.paused) return;
     const b = this.box.current!;
+    const { timeline } = this.props;
     b.scrollTop = b.scrollHeight;
+    if (!timeline.missed || this.awaitsMissed()) return;
+    const line = this.list.current!.querySelector<HTMLElement>(".unread-line");
+    const top = line ? line.offsetTop - b.clientHeight * 0.2 : Infinity;
+    if (b.scrollTop - top < near) return;
+    b.scrollTop = top;
+    this.following = false;
+  }
+
+  /** Reports whether the list must stop at a missed message, and has not drawn all that this depends on. */
+  private awaitsMissed(): boolean {
+    const { timeline, items, unread } = this.props;
+    if (!this.following || !timeline.missed) return false;
+    return timeline.seekMissed() || items !== timeline.items || unread !== timeline.missed || !this.box.current!.clientHeight;
   }
 
   /** place shows the kept place, the first unread message, or the newest, when the timeline has been read. */
@@ -320,6 +336,10 @@ export class MessageList extends Component<Props, State> {
     else if (row) b.scrollTop = row.offsetTop + row.offsetHeight - kept.bottom + this.bars;
     else b.scrollTop = line ? line.offsetTop - b.clientHeight * 0.2 : b.scrollHeight;
     this.following = this.distance() < near && !this.props.timeline.after;
+    if (this.props.timeline.missed && !row) {
+      this.following = true;
+      this.follow();
+    }
     this.setState({ away: !this.following && this.distance() > 300 });
     this.look();
     this.reach();
@@ -374,12 +394,13 @@ export class MessageList extends Component<Props, State> {
     if (!this.placed) return;
     const { timeline } = this.props;
     const room = isRoom(this.props.conversation);
-    timeline.hold = () => room && (!this.following || this.paused);
-    if (this.following && this.paused) return;
+    timeline.hold = () => !this.following || this.paused;
+    if (!this.following) timeline.missed = undefined;
+    if ((this.following && this.paused) || this.awaitsMissed()) return;
     const margin = room ? aheadInRoom : ahead;
     if (!this.flooded && this.box.current!.scrollTop < (room && this.following ? 1 : margin)) void timeline.older();
     if (!timeline.after || timeline.busy) return;
-    if (this.following && this.props.conversation.last - timeline.to > leap) void timeline.newest();
+    if (this.following && !timeline.missed && this.props.conversation.last - timeline.to > leap) void timeline.newest();
     else if (this.distance() < margin) void timeline.newer();
   }
 
@@ -415,7 +436,7 @@ export class MessageList extends Component<Props, State> {
   private inSight(): number {
     const b = this.box.current;
     const { timeline } = this.props;
-    if (!b || !this.placed || document.hidden || b.clientHeight === 0) return 0;
+    if (!b || !this.placed || document.hidden || b.clientHeight === 0 || this.awaitsMissed()) return 0;
     if (this.following && !timeline.after) return timeline.to;
     const all = this.list.current!.children;
     const bottom = b.scrollTop + b.clientHeight + 4;

@@ -2,7 +2,7 @@ import { useContext, useState } from "react";
 import type { Conversation, Message } from "@parleychat/client";
 import type { Act } from "../state/actions.ts";
 import { MessageLinkContext } from "../state/message-link.ts";
-import { copyText } from "./SelectionBar.tsx";
+import { copyText } from "./copy.ts";
 import { t } from "../base/i18n.ts";
 import type { IconName } from "../ui/Icon.tsx";
 import { Part } from "../ui/parts.tsx";

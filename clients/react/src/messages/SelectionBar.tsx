@@ -1,14 +1,12 @@
 import { useState } from "react";
 import type { Conversation, Message } from "@parleychat/client";
-import { attachedOf } from "../uploads/attached.ts";
-import { exactTime, sentAt } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
 import { may } from "../base/may.ts";
-import { DeleteDialog, ForwardDialog } from "../ui/on-demand.tsx";
-import { summary } from "../text/summary.ts";
-import { toast } from "../ui/Toasts.tsx";
+import { DeleteDialog } from "./DeleteDialog.tsx";
+import { ForwardDialog } from "../ui/on-demand.tsx";
+import { copyMessages } from "./copy.ts";
 import { useFeatures } from "../state/features.ts";
 
 interface Props {
@@ -52,23 +50,5 @@ export function SelectionBar({ messages, conversation, live, done }: Props) {
       {asking === "forward" && <ForwardDialog {...{ messages, live, close, done }} />}
       {asking === "delete" && <DeleteDialog {...{ messages, conversation, live, close, done }} />}
     </div>
-  );
-}
-
-/** Copies a message's text, or several messages with their times and authors. */
-export function copyMessages(messages: readonly Message[], live: Live): void {
-  const lines = messages.map((m) => {
-    const text = m.text || attachedOf(m).caption || summary(m, live);
-    return messages.length === 1 ? text : `[${exactTime(sentAt(m))}] ${live.person(m.from).name}: ${text}`;
-  });
-  copyText(lines.join("\n"));
-}
-
-/** Copies a text to the clipboard, and says whether that worked. */
-export function copyText(text: string): void {
-  const write = async () => navigator.clipboard.writeText(text); // there is no clipboard without HTTPS
-  write().then(
-    () => toast(t("Copied")),
-    () => toast(t("Couldn’t copy to the clipboard.")),
   );
 }

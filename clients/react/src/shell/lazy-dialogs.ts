@@ -8,7 +8,6 @@ import "../styles/search.css";
 export { AddMembersDialog } from "../groups/AddMembersDialog.tsx";
 export { BackupDialog } from "../devices/BackupDialog.tsx";
 export { DateDialog } from "../messages/DateDialog.tsx";
-export { DeleteDialog } from "../messages/DeleteDialog.tsx";
 export { DescribeDialog } from "../groups/DescribeDialog.tsx";
 export { DevicesDialog } from "../devices/DevicesDialog.tsx";
 export { EditsDialog } from "../messages/EditsDialog.tsx";

@@ -26,6 +26,10 @@ export class Timeline {
   partial = false; // what lies next to it could not be read
   /** The list sets this. It returns true while the reader has scrolled back. */
   hold: (() => boolean) | undefined;
+  /** The first message that the user has missed. A list that follows new messages must not scroll past it, and clears it when it stops. */
+  missed: number | undefined;
+  private requested: number | undefined;
+  private stops: (() => void)[] = [];
   private source: Source | undefined;
   private latestLoad: Promise<void> | undefined;
   private closed = false;
@@ -42,6 +46,7 @@ export class Timeline {
   close(): void {
     this.closed = true;
     this.source?.close();
+    for (const stop of this.stops) stop();
   }
 
   /** open reads the newest messages, or those around a sequence. */
@@ -49,7 +54,7 @@ export class Timeline {
     if (this.closed) return;
     if (this.source) return this.load("newer", this.source.jumpTo(around));
     try {
-      this.source = this.client.timeline(this.id, { ...limits, ...this.view, around, hold: () => !!this.hold?.() });
+      this.source = this.client.timeline(this.id, { ...limits, ...this.view, around, hold: () => !!(this.missed || this.hold?.()) });
       this.source.subscribe(() => this.update(this.loaded && !this.busy));
     } catch {
       this.loaded = true; // the ID is invalid
@@ -59,6 +64,36 @@ export class Timeline {
 
   newest(): Promise<void> {
     return this.open();
+  }
+
+  /** Sets `missed` when a sync brings messages, or they arrive while nobody looks. That happens before the list can show them. */
+  trackMissed(visible: () => boolean, found: (seq: number | undefined) => void): void {
+    const { client, id } = this;
+    let known = { last: client.conversation(id)?.last ?? 0, count: this.unread.count };
+    const check = () => {
+      const { last = 0, read = 0 } = client.conversation(id) ?? {};
+      const { first, count } = this.unread;
+      const online = client.connection.status === "online";
+      if (online && count === 0) {
+        this.missed = undefined;
+      } else if ((last > known.last || count > known.count) && !(online && visible())) {
+        this.missed = this.view.thread ? first : read + 1;
+        if (count > 0) found(this.missed);
+      }
+      known = { last, count };
+    };
+    this.stops = [client.on("conversation", (e) => e.id === id && check()), client.on("connection", check)];
+  }
+
+  /** Reports whether the first missed message is still to be loaded, and loads it unless it will be appended. */
+  seekMissed(): boolean {
+    const { missed } = this;
+    if (!missed || (missed >= this.from && missed <= this.to)) return false;
+    if (this.busy || (missed > this.to && !this.after)) return true;
+    if (this.requested === missed) return this.partial; // otherwise it no longer exists
+    this.requested = missed;
+    void this.open(missed);
+    return true;
   }
 
   async older(): Promise<void> {

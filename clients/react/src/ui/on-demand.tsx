@@ -29,7 +29,6 @@ function onDemand<Name extends keyof typeof Dialogs>(name: Name): LazyDialog<Nam
 export const AddMembersDialog = onDemand("AddMembersDialog");
 export const BackupDialog = onDemand("BackupDialog");
 export const DateDialog = onDemand("DateDialog");
-export const DeleteDialog = onDemand("DeleteDialog");
 export const DescribeDialog = onDemand("DescribeDialog");
 export const DevicesDialog = onDemand("DevicesDialog");
 export const EditsDialog = onDemand("EditsDialog");

@@ -1,0 +1,4 @@
+// The chunk that lazy-menus.tsx fetches. Importing these files from anywhere else adds them to the first load.
+export { MessageDialog } from "./MessageDialog.tsx";
+export { MessageMenu } from "./MessageMenu.tsx";
+export { SelectionBar } from "./SelectionBar.tsx";
