@@ -121,7 +121,7 @@ func (r *gatewayRun) start(ctx context.Context) (err error) {
 		options[i].Address, options[i].Away = r.nodes[i%len(r.nodes)].address, r.away
 		if r.target == BackendServer {
 			a := r.server.access()
-			options[i].Keys, options[i].Certificate = a.KeyFile, a.Certificate
+			options[i].Keys, options[i].Certificate = a.KeyFile, string(a.Certificate)
 		}
 	}
 	r.crews, err = startCrews(ctx, r.Executable, options)

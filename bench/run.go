@@ -17,7 +17,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/schollz/progressbar/v3"
 
-	"github.com/parleychat/parley/bench/sockets"
+	"github.com/parleychat/parley/internal/benchtls"
 )
 
 // RunOptions say which scenario is played, and where.
@@ -151,7 +151,7 @@ func newPartOfRun(o RunOptions, as role) *run {
 	r := &run{
 		RunOptions: o, id: as.ID, part: as.Part, parts: as.Parts, began: time.Now().Add(-as.At),
 		latencies: newLatencies(), late: newHistogram(), dialers: make(chan struct{}, max(1, dialersMax/as.Parts)), met: make(map[string]int),
-		asides: newAsides(), access: as.Access, trust: sockets.Trust(as.Access.Certificate),
+		asides: newAsides(), access: as.Access, trust: benchtls.Trust(as.Access.Certificate),
 	}
 	r.files = newTransfers(r.trust)
 	if r.stuckAfter == 0 {

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/parleychat/parley/bench/sockets"
+	"github.com/parleychat/parley/internal/benchtls"
 )
 
 // certify gives the server a self-signed P-256 certificate, and returns the flags that use it.
@@ -50,5 +50,5 @@ func (s *Server) public(scheme, path string) string {
 
 // do sends a request to the public port.
 func (s *Server) do(r *http.Request) (*http.Response, error) {
-	return (&http.Transport{DisableKeepAlives: true, TLSClientConfig: sockets.Trust(s.certificate)}).RoundTrip(r)
+	return (&http.Transport{DisableKeepAlives: true, TLSClientConfig: benchtls.Trust(s.certificate)}).RoundTrip(r)
 }

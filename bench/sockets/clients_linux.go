@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/parleychat/parley/internal/benchtls"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -154,7 +155,7 @@ func (c *clients) prepare() (err error) {
 		c.Patience = 20 * time.Second
 	}
 	c.random = rand.New(rand.NewPCG(c.Seed, uint64(c.First)))
-	c.trust = Trust(c.Certificate)
+	c.trust = benchtls.Trust([]byte(c.Certificate))
 	c.run = rand.Uint64()
 	c.pool, c.handed.Message = newPool(), new(wire.Message)
 	c.marks.Acknowledge = &wire.Acknowledge{Marks: []*wire.Mark{{}}}

@@ -26,7 +26,7 @@ type Options struct {
 	Serves  string // Frames, Requests or Chat
 	Keys    string // of Chat: the file of the key that tokens are signed with
 
-	Certificate []byte // of the server, as PEM; enables TLS
+	Certificate string // of the server, as PEM; enables TLS
 
 	First   int // number of the first user; the first of all is 0
 	Users   int

@@ -1,4 +1,5 @@
-package sockets
+// Package benchtls lets the load generators trust the server that they started.
+package benchtls
 
 import (
 	"crypto/tls"
