@@ -58,6 +58,13 @@ type pace struct {
 // due is when the next bytes must move.
 func (p *pace) due() time.Time { return p.began.Add(answerTimeout + media.TimeFor(p.bytes)) }
 
+// await waits for a turn. That time is the server's, so it does not count against the client.
+func (p *pace) await(turn func()) {
+	asked := time.Now()
+	turn()
+	p.began = p.began.Add(time.Since(asked))
+}
+
 type pacedBody struct {
 	io.ReadCloser
 	control *http.ResponseController
@@ -69,7 +76,7 @@ type pacedBody struct {
 // Read implements io.Reader.
 func (b *pacedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	b.turn() // after the wait for the client, and before the bytes are hashed and stored
+	b.await(b.turn) // after the wait for the client, and before the bytes are hashed and stored
 	switch b.bytes += int64(n); err {
 	case nil:
 		_ = b.control.SetReadDeadline(b.due())
@@ -103,7 +110,8 @@ func (a *pacedAnswer) Write(b []byte) (int, error) {
 	if a.began.IsZero() {
 		a.WriteHeader(http.StatusOK)
 	}
-	a.turn()
+	a.await(a.turn)
+	_ = a.control.SetWriteDeadline(a.due())
 	n, err := a.ResponseWriter.Write(b)
 	a.bytes += int64(n)
 	_ = a.control.SetWriteDeadline(a.due())

@@ -7,7 +7,6 @@ package yield
 
 import (
 	"runtime"
-	"sync"
 	"time"
 )
 
@@ -35,12 +34,16 @@ func (g *gate) turn() {
 	<-g.door
 }
 
-var processBell = sync.OnceValues(newBell)
+// processBell is guarded by the door of process.
+var processBell *bell
 
 // pause lets waiting threads run, and then waiting goroutines.
 func pause() {
 	yieldThread()
-	if b, err := processBell(); err != nil || b.wait() != nil {
+	if processBell == nil {
+		processBell, _ = newBell() // without a free descriptor, the next pause tries again
+	}
+	if processBell == nil || processBell.wait() != nil {
 		runtime.Gosched()
 	}
 }
