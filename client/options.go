@@ -67,7 +67,8 @@ type Options struct {
 
 	// HeldMax limits the messages in the store. Above it, the client evicts old messages of the conversations
 	// that were read or marked least recently, and History fetches them again. Encrypted conversations neither
-	// count nor are evicted, and messages stay until Events has returned them. Default no limit.
+	// count nor are evicted, and messages stay until Events has returned them. Edits, deletions and reactions of
+	// an evicted message cause no event. Default no limit.
 	HeldMax int
 
 	// BackoffMin and BackoffMax bound the pauses between attempts: the nth is a

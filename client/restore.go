@@ -61,6 +61,7 @@ func (c *Client) reset(v *conversation, w *wire.State) {
 	next.restoredFrom = v.restoredFrom
 	next.UnseenReplies = v.unseenRepliesTo(last)
 	next.pulling, next.unchecked = v.pulling, min(v.unchecked, last)
+	next.readers, next.viewedAt = v.readers, v.viewedAt
 	*v = *next
 }
 

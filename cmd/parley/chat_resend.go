@@ -56,6 +56,9 @@ func (s *chatSession) markSeen(v client.Conversation, printed []client.Message) 
 			last = max(last, seq)
 		}
 	}
+	if s.of(v.ID).skipped {
+		last = min(last, v.Marks.Read)
+	}
 	if last > 0 && v.ID == s.open {
 		s.say(s.c.MarkRead(v.ID, last))
 	}

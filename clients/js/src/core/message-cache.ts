@@ -50,8 +50,8 @@ export class MessageCache {
   trim(max = this.#core.o.messagesMax): void {
     if (this.size <= max) return;
     const target = max * 0.9;
-    const all = [...this.#core.conversations.values()].sort((a, b) => (a.r.viewedAt ?? 0) - (b.r.viewedAt ?? 0));
-    const keep = Math.min(Math.floor(this.#core.o.messagesMax / 2 / all.length), keepMax);
+    const all = [...this.#core.conversations.values()].sort((a, b) => (a.r.viewedAt ?? 0) - (b.r.viewedAt ?? 0) || a.r.active - b.r.active);
+    const keep = Math.min(Math.ceil(this.#core.o.messagesMax / 2 / all.length), keepMax);
     for (const v of all) {
       if (this.size <= target) return;
       this.#evict(v, v.r.last - keep, 1);

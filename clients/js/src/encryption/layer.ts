@@ -179,8 +179,13 @@ export class MlsLayer implements Layer {
   }
 
   copiedAfter(id: string): number | undefined {
-    const r = this.#rooms.get(id)?.r;
-    return r && (r.copiedAfter ?? r.first - 1);
+    return this.#rooms.get(id)?.r.copiedAfter;
+  }
+
+  /** Returns the last message in the core's store, including those that a restore has put in doubt. */
+  #storedUpTo(id: string): number {
+    const r = this.#core.conversations.get(id)?.r;
+    return Math.max(r?.held.at(-1)?.[1] ?? 0, r?.doubt.at(-1)?.[1] ?? 0);
   }
 
   discarded(id: string): void {
@@ -215,8 +220,10 @@ export class MlsLayer implements Layer {
   #room(id: string): Room {
     let room = this.#rooms.get(id);
     if (!room) {
-      const copiedAfter = this.#core.conversations.get(id)?.r.held.at(-1)?.[1] ?? 0;
-      this.#rooms.set(id, (room = new Room(this.#vault, id, roomRecord({ replacements: this.#account.replacements, copiedAfter }))));
+      this.#rooms.set(id, (room = new Room(this.#vault, id, roomRecord({ replacements: this.#account.replacements }))));
+    }
+    if (room.r.copiedAfter === undefined) { // a new record, or one of an earlier release
+      room.r.copiedAfter = this.#storedUpTo(id);
       room.save();
     }
     this.#screen(room);

@@ -77,7 +77,7 @@ export class Timeline {
       if (online && count === 0) {
         this.missed = undefined;
       } else if ((last > known.last || count > known.count) && !(online && visible())) {
-        this.missed = this.view.thread ? first : read + 1;
+        this.missed = this.view.thread ? first : Math.min(first ?? Infinity, read + 1);
         if (count > 0) found(this.missed);
       }
       known = { last, count };
