@@ -71,7 +71,7 @@ func (s *seeker) run(head uint64, from role, last parley.Seq) (*openSegment, seg
 		if ok || err != nil {
 			return o, run, err
 		}
-		from = o.role // what the rest does not have is in pages
+		from = o.role // a seal may have moved the run to a page segment
 	}
 	return s.set.run(s.key, head, from)
 }

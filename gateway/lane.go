@@ -13,7 +13,7 @@ import (
 // pollersMax limits Options.Pollers.
 const pollersMax = 32
 
-// lane is one poller with the state that its reads and writes use, so that pollers share no lock.
+// lane is one poller with the state that its reads and writes use.
 type lane struct {
 	poller   *poller      // set by Start
 	thread   atomic.Int32 // of the poller; 0 until it runs

@@ -126,7 +126,8 @@ func (s *Server) login(ctx context.Context, h handshake) (*session, *wire.Welcom
 func (s *Server) refuseSession() *refusal {
 	s.counters.sessions.Add(1)
 	if minute := time.Now().Unix() / 60; s.fullLogged.Swap(minute) != minute {
-		s.options.Logger.Warn("refusing clients at the session limit; raise it, or add a gateway", "sessions", s.options.SessionsMax)
+		s.options.Logger.Warn("refusing clients at the session limit; raise --sessions and the file descriptor limit, or add a gateway",
+			"sessions", s.options.SessionsMax)
 	}
 	return again(http.StatusServiceUnavailable, "too many sessions")
 }

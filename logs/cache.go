@@ -55,7 +55,7 @@ func (c *recordCache) get(page []Record, key pageKey, from, to uint64) (_ []Reco
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	p, ok := c.pages[key]
-	if !ok || from < p.from {
+	if !ok || from < p.from || from > p.to {
 		return page, 0
 	}
 	var header [cachedHeaderSize]byte

@@ -125,7 +125,7 @@ func (r *ring) read(memory []byte, reads []read) {
 	tail, n := *r.sqTail, uint32(0)
 	for i := range reads {
 		q := &reads[i]
-		f, ok := q.file.file.(*os.File) // any other is of a vfs.FS
+		f, ok := q.file.file.(*os.File) // other files come from a vfs.FS
 		if !ok || q.at < 0 || q.size == 0 || q.off%Align != 0 || q.size%Align != 0 || !q.file.holds(q.off, q.size) {
 			continue
 		}
