@@ -47,6 +47,9 @@ func collectSockets(to chan<- prometheus.Metric, processes []*SocketStats, name 
 	}
 	for i := range exportedOfSockets {
 		m := &exportedOfSockets[i]
+		if m.name == "parley_gateway_sessions_max" && slices.ContainsFunc(processes, reportsNoLimit) {
+			continue
+		}
 		to <- m.together(m.desc(labels...), processes, name...)
 	}
 	byPoller := make(map[int][]*time.Duration)
@@ -60,3 +63,6 @@ func collectSockets(to chan<- prometheus.Metric, processes []*SocketStats, name 
 		to <- pollerCPU.together(desc, times, slices.Concat(name, []string{strconv.Itoa(i)})...)
 	}
 }
+
+// reportsNoLimit is true for a gateway of release 0.5.0 or earlier.
+func reportsNoLimit(s *SocketStats) bool { return s.Gateway.SessionsMax == 0 }

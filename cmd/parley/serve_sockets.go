@@ -25,6 +25,10 @@ const (
 	pollersDefaultMax = 8
 	memoryPerPoller   = 256 << 20
 	pollersMax        = len(gateway.Stats{}.PollerCPUs)
+
+	// A poller's four descriptors come out of the reserve. An empty store needs about half of reservedDescriptorsMin.
+	descriptorsPerPoller   = 1024
+	reservedDescriptorsMin = 64
 )
 
 // initialCores reflects GOMAXPROCS and a container's CPU limit, before addProcessors raises it.
@@ -52,7 +56,7 @@ func resourcesOfProcess(processes int, besideStore bool, front *gateway.Listener
 
 // pollers returns the default number of pollers.
 func (r socketResources) pollers() int {
-	n := min(r.cores/2, pollersDefaultMax)
+	n := min(r.cores/2, r.descriptors/descriptorsPerPoller, pollersDefaultMax)
 	if r.memory > 0 {
 		n = min(n, r.memory/memoryPerPoller)
 	}
@@ -66,6 +70,7 @@ func (r socketResources) connections() int { return r.descriptors - min(r.descri
 func (r socketResources) sessions() (limit int, limitedBy string) {
 	// An eighth of the descriptors is left for the store's files, uploads and handshakes.
 	byDescriptors := max(r.descriptors-r.descriptors/8, min(r.connections(), sessionsDefaultMin))
+	byDescriptors = min(byDescriptors, max(r.descriptors-reservedDescriptorsMin, 1))
 
 	memory, each := r.memory/5*4, sessionMemory
 	if r.besideStore {

@@ -22,6 +22,7 @@ func TestSocketDefaultsFollowTheMachine(t *testing.T) {
 		{"20,000 descriptors", socketResources{2, 20_000, 24 * GiB, true, true}, "", 17_500, 1, `limited_by="file descriptors"`},
 		{"descriptors for just 16,000", socketResources{3, 17_100, 24 * GiB, true, false}, "", 16_000, 1, `limited_by="file descriptors"`},
 		{"all that the listener accepts", socketResources{1, 4096, 24 * GiB, true, false}, "", 3840, 1, `limited_by="file descriptors"`},
+		{"few descriptors", socketResources{16, 256, 24 * GiB, true, false}, "", 192, 1, `limited_by="file descriptors"`},
 		{"the chart's node", socketResources{4, many, 2 * GiB, true, false}, "", 52_428, 2, "limited_by=memory"},
 		{"the chart's gateway", socketResources{64, many, GiB, false, false}, "", 52_428, 4, "limited_by=memory"},
 		{"TLS", socketResources{16, many, 4 * GiB, true, true}, "", 69_905, 8, "limited_by=memory"},
