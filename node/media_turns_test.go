@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,9 +43,10 @@ func TestFilesMoveOnePieceInEachTurn(t *testing.T) {
 func TestStalledTransfersDelayNoDownload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		receive := func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }
+		var stalled sync.WaitGroup
 		for range 50 {
-			go request(t, serveThreePieces, "GET / HTTP/1.1", func(net.Conn) {})
-			go request(t, receive, "PUT / HTTP/1.1\r\nContent-Length: 100", func(net.Conn) {})
+			stalled.Go(func() { request(t, serveThreePieces, "GET / HTTP/1.1", func(net.Conn) {}) })
+			stalled.Go(func() { request(t, receive, "PUT / HTTP/1.1\r\nContent-Length: 100", func(net.Conn) {}) })
 		}
 		synctest.Wait()
 		began, got := time.Now(), int64(0)
@@ -53,5 +55,17 @@ func TestStalledTransfersDelayNoDownload(t *testing.T) {
 			t.Errorf("%d bytes arrived after %v of simulated time", got, waited)
 		}
 		time.Sleep(2 * answerTimeout) // ends the stalled ones
+		stalled.Wait()
+	})
+}
+
+func TestPausesDoNotCountAgainstTheClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := pace{began: time.Now()}
+		before := time.Until(p.due())
+		p.await(func() { time.Sleep(time.Hour) })
+		if left := time.Until(p.due()); left != before {
+			t.Errorf("the client has %v left after a pause, want %v", left, before)
+		}
 	})
 }
