@@ -138,14 +138,12 @@ func (x *erasurePass) step() (string, error) {
 // eraseSome takes a step of the pass before a batch is stored. The progress is stored with the state that
 // reported the erasure, so after a crash either the pass continues or the server reports it again.
 func (c *Client) eraseSome(p *pending) error {
-	users := make([]string, len(p.erasures))
-	for i, e := range p.erasures {
+	for _, e := range p.erasures {
 		e.anonymizeChanges(&p.changes)
-		users[i] = e.user
-	}
-	if len(users) > 0 && c.layer != nil {
-		if err := c.layer.Erase(users...); err != nil {
-			return err
+		if c.layer != nil {
+			if err := c.layer.Erase(e.user); err != nil {
+				return err
+			}
 		}
 	}
 	if len(p.erasures) > 0 {

@@ -288,29 +288,23 @@ func (c *change) checkAlone(waiting []string) error {
 }
 
 // Erase keeps a notice's hash, so that compareMembers names it again if the user is still a member.
-func (h hook) Erase(users ...string) error {
-	hashes := make(map[string][]byte, len(users))
-	for _, user := range users {
-		hash := mlswire.UserHash(user)
-		hashes[user] = hash[:]
-	}
+func (h hook) Erase(user string) error {
+	hash := mlswire.UserHash(user)
 	return h.vault.write(parley.ConversationID{}, func(t *txn) error {
 		t.level = journal.Checkpointed
 		for key, value := range t.scan([]byte{tablePeople}) {
 			var p people
 			t.decode(value, &p)
-			p.WaitingFor = slices.DeleteFunc(p.WaitingFor, func(name string) bool { return hashes[name] != nil })
+			p.WaitingFor = slices.DeleteFunc(p.WaitingFor, func(name string) bool { return name == user })
 			for i := range p.Notices {
-				if n := &p.Notices[i]; hashes[n.User] != nil {
-					n.User, n.Hash = "", hashes[n.User]
+				if n := &p.Notices[i]; n.User == user {
+					n.User, n.Hash = "", hash[:]
 				}
 			}
 			t.put(key, p)
 			t.id = parley.ConversationID(key[1:])
-			for _, hash := range hashes {
-				if m, _ := t.member(hash); m.Name != "" {
-					t.put(t.key(tableMember, hash), member{})
-				}
+			if m, _ := t.member(hash[:]); m.Name != "" {
+				t.put(t.key(tableMember, hash[:]), member{})
 			}
 		}
 		return nil

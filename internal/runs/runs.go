@@ -18,7 +18,7 @@ type Sockets interface {
 	PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error
 }
 
-// Deferred, in place of a push's excluded session, lets the push wait two seconds for another write to the
+// Deferred replaces a push's excluded session, and lets the push wait two seconds for another write to the
 // same socket. No session has this ID, so sockets that do not know it exclude nobody and write at once.
 const Deferred = ^wire.SessionID(0)
 

@@ -41,8 +41,8 @@ type Layer interface {
 	Decrypted(id parley.ConversationID, r parley.SeqRange, names []string) ([]*wire.Message, error)
 	// Marked reports that the application has marked messages as read, whether or not that moves the watermark. It does not block.
 	Marked(parley.ConversationID, parley.Seq)
-	// Erase removes erased users' names from the layer's records about people.
-	Erase(users ...string) error
+	// Erase removes an erased user's name from the layer's records about people.
+	Erase(user string) error
 	// Leave begins to log out: it stops confirming messages, and updates the backup.
 	Leave(context.Context) error
 	// Unlist removes the device from the user's signed list.
