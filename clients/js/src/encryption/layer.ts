@@ -222,7 +222,8 @@ export class MlsLayer implements Layer {
     if (!room) {
       this.#rooms.set(id, (room = new Room(this.#vault, id, roomRecord({ replacements: this.#account.replacements }))));
     }
-    if (room.r.copiedAfter === undefined) { // a new record, or one of an earlier release
+    // The record is new, or from an earlier release.
+    if (room.r.copiedAfter === undefined) {
       room.r.copiedAfter = this.#storedUpTo(id);
       room.save();
     }
