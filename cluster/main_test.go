@@ -41,7 +41,7 @@ type sockets struct {
 	flushes  int
 	pushes   int
 	deferred []parley.UserID // recipients of runs.Deferred pushes
-	changed  chan struct{}   // closed and made anew at every Flush
+	changed  chan struct{}   // closed and replaced at every Flush
 }
 
 func newSockets() *sockets {

@@ -52,7 +52,7 @@ func (c *clients) frame(u *client, h wire.Header, payload []byte) {
 		if err != nil || !code.Retry() {
 			c.flaws.add(disconnected, "user %d: closed with %v, %q", u.number, code, reason)
 		}
-		_, _, _ = c.transmit(u, appendMasked(nil, wire.OpClose, payload, c.mask())) // he is going anyhow
+		_, _, _ = c.transmit(u, appendMasked(nil, wire.OpClose, payload, c.mask())) // the connection is closing anyway
 		c.dropped(u)
 	default:
 		if c.Serves == Chat && c.room == nil && h.Fin && len(payload) > 0 {
