@@ -40,6 +40,7 @@ type Files struct {
 	logger  *slog.Logger
 
 	forwards atomic.Int32 // workers that are copying a file
+	lookups  lookups
 }
 
 // Start returns the files of a store, which may be nil, and sweeps it until the pool closes.
@@ -148,7 +149,10 @@ func (f *Files) canRead(ctx context.Context, who parley.Identity, r *media.Recor
 	if count, ok := handshakeOf(&r.Claims[claim]); ok {
 		return f.groups.Reads(ctx, who, r.Conversation, count, r.Media)
 	}
-	seq, err := f.claimant(ctx, r, claim, false)
+	seq, err := r.Claims[claim].Seq, error(nil)
+	if seq == 0 {
+		seq, err = f.lookups.share(lookupKey{r.Media, r.Claims[claim]}, func() (parley.Seq, error) { return f.claimant(ctx, r, claim, false) })
+	}
 	if seq == 0 || err != nil {
 		return false, err
 	}
