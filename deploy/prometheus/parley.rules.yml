@@ -91,6 +91,16 @@ groups:
           runbook: docs/reference/alerts.md#process-alerts
           runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleyrestfailing
 
+      - alert: ParleySessionsNearLimit
+        expr: parley_gateway_sessions > 0.9 * (parley_gateway_sessions_max > 0)
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize }} sessions, over 90% of the limit."
+          description: At the limit, new clients are refused. Connected clients are not affected.
+          runbook: docs/reference/alerts.md#process-alerts
+          runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleysessionsnearlimit
+
       - alert: ParleyRowsNearBound
         expr: parley_engine_rows > 0.9 * parley_engine_rows_max
         for: 10m
