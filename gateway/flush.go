@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -116,6 +117,9 @@ func (f *flusher) flush() {
 	f.listDue = time.Duration(f.due.Load())
 	f.asked.Store(false)
 	more := f.take()
+	if len(f.list) > 0 {
+		yield.Busy()
+	}
 	now := timing.Now()
 	for i, c := range f.list {
 		if i%prefetchWrites == 0 {

@@ -7,27 +7,49 @@ package yield
 
 import (
 	"runtime"
+	"sync/atomic"
 	"time"
 )
 
-// slice is how long bulk work goes on between two pauses. It is also the progress that it makes on a saturated server.
-const slice = 250 * time.Microsecond
+const (
+	// slice is how long bulk work goes on between two pauses. It is also the progress that it makes on a saturated server.
+	slice = 250 * time.Microsecond
+	// quietSlice replaces it when nobody has called Busy for quietAfter.
+	quietSlice = 5 * time.Millisecond
+	quietAfter = time.Second
+)
 
 var process = gate{door: make(chan struct{}, 1), pause: pause}
 
 // Turn returns when the caller may do its next piece of work, which should take well under a millisecond of CPU.
 func Turn() { process.turn() }
 
+// Busy says that the process is handling messages.
+func Busy() {
+	if !process.busy.Load() { // a store would move the cache line between the pollers' cores
+		process.busy.Store(true)
+	}
+}
+
 type gate struct {
 	pause func()
+	busy  atomic.Bool
 
-	door    chan struct{} // guards resumed. Unlike a mutex, it is first in, first out
+	door    chan struct{} // guards below. Unlike a mutex, it is first in, first out
 	resumed time.Time
+	wasBusy time.Time
 }
 
 func (g *gate) turn() {
 	g.door <- struct{}{}
-	if time.Since(g.resumed).Abs() >= slice { // a simulated clock can be behind
+	now, limit := time.Now(), quietSlice
+	if g.busy.Swap(false) {
+		g.wasBusy = now
+	}
+	if now.Sub(g.wasBusy).Abs() < quietAfter {
+		limit = slice
+	}
+	if now.Sub(g.resumed).Abs() >= limit { // a simulated clock can be behind
 		g.pause()
 		g.resumed = time.Now()
 	}

@@ -12,6 +12,7 @@ func TestAllWorkWaitsForOnePauseInEachSlice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		idle := make(chan struct{})
 		g := gate{door: make(chan struct{}, 1), pause: func() { <-idle }}
+		g.busy.Store(true)
 		for range 2 {
 			var pieces atomic.Int32
 			for range 100 {
@@ -30,6 +31,24 @@ func TestAllWorkWaitsForOnePauseInEachSlice(t *testing.T) {
 				t.Fatalf("%d of 100 pieces ran in an idle process", n)
 			}
 			time.Sleep(slice)
+		}
+	})
+}
+
+func TestAQuietProcessPausesRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pauses := 0
+		g := gate{door: make(chan struct{}, 1), pause: func() { pauses++ }}
+		g.busy.Store(true)
+		for _, every := range []time.Duration{slice, quietSlice} {
+			pauses = 0
+			for range quietAfter / slice {
+				g.turn()
+				time.Sleep(slice)
+			}
+			if want := int(quietAfter / every); pauses != want {
+				t.Errorf("%d pauses, want %d", pauses, want)
+			}
 		}
 	})
 }

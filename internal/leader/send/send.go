@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/internal/shed"
 	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -94,6 +95,7 @@ func (p *Path) Stats() Stats {
 // Submit takes the requests of one socket read, in order. It does not wait, and keeps none of
 // their memory. Each gets one reply: at once, from the applier, or from a worker.
 func (p *Path) Submit(session wire.SessionID, who parley.Identity, requests []*wire.Request) {
+	yield.Busy()
 	p.requests.Add(uint64(len(requests)))
 	marks := onlyMarks(requests)
 	replied := !marks && !p.marks.release()
