@@ -774,6 +774,8 @@ export interface PushContent {
   readonly call?: "voice" | "video";
   /** With `call`: for how many more milliseconds it rings. */
   readonly ring_ms?: number;
+  /** Set if the conversation's call has stopped ringing for this user, and why. */
+  readonly ring_end?: "answered" | "declined" | "missed" | "ended";
 }
 
 /** This device's push address. In a browser, `@parleychat/client/web-push` manages it. */

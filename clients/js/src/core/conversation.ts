@@ -210,9 +210,10 @@ export class Conv {
   }
 
   /** Starts the wait of slow mode after a message of the user, in any thread. `at` is by this device's clock. */
-  wrote({ seq, kind, notice }: MessageRecord, at: number): void {
+  wrote({ seq, kind, notice, card }: MessageRecord, at: number): void {
     const { controls, slow } = this.r;
     if (!controls?.slowMode || kind === wire.KIND_SYSTEM || notice || seq <= (slow?.seq ?? 0)) return;
+    if (/^{"type":"call".*"follows"/.test(card ?? "")) return; // the server exempts it
     this.r.slow = { seq, until: at + controls.slowMode * 1000 };
   }
 

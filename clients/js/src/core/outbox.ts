@@ -64,7 +64,7 @@ const streamsMax = 64;
 /** For how long a follower's draft in a room is tried, and the most that is added at random to each of its waits. */
 export const roomDraftLasts = 30_000;
 const roomJitter = 1_000;
-const expired: wire.Error = { code: -1, name: "too_late", message: "not sent to the room within 30 seconds", expected: 0, retryAfterMs: 0 };
+const expired: wire.Error = { code: -1, name: "too_late", message: "not sent within 30 seconds", expected: 0, retryAfterMs: 0 };
 
 export class Outbox {
   readonly #lanes = new Map<string, Lane>();
@@ -255,10 +255,11 @@ export class Outbox {
     return true;
   }
 
-  /** Returns the time until a draft expires. Only a follower's text in a room does, so that old remarks do not arrive in a burst. */
+  /** Returns the time until a draft expires. Only a follower's text in a room and a call's card do, which are useless when late. */
   #timeLeft({ r }: Entry): number {
     const v = this.#core.conversations.get(r.conversation);
-    return v?.room && v.r.role === wire.ROLE_MEMBER && !r.media?.length ? r.createdAt + roomDraftLasts - Date.now() : Infinity;
+    const expires = v?.room ? v.r.role === wire.ROLE_MEMBER && !r.media?.length : r.card?.startsWith('{"type":"call"');
+    return expires ? r.createdAt + roomDraftLasts - Date.now() : Infinity;
   }
 
   /** Carries out the plan of a lane that has nothing on its way. */
