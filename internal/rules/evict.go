@@ -98,6 +98,7 @@ func (m *Machine) unreact(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	if !x.gone(t.Seq) {
 		x.count(f.Reacted[i].Emoji, -1)
 		x.Version = row.Version() + 1 // as in reactInChannel
+		m.tellTotals(tx, &t, &x, row)
 		x.store(tx, false)
 	}
 	f.Reacted = slices.Delete(f.Reacted, i, i+1)

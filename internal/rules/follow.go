@@ -385,6 +385,7 @@ func (m *Machine) reactInChannel(tx *engine.Tx, c *engine.Command, t *Target, em
 		}
 	}
 	x.Version = row.Version() + 1 // devices learn it with the next change
+	m.tellTotals(tx, t, &x, row)
 	return m.countedInChannel(tx, c, t, &x, f)
 }
 

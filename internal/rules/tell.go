@@ -58,6 +58,7 @@ type Told struct {
 	Removed bool
 
 	run       [][]byte        // see RunOf
+	totals    *ReactionTotals // see TotalsOf
 	command   *engine.Command // valid inside Apply
 	also      parley.UserID   // told, though no member any longer
 	only      parley.UserID   // told alone
