@@ -37,13 +37,17 @@ export class Parley {
   private key: string | undefined;
   private readonly clients: Client[] = [];
 
-  private constructor(readonly dir: string, private readonly binary: string, readonly address: string, private readonly flags: string[]) {}
+  private constructor(readonly dir: string, readonly binary: string, readonly address: string, private readonly flags: string[]) {}
 
   static async start(...flags: string[]): Promise<Parley> {
     const dir = mkdtempSync(tmpdir() + "/parley-js-");
     const p = new Parley(dir, build(dir), `127.0.0.1:${await freePort()}`, flags);
     await p.run();
     return p;
+  }
+
+  get data(): string {
+    return this.dir + "/data";
   }
 
   get url(): string {
