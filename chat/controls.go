@@ -19,7 +19,7 @@ func (s *Service) Features() []string {
 	}
 	features := []string{"cards", "controls", "pins", "polls", "threads"}
 	if s.has(rules.Version7) {
-		features = append(features, "waiting", "rooms")
+		features = append(features, "waiting", "rooms", "batches")
 	}
 	if s.has(rules.Version7) && s.opts.OwnerRooms {
 		features = append(features, "owner_rooms")

@@ -199,7 +199,7 @@ func Start(o Options) *Leader {
 		FirstMessage: l.Presence.FirstMessage,
 	})
 	l.Requests = request.NewDispatcher(request.Options{
-		Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
+		Replies: l.Replies, Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
 		Searches: l.Searches, DirectNotes: directnotes.Start(s, l.Files.DirectNotes(), sockets, l.Pool, o.Logger),
 		Presence: l.Presence, Typing: l.Typing, Profiles: l.Profiles, Devices: l.Devices, Streams: l.Streaming, Calls: l.Calls,
 	})

@@ -62,6 +62,9 @@ func (h conversations) localState(ctx context.Context, who parley.Identity, c pa
 	if err == nil && st.Kind != parley.Direct {
 		out.Description, err = h.service.Description(ctx, who, c)
 	}
+	if err == nil && st.Mentions > 0 {
+		out.MentionedIn, err = mentionedIn(ctx, h.service.Engine(), who, &st)
+	}
 	return &wire.ServerMessage{State: out}, err
 }
 

@@ -25,6 +25,7 @@ import (
 // Options are the parts to which a Dispatcher passes requests.
 type Options struct {
 	Service  *chat.Service
+	Replies  *work.Replier
 	Pool     *work.Pool
 	Searches *work.Pool // see SearchPool
 	Audience *deliver.Audience
@@ -51,9 +52,11 @@ type Dispatcher struct {
 // handlers has a work.Handler for each request that is not inline. It is the method of one of the parts, and
 // is named after the field of wire.Request: HandleRename for Rename. The call method is generated.
 type handlers struct {
+	batches
 	conversations
 	invitations
 	lists
+	memberSearch
 	messages
 	*attach.Files
 	*encryption.Groups
@@ -72,13 +75,27 @@ var errUnknown = fmt.Errorf("%w: request is empty or of an unknown type; the ser
 // NewDispatcher returns a dispatcher, and registers the calls that it serves for other shards.
 func NewDispatcher(o Options) *Dispatcher {
 	c := conversations{o.Service, o.Profiles, o.Files}
+	m := messages{o.Service, o.Pool, o.Files}
+	b, members := batches{c, m}, memberSearch{o.Service}
 	if peers := chat.PeersOf(o.Service); peers != nil {
 		stateCall.Handle(peers, c.serveState)
+		batchCall.Handle(peers, confirmed(o.Replies, b.readHere))
+		memberSearchCall.Handle(peers, confirmed(o.Replies, members.searchHere))
 	}
 	return &Dispatcher{o, handlers{
-		c, invitations{o.Service, c}, lists{o.Service, o.Audience, o.Badges}, messages{o.Service, o.Pool, o.Files},
+		b, c, invitations{o.Service, c}, lists{o.Service, o.Audience, o.Badges}, members, m,
 		o.Files, o.Groups, o.Keys, o.Presence, o.Profiles, o.Devices, o.Streams, o.DirectNotes, o.Calls,
 	}}
+}
+
+// confirmed makes a call between shards fail on a leader that has been replaced, as a client's own request would.
+func confirmed[In, Out any](r *work.Replier, f func(context.Context, In) (Out, error)) func(context.Context, In) (Out, error) {
+	return func(ctx context.Context, in In) (out Out, _ error) {
+		if err := r.Confirm(ctx); err != nil {
+			return out, err
+		}
+		return f(ctx, in)
+	}
 }
 
 // Submit starts a request without waiting. An error is its reply.
@@ -86,7 +103,7 @@ func (d *Dispatcher) Submit(session wire.SessionID, who parley.Identity, q *wire
 	switch {
 	case q.Typing != nil:
 		return d.opts.Typing.Submit(session, who, q)
-	case q.SearchMessages != nil:
+	case q.SearchMessages != nil, q.SearchMembers != nil:
 		return d.opts.Searches.Submit(session, who, q, d.Handle)
 	case q.Call != nil:
 		return d.opts.Calls.SubmitCall(session, who, q, d.Handle)

@@ -27,6 +27,9 @@ const pageBytesMax = 128 << 10
 func (h messages) HandleHistory(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q, who, c := j.Request.History, j.Who, j.Conversation
 	want := usecase.OpenRange(max(q.From, 1), q.To)
+	if q.TimelineLimit > 0 {
+		return h.timeline(ctx, j, want)
+	}
 	limit := parley.Seq(q.Limit)
 	if limit == 0 || limit > chat.PageMax {
 		limit = chat.PageMax

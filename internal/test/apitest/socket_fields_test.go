@@ -58,6 +58,8 @@ func socketExamples(w *world, s *socket) []socketExample {
 		{reads, &wire.Request{Download: &wire.Download{Conversation: c, Media: idBytes(w.media)}}},
 		{reads, &wire.Request{SearchMessages: &wire.SearchMessages{Query: "a"}}},
 		{reads, &wire.Request{SearchUsers: &wire.SearchUsers{Query: "a"}}},
+		{reads, &wire.Request{SearchMembers: &wire.SearchMembers{Query: "a"}}},
+		{reads, &wire.Request{ReadBatch: &wire.ReadBatch{Reads: []*wire.Read{{History: &wire.History{Conversation: c}}}}}},
 		{reads, &wire.Request{Push: &wire.GetPush{}}},
 		{reads, &wire.Request{Group: &wire.GetGroup{Conversation: encrypted}}},
 		{reads, &wire.Request{GroupLog: &wire.GetGroupLog{Conversation: encrypted}}},
