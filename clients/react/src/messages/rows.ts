@@ -18,7 +18,13 @@ const together = 10 * 60_000; // messages of one sender within this stand as one
 const draftsMost = 60; // drawn; what waits besides is counted
 
 /** rowsOf lays out messages and drafts: days between them, groups of one sender. */
-export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread: number | undefined, notices: readonly DeviceNotice[]): Row[] {
+export function rowsOf(
+  items: readonly Item[],
+  drafts: readonly Draft[],
+  unread: number | undefined,
+  notices: readonly DeviceNotice[],
+  user = "",
+): Row[] {
   const rows: Row[] = [];
   let day = -1;
   let before: { from: string; at: number } | null = null;
@@ -60,7 +66,7 @@ export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread:
       continue;
     }
     if (i.type === "withheld") {
-      if (!comes(items[n + 1])) continue; // the user has deleted them for himself
+      if (!comes(items[n + 1], user)) continue; // the user has deleted them for himself
       rows.push({ type: "withheld", key: `withheld ${i.from}` });
       before = null;
       continue;
@@ -97,7 +103,8 @@ export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread:
 }
 
 /** comes says that somebody comes with this message: before it he did not belong here. */
-const comes = (i: Item | undefined): boolean => i?.type === "message" && (i.event?.type === "added" || i.event?.type === "joined");
+const comes = (i: Item | undefined, user: string): boolean =>
+  i?.type === "message" && (i.event?.type === "added" ? i.event.users.includes(user) : i.event?.type === "joined" && i.own);
 
 /** distinct makes keys differ where a clock that went back made a day come twice. */
 function distinct(rows: Row[]): Row[] {

@@ -13,7 +13,7 @@ import { repliesText } from "../threads/thread-texts.ts";
 /** Returns the rows of a timeline's items, with the notices that fall into its range. */
 export function timelineRows(
   c: Conversation,
-  { loaded, from, to, before, after, view }: Timeline,
+  { loaded, from, to, before, after, view, client }: Timeline,
   items: readonly Item[],
   drafts: readonly Draft[],
   unread: number | undefined,
@@ -22,7 +22,7 @@ export function timelineRows(
   if (view.thread) return loaded && !before ? threadRows(view.thread, items, drafts, unread) : rowsOf(items, drafts, unread, []);
   const shown = nounOf(c) === "chat" ? items.filter((i) => i.type !== "message" || i.event?.type !== "created") : items;
   const inRange = notices.filter((n) => loaded && (n.after >= from || !before) && (n.after <= to || !after));
-  return rowsOf(mergeCalls(shown), drafts, unread, inRange);
+  return rowsOf(mergeCalls(shown), drafts, unread, inRange, client.user);
 }
 
 /** Returns the rows from the start of a thread: its root, a line, and the replies. */

@@ -36,7 +36,7 @@ export class Timeline {
   private filtered: { all: readonly Draft[]; shown: readonly Draft[] } | undefined;
 
   constructor(
-    private readonly client: Client,
+    readonly client: Client,
     readonly id: ConversationId,
     /** `pushed` is false if the change ends a load. */
     private readonly changed: (pushed?: boolean) => void,
