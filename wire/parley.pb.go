@@ -762,6 +762,7 @@ const (
 	Withheld_NOT_YOURS          Withheld_Reason = 1 // the user did not belong then
 	Withheld_HIDDEN             Withheld_Reason = 2 // the user has deleted them for himself
 	Withheld_EXPIRED            Withheld_Reason = 3 // their time is over, for everybody
+	Withheld_REPLIES            Withheld_Reason = 4 // thread-only replies, which a History without timeline_limit returns
 )
 
 // Enum value maps for Withheld_Reason.
@@ -771,12 +772,14 @@ var (
 		1: "NOT_YOURS",
 		2: "HIDDEN",
 		3: "EXPIRED",
+		4: "REPLIES",
 	}
 	Withheld_Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED": 0,
 		"NOT_YOURS":          1,
 		"HIDDEN":             2,
 		"EXPIRED":            3,
+		"REPLIES":            4,
 	}
 )
 
@@ -881,6 +884,8 @@ type Request struct {
 	Threads         *GetThreads            `protobuf:"bytes,68,opt,name=threads,proto3" json:"threads,omitempty"`
 	FollowThread    *FollowThread          `protobuf:"bytes,69,opt,name=follow_thread,json=followThread,proto3" json:"follow_thread,omitempty"`
 	Call            *Call                  `protobuf:"bytes,70,opt,name=call,proto3" json:"call,omitempty"`
+	ReadBatch       *ReadBatch             `protobuf:"bytes,71,opt,name=read_batch,json=readBatch,proto3" json:"read_batch,omitempty"`
+	SearchMembers   *SearchMembers         `protobuf:"bytes,72,opt,name=search_members,json=searchMembers,proto3" json:"search_members,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1401,6 +1406,20 @@ func (x *Request) GetFollowThread() *FollowThread {
 func (x *Request) GetCall() *Call {
 	if x != nil {
 		return x.Call
+	}
+	return nil
+}
+
+func (x *Request) GetReadBatch() *ReadBatch {
+	if x != nil {
+		return x.ReadBatch
+	}
+	return nil
+}
+
+func (x *Request) GetSearchMembers() *SearchMembers {
+	if x != nil {
+		return x.SearchMembers
 	}
 	return nil
 }
@@ -2104,12 +2123,15 @@ func (x *Mark) GetAllThreads() bool {
 // History asks for messages from..to, or with backward for the last of them.
 // to = 0 is the newest. The reply is Page.
 type History struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
-	To            uint64                 `protobuf:"varint,3,opt,name=to,proto3" json:"to,omitempty"`
-	Backward      bool                   `protobuf:"varint,4,opt,name=backward,proto3" json:"backward,omitempty"`
-	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"` // messages; 0 and more than 200 mean 200
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Conversation []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	From         uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
+	To           uint64                 `protobuf:"varint,3,opt,name=to,proto3" json:"to,omitempty"`
+	Backward     bool                   `protobuf:"varint,4,opt,name=backward,proto3" json:"backward,omitempty"`
+	Limit        uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"` // messages; 0 and more than 200 mean 200
+	// Replaces limit, and counts only messages of the timeline. Long runs of thread-only replies are then withheld as REPLIES.
+	// Servers before 0.6 ignore it.
+	TimelineLimit uint32 `protobuf:"varint,6,opt,name=timeline_limit,json=timelineLimit,proto3" json:"timeline_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2175,6 +2197,13 @@ func (x *History) GetBackward() bool {
 func (x *History) GetLimit() uint32 {
 	if x != nil {
 		return x.Limit
+	}
+	return 0
+}
+
+func (x *History) GetTimelineLimit() uint32 {
+	if x != nil {
+		return x.TimelineLimit
 	}
 	return 0
 }
@@ -4422,7 +4451,7 @@ func (x *SetProfile) GetHideReads() bool {
 
 // ServerMessage is a reply, with the id of its request in reply_to; or one of
 // the messages that come unasked, with reply_to 0. Of those the pushes
-// (message, marks, amendment, expired, state) are counted; see Check. Hints (presences, typing,
+// (message, marks, amendment, expired, deletions, state) are counted; see Check. Hints (presences, typing,
 // profiles, text_part) are not: what one said is asked for again when it matters.
 type ServerMessage struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -4460,11 +4489,14 @@ type ServerMessage struct {
 	Voters       *Voters       `protobuf:"bytes,40,opt,name=voters,proto3" json:"voters,omitempty"`
 	ThreadPage   *ThreadPage   `protobuf:"bytes,41,opt,name=thread_page,json=threadPage,proto3" json:"thread_page,omitempty"`
 	CallStatus   *CallStatus   `protobuf:"bytes,42,opt,name=call_status,json=callStatus,proto3" json:"call_status,omitempty"`
+	ReadResults  *ReadResults  `protobuf:"bytes,45,opt,name=read_results,json=readResults,proto3" json:"read_results,omitempty"`
+	FoundMembers *FoundMembers `protobuf:"bytes,46,opt,name=found_members,json=foundMembers,proto3" json:"found_members,omitempty"`
 	// Pushes.
 	Message   *Message      `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
 	Marks     *MarksChanged `protobuf:"bytes,11,opt,name=marks,proto3" json:"marks,omitempty"`
 	Amendment *Amendment    `protobuf:"bytes,19,opt,name=amendment,proto3" json:"amendment,omitempty"`
 	Expired   *Expired      `protobuf:"bytes,27,opt,name=expired,proto3" json:"expired,omitempty"`
+	Deletions *Deletions    `protobuf:"bytes,43,opt,name=deletions,proto3" json:"deletions,omitempty"`
 	// Hints.
 	Typing *Typing `protobuf:"bytes,17,opt,name=typing,proto3" json:"typing,omitempty"`
 	// About the session.
@@ -4737,6 +4769,20 @@ func (x *ServerMessage) GetCallStatus() *CallStatus {
 	return nil
 }
 
+func (x *ServerMessage) GetReadResults() *ReadResults {
+	if x != nil {
+		return x.ReadResults
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetFoundMembers() *FoundMembers {
+	if x != nil {
+		return x.FoundMembers
+	}
+	return nil
+}
+
 func (x *ServerMessage) GetMessage() *Message {
 	if x != nil {
 		return x.Message
@@ -4761,6 +4807,13 @@ func (x *ServerMessage) GetAmendment() *Amendment {
 func (x *ServerMessage) GetExpired() *Expired {
 	if x != nil {
 		return x.Expired
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetDeletions() *Deletions {
+	if x != nil {
+		return x.Deletions
 	}
 	return nil
 }
@@ -5390,6 +5443,7 @@ type Amendment struct {
 	Own           AnnotationType         `protobuf:"varint,11,opt,name=own,proto3,enum=parley.v1.AnnotationType" json:"own,omitempty"` // in a push to the user who changed their annotation of this type: its mine is set
 	Thread        uint64                 `protobuf:"varint,12,opt,name=thread,proto3" json:"thread,omitempty"`                         // in the push of a reply's deletion: the root, whose summary must be read again
 	Moderated     bool                   `protobuf:"varint,13,opt,name=moderated,proto3" json:"moderated,omitempty"`                   // with deleted: an admin, a moderator or the backend removed it, and not its author
+	Totals        []*ReactionTotals      `protobuf:"bytes,14,rep,name=totals,proto3" json:"totals,omitempty"`                          // in a room's push without seq and version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5513,6 +5567,13 @@ func (x *Amendment) GetModerated() bool {
 		return x.Moderated
 	}
 	return false
+}
+
+func (x *Amendment) GetTotals() []*ReactionTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
 }
 
 type Body struct {
@@ -6647,6 +6708,7 @@ type Withheld struct {
 	From          uint64                 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
 	To            uint64                 `protobuf:"varint,2,opt,name=to,proto3" json:"to,omitempty"`
 	Reason        Withheld_Reason        `protobuf:"varint,3,opt,name=reason,proto3,enum=parley.v1.Withheld_Reason" json:"reason,omitempty"`
+	Roots         []uint64               `protobuf:"varint,4,rep,packed,name=roots,proto3" json:"roots,omitempty"` // with REPLIES: the threads of those that are not deleted, up to 64
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6702,6 +6764,13 @@ func (x *Withheld) GetReason() Withheld_Reason {
 	return Withheld_REASON_UNSPECIFIED
 }
 
+func (x *Withheld) GetRoots() []uint64 {
+	if x != nil {
+		return x.Roots
+	}
+	return nil
+}
+
 // State is what a list shows of a conversation, for one user.
 type State struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -6751,6 +6820,7 @@ type State struct {
 	UnreadBlocked   uint64                 `protobuf:"varint,44,opt,name=unread_blocked,json=unreadBlocked,proto3" json:"unread_blocked,omitempty"`         // those of unread whose authors the user has blocked; totals leave them out
 	Removed         bool                   `protobuf:"varint,45,opt,name=removed,proto3" json:"removed,omitempty"`                                          // with left, in a room or a public channel: somebody else has removed or banned the user
 	Call            uint64                 `protobuf:"varint,46,opt,name=call,proto3" json:"call,omitempty"`                                                // the message of the open call, if it is within the user's membership
+	MentionedIn     []uint64               `protobuf:"varint,47,rep,packed,name=mentioned_in,json=mentionedIn,proto3" json:"mentioned_in,omitempty"`        // only in the reply to GetState: the unread mentions in ascending order, also by blocked users
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -7107,6 +7177,13 @@ func (x *State) GetCall() uint64 {
 	return 0
 }
 
+func (x *State) GetMentionedIn() []uint64 {
+	if x != nil {
+		return x.MentionedIn
+	}
+	return nil
+}
+
 // Member is what members see of each other.
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7375,18 +7452,19 @@ func (x *Presences) GetDegraded() bool {
 
 // Device is one of the user's own.
 type Device struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Device        []byte                 `protobuf:"bytes,1,opt,name=device,proto3" json:"device,omitempty"` // empty for the clients that name none
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Platform      string                 `protobuf:"bytes,3,opt,name=platform,proto3" json:"platform,omitempty"`
-	Created       int64                  `protobuf:"varint,4,opt,name=created,proto3" json:"created,omitempty"`
-	LastSeen      int64                  `protobuf:"varint,5,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
-	Online        bool                   `protobuf:"varint,6,opt,name=online,proto3" json:"online,omitempty"`
-	Current       bool                   `protobuf:"varint,7,opt,name=current,proto3" json:"current,omitempty"`                       // this session's
-	Push          PushProvider           `protobuf:"varint,8,opt,name=push,proto3,enum=parley.v1.PushProvider" json:"push,omitempty"` // how it receives notifications
-	Key           []byte                 `protobuf:"bytes,9,opt,name=key,proto3" json:"key,omitempty"`                                // its signature key, if it has published keys for encrypted conversations
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Device         []byte                 `protobuf:"bytes,1,opt,name=device,proto3" json:"device,omitempty"` // empty for the clients that name none
+	Name           string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Platform       string                 `protobuf:"bytes,3,opt,name=platform,proto3" json:"platform,omitempty"`
+	Created        int64                  `protobuf:"varint,4,opt,name=created,proto3" json:"created,omitempty"`
+	LastSeen       int64                  `protobuf:"varint,5,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
+	Online         bool                   `protobuf:"varint,6,opt,name=online,proto3" json:"online,omitempty"`
+	Current        bool                   `protobuf:"varint,7,opt,name=current,proto3" json:"current,omitempty"`                                        // this session's
+	Push           PushProvider           `protobuf:"varint,8,opt,name=push,proto3,enum=parley.v1.PushProvider" json:"push,omitempty"`                  // how it receives notifications
+	Key            []byte                 `protobuf:"bytes,9,opt,name=key,proto3" json:"key,omitempty"`                                                 // its signature key, if it has published keys for encrypted conversations
+	ChecksReadOnly bool                   `protobuf:"varint,10,opt,name=checks_read_only,json=checksReadOnly,proto3" json:"checks_read_only,omitempty"` // not for clients: in a login, the gateway says that it enforces Welcome.read_only
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Device) Reset() {
@@ -7480,6 +7558,13 @@ func (x *Device) GetKey() []byte {
 		return x.Key
 	}
 	return nil
+}
+
+func (x *Device) GetChecksReadOnly() bool {
+	if x != nil {
+		return x.ChecksReadOnly
+	}
+	return false
 }
 
 type Devices struct {
@@ -7765,10 +7850,11 @@ type Welcome struct {
 	TokenExpiresInMs int64                  `protobuf:"varint,9,opt,name=token_expires_in_ms,json=tokenExpiresInMs,proto3" json:"token_expires_in_ms,omitempty"` // 0 is never
 	CannotEncrypt    bool                   `protobuf:"varint,10,opt,name=cannot_encrypt,json=cannotEncrypt,proto3" json:"cannot_encrypt,omitempty"`             // the operator does not let users turn on end-to-end encryption
 	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
-	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "rooms", "owner_rooms", "calls"
+	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "batches", "rooms", "room_limits", "owner_rooms", "calls"
 	CannotCreate     bool                   `protobuf:"varint,13,opt,name=cannot_create,json=cannotCreate,proto3" json:"cannot_create,omitempty"`                // only the application's backend creates conversations
 	EditWindowMs     uint64                 `protobuf:"varint,14,opt,name=edit_window_ms,json=editWindowMs,proto3" json:"edit_window_ms,omitempty"`              // how long after sending an author can edit a message; 0 is no limit
 	DeleteWindowMs   uint64                 `protobuf:"varint,15,opt,name=delete_window_ms,json=deleteWindowMs,proto3" json:"delete_window_ms,omitempty"`        // the same for deleting it for everyone
+	ReadOnly         bool                   `protobuf:"varint,16,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`                            // the token is for reading only, whatever State.may says
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7906,6 +7992,13 @@ func (x *Welcome) GetDeleteWindowMs() uint64 {
 		return x.DeleteWindowMs
 	}
 	return 0
+}
+
+func (x *Welcome) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
 }
 
 // Check says how many pushes the server has had for this session, sent or not.
@@ -8047,16 +8140,18 @@ func (x *TokenExpiring) GetExpiresInMs() uint32 {
 
 // SearchMessages scans a part of the user's history. The reply is SearchPage.
 type SearchMessages struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Query         string                 `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`               // every part must occur; spaces separate the parts, except within double quotes
-	Conversation  []byte                 `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"` // empty for all of the user's
-	Sender        string                 `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
-	Kind          Kind                   `protobuf:"varint,4,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
-	Since         int64                  `protobuf:"varint,5,opt,name=since,proto3" json:"since,omitempty"`     // messages sent at this time or later
-	Until         int64                  `protobuf:"varint,6,opt,name=until,proto3" json:"until,omitempty"`     // messages sent before this time; 0 for no limit
-	Cursor        []byte                 `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`    // of the previous page of the same search
-	Limit         uint32                 `protobuf:"varint,8,opt,name=limit,proto3" json:"limit,omitempty"`     // hits; 0 means 20, more than 100 means 100
-	Archive       bool                   `protobuf:"varint,9,opt,name=archive,proto3" json:"archive,omitempty"` // also read archived messages, which is slower
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Query        string                 `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`               // every part must occur; spaces separate the parts, except within double quotes
+	Conversation []byte                 `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"` // empty for all of the user's
+	Sender       string                 `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
+	Kind         Kind                   `protobuf:"varint,4,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
+	Since        int64                  `protobuf:"varint,5,opt,name=since,proto3" json:"since,omitempty"`     // messages sent at this time or later
+	Until        int64                  `protobuf:"varint,6,opt,name=until,proto3" json:"until,omitempty"`     // messages sent before this time; 0 for no limit
+	Cursor       []byte                 `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`    // of the previous page of the same search
+	Limit        uint32                 `protobuf:"varint,8,opt,name=limit,proto3" json:"limit,omitempty"`     // hits; 0 means 20, more than 100 means 100
+	Archive      bool                   `protobuf:"varint,9,opt,name=archive,proto3" json:"archive,omitempty"` // also read archived messages, which is slower
+	// With the feature "sorted_search": only messages of one of these kinds. With kind or kinds, the query may then be empty.
+	Kinds         []Kind `protobuf:"varint,10,rep,packed,name=kinds,proto3,enum=parley.v1.Kind" json:"kinds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8154,8 +8249,15 @@ func (x *SearchMessages) GetArchive() bool {
 	return false
 }
 
-// SearchPage has the hits that one request found within its budget, which may be none. Hits are
-// not sorted by time across conversations.
+func (x *SearchMessages) GetKinds() []Kind {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+// SearchPage has the hits that one request found within its budget, which may be none. With the
+// feature "sorted_search", hits are newest first across conversations and pages.
 type SearchPage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hits          []*Hit                 `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`
@@ -8163,6 +8265,7 @@ type SearchPage struct {
 	Encrypted     [][]byte               `protobuf:"bytes,3,rep,name=encrypted,proto3" json:"encrypted,omitempty"`      // conversations whose encrypted messages were not searched
 	Archived      bool                   `protobuf:"varint,4,opt,name=archived,proto3" json:"archived,omitempty"`       // archived messages were not searched
 	Unavailable   bool                   `protobuf:"varint,5,opt,name=unavailable,proto3" json:"unavailable,omitempty"` // some conversations were not searched, because their shard did not answer
+	Reached       int64                  `protobuf:"varint,6,opt,name=reached,proto3" json:"reached,omitempty"`         // no later page has a hit that was sent after this time; 0 if that is unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8230,6 +8333,13 @@ func (x *SearchPage) GetUnavailable() bool {
 		return x.Unavailable
 	}
 	return false
+}
+
+func (x *SearchPage) GetReached() int64 {
+	if x != nil {
+		return x.Reached
+	}
+	return 0
 }
 
 // Hit is a message that matches a search.
@@ -11272,12 +11382,15 @@ func (x *ArchiveAmendment) GetAudience() []byte {
 
 // Control changes a conversation's controls. Absent fields stay as they are. The reply is Done.
 type Control struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	Frozen        *bool                  `protobuf:"varint,2,opt,name=frozen,proto3,oneof" json:"frozen,omitempty"`
-	SlowMode      *uint32                `protobuf:"varint,3,opt,name=slow_mode,json=slowMode,proto3,oneof" json:"slow_mode,omitempty"` // seconds between two messages of a member, up to 3,600; 0 ends it
-	Permissions   []*Override            `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
-	Public        *bool                  `protobuf:"varint,5,opt,name=public,proto3,oneof" json:"public,omitempty"` // for a channel's owner, with the feature "owner_rooms", "calls"
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Conversation []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Frozen       *bool                  `protobuf:"varint,2,opt,name=frozen,proto3,oneof" json:"frozen,omitempty"`
+	SlowMode     *uint32                `protobuf:"varint,3,opt,name=slow_mode,json=slowMode,proto3,oneof" json:"slow_mode,omitempty"` // seconds between two messages of a member, up to 3,600; 0 ends it
+	Permissions  []*Override            `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	Public       *bool                  `protobuf:"varint,5,opt,name=public,proto3,oneof" json:"public,omitempty"` // for a channel's owner, with the feature "owner_rooms"
+	// For a channel's staff, with the feature "room_limits". 0 ends each.
+	MaxLength     *uint32 `protobuf:"varint,6,opt,name=max_length,json=maxLength,proto3,oneof" json:"max_length,omitempty"`          // up to 65,535
+	JoinedBefore  *int64  `protobuf:"varint,7,opt,name=joined_before,json=joinedBefore,proto3,oneof" json:"joined_before,omitempty"` // a time in the future counts as now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11345,6 +11458,20 @@ func (x *Control) GetPublic() bool {
 		return *x.Public
 	}
 	return false
+}
+
+func (x *Control) GetMaxLength() uint32 {
+	if x != nil && x.MaxLength != nil {
+		return *x.MaxLength
+	}
+	return 0
+}
+
+func (x *Control) GetJoinedBefore() int64 {
+	if x != nil && x.JoinedBefore != nil {
+		return *x.JoinedBefore
+	}
+	return 0
 }
 
 // Silence stops a member of a lower role from writing until a time. The reply is Done.
@@ -11418,6 +11545,8 @@ type Controls struct {
 	Locked          bool                   `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"`                                    // only the backend can change permissions and slow_mode
 	FollowThreads   bool                   `protobuf:"varint,6,opt,name=follow_threads,json=followThreads,proto3" json:"follow_threads,omitempty"` // all members follow each thread, as they do in a group of up to 8; only the backend sets it
 	Public          bool                   `protobuf:"varint,7,opt,name=public,proto3" json:"public,omitempty"`                                    // any user can follow the channel without an invitation
+	MaxLength       uint32                 `protobuf:"varint,8,opt,name=max_length,json=maxLength,proto3" json:"max_length,omitempty"`             // the most characters (code points) in a follower's text or caption; 0 is no limit
+	JoinedBefore    int64                  `protobuf:"varint,9,opt,name=joined_before,json=joinedBefore,proto3" json:"joined_before,omitempty"`    // only followers who first joined before this time can write; 0 lets all
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -11499,6 +11628,20 @@ func (x *Controls) GetPublic() bool {
 		return x.Public
 	}
 	return false
+}
+
+func (x *Controls) GetMaxLength() uint32 {
+	if x != nil {
+		return x.MaxLength
+	}
+	return 0
+}
+
+func (x *Controls) GetJoinedBefore() int64 {
+	if x != nil {
+		return x.JoinedBefore
+	}
+	return 0
 }
 
 // Override sets the least role that has a permission.
@@ -12562,6 +12705,8 @@ type Call struct {
 	Action        CallAction             `protobuf:"varint,3,opt,name=action,proto3,enum=parley.v1.CallAction" json:"action,omitempty"`
 	Video         bool                   `protobuf:"varint,4,opt,name=video,proto3" json:"video,omitempty"`     // with start: as in the card, which the server cannot read if it is encrypted
 	Follows       uint64                 `protobuf:"varint,5,opt,name=follows,proto3" json:"follows,omitempty"` // with start: the call that this one continues. It is then active at once, and does not ring
+	Busy          bool                   `protobuf:"varint,6,opt,name=busy,proto3" json:"busy,omitempty"`       // with check: this device is in another call
+	Keyless       bool                   `protobuf:"varint,7,opt,name=keyless,proto3" json:"keyless,omitempty"` // with check and seq 0: this device cannot decrypt the open call's card, so the call is to move
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12631,6 +12776,20 @@ func (x *Call) GetFollows() uint64 {
 	return 0
 }
 
+func (x *Call) GetBusy() bool {
+	if x != nil {
+		return x.Busy
+	}
+	return false
+}
+
+func (x *Call) GetKeyless() bool {
+	if x != nil {
+		return x.Keyless
+	}
+	return false
+}
+
 type CallStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`                     // of the call's message
@@ -12638,6 +12797,8 @@ type CallStatus struct {
 	RingMs        uint32                 `protobuf:"varint,3,opt,name=ring_ms,json=ringMs,proto3" json:"ring_ms,omitempty"` // for check: how much longer this user's devices ring; 0 if they must not
 	Url           string                 `protobuf:"bytes,4,opt,name=url,proto3" json:"url,omitempty"`                      // for start and join: LiveKit's WebSocket URL
 	Token         string                 `protobuf:"bytes,5,opt,name=token,proto3" json:"token,omitempty"`                  // for start and join: valid for 60 seconds
+	Busy          bool                   `protobuf:"varint,6,opt,name=busy,proto3" json:"busy,omitempty"`                   // for the caller's check of a direct call that rings: the other user is in another call
+	Moving        bool                   `protobuf:"varint,7,opt,name=moving,proto3" json:"moving,omitempty"`               // for check with seq 0: a call is about to continue in a successor; wait, and check again
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12707,11 +12868,518 @@ func (x *CallStatus) GetToken() string {
 	return ""
 }
 
+func (x *CallStatus) GetBusy() bool {
+	if x != nil {
+		return x.Busy
+	}
+	return false
+}
+
+func (x *CallStatus) GetMoving() bool {
+	if x != nil {
+		return x.Moving
+	}
+	return false
+}
+
+// Deletions replaces many pushes of an Amendment with deleted, in a channel or a large group. It counts as one push.
+// A client that does not know it misses a push at the next Check, and finds the deletions by its sync.
+type Deletions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seqs          []uint64               `protobuf:"varint,2,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
+	Versions      []uint64               `protobuf:"varint,3,rep,packed,name=versions,proto3" json:"versions,omitempty"` // one for each of seqs, ascending
+	Moderated     bool                   `protobuf:"varint,4,opt,name=moderated,proto3" json:"moderated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Deletions) Reset() {
+	*x = Deletions{}
+	mi := &file_wire_parley_proto_msgTypes[151]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Deletions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Deletions) ProtoMessage() {}
+
+func (x *Deletions) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[151]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Deletions.ProtoReflect.Descriptor instead.
+func (*Deletions) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{151}
+}
+
+func (x *Deletions) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *Deletions) GetSeqs() []uint64 {
+	if x != nil {
+		return x.Seqs
+	}
+	return nil
+}
+
+func (x *Deletions) GetVersions() []uint64 {
+	if x != nil {
+		return x.Versions
+	}
+	return nil
+}
+
+func (x *Deletions) GetModerated() bool {
+	if x != nil {
+		return x.Moderated
+	}
+	return false
+}
+
+// ReactionTotals replaces the counts of a message's reactions, whatever its version. Keep the known value of Reaction.mine.
+type ReactionTotals struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	Reactions     []*Reaction            `protobuf:"bytes,2,rep,name=reactions,proto3" json:"reactions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReactionTotals) Reset() {
+	*x = ReactionTotals{}
+	mi := &file_wire_parley_proto_msgTypes[152]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReactionTotals) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReactionTotals) ProtoMessage() {}
+
+func (x *ReactionTotals) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[152]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReactionTotals.ProtoReflect.Descriptor instead.
+func (*ReactionTotals) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{152}
+}
+
+func (x *ReactionTotals) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ReactionTotals) GetReactions() []*Reaction {
+	if x != nil {
+		return x.Reactions
+	}
+	return nil
+}
+
+// ReadBatch makes 1 to 50 reads in one request. The reply is ReadResults.
+type ReadBatch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reads         []*Read                `protobuf:"bytes,1,rep,name=reads,proto3" json:"reads,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadBatch) Reset() {
+	*x = ReadBatch{}
+	mi := &file_wire_parley_proto_msgTypes[153]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadBatch) ProtoMessage() {}
+
+func (x *ReadBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[153]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadBatch.ProtoReflect.Descriptor instead.
+func (*ReadBatch) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{153}
+}
+
+func (x *ReadBatch) GetReads() []*Read {
+	if x != nil {
+		return x.Reads
+	}
+	return nil
+}
+
+// Read has exactly one field.
+type Read struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	History       *History               `protobuf:"bytes,1,opt,name=history,proto3" json:"history,omitempty"`
+	Members       *ListMembers           `protobuf:"bytes,2,opt,name=members,proto3" json:"members,omitempty"`
+	Amendments    *GetAmendments         `protobuf:"bytes,3,opt,name=amendments,proto3" json:"amendments,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Read) Reset() {
+	*x = Read{}
+	mi := &file_wire_parley_proto_msgTypes[154]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Read) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Read) ProtoMessage() {}
+
+func (x *Read) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[154]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Read.ProtoReflect.Descriptor instead.
+func (*Read) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{154}
+}
+
+func (x *Read) GetHistory() *History {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+func (x *Read) GetMembers() *ListMembers {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Read) GetAmendments() *GetAmendments {
+	if x != nil {
+		return x.Amendments
+	}
+	return nil
+}
+
+// ReadResults answers the first reads of a batch in order: as many as fit into 128 KiB, and at least one.
+type ReadResults struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Results       []*ReadResult          `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadResults) Reset() {
+	*x = ReadResults{}
+	mi := &file_wire_parley_proto_msgTypes[155]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadResults) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadResults) ProtoMessage() {}
+
+func (x *ReadResults) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[155]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadResults.ProtoReflect.Descriptor instead.
+func (*ReadResults) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{155}
+}
+
+func (x *ReadResults) GetResults() []*ReadResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+// ReadResult is empty if the read failed. The same read as a request of its own returns the error.
+type ReadResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Page          *Page                  `protobuf:"bytes,1,opt,name=page,proto3" json:"page,omitempty"`
+	Members       *Members               `protobuf:"bytes,2,opt,name=members,proto3" json:"members,omitempty"`
+	Amendments    *Amendments            `protobuf:"bytes,3,opt,name=amendments,proto3" json:"amendments,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadResult) Reset() {
+	*x = ReadResult{}
+	mi := &file_wire_parley_proto_msgTypes[156]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadResult) ProtoMessage() {}
+
+func (x *ReadResult) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[156]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadResult.ProtoReflect.Descriptor instead.
+func (*ReadResult) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{156}
+}
+
+func (x *ReadResult) GetPage() *Page {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+func (x *ReadResult) GetMembers() *Members {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *ReadResult) GetAmendments() *Amendments {
+	if x != nil {
+		return x.Amendments
+	}
+	return nil
+}
+
+// SearchMembers finds people by name among the current members of the user's groups. The reply is FoundMembers.
+type SearchMembers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Query         string                 `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`   // 1 to 100 characters
+	Cursor        []byte                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"` // of the previous page
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchMembers) Reset() {
+	*x = SearchMembers{}
+	mi := &file_wire_parley_proto_msgTypes[157]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchMembers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchMembers) ProtoMessage() {}
+
+func (x *SearchMembers) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[157]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchMembers.ProtoReflect.Descriptor instead.
+func (*SearchMembers) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{157}
+}
+
+func (x *SearchMembers) GetQuery() string {
+	if x != nil {
+		return x.Query
+	}
+	return ""
+}
+
+func (x *SearchMembers) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+// FoundMembers has up to 50 people from a part of the user's groups, the best match first. Another page can repeat a person.
+type FoundMembers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Members       []*FoundMember         `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	Cursor        []byte                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"` // of the next page; empty after the last
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoundMembers) Reset() {
+	*x = FoundMembers{}
+	mi := &file_wire_parley_proto_msgTypes[158]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoundMembers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoundMembers) ProtoMessage() {}
+
+func (x *FoundMembers) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[158]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoundMembers.ProtoReflect.Descriptor instead.
+func (*FoundMembers) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{158}
+}
+
+func (x *FoundMembers) GetMembers() []*FoundMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *FoundMembers) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+type FoundMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Profile       *Profile               `protobuf:"bytes,1,opt,name=profile,proto3" json:"profile,omitempty"`
+	Conversation  []byte                 `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"` // a group that both belong to
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoundMember) Reset() {
+	*x = FoundMember{}
+	mi := &file_wire_parley_proto_msgTypes[159]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoundMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoundMember) ProtoMessage() {}
+
+func (x *FoundMember) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[159]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoundMember.ProtoReflect.Descriptor instead.
+func (*FoundMember) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{159}
+}
+
+func (x *FoundMember) GetProfile() *Profile {
+	if x != nil {
+		return x.Profile
+	}
+	return nil
+}
+
+func (x *FoundMember) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
 var File_wire_parley_proto protoreflect.FileDescriptor
 
 const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
-	"\x11wire/parley.proto\x12\tparley.v1\"\xe7\x1b\n" +
+	"\x11wire/parley.proto\x12\tparley.v1\"\xdd\x1c\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12#\n" +
 	"\x04send\x18\x02 \x01(\v2\x0f.parley.v1.SendR\x04send\x128\n" +
@@ -12789,7 +13457,10 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06thread\x18C \x01(\v2\x14.parley.v1.GetThreadR\x06thread\x12/\n" +
 	"\athreads\x18D \x01(\v2\x15.parley.v1.GetThreadsR\athreads\x12<\n" +
 	"\rfollow_thread\x18E \x01(\v2\x17.parley.v1.FollowThreadR\ffollowThread\x12#\n" +
-	"\x04call\x18F \x01(\v2\x0f.parley.v1.CallR\x04call\"\xe2\x03\n" +
+	"\x04call\x18F \x01(\v2\x0f.parley.v1.CallR\x04call\x123\n" +
+	"\n" +
+	"read_batch\x18G \x01(\v2\x14.parley.v1.ReadBatchR\treadBatch\x12?\n" +
+	"\x0esearch_members\x18H \x01(\v2\x18.parley.v1.SearchMembersR\rsearchMembers\"\xe2\x03\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -12846,13 +13517,14 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06thread\x18\x04 \x01(\x04R\x06thread\x12#\n" +
 	"\rtimeline_only\x18\x05 \x01(\bR\ftimelineOnly\x12\x1f\n" +
 	"\vall_threads\x18\x06 \x01(\bR\n" +
-	"allThreads\"\x83\x01\n" +
+	"allThreads\"\xaa\x01\n" +
 	"\aHistory\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x03 \x01(\x04R\x02to\x12\x1a\n" +
 	"\bbackward\x18\x04 \x01(\bR\bbackward\x12\x14\n" +
-	"\x05limit\x18\x05 \x01(\rR\x05limit\"4\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\x12%\n" +
+	"\x0etimeline_limit\x18\x06 \x01(\rR\rtimelineLimit\"4\n" +
 	"\x04Sync\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\fR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xb7\x01\n" +
@@ -13017,7 +13689,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
 	"\b_pictureB\x0f\n" +
 	"\r_last_seen_toB\r\n" +
-	"\v_hide_reads\"\xf6\x0f\n" +
+	"\v_hide_reads\"\xa3\x11\n" +
 	"\rServerMessage\x12\x19\n" +
 	"\breply_to\x18\x01 \x01(\rR\areplyTo\x12&\n" +
 	"\x05error\x18\x02 \x01(\v2\x10.parley.v1.ErrorR\x05error\x12#\n" +
@@ -13058,12 +13730,15 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\vthread_page\x18) \x01(\v2\x15.parley.v1.ThreadPageR\n" +
 	"threadPage\x126\n" +
 	"\vcall_status\x18* \x01(\v2\x15.parley.v1.CallStatusR\n" +
-	"callStatus\x12,\n" +
+	"callStatus\x129\n" +
+	"\fread_results\x18- \x01(\v2\x16.parley.v1.ReadResultsR\vreadResults\x12<\n" +
+	"\rfound_members\x18. \x01(\v2\x17.parley.v1.FoundMembersR\ffoundMembers\x12,\n" +
 	"\amessage\x18\n" +
 	" \x01(\v2\x12.parley.v1.MessageR\amessage\x12-\n" +
 	"\x05marks\x18\v \x01(\v2\x17.parley.v1.MarksChangedR\x05marks\x122\n" +
 	"\tamendment\x18\x13 \x01(\v2\x14.parley.v1.AmendmentR\tamendment\x12,\n" +
-	"\aexpired\x18\x1b \x01(\v2\x12.parley.v1.ExpiredR\aexpired\x12)\n" +
+	"\aexpired\x18\x1b \x01(\v2\x12.parley.v1.ExpiredR\aexpired\x122\n" +
+	"\tdeletions\x18+ \x01(\v2\x14.parley.v1.DeletionsR\tdeletions\x12)\n" +
 	"\x06typing\x18\x11 \x01(\v2\x11.parley.v1.TypingR\x06typing\x12,\n" +
 	"\awelcome\x18\f \x01(\v2\x12.parley.v1.WelcomeR\awelcome\x12&\n" +
 	"\x05check\x18\r \x01(\v2\x10.parley.v1.CheckR\x05check\x123\n" +
@@ -13125,7 +13800,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05emoji\x18\x01 \x01(\tR\x05emoji\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x12\n" +
 	"\x04mine\x18\x03 \x01(\bR\x04mine\x12\x14\n" +
-	"\x05users\x18\x04 \x03(\tR\x05users\"\xac\x03\n" +
+	"\x05users\x18\x04 \x03(\tR\x05users\"\xdf\x03\n" +
 	"\tAmendment\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -13140,7 +13815,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	" \x03(\v2\x15.parley.v1.AnnotationR\vannotations\x12+\n" +
 	"\x03own\x18\v \x01(\x0e2\x19.parley.v1.AnnotationTypeR\x03own\x12\x16\n" +
 	"\x06thread\x18\f \x01(\x04R\x06thread\x12\x1c\n" +
-	"\tmoderated\x18\r \x01(\bR\tmoderated\"j\n" +
+	"\tmoderated\x18\r \x01(\bR\tmoderated\x121\n" +
+	"\x06totals\x18\x0e \x03(\v2\x19.parley.v1.ReactionTotalsR\x06totals\"j\n" +
 	"\x04Body\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x0e\n" +
@@ -13228,17 +13904,19 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05items\x18\x06 \x03(\v2\x0f.parley.v1.ItemR\x05items\"e\n" +
 	"\x04Item\x12,\n" +
 	"\amessage\x18\x01 \x01(\v2\x12.parley.v1.MessageR\amessage\x12/\n" +
-	"\bwithheld\x18\x02 \x01(\v2\x13.parley.v1.WithheldR\bwithheld\"\xac\x01\n" +
+	"\bwithheld\x18\x02 \x01(\v2\x13.parley.v1.WithheldR\bwithheld\"\xcf\x01\n" +
 	"\bWithheld\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x122\n" +
-	"\x06reason\x18\x03 \x01(\x0e2\x1a.parley.v1.Withheld.ReasonR\x06reason\"H\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x1a.parley.v1.Withheld.ReasonR\x06reason\x12\x14\n" +
+	"\x05roots\x18\x04 \x03(\x04R\x05roots\"U\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\x8a\v\n" +
+	"\aEXPIRED\x10\x03\x12\v\n" +
+	"\aREPLIES\x10\x04\"\xad\v\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1b.parley.v1.ConversationKindR\x04kind\x12\x14\n" +
@@ -13288,7 +13966,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\athreads\x18+ \x03(\v2\x17.parley.v1.UnreadThreadR\athreads\x12%\n" +
 	"\x0eunread_blocked\x18, \x01(\x04R\runreadBlocked\x12\x18\n" +
 	"\aremoved\x18- \x01(\bR\aremoved\x12\x12\n" +
-	"\x04call\x18. \x01(\x04R\x04call\"\xe2\x01\n" +
+	"\x04call\x18. \x01(\x04R\x04call\x12!\n" +
+	"\fmentioned_in\x18/ \x03(\x04R\vmentionedIn\"\xe2\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +
@@ -13307,7 +13986,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06hidden\x18\x04 \x01(\bR\x06hidden\"Z\n" +
 	"\tPresences\x121\n" +
 	"\tpresences\x18\x01 \x03(\v2\x13.parley.v1.PresenceR\tpresences\x12\x1a\n" +
-	"\bdegraded\x18\x02 \x01(\bR\bdegraded\"\xf8\x01\n" +
+	"\bdegraded\x18\x02 \x01(\bR\bdegraded\"\xa2\x02\n" +
 	"\x06Device\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\fR\x06device\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
@@ -13317,7 +13996,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06online\x18\x06 \x01(\bR\x06online\x12\x18\n" +
 	"\acurrent\x18\a \x01(\bR\acurrent\x12+\n" +
 	"\x04push\x18\b \x01(\x0e2\x17.parley.v1.PushProviderR\x04push\x12\x10\n" +
-	"\x03key\x18\t \x01(\fR\x03key\"6\n" +
+	"\x03key\x18\t \x01(\fR\x03key\x12(\n" +
+	"\x10checks_read_only\x18\n" +
+	" \x01(\bR\x0echecksReadOnly\"6\n" +
 	"\aDevices\x12+\n" +
 	"\adevices\x18\x01 \x03(\v2\x11.parley.v1.DeviceR\adevices\"\xd7\x01\n" +
 	"\aProfile\x12\x12\n" +
@@ -13338,7 +14019,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12$\n" +
 	"\rauthoritative\x18\x04 \x01(\bR\rauthoritative\x12 \n" +
 	"\vunavailable\x18\x05 \x01(\bR\vunavailable\x12 \n" +
-	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\xfc\x03\n" +
+	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\x99\x04\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12 \n" +
@@ -13355,13 +14036,14 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bfeatures\x18\f \x03(\tR\bfeatures\x12#\n" +
 	"\rcannot_create\x18\r \x01(\bR\fcannotCreate\x12$\n" +
 	"\x0eedit_window_ms\x18\x0e \x01(\x04R\feditWindowMs\x12(\n" +
-	"\x10delete_window_ms\x18\x0f \x01(\x04R\x0edeleteWindowMs\"\x1f\n" +
+	"\x10delete_window_ms\x18\x0f \x01(\x04R\x0edeleteWindowMs\x12\x1b\n" +
+	"\tread_only\x18\x10 \x01(\bR\breadOnly\"\x1f\n" +
 	"\x05Check\x12\x16\n" +
 	"\x06pushes\x18\x01 \x01(\x04R\x06pushes\"1\n" +
 	"\tGoingAway\x12$\n" +
 	"\x0eretry_after_ms\x18\x01 \x01(\rR\fretryAfterMs\"3\n" +
 	"\rTokenExpiring\x12\"\n" +
-	"\rexpires_in_ms\x18\x01 \x01(\rR\vexpiresInMs\"\xfb\x01\n" +
+	"\rexpires_in_ms\x18\x01 \x01(\rR\vexpiresInMs\"\xa2\x02\n" +
 	"\x0eSearchMessages\x12\x14\n" +
 	"\x05query\x18\x01 \x01(\tR\x05query\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\fR\fconversation\x12\x16\n" +
@@ -13371,14 +14053,17 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05until\x18\x06 \x01(\x03R\x05until\x12\x16\n" +
 	"\x06cursor\x18\a \x01(\fR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\b \x01(\rR\x05limit\x12\x18\n" +
-	"\aarchive\x18\t \x01(\bR\aarchive\"\xa4\x01\n" +
+	"\aarchive\x18\t \x01(\bR\aarchive\x12%\n" +
+	"\x05kinds\x18\n" +
+	" \x03(\x0e2\x0f.parley.v1.KindR\x05kinds\"\xbe\x01\n" +
 	"\n" +
 	"SearchPage\x12\"\n" +
 	"\x04hits\x18\x01 \x03(\v2\x0e.parley.v1.HitR\x04hits\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x1c\n" +
 	"\tencrypted\x18\x03 \x03(\fR\tencrypted\x12\x1a\n" +
 	"\barchived\x18\x04 \x01(\bR\barchived\x12 \n" +
-	"\vunavailable\x18\x05 \x01(\bR\vunavailable\"_\n" +
+	"\vunavailable\x18\x05 \x01(\bR\vunavailable\x12\x18\n" +
+	"\areached\x18\x06 \x01(\x03R\areached\"_\n" +
 	"\x03Hit\x12,\n" +
 	"\amessage\x18\x01 \x01(\v2\x12.parley.v1.MessageR\amessage\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x16\n" +
@@ -13617,21 +14302,26 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12,\n" +
 	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x1a\n" +
-	"\baudience\x18\x05 \x01(\fR\baudience\"\xe4\x01\n" +
+	"\baudience\x18\x05 \x01(\fR\baudience\"\xd3\x02\n" +
 	"\aControl\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x1b\n" +
 	"\x06frozen\x18\x02 \x01(\bH\x00R\x06frozen\x88\x01\x01\x12 \n" +
 	"\tslow_mode\x18\x03 \x01(\rH\x01R\bslowMode\x88\x01\x01\x125\n" +
 	"\vpermissions\x18\x04 \x03(\v2\x13.parley.v1.OverrideR\vpermissions\x12\x1b\n" +
-	"\x06public\x18\x05 \x01(\bH\x02R\x06public\x88\x01\x01B\t\n" +
+	"\x06public\x18\x05 \x01(\bH\x02R\x06public\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"max_length\x18\x06 \x01(\rH\x03R\tmaxLength\x88\x01\x01\x12(\n" +
+	"\rjoined_before\x18\a \x01(\x03H\x04R\fjoinedBefore\x88\x01\x01B\t\n" +
 	"\a_frozenB\f\n" +
 	"\n" +
 	"_slow_modeB\t\n" +
-	"\a_public\"W\n" +
+	"\a_publicB\r\n" +
+	"\v_max_lengthB\x10\n" +
+	"\x0e_joined_before\"W\n" +
 	"\aSilence\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x03R\x05until\"\xf9\x01\n" +
+	"\x05until\x18\x03 \x01(\x03R\x05until\"\xbd\x02\n" +
 	"\bControls\x12\x16\n" +
 	"\x06frozen\x18\x01 \x01(\bR\x06frozen\x12*\n" +
 	"\x11frozen_by_backend\x18\x02 \x01(\bR\x0ffrozenByBackend\x12\x1b\n" +
@@ -13639,7 +14329,10 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\vpermissions\x18\x04 \x03(\v2\x13.parley.v1.OverrideR\vpermissions\x12\x16\n" +
 	"\x06locked\x18\x05 \x01(\bR\x06locked\x12%\n" +
 	"\x0efollow_threads\x18\x06 \x01(\bR\rfollowThreads\x12\x16\n" +
-	"\x06public\x18\a \x01(\bR\x06public\"~\n" +
+	"\x06public\x18\a \x01(\bR\x06public\x12\x1d\n" +
+	"\n" +
+	"max_length\x18\b \x01(\rR\tmaxLength\x12#\n" +
+	"\rjoined_before\x18\t \x01(\x03R\fjoinedBefore\"~\n" +
 	"\bOverride\x125\n" +
 	"\n" +
 	"permission\x18\x01 \x01(\x0e2\x15.parley.v1.PermissionR\n" +
@@ -13722,20 +14415,58 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\fFollowThread\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12\x10\n" +
-	"\x03off\x18\x03 \x01(\bR\x03off\"\x9b\x01\n" +
+	"\x03off\x18\x03 \x01(\bR\x03off\"\xc9\x01\n" +
 	"\x04Call\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12-\n" +
 	"\x06action\x18\x03 \x01(\x0e2\x15.parley.v1.CallActionR\x06action\x12\x14\n" +
 	"\x05video\x18\x04 \x01(\bR\x05video\x12\x18\n" +
-	"\afollows\x18\x05 \x01(\x04R\afollows\"u\n" +
+	"\afollows\x18\x05 \x01(\x04R\afollows\x12\x12\n" +
+	"\x04busy\x18\x06 \x01(\bR\x04busy\x12\x18\n" +
+	"\akeyless\x18\a \x01(\bR\akeyless\"\xa1\x01\n" +
 	"\n" +
 	"CallStatus\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x17\n" +
 	"\aring_ms\x18\x03 \x01(\rR\x06ringMs\x12\x10\n" +
 	"\x03url\x18\x04 \x01(\tR\x03url\x12\x14\n" +
-	"\x05token\x18\x05 \x01(\tR\x05token*\x94\x01\n" +
+	"\x05token\x18\x05 \x01(\tR\x05token\x12\x12\n" +
+	"\x04busy\x18\x06 \x01(\bR\x04busy\x12\x16\n" +
+	"\x06moving\x18\a \x01(\bR\x06moving\"}\n" +
+	"\tDeletions\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
+	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x12\x1a\n" +
+	"\bversions\x18\x03 \x03(\x04R\bversions\x12\x1c\n" +
+	"\tmoderated\x18\x04 \x01(\bR\tmoderated\"U\n" +
+	"\x0eReactionTotals\x12\x10\n" +
+	"\x03seq\x18\x01 \x01(\x04R\x03seq\x121\n" +
+	"\treactions\x18\x02 \x03(\v2\x13.parley.v1.ReactionR\treactions\"2\n" +
+	"\tReadBatch\x12%\n" +
+	"\x05reads\x18\x01 \x03(\v2\x0f.parley.v1.ReadR\x05reads\"\xa0\x01\n" +
+	"\x04Read\x12,\n" +
+	"\ahistory\x18\x01 \x01(\v2\x12.parley.v1.HistoryR\ahistory\x120\n" +
+	"\amembers\x18\x02 \x01(\v2\x16.parley.v1.ListMembersR\amembers\x128\n" +
+	"\n" +
+	"amendments\x18\x03 \x01(\v2\x18.parley.v1.GetAmendmentsR\n" +
+	"amendments\">\n" +
+	"\vReadResults\x12/\n" +
+	"\aresults\x18\x01 \x03(\v2\x15.parley.v1.ReadResultR\aresults\"\x96\x01\n" +
+	"\n" +
+	"ReadResult\x12#\n" +
+	"\x04page\x18\x01 \x01(\v2\x0f.parley.v1.PageR\x04page\x12,\n" +
+	"\amembers\x18\x02 \x01(\v2\x12.parley.v1.MembersR\amembers\x125\n" +
+	"\n" +
+	"amendments\x18\x03 \x01(\v2\x15.parley.v1.AmendmentsR\n" +
+	"amendments\"=\n" +
+	"\rSearchMembers\x12\x14\n" +
+	"\x05query\x18\x01 \x01(\tR\x05query\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"X\n" +
+	"\fFoundMembers\x120\n" +
+	"\amembers\x18\x01 \x03(\v2\x16.parley.v1.FoundMemberR\amembers\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"_\n" +
+	"\vFoundMember\x12,\n" +
+	"\aprofile\x18\x01 \x01(\v2\x12.parley.v1.ProfileR\aprofile\x12\"\n" +
+	"\fconversation\x18\x02 \x01(\fR\fconversation*\x94\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_TEXT\x10\x01\x12\x0e\n" +
@@ -13862,7 +14593,7 @@ func file_wire_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 151)
+var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 160)
 var file_wire_parley_proto_goTypes = []any{
 	(Kind)(0),                   // 0: parley.v1.Kind
 	(Role)(0),                   // 1: parley.v1.Role
@@ -14027,6 +14758,15 @@ var file_wire_parley_proto_goTypes = []any{
 	(*FollowThread)(nil),        // 160: parley.v1.FollowThread
 	(*Call)(nil),                // 161: parley.v1.Call
 	(*CallStatus)(nil),          // 162: parley.v1.CallStatus
+	(*Deletions)(nil),           // 163: parley.v1.Deletions
+	(*ReactionTotals)(nil),      // 164: parley.v1.ReactionTotals
+	(*ReadBatch)(nil),           // 165: parley.v1.ReadBatch
+	(*Read)(nil),                // 166: parley.v1.Read
+	(*ReadResults)(nil),         // 167: parley.v1.ReadResults
+	(*ReadResult)(nil),          // 168: parley.v1.ReadResult
+	(*SearchMembers)(nil),       // 169: parley.v1.SearchMembers
+	(*FoundMembers)(nil),        // 170: parley.v1.FoundMembers
+	(*FoundMember)(nil),         // 171: parley.v1.FoundMember
 }
 var file_wire_parley_proto_depIdxs = []int32{
 	13,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
@@ -14098,147 +14838,165 @@ var file_wire_parley_proto_depIdxs = []int32{
 	159, // 66: parley.v1.Request.threads:type_name -> parley.v1.GetThreads
 	160, // 67: parley.v1.Request.follow_thread:type_name -> parley.v1.FollowThread
 	161, // 68: parley.v1.Request.call:type_name -> parley.v1.Call
-	0,   // 69: parley.v1.Send.kind:type_name -> parley.v1.Kind
-	16,  // 70: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
-	21,  // 71: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
-	1,   // 72: parley.v1.SetRole.role:type_name -> parley.v1.Role
-	30,  // 73: parley.v1.Describe.policy:type_name -> parley.v1.Policy
-	2,   // 74: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
-	2,   // 75: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
-	3,   // 76: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
-	62,  // 77: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
-	63,  // 78: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
-	64,  // 79: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
-	82,  // 80: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
-	94,  // 81: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
-	85,  // 82: parley.v1.ServerMessage.state:type_name -> parley.v1.State
-	87,  // 83: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
-	89,  // 84: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
-	91,  // 85: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
-	93,  // 86: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
-	69,  // 87: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
-	71,  // 88: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
-	73,  // 89: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
-	74,  // 90: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
-	75,  // 91: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
-	76,  // 92: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
-	77,  // 93: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
-	57,  // 94: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
-	110, // 95: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
-	113, // 96: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
-	115, // 97: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
-	120, // 98: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
-	78,  // 99: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
-	129, // 100: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
-	100, // 101: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
-	104, // 102: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
-	108, // 103: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
-	125, // 104: parley.v1.ServerMessage.direct_notes:type_name -> parley.v1.DirectNotes
-	152, // 105: parley.v1.ServerMessage.message_list:type_name -> parley.v1.MessageList
-	154, // 106: parley.v1.ServerMessage.voters:type_name -> parley.v1.Voters
-	158, // 107: parley.v1.ServerMessage.thread_page:type_name -> parley.v1.ThreadPage
-	162, // 108: parley.v1.ServerMessage.call_status:type_name -> parley.v1.CallStatus
-	65,  // 109: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
-	81,  // 110: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
-	67,  // 111: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
-	70,  // 112: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
-	51,  // 113: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
-	95,  // 114: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
-	96,  // 115: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
-	97,  // 116: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
-	98,  // 117: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
-	0,   // 118: parley.v1.Message.kind:type_name -> parley.v1.Kind
-	80,  // 119: parley.v1.Message.event:type_name -> parley.v1.Event
-	66,  // 120: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
-	148, // 121: parley.v1.Message.annotations:type_name -> parley.v1.Annotation
-	68,  // 122: parley.v1.Amendment.body:type_name -> parley.v1.Body
-	66,  // 123: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
-	148, // 124: parley.v1.Amendment.annotations:type_name -> parley.v1.Annotation
-	9,   // 125: parley.v1.Amendment.own:type_name -> parley.v1.AnnotationType
-	67,  // 126: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
-	16,  // 127: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
-	16,  // 128: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
-	68,  // 129: parley.v1.Edits.bodies:type_name -> parley.v1.Body
-	72,  // 130: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
-	5,   // 131: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
-	85,  // 132: parley.v1.ListPage.pinned:type_name -> parley.v1.State
-	85,  // 133: parley.v1.ListPage.states:type_name -> parley.v1.State
-	79,  // 134: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
-	4,   // 135: parley.v1.Event.type:type_name -> parley.v1.EventType
-	1,   // 136: parley.v1.Event.role:type_name -> parley.v1.Role
-	30,  // 137: parley.v1.Event.policy:type_name -> parley.v1.Policy
-	83,  // 138: parley.v1.Page.items:type_name -> parley.v1.Item
-	65,  // 139: parley.v1.Item.message:type_name -> parley.v1.Message
-	84,  // 140: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
-	11,  // 141: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
-	5,   // 142: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
-	1,   // 143: parley.v1.State.role:type_name -> parley.v1.Role
-	86,  // 144: parley.v1.State.peer:type_name -> parley.v1.Member
-	30,  // 145: parley.v1.State.policy:type_name -> parley.v1.Policy
-	65,  // 146: parley.v1.State.preview:type_name -> parley.v1.Message
-	145, // 147: parley.v1.State.controls:type_name -> parley.v1.Controls
-	156, // 148: parley.v1.State.threads:type_name -> parley.v1.UnreadThread
-	1,   // 149: parley.v1.Member.role:type_name -> parley.v1.Role
-	86,  // 150: parley.v1.Members.members:type_name -> parley.v1.Member
-	88,  // 151: parley.v1.Presences.presences:type_name -> parley.v1.Presence
-	2,   // 152: parley.v1.Device.push:type_name -> parley.v1.PushProvider
-	90,  // 153: parley.v1.Devices.devices:type_name -> parley.v1.Device
-	3,   // 154: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
-	92,  // 155: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
-	85,  // 156: parley.v1.SyncPage.states:type_name -> parley.v1.State
-	0,   // 157: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
-	101, // 158: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
-	65,  // 159: parley.v1.Hit.message:type_name -> parley.v1.Message
-	111, // 160: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
-	121, // 161: parley.v1.Group.latest:type_name -> parley.v1.Entry
-	111, // 162: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
-	6,   // 163: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
-	116, // 164: parley.v1.Handshake.commit:type_name -> parley.v1.Part
-	116, // 165: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
-	116, // 166: parley.v1.Handshake.tree:type_name -> parley.v1.Part
-	117, // 167: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
-	121, // 168: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
-	117, // 169: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
-	126, // 170: parley.v1.DirectNotes.notes:type_name -> parley.v1.DirectNote
-	130, // 171: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
-	7,   // 172: parley.v1.Content.type:type_name -> parley.v1.ContentType
-	0,   // 173: parley.v1.Content.kind:type_name -> parley.v1.Kind
-	132, // 174: parley.v1.Content.files:type_name -> parley.v1.FileKey
-	134, // 175: parley.v1.Content.note:type_name -> parley.v1.Note
-	133, // 176: parley.v1.Note.have:type_name -> parley.v1.Span
-	133, // 177: parley.v1.Note.want:type_name -> parley.v1.Span
-	135, // 178: parley.v1.Note.resend:type_name -> parley.v1.Resend
-	133, // 179: parley.v1.Note.unseen:type_name -> parley.v1.Span
-	133, // 180: parley.v1.Note.want_responses:type_name -> parley.v1.Span
-	133, // 181: parley.v1.Resend.declined:type_name -> parley.v1.Span
-	137, // 182: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
-	138, // 183: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
-	139, // 184: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
-	140, // 185: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
-	141, // 186: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
-	131, // 187: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
-	142, // 188: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
-	142, // 189: parley.v1.ArchiveMessage.annotations:type_name -> parley.v1.ArchiveAmendment
-	131, // 190: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
-	146, // 191: parley.v1.Control.permissions:type_name -> parley.v1.Override
-	146, // 192: parley.v1.Controls.permissions:type_name -> parley.v1.Override
-	8,   // 193: parley.v1.Override.permission:type_name -> parley.v1.Permission
-	1,   // 194: parley.v1.Override.role:type_name -> parley.v1.Role
-	9,   // 195: parley.v1.Annotate.type:type_name -> parley.v1.AnnotationType
-	9,   // 196: parley.v1.Annotation.type:type_name -> parley.v1.AnnotationType
-	149, // 197: parley.v1.Annotation.tallies:type_name -> parley.v1.Tally
-	150, // 198: parley.v1.Annotation.encrypted:type_name -> parley.v1.EncryptedValue
-	155, // 199: parley.v1.Annotation.thread:type_name -> parley.v1.ThreadSummary
-	65,  // 200: parley.v1.MessageList.messages:type_name -> parley.v1.Message
-	65,  // 201: parley.v1.ThreadPage.root:type_name -> parley.v1.Message
-	155, // 202: parley.v1.ThreadPage.summary:type_name -> parley.v1.ThreadSummary
-	65,  // 203: parley.v1.ThreadPage.replies:type_name -> parley.v1.Message
-	10,  // 204: parley.v1.Call.action:type_name -> parley.v1.CallAction
-	205, // [205:205] is the sub-list for method output_type
-	205, // [205:205] is the sub-list for method input_type
-	205, // [205:205] is the sub-list for extension type_name
-	205, // [205:205] is the sub-list for extension extendee
-	0,   // [0:205] is the sub-list for field type_name
+	165, // 69: parley.v1.Request.read_batch:type_name -> parley.v1.ReadBatch
+	169, // 70: parley.v1.Request.search_members:type_name -> parley.v1.SearchMembers
+	0,   // 71: parley.v1.Send.kind:type_name -> parley.v1.Kind
+	16,  // 72: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
+	21,  // 73: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
+	1,   // 74: parley.v1.SetRole.role:type_name -> parley.v1.Role
+	30,  // 75: parley.v1.Describe.policy:type_name -> parley.v1.Policy
+	2,   // 76: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
+	2,   // 77: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
+	3,   // 78: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
+	62,  // 79: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
+	63,  // 80: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
+	64,  // 81: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
+	82,  // 82: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
+	94,  // 83: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
+	85,  // 84: parley.v1.ServerMessage.state:type_name -> parley.v1.State
+	87,  // 85: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
+	89,  // 86: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
+	91,  // 87: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
+	93,  // 88: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
+	69,  // 89: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
+	71,  // 90: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
+	73,  // 91: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
+	74,  // 92: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
+	75,  // 93: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
+	76,  // 94: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
+	77,  // 95: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
+	57,  // 96: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
+	110, // 97: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
+	113, // 98: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
+	115, // 99: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
+	120, // 100: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
+	78,  // 101: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
+	129, // 102: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
+	100, // 103: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
+	104, // 104: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
+	108, // 105: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
+	125, // 106: parley.v1.ServerMessage.direct_notes:type_name -> parley.v1.DirectNotes
+	152, // 107: parley.v1.ServerMessage.message_list:type_name -> parley.v1.MessageList
+	154, // 108: parley.v1.ServerMessage.voters:type_name -> parley.v1.Voters
+	158, // 109: parley.v1.ServerMessage.thread_page:type_name -> parley.v1.ThreadPage
+	162, // 110: parley.v1.ServerMessage.call_status:type_name -> parley.v1.CallStatus
+	167, // 111: parley.v1.ServerMessage.read_results:type_name -> parley.v1.ReadResults
+	170, // 112: parley.v1.ServerMessage.found_members:type_name -> parley.v1.FoundMembers
+	65,  // 113: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
+	81,  // 114: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
+	67,  // 115: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
+	70,  // 116: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
+	163, // 117: parley.v1.ServerMessage.deletions:type_name -> parley.v1.Deletions
+	51,  // 118: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
+	95,  // 119: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
+	96,  // 120: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
+	97,  // 121: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
+	98,  // 122: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
+	0,   // 123: parley.v1.Message.kind:type_name -> parley.v1.Kind
+	80,  // 124: parley.v1.Message.event:type_name -> parley.v1.Event
+	66,  // 125: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
+	148, // 126: parley.v1.Message.annotations:type_name -> parley.v1.Annotation
+	68,  // 127: parley.v1.Amendment.body:type_name -> parley.v1.Body
+	66,  // 128: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
+	148, // 129: parley.v1.Amendment.annotations:type_name -> parley.v1.Annotation
+	9,   // 130: parley.v1.Amendment.own:type_name -> parley.v1.AnnotationType
+	164, // 131: parley.v1.Amendment.totals:type_name -> parley.v1.ReactionTotals
+	67,  // 132: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
+	16,  // 133: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
+	16,  // 134: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
+	68,  // 135: parley.v1.Edits.bodies:type_name -> parley.v1.Body
+	72,  // 136: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
+	5,   // 137: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
+	85,  // 138: parley.v1.ListPage.pinned:type_name -> parley.v1.State
+	85,  // 139: parley.v1.ListPage.states:type_name -> parley.v1.State
+	79,  // 140: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
+	4,   // 141: parley.v1.Event.type:type_name -> parley.v1.EventType
+	1,   // 142: parley.v1.Event.role:type_name -> parley.v1.Role
+	30,  // 143: parley.v1.Event.policy:type_name -> parley.v1.Policy
+	83,  // 144: parley.v1.Page.items:type_name -> parley.v1.Item
+	65,  // 145: parley.v1.Item.message:type_name -> parley.v1.Message
+	84,  // 146: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
+	11,  // 147: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
+	5,   // 148: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
+	1,   // 149: parley.v1.State.role:type_name -> parley.v1.Role
+	86,  // 150: parley.v1.State.peer:type_name -> parley.v1.Member
+	30,  // 151: parley.v1.State.policy:type_name -> parley.v1.Policy
+	65,  // 152: parley.v1.State.preview:type_name -> parley.v1.Message
+	145, // 153: parley.v1.State.controls:type_name -> parley.v1.Controls
+	156, // 154: parley.v1.State.threads:type_name -> parley.v1.UnreadThread
+	1,   // 155: parley.v1.Member.role:type_name -> parley.v1.Role
+	86,  // 156: parley.v1.Members.members:type_name -> parley.v1.Member
+	88,  // 157: parley.v1.Presences.presences:type_name -> parley.v1.Presence
+	2,   // 158: parley.v1.Device.push:type_name -> parley.v1.PushProvider
+	90,  // 159: parley.v1.Devices.devices:type_name -> parley.v1.Device
+	3,   // 160: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
+	92,  // 161: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
+	85,  // 162: parley.v1.SyncPage.states:type_name -> parley.v1.State
+	0,   // 163: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
+	0,   // 164: parley.v1.SearchMessages.kinds:type_name -> parley.v1.Kind
+	101, // 165: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
+	65,  // 166: parley.v1.Hit.message:type_name -> parley.v1.Message
+	111, // 167: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
+	121, // 168: parley.v1.Group.latest:type_name -> parley.v1.Entry
+	111, // 169: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
+	6,   // 170: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
+	116, // 171: parley.v1.Handshake.commit:type_name -> parley.v1.Part
+	116, // 172: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
+	116, // 173: parley.v1.Handshake.tree:type_name -> parley.v1.Part
+	117, // 174: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
+	121, // 175: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
+	117, // 176: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
+	126, // 177: parley.v1.DirectNotes.notes:type_name -> parley.v1.DirectNote
+	130, // 178: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
+	7,   // 179: parley.v1.Content.type:type_name -> parley.v1.ContentType
+	0,   // 180: parley.v1.Content.kind:type_name -> parley.v1.Kind
+	132, // 181: parley.v1.Content.files:type_name -> parley.v1.FileKey
+	134, // 182: parley.v1.Content.note:type_name -> parley.v1.Note
+	133, // 183: parley.v1.Note.have:type_name -> parley.v1.Span
+	133, // 184: parley.v1.Note.want:type_name -> parley.v1.Span
+	135, // 185: parley.v1.Note.resend:type_name -> parley.v1.Resend
+	133, // 186: parley.v1.Note.unseen:type_name -> parley.v1.Span
+	133, // 187: parley.v1.Note.want_responses:type_name -> parley.v1.Span
+	133, // 188: parley.v1.Resend.declined:type_name -> parley.v1.Span
+	137, // 189: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
+	138, // 190: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
+	139, // 191: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
+	140, // 192: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
+	141, // 193: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
+	131, // 194: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
+	142, // 195: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
+	142, // 196: parley.v1.ArchiveMessage.annotations:type_name -> parley.v1.ArchiveAmendment
+	131, // 197: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
+	146, // 198: parley.v1.Control.permissions:type_name -> parley.v1.Override
+	146, // 199: parley.v1.Controls.permissions:type_name -> parley.v1.Override
+	8,   // 200: parley.v1.Override.permission:type_name -> parley.v1.Permission
+	1,   // 201: parley.v1.Override.role:type_name -> parley.v1.Role
+	9,   // 202: parley.v1.Annotate.type:type_name -> parley.v1.AnnotationType
+	9,   // 203: parley.v1.Annotation.type:type_name -> parley.v1.AnnotationType
+	149, // 204: parley.v1.Annotation.tallies:type_name -> parley.v1.Tally
+	150, // 205: parley.v1.Annotation.encrypted:type_name -> parley.v1.EncryptedValue
+	155, // 206: parley.v1.Annotation.thread:type_name -> parley.v1.ThreadSummary
+	65,  // 207: parley.v1.MessageList.messages:type_name -> parley.v1.Message
+	65,  // 208: parley.v1.ThreadPage.root:type_name -> parley.v1.Message
+	155, // 209: parley.v1.ThreadPage.summary:type_name -> parley.v1.ThreadSummary
+	65,  // 210: parley.v1.ThreadPage.replies:type_name -> parley.v1.Message
+	10,  // 211: parley.v1.Call.action:type_name -> parley.v1.CallAction
+	66,  // 212: parley.v1.ReactionTotals.reactions:type_name -> parley.v1.Reaction
+	166, // 213: parley.v1.ReadBatch.reads:type_name -> parley.v1.Read
+	22,  // 214: parley.v1.Read.history:type_name -> parley.v1.History
+	25,  // 215: parley.v1.Read.members:type_name -> parley.v1.ListMembers
+	18,  // 216: parley.v1.Read.amendments:type_name -> parley.v1.GetAmendments
+	168, // 217: parley.v1.ReadResults.results:type_name -> parley.v1.ReadResult
+	82,  // 218: parley.v1.ReadResult.page:type_name -> parley.v1.Page
+	87,  // 219: parley.v1.ReadResult.members:type_name -> parley.v1.Members
+	69,  // 220: parley.v1.ReadResult.amendments:type_name -> parley.v1.Amendments
+	171, // 221: parley.v1.FoundMembers.members:type_name -> parley.v1.FoundMember
+	92,  // 222: parley.v1.FoundMember.profile:type_name -> parley.v1.Profile
+	223, // [223:223] is the sub-list for method output_type
+	223, // [223:223] is the sub-list for method input_type
+	223, // [223:223] is the sub-list for extension type_name
+	223, // [223:223] is the sub-list for extension extendee
+	0,   // [0:223] is the sub-list for field type_name
 }
 
 func init() { file_wire_parley_proto_init() }
@@ -14257,7 +15015,7 @@ func file_wire_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_parley_proto_rawDesc), len(file_wire_parley_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   151,
+			NumMessages:   160,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

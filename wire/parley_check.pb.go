@@ -596,6 +596,9 @@ func (m *SearchMessages) check() error {
 			return err
 		}
 	}
+	if err := checkLength(len(m.Kinds)); err != nil {
+		return err
+	}
 	return nil
 }
 
@@ -733,6 +736,46 @@ func (m *FollowThread) check() error {
 func (m *Call) check() error {
 	if err := checkConversation(m.Conversation); err != nil {
 		return err
+	}
+	return nil
+}
+
+func (m *Read) check() error {
+	if m.History != nil {
+		if err := m.History.check(); err != nil {
+			return err
+		}
+	}
+	if m.Members != nil {
+		if err := m.Members.check(); err != nil {
+			return err
+		}
+	}
+	if m.Amendments != nil {
+		if err := m.Amendments.check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *ReadBatch) check() error {
+	if err := checkLength(len(m.Reads)); err != nil {
+		return err
+	}
+	for _, v := range m.Reads {
+		if err := v.check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *SearchMembers) check() error {
+	if m.Query != "" {
+		if err := checkText(m.Query); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -1007,6 +1050,14 @@ func (r *Request) checkBodies() (bodies int, err error) {
 	if r.Call != nil {
 		bodies++
 		err = r.Call.check()
+	}
+	if r.ReadBatch != nil {
+		bodies++
+		err = r.ReadBatch.check()
+	}
+	if r.SearchMembers != nil {
+		bodies++
+		err = r.SearchMembers.check()
 	}
 	return bodies, err
 }

@@ -145,6 +145,10 @@ func Target(q *wire.Request) (to Shard, conversation []byte) {
 		return Conversation, q.FollowThread.Conversation
 	case q.Call != nil:
 		return Conversation, q.Call.Conversation
+	case q.ReadBatch != nil:
+		return Home, nil
+	case q.SearchMembers != nil:
+		return Home, nil
 	}
 	return Unknown, nil
 }
@@ -188,5 +192,7 @@ func Repeatable(q *wire.Request) bool {
 		q.Voters != nil ||
 		q.Thread != nil ||
 		q.Threads != nil ||
-		q.Call != nil
+		q.Call != nil ||
+		q.ReadBatch != nil ||
+		q.SearchMembers != nil
 }

@@ -142,6 +142,10 @@ func (h *handlers) call(ctx context.Context, j *work.Job) (*wire.ServerMessage, 
 		return h.HandleFollowThread(ctx, j)
 	case q.Call != nil:
 		return h.HandleCall(ctx, j)
+	case q.ReadBatch != nil:
+		return h.HandleReadBatch(ctx, j)
+	case q.SearchMembers != nil:
+		return h.HandleSearchMembers(ctx, j)
 	}
 	return nil, errUnknown
 }

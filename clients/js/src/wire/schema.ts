@@ -122,6 +122,7 @@ export const REASON_UNSPECIFIED = 0;
 export const NOT_YOURS = 1;
 export const HIDDEN = 2;
 export const EXPIRED = 3;
+export const REPLIES = 4;
 
 /**
  * Request asks for one thing. Its id comes back in the reply; with id 0 only a
@@ -198,6 +199,8 @@ export interface Request {
   threads?: GetThreads | undefined;
   followThread?: FollowThread | undefined;
   call?: Call | undefined;
+  readBatch?: ReadBatch | undefined;
+  searchMembers?: SearchMembers | undefined;
 }
 
 /**
@@ -331,6 +334,7 @@ export interface History {
   backward: boolean;
   /** messages; 0 and more than 200 mean 200 */
   limit: number;
+  timelineLimit: number;
 }
 
 /**
@@ -703,7 +707,7 @@ export interface SetProfile {
 /**
  * ServerMessage is a reply, with the id of its request in reply_to; or one of
  * the messages that come unasked, with reply_to 0. Of those the pushes
- * (message, marks, amendment, expired, state) are counted; see Check. Hints (presences, typing,
+ * (message, marks, amendment, expired, deletions, state) are counted; see Check. Hints (presences, typing,
  * profiles, text_part) are not: what one said is asked for again when it matters.
  */
 export interface ServerMessage {
@@ -746,10 +750,13 @@ export interface ServerMessage {
   voters?: Voters | undefined;
   threadPage?: ThreadPage | undefined;
   callStatus?: CallStatus | undefined;
+  readResults?: ReadResults | undefined;
+  foundMembers?: FoundMembers | undefined;
   message?: Message | undefined;
   marks?: MarksChanged | undefined;
   amendment?: Amendment | undefined;
   expired?: Expired | undefined;
+  deletions?: Deletions | undefined;
   typing?: Typing | undefined;
   welcome?: Welcome | undefined;
   check?: Check | undefined;
@@ -882,6 +889,8 @@ export interface Amendment {
   thread: number;
   /** with deleted: an admin, a moderator or the backend removed it, and not its author */
   moderated: boolean;
+  /** in a room's push without seq and version */
+  totals: ReactionTotals[];
 }
 
 export interface Body {
@@ -1045,6 +1054,8 @@ export interface Withheld {
   from: number;
   to: number;
   reason: WithheldReason;
+  /** with REPLIES: the threads of those that are not deleted, up to 64 */
+  roots: number[];
 }
 
 /** State is what a list shows of a conversation, for one user. */
@@ -1123,6 +1134,8 @@ export interface State {
   removed: boolean;
   /** the message of the open call, if it is within the user's membership */
   call: number;
+  /** only in the reply to GetState: the unread mentions in ascending order, also by blocked users */
+  mentionedIn: number[];
 }
 
 /** Member is what members see of each other. */
@@ -1175,6 +1188,8 @@ export interface Device {
   push: PushProvider;
   /** its signature key, if it has published keys for encrypted conversations */
   key: Uint8Array;
+  /** not for clients: in a login, the gateway says that it enforces Welcome.read_only */
+  checksReadOnly: boolean;
 }
 
 export interface Devices {
@@ -1242,7 +1257,7 @@ export interface Welcome {
   cannotEncrypt: boolean;
   /** only the application's backend sets display names */
   cannotSetName: boolean;
-  /** what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "rooms", "owner_rooms", "calls" */
+  /** what the server offers: "cards", "controls", "pins", "polls", "threads", "waiting", "link_previews", "batches", "rooms", "room_limits", "owner_rooms", "calls" */
   features: string[];
   /** only the application's backend creates conversations */
   cannotCreate: boolean;
@@ -1250,6 +1265,8 @@ export interface Welcome {
   editWindowMs: number;
   /** the same for deleting it for everyone */
   deleteWindowMs: number;
+  /** the token is for reading only, whatever State.may says */
+  readOnly: boolean;
 }
 
 /**
@@ -1291,11 +1308,12 @@ export interface SearchMessages {
   limit: number;
   /** also read archived messages, which is slower */
   archive: boolean;
+  kinds: Kind[];
 }
 
 /**
- * SearchPage has the hits that one request found within its budget, which may be none. Hits are
- * not sorted by time across conversations.
+ * SearchPage has the hits that one request found within its budget, which may be none. With the
+ * feature "sorted_search", hits are newest first across conversations and pages.
  */
 export interface SearchPage {
   hits: Hit[];
@@ -1307,6 +1325,8 @@ export interface SearchPage {
   archived: boolean;
   /** some conversations were not searched, because their shard did not answer */
   unavailable: boolean;
+  /** no later page has a hit that was sent after this time; 0 if that is unknown */
+  reached: number;
 }
 
 /** Hit is a message that matches a search. */
@@ -1810,8 +1830,12 @@ export interface Control {
   /** seconds between two messages of a member, up to 3,600; 0 ends it */
   slowMode?: number | undefined;
   permissions: Override[];
-  /** for a channel's owner, with the feature "owner_rooms", "calls" */
+  /** for a channel's owner, with the feature "owner_rooms" */
   public?: boolean | undefined;
+  /** up to 65,535 */
+  maxLength?: number | undefined;
+  /** a time in the future counts as now */
+  joinedBefore?: number | undefined;
 }
 
 /** Silence stops a member of a lower role from writing until a time. The reply is Done. */
@@ -1836,6 +1860,10 @@ export interface Controls {
   followThreads: boolean;
   /** any user can follow the channel without an invitation */
   public: boolean;
+  /** the most characters (code points) in a follower's text or caption; 0 is no limit */
+  maxLength: number;
+  /** only followers who first joined before this time can write; 0 lets all */
+  joinedBefore: number;
 }
 
 /** Override sets the least role that has a permission. */
@@ -2019,6 +2047,10 @@ export interface Call {
   video: boolean;
   /** with start: the call that this one continues. It is then active at once, and does not ring */
   follows: number;
+  /** with check: this device is in another call */
+  busy: boolean;
+  /** with check and seq 0: this device cannot decrypt the open call's card, so the call is to move */
+  keyless: boolean;
 }
 
 export interface CallStatus {
@@ -2032,6 +2064,73 @@ export interface CallStatus {
   url: string;
   /** for start and join: valid for 60 seconds */
   token: string;
+  /** for the caller's check of a direct call that rings: the other user is in another call */
+  busy: boolean;
+  /** for check with seq 0: a call is about to continue in a successor; wait, and check again */
+  moving: boolean;
+}
+
+/**
+ * Deletions replaces many pushes of an Amendment with deleted, in a channel or a large group. It counts as one push.
+ * A client that does not know it misses a push at the next Check, and finds the deletions by its sync.
+ */
+export interface Deletions {
+  conversation: Uint8Array;
+  seqs: number[];
+  /** one for each of seqs, ascending */
+  versions: number[];
+  moderated: boolean;
+}
+
+/** ReactionTotals replaces the counts of a message's reactions, whatever its version. Keep the known value of Reaction.mine. */
+export interface ReactionTotals {
+  seq: number;
+  reactions: Reaction[];
+}
+
+/** ReadBatch makes 1 to 50 reads in one request. The reply is ReadResults. */
+export interface ReadBatch {
+  reads: Read[];
+}
+
+/** Read has exactly one field. */
+export interface Read {
+  history?: History | undefined;
+  members?: ListMembers | undefined;
+  amendments?: GetAmendments | undefined;
+}
+
+/** ReadResults answers the first reads of a batch in order: as many as fit into 128 KiB, and at least one. */
+export interface ReadResults {
+  results: ReadResult[];
+}
+
+/** ReadResult is empty if the read failed. The same read as a request of its own returns the error. */
+export interface ReadResult {
+  page?: Page | undefined;
+  members?: Members | undefined;
+  amendments?: Amendments | undefined;
+}
+
+/** SearchMembers finds people by name among the current members of the user's groups. The reply is FoundMembers. */
+export interface SearchMembers {
+  /** 1 to 100 characters */
+  query: string;
+  /** of the previous page */
+  cursor: Uint8Array;
+}
+
+/** FoundMembers has up to 50 people from a part of the user's groups, the best match first. Another page can repeat a person. */
+export interface FoundMembers {
+  members: FoundMember[];
+  /** of the next page; empty after the last */
+  cursor: Uint8Array;
+}
+
+export interface FoundMember {
+  profile?: Profile | undefined;
+  /** a group that both belong to */
+  conversation: Uint8Array;
 }
 
 /** The values of each enum by number, as JSON names them. */
@@ -2047,7 +2146,7 @@ export const enums: readonly string[] = [
   "PERMISSION_READ,PERMISSION_SEND,PERMISSION_ATTACH,PERMISSION_REACT,PERMISSION_EDIT,PERMISSION_DELETE,PERMISSION_MENTION_EVERYONE,PERMISSION_ADD_MEMBERS,PERMISSION_INVITE,PERMISSION_DESCRIBE,PERMISSION_SET_METADATA,PERMISSION_SET_TIMER,PERMISSION_LEAVE,PERMISSION_DELETE_ANY,PERMISSION_REMOVE_MEMBERS,PERMISSION_SET_ROLES,PERMISSION_SET_POLICY,PERMISSION_FREEZE,PERMISSION_SILENCE,PERMISSION_SET_SLOW_MODE,PERMISSION_SET_PERMISSIONS,PERMISSION_PIN,PERMISSION_THREAD,PERMISSION_POLL,PERMISSION_CALL", // 8 Permission
   "ANNOTATION_UNSPECIFIED,ANNOTATION_PIN,ANNOTATION_VOTE,ANNOTATION_CLOSED,ANNOTATION_THREAD,ANNOTATION_CALL,ANNOTATION_CALL_ANSWER", // 9 AnnotationType
   "CALL_ACTION_UNSPECIFIED,CALL_ACTION_START,CALL_ACTION_JOIN,CALL_ACTION_DECLINE,CALL_ACTION_LEAVE,CALL_ACTION_CHECK", // 10 CallAction
-  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 11 WithheldReason
+  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED,REPLIES", // 11 WithheldReason
 ];
 export const KIND = 0;
 export const ROLE = 1;
@@ -2064,7 +2163,7 @@ export const WITHHELDREASON = 11;
 
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
-  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132,annotate ?m135,pinnedMessages ?m139,voters ?m141,thread ?m145,threads ?m147,followThread ?m148,call ?m149", // 0 Request
+  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132,annotate ?m135,pinnedMessages ?m139,voters ?m141,thread ?m145,threads ?m147,followThread ?m148,call ?m149,readBatch ?m153,searchMembers ?m157", // 0 Request
   "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b,card s,mentionsEveryone b,markdown b,thread l,threadOnly b", // 1 Send
   "conversation y,seq l,text s,data y,card ?s", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
@@ -2074,7 +2173,7 @@ export const messages: readonly string[] = [
   "conversation y,seq l", // 7 GetEdits
   "marks *m9", // 8 Acknowledge
   "conversation y,delivered l,read l,thread l,timelineOnly b,allThreads b", // 9 Mark
-  "conversation y,from l,to l,backward b,limit u", // 10 History
+  "conversation y,from l,to l,backward b,limit u,timelineLimit u", // 10 History
   "cursor y,limit u", // 11 Sync
   "peer s,title s,members *s,channel b,key s,metadata s,openHistory b", // 12 Create
   "conversation y", // 13 ListMembers
@@ -2113,13 +2212,13 @@ export const messages: readonly string[] = [
   "users *s", // 46 GetProfiles
   "query s,limit u", // 47 SearchUsers
   "name ?s,picture ?s,lastSeenTo ?e3,hideReads ?b", // 48 SetProfile
-  "replyTo u,error ?m50,sent ?m51,done ?m52,page ?m70,syncPage ?m82,state ?m73,members ?m75,presences ?m77,15 devices ?m79,profiles ?m81,20 amendments ?m57,edits ?m59,invites ?m61,invited ?m62,listPage ?m63,badge ?m64,ticket ?m65,28 pushSettings ?m45,keyStatus ?m98,keyPackages ?m101,group ?m103,groupLog ?m108,userFiles ?m66,deviceLists ?m117,searchPage ?m88,appended ?m92,textPart ?m96,directNotes ?m113,messageList ?m140,voters ?m142,threadPage ?m146,callStatus ?m150,10 message ?m53,marks ?m69,19 amendment ?m55,27 expired ?m58,17 typing ?m39,12 welcome ?m83,check ?m84,goingAway ?m85,18 tokenExpiring ?m86", // 49 ServerMessage
+  "replyTo u,error ?m50,sent ?m51,done ?m52,page ?m70,syncPage ?m82,state ?m73,members ?m75,presences ?m77,15 devices ?m79,profiles ?m81,20 amendments ?m57,edits ?m59,invites ?m61,invited ?m62,listPage ?m63,badge ?m64,ticket ?m65,28 pushSettings ?m45,keyStatus ?m98,keyPackages ?m101,group ?m103,groupLog ?m108,userFiles ?m66,deviceLists ?m117,searchPage ?m88,appended ?m92,textPart ?m96,directNotes ?m113,messageList ?m140,voters ?m142,threadPage ?m146,callStatus ?m150,45 readResults ?m155,foundMembers ?m158,10 message ?m53,marks ?m69,19 amendment ?m55,27 expired ?m58,43 deletions ?m151,17 typing ?m39,12 welcome ?m83,check ?m84,goingAway ?m85,18 tokenExpiring ?m86", // 49 ServerMessage
   "code u,name s,message s,expected u,retryAfterMs u", // 50 Error
   "seq l,version l,at l", // 51 Sent
   "", // 52 Done
   "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,markdown b,30 thread l,threadOnly b,18 amended l,editedAt l,deleted b,reactions *m54,29 failed b,32 annotations *m136,moderated b,fromName s,fromPicture s,fromStaff b", // 53 Message
   "emoji s,count u,mine b,users *s", // 54 Reaction
-  "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s,annotations *m136,own e9,thread l,moderated b", // 55 Amendment
+  "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s,annotations *m136,own e9,thread l,moderated b,totals *m152", // 55 Amendment
   "text s,data y,at l,card s,failed b", // 56 Body
   "conversation y,version l,from l,to l,amendments *m55,hidden *m4", // 57 Amendments
   "conversation y,version l,ranges *m4", // 58 Expired
@@ -2136,23 +2235,23 @@ export const messages: readonly string[] = [
   "conversation y,version l,user s,delivered l,read l", // 69 MarksChanged
   "conversation y,last l,version l,from l,to l,items *m71", // 70 Page
   "message ?m53,withheld ?m72", // 71 Item
-  "from l,to l,reason e11", // 72 Withheld
-  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144,unreadBlocked l,removed b,call l", // 73 State
+  "from l,to l,reason e11,roots *l", // 72 Withheld
+  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144,unreadBlocked l,removed b,call l,mentionedIn *l", // 73 State
   "user s,role e1,delivered l,read l,name s,picture s,service b,silencedUntil l", // 74 Member
   "members *m74", // 75 Members
   "user s,online b,lastSeen l,hidden b", // 76 Presence
   "presences *m76,degraded b", // 77 Presences
-  "device y,name s,platform s,created l,lastSeen l,online b,current b,push e2,key y", // 78 Device
+  "device y,name s,platform s,created l,lastSeen l,online b,current b,push e2,key y,checksReadOnly b", // 78 Device
   "devices *m78", // 79 Devices
   "user s,name s,picture s,lastSeenTo e3,hideReads b,metadata s,service b", // 80 Profile
   "profiles *m80", // 81 Profiles
   "states *m73,cursor y,more b,authoritative b,unavailable b,incarnation f", // 82 SyncPage
-  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b,features *s,cannotCreate b,editWindowMs l,deleteWindowMs l", // 83 Welcome
+  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b,features *s,cannotCreate b,editWindowMs l,deleteWindowMs l,readOnly b", // 83 Welcome
   "pushes l", // 84 Check
   "retryAfterMs u", // 85 GoingAway
   "expiresInMs u", // 86 TokenExpiring
-  "query s,conversation y,sender s,kind e0,since l,until l,cursor y,limit u,archive b", // 87 SearchMessages
-  "hits *m89,cursor y,encrypted *y,archived b,unavailable b", // 88 SearchPage
+  "query s,conversation y,sender s,kind e0,since l,until l,cursor y,limit u,archive b,kinds *e0", // 87 SearchMessages
+  "hits *m89,cursor y,encrypted *y,archived b,unavailable b,reached l", // 88 SearchPage
   "message ?m53,text s,ranges *u", // 89 Hit
   "conversation y,source y,media y", // 90 ForwardFile
   "conversation y,seq l,offset u,text s", // 91 AppendText
@@ -2195,9 +2294,9 @@ export const messages: readonly string[] = [
   "conversation y,encryptedSince l,peer y,ledger y", // 128 ArchiveConversation
   "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b,annotations *m130", // 129 ArchiveMessage
   "sender y,digest y,content ?m119,at l,audience y", // 130 ArchiveAmendment
-  "conversation y,frozen ?b,slowMode ?u,permissions *m134,public ?b", // 131 Control
+  "conversation y,frozen ?b,slowMode ?u,permissions *m134,public ?b,maxLength ?u,joinedBefore ?l", // 131 Control
   "conversation y,user s,until l", // 132 Silence
-  "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b,followThreads b,public b", // 133 Controls
+  "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b,followThreads b,public b,maxLength u,joinedBefore l", // 133 Controls
   "permission e8,role e1,nobody b", // 134 Override
   "conversation y,seq l,type e9,value y,data y", // 135 Annotate
   "type e9,value y,count u,tallies *m137,mine y,encrypted *m138,incomplete b,thread ?m143", // 136 Annotation
@@ -2213,8 +2312,17 @@ export const messages: readonly string[] = [
   "conversation y,version l,root ?m53,summary ?m143,replies *m53,more b", // 146 ThreadPage
   "conversation y,cursor l,limit u", // 147 GetThreads
   "conversation y,root l,off b", // 148 FollowThread
-  "conversation y,seq l,action e10,video b,follows l", // 149 Call
-  "seq l,value y,ringMs u,url s,token s", // 150 CallStatus
+  "conversation y,seq l,action e10,video b,follows l,busy b,keyless b", // 149 Call
+  "seq l,value y,ringMs u,url s,token s,busy b,moving b", // 150 CallStatus
+  "conversation y,seqs *l,versions *l,moderated b", // 151 Deletions
+  "seq l,reactions *m54", // 152 ReactionTotals
+  "reads *m154", // 153 ReadBatch
+  "history ?m10,members ?m13,amendments ?m6", // 154 Read
+  "results *m156", // 155 ReadResults
+  "page ?m70,members ?m75,amendments ?m57", // 156 ReadResult
+  "query s,cursor y", // 157 SearchMembers
+  "members *m159,cursor y", // 158 FoundMembers
+  "profile ?m80,conversation y", // 159 FoundMember
 ];
 
 /** The messages that stand in no other, by their place above. */
