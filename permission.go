@@ -101,4 +101,10 @@ type Controls struct {
 
 	// Public lets any user of the tenant follow a channel without an invitation.
 	Public bool
+
+	// MaxLength is the most characters in a text or caption of a channel's follower, or 0 for no limit.
+	MaxLength int
+
+	// JoinedBefore lets only those followers of a channel write who first joined before it. The zero time lets all.
+	JoinedBefore time.Time
 }

@@ -21,6 +21,7 @@ type Follower struct {
 
 	sends  rowMember // as a row has them: own, lastOwn and the streams
 	erased bool
+	joined int64 // the time of their first join, or 0
 }
 
 // Follows reports whether he does now.
@@ -62,7 +63,7 @@ func (b *Follow) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.NotAllowed
 	}
 	if conv.member(b.User) == nil && !conv.follows(b.User) {
-		conv.follow(b.User)
+		m.beginFollowing(c, conv, b.User)
 	}
 	return 0, parley.OK
 }

@@ -60,6 +60,9 @@ func (b *freeze) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 }
 
 func (b *control) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	if b.change.setsLimits() && m.allows(c, rules6) && !m.allows(c, rules8) {
+		return 0, parley.BadRequest
+	}
 	needed := parley.MaySetSlowMode
 	if b.change[tagPermissions] != nil || b.change[tagPublic] != nil {
 		needed = parley.MaySetPermissions
@@ -104,8 +107,9 @@ func (b *silence) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	case code != parley.OK:
 		return 0, code
 	}
+	former := m.allows(c, rules8) && (conv.Members[b.user] != nil || conv.Followers[b.user] != nil)
 	switch who, ends := conv.member(b.user), withEnd(conv.Silenced, b.user, b.until, c.Time); {
-	case who == nil && !conv.follows(b.user) && b.until != 0:
+	case who == nil && !conv.follows(b.user) && !former && b.until != 0:
 		return 0, parley.NotMember
 	case who != nil && who.Role >= by.Role, !b.actor.IsZero() && conv.backendSilenced[b.user] > c.Time:
 		return 0, parley.NotAllowed

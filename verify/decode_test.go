@@ -186,7 +186,7 @@ func TestGoldenCompanions(t *testing.T) {
 		t.Errorf("hidden: %v, %v", hidden, err)
 	}
 	w, err := decodeFollower(g["companion follower"])
-	if want := (Follower{12, 1767225600000000, flagFollows | flagPinned, 11, 2, map[parley.Seq]string{5: "👍", 9: "🎉"}, ownAnnotations{}, rowMember{}, false}); err != nil || !reflect.DeepEqual(*w, want) {
+	if want := (Follower{12, 1767225600000000, flagFollows | flagPinned, 11, 2, map[parley.Seq]string{5: "👍", 9: "🎉"}, ownAnnotations{}, rowMember{}, false, 0}); err != nil || !reflect.DeepEqual(*w, want) {
 		t.Errorf("follower: %+v, want %+v (%v)", w, want, err)
 	}
 	for name, decode := range map[string]func(b []byte) error{

@@ -38,6 +38,7 @@ func (conv *Conversation) date(c *Command, u parley.UserID, seq parley.Seq) {
 
 func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	controls, valid := b.controls.applyTo(parley.Controls{}, b.Kind, m.allows(c, rules7))
+	valid = valid && (!b.controls.setsLimits() || m.allows(c, rules8))
 	owned := b.Actor.IsZero() && b.Backend && m.allows(c, rules6)
 	switch channel := b.Conversation.IsChannel(); {
 	case slices.Contains(b.Users, b.Actor),
@@ -192,7 +193,8 @@ func (conv *Conversation) size() int {
 }
 
 func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	if c.afterBlock && (b.Actor != b.Member || !m.allows(c, rules7)) {
+	byBackend := b.Actor.IsZero() && m.allows(c, rules8)
+	if c.afterBlock && !byBackend && (b.Actor != b.Member || !m.allows(c, rules7)) {
 		return 0, parley.BadRequest
 	}
 	if conv := m.of(c, b.Conversation); conv != nil && conv.Kind == parley.Channel && conv.member(b.Member) == nil {
@@ -411,7 +413,7 @@ func (b *Join) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.NotAllowed
 	case conv.Kind == parley.Channel:
 		conv.use(at)
-		conv.follow(b.User)
+		m.beginFollowing(c, conv, b.User)
 		return 0, parley.OK
 	}
 	if _, code := m.room(c, conv, []parley.UserID{b.User}); code != parley.OK {

@@ -64,7 +64,7 @@ func (m *Model) least(c *Command, conv *Conversation, p parley.Permission) parle
 	return defaultRole(conv.Kind, conv.Policy, p)
 }
 
-// restriction is the refusal that a freeze, a silence or the lock causes. Segments store only the first.
+// restriction is the refusal that a freeze, a silence, the lock or a late join causes. Segments store only the first.
 func (m *Model) restriction(c *Command, conv *Conversation, u parley.UserID, p parley.Permission) parley.Code {
 	switch x := &conv.Controls; {
 	case u.IsZero() || p == parley.MayLeave || p == parley.MayRead:
@@ -73,7 +73,8 @@ func (m *Model) restriction(c *Command, conv *Conversation, u parley.UserID, p p
 	case m.past:
 	case conv.silencedUntil(u, c.Time) != 0:
 		return parley.Silenced
-	case x.Locked && (p == parley.MaySetPolicy || p == parley.MaySetSlowMode || p == parley.MaySetPermissions):
+	case x.Locked && (p == parley.MaySetPolicy || p == parley.MaySetSlowMode || p == parley.MaySetPermissions),
+		p <= parley.MayEdit && conv.isNewcomer(u):
 		return parley.NotAllowed
 	}
 	return parley.OK

@@ -33,11 +33,60 @@ func (conv *Conversation) hasRoomRules(u parley.UserID) bool {
 	return conv.isOpen() || (conv.Members[u] == nil && conv.lastOwn[u] != 0)
 }
 
+// beginFollowing is follow that records the time of a first join.
+func (m *Model) beginFollowing(c *Command, conv *Conversation, u parley.UserID) {
+	if conv.Followers[u] == nil && conv.Members[u] == nil && conv.isOpen() && m.allows(c, rules8) {
+		conv.follower(u).joined = c.Time
+	}
+	conv.follow(u)
+}
+
+func (conv *Conversation) isNewcomer(u parley.UserID) bool {
+	before := conv.Controls.JoinedBefore
+	return !before.IsZero() && conv.follows(u) && conv.Followers[u].joined >= before.UnixMicro()
+}
+
+func (v controlChange) setsLimits() bool {
+	return v != nil && (v[tagMaxLength] != nil || v[tagJoinedBefore] != nil)
+}
+
+// timeOrNone decodes 8 bytes, of which 0 is the zero time.
+func timeOrNone(b []byte) time.Time {
+	if micros := (&fields{b: b}).num(8); micros != 0 {
+		return time.UnixMicro(int64(micros)).UTC()
+	}
+	return time.Time{}
+}
+
+func validTime(b []byte) bool {
+	return len(b) == 8 && (&fields{b: b}).num(8) <= uint64(time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC).UnixMicro())
+}
+
+// roomLimits adds a row's limits to its controls, and checks its withdrawn permissions, on which no command depends.
+func (f *fields) roomLimits(x *parley.Controls, kind parley.ConversationKind, limits, withdrawn []byte) {
+	if limits != nil {
+		r := &fields{b: limits}
+		x.MaxLength = int(r.num(2))
+		x.JoinedBefore = timeOrNone(r.b)
+		f.require(kind == parley.Channel && validTime(r.b) && slices.Max(limits) > 0)
+	}
+	if withdrawn != nil {
+		var lacking byte
+		for _, p := range followerPermissions {
+			if x.Permissions[p] != parley.RoleMember {
+				lacking |= 1 << p
+			}
+		}
+		f.require(kind == parley.Channel && len(withdrawn) == 1 && withdrawn[0] != 0 && withdrawn[0]&^lacking == 0)
+	}
+}
+
 // setControls returns the sequence of the system message, if the change adds one. Segments store only such changes.
 func (m *Model) setControls(c *Command, conv *Conversation, by parley.UserID, to parley.Controls) parley.Seq {
 	was, wasOpen := conv.Controls, conv.isOpen()
 	conv.Controls = to
-	matters := was.Public != to.Public || was.SlowMode != to.SlowMode || was.Permissions != to.Permissions
+	matters := was.Public != to.Public || was.SlowMode != to.SlowMode || was.Permissions != to.Permissions ||
+		was.MaxLength != to.MaxLength || !was.JoinedBefore.Equal(to.JoinedBefore)
 	stored := m.past && conv.Kind == parley.Channel && m.allows(c, rules7)
 	if stored || (matters && (wasOpen || conv.isOpen())) {
 		return conv.system(c, by)
@@ -119,11 +168,13 @@ func (b *Ban) staffRefusal(m *Model, c *Command, conv *Conversation) parley.Code
 
 // followerFields reads the fields of a follower row, if its flags announce any.
 func (f *fields) followerFields(w *Follower) {
-	const hasFields, tagSends, tagRemoved, tagErased, streamSize = 0x40, 1, 2, 3, 8 + 4 + 5 + 4
+	const hasFields, tagSends, tagRemoved, tagErased, tagJoined, streamSize = 0x40, 1, 2, 3, 4, 8 + 4 + 5 + 4
 	if w.flags&hasFields == 0 {
 		return
 	}
-	v := f.tagged(tagErased)
+	v := f.tagged(tagJoined)
+	w.joined = int64((&fields{b: v[tagJoined]}).num(8))
+	f.require(v[tagJoined] == nil || (len(v[tagJoined]) == 8 && w.joined != 0))
 	w.flags, w.erased = w.flags&^hasFields, f.marker(v[tagErased])
 	f.require(!f.marker(v[tagRemoved]) || !w.Follows())
 	if v[tagSends] != nil {

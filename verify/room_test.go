@@ -17,7 +17,7 @@ import (
 func (x *lockstep) roomStep(id parley.ConversationID) {
 	actor, user := pick(x, x.people...), pick(x, x.people[1:]...)
 	backend, own := rules.AppendActor(nil, id, parley.UserID{}), rules.AppendActor(nil, id, user)
-	switch x.IntN(16) {
+	switch x.IntN(17) {
 	case 0:
 		change := rules.ControlChange(nil).WithPublic(x.IntN(5) > 0)
 		for _, p := range []parley.Permission{parley.MaySend, parley.MayAttach, parley.MayEdit, parley.MayDelete} {
@@ -30,7 +30,11 @@ func (x *lockstep) roomStep(id parley.ConversationID) {
 	case 3:
 		x.apply(rules.KindBan, rules.Ban{Conversation: id, User: user, Actor: actor, On: x.IntN(3) == 0}.AppendTo(nil))
 	case 4:
-		x.apply(rules.KindRemove, pick(x, backend, own), user[:])
+		x.apply(rules.KindRemove, pick(x, backend, own), user[:], pick(x, nil, nil, []byte{1}))
+	case 9:
+		before := pick(x, time.Time{}, time.UnixMicro(1), time.UnixMicro(x.clock.Load()))
+		change := rules.ControlChange(nil).WithMaxLength(x.IntN(2)).WithJoinedBefore(before)
+		x.apply(rules.KindControl, change.AppendTo(pick(x, backend, own)))
 	case 5, 6, 7, 8:
 		x.send(id, user, 0)
 	default:

@@ -16,7 +16,8 @@ const (
 	rules5      = 5
 	rules6      = 6
 	rules7      = 7
-	newestRules = rules7
+	rules8      = 8
+	newestRules = rules8
 )
 
 // Limits of rules version 2, in bytes.

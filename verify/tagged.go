@@ -144,7 +144,7 @@ type rowFields struct {
 }
 
 func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
-	v := f.tagged(9)
+	v := f.tagged(11)
 	x.listings, x.threaded, x.unreadEntries = f.listings(v[7]), v[8] != nil, int((&fields{b: v[8]}).num(2))
 	f.require(v[8] == nil || (len(v[8]) == 2 && x.unreadEntries <= 2*unreadEntriesMax))
 	x.backendSilences = f.userValues(v[6], silencesMax)
@@ -157,6 +157,7 @@ func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
 		x.leaveByBackend = len(v[2]) > 0 && v[2][0]&8 != 0
 		f.require(!x.leaveByBackend || x.controls.Permissions[parley.MayLeave] > parley.RoleMember)
 	}
+	f.roomLimits(&x.controls, kind, v[10], v[11])
 	if v[3] != nil {
 		const streamSize = 8 + 4 + 5 + 4
 		r := &fields{b: v[3]}
@@ -192,10 +193,14 @@ const (
 	tagPermissions
 	tagFollowThreads
 	tagPublic
+	tagMaxLength
+	tagJoinedBefore
 )
 
 func (f *fields) controlChange() controlChange {
-	v := f.tagged(tagPublic)
+	v := f.tagged(tagJoinedBefore)
+	f.require(v[tagMaxLength] == nil || len(v[tagMaxLength]) == 2)
+	f.require(v[tagJoinedBefore] == nil || validTime(v[tagJoinedBefore]))
 	f.require(v[tagPublic] == nil || (len(v[tagPublic]) == 1 && v[tagPublic][0] <= 1))
 	f.require(v[tagFollowThreads] == nil || (len(v[tagFollowThreads]) == 1 && v[tagFollowThreads][0] <= 1))
 	f.require(v[tagLocked] == nil || (len(v[tagLocked]) == 1 && v[tagLocked][0] <= 1))
@@ -220,6 +225,15 @@ func (v controlChange) applyTo(x parley.Controls, kind parley.ConversationKind, 
 		if !version7 || (x.Public && kind != parley.Channel) {
 			return x, false
 		}
+	}
+	if v[tagMaxLength] != nil {
+		x.MaxLength = int((&fields{b: v[tagMaxLength]}).num(2))
+	}
+	if v[tagJoinedBefore] != nil {
+		x.JoinedBefore = timeOrNone(v[tagJoinedBefore])
+	}
+	if kind != parley.Channel && (x.MaxLength != 0 || !x.JoinedBefore.IsZero()) {
+		return x, false
 	}
 	if v[tagSlowMode] != nil {
 		x.SlowMode = seconds(v[tagSlowMode])

@@ -13,7 +13,7 @@ import (
 func TestGoldenFields(t *testing.T) {
 	const end, sent, streamID = 1767229200000000, 1767225600000000, 0x0102030405060708
 	room, ann, bob := parley.ConversationID{0: 0xc0, 15: 1}, parley.UserID{0: 0xa0, 15: 1}, parley.UserID{0: 0xb0, 15: 2}
-	g, change := goldenFile(t, "fields.golden"), controlChange{nil, {1}, {30, 0}, {12, 4}, nil, nil}
+	g, change := goldenFile(t, "fields.golden"), controlChange{nil, {1}, {30, 0}, {12, 4}, nil, nil, nil, nil}
 	same := func(got, want any, err error) {
 		t.Helper()
 		if err != nil || !reflect.DeepEqual(got, want) {

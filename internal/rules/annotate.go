@@ -140,6 +140,8 @@ func (w *annotating) authorize(tx *engine.Tx, c *engine.Command, s *Settings) pa
 		return parley.NotAllowed
 	case s.RefuseBlocked && by.IsBlocked():
 		return parley.Blocked
+	case by.Row.fields().has(fieldNewcomer):
+		row = by.Row
 	}
 	return w.rule.refusal(row, &w.Annotate, by.Role(), tx.Time())
 }

@@ -85,10 +85,15 @@ func BansIn(at *engine.Conversation, now int64) (users []parley.UserID) {
 
 // anyBanned reports whether one of the users is banned from the command's conversation.
 func anyBanned(tx *engine.Tx, c parley.ConversationID, users ...parley.UserID) bool {
-	banned, ends := cutBans(tx.Conversation(BansOf(c)))
+	return AnyBannedIn(tx.Conversation(BansOf(c)), tx.Time(), users...)
+}
+
+// AnyBannedIn reports whether a BansOf companion, which may be nil, bans one of the users at a time.
+func AnyBannedIn(at *engine.Conversation, now int64, users ...parley.UserID) bool {
+	banned, ends := cutBans(at)
 	return slices.ContainsFunc(users, func(u parley.UserID) bool {
 		_, is := sort.Find(len(banned)/len(u), func(i int) int { return CompareUsers(u, parley.UserID(banned[i*len(u):])) })
-		return is && !lapsed(ends.get(u), tx.Time())
+		return is && !lapsed(ends.get(u), now)
 	})
 }
 

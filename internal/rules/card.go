@@ -40,6 +40,19 @@ func RevisionOf(c *engine.Command) (r Revision, ok bool) {
 	return Revision{After: parley.Seq(after), Quiet: quiet == 1, Card: card, Body: d.Rest}, true
 }
 
+// WithoutCard returns a copy of a valid send that has no card.
+func WithoutCard(body []byte) []byte {
+	from, stream, number, kind := SendOf(body)
+	d := parley.Draft{Conversation: parley.ConversationID(body), Stream: stream, Number: number, Kind: kind}
+	d.Extras, d.Body, _ = ContentOf(body)
+	d.Card = ""
+	out := AppendSend(nil, from, &d)
+	if d.Thread != 0 {
+		SetRoot(out, parley.UserID(body[atRootAuthor:]))
+	}
+	return out
+}
+
 func (r *Revision) size() int { return len(r.Body) + len(r.Card) }
 
 // hash tells a repeated edit from a new one.

@@ -36,6 +36,7 @@ func validControls(b []byte) bool {
 
 // Controls returns the conversation's controls.
 func (c Conversation) Controls() (x parley.Controls) {
+	x.MaxLength, x.JoinedBefore = c.MaxLength(), c.joinedBefore()
 	b := c.fields().get(fieldControls)
 	if b == nil {
 		return x
@@ -64,6 +65,8 @@ func (c Conversation) controlFlag(flag uint8) bool {
 }
 
 func (c Conversation) withControls(x parley.Controls) Conversation {
+	c = c.withField(fieldLimits, limitsOf(&x))
+	x.MaxLength, x.JoinedBefore = 0, time.Time{}
 	if x == (parley.Controls{}) {
 		return c.withField(fieldControls, nil)
 	}
@@ -86,6 +89,8 @@ const (
 	changePermissions   uint8 = 3 // each: permission (1) and role (1), where 0 restores the default
 	changeFollowThreads uint8 = 4 // 0 or 1
 	changePublic        uint8 = 5 // 0 or 1
+	changeMaxLength     uint8 = 6 // characters (2)
+	changeJoinedBefore  uint8 = 7 // a time, or 0 (8)
 )
 
 // WithLocked adds the lock to a change.
@@ -174,6 +179,10 @@ func validControlChange(tag uint8, value []byte) bool {
 	switch tag {
 	case changeLocked, changeFollowThreads, changePublic:
 		return len(value) == 1 && value[0] <= 1
+	case changeMaxLength:
+		return len(value) == 2
+	case changeJoinedBefore:
+		return validTime(value)
 	case changeSlowMode:
 		return len(value) == 2 && binary.LittleEndian.Uint16(value) <= slowModeMax
 	}
@@ -191,6 +200,12 @@ func (x ControlChange) applyTo(c parley.Controls, kind parley.ConversationKind) 
 	if b := fields(x).get(changePublic); b != nil {
 		c.Public = b[0] == 1
 	}
+	if b := fields(x).get(changeMaxLength); b != nil {
+		c.MaxLength = int(binary.LittleEndian.Uint16(b))
+	}
+	if b := fields(x).get(changeJoinedBefore); b != nil {
+		c.JoinedBefore = timeIn(b)
+	}
 	if b := fields(x).get(changeSlowMode); b != nil {
 		c.SlowMode = time.Duration(binary.LittleEndian.Uint16(b)) * time.Second
 	}
@@ -201,7 +216,7 @@ func (x ControlChange) applyTo(c parley.Controls, kind parley.ConversationKind) 
 		}
 		c.Permissions[p] = role
 	}
-	return c, !c.Public || kind == parley.Channel
+	return c, (!c.Public && limitsOf(&c) == nil) || kind == parley.Channel
 }
 
 // CanOverride reports whether a kind of conversation can have a least role for a permission. The followers
@@ -222,6 +237,9 @@ func CanOverride(kind parley.ConversationKind, p parley.Permission, role parley.
 func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, change := d.Conversation(), d.User(), d.fields(validControlChange)
 	if !d.Whole() || ((change.has(changeFollowThreads) || change.has(changePublic)) && !enabled(tx, Version7)) {
+		return refuse(parley.BadRequest)
+	}
+	if ControlChange(change).setsLimits() && !enabled(tx, Version8) {
 		return refuse(parley.BadRequest)
 	}
 	needs := parley.MaySetSlowMode
@@ -247,6 +265,9 @@ func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	row := by.Row.withControls(now)
 	if current && by.None() {
 		row = row.withBackendLeave(ControlChange(change))
+	}
+	if id.IsChannel() && enabled(tx, Version8) {
+		row = row.withWithdrawn(ControlChange(change), &before, by.None())
 	}
 	if slices.Equal(row.fields(), by.Row.fields()) {
 		return engine.Result{Repeat: true, Version: by.Row.Version()}

@@ -56,7 +56,7 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	}
 	controls, valid := ControlChange(x.controls).applyTo(parley.Controls{}, kind)
 	needs7 := ControlChange(x.controls).NeedsVersion7() || ControlChange(x.controls).Opens(kind)
-	valid = valid && (!needs7 || enabled(tx, Version7))
+	valid = valid && (!needs7 || enabled(tx, Version7)) && (!ControlChange(x.controls).setsLimits() || enabled(tx, Version8))
 	owned := actor.IsZero() && enabled(tx, Version6) // by the backend
 	badOwner := owned && (direct || x.Flags&CreateByBackend == 0)
 	if !valid || (x.controls != "" && !enabled(tx, Version6)) || badOwner {

@@ -35,6 +35,7 @@ type Follower struct {
 
 	sends           sends
 	removed, erased bool
+	joined          int64 // when they first followed the channel, if it was Open under Version8; otherwise 0
 }
 
 // Reacted is a follower's reaction to one message.
@@ -168,6 +169,9 @@ func (m *Machine) begin(tx *engine.Tx, c *engine.Command, at *engine.Conversatio
 		return engine.Result{Repeat: true, Version: row.Version() + f.Version}
 	}
 	f.Flags, f.muted, f.removed = FlagFollows, 0, false
+	if f.at == nil && row.Open() && enabled(tx, Version8) {
+		f.joined = tx.Time()
+	}
 	if row.Room() {
 		f.muted = mutedAlways
 	}
@@ -362,6 +366,9 @@ func (m *Machine) reactInChannel(tx *engine.Tx, c *engine.Command, t *Target, em
 	if code := row.refusal(t.Actor, role, parley.MayReact, tx.Time()); code != parley.OK {
 		return refuse(code)
 	}
+	if row.isNewcomer(&f.Follower) {
+		return refuse(parley.NotAllowed)
+	}
 	x := changeOf(tx, t.Conversation, t.Seq)
 	i, was := slices.BinarySearchFunc(f.Reacted, t.Seq, func(r Reacted, s parley.Seq) int { return int(r.Seq) - int(s) })
 	switch {
@@ -431,6 +438,9 @@ func (c Conversation) Following(u parley.UserID, f *Follower) Member {
 	alone := append(make(Conversation, 0, c.Places()+memberSize+IntervalSize), c[:c.Places()]...)
 	clear(alone[atMembers : atPresent+2])
 	alone[atRowFlags] |= flagAlone
+	if c.isNewcomer(f) {
+		alone = alone.withField(fieldNewcomer, present)
+	}
 	alone = alone.joined([]parley.UserID{u}, 0)
 	alone.setPresent(c.Present())
 	alone.setVersion(c.Version() + f.Version)

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"github.com/parleychat/parley"
@@ -15,6 +16,7 @@ const (
 	followerSends   uint8 = 1 // count (5)  last (5)  streams
 	followerRemoved uint8 = 2 // no value
 	followerErased  uint8 = 3 // no value
+	followerJoined  uint8 = 4 // time (8)
 )
 
 // sends is what a channel remembers of one user's messages. It is stored in their place in the channel's row if they
@@ -73,6 +75,9 @@ func (f *Follower) appendFields(row []byte) []byte {
 	if f.erased {
 		list = list.with(followerErased, present)
 	}
+	if f.joined != 0 {
+		list = list.with(followerJoined, AppendU64(nil, uint64(f.joined)))
+	}
 	if list == nil {
 		return row
 	}
@@ -87,12 +92,18 @@ func (f *Follower) readFields(d *Decoder) {
 	f.Flags &^= followerHasFields
 	list := d.fields(validFollowerField)
 	f.removed, f.erased = list.has(followerRemoved), list.has(followerErased)
+	if b := list.get(followerJoined); b != nil {
+		f.joined = int64(binary.LittleEndian.Uint64(b))
+	}
 	if b := list.get(followerSends); b != nil {
 		f.sends = sends{u40(b), parley.Seq(u40(b[5:])), slices.Clone(b[10:])}
 	}
 }
 
 func validFollowerField(tag uint8, value []byte) bool {
+	if tag == followerJoined {
+		return len(value) == 8 && slices.Max(value) > 0
+	}
 	if tag == followerSends {
 		return len(value) > 10 && u40(value[5:]) != 0 && engine.Streams(value[10:]).Check() == nil
 	}

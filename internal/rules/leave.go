@@ -10,6 +10,7 @@ import (
 // so a member overrules it by blocking an owner or admin. Apply cannot read blocks: the proposer checks them.
 
 // AppendAfterBlock ends the remove command of a user who leaves and has blocked one of Conversation.Keepers.
+// An erasure also uses it, from Version8 as the backend, to leave a room without an owner.
 func AppendAfterBlock(body []byte) []byte { return append(slices.Clip(body), 1) }
 
 // afterBlock reads what AppendAfterBlock wrote, if that is all that is left.

@@ -101,7 +101,8 @@ func newcomers(row Conversation, users []parley.UserID) (fresh []parley.UserID, 
 // remove ends a membership: an admin's decision, or the member's own.
 func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, who, afterBlock := d.Conversation(), d.User(), d.User(), d.afterBlock()
-	if !d.Whole() || (afterBlock && (actor != who || !enabled(tx, Version7))) {
+	mayAbandon := actor == who || (actor.IsZero() && enabled(tx, Version8))
+	if !d.Whole() || (afterBlock && (!mayAbandon || !enabled(tx, Version7))) {
 		return refuse(parley.BadRequest)
 	}
 	if id.IsChannel() {

@@ -38,7 +38,7 @@ func (c Conversation) refusal(u parley.UserID, role parley.Role, p parley.Permis
 	return parley.OK
 }
 
-// restriction returns the refusal that a freeze, a silence or the lock causes, whatever the user's role.
+// restriction returns the refusal that a freeze, a silence, the lock or a late join causes, whatever the user's role.
 func (c Conversation) restriction(u parley.UserID, p parley.Permission, now int64) parley.Code {
 	switch {
 	case !c.extended() || exempt.Has(p):
@@ -47,7 +47,7 @@ func (c Conversation) restriction(u parley.UserID, p parley.Permission, now int6
 		return parley.Frozen
 	case c.SilencedUntil(u, now) != 0:
 		return parley.Silenced
-	case c.controlFlag(controlLocked) && locked.Has(p):
+	case c.controlFlag(controlLocked) && locked.Has(p), newcomersLack.Has(p) && c.fields().has(fieldNewcomer):
 		return parley.NotAllowed
 	}
 	return parley.OK

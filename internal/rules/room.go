@@ -44,7 +44,8 @@ func (c Conversation) Admits(secret [16]byte, now int64) bool {
 
 // announces reports whether a change of controls adds a system message, from which followers learn that their state is stale.
 func announces(kind parley.ConversationKind, before, now parley.Controls) bool {
-	affectsFollowers := before.Public != now.Public || before.SlowMode != now.SlowMode || before.Permissions != now.Permissions
+	affectsFollowers := before.Public != now.Public || before.SlowMode != now.SlowMode || before.Permissions != now.Permissions ||
+		before.MaxLength != now.MaxLength || !before.JoinedBefore.Equal(now.JoinedBefore)
 	return affectsFollowers && (opens(kind, before) || opens(kind, now))
 }
 

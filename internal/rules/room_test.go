@@ -59,3 +59,14 @@ func TestGoldenRooms(t *testing.T) {
 		"change message":  (&Change{Type: MessageCreated, Conversation: goldenRoom, Actor: bob, Seq: 7, byFollower: true}).appendTo(nil),
 	})
 }
+
+func TestGoldenRoomLimits(t *testing.T) {
+	change := ControlChange(nil).WithMaxLength(200).WithJoinedBefore(TimeOf(1<<50)).WithPermission(parley.MaySend, parley.RoleAdmin)
+	before, _ := roomChange.applyTo(parley.Controls{}, parley.Channel)
+	now, _ := change.applyTo(before, parley.Channel)
+	checkSamples(t, "testdata/room_limits.golden", map[string][]byte{
+		"command control": change.AppendTo(AppendActor(nil, goldenRoom, goldenAnn)),
+		"row controls":    newConversation(0, parley.Channel, Info{}, 0).withControls(now).withWithdrawn(change, &before, false),
+		"row follower":    (&Follower{Flags: FlagFollows, joined: 1 << 50}).encode(),
+	})
+}

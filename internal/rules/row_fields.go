@@ -2,7 +2,9 @@ package rules
 
 import (
 	"encoding/binary"
+	"slices"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 )
 
@@ -22,8 +24,12 @@ const (
 	fieldThreads         uint8 = 8 // see thread_unread.go
 	fieldReminderThreads uint8 = 9 // userValues: see reminder
 
+	fieldLimits    uint8 = 10  // see room_limits.go
+	fieldWithdrawn uint8 = 11  // see Conversation.Withdrawn
+	fieldNewcomer  uint8 = 255 // no value; never stored, and only in the row that Conversation.Following returns
+
 	rowFieldsMax = 2 + 8*fieldHeaderSize + controlsSize + noticesSizeMax + (2*SilencesMax+RemindedBelow)*userValueSize +
-		listingsMax*listingSize + 2 + fieldHeaderSize + RemindedBelow*userValueSize
+		listingsMax*listingSize + 2 + fieldHeaderSize + RemindedBelow*userValueSize + 2*fieldHeaderSize + limitsSize + 1
 )
 
 func validRowField(tag uint8, value []byte) bool {
@@ -38,6 +44,10 @@ func validRowField(tag uint8, value []byte) bool {
 		return userValues(value).valid(SilencesMax)
 	case fieldReminders, fieldReminderThreads:
 		return userValues(value).valid(RemindedBelow)
+	case fieldLimits:
+		return len(value) == limitsSize && slices.Max(value) > 0 && validTime(value[2:])
+	case fieldWithdrawn:
+		return len(value) == 1 && value[0] != 0 && parley.Permissions(value[0])&^FollowerPermissions == 0
 	case fieldListed:
 		return validListings(value)
 	case fieldThreads:

@@ -38,7 +38,7 @@ func (m *Machine) silence(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		backendUntil = until
 	}
 	switch {
-	case target.None() && !follows && until != 0:
+	case target.None() && !follows && until != 0 && !silencesFormer(tx, id, by.Row, user):
 		return refuse(parley.NotMember)
 	case !target.None() && target.Role() >= by.rank(), protected && !actor.IsZero():
 		return refuse(parley.NotAllowed)
@@ -54,6 +54,12 @@ func (m *Machine) silence(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		m.tell(tx, Told{Conversation: id, Version: row.Version(), command: c, only: user, Follows: follows}, row)
 	}
 	return engine.Result{Version: row.Version()}
+}
+
+// silencesFormer reports whether a user who is no member or follower can be silenced, because they were one and can return.
+func silencesFormer(tx *engine.Tx, id parley.ConversationID, row Conversation, u parley.UserID) bool {
+	_, _, placed := row.Find(u)
+	return enabled(tx, Version8) && (placed || (id.IsChannel() && followingOf(tx, id, u).at != nil))
 }
 
 func silenceChanged(x Change, a accepted) Change {

@@ -17,7 +17,7 @@ import (
 //
 // A version is frozen once a release has it, which TestReleasedRules in internal/test/compat
 // checks. A new command or behaviour then needs the next number.
-const NewestRules = Version7
+const NewestRules = Version8
 
 // The rules versions.
 const (
@@ -28,6 +28,7 @@ const (
 	Version5 = 5
 	Version6 = 6
 	Version7 = 7
+	Version8 = 8
 )
 
 // NewestRules implements engine.Versioned.

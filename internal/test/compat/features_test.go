@@ -79,6 +79,10 @@ var features = map[uint32]map[string]feature{
 		"end of a suspension":   bodyOf(rules.KindSuspend, func(b []byte) bool { return b[idSize] == 0 && len(b) > idSize+1 }),
 		"name from a token":     bodyOf(rules.KindProfile, func(b []byte) bool { return b[idSize]&rules.ChangeNameIssued != 0 }),
 	},
+	rules.Version8: {
+		"max_length":           controlEndingWith(rules.ControlChange{}.WithMaxLength(300)),
+		"end of joined_before": controlEndingWith(rules.ControlChange{}.WithJoinedBefore(rules.TimeOf(0))),
+	},
 }
 
 // Sizes in the bodies of commands, from docs/internals/format.

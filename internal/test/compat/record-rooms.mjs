@@ -1,4 +1,4 @@
-// The writes of record-data.mjs for rules version 7, except calls.
+// The writes of record-data.mjs for rules versions 7 and 8, except calls.
 import { admin, distantFuture as until, seq } from "./record-features.mjs";
 
 /** A room whose followers write, and are then promoted, removed, banned or erased. Returns what is to be recorded, as useFeatures does. */
@@ -28,6 +28,9 @@ export async function useRooms(name, { call, create, send, signIn, attach }) {
   await call("", `PUT ${admin(room)}/bans/${spammer}`);
   await call("", `DELETE /v1/admin/users/${erased}?messages=true`);
   for (const on of [false, true]) await call("", `PATCH ${admin(room)}/controls`, { public: on });
+  await call("ann", `PATCH ${room}/controls`, { max_length: 300 });
+  for (const time of [until, new Date(0)]) await call("ann", `PATCH ${room}/controls`, { joined_before: time });
+  await call("ann", `PUT ${room}/members/${heckler}/silence`, { until });
   const reads = [
     ["ann", `${room}/bans`],
     [removed, room],

@@ -201,7 +201,7 @@ func takeAnnotations(m *wire.Message, a *wire.Amendment) {
 
 // checkAnonymous fails if a push about an anonymous poll names a voter, or has a choice that is not the user's.
 func (h *held) checkAnonymous(a *wire.Amendment) error {
-	if a.Seq > uint64(len(h.items)) {
+	if a.Seq == 0 || a.Seq > uint64(len(h.items)) {
 		return nil
 	}
 	poll, vote := pollOf(h.items[a.Seq-1].GetMessage().GetCard()), annotationOf(a.Annotations, typeVote)

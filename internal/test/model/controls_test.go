@@ -219,7 +219,7 @@ func (w *world) silence(by string, q *wire.Silence) reasons {
 	c := w.find(q.Conversation)
 	no := c.controlledBy(by, "silence")
 	no.when(!w.known(q.User), parley.UnknownUser)
-	no.when(!c.has(q.User) && q.Until != 0, parley.NotMember)
+	no.when(c.members[q.User] == nil && q.Until != 0, parley.NotMember)
 	no.when(c.has(by) && c.has(q.User) && c.members[q.User].role >= c.members[by].role, parley.NotAllowed)
 	no.when(by != backend && c.silences[q.User] != 0 && c.silencedByBackend[q.User], parley.NotAllowed)
 	if len(no) == 0 {
