@@ -147,7 +147,7 @@ func TestAPIKeysOfLockedFolder(t *testing.T) {
 // What the server signs for others it believes, whatever tokens must name.
 func TestVerifierSigns(t *testing.T) {
 	v := open(t, Options{Issuer: "https://login.example", Audience: "chat"})
-	want := Claims{7, "ann", testNow.Add(time.Hour)}
+	want := Claims{7, "ann", testNow.Add(time.Hour), false}
 	token, err := v.Sign(want)
 	if err != nil {
 		t.Fatal(err)

@@ -158,10 +158,10 @@ func TestAcceptedTokens(t *testing.T) {
 		"an exponent":            {hs256, goodHeader, `{"sub":"ann","exp":18000036e2}`, ann},
 		"the last second":        {hs256, goodHeader, `{"sub":"ann","exp":1800000001}`, Claims{Subject: "ann", Expires: testNow.Add(time.Second)}},
 		"a clock ahead a little": {hs256, goodHeader, `{"sub":"ann","exp":1800003600,"iat":1800000030,"nbf":1800000030}`, ann},
-		"a tenant":               {hs256, goodHeader, `{"sub":"ann","exp":1800003600,"tenant":4294967295}`, Claims{4294967295, "ann", ann.Expires}},
+		"a tenant":               {hs256, goodHeader, `{"sub":"ann","exp":1800003600,"tenant":4294967295}`, Claims{4294967295, "ann", ann.Expires, false}},
 		"tenant 0":               {hs256, goodHeader, `{"sub":"ann","exp":1800003600,"tenant":0}`, ann},
-		"128 bytes of subject":   {hs256, goodHeader, `{"sub":"` + strings.Repeat("é", 64) + `","exp":1800003600}`, Claims{0, strings.Repeat("é", 64), ann.Expires}},
-		"a subject in escapes":   {hs256, goodHeader, `{"sub":"\u0061nn \ud83d\udc4b","exp":1800003600}`, Claims{0, "ann 👋", ann.Expires}},
+		"128 bytes of subject":   {hs256, goodHeader, `{"sub":"` + strings.Repeat("é", 64) + `","exp":1800003600}`, Claims{0, strings.Repeat("é", 64), ann.Expires, false}},
+		"a subject in escapes":   {hs256, goodHeader, `{"sub":"\u0061nn \ud83d\udc4b","exp":1800003600}`, Claims{0, "ann 👋", ann.Expires, false}},
 	} {
 		if got, err := open(t, Options{}).Verify(token(t, c.key, c.header, c.claims)); err != nil || got != c.want {
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, c.want)
@@ -515,6 +515,9 @@ func TestHostileClaims(t *testing.T) {
 		"half a surrogate":   sub(`"ann\ud800"`),
 		"the other half":     sub(`"ann\udc00"`),
 		"U+FFFD":             sub(`"ann\ufffd"`),
+	}))
+	refusesAll(t, open(t, Options{}), errReadOnly, signed(map[string]string{
+		"read-only as a string": `{"sub":"ann","exp":1800003600,"parley_read_only":"true"}`,
 	}))
 	refusesAll(t, open(t, Options{}), errTenant, signed(map[string]string{
 		"tenant null":        with(`"tenant":null`),

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/access/readonly"
 )
 
 // Claims are what a token says.
@@ -21,6 +22,8 @@ type Claims struct {
 	Tenant  parley.TenantID
 	Subject string // 1 to 128 bytes of UTF-8 without control characters
 	Expires time.Time
+
+	ReadOnly bool // the token allows nothing that other users would see as the user's writing
 }
 
 // The limits of a token.
@@ -56,6 +59,7 @@ var (
 	errAudience  = refused("token aud does not match the configured audience (--audience); a token with aud requires that setting")
 	errSubject   = refused("token sub must be 1 to 128 bytes of UTF-8 without control characters")
 	errUserClaim = refused("token lacks the claim that --subject-claim names, or it is not a string of 1 to 128 bytes")
+	errReadOnly  = refused("token parley_read_only must be true or false")
 	errTenant    = refused("token tenant must be an integer from 0 to 4294967295")
 )
 
@@ -151,7 +155,11 @@ func (v *Verifier) parseClaims(text []byte, now time.Time) (Claims, error) {
 	if err != nil {
 		return Claims{}, err
 	}
-	return Claims{Tenant: tenant, Subject: subject, Expires: expires}, nil
+	readOnly, ok := members[readonly.Claim].(bool)
+	if _, present := members[readonly.Claim]; present && !ok {
+		return Claims{}, errReadOnly
+	}
+	return Claims{Tenant: tenant, Subject: subject, Expires: expires, ReadOnly: readOnly}, nil
 }
 
 func (v *Verifier) checkTimes(members map[string]any, now time.Time) (expires time.Time, err error) {
@@ -263,6 +271,9 @@ func signFor(k *Key, c Claims, id, issuer, audience, subjectClaim string) (strin
 		if value != "" {
 			members[name] = value
 		}
+	}
+	if c.ReadOnly {
+		members[readonly.Claim] = true
 	}
 	if c.Tenant != parley.DefaultTenant {
 		members["tenant"] = c.Tenant

@@ -126,6 +126,10 @@ func (s *Service) editOwn(ctx context.Context, by parley.Identity, c parley.Conv
 	if f.Kind == parley.KindText && !utf8.Valid(body) { // no client could read the page that has it
 		return fmt.Errorf("%w: text is not valid UTF-8", parley.BadRequest)
 	}
+	card, err = s.limitEdit(ctx, by, &f, body, card)
+	if err != nil {
+		return err
+	}
 	repeat := f.repeatsEdit(body) && card == f.Card
 	if f.From == by.User && !f.Deleted && !repeat { // the others are pushed to nobody
 		if err := s.limitRoomEdit(ctx, by, c); err != nil {

@@ -75,7 +75,7 @@ type Outcome struct {
 	Repeat     bool
 	Seq        parley.Seq
 	Version    parley.Version // of the conversation
-	Expected   parley.Number  // with RetryInOrder: the number to go on with
+	Expected   parley.Number  // with RetryInOrder: the number to go on with; with TooLarge: the channel's MaxLength, or 0
 	RetryAfter time.Duration  // with SlowMode
 	At         int64          // microseconds since 1970; of a repeat not the first's
 	// Facts says that an acknowledgement was not carried out: older messages must
@@ -278,6 +278,11 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 		}
 		if row.Encrypted() {
 			if r := rules.ScreenPlaintext(row, c.Body); r.Code != parley.OK || r.Repeat {
+				return r
+			}
+		}
+		if row.LimitsContent() && !b.Backend && !sender.None() {
+			if r := limitSend(sender, c); r.Code != parley.OK {
 				return r
 			}
 		}

@@ -21,6 +21,9 @@ func (s *Service) Features() []string {
 	if s.has(rules.Version7) {
 		features = append(features, "waiting", "rooms", "batches")
 	}
+	if s.has(rules.Version8) {
+		features = append(features, "room_limits")
+	}
 	if s.has(rules.Version7) && s.opts.OwnerRooms {
 		features = append(features, "owner_rooms")
 	}
@@ -44,6 +47,24 @@ type ControlChange struct {
 
 	FollowThreads *bool // only for the backend
 	Public        *bool // of a channel; see Options.OwnerRooms
+
+	MaxLength    *int       // of a channel; 0 ends it
+	JoinedBefore *time.Time // of a channel; a future time counts as now, and one up to the start of 1970 ends it
+}
+
+func (to *ControlChange) setsLimits() bool { return to.MaxLength != nil || to.JoinedBefore != nil }
+
+// checkLimits checks MaxLength and JoinedBefore.
+func (to *ControlChange) checkLimits(s *Service, channel bool) error {
+	switch n := to.MaxLength; {
+	case !to.setsLimits():
+		return nil
+	case !channel:
+		return fmt.Errorf("%w: only a channel can have max_length or joined_before", parley.BadRequest)
+	case n != nil && (*n < 0 || *n > rules.MaxLengthMax):
+		return fmt.Errorf("%w: max_length is %d, must be from 0 to %d", parley.BadRequest, *n, rules.MaxLengthMax)
+	}
+	return s.require(rules.Version8, "max_length or joined_before")
 }
 
 // encode checks and encodes everything but the freeze.
@@ -56,6 +77,12 @@ func (to *ControlChange) encode(s *Service, kind parley.ConversationKind) (x rul
 	}
 	if to.Public != nil {
 		x = x.WithPublic(*to.Public)
+	}
+	if to.MaxLength != nil {
+		x = x.WithMaxLength(*to.MaxLength)
+	}
+	if to.JoinedBefore != nil { // a client whose clock is ahead must not let newcomers in
+		x = x.WithJoinedBefore(rules.TimeOf(min(rules.Micros(*to.JoinedBefore), s.now().UnixMicro())))
 	}
 	if d := to.SlowMode; d != nil {
 		if *d < 0 || *d > parley.SlowModeMax || *d%time.Second != 0 {
@@ -87,7 +114,7 @@ func (s *Service) Control(ctx context.Context, by parley.Identity, c parley.Conv
 		kind = parley.Channel
 	}
 	change, err := to.encode(s, kind)
-	switch err := cmp.Or(err, s.require(rules.Version6, "a conversation control")); {
+	switch err := cmp.Or(err, to.checkLimits(s, c.IsChannel()), s.require(rules.Version6, "a conversation control")); {
 	case err != nil:
 		return err
 	case change == nil && to.Frozen == nil:
@@ -135,7 +162,7 @@ func timeOrZero(micros int64) time.Time {
 // setControls completes a member's state.
 func (st *State) setControls(m rules.Member, now int64) {
 	st.BackendOwned, st.Controls, st.May = m.Row.BackendOwned(), m.Row.Controls(), m.Permissions(now)
-	st.Sends = st.May.Has(parley.MaySend)
+	st.Sends, st.Withdrawn = st.May.Has(parley.MaySend), m.Row.Withdrawn()
 	if until := m.Row.SilencedUntil(m.User(), now); until != 0 {
 		st.SilencedUntil, st.MayAfterSilence = rules.TimeOf(until), m.Permissions(until)
 	}

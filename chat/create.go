@@ -122,6 +122,8 @@ func (n *Creation) check(s *Service, by parley.Identity) error {
 		return s.require(rules.Version6, "a conversation without a creator, or with controls")
 	case n.Controls != nil && n.Controls.FollowThreads != nil && !s.has(rules.Version7): // an older node would drop the field
 		return s.require(rules.Version7, "follow_threads")
+	case n.Controls != nil && n.Controls.checkLimits(s, n.Kind == parley.Channel) != nil:
+		return n.Controls.checkLimits(s, n.Kind == parley.Channel)
 	case n.Controls != nil && n.Controls.Public != nil && !s.has(rules.Version7):
 		return s.require(rules.Version7, "a public channel")
 	case n.Controls != nil && n.Controls.Public != nil && *n.Controls.Public && n.Kind != parley.Channel:

@@ -220,8 +220,11 @@ func (e *Eraser) leave(ctx context.Context) error {
 }
 
 // handOver makes a follower the owner of a channel whose only owner is being erased. If that
-// follower has just left, the next attempt to leave fails again.
+// follower has just left, the next attempt to leave fails again. A room gets no new owner.
 func (e *Eraser) handOver(ctx context.Context) error {
+	if open, err := e.Service.abandonRoom(ctx, e.User, e.Conversation); open || err != nil {
+		return err
+	}
 	followers, err := e.Service.engine.Conversations(ctx, parley.UserID(e.Conversation))
 	var heirs []parley.UserID
 	for _, l := range followers {

@@ -52,6 +52,8 @@ type Page struct {
 
 	Room  bool            // the conversation is a channel whose followers can send
 	Staff []parley.UserID // of a room
+
+	Banned []parley.UserID // those senders in a room's page whose names must not be shown
 }
 
 // PageMax bounds the messages of a page.
@@ -115,6 +117,11 @@ func (s *Service) page(ctx context.Context, items []Item, by parley.Identity, c 
 	}
 	if err := o.fill(ctx, sees.belongs, &page, backward); err != nil {
 		return Page{}, err
+	}
+	if page.Room {
+		if err := s.addBanned(ctx, by.Tenant, c, &page); err != nil {
+			return Page{}, err
+		}
 	}
 	if rules.HoldsCopies(c) { // their author is no user
 		return page, nil

@@ -72,6 +72,9 @@ func (s *Service) Uninvite(ctx context.Context, by parley.Identity, code string)
 	if err != nil {
 		return err
 	}
+	if secret == [16]byte{} && c.IsChannel() {
+		return fmt.Errorf("%w: a channel's public code cannot be revoked; set its control public to false instead", parley.BadRequest)
+	}
 	return s.appendTo(ctx, by, c, rules.KindUninvite, append(rules.AppendActor(nil, c, by.User), secret[:]...))
 }
 

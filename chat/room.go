@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -33,7 +34,8 @@ func (s *Service) JoinRoom(ctx context.Context, by parley.Identity, externalID s
 	return c, nil
 }
 
-// checkRoomControls applies Options.OwnerRooms to a user's change. They can repeat what the backend has set.
+// checkRoomControls applies Options.OwnerRooms to a user's change. They can repeat what the backend has set,
+// and give back what an owner has withdrawn.
 func (s *Service) checkRoomControls(ctx context.Context, by parley.Identity, c parley.ConversationID, to *ControlChange) error {
 	if by.User.IsZero() || s.opts.OwnerRooms || !c.IsChannel() || !s.has(rules.Version7) {
 		return nil
@@ -44,7 +46,8 @@ func (s *Service) checkRoomControls(ctx context.Context, by parley.Identity, c p
 	}
 	changes := to.Public != nil && *to.Public != st.Controls.Public
 	for p, role := range to.Permissions {
-		changes = changes || (role == parley.RoleMember && rules.FollowerPermissions.Has(p) && st.Controls.Permissions[p] != role)
+		gives := role == parley.RoleMember && rules.FollowerPermissions.Has(p) && st.Controls.Permissions[p] != role
+		changes = changes || (gives && !st.Withdrawn.Has(p))
 	}
 	if changes {
 		return fmt.Errorf("%w: only the application's backend can change public or let followers write, "+
@@ -75,6 +78,47 @@ func (s *Service) addStaff(ctx context.Context, tenant parley.TenantID, c parley
 			}
 		}
 	})
+}
+
+// addBanned completes a page of a room that has its items. A banned user could otherwise go on writing by changing their name.
+func (s *Service) addBanned(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, page *Page) error {
+	now := s.now().UnixMicro()
+	return s.engine.Look(ctx, s.engine.Partition(tenant, c), rules.BansOf(c), func(_ *engine.View, at *engine.Conversation) {
+		for i := range page.Items {
+			if u := page.Items[i].Message.From; rules.AnyBannedIn(at, now, u) && !slices.Contains(page.Banned, u) {
+				page.Banned = append(page.Banned, u)
+			}
+		}
+	})
+}
+
+// MembersWithStaff is Members that also lists a room's staff to a follower, who can then mention them. It leaves out their watermarks.
+func (s *Service) MembersWithStaff(ctx context.Context, by parley.Identity, c parley.ConversationID) ([]Member, error) {
+	list, err := s.Members(ctx, by, c)
+	if err != nil || !c.IsChannel() || list[0].Role != parley.RoleMember {
+		return list, err
+	}
+	err = s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) {
+		for i := range row.Members() {
+			if m := row.Place(i); row.Room() && m.Role() != 0 && m.User() != by.User {
+				list = append(list, Member{User: m.User(), Role: m.Role()})
+			}
+		}
+	})
+	return list, cmp.Or(err, loadNamed(ctx, s, list, namedMember))
+}
+
+// abandonRoom removes a channel's last admin without a successor if its followers can be strangers, and reports whether that is so.
+func (s *Service) abandonRoom(ctx context.Context, who parley.Identity, c parley.ConversationID) (open bool, err error) {
+	err = s.lookRow(ctx, who.Tenant, c, func(row rules.Conversation, _ parley.Seq) { open = row.Open() || row.Withdrawn() != 0 })
+	if err != nil || !open {
+		return false, err
+	}
+	by := who
+	if s.has(rules.Version8) { // as the backend, in case leaving is forbidden
+		by.User = parley.UserID{}
+	}
+	return true, s.appendTo(ctx, by, c, rules.KindRemove, rules.AppendAfterBlock(rules.AppendRemove(nil, c, by.User, who.User)))
 }
 
 // RoomMessagesOf reads a page from a sequence on, and keeps only what a user has written. It serves the export

@@ -322,6 +322,10 @@ func refusal(r *engine.Result) error {
 		return nil
 	case parley.RetryInOrder:
 		return &OrderError{Expected: r.Expected}
+	case parley.TooLarge:
+		if r.Expected != 0 {
+			return rules.TooLong(int(r.Expected))
+		}
 	case parley.SlowMode:
 		return &SlowModeError{time.Duration(r.Expected) * time.Millisecond}
 	}

@@ -185,6 +185,9 @@ func (c *session) submit(requests []*wire.Request) {
 		c.refuseRequests(requests[room:], parley.Overloaded)
 		requests = requests[:room]
 	}
+	if c.reader != nil {
+		requests = c.refuseWrites(requests)
+	}
 	if requests = c.shedSends(requests); len(requests) == 0 {
 		return
 	}

@@ -23,6 +23,7 @@ type session struct {
 	user     *person
 	expires  time.Time     // zero is never
 	admitted time.Duration // as timing.Now has it
+	reader   *string       // the user's subject if the token is for reading only
 
 	// Owned by the poller.
 	frames   wire.Reassembler

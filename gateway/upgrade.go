@@ -95,6 +95,7 @@ func (s *Server) login(ctx context.Context, h handshake) (*session, *wire.Welcom
 	}
 	defer s.line.leave()
 	mark := s.shutOut.mark()
+	h.device.ChecksReadOnly = true
 	who, welcome, expires, err := s.backend.Authenticate(ctx, h.token, h.device)
 	if err != nil {
 		s.counters.handshakes.Add(1)
@@ -115,6 +116,9 @@ func (s *Server) login(ctx context.Context, h handshake) (*session, *wire.Welcom
 		s.counters.revoked.Add(1)
 		session.ended()
 		return nil, nil, no
+	}
+	if welcome.ReadOnly {
+		session.reader = new(welcome.User)
 	}
 	welcome.Device = h.device.Device
 	if !expires.IsZero() {

@@ -145,6 +145,9 @@ func (l *leader) restOptions() rest.Options {
 	o.Sign = func(tenant parley.TenantID, subject string, expires time.Time) (string, error) {
 		return l.verifier.Sign(auth.Claims{Tenant: tenant, Subject: subject, Expires: expires})
 	}
+	o.SignReadOnly = func(tenant parley.TenantID, subject string, expires time.Time) (string, error) {
+		return l.verifier.Sign(auth.Claims{Tenant: tenant, Subject: subject, Expires: expires, ReadOnly: true})
+	}
 	return o
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/access/readonly"
 	"github.com/parleychat/parley/internal/access/tokenid"
 )
 
@@ -52,6 +53,10 @@ func (a *API) asUser(ctx huma.Context, next func(huma.Context)) {
 	who, err := a.enterAtHome(ctx.Context(), entry{tenant, subject, device.Token})
 	if err != nil {
 		a.refuse(ctx, err)
+		return
+	}
+	if !forReaders(ctx, subject) && readonly.Token(token) {
+		a.refuse(ctx, readonly.ErrRefused)
 		return
 	}
 	ctx = huma.WithValue(ctx, tokenKey{}, device)

@@ -42,6 +42,9 @@ type Options struct {
 	// Sign makes a token. Nil: there is no key that signs, and nobody is given one.
 	Sign func(tenant parley.TenantID, subject string, expires time.Time) (string, error)
 
+	// SignReadOnly is Sign for a token with auth.Claims.ReadOnly.
+	SignReadOnly func(tenant parley.TenantID, subject string, expires time.Time) (string, error)
+
 	// Passages asks the sockets of this process when a message came and left. It is called
 	// for messages whose way through the store is remembered. Nil: others hold the sockets.
 	Passages func(w *chat.Way) Passages

@@ -36,6 +36,9 @@ type Controls struct {
 	Locked          bool        `json:"locked,omitempty" doc:"Only the backend can change permissions, public, slow_mode, the policy and encryption."`
 	FollowThreads   bool        `json:"follow_threads,omitempty" doc:"All members follow each thread, as in a group of up to 8."`
 	Public          bool        `json:"public,omitempty" doc:"Any user can follow the channel without an invitation."`
+
+	MaxLength    int       `json:"max_length,omitempty" doc:"The most characters in a text or caption of a channel's follower."`
+	JoinedBefore time.Time `json:"joined_before,omitzero" doc:"Only followers who first joined before this time can write."`
 }
 
 // Permissions maps the name of a permission to the least role that has it.
@@ -60,7 +63,10 @@ func controlsOf(c *parley.Controls) *Controls {
 	if *c == (parley.Controls{}) {
 		return nil
 	}
-	out := &Controls{c.Frozen, c.FrozenByBackend, int(c.SlowMode / time.Second), Permissions{}, c.Locked, c.FollowThreads, c.Public}
+	out := &Controls{
+		c.Frozen, c.FrozenByBackend, int(c.SlowMode / time.Second), Permissions{}, c.Locked, c.FollowThreads, c.Public,
+		c.MaxLength, c.JoinedBefore,
+	}
 	for p, role := range c.Permissions {
 		if role != 0 {
 			out.Permissions[parley.Permission(p).String()] = role.String()
@@ -77,11 +83,14 @@ type NewControls struct {
 
 	FollowThreads *bool `json:"follow_threads,omitempty" doc:"Make all members follow each thread, as in a group of up to 8. Only for the backend."`
 	Public        *bool `json:"public,omitempty" doc:"Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with --owner-rooms for an owner."`
+
+	MaxLength    *int       `json:"max_length,omitempty" minimum:"0" maximum:"65535" doc:"The most characters in a text or caption of a channel's follower, or 0 for no limit."`
+	JoinedBefore *time.Time `json:"joined_before,omitempty" doc:"Let only those followers of a channel write who first joined before this time. A future time counts as now, and 1970-01-01T00:00:00Z ends the limit."`
 }
 
 func (n *NewControls) change() (*chat.ControlChange, error) {
 	to := &chat.ControlChange{Locked: n.Locked, FollowThreads: n.FollowThreads, Permissions: make(map[parley.Permission]parley.Role)}
-	to.Public = n.Public
+	to.Public, to.MaxLength, to.JoinedBefore = n.Public, n.MaxLength, n.JoinedBefore
 	if n.SlowMode != nil {
 		to.SlowMode = new(time.Duration(*n.SlowMode) * time.Second)
 	}

@@ -43,6 +43,8 @@ type tokenInput struct {
 	Body struct {
 		User string `json:"user" minLength:"1" maxLength:"128" doc:"The subject of the user's tokens, at most 128 bytes." example:"ann"`
 		TTL  int    `json:"ttl,omitempty" minimum:"1" maximum:"2592000" default:"86400" doc:"Token lifetime in seconds."`
+
+		ReadOnly bool `json:"read_only,omitempty" doc:"The token lets the user read and follow channels, but not write."`
 	}
 }
 
@@ -53,14 +55,20 @@ type Token struct {
 }
 
 func (a *API) createToken(_ context.Context, tenant parley.TenantID, in *tokenInput) (*content[Token], error) {
+	sign := a.opts.Sign
+	if in.Body.ReadOnly {
+		sign = a.opts.SignReadOnly
+	}
 	switch {
-	case a.opts.Sign == nil:
+	case in.Body.ReadOnly && !slices.Contains(a.service.Features(), "room_limits"): // an older node would ignore the claim
+		return nil, fmt.Errorf("%w: a read-only token needs rules version 8", parley.Unsupported)
+	case sign == nil:
 		return nil, fmt.Errorf("%w: the server has no key that can sign tokens", parley.Unsupported)
 	case !auth.ValidSubject(in.Body.User):
 		return nil, errSubject
 	}
 	expires := time.Now().Add(time.Duration(in.Body.TTL) * time.Second).UTC().Truncate(time.Second)
-	token, err := a.opts.Sign(tenant, in.Body.User, expires)
+	token, err := sign(tenant, in.Body.User, expires)
 	return answer(Token{token, expires}, err)
 }
 

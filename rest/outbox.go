@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/clock"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 // outboxes number what callers send who keep no outbox of their own. The log takes
@@ -338,6 +339,9 @@ func (o *outboxes) settle(ctx context.Context, l *letter, of chat.Outcome, near 
 		return true
 	}
 	l.err = of.Code
+	if of.Code == parley.TooLarge && of.Expected != 0 {
+		l.err = rules.TooLong(int(of.Expected))
+	}
 	if of.Code == parley.SlowMode {
 		l.err = &chat.SlowModeError{RetryAfter: of.RetryAfter}
 	}

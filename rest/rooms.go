@@ -43,7 +43,7 @@ func (a *API) banAsStaff(ctx context.Context, by parley.Identity, in *banInput) 
 // pageMessage is message for one of a page. In a room, it adds the sender's profile.
 func (a *API) pageMessage(page *chat.Page, m *parley.Message) Message {
 	out := a.message(m)
-	if page.Room && !m.From.IsZero() {
+	if page.Room && !m.From.IsZero() && !slices.Contains(page.Banned, m.From) {
 		_, p := a.service.Person(m.From)
 		out.FromName, out.FromPicture, out.FromStaff = p.Name, p.Picture, slices.Contains(page.Staff, m.From)
 	}

@@ -173,9 +173,15 @@ func (o *operator) reportsCommand() *cobra.Command {
 
 func (o *operator) tokenCommand() *cobra.Command {
 	ttl := time.Duration(0)
+	readOnly := false
 	cmd := &cobra.Command{Use: "token USER", Short: "Issue a token for a user", Args: exactly(1, "a user name"), RunE: func(cmd *cobra.Command, args []string) error {
-		return o.call(cmd.Context(), http.MethodPost, "/tokens", map[string]any{"user": args[0], "ttl": int(ttl / time.Second)}, "")
+		body := map[string]any{"user": args[0], "ttl": int(ttl / time.Second)}
+		if readOnly {
+			body["read_only"] = true
+		}
+		return o.call(cmd.Context(), http.MethodPost, "/tokens", body, "")
 	}}
+	cmd.Flags().BoolVar(&readOnly, "read-only", false, "issue a token with which the user can read and follow channels, but not write")
 	cmd.Flags().DurationVar(&ttl, "ttl", 24*time.Hour, "lifetime of the token")
 	return cmd
 }

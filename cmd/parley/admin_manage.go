@@ -22,8 +22,7 @@ func (o *operator) manageCommands() []*cobra.Command {
 		o.updateCommand(), o.addCommand(), o.roleCommand(), o.revokeCommand(),
 		o.pathCommand("remove CONVERSATION USER", "Remove a member from a conversation",
 			conversationAndUser, http.MethodDelete, "/conversations/%s/members/%s"),
-		o.pathCommand("ban CONVERSATION USER", "Remove a user from a conversation and keep them from rejoining",
-			conversationAndUser, http.MethodPut, "/conversations/%s/bans/%s"),
+		o.banCommand(), o.controlsCommand(),
 		o.pathCommand("unban CONVERSATION USER", "Allow a banned user to join a conversation again",
 			conversationAndUser, http.MethodDelete, "/conversations/%s/bans/%s"),
 		o.pathCommand("bans CONVERSATION", "List the users who are banned from a conversation",
@@ -103,21 +102,29 @@ func setMetadata(cmd *cobra.Command, body map[string]any, text string) error {
 func (o *operator) createCommand() *cobra.Command {
 	var owner, title, externalID, metadata string
 	var members []string
-	var channel, openHistory bool
+	var channel, room, openHistory bool
 	cmd := &cobra.Command{
-		Use: "create --as USER", Short: "Create a group or channel", Args: exactly(0, "no arguments"),
-		Long: `Create a group or channel on behalf of its owner, and print it.
+		Use: "create --as USER", Short: "Create a group, channel or room", Args: exactly(0, "no arguments"),
+		Long: `Create a group or channel on behalf of its owner, and print it. A room needs
+no owner: without --as, the backend owns it.
 
 With --external-id, repeating the command prints the same conversation instead of
 creating another.`,
 		Example: `  parley admin create --as shop --title "Order 17" --members ann,bob --external-id order-17
-  parley admin create --as shop --title News --channel`,
+  parley admin create --as shop --title News --channel
+  parley admin create --room --title "Cup final" --external-id match-17`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if owner == "" {
+			if owner == "" && !room {
 				return usagef("--as is required: name the user who owns the conversation")
 			}
-			body := map[string]any{"as": owner, "kind": "group", "title": title}
-			if channel {
+			body := map[string]any{"kind": "group", "title": title}
+			if owner != "" {
+				body["as"] = owner
+			}
+			if room {
+				body["controls"] = map[string]any{"public": true, "permissions": map[string]string{"send": "member", "delete": "member"}}
+			}
+			if channel || room {
 				body["kind"] = "channel"
 			}
 			if openHistory {
@@ -141,6 +148,7 @@ creating another.`,
 	flags.StringVar(&title, "title", "", "title of the conversation")
 	flags.StringSliceVar(&members, "members", nil, "`users` who are members of the group, besides its owner")
 	flags.BoolVar(&channel, "channel", false, "create a channel instead of a group")
+	flags.BoolVar(&room, "room", false, "create a public channel whose followers can write, and delete their own messages")
 	flags.BoolVar(&openHistory, "open-history", false, "let members who join the group later read its earlier messages")
 	flags.StringVar(&externalID, "external-id", "", "your application's own `ID` for the conversation")
 	flags.StringVar(&metadata, "metadata", "", "`JSON` object to store with the conversation")

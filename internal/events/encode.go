@@ -244,6 +244,12 @@ func (e *encoder) controls(c *parley.Controls) {
 	e.flag("locked", c.Locked)
 	e.flag("follow_threads", c.FollowThreads)
 	e.flag("public", c.Public)
+	if c.MaxLength != 0 {
+		e.number("max_length", uint64(c.MaxLength))
+	}
+	if !c.JoinedBefore.IsZero() {
+		e.time("joined_before", c.JoinedBefore)
+	}
 	if c.SlowMode != 0 {
 		e.number("slow_mode", uint64(c.SlowMode/time.Second))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -15,6 +16,7 @@ func controls(c *parley.Controls) *wire.Controls {
 	}
 	w := &wire.Controls{Frozen: c.Frozen, FrozenByBackend: c.FrozenByBackend, Locked: c.Locked, SlowMode: uint32(c.SlowMode / time.Second)}
 	w.FollowThreads, w.Public = c.FollowThreads, c.Public
+	w.MaxLength, w.JoinedBefore = uint32(c.MaxLength), rules.Micros(c.JoinedBefore)
 	for p, role := range c.Permissions {
 		if role == parley.RoleNobody {
 			w.Permissions = append(w.Permissions, &wire.Override{Permission: wire.Permission(p), Nobody: true})
@@ -30,6 +32,12 @@ func ControlChange(q *wire.Control) (chat.ControlChange, error) {
 	to := chat.ControlChange{Frozen: q.Frozen, Public: q.Public, Permissions: make(map[parley.Permission]parley.Role)}
 	if q.SlowMode != nil {
 		to.SlowMode = new(time.Duration(*q.SlowMode) * time.Second)
+	}
+	if q.MaxLength != nil {
+		to.MaxLength = new(int(*q.MaxLength))
+	}
+	if q.JoinedBefore != nil {
+		to.JoinedBefore = new(rules.TimeOf(*q.JoinedBefore))
 	}
 	for _, o := range q.Permissions {
 		if wire.Permission_name[int32(o.Permission)] == "" || wire.Role_name[int32(o.Role)] == "" {

@@ -148,7 +148,7 @@ func (e *Encoder) Page(c parley.ConversationID, p *chat.Page) *wire.Page {
 		}
 		items[i].Message = &messages[i]
 		e.Message(&messages[i], &it.Message)
-		if p.Room {
+		if p.Room && !slices.Contains(p.Banned, it.Message.From) {
 			e.Sender(&messages[i], it.Message.From, p.Staff)
 		}
 	}

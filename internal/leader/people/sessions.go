@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/readonly"
 	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/work"
@@ -38,6 +39,8 @@ type Sessions struct {
 	ProfileFromToken TokenProfiles // may be nil
 }
 
+var errOldGateway = fmt.Errorf("%w: this gateway cannot enforce a read-only token; upgrade it", parley.Unavailable)
+
 // elsewhereError rejects the login of another shard's user.
 type elsewhereError struct{ home parley.PartitionID }
 
@@ -57,6 +60,10 @@ func (s *Sessions) Authenticate(
 	tenant, subject, expires, err := s.Verify(token)
 	if err != nil {
 		return who, nil, time.Time{}, err
+	}
+	readOnly := readonly.Token(token)
+	if readOnly && !d.ChecksReadOnly {
+		return who, nil, time.Time{}, errOldGateway
 	}
 	if peers := chat.PeersOf(s.Service); peers != nil {
 		if home := chat.DirectoryOf(s.Service).HomeOf(tenant, subject); !peers.Owns(home) {
@@ -85,7 +92,7 @@ func (s *Sessions) Authenticate(
 	return login.Identity, &wire.Welcome{
 		User: subject, Stream: uint64(login.Stream), Incarnation: uint64(login.Incarnation), BodyMax: uint32(s.BodyMax),
 		CannotEncrypt: !chat.Groups{Service: s.Service}.UsersCanEncrypt(), CannotSetName: !chat.UsersCanSetNames(s.Service),
-		Features: s.Service.Features(), CannotCreate: !s.Service.UsersCanCreate(),
+		Features: s.Service.Features(), CannotCreate: !s.Service.UsersCanCreate() || readOnly, ReadOnly: readOnly,
 		EditWindowMs: uint64(settings.EditWindow.Milliseconds()), DeleteWindowMs: uint64(settings.DeleteWindow.Milliseconds()),
 	}, expires, nil
 }

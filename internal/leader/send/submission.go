@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/streaming"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/internal/runs"
 	"github.com/parleychat/parley/wire"
 )
@@ -195,6 +196,8 @@ func (s *submission) replyToSend(e *entry) {
 		s.replies.Refuse(s.session, e.id, &chat.OrderError{Expected: o.Expected})
 	case o.Code == parley.SlowMode:
 		s.replies.Refuse(s.session, e.id, &chat.SlowModeError{RetryAfter: o.RetryAfter})
+	case o.Code == parley.TooLarge && o.Expected != 0:
+		s.replies.Refuse(s.session, e.id, rules.TooLong(int(o.Expected)))
 	case o.Code == parley.BadRequest:
 		d := s.batch.Draft(e.first)
 		s.replies.Refuse(s.session, e.id, chat.ExplainBadSend(&d))

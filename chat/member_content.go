@@ -1,0 +1,81 @@
+package chat
+
+import (
+	"context"
+	"unicode/utf8"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/text/attached"
+)
+
+// The leader enforces the controls that depend on a message's content, because apply decodes no JSON.
+
+// tooLong reports whether what readers see as a follower's text exceeds parley.Controls.MaxLength.
+func tooLong(m rules.Member, kind parley.Kind, body []byte, card string) bool {
+	limit := m.Row.MaxLength()
+	if limit == 0 || !m.Row.Alone() || len(body)+len(card) <= limit {
+		return false
+	}
+	if caption, files := attached.Read(kind, body); len(files) > 0 {
+		body = []byte(caption)
+	}
+	var place map[string]any // a struct would match names in any case, unlike clients
+	if cardType(card) == "location" {
+		_ = unmarshalCard(card, &place) // cardType has parsed it
+	}
+	name, _ := place["name"].(string)
+	address, _ := place["address"].(string)
+	return max(utf8.RuneCount(body), utf8.RuneCountInString(name+address)) > limit
+}
+
+// forbiddenPreview reports whether a card shows a picture, which its sender has chosen, although they cannot attach any.
+// The card is then dropped. A refusal would fail the messages of released apps, which add previews by themselves.
+func forbiddenPreview(m rules.Member, card string) bool {
+	if m.May(parley.MayAttach) || cardType(card) != "link" {
+		return false
+	}
+	var link linkCard
+	return decodeCard(card, &link) == nil && link.Image != ""
+}
+
+// limitSend applies both to a send that is not stored yet. With parley.TooLarge, Expected is the limit.
+func limitSend(m rules.Member, c *engine.Command) engine.Result {
+	x, body, _ := rules.ContentOf(c.Body)
+	_, stream, number, kind := rules.SendOf(c.Body)
+	long, preview := tooLong(m, kind, body, x.Card), forbiddenPreview(m, x.Card)
+	if !long && !preview {
+		return engine.Result{}
+	}
+	switch stored := m.Streams().Decide(stream, number, rules.SendHash(c.Body)); {
+	case stored.Repeat:
+	case stored.Code == parley.ResendUnknown:
+		return stored
+	case long && stored.Code != parley.NumberReused:
+		return engine.Result{Code: parley.TooLarge, Expected: parley.Number(m.Row.MaxLength())}
+	case preview:
+		c.Body = rules.WithoutCard(c.Body)
+	}
+	return engine.Result{}
+}
+
+// limitEdit applies both to an edit, and returns the card to store.
+func (s *Service) limitEdit(ctx context.Context, by parley.Identity, f *found, body []byte, card string) (string, error) {
+	if card == f.Card && !f.Conversation.IsChannel() {
+		return card, nil
+	}
+	var refusal error
+	err := s.ask(ctx, by, f.Conversation, func(m rules.Member) {
+		if card != f.Card && forbiddenPreview(m, card) {
+			card = ""
+		}
+		if repeat := f.repeatsEdit(body) && card == f.Card; !repeat && tooLong(m, f.Kind, body, card) {
+			refusal = rules.TooLong(m.Row.MaxLength())
+		}
+	})
+	if err != nil {
+		return "", err
+	}
+	return card, refusal
+}
