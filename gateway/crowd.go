@@ -20,6 +20,8 @@ const (
 	// crowdSlice is the most waiting sessions that are written before the poller reads again, and writes to
 	// the others. A push to more users always waits, so that a large room does not delay other conversations.
 	crowdSlice = 512
+	// crowdSliceBytes ends a slice early.
+	crowdSliceBytes = 1 << 20
 )
 
 // crowdStamp is the time of a push to many users in milliseconds, modulo 2^16. It is 0 for a push

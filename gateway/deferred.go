@@ -28,6 +28,6 @@ func (c *session) deferredDue() {
 	defer c.mu.Unlock()
 	c.deferred = false
 	if c.state == living && !c.outbox.empty() {
-		c.markLocked()
+		c.markInTurnLocked()
 	}
 }

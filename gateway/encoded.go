@@ -39,7 +39,8 @@ func (s *Server) ReplyEncoded(session wire.SessionID, items []byte) error {
 // PushEncoded is Push with one or more encoded messages.
 func (s *Server) PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) error {
 	var e translation
-	n, count, at := runs.Count(items), uint64(0), stampFor(len(to), but)
+	n, count, f := runs.Count(items), uint64(0), s.newFanout(len(to), but, runs.IsDeletions(items))
+	defer f.release(s)
 	for i, user := range to {
 		s.expectNext(to, i)
 		for _, c := range s.registry.of(user) {
@@ -50,7 +51,7 @@ func (s *Server) PushEncoded(to []parley.UserID, but wire.SessionID, items []byt
 			if err != nil {
 				return err
 			}
-			c.push(b, n, at)
+			c.push(b, n, &f)
 			count += uint64(n)
 		}
 	}

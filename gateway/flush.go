@@ -28,6 +28,8 @@ type flusher struct {
 	// Owned by the poller.
 	list                []*session
 	listDue, crowdedDue time.Duration // since when those in the list are due, and those of a crowd there
+	slice               int           // where the crowd's slice starts in the list
+	bytes               int           // written since that start
 
 	mu     sync.Mutex // guards below
 	dirty  []*session
@@ -81,10 +83,19 @@ func (f *flusher) take() (more bool) {
 	if f.next == len(f.pass) {
 		f.startPassLocked()
 	}
+	f.slice = len(f.list)
 	slice := f.pass[f.next:min(f.next+crowdSlice, len(f.pass))]
 	f.list, f.next = append(f.list, slice...), f.next+len(slice)
 	clear(slice)
 	return f.next < len(f.pass) || (len(f.crowd) > 0 && f.waiter == nil)
+}
+
+// putBack returns the end of a slice to the pass.
+func (f *flusher) putBack(rest []*session) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.next -= len(rest)
+	copy(f.pass[f.next:], rest)
 }
 
 // startPassLocked begins to write the crowd, or sets the timer for that.
@@ -122,6 +133,13 @@ func (f *flusher) flush() {
 	}
 	now := timing.Now()
 	for i, c := range f.list {
+		if i <= f.slice {
+			f.bytes = 0
+		} else if f.bytes > crowdSliceBytes {
+			f.putBack(f.list[i:])
+			more = true
+			break
+		}
 		if i%prefetchWrites == 0 {
 			expectWrites(f.list[i:min(i+prefetchWrites, len(f.list))])
 		}
@@ -177,6 +195,7 @@ func (c *session) flush(began time.Duration) (now time.Duration) {
 	if !ok {
 		return now
 	}
+	c.lane.flusher.bytes += w.payload
 	w = c.compress(w)
 	c.conn.write(w.bytes())
 	c.lane.wrote(w.frames, len(w.bytes()))
@@ -189,7 +208,7 @@ func (c *session) flush(began time.Duration) (now time.Duration) {
 func (c *session) startWrite() (sealed, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	due := c.dueLocked()
+	due, urgent := c.dueLocked(), c.dirty
 	c.dirty, c.crowd, c.due = false, false, 0
 	switch {
 	case c.conn == nil || c.state == gone || c.finished:
@@ -198,6 +217,8 @@ func (c *session) startWrite() (sealed, bool) {
 		if c.waiting = true; !c.outbox.empty() {
 			c.due = due
 		}
+		return sealed{}, false
+	case c.outbox.shared != nil && !c.startSharedLocked(urgent):
 		return sealed{}, false
 	}
 	c.rideLocked()
@@ -275,10 +296,13 @@ func (c *session) written(n int) {
 	c.mu.Lock()
 	c.server.counters.outboxBytes.Add(-int64(min(n, c.backlog)))
 	c.backlog = max(c.backlog-n, 0)
+	if c.backlog == 0 {
+		c.endSharedLocked()
+	}
 	wake := c.backlog == 0 && c.waiting
 	if wake {
 		c.waiting = false
-		c.markLocked()
+		c.markInTurnLocked()
 	}
 	c.mu.Unlock()
 	if wake {

@@ -25,6 +25,7 @@ type outbox struct {
 	b      []byte                     // in place of its B until it leaves: a push need not look there
 	count  int                        // bytes of the payload that the server has counted, or a few more
 	pong   *bytebufferpool.ByteBuffer // what the last ping carried, if unanswered
+	shared *sharedList                // nil without shared pushes
 	frames int32                      // items in the payload
 	ping   bool
 }
@@ -46,7 +47,7 @@ func (o *outbox) payload() int {
 }
 
 // empty reports whether there is nothing to write.
-func (o *outbox) empty() bool { return o.buffer == nil && o.pong == nil && !o.ping }
+func (o *outbox) empty() bool { return o.buffer == nil && o.shared == nil && o.pong == nil && !o.ping }
 
 // bytes is the buffer to append an item of n bytes to.
 func (o *outbox) bytes(n int) []byte {
@@ -150,6 +151,7 @@ func (w sealed) control(op wire.Opcode, payload []byte) {
 
 // release drops what waits.
 func (o *outbox) release(s *Server) {
+	o.releaseShared(s)
 	s.counters.outboxBytes.Add(-int64(o.count))
 	if o.buffer != nil {
 		o.buffer.B = o.b

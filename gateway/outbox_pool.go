@@ -12,7 +12,7 @@ type outboxPool struct {
 	classes [len(outboxSizes)]sync.Pool
 }
 
-var outboxSizes = [...]int{1 << 10, 4 << 10, 16 << 10, 32 << 10, 64 << 10, 128 << 10}
+var outboxSizes = [...]int{1 << 10, 4 << 10, 16 << 10, 32 << 10, 64 << 10, 128 << 10, 256 << 10}
 
 // sized returns an empty buffer for at least n bytes.
 func (p *outboxPool) sized(n int) *bytebufferpool.ByteBuffer {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"math/rand/v2"
 	"sync"
 
 	"github.com/parleychat/parley"
@@ -44,7 +45,7 @@ func (c *session) takesAnswerLocked() bool {
 
 // push puts n pushes in the outbox, or drops them. They are counted either way. What many get may
 // wait a little.
-func (c *session) push(items []byte, n int, at crowdStamp) {
+func (c *session) push(items []byte, n int, f *fanout) {
 	s := c.server
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -55,8 +56,18 @@ func (c *session) push(items []byte, n int, at crowdStamp) {
 		s.heart.checkPush(c)
 	}
 	c.pushes += uint64(n)
-	if room := s.options.PushBytesMax - c.outbox.payload() - c.backlog; len(items) > room {
+	if f.checkSpread > 0 {
+		s.heart.checkLater(c, rand.Int64N(f.checkSpread))
+	}
+	room, shared := s.options.PushBytesMax-c.outbox.payload()-c.backlog, f.shares(c, len(items))
+	if shared { // shared pushes take no space from the user's other conversations
+		room = s.options.PushBytesMax - c.outbox.queued() - c.backlog
+	} else if !f.toCrowd() {
+		room += min(int(c.sharedUnsent), c.backlog)
+	}
+	if len(items) > room {
 		all := n
+		shared = false
 		items, n = itemsWithin(items, c.protocol, room)
 		s.counters.outboxes.Add(uint64(all - n))
 	}
@@ -64,11 +75,15 @@ func (c *session) push(items []byte, n int, at crowdStamp) {
 	case n == 0, mutant.On(mutant.PushDropped):
 	case c.backlog > 0 && s.heart.now.Load()-c.wroteAt > staleTicks:
 		s.counters.stale.Add(uint64(n))
-	case c.crowdedLocked():
+	case c.crowdedLocked(),
+		f.toCrowd() && s.counters.outboxBytes.Load() > int64(s.options.OutboxBytesMax-s.options.OutboxBytesMax/crowdLeaves):
 		s.counters.memory.Add(uint64(n))
+	case shared:
+		c.outbox.addShared(f.share(c, items), n)
+		c.markPushLocked(alwaysWaits)
 	default:
 		c.outbox.addEncoded(s, items, n)
-		c.markPushLocked(at)
+		c.markPushLocked(f.at)
 	}
 }
 
@@ -112,7 +127,7 @@ func (c *session) hint(item []byte) {
 	defer c.mu.Unlock()
 	switch {
 	case c.state != living:
-	case c.outbox.payload()+c.backlog > s.options.HintBytesMax, c.crowdedLocked():
+	case c.outbox.queued()+c.backlog > s.options.HintBytesMax, c.crowdedLocked():
 		s.counters.hintsDropped.Add(1)
 	default:
 		s.counters.hints.Add(1)
@@ -130,7 +145,7 @@ func (c *session) checkLocked() {
 	m.Check.Pushes = c.pushes
 	c.outbox.add(c.server, c.protocol, m)
 	checks.Put(m)
-	c.markLocked()
+	c.markInTurnLocked()
 }
 
 // beat asks the client for a sign of life, and tells it the count of pushes.
@@ -139,6 +154,7 @@ func (c *session) beat() {
 	defer c.mu.Unlock()
 	if c.state == living {
 		c.outbox.ping = true
+		c.markLocked()
 		c.checkLocked()
 	}
 }
@@ -199,7 +215,7 @@ func (s *Server) Reply(session wire.SessionID, m *wire.ServerMessage) {
 // used again afterwards.
 func (s *Server) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage) {
 	var e *encoding
-	count, at := uint64(0), stampFor(len(to), but)
+	count, f := uint64(0), s.newFanout(len(to), but, m.Deletions != nil)
 	for i, user := range to {
 		s.expectNext(to, i)
 		for _, c := range s.registry.of(user) {
@@ -209,12 +225,13 @@ func (s *Server) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMess
 			if e == nil {
 				e = encodings.Get().(*encoding)
 			}
-			c.push(e.of(m, c.protocol), 1, at)
+			c.push(e.of(m, c.protocol), 1, &f)
 			count++
 		}
 	}
 	if e != nil {
 		e.release()
+		f.release(s)
 		s.counters.pushes.Add(count)
 	}
 }

@@ -79,6 +79,8 @@ type session struct {
 	closeCode   wire.CloseCode
 	closeSent   bool
 	finished    bool // the transport was told that this is all
+
+	sharedUnsent int32 // bytes of shared pushes in the write that the transport holds
 }
 
 // state is where a session is in its life.
@@ -158,6 +160,7 @@ func (c *session) ended() {
 	c.outbox.release(c.server)
 	c.server.counters.outboxBytes.Add(-int64(c.backlog))
 	c.backlog = 0
+	c.endSharedLocked()
 	c.mu.Unlock()
 	c.releasePartial()
 	c.hold(0)

@@ -86,6 +86,7 @@ type counters struct {
 	pushes                 atomic.Uint64
 	_                      [64]byte
 	outboxBytes            atomic.Int64
+	sharedUnsent           atomic.Int64 // see session.sharedUnsent
 	_                      [64]byte
 	opened, ended          atomic.Uint64
 	compressed, saved      atomic.Uint64

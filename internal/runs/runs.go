@@ -39,6 +39,14 @@ func Count(items []byte) (n int) {
 	return n
 }
 
+// IsDeletions reports whether the first item is a push of wire.Deletions.
+func IsDeletions(items []byte) bool {
+	const tagDeletions = 43<<3 | 2
+	_, n := binary.Uvarint(items)
+	tag, _ := binary.Uvarint(items[max(n, 0):])
+	return tag == tagDeletions
+}
+
 // Decoded implements Sockets for sockets that take one decoded message at a time.
 type Decoded struct {
 	Reply func(session wire.SessionID, m *wire.ServerMessage)
