@@ -23,7 +23,7 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 	case rules.KindBan:
 		e.Kind, e.Target = [...]revocation.Kind{revocation.Unban, revocation.Ban}[b[32]], [16]byte(b[16:])
 		ban, _ := rules.BanOf(b)
-		e.Value = ban.Until
+		e.Value, e.Token = ban.Until, ban.Actor
 	case rules.KindSuspend:
 		e.Kind = [...]revocation.Kind{revocation.Reinstatement, revocation.Suspension}[b[16]]
 		e.Value = rules.SuspendedUntil(b)
@@ -58,7 +58,7 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 func (s *Service) watchRevocations(ctx context.Context, c *engine.Command) (list func(revocationTurn) error, err error) {
 	var more []revocation.Entry
 	d, wasOwner := rules.Decoder{Rest: c.Body}, false
-	viewerLeaves := false // a public channel, which they could join again, so a restore gives them no access
+	viewerLeaves := false // a public channel, which they could join again; see watchClosing
 	switch c.Kind {
 	case rules.KindAdd:
 		id, _, users := d.Conversation(), d.User(), d.Users()
@@ -73,6 +73,10 @@ func (s *Service) watchRevocations(ctx context.Context, c *engine.Command) (list
 			wasOwner = !m.None() && m.Role() == parley.RoleOwner
 			viewerLeaves = actor == who && m.None() && row.Public()
 		})
+	case rules.KindControl:
+		if on, set := rules.PublicOf(c.Body); set && !on && d.Conversation().IsChannel() && !s.opts.Engine.Restoring {
+			return s.watchClosing(ctx, c)
+		}
 	case rules.KindProfile:
 		if u, what := d.User(), d.U8(); what&(rules.ChangePrivacy|rules.ChangeHideReads) != 0 {
 			return s.watchPrivacy(ctx, c, u), nil

@@ -87,6 +87,14 @@ func (o *revocationOrder) begin(e revocation.Entry, repeat bool) bool {
 	return true
 }
 
+// lastValue returns the value of the last entry about a subject, and whether that entry is known to be durable.
+func (o *revocationOrder) lastValue(e revocation.Entry) (value int64, stored bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	last := o.last[entrySubject(e)]
+	return last.Value, last.stored
+}
+
 // stored notes that entries for which begin has returned true are durable.
 func (o *revocationOrder) stored(entries []revocation.Entry) {
 	o.mu.Lock()

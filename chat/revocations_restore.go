@@ -60,6 +60,8 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 			e = &revocation.Entry{At: e.At, Tenant: e.Tenant, Kind: revocation.Unban, Of: e.Of, Target: e.Target}
 		}
 		switch {
+		case e.Kind == revocation.Followers:
+			continue
 		case e.OfMembership():
 		case !e.OfSetting():
 			err = r.try(ctx, e, func() error { return s.revokeAgain(ctx, e, returned[[2][16]byte{e.Of, e.Target}] > e.At) })
@@ -70,6 +72,11 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 			return n, r.lost, err
 		}
 		n++
+	}
+	for _, x := range closings(own) {
+		if err := r.removeDeparted(ctx, x); err != nil {
+			return n, r.lost, err
+		}
 	}
 	return n, r.lost, nil
 }
@@ -139,6 +146,8 @@ func (s *Service) revokeAgain(ctx context.Context, e *revocation.Entry, returned
 		return s.Block(ctx, who, e.Target, e.Kind == revocation.Block)
 	case revocation.Ban:
 		return admin.banAgain(ctx, e, returned)
+	case revocation.Cleanup:
+		return s.deleteRecentAgain(ctx, e)
 	case revocation.Unban:
 		return admin.setBan(ctx, e.Of, e.Target, false)
 	default:
@@ -146,11 +155,14 @@ func (s *Service) revokeAgain(ctx context.Context, e *revocation.Entry, returned
 	}
 }
 
-// banAgain is revokeAgain for a ban, which keeps its end.
+// banAgain is revokeAgain for a ban, which keeps its end. That of staff becomes the backend's if the restored roles do not allow it.
 func (a Admin) banAgain(ctx context.Context, e *revocation.Entry, returned bool) (err error) {
-	if e.Value == 0 {
+	by, ban := parley.Identity{Tenant: e.Tenant, User: e.Token}, rules.Ban{Conversation: e.Of, User: e.Target, On: true, Until: e.Value}
+	switch {
+	case !by.User.IsZero() && a.Service.appendBan(ctx, by, ban) == nil:
+	case e.Value == 0:
 		err = a.setBan(ctx, e.Of, e.Target, true)
-	} else {
+	default:
 		if err := RaiseRules(ctx, a.Service, rules.Version6); err != nil { // the backup may precede an upgrade
 			return err
 		}

@@ -204,7 +204,7 @@ func TestRestoreOfARoom(t *testing.T) {
 	w.check(w.Control(ctx, u[0].Identity, c, ControlChange{Public: new(false)}))
 	w.check(w.Leave(ctx, u[3].Identity, c))
 	entries := w.revocationEntries()
-	kinds := []revocation.Kind{revocation.Ban, revocation.Removal, revocation.Public, revocation.Removal}
+	kinds := []revocation.Kind{revocation.Ban, revocation.Removal, revocation.Public, revocation.Followers, revocation.Removal}
 	if !slices.EqualFunc(entries, kinds, func(e revocation.Entry, k revocation.Kind) bool { return e.Kind == k }) {
 		t.Fatalf("the list has %v, want %v", entries, kinds)
 	}

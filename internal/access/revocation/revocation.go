@@ -51,11 +51,14 @@ const (
 	SlowMode   Kind = "slowmode"   // conversation, zero; by the backend; Value is in seconds
 	Lock       Kind = "lock"       // conversation, zero; Value is 0 if it was lifted
 	Public     Kind = "public"     // conversation, zero; Value is 0 if it was turned off
+
+	Cleanup   Kind = "cleanup"   // conversation, the user whose messages were deleted; Value is the time from which on
+	Followers Kind = "followers" // conversation; Target and Token have hashes of four who stayed when it became private; Value counts all
 )
 
 var kinds = []Kind{
 	Device, Logout, Block, Unblock, Ban, Unban, Removal, Invitation, Suspension, Reinstatement, Deletion,
-	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze, Silence, Permission, SlowMode, Lock, Public,
+	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze, Silence, Permission, SlowMode, Lock, Public, Cleanup, Followers,
 }
 
 // Left is the Value of a Removal by the member themselves. Release 0.3.0 repeats it like any other.
@@ -71,7 +74,7 @@ type Entry struct {
 	Kind       Kind
 	Of, Target [16]byte
 
-	// Token and TokenExpires describe the last token of a revoked Device.
+	// Token and TokenExpires describe the last token of a revoked Device. Token is also the member who has set a Ban.
 	Token        [16]byte
 	TokenExpires int64
 
@@ -120,7 +123,7 @@ func Expired(text string, before int64) bool {
 		return false
 	}
 	e, ok := Parse(text)
-	return ok && (e.OfSetting() || e.Kind == Rejoin || e.Kind == Role || (e.Kind == Removal && e.Value == Left))
+	return ok && (e.OfSetting() || e.Kind == Rejoin || e.Kind == Role || e.Kind == Followers || (e.Kind == Removal && e.Value == Left))
 }
 
 // OfUser reports whether Of is a user, and not a conversation.
@@ -179,6 +182,10 @@ func (e *Entry) Describe() string {
 		what = fmt.Sprintf("change of the %s of conversation %v", e.Kind, conversation)
 	case Public:
 		what = fmt.Sprintf("change of the public access to conversation %v", conversation)
+	case Cleanup:
+		what = fmt.Sprintf("deletion of the recent messages of user %v in conversation %v", target, conversation)
+	case Followers:
+		what = fmt.Sprintf("departure of followers before conversation %v became private", conversation)
 	case Privacy:
 		what = fmt.Sprintf("change of the privacy settings of user %v", user)
 	case Suspension, Reinstatement:
