@@ -132,7 +132,7 @@ func (s *Service) editOwn(ctx context.Context, by parley.Identity, c parley.Conv
 	}
 	repeat := f.repeatsEdit(body) && card == f.Card
 	if f.From == by.User && !f.Deleted && !repeat { // the others are pushed to nobody
-		if err := s.limitRoomEdit(ctx, by, c); err != nil {
+		if err := s.limitRoomEdit(ctx, by, c, len(body)+len(card)); err != nil {
 			return err
 		}
 	}

@@ -41,19 +41,33 @@ func (s *Service) limitsOf(m rules.Member) sendLimits {
 	return sendLimits{own: m.Row.SlowMode()}
 }
 
-// takeRoomTurn counts a follower's message, or returns how long they must wait. idle is the time since their last one.
+// roomTurn is a follower's message or edit.
+type roomTurn struct {
+	sender slowSender
+	step   time.Duration // sendLimits.room
+	idle   time.Duration // since their last message
+	cost   roomCost
+}
+
+// roomWait returns how long a follower must wait for a turn, or 0.
 //
-// It is a leaky bucket, whose entry has the zero user and the time at which it will be empty. A follower who has just
+// The room is a leaky bucket, whose entry has the zero user and the time at which it will be empty. A follower who has just
 // written can fill only half of it, and more the longer they have been idle. So busy accounts always leave turns for others.
-func (x *slowMode) takeRoomTurn(c parley.ConversationID, step, idle time.Duration, now time.Time) (wait time.Duration) {
-	key := slowSender{conversation: c}
-	level := x.roomLevel(key, now)
-	rested := float64(min(idle.Abs(), restedAfter)) / float64(restedAfter)
-	if float64(level) > float64(roomBurst-step)*(1+rested)/2 {
-		return roomWaitMax - time.Duration(rested*float64(roomWaitMax-roomWaitMin))
+func (x *slowMode) roomWait(t roomTurn, now time.Time) time.Duration {
+	wait := x.extraWait(t.sender, t.cost, now)
+	level := x.roomLevel(slowSender{conversation: t.sender.conversation}, now)
+	rested := float64(min(t.idle.Abs(), restedAfter)) / float64(restedAfter)
+	if float64(level) > float64(roomBurst-t.step)*(1+rested)/2 {
+		return max(wait, roomWaitMax-time.Duration(rested*float64(roomWaitMax-roomWaitMin)))
 	}
-	x.remember(key, slowSend{at: now.Add(level + step)}, now)
-	return 0
+	return wait
+}
+
+// takeRoomTurn counts a turn for which roomWait has returned 0.
+func (x *slowMode) takeRoomTurn(t roomTurn, now time.Time) {
+	key := slowSender{conversation: t.sender.conversation}
+	x.remember(key, slowSend{at: now.Add(x.roomLevel(key, now) + t.step)}, now)
+	x.addExtra(t.sender, t.cost, now)
 }
 
 func (x *slowMode) roomLevel(key slowSender, now time.Time) time.Duration {
@@ -75,7 +89,18 @@ func (s *Service) SlowRoom(c parley.ConversationID, by time.Duration) {
 }
 
 // limitRoomEdit counts a follower's edit like the message of a busy account, because it is pushed to every viewer too.
-func (s *Service) limitRoomEdit(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
+func (s *Service) limitRoomEdit(ctx context.Context, by parley.Identity, c parley.ConversationID, size int) error {
+	return s.roomEditTurn(ctx, by, c, size, s.slow.takeRoomTurn)
+}
+
+// predictRoomEdit is limitRoomEdit that counts nothing.
+func (s *Service) predictRoomEdit(ctx context.Context, by parley.Identity, c parley.ConversationID, size int) error {
+	return s.roomEditTurn(ctx, by, c, size, func(roomTurn, time.Time) {})
+}
+
+func (s *Service) roomEditTurn(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, size int, take func(roomTurn, time.Time),
+) error {
 	if !c.IsChannel() {
 		return nil
 	}
@@ -90,8 +115,11 @@ func (s *Service) limitRoomEdit(ctx context.Context, by parley.Identity, c parle
 	}
 	s.slow.mu.Lock()
 	defer s.slow.mu.Unlock()
-	if wait := s.slow.takeRoomTurn(c, limits.room, 0, s.now()); wait > 0 {
-		return &SlowModeError{RetryAfter: wait}
+	turn, now := roomTurn{sender: slowSender{conversation: c, user: by.User}, step: limits.room, cost: costOf(size, limits.room)}, s.now()
+	turn.cost.own += followerInterval
+	if wait := s.slow.roomWait(turn, now); wait > 0 {
+		return &SlowModeError{RetryAfter: wait.Truncate(time.Millisecond) + time.Millisecond}
 	}
+	take(turn, now)
 	return nil
 }

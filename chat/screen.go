@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
@@ -27,7 +28,7 @@ func (x Screen) Send(ctx context.Context, from parley.Identity, d *parley.Draft)
 
 // Unnumbered returns the refusal for a new message whose stream and number are not chosen yet.
 func (x Screen) Unnumbered(ctx context.Context, from parley.Identity, d parley.Draft) error {
-	d.Stream, d.Number = 1, 1
+	d.Stream, d.Number = parley.StreamID(rand.Uint32()|1), 1 // slow mode must not take it for the sender's last message
 	_, err := x.send(ctx, from, &d, false)
 	return err
 }
@@ -66,6 +67,11 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 			r.Code = parley.Blocked
 		case row.Encrypted():
 			r.Code = row.Group().CheckSend(body)
+		}
+		if limits := s.limitsOf(sender); r.Code == parley.OK && !r.Repeat && limits.own != 0 {
+			if wait := s.slow.predict(sender, limits, body, s.now()); wait > 0 {
+				r = retryAfter(wait)
+			}
 		}
 	})
 	switch {
@@ -139,6 +145,9 @@ func (x Screen) Revise(
 		err = parley.TooLate
 	default:
 		err = cmp.Or(s.checkCard(card, f.Kind, body), checkCardEdit(f.Card, card))
+	}
+	if err == nil && !repeat {
+		err = s.predictRoomEdit(ctx, by, c, len(body)+len(card))
 	}
 	return revised, err == nil && repeat, err
 }
