@@ -52,7 +52,7 @@ var explanations = map[refused]string{
 	{rules.KindBan, parley.BadRequest}:     "until is in the past",
 	{rules.KindSilence, parley.BadRequest}: "until is in the past",
 	{rules.KindSilence, parley.NotAllowed}: "only an admin can silence, and only a member of a lower role whom the backend has not silenced",
-	{rules.KindSilence, parley.TooLarge}:   fmt.Sprintf("the limit of %d silences is reached; in a room, set joined_before", rules.SilencesMax),
+	{rules.KindSilence, parley.TooLarge}:   fmt.Sprintf("the limit of %d silences is reached; set joined_before in rooms", rules.SilencesMax),
 	{rules.KindControl, parley.BadRequest}: "only a channel can be public, and it can lower only the roles for send, attach, edit and delete",
 	{rules.KindFreeze, parley.NotAllowed}:  "only an admin can freeze a conversation",
 	{rules.KindControl, parley.NotAllowed}: "slow mode and a room's limits need an admin, and permissions need an owner; " +

@@ -44,10 +44,14 @@ func (s *Service) checkRoomControls(ctx context.Context, by parley.Identity, c p
 	if err != nil {
 		return err
 	}
+	var withdrawn parley.Permissions
+	if err := s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) { withdrawn = row.Withdrawn() }); err != nil {
+		return err
+	}
 	changes := to.Public != nil && *to.Public != st.Controls.Public
 	for p, role := range to.Permissions {
 		gives := role == parley.RoleMember && rules.FollowerPermissions.Has(p) && st.Controls.Permissions[p] != role
-		changes = changes || (gives && !st.Withdrawn.Has(p))
+		changes = changes || (gives && !withdrawn.Has(p))
 	}
 	if changes {
 		return fmt.Errorf("%w: only the application's backend can change public or let followers write, "+

@@ -46,7 +46,6 @@ type State struct {
 	May             parley.Permissions // what the user may do now
 	SilencedUntil   time.Time          // zero unless the user is silenced
 	MayAfterSilence parley.Permissions // replaces May at that time
-	Withdrawn       parley.Permissions // what an owner has taken from a channel's followers, and can give back
 
 	UnreadBlocked uint64 // the unread messages whose authors the user has blocked
 

@@ -65,6 +65,7 @@ func controlsOf(w *wire.Controls) parley.Controls {
 	x := parley.Controls{
 		Frozen: w.GetFrozen(), FrozenByBackend: w.GetFrozenByBackend(), Locked: w.GetLocked(),
 		SlowMode: time.Duration(w.GetSlowMode()) * time.Second, FollowThreads: w.GetFollowThreads(), Public: w.GetPublic(),
+		MaxLength: int(w.GetMaxLength()), JoinedBefore: timeOf(w.GetJoinedBefore()),
 	}
 	for _, o := range w.GetPermissions() {
 		switch p := int(o.Permission); {

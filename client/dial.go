@@ -250,6 +250,7 @@ func (c *Conn) readWelcome() error {
 		Device: bytes.Clone(w.Device), TokenExpiresInMs: w.TokenExpiresInMs, CannotEncrypt: w.CannotEncrypt,
 		CannotSetName: w.CannotSetName,
 		CannotCreate:  w.CannotCreate,
+		ReadOnly:      w.ReadOnly,
 		EditWindowMs:  w.EditWindowMs, DeleteWindowMs: w.DeleteWindowMs,
 		Features: textsOf(w.Features),
 	}

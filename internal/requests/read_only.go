@@ -8,7 +8,7 @@ import (
 )
 
 // ForReaders reports whether a user can make a request with a token that is for reading only. It copies the allowed parts and
-// compares the sizes, so it also refuses a second request in the same message, and any type that is added later.
+// compares the sizes, so it also refuses any type that is added later.
 func ForReaders(q *wire.Request, user string) bool {
 	allowed := wire.Request{
 		Id: q.Id, Sync: q.Sync, State: q.State, List: q.List, Badge: q.Badge, Members: q.Members, LookAtInvite: q.LookAtInvite,

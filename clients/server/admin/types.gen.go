@@ -238,8 +238,12 @@ type Controls struct {
 	Frozen bool `json:"frozen,omitzero"`
 	// Only the backend can lift the freeze.
 	FrozenByBackend bool `json:"frozen_by_backend,omitzero"`
+	// Only followers who first joined before this time can write.
+	JoinedBefore time.Time `json:"joined_before,omitzero"`
 	// Only the backend can change permissions, public, slow_mode, the policy and encryption.
 	Locked bool `json:"locked,omitzero"`
+	// The most characters in a text or caption of a channel's follower.
+	MaxLength int64 `json:"max_length,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *ControlsPermissions `json:"permissions,omitzero"`
 	// Any user can follow the channel without an invitation.
@@ -373,8 +377,13 @@ type NewControlsPermissions struct {
 type NewControls struct {
 	// Make all members follow each thread, as in a group of up to 8. Only for the backend.
 	FollowThreads *bool `json:"follow_threads,omitzero"`
+	// Let only those followers of a channel write who first joined before this time. A future time counts as now, and
+	// 1970-01-01T00:00:00Z ends the limit.
+	JoinedBefore *time.Time `json:"joined_before,omitzero"`
 	// Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend.
 	Locked *bool `json:"locked,omitzero"`
+	// The most characters in a text or caption of a channel's follower, or 0 for no limit.
+	MaxLength *int64 `json:"max_length,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *NewControlsPermissions `json:"permissions,omitzero"`
 	// Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with
@@ -495,8 +504,13 @@ type SetControlsRequest struct {
 	FollowThreads *bool `json:"follow_threads,omitzero"`
 	// Make the conversation read-only, or lift that.
 	Frozen *bool `json:"frozen,omitzero"`
+	// Let only those followers of a channel write who first joined before this time. A future time counts as now, and
+	// 1970-01-01T00:00:00Z ends the limit.
+	JoinedBefore *time.Time `json:"joined_before,omitzero"`
 	// Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend.
 	Locked *bool `json:"locked,omitzero"`
+	// The most characters in a text or caption of a channel's follower, or 0 for no limit.
+	MaxLength *int64 `json:"max_length,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *SetControlsRequestPermissions `json:"permissions,omitzero"`
 	// Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with
@@ -1167,6 +1181,10 @@ type EventControls struct {
 	Locked          bool `json:"locked,omitzero"`
 	FollowThreads   bool `json:"follow_threads,omitzero"`
 	Public          bool `json:"public,omitzero"`
+	// The most characters in a follower's text.
+	MaxLength int64 `json:"max_length,omitzero"`
+	// Only followers who first joined before this time can write.
+	JoinedBefore time.Time `json:"joined_before,omitzero"`
 	// Seconds between two messages of a member.
 	SlowMode int64 `json:"slow_mode,omitzero"`
 	// The least role for each permission that the conversation overrides.
@@ -1663,6 +1681,8 @@ type Token struct {
 
 // CreateTokenRequest holds arguments of [Client.CreateToken].
 type CreateTokenRequest struct {
+	// The token lets the user read and follow channels, but not write.
+	ReadOnly bool `json:"read_only,omitzero"`
 	// Token lifetime in seconds.
 	TTL int64 `json:"ttl,omitzero"`
 	// The subject of the user's tokens, at most 128 bytes.

@@ -188,9 +188,9 @@ func (r *room) tokenOnlyReads() {
 		s := eve.connect(protocol)
 		equal(r.t, "read_only in the welcome", s.conn.Welcome().ReadOnly, true)
 		equal(r.t, "messages", len(r.messages(s)), 1)
+		s.must(&wire.Request{ReadBatch: &wire.ReadBatch{Reads: []*wire.Read{{Members: &wire.ListMembers{Conversation: id}}}}})
 		for _, q := range []*wire.Request{
 			s.draft(r.c, "spam"),
-			{Send: s.draft(r.c, "spam").Send, Sync: &wire.Sync{}},
 			{React: &wire.React{Conversation: id, Seq: seq, Emoji: "👎"}},
 			{Create: &wire.Create{Title: "Spam"}},
 			{Join: &wire.Join{Code: code}},

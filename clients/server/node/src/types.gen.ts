@@ -162,8 +162,12 @@ export interface Controls {
   frozen?: boolean;
   /** Only the backend can lift the freeze. */
   frozen_by_backend?: boolean;
+  /** Only followers who first joined before this time can write. */
+  joined_before?: string;
   /** Only the backend can change permissions, public, slow_mode, the policy and encryption. */
   locked?: boolean;
+  /** The most characters in a text or caption of a channel's follower. */
+  max_length?: number;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: ControlsPermissions;
   /** Any user can follow the channel without an invitation. */
@@ -271,8 +275,12 @@ export interface NewControlsPermissions {
 export interface NewControls {
   /** Make all members follow each thread, as in a group of up to 8. Only for the backend. */
   follow_threads?: boolean;
+  /** Let only those followers of a channel write who first joined before this time. A future time counts as now, and 1970-01-01T00:00:00Z ends the limit. */
+  joined_before?: string;
   /** Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend. */
   locked?: boolean;
+  /** The most characters in a text or caption of a channel's follower, or 0 for no limit. */
+  max_length?: number;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: NewControlsPermissions;
   /** Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with --owner-rooms for an owner. */
@@ -366,8 +374,12 @@ export interface SetControlsRequest {
   follow_threads?: boolean;
   /** Make the conversation read-only, or lift that. */
   frozen?: boolean;
+  /** Let only those followers of a channel write who first joined before this time. A future time counts as now, and 1970-01-01T00:00:00Z ends the limit. */
+  joined_before?: string;
   /** Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend. */
   locked?: boolean;
+  /** The most characters in a text or caption of a channel's follower, or 0 for no limit. */
+  max_length?: number;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: SetControlsRequestPermissions;
   /** Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with --owner-rooms for an owner. */
@@ -956,6 +968,10 @@ export interface EventControls {
   locked?: boolean;
   follow_threads?: boolean;
   public?: boolean;
+  /** The most characters in a follower's text. */
+  max_length?: number;
+  /** Only followers who first joined before this time can write. */
+  joined_before?: string;
   /** Seconds between two messages of a member. */
   slow_mode?: number;
   /** The least role for each permission that the conversation overrides. */
@@ -1408,6 +1424,8 @@ export interface Token {
 }
 
 export interface CreateTokenRequest {
+  /** The token lets the user read and follow channels, but not write. */
+  read_only?: boolean;
   /** Token lifetime in seconds. */
   ttl?: number;
   /** The subject of the user's tokens, at most 128 bytes. */

@@ -103,8 +103,12 @@ class Controls(TypedDict):
     frozen: NotRequired[bool]
     # Only the backend can lift the freeze.
     frozen_by_backend: NotRequired[bool]
+    # Only followers who first joined before this time can write.
+    joined_before: NotRequired[str]
     # Only the backend can change permissions, public, slow_mode, the policy and encryption.
     locked: NotRequired[bool]
+    # The most characters in a text or caption of a channel's follower.
+    max_length: NotRequired[int]
     # The least role for each permission that differs from the default. In a request, `default` removes an override.
     permissions: NotRequired[ControlsPermissions]
     # Any user can follow the channel without an invitation.
@@ -194,8 +198,13 @@ class NewControlsPermissions(TypedDict):
 class NewControls(TypedDict):
     # Make all members follow each thread, as in a group of up to 8. Only for the backend.
     follow_threads: NotRequired[bool]
+    # Let only those followers of a channel write who first joined before this time. A future time counts as now, and
+    # 1970-01-01T00:00:00Z ends the limit.
+    joined_before: NotRequired[str]
     # Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the backend.
     locked: NotRequired[bool]
+    # The most characters in a text or caption of a channel's follower, or 0 for no limit.
+    max_length: NotRequired[int]
     # The least role for each permission that differs from the default. In a request, `default` removes an override.
     permissions: NotRequired[NewControlsPermissions]
     # Let any user follow a channel, and read all of its history, without an invitation. Only for the backend, or with
@@ -676,6 +685,10 @@ class EventControls(TypedDict):
     locked: NotRequired[bool]
     follow_threads: NotRequired[bool]
     public: NotRequired[bool]
+    # The most characters in a follower's text.
+    max_length: NotRequired[int]
+    # Only followers who first joined before this time can write.
+    joined_before: NotRequired[str]
     # Seconds between two messages of a member.
     slow_mode: NotRequired[int]
     # The least role for each permission that the conversation overrides.

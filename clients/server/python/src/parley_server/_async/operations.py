@@ -360,7 +360,9 @@ class AsyncOperations(AsyncTransport):
         *,
         follow_threads: bool | None = None,
         frozen: bool | None = None,
+        joined_before: datetime | str | None = None,
         locked: bool | None = None,
+        max_length: int | None = None,
         permissions: t.SetControlsRequestPermissions | None = None,
         public: bool | None = None,
         slow_mode: int | None = None,
@@ -370,8 +372,11 @@ class AsyncOperations(AsyncTransport):
 
         :param follow_threads: Make all members follow each thread, as in a group of up to 8. Only for the backend.
         :param frozen: Make the conversation read-only, or lift that.
+        :param joined_before: Let only those followers of a channel write who first joined before this time. A future time
+        counts as now, and 1970-01-01T00:00:00Z ends the limit.
         :param locked: Keep members from changing permissions, public, slow_mode, the policy and encryption. Only for the
         backend.
+        :param max_length: The most characters in a text or caption of a channel's follower, or 0 for no limit.
         :param permissions: The least role for each permission that differs from the default. In a request, `default` removes an
         override.
         :param public: Let any user follow a channel, and read all of its history, without an invitation. Only for the backend,
@@ -387,7 +392,9 @@ class AsyncOperations(AsyncTransport):
                 body={
                     "follow_threads": follow_threads,
                     "frozen": frozen,
+                    "joined_before": joined_before,
                     "locked": locked,
+                    "max_length": max_length,
                     "permissions": permissions,
                     "public": public,
                     "slow_mode": slow_mode,
@@ -1440,13 +1447,19 @@ class AsyncOperations(AsyncTransport):
         all tenants, so the key must belong to the default tenant."""
         return cast(t.ServerStats, await self._call(Call("get-stats", "GET", "/v1/admin/stats", "safe")))
 
-    async def create_token(self, *, ttl: int | None = None, user: str) -> t.Token:
+    async def create_token(self, *, read_only: bool | None = None, ttl: int | None = None, user: str) -> t.Token:
         """Create a token for a user. Requires an API key with the scope `tokens`.
 
+        :param read_only: The token lets the user read and follow channels, but not write.
         :param ttl: Token lifetime in seconds.
         :param user: The subject of the user's tokens, at most 128 bytes.
         """
-        return cast(t.Token, await self._call(Call("create-token", "POST", "/v1/admin/tokens", "safe", body={"ttl": ttl, "user": user})))
+        return cast(
+            t.Token,
+            await self._call(
+                Call("create-token", "POST", "/v1/admin/tokens", "safe", body={"read_only": read_only, "ttl": ttl, "user": user})
+            ),
+        )
 
     async def list_users(self, *, cursor: str | None = None, limit: int | None = None) -> t.UserList:
         """List users. Requires an API key with the scope `read`.
