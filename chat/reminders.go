@@ -81,6 +81,9 @@ func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time, 
 		return nil, err
 	}
 	m := &page.Items[0].Message
+	if rules.CallStateOf(&m.Amended).Follows != 0 { // it only continues a call
+		return nil, nil
+	}
 	var users []parley.UserID
 	for _, d := range due {
 		answer := func(it Item) bool { return it.Message.From == d.user && answers(&it.Message, m) }

@@ -50,7 +50,7 @@ func (s *storeMonitors) start(logger *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel
 	if s.liveKit != nil {
-		s.running.Go(func() { s.liveKit.Watch(ctx) })
+		s.running.Go(func() { s.liveKit.Watch(ctx, logger) })
 	}
 	for flag, m := range map[string]*object.Monitor{"--media-store": s.media, "--archive": s.archive} {
 		if m != nil {

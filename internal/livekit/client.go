@@ -9,7 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -85,13 +87,26 @@ func (c *Client) DeleteRoom(ctx context.Context, name string) error {
 }
 
 // Rooms returns those of the named rooms that exist, or without names all rooms.
-func (c *Client) Rooms(ctx context.Context, names ...string) (found []string, err error) {
-	var out struct{ Rooms []struct{ Name string } }
-	err = c.call(ctx, "ListRooms", object{"roomList": true}, object{"names": names}, &out)
-	for _, room := range out.Rooms {
-		found = append(found, room.Name)
+func (c *Client) Rooms(ctx context.Context, names ...string) ([]string, error) {
+	counts, err := c.Counts(ctx, names...)
+	return slices.Collect(maps.Keys(counts)), err
+}
+
+// Counts is like Rooms, with the number of participants in each. LiveKit updates that only every 5 seconds.
+func (c *Client) Counts(ctx context.Context, names ...string) (map[string]int, error) {
+	var out struct {
+		Rooms []struct {
+			Name      string
+			SnakeCase int `json:"num_participants"` // Protobuf's JSON allows both names
+			CamelCase int `json:"numParticipants"`
+		}
 	}
-	return found, allowMissing(err)
+	err := c.call(ctx, "ListRooms", object{"roomList": true}, object{"names": names}, &out)
+	counts := make(map[string]int, len(out.Rooms))
+	for _, room := range out.Rooms {
+		counts[room.Name] = max(room.SnakeCase, room.CamelCase)
+	}
+	return counts, allowMissing(err)
 }
 
 // Participants returns the identities in a room. A missing room has none.

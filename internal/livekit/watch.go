@@ -3,6 +3,7 @@ package livekit
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/parleychat/parley/internal/timing"
@@ -13,16 +14,21 @@ const probeEvery = 2 * time.Second
 // Failing reports whether the last request has failed. It accepts a nil receiver.
 func (c *Client) Failing() bool { return c != nil && c.failing.Load() }
 
-// Watch probes LiveKit while it is Failing, until ctx ends, so that a recovery is noticed without a call.
-func (c *Client) Watch(ctx context.Context) {
-	for {
+// Watch logs a mistake in LiveKit's configuration: at the start, and after each outage, in which it may have changed.
+// It probes LiveKit while it is Failing, so that a recovery is noticed without a call. It returns when ctx ends.
+func (c *Client) Watch(ctx context.Context, logger *slog.Logger) {
+	for reported := ""; ; {
+		err := c.Check(ctx) // observe records the result
+		if err != nil && !errors.Is(err, ErrUnreachable) && err.Error() != reported {
+			reported = err.Error()
+			logger.Warn("LiveKit is not set up correctly for calls; see docs/operate/calls.md", "err", err)
+		}
 		select {
 		case <-ctx.Done():
-			return
 		case <-c.failed:
 		}
-		if timing.Sleep(ctx, probeEvery) && c.Failing() {
-			_ = c.Ready(ctx) // observe records the result
+		if !timing.Sleep(ctx, probeEvery) {
+			return
 		}
 	}
 }

@@ -75,7 +75,14 @@ export class Subscription {
       const former = await tray.owner();
       if (this.closing.signal.aborted || this.client.connection.status === "stopped" || !notificationsOn()) return "off";
       const texts = { one: t("New message"), many: t("{count} new messages#any_count"), generic: t("You may have new messages.") };
-      const callTexts = { voice: t("Voice call"), video: t("Video call") };
+      const callTexts = {
+        voice: t("Voice call"),
+        video: t("Video call"),
+        answered: t("Call answered"),
+        declined: t("Call declined"),
+        missed: t("Missed call"),
+        ended: t("Call ended"),
+      };
       await tray.setOwner({ account: this.account, user: this.client.user, previews: previewsOn(), texts, callTexts });
       if (!tray.registration.pushManager) return "no-browser-support";
       if (former?.account !== this.account) await cancel(tray); // voids the pushes in flight to another user

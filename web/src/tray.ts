@@ -10,6 +10,8 @@ export interface NoticeData {
   readonly thread?: number | undefined;
   /** The message is a call that rings. Its notification stays on the screen for the ring time. */
   readonly call?: boolean;
+  /** The message is a call that has stopped ringing. */
+  readonly rung?: boolean;
 }
 
 /** Returns the fragment of the address that shows what a notification is about. */
@@ -23,7 +25,7 @@ export interface Owner {
   readonly previews: boolean;
   /** In the page's language: the worker has no catalog. `many` contains "{count}". An older page stored none. */
   readonly texts?: { readonly one: string; readonly many: string; readonly generic: string };
-  readonly callTexts?: { readonly voice: string; readonly video: string };
+  readonly callTexts?: Partial<Record<"voice" | "video" | "answered" | "declined" | "missed" | "ended", string>>;
 }
 
 /** What the service worker posts to a page. The page answers `account` on the message's port. */
@@ -69,7 +71,7 @@ export class Tray {
       const shown = (await this.shown()).map(dataOf).find((data) => same(data, about));
       const newest = Math.max(shown?.seq ?? 0, state.marks.find((m) => same(m, about))?.seq ?? 0);
       if (about.seq < newest || (about.seq === newest && !shown)) return false;
-      if (shown?.call && shown.seq === about.seq) return true; // the call's message also has an ordinary notification
+      if ((shown?.call || shown?.rung) && shown.seq === about.seq) return true; // the call's message also has an ordinary notification
       const ringing = about.call && { renotify: true, requireInteraction: true, vibrate: [600, 300, 600, 300, 600] };
       const options = { body, tag: about.conversation, data: about, renotify: about.seq > newest, ...ringing }; // TypeScript lacks renotify
       await this.display(title, options);

@@ -1,7 +1,7 @@
 // Push messages, and clicks on notifications.
 import type { PushContent } from "../../clients/js/src/api.ts";
 import { fragmentOf, setBadge, Tray, type NoticeData, type WorkerMessage } from "../src/tray.ts";
-import { limitRinging } from "./ringing.ts";
+import { endRinging, limitRinging } from "./ringing.ts";
 import { isPage } from "./shell.ts";
 
 declare const self: ServiceWorkerGlobalScope;
@@ -27,6 +27,11 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
       ...(thread ? { thread } : {}),
       ...(call && { call: true }),
     };
+    if (content.ring_end && content.type === "message") {
+      const note = owner.callTexts?.[content.ring_end] ?? body ?? "";
+      await endRinging(about, title || (await tray.appName()), note, content.ring_end === "missed");
+      return setBadge(content.badge);
+    }
     const { one, many } = owner.texts ?? { one: "New message", many: "{count} new messages" };
     const callText = call && (owner.callTexts?.[call === "video" ? call : "voice"] ?? body);
     const text = callText || (owner.previews && body) || (total > 1 ? many.replace("{count}", String(total)) : one);

@@ -1,4 +1,4 @@
-// Turns a call's notification into an ordinary one when its ring time is over. No push reports that.
+// Turns a call's notification into an ordinary one when a push says so, or else when its ring time is over.
 import { Tray, type NoticeData } from "../src/tray.ts";
 
 declare const self: ServiceWorkerGlobalScope;
@@ -18,6 +18,14 @@ interface Ringing {
 /** The wait is in an event of its own, so that it does not delay the next push. */
 export function limitRinging(about: NoticeData, ms = ringMax): void {
   self.registration.active?.postMessage({ type: "ringing", about, until: Date.now() + Math.min(ms, ringMax) } satisfies Ringing);
+}
+
+/** Says silently what has become of a call. It always shows something, because browsers punish a push that does not. */
+export async function endRinging(about: NoticeData, title: string, body: string, missed: boolean): Promise<void> {
+  const newest = await tray.clear(about); // its mark also stops a ringing push that arrives late
+  const attended = !missed && (await self.clients.matchAll({ type: "window" })).some((tab) => tab.focused);
+  if (!newest || attended) return tray.flash();
+  await tray.locked(() => tray.display(title, { body, tag: about.conversation, data: { ...about, rung: true }, silent: true }));
 }
 
 /** Replaces the notification if that is due, and reports whether it still rings. */

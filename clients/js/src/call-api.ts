@@ -50,6 +50,8 @@ export interface CurrentCall {
   readonly video: boolean;
   /** Whether a second user has joined. */
   readonly answered: boolean;
+  /** Set while a direct call rings for a user who is in another call. They can still answer. */
+  readonly busy?: boolean;
   /** Connect again whenever the token changes. Absent while the call starts or moves. */
   readonly access?: CallAccess;
 }
@@ -82,7 +84,7 @@ export interface Calls {
   start(id: ConversationId, options?: { readonly video?: boolean }): Promise<void>;
   /** Answers or joins a conversation's open call. It leaves any other call first. Fails with `too_late` if there is none. */
   join(id: ConversationId): Promise<void>;
-  /** Stops the ringing on all of the user's devices, and ends a direct call. */
+  /** Stops the ringing on all of the user's devices, and ends a call that all have declined. */
   decline(id: ConversationId): Promise<void>;
   /** Hangs up. With `locally`, the server is not notified: use that when another tab has taken over. It never fails. */
   leave(options?: { readonly locally?: boolean }): Promise<void>;

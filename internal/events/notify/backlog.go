@@ -106,6 +106,11 @@ func (p *Planner) run(ctx context.Context) {
 			next, err = p.stepIcons(ctx)
 			wait = min(wait, next)
 		}
+		if err == nil {
+			var next time.Duration
+			next, err = p.stepRings(ctx)
+			wait = min(wait, next)
+		}
 		if next, ok := p.inbox.pending(); ok {
 			wait = min(wait, next)
 		}

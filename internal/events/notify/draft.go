@@ -73,14 +73,18 @@ func (p *Planner) add(ctx context.Context, to *recipient, c parley.ConversationI
 		d.totals[who.User] = t
 	}
 	content.User, content.Conversation = to.info.Subject, c.String()
+	held := p.rings.all[slot{who.User, c}].holds(&content, expires)
 	for _, device := range to.Devices {
+		if held && !cannotRing(device) {
+			continue
+		}
 		n := push.Notification{User: who.User, Address: device.PushAddress, Registered: device.Registered, Expires: expires, Content: content}
 		if device.HidePreview || p.opts.HidePreviews {
 			n.Content = content.WithoutPreview()
 		}
 		d.out = append(d.out, n)
 	}
-	if at := (slot{who.User, c}); content.Type == push.TypeClear && !c.IsZero() { // alert records a message
+	if at := (slot{who.User, c}); content.Type == push.TypeClear && !c.IsZero() && content.RingEnd == "" { // alert records a message
 		d.shown[at] = display{seq: p.showing(at).seq, known: true}
 	}
 	return nil

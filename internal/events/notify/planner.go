@@ -94,6 +94,7 @@ type Planner struct {
 	turn    chan struct{}
 	shown   shown
 	icons   icons
+	rings   rings
 	backlog backlog
 	draft   draft
 	jobs    []job                         // of the batch
@@ -158,6 +159,7 @@ func New(s *chat.Service, addresses *chat.PushAddresses, queue push.Queue, o Opt
 		draft:   draft{shown: make(map[slot]display), totals: make(map[parley.UserID]total)},
 		shown:   shown{since: o.Now()},
 		icons:   icons{all: make(map[parley.UserID]*icon), seed: maphash.MakeSeed()},
+		rings:   rings{all: make(map[slot]*ring), since: o.Now()},
 		jobOf:   make(map[parley.ConversationID]int),
 		shards:  joinShards(s, addresses),
 	}

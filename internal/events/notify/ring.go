@@ -16,10 +16,11 @@ import (
 )
 
 // CallConsumer describes the consumer that rings devices. It waits for no grace period, and ignores
-// what was delivered. The call's message is notified as usual, which reaches the devices that cannot ring.
+// what was delivered. The call's message is notified as usual to the devices that cannot ring.
 func (p *Planner) CallConsumer() events.Consumer {
 	return events.Consumer{
 		Name: "notifications-calls", Sink: ringSink{p}, Filter: events.FilterOf(chat.CallStarted), Raw: true, BackoffMax: time.Second,
+		Redo: usecase.RingTime + redoMargin, Finish: p.finishRings, // the next leader must end the rings of this one
 	}
 }
 
@@ -27,13 +28,17 @@ type ringSink struct{ *Planner }
 
 // Publish implements events.Sink.
 func (p ringSink) Publish(ctx context.Context, b *events.Batch) error {
+	if _, err := p.stepRings(ctx); err != nil {
+		return err
+	}
 	if err := p.lock(ctx); err != nil {
 		return err
 	}
+	defer p.signal()
 	defer p.unlock()
 	for i := range b.Events {
 		e := &b.Events[i].Change
-		if e.Type != chat.CallStarted || p.opts.Now().Sub(time.UnixMicro(e.Time)) > usecase.RingTime {
+		if e.Type != chat.CallStarted || p.opts.Now().Sub(time.UnixMicro(e.Time)) > 2*usecase.RingTime {
 			continue
 		}
 		users, err := p.recipients.Members(ctx, nil, e.Tenant, e.Conversation, 0)
@@ -41,12 +46,29 @@ func (p ringSink) Publish(ctx context.Context, b *events.Batch) error {
 		p.shards.fetch(ctx, users)
 		for _, u := range users {
 			err := p.ring(ctx, parley.Identity{Tenant: e.Tenant, User: u}, e)
-			if !errors.Is(err, parley.TooLate) && !errors.Is(err, parley.BadRequest) { // the message is gone, or not for this user
+			if !isGone(err) {
 				p.skip(ctx, err, e.Conversation)
 			}
 		}
 	}
 	return p.flush(ctx)
+}
+
+// isGone reports whether an error says that a call's message is deleted, or is not for the user.
+func isGone(err error) bool {
+	return errors.Is(err, parley.TooLate) || errors.Is(err, parley.BadRequest) || errors.Is(err, parley.NotMember)
+}
+
+func continuesCall(m *parley.Message) bool { return rules.CallStateOf(&m.Amended).Follows != 0 }
+
+// answersOf returns the first users who have joined or declined a call.
+func answersOf(m *parley.Message) []parley.UserID {
+	for _, a := range m.Annotations {
+		if a.Type == parley.AnnotationCallAnswer {
+			return slices.Concat(a.Tallies[rules.AnswerJoined].Users, a.Tallies[rules.AnswerDeclined].Users)
+		}
+	}
+	return nil
 }
 
 // cannotRing reports whether the system shows a device's notifications without running the app.
@@ -70,7 +92,11 @@ func (p ringSink) ring(ctx context.Context, who parley.Identity, e *chat.Change)
 	}
 	now := p.opts.Now()
 	left, err := usecase.RingLeft(ctx, p.service, who, &m, now)
-	if left == 0 {
+	rung := left > 0
+	if !rung && err == nil && e.Time < p.rings.since.UnixMicro() { // an earlier leader may have started the ringing
+		rung, err = usecase.IsRung(ctx, p.service, who, &m, now)
+	}
+	if !rung || len(p.rings.all) >= ringsMax {
 		return err
 	}
 	state, ok, err := p.recipients.Find(ctx, who, e.Conversation)
@@ -90,5 +116,11 @@ func (p ringSink) ring(ctx context.Context, who parley.Identity, e *chat.Change)
 		Unread: state.Unread, Total: state.Unread + rules.UnreadReplies(state.UnreadThreads()), Call: kind, RingMs: left.Milliseconds(),
 	}
 	content.Title, content.Body = titleAndBody(e.Conversation, state.Title, name, line)
+	p.rings.all[slot{who.User, e.Conversation}] = &ring{
+		who: who, conversation: e.Conversation, content: content, caller: name, group: state.Title, until: now.Add(left),
+	}
+	if left == 0 {
+		return nil
+	}
 	return p.add(ctx, &to, e.Conversation, content, now.Add(left))
 }

@@ -23,8 +23,9 @@ type message struct {
 	at       time.Time
 	author   *chat.UserInfo
 	mentions []parley.UserID
-	everyone bool          // is mentioned
-	preview  func() string // nil with encrypts
+	answered []parley.UserID // if it is a call: who has joined or declined
+	everyone bool            // is mentioned
+	preview  func() string   // nil with encrypts
 
 	encrypts  bool // it is the system message that turns encryption on, and is only for users without keys
 	byBackend bool // the backend turned it on, so there is no author
@@ -156,7 +157,7 @@ func (g *page) choose(to *recipient, state *chat.Recipient, after parley.Seq) (n
 	for i := 0; i < len(g.recent) && g.recent[i].seq > after; i++ {
 		m := &g.recent[i]
 		switch mentions := m.everyone || slices.Contains(m.mentions, to.info.ID); {
-		case !waitingFor(state).Has(m.thread, m.seq):
+		case !waitingFor(state).Has(m.thread, m.seq), slices.Contains(m.answered, to.info.ID):
 		case !mentions && (state.Muted || newest != nil), m.encrypts && !to.Keyless:
 		case !accepts(&to.info, m.author) && !m.byBackend:
 		case mentions:
@@ -217,14 +218,14 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 		for i := len(read.Items) - 1; i >= 0; i-- {
 			m := &read.Items[i].Message
 			switch {
-			case !exists(&read.Items[i]):
+			case !exists(&read.Items[i]), continuesCall(m):
 			case read.Room && !m.Notice && !slices.Contains(read.Staff, m.From):
 			case m.Event != nil && m.Event.Type == parley.EventEncrypted && m.At.After(oldest):
 				list = append(list, message{seq: m.Seq, at: m.At, author: &authors[i], encrypts: true, byBackend: m.From.IsZero()})
 			case rules.Alerts(m, oldest):
 				list = append(list, message{
 					seq: m.Seq, at: m.At, author: &authors[i], mentions: m.Mentions, everyone: m.MentionsEveryone,
-					preview: lazyPreview(m.Kind, m.Body, m.Markdown), thread: rules.WaitsIn(&m.Extras),
+					preview: lazyPreview(m.Kind, m.Body, m.Markdown), thread: rules.WaitsIn(&m.Extras), answered: answersOf(m),
 				})
 			}
 		}

@@ -19,7 +19,7 @@ const GenericBody = "New message"
 
 // WithoutPreview returns the content with generic wording in place of the message's text.
 func (c Content) WithoutPreview() Content {
-	if c.Type == TypeMessage && c.Call == "" {
+	if c.Type == TypeMessage && c.Call == "" && c.RingEnd == "" {
 		c.Body = GenericBody
 	}
 	return c

@@ -143,6 +143,8 @@ func fcmMessage(n *Notification, c Content) object {
 		android["priority"], android["notification"] = "HIGH", object{
 			"tag": c.Conversation, "notification_count": min(max(c.Total, c.Unread), math.MaxInt32), "default_sound": true,
 		}
+	case c.RingEnd != "": // Doze would delay it
+		android["priority"] = "HIGH"
 	case c.Conversation == NoConversation && n.Address.DataOnly:
 		android["collapse_key"] = "badge"
 	case c.Conversation == NoConversation:

@@ -54,7 +54,18 @@ type Content struct {
 	// Only for a TypeMessage that rings. An app that knows no calls shows it like any other.
 	Call   string `json:"call,omitempty"`    // voice or video
 	RingMs int64  `json:"ring_ms,omitempty"` // how much longer it rang when the notification was made
+
+	// RingEnd is set in the notification that stops the ringing, of either type.
+	RingEnd string `json:"ring_end,omitempty"`
 }
+
+// The values of Content.RingEnd.
+const (
+	RingAnswered = "answered"
+	RingDeclined = "declined"
+	RingMissed   = "missed"
+	RingEnded    = "ended" // for another cause, such as a mute or the deletion of the call's message
+)
 
 // Queue takes notifications for delivery.
 type Queue interface {

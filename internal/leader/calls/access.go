@@ -40,17 +40,28 @@ func (x *Switchboard) lostAccess(ctx context.Context, r *room, c *call, row rule
 	}
 	ctx, cancel := context.WithTimeout(ctx, homeTimeout)
 	defer cancel()
-	directory := chat.DirectoryOf(x.opts.Service)
-	_ = directory.LoadCurrent(ctx, users...) // a home that is down ends no call
+	_ = chat.DirectoryOf(x.opts.Service).LoadCurrent(ctx, users...) // a home that is down ends no call
 	for p := range r.guests {
-		if directory.Current(p.user) {
-			err := x.opts.Service.Admits(parley.Identity{Tenant: r.id.tenant, User: p.user}, p.device)
-			if errors.Is(err, parley.Revoked) || errors.Is(err, parley.Suspended) {
-				return true
-			}
+		if x.revoked(r, p) {
+			return true
 		}
 	}
 	return false
+}
+
+// revoked reports whether a device is known to be revoked, or its user suspended.
+func (x *Switchboard) revoked(r *room, p participant) bool {
+	if !chat.DirectoryOf(x.opts.Service).Current(p.user) {
+		return false
+	}
+	err := x.opts.Service.Admits(parley.Identity{Tenant: r.id.tenant, User: p.user}, p.device)
+	return errors.Is(err, parley.Revoked) || errors.Is(err, parley.Suspended)
+}
+
+// entitled returns the devices in a call that could join its successor.
+func (x *Switchboard) entitled(r *room, row rules.Conversation) []participant {
+	now := x.opts.Now()
+	return slices.DeleteFunc(r.remaining(now), func(p participant) bool { return mayCall(row.Member(p.user), now) != nil || x.revoked(r, p) })
 }
 
 // keyHolders follows the devices that can read the key in an encrypted call's card.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/callstate"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/livekit"
 	"github.com/parleychat/parley/wire"
@@ -49,9 +50,11 @@ type Stats struct {
 // Switchboard serves the call request, and ends calls.
 type Switchboard struct {
 	opts    Options
-	limits  ringLimits
+	limits  *ringLimits
 	task    *work.Task
 	adopted bool // the rooms of earlier leaders are known; only the task uses it
+
+	moving callstate.Expiring[parley.ConversationID, bool] // a successor is expected
 
 	started, answered, failures atomic.Uint64
 	logged                      atomic.Int64 // when a failure was last logged, in Unix minutes

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"time"
@@ -8,17 +9,29 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/access/ratelimit"
+	"github.com/parleychat/parley/internal/callstate"
+	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/rules"
 )
 
-// ringLimits keep a user from ringing others again and again. They are only in the leader's memory.
+const (
+	unansweredMax   = 3
+	unansweredEvery = 5 * time.Minute
+)
+
+// ringLimits keep a user from disturbing others again and again. They are only in the leader's memory.
 type ringLimits struct {
 	all        *ratelimit.PerUser
+	moves      *ratelimit.PerUser // that a user has asked for
 	unanswered *ratelimit.PerUser // by pairKey
+
+	lastRing callstate.Expiring[parley.UserID, time.Time] // by pairKey
 }
 
-func newRingLimits() ringLimits {
-	return ringLimits{all: ratelimit.New(20, 15*time.Second), unanswered: ratelimit.New(3, 5*time.Minute)}
+func newRingLimits() *ringLimits {
+	return &ringLimits{
+		all: ratelimit.New(20, 15*time.Second), moves: ratelimit.New(3, time.Minute), unanswered: ratelimit.New(unansweredMax, unansweredEvery),
+	}
 }
 
 func pairKey(caller, callee parley.UserID) parley.UserID {
@@ -26,54 +39,107 @@ func pairKey(caller, callee parley.UserID) parley.UserID {
 	return parley.UserID(sum[:len(caller)])
 }
 
-// pairs returns a key for each user whom a caller rings in a conversation. A new group thus gives the caller no further rings.
-func pairs(caller parley.UserID, row rules.Conversation) (keys []parley.UserID) {
+// answered forgets a caller's unanswered calls to a user.
+func (l *ringLimits) answered(caller, callee parley.UserID) {
+	l.unanswered.Refill(pairKey(caller, callee))
+}
+
+// callees returns the members whom a call can ring.
+func callees(caller parley.UserID, row rules.Conversation) (members []rules.Member) {
 	for i := range row.Members() {
 		if m := row.Place(i); m.Role() != 0 && m.User() != caller {
-			keys = append(keys, pairKey(caller, m.User()))
+			members = append(members, m)
+		}
+		if len(members)+1 >= usecase.QuietMembers {
+			return nil
 		}
 	}
-	return keys
+	return members
 }
 
-// check returns an error if a member must wait before they start a call.
-func (l ringLimits) check(caller rules.Member, rings bool, now time.Time) error {
-	wait := l.all.Wait(caller.User(), now)
-	if rings {
-		for _, key := range pairs(caller.User(), caller.Row) {
-			wait = max(wait, l.unanswered.Wait(key, now))
+// checkLimits returns an error if the user must wait before they start a call.
+func (r *request) checkLimits(ctx context.Context, rings bool) error {
+	wait := r.limits.all.Wait(r.who.User, r.opts.Now())
+	if rings && r.id.conversation.IsDirect() {
+		for _, callee := range callees(r.who.User, r.member.Row) {
+			wait = max(wait, r.ringWait(ctx, callee))
 		}
 	}
-	if wait > 0 {
-		return limitError{wait.Truncate(time.Second) + time.Second}
-	}
-	return nil
+	return mustWait("too many calls", wait)
 }
 
-// count records the start of a call. A direct call back counts as an answer.
-func (l ringLimits) count(caller rules.Member, rings bool, now time.Time) {
-	l.all.Take(caller.User(), 1, now)
-	if rings {
-		for _, key := range pairs(caller.User(), caller.Row) {
-			l.unanswered.Take(key, 1, now)
+// checkSlowMode returns an error if the user could not send a call's message now.
+func (r *request) checkSlowMode() error {
+	interval := r.member.Row.SlowMode()
+	if interval == 0 || r.member.Role() >= parley.RoleAdmin {
+		return nil
+	}
+	last := callstate.LastSend(r.opts.Service, r.id.member(r.who.User))
+	return mustWait("slow mode is on", min(last.Add(interval).Sub(r.opts.Now()), interval))
+}
+
+// ringWait returns how long the user must wait before they ring a member again. A message from that member ends the wait.
+func (r *request) ringWait(ctx context.Context, callee rules.Member) time.Duration {
+	key, now := pairKey(r.who.User, callee.User()), r.opts.Now()
+	if rang, ok := r.limits.lastRing.Get(key, now); ok && r.hasReplied(ctx, callee, rang) {
+		r.limits.answered(r.who.User, callee.User())
+	}
+	return r.limits.unanswered.Wait(key, now)
+}
+
+// hasReplied looks in this conversation, and in the direct one of both users if this shard has it.
+func (r *request) hasReplied(ctx context.Context, callee rules.Member, since time.Time) bool {
+	if r.wroteSince(ctx, r.id, callee, since) {
+		return true
+	}
+	direct := callID{tenant: r.id.tenant, conversation: parley.DirectConversation(r.id.tenant, r.who.User, callee.User())}
+	if direct.conversation == r.id.conversation || !r.owns(direct) {
+		return false
+	}
+	row, err := r.row(ctx, direct)
+	return err == nil && r.wroteSince(ctx, direct, row.Member(callee.User()), since)
+}
+
+func (r *request) wroteSince(ctx context.Context, in callID, m rules.Member, since time.Time) bool {
+	if m.None() || m.LastOwn() == 0 {
+		return false
+	}
+	page, err := r.opts.Service.InspectMessages(ctx, in.tenant, in.conversation, parley.SeqRange{From: m.LastOwn(), To: m.LastOwn()}, 1, false)
+	return err == nil && len(page.Items) > 0 && page.Items[0].Message.Kind.Counts() && page.Items[0].Message.At.After(since)
+}
+
+// countRings records whom a new call rings, and exempts the members whom the user has rung too often.
+// The limit is for each pair of users, so a new group gives a caller no further rings.
+func (r *request) countRings(ctx context.Context) {
+	for _, callee := range callees(r.who.User, r.member.Row) {
+		key, now := pairKey(r.who.User, callee.User()), r.opts.Now()
+		if r.ringWait(ctx, callee) > 0 {
+			callstate.Of(r.opts.Service).Unrung.Set(r.id.member(callee.User()), r.id.seq, now, 2*usecase.RingTime)
+			continue
+		}
+		r.limits.unanswered.Take(key, 1, now)
+		r.limits.lastRing.Set(key, now, now, unansweredMax*unansweredEvery)
+		if r.id.conversation.IsDirect() { // a call back counts as an answer
+			r.limits.answered(callee.User(), r.who.User)
 		}
 	}
-	if caller.Row.Kind() == parley.Direct {
-		l.answered(caller.Peer().User(), caller.Row)
-	}
 }
 
-// answered forgets a user's unanswered calls to all members, so that one who never answers cannot stop a group's calls.
-func (l ringLimits) answered(caller parley.UserID, row rules.Conversation) {
-	for _, key := range pairs(caller, row) {
-		l.unanswered.Refill(key)
+// mustWait returns nil unless the wait is positive.
+func mustWait(cause string, wait time.Duration) error {
+	if wait <= 0 {
+		return nil
 	}
+	return limitError{cause, wait.Truncate(time.Second) + time.Second}
 }
 
-type limitError struct{ wait time.Duration }
+type limitError struct {
+	cause string
+	wait  time.Duration
+}
 
 func (e limitError) Error() string {
-	return fmt.Sprintf("%v: too many calls; the next one can start in %v", parley.SlowMode, e.wait)
+	return fmt.Sprintf("%v: %s; the next call can start in %v", parley.SlowMode, e.cause, e.wait)
 }
 
 func (e limitError) Unwrap() error { return &chat.SlowModeError{RetryAfter: e.wait} }

@@ -21,6 +21,8 @@ const (
 
 	// emptyTime is how long a call waits for a participant to connect, or to come back.
 	emptyTime = 20 * time.Second
+	// abandonedTime is how long a call rings on after the caller has disconnected.
+	abandonedTime = 3 * time.Second
 )
 
 // round polls all rooms, and returns the pause before the next round.
@@ -29,11 +31,13 @@ func (x *Switchboard) round(ctx context.Context) time.Duration {
 	x.mu.Lock()
 	rooms := slices.Collect(maps.Values(x.rooms))
 	x.mu.Unlock()
+	counts, unreachable := x.counts(ctx, rooms)
 	var polls sync.WaitGroup
 	for share := range slices.Chunk(rooms, len(rooms)/pollers+1) {
 		polls.Go(func() {
 			for _, r := range share {
-				if err := x.poll(ctx, r); err != nil && !work.Transient(err) && ctx.Err() == nil {
+				surveyed := unreachable == nil && x.survey(ctx, r, counts)
+				if err := x.poll(ctx, r, surveyed); err != nil && !work.Transient(err) && ctx.Err() == nil {
 					x.warn("cannot check an open call; retrying", err)
 				}
 			}
@@ -46,12 +50,30 @@ func (x *Switchboard) round(ctx context.Context) time.Duration {
 	return pollEvery
 }
 
+// counts asks for the number of participants in each room.
+func (x *Switchboard) counts(ctx context.Context, rooms []*room) (map[string]int, error) {
+	if len(rooms) == 0 {
+		return map[string]int{}, nil
+	}
+	names := make([]string, len(rooms))
+	for i, r := range rooms {
+		names[i] = r.name
+	}
+	counts, err := x.opts.LiveKit.Counts(ctx, names...)
+	return counts, x.mediaError(err)
+}
+
+// owns reports whether a conversation is in this shard.
+func (x *Switchboard) owns(id callID) bool {
+	peers := chat.PeersOf(x.opts.Service)
+	return peers == nil || peers.Owns(x.opts.Service.Engine().Partition(id.tenant, id.conversation))
+}
+
 // adopt watches the rooms that earlier leaders have created for this shard, and reports whether LiveKit has answered.
 func (x *Switchboard) adopt(ctx context.Context) bool {
 	names, err := x.opts.LiveKit.Rooms(ctx)
-	e, peers := x.opts.Service.Engine(), chat.PeersOf(x.opts.Service)
 	for _, name := range names {
-		if id, ok := x.parseRoom(name); ok && (peers == nil || peers.Owns(e.Partition(id.tenant, id.conversation))) {
+		if id, ok := x.parseRoom(name); ok && x.owns(id) {
 			x.watch(id)
 		}
 	}
@@ -59,8 +81,7 @@ func (x *Switchboard) adopt(ctx context.Context) bool {
 }
 
 // poll ends a room's call if that is due, and deletes the room of a call that is not open.
-func (x *Switchboard) poll(ctx context.Context, r *room) error {
-	present, unreachable := x.participants(ctx, r)
+func (x *Switchboard) poll(ctx context.Context, r *room, surveyed bool) error {
 	defer x.lock(r.id.conversation)()
 	row, err := x.row(ctx, r.id)
 	if errors.Is(err, parley.NotMember) || (err == nil && row.OpenCall() != r.id.seq) {
@@ -82,16 +103,12 @@ func (x *Switchboard) poll(ctx context.Context, r *room) error {
 		}
 		return nil
 	}
-	users := make(map[parley.UserID]bool)
-	for _, p := range present {
-		r.guests[p], users[p.user] = guest{left: r.guests[p].left}, true
-	}
-	needsTwo := r.id.conversation.IsDirect() && c.Phase == rules.PhaseActive
-	if unreachable != nil || len(users) > 1 || (len(users) == 1 && !needsTwo) {
+	r.settled = c.Phase == rules.PhaseActive && r.hasCompany(x.opts.Now())
+	if !surveyed || r.settled || (c.Phase == rules.PhaseRinging && len(r.present) > 0) {
 		r.occupied = x.opts.Now()
 	}
 	if final, due := x.outcome(ctx, r, c, row); due {
-		return x.end(ctx, c, final)
+		return x.conclude(ctx, c, final, row)
 	}
 	return nil
 }
@@ -103,14 +120,15 @@ func (x *Switchboard) outcome(ctx context.Context, r *room, c *call, row rules.C
 	if unanswered || row.Controls().Frozen {
 		return final, true
 	}
-	if now.Sub(r.occupied) >= emptyTime {
+	abandoned := !active && len(r.guests) > 0 && len(r.remaining(now)) == 0
+	if empty := now.Sub(r.occupied); empty >= emptyTime || (abandoned && empty >= abandonedTime) {
 		return c.Finished(r.occupied.UnixMicro()), true // the wait is no part of its duration
 	}
 	if x.lostAccess(ctx, r, c, row) {
-		final.Moved = active && !r.id.conversation.IsDirect()
+		final.Moved = active && (!r.id.conversation.IsDirect() || severalUsers(x.entitled(r, row)))
 		return final, true
 	}
 	r.keys.update(ctx, chat.Groups{Service: x.opts.Service}, c, row)
 	final.Moved = true
-	return final, active && r.keys.exposed
+	return final, active && (r.keys.exposed || x.awaitsNewcomer(r, c, row))
 }

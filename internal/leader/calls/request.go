@@ -64,7 +64,7 @@ func (x *Switchboard) HandleCall(ctx context.Context, j *work.Job) (*wire.Server
 
 func (r *request) serve(ctx context.Context, q *wire.Call) (*wire.CallStatus, error) {
 	if q.Action == wire.CallAction_CALL_ACTION_CHECK && q.Seq == 0 {
-		return r.preflight(ctx)
+		return r.preflight(ctx, q.Keyless && r.member.Row.Encrypted())
 	}
 	c, err := r.load(ctx, r.who, r.id)
 	if err != nil {
@@ -76,7 +76,7 @@ func (r *request) serve(ctx context.Context, q *wire.Call) (*wire.CallStatus, er
 	case wire.CallAction_CALL_ACTION_JOIN:
 		return r.join(ctx, c)
 	case wire.CallAction_CALL_ACTION_CHECK:
-		return r.check(ctx, c)
+		return r.check(ctx, c, q.Busy)
 	case wire.CallAction_CALL_ACTION_DECLINE:
 		err = r.decline(ctx, c)
 	case wire.CallAction_CALL_ACTION_LEAVE:
@@ -116,7 +116,7 @@ func (r *request) verifyRoom(ctx context.Context, c *call) error {
 }
 
 // prepare returns the open call that a start would join, or else nil if a new one can start.
-func (r *request) prepare(ctx context.Context, rings bool) (*call, error) {
+func (r *request) prepare(ctx context.Context, rings, keyless bool) (*call, error) {
 	if err := r.authorize(); err != nil {
 		return nil, err
 	}
@@ -130,13 +130,18 @@ func (r *request) prepare(ctx context.Context, rings bool) (*call, error) {
 			return nil, err
 		case c.Moved:
 			return nil, fmt.Errorf("%w: the message of the open call has expired, and is being removed", parley.Unavailable)
-		case c.Open() && !r.member.BelongsAt(seq):
-			return nil, fmt.Errorf("%w: a call that began before the user joined the conversation is still open", parley.NotAllowed)
+		case c.Open() && (keyless || !r.member.BelongsAt(seq)):
+			if err := r.moveToJoin(ctx, c); err != nil {
+				return nil, err
+			}
 		case c.Open():
 			return c, nil
 		}
 	}
-	if err := r.limits.check(r.member, rings, r.opts.Now()); err != nil {
+	if moving, _ := r.moving.Get(r.id.conversation, r.opts.Now()); moving && rings {
+		return nil, errMoving
+	}
+	if err := r.checkLimits(ctx, rings); err != nil {
 		return nil, err
 	}
 	if r.Stats().Open >= openMax {
@@ -146,12 +151,16 @@ func (r *request) prepare(ctx context.Context, rings bool) (*call, error) {
 }
 
 // preflight spares a client the message of a call that could not start.
-func (r *request) preflight(ctx context.Context) (*wire.CallStatus, error) {
-	open, err := r.prepare(ctx, true)
-	if open == nil {
-		return &wire.CallStatus{}, err
+func (r *request) preflight(ctx context.Context, keyless bool) (*wire.CallStatus, error) {
+	switch open, err := r.prepare(ctx, true, keyless); {
+	case errors.Is(err, errMoving):
+		return &wire.CallStatus{Moving: true}, nil
+	case err != nil:
+		return nil, err
+	case open != nil:
+		return open.status(), nil
 	}
-	return open.status(), nil
+	return &wire.CallStatus{}, r.checkSlowMode()
 }
 
 func (r *request) start(ctx context.Context, c *call, video bool, follows parley.Seq) (*wire.CallStatus, error) {
@@ -161,7 +170,7 @@ func (r *request) start(ctx context.Context, c *call, video bool, follows parley
 	if err := r.checkStart(ctx, c, follows); err != nil {
 		return nil, err
 	}
-	switch open, err := r.prepare(ctx, follows == 0); {
+	switch open, err := r.prepare(ctx, follows == 0, false); {
 	case err != nil:
 		return nil, err
 	case open != nil && open.Follows < follows: // a successor starts without a click, so it must not answer a new call
@@ -173,15 +182,19 @@ func (r *request) start(ctx context.Context, c *call, video bool, follows parley
 		return nil, r.mediaError(err)
 	}
 	room, now := r.watch(c.id), r.opts.Now()
-	r.limits.count(r.member, follows == 0, now)
+	room.found = now
+	r.limits.all.Take(r.who.User, 1, now)
 	value := rules.Call{Phase: rules.PhaseRinging, Video: video, Started: now.UnixMicro(), Follows: follows}
 	if follows != 0 {
 		value.Phase, value.Answered = rules.PhaseActive, value.Started
+	} else {
+		r.countRings(ctx)
 	}
 	if err := r.store(ctx, r.who, c, value); err != nil {
 		return nil, err
 	}
 	r.started.Add(1)
+	r.moving.Delete(c.id.conversation)
 	room.keys.update(ctx, chat.Groups{Service: r.opts.Service}, c, r.member.Row)
 	return r.enter(ctx, c)
 }
@@ -226,14 +239,11 @@ func (r *request) enter(ctx context.Context, c *call) (_ *wire.CallStatus, err e
 	if err := r.answer(ctx, r.who, c.id, rules.AnswerJoined); err != nil {
 		return nil, err
 	}
-	if c.Phase == rules.PhaseRinging && c.message.From != r.who.User {
-		active := c.Call
-		active.Phase, active.Answered = rules.PhaseActive, max(now.UnixMicro(), c.Started)
-		if err := r.store(ctx, r.who, c, active); err != nil {
+	if c.message.From != r.who.User {
+		if err := r.activate(ctx, r.who, c); err != nil {
 			return nil, err
 		}
-		r.answered.Add(1)
-		r.limits.answered(c.message.From, r.member.Row)
+		r.limits.answered(c.message.From, r.who.User)
 	}
 	name, _ := r.opts.Service.Subject(r.who.User) // authorize has loaded the user
 	status := c.status()
@@ -241,41 +251,46 @@ func (r *request) enter(ctx context.Context, c *call) (_ *wire.CallStatus, err e
 	return status, r.mediaError(err)
 }
 
-func (r *request) check(ctx context.Context, c *call) (*wire.CallStatus, error) {
-	if err := r.verifyRoom(ctx, c); err != nil && !errors.Is(err, errMedia) {
-		return nil, err
+// activate stores that a call was answered, unless it is active already.
+func (r *request) activate(ctx context.Context, by parley.Identity, c *call) error {
+	if c.Phase != rules.PhaseRinging {
+		return nil
 	}
-	left, err := usecase.RingLeft(ctx, r.opts.Service, r.who, &c.message, r.opts.Now())
+	active := c.Call
+	active.Phase, active.Answered = rules.PhaseActive, max(r.opts.Now().UnixMicro(), c.Started)
+	err := r.store(ctx, by, c, active)
+	if err == nil {
+		r.answered.Add(1)
+	}
+	return err
+}
+
+func (r *request) check(ctx context.Context, c *call, busy bool) (*wire.CallStatus, error) {
+	now := r.opts.Now()
+	if c.Open() && now.Sub(r.watch(c.id).found) > 2*pollEvery { // every device of every member checks
+		if err := r.verifyRoom(ctx, c); err != nil && !errors.Is(err, errMedia) {
+			return nil, err
+		}
+	}
+	r.grantPass(c)
+	left, err := usecase.RingLeft(ctx, r.opts.Service, r.who, &c.message, now)
 	status := c.status()
 	status.RingMs = uint32(left.Milliseconds())
+	if c.Phase == rules.PhaseRinging && c.id.conversation.IsDirect() {
+		room := r.watch(c.id)
+		if busy && left > 0 && r.showsPresence(ctx) {
+			room.busy = now
+		}
+		status.Busy = c.message.From == r.who.User && now.Sub(room.busy) < busyTime
+	}
 	return status, err
 }
 
-func (r *request) decline(ctx context.Context, c *call) error {
-	if !c.Open() || c.Joined || c.message.From == r.who.User {
-		return nil
-	}
-	err := r.answer(ctx, r.who, c.id, rules.AnswerDeclined)
-	if err != nil || !c.id.conversation.IsDirect() || c.Phase != rules.PhaseRinging {
-		return err
-	}
-	declined := r.finished(c)
-	declined.Phase = rules.PhaseDeclined
-	return r.end(ctx, c, declined)
-}
+// busyTime is how long a callee counts as busy. Their device repeats the report while it rings.
+const busyTime = 6 * time.Second
 
-func (r *request) leave(ctx context.Context, c *call) error {
-	if !c.Open() || (!c.Joined && c.message.From != r.who.User) {
-		return nil
-	}
-	if !c.id.conversation.IsDirect() {
-		room := r.watch(c.id)
-		if _, known := room.guests[r.from]; known {
-			room.guests[r.from] = guest{left: true}
-		}
-		if present, err := r.participants(ctx, room); err != nil || !room.deserted(present, r.opts.Now()) {
-			return nil // the task ends the call once its room is empty
-		}
-	}
-	return r.end(ctx, c, r.finished(c))
+// showsPresence reports whether the user lets those who share a conversation with them see that they are online.
+func (r *request) showsPresence(ctx context.Context) bool {
+	users, err := chat.DirectoryOf(r.opts.Service).Get(ctx, r.who.User)
+	return err == nil && users[0].Profile.LastSeenTo != parley.Nobody
 }

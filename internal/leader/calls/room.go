@@ -3,9 +3,11 @@ package calls
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/callstate"
 )
 
 // callID names the message of a call.
@@ -16,6 +18,10 @@ type callID struct {
 }
 
 func (id callID) backend() parley.Identity { return parley.Identity{Tenant: id.tenant} }
+
+func (id callID) member(u parley.UserID) callstate.Member {
+	return callstate.Member{Conversation: id.conversation, User: u}
+}
 
 // withSeq names another message of the same conversation.
 func (id callID) withSeq(seq parley.Seq) callID { return callID{id.tenant, id.conversation, seq} }
@@ -70,6 +76,8 @@ type room struct {
 	guests   map[participant]guest // all devices that may have a token
 	occupied time.Time             // when it last had enough participants, or could not be asked
 	keys     keyHolders
+	busy     time.Time // when the callee of a direct call last reported another call
+	census
 }
 
 // guestsMax limits the devices of one user in one call, including those that have left.
@@ -95,20 +103,17 @@ func (r *room) admit(p participant, now time.Time) error {
 	return nil
 }
 
-// deserted reports whether all devices have left, and none is still connecting.
-func (r *room) deserted(present []participant, now time.Time) bool {
-	for _, p := range present {
-		if !r.guests[p].left {
-			return false
+// remaining returns the devices that are present or still connecting, and have not hung up.
+func (r *room) remaining(now time.Time) (list []participant) {
+	for p, g := range r.guests {
+		if !g.left && (g.connecting(now) || slices.Contains(r.present, p)) {
+			list = append(list, p)
 		}
 	}
-	for _, g := range r.guests {
-		if now.Sub(g.admitted) < emptyTime {
-			return false
-		}
-	}
-	return true
+	return list
 }
+
+func (g guest) connecting(now time.Time) bool { return now.Sub(g.admitted) < emptyTime }
 
 // watch returns the room of a call, and has the task poll it.
 func (x *Switchboard) watch(id callID) *room {

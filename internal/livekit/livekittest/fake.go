@@ -57,21 +57,21 @@ func (f *fake) serveAPI(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewDecoder(r.Body).Decode(&in)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	out := map[string][]map[string]string{}
+	out := map[string][]map[string]any{}
 	switch method := path.Base(r.URL.Path); {
 	case method == "CreateRoom":
 		if f.rooms[in.Name] == nil {
 			f.rooms[in.Name] = map[*websocket.Conn]string{}
 		}
 	case method == "ListRooms":
-		for name := range f.rooms {
+		for name, room := range f.rooms {
 			if len(in.Names) == 0 || slices.Contains(in.Names, name) {
-				out["rooms"] = append(out["rooms"], map[string]string{"name": name})
+				out["rooms"] = append(out["rooms"], map[string]any{"name": name, "num_participants": len(room)})
 			}
 		}
 	case method == "ListParticipants":
 		for _, identity := range f.rooms[in.Room] {
-			out["participants"] = append(out["participants"], map[string]string{"identity": identity})
+			out["participants"] = append(out["participants"], map[string]any{"identity": identity})
 		}
 	case method == "DeleteRoom" && f.rooms[in.Room] != nil:
 		f.deleteRoom(in.Room)

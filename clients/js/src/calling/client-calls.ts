@@ -16,7 +16,11 @@ export class ClientCalls implements Calls {
 
   constructor(client: Client) {
     this.#signals = new Signals(client);
-    this.#ringer = new Ringer(this.#signals, () => this.#publish());
+    this.#ringer = new Ringer(
+      this.#signals,
+      () => this.#publish(),
+      () => !!this.state.current,
+    );
     client.on("conversation", ({ id }) => this.#changed(id));
     client.on("gone", ({ id }) => this.#changed(id));
     client.on("messages", (e) => this.#arrived(e));

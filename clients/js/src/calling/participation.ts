@@ -2,12 +2,14 @@ import type { ConversationId, Message, UserId } from "../api.js";
 import type { CurrentCall, EndedCall } from "../call-api.js";
 import { ParleyError } from "../index.js";
 import { CALL_ACTION_CHECK, CALL_ACTION_JOIN, CALL_ACTION_LEAVE, CALL_ACTION_START } from "../wire/schema.js";
-import { isOpen, isTransient, type Reply, type Signals } from "./signals.js";
+import { busyEvery, isOpen, isTransient, type Reply, type Signals } from "./signals.js";
 
 /** Participants take turns at starting a successor, this many milliseconds apart, because each that loses the race leaves a message. */
 const turnLength = 1_000;
 const turnsMax = 6;
 const sparesMax = 100;
+/** How long the server waits for a successor, in milliseconds. */
+const successorWait = 15_000;
 
 /** Participation is this client's part in one call and its successors. Its steps run one at a time. */
 export class Participation {
@@ -19,6 +21,7 @@ export class Participation {
   #users: readonly UserId[] = [];
   /** The others' cards that have not become calls. */
   readonly #spares = new Set<number>();
+  #busyTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
     private readonly signals: Signals,
@@ -35,15 +38,15 @@ export class Participation {
   start(): Promise<void> {
     return this.#step(async ({ video }) => {
       if (!this.signals.client.supports("calls")) throw new ParleyError("unsupported", "the server does not offer calls");
-      const open = await this.signals.ask(this.id, 0, CALL_ACTION_CHECK);
-      await (open.seq ? this.#join(open.seq) : this.#create(video, 0));
+      const open = await this.#findOpen();
+      await (open ? this.#joinOrMove(open) : this.#create(video, 0));
     });
   }
 
   join(seq: number | undefined): Promise<void> {
     return this.#step(async () => {
       if (!seq) throw new ParleyError("too_late", "the conversation has no open call");
-      await this.#join(seq);
+      await this.#joinOrMove(seq);
     });
   }
 
@@ -88,9 +91,9 @@ export class Participation {
         if (renew || !isTransient(e)) throw e;
       });
       if (!reply || !this.current) return;
-      if (reply.status === "moved" && answered) return this.#move(seq, video);
+      if (reply.status === "moved" && (answered || reply.duration !== undefined)) return this.#move(seq, video);
       this.#report(reply);
-      if (renew) await this.#join(seq);
+      if (renew) await this.#joinOrMove(seq);
     }).catch(() => {});
   }
 
@@ -108,7 +111,7 @@ export class Participation {
   async #create(video: boolean, follows: number): Promise<void> {
     const { signals, id } = this;
     if (!this.current) return;
-    const own = await signals.sendCard(id, video);
+    const own = await signals.sendCard(id, video, follows);
     let reply: Reply | undefined;
     try {
       if (!this.current) return;
@@ -127,6 +130,54 @@ export class Participation {
     await this.steps;
     await this.signals.markRead(this.id, this.#entered);
     await this.signals.hide(this.id, seq);
+  }
+
+  /** Returns the open call, or 0 if a new one can start. It waits for the successor of one that moves. */
+  async #findOpen(keyless = false): Promise<number> {
+    for (let waited = 0; this.current; waited += turnLength) {
+      const known = this.#listed();
+      const { seq, moving } = await this.signals.ask(this.id, 0, CALL_ACTION_CHECK, { keyless: keyless && waited === 0 });
+      if (!moving) return seq;
+      if (waited > 2 * successorWait) throw new ParleyError("too_late", "the call has not continued");
+      await this.signals.waitFor(this.id, turnLength, () => this.#listed() > known);
+    }
+    return 0;
+  }
+
+  #listed(): number {
+    return this.signals.client.conversation(this.id)?.call ?? 0;
+  }
+
+  /** Joins a call, or its successor if it has just moved. A device that cannot decrypt the card has the call move. */
+  async #joinOrMove(seq: number): Promise<void> {
+    try {
+      await this.#join(seq);
+    } catch (e) {
+      const { code } = e as ParleyError;
+      const next = code === "encrypted" || code === "too_late" ? await this.#findOpen(code === "encrypted").catch(() => 0) : 0;
+      if (next <= seq || !(await this.#continues(next, seq))) throw e;
+      await this.#join(next);
+    }
+  }
+
+  /** Reports whether a call is a successor of another. The user has not answered any other. */
+  async #continues(next: number, from: number): Promise<boolean> {
+    const { follows = 0 } = await this.signals.ask(this.id, next, CALL_ACTION_CHECK);
+    return follows >= from;
+  }
+
+  /** While a direct call rings, it asks whether the other user is in another call. */
+  #watchBusy(): void {
+    clearTimeout(this.#busyTimer);
+    const call = this.current;
+    if (!call?.access || call.answered || this.signals.client.conversation(this.id)?.kind !== "direct") return;
+    const ask = async () => {
+      const reply = await this.signals.ask(this.id, call.seq, CALL_ACTION_CHECK).catch(() => undefined);
+      if (this.current !== call) return;
+      if (reply && reply.busy !== !!call.busy) this.#set({ ...call, busy: reply.busy });
+      else this.#watchBusy();
+    };
+    this.#busyTimer = setTimeout(() => void ask(), busyEvery);
   }
 
   async #join(seq: number): Promise<void> {
@@ -149,13 +200,20 @@ export class Participation {
     this.#entered = 0;
     this.#set({ conversation: id, seq: from, video, answered: true });
     const place = this.#users.indexOf(signals.client.user);
-    const turn = place >= 0 && place < turnsMax ? place : turnsMax * (1 + Math.random());
-    const listed = () => signals.client.conversation(id)?.call ?? 0;
-    if (!(await signals.waitFor(id, turn * turnLength, () => listed() > from))) return this.#create(video, from);
-    const next = listed();
-    const { follows = 0 } = await signals.ask(id, next, CALL_ACTION_CHECK);
-    if (follows >= from) await this.#join(next);
-    else this.#report({ status: "ended" }); // the user has not answered that call
+    const queued = signals.client.drafts(id).some((d) => d.status === "queued"); // the card would wait behind it
+    const turn = place >= 0 && place < turnsMax && !queued ? place : turnsMax * (1 + Math.random());
+    const successor = (ms: number) => signals.waitFor(id, ms, () => this.#listed() > from);
+    if (!(await successor(turn * turnLength))) {
+      try {
+        return await this.#create(video, from);
+      } catch (e) {
+        const othersMay = ["slow_mode", "not_allowed", "rejected"].includes((e as ParleyError).code);
+        if (!(await successor(othersMay ? successorWait : 0))) throw e;
+      }
+    }
+    const next = this.#listed();
+    if (await this.#continues(next, from)) await this.#joinOrMove(next);
+    else this.#report({ status: "ended" });
   }
 
   #report({ status }: Pick<Reply, "status">): void {
@@ -163,7 +221,7 @@ export class Participation {
       this.#entered = 0;
       this.#end({ conversation: this.id, status });
     } else if (status === "active" && this.current?.answered === false) {
-      this.#set({ ...this.current, answered: true });
+      this.#set({ ...this.current, answered: true, ...(this.current.busy && { busy: false }) });
     }
   }
 
@@ -175,6 +233,7 @@ export class Participation {
 
   #set(current: CurrentCall | undefined): void {
     this.current = current;
+    this.#watchBusy();
     this.changed();
   }
 }

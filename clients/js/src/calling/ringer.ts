@@ -1,7 +1,7 @@
 import type { ConversationId, Message } from "../api.js";
 import type { IncomingCall } from "../call-api.js";
 import { CALL_ACTION_CHECK } from "../wire/schema.js";
-import { isOpen, type Signals } from "./signals.js";
+import { busyEvery, isOpen, type Signals } from "./signals.js";
 
 /** No server can make a device ring for longer, in milliseconds. */
 const ringMax = 60_000;
@@ -14,6 +14,7 @@ interface Open {
   ringing?: IncomingCall | undefined;
   check?: Promise<void> | undefined;
   timer?: ReturnType<typeof setTimeout>;
+  busyTimer?: ReturnType<typeof setInterval>;
 }
 
 /** Ringer decides for which of the open calls this device rings. */
@@ -23,6 +24,7 @@ export class Ringer {
   constructor(
     private readonly signals: Signals,
     private readonly changed: () => void,
+    private readonly inCall: () => boolean,
   ) {}
 
   get incoming(): IncomingCall[] {
@@ -55,6 +57,7 @@ export class Ringer {
     const open = this.#open.get(id);
     if (!open) return;
     clearTimeout(open.timer);
+    clearInterval(open.busyTimer);
     open.silenced = true;
     if (!open.ringing) return;
     open.ringing = undefined;
@@ -66,13 +69,16 @@ export class Ringer {
     try {
       const { seq } = open;
       const [{ ringMs, video }, { message }] = await Promise.all([
-        this.signals.ask(id, seq, CALL_ACTION_CHECK),
+        this.signals.ask(id, seq, CALL_ACTION_CHECK, { busy: this.inCall() }),
         this.signals.readCard(id, seq),
       ]);
       if (open.silenced) return;
       if (ringMs === 0) return this.silence(id);
       if (open.ringing) return;
       open.timer = setTimeout(() => this.silence(id), Math.min(ringMs, ringMax));
+      if (this.signals.client.conversation(id)?.kind === "direct") {
+        open.busyTimer = setInterval(() => void (this.inCall() && this.#check(id, open)), busyEvery);
+      }
       open.ringing = { conversation: id, seq, from: message.from, video };
       this.changed();
     } catch {

@@ -11,6 +11,11 @@ const retryPauses = [300, 1_000, 2_000];
 /** The server starts a call only within 30 seconds of its message. */
 const sendWait = 20_000;
 
+/** How often a device in another call reports that, and how often the caller asks, in milliseconds. */
+export const busyEvery = 2_000;
+
+type Details = Partial<Pick<wire.Call, "video" | "follows" | "busy" | "keyless">>;
+
 /** The server's reply to a `call` request. */
 export type Reply = wire.CallStatus & ReturnType<typeof callValue>;
 
@@ -27,10 +32,10 @@ export class Signals {
     this.#link = (client as Client & { [linkKey]: Link })[linkKey];
   }
 
-  async ask(id: ConversationId, seq: number, action: number, start?: { video: boolean; follows: number }): Promise<Reply> {
+  async ask(id: ConversationId, seq: number, action: number, details?: Details): Promise<Reply> {
     for (let attempt = 0; ; attempt++) {
       try {
-        const reply = await this.#link.call("call", id, { seq, action, ...start });
+        const reply = await this.#link.call("call", id, { seq, action, ...details });
         return { ...reply, ...callValue(reply.value) };
       } catch (e) {
         if (!isTransient(e) || attempt === retryPauses.length) throw e;
@@ -54,17 +59,17 @@ export class Signals {
   }
 
   /** Sends a call's message, and returns its sequence. */
-  async sendCard(id: ConversationId, video: boolean): Promise<number> {
+  async sendCard(id: ConversationId, video: boolean, follows: number): Promise<number> {
     const key = this.client.conversation(id)?.encrypted ? toBase64(crypto.getRandomValues(new Uint8Array(32))) : undefined;
     const settled = new Map<string, Draft>();
     const stop = this.client.subscribe(id, (e) => e.type === "draft" && e.draft.status !== "queued" && settled.set(e.draft.id, e.draft));
     try {
-      const queued = await this.client.send(id, video ? "Video call" : "Voice call", { card: { type: "call", video, key } });
+      const card = { type: "call", video, key, ...(follows && { follows }) };
+      const queued = await this.client.send(id, video ? "Video call" : "Voice call", { card });
       const draft = await this.waitFor(id, sendWait, () => settled.get(queued.id));
-      if (!draft) throw new ParleyError("network", "the call's message could not be sent in time");
-      if (!draft.error) return draft.seq!;
-      await this.client.discard(draft);
-      throw new ParleyError(draft.error.code, draft.error.message);
+      if (draft && !draft.error) return draft.seq!;
+      await this.client.discard(queued).catch(() => {}); // one that may have reached the server expires in the outbox
+      throw new ParleyError(draft?.error?.code ?? "network", draft?.error?.message ?? "the call's message could not be sent in time");
     } finally {
       stop();
     }

@@ -176,6 +176,8 @@ export interface PushNotification {
   readonly ring?: number;
   /** With `ring`: it is a video call. */
   readonly video?: boolean;
+  /** Why a call has stopped ringing: `answered`, `declined`, `missed` or `ended`. */
+  readonly ringEnd?: string;
 }
 
 /** Replacements for the server's English wording. */

@@ -26,6 +26,7 @@ export function notificationOf(payload: unknown, texts: NotificationTexts = {}):
     body: "",
     unread: 0,
     mention: false,
+    ...(textOf(content.ring_end) && { ringEnd: textOf(content.ring_end) }),
     ...(isCount(badge) && content.badge_partial !== true && { badge }),
   };
   const conversation = tag.replace(/-/g, "");

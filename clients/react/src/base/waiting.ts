@@ -33,7 +33,12 @@ export const fromAudience = (c: Conversation | undefined, m: Message): boolean =
 
 /** Reports whether a message that waits also gets a notification. */
 export const notifies = (c: Conversation, m: Message, user: UserId): boolean =>
-  !m.silent && !m.failed && !m.deleted && !fromAudience(c, m) && (!onlyMentions(c) || !!m.mentionsEveryone || m.mentions.includes(user));
+  !m.silent &&
+  !m.failed &&
+  !m.deleted &&
+  !(m.card?.type === "call" && m.card.follows) &&
+  !fromAudience(c, m) &&
+  (!onlyMentions(c) || !!m.mentionsEveryone || m.mentions.includes(user));
 
 /** Returns the users whose messages never call for attention. */
 export const blockedUsers = (client: Client): UserId[] => client.conversations().flatMap((c) => (c.blocked && c.peer?.user) || []);

@@ -1,4 +1,5 @@
 import { useEffect, useMemo, useRef, type CSSProperties } from "react";
+import type { CurrentCall } from "@parleychat/client/calls";
 import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
 import { Avatar } from "../ui/Avatar.tsx";
@@ -14,15 +15,18 @@ function previewOf(track: MediaStreamTrack): Video {
 }
 
 /** CallGrid shows everyone in the call, with shared screens above them. */
-export function CallGrid() {
-  const { client } = useLive();
+export function CallGrid({ call }: { call: CurrentCall }) {
+  const live = useLive("people", call.conversation);
+  const { client } = live;
   const { room, capture } = useSession("media");
   const track = capture.tracks.get("camera");
   const camera = useMemo(() => track && previewOf(track), [track]);
   const muted = capture.muted || !capture.wants("microphone");
   const others = room?.others() ?? [];
   const sharing = others.filter((p) => p.screen);
-  const count = others.length + 1;
+  const c = client.conversation(call.conversation);
+  const callee = c && !call.answered && others.length === 0 ? live.face(c) : undefined;
+  const count = others.length + (callee ? 2 : 1);
   const layout = sharing.length > 0 ? "strip" : count === 2 ? "pair" : "";
   const columns = { "--parley-call-wide": Math.min(Math.ceil(Math.sqrt(count)), 5), "--parley-call-narrow": count > 3 ? 2 : 1 };
   return (
@@ -35,6 +39,11 @@ export function CallGrid() {
         </ul>
       )}
       <ul className={`call-grid ${layout}`} style={columns as CSSProperties} tabIndex={0} aria-label={t("Participants")}>
+        {callee && (
+          <li className="call-tile callee" aria-hidden>
+            <Avatar {...callee} size="huge" />
+          </li>
+        )}
         {others.map((p) => (
           <Tile key={p.identity} {...p} video={p.camera} />
         ))}

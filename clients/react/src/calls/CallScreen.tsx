@@ -60,7 +60,7 @@ export function CallScreen({ call }: { call: CurrentCall }) {
           {t("Turn sound on")}
         </button>
       )}
-      <CallGrid />
+      <CallGrid call={call} />
       <CallControls />
     </Modal>
   );
@@ -73,7 +73,7 @@ function Status({ call }: { call: CurrentCall }) {
     const timer = setInterval(() => setTicks((n) => n + 1), 1_000);
     return () => clearInterval(timer);
   }, []);
-  if (call.access && !call.answered) return <small role="status">{t("Ringing…")}</small>;
+  if (call.access && !call.answered) return <small role="status">{call.busy ? t("In another call") : t("Ringing…")}</small>;
   if (!room?.connected || answeredAt === undefined) return <small role="status">{t("Connecting…")}</small>;
   if (room.others().length === 0) return <small role="status">{t("Waiting for others to connect…")}</small>;
   return <small role="timer">{durationOf(Math.max(Date.now() - answeredAt, 0) / 1_000)}</small>;

@@ -73,6 +73,15 @@ export class Capture {
     this.tracks.set(source, track);
   }
 
+  /** Replaces the tracks that other code has stopped, which fires no event. A screen needs a new click. */
+  revive(): void {
+    for (const [source, track] of [...this.tracks]) {
+      if (track.readyState === "live") continue;
+      if (source === "screen") this.close(source);
+      else void this.open(source);
+    }
+  }
+
   close(source: Source): void {
     this.tracks.get(source)?.stop();
     for (const map of [this.tracks, this.requests, this.problems]) map.delete(source);

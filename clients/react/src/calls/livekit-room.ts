@@ -81,6 +81,7 @@ export class MediaRoom {
     this.room = new Room({
       adaptiveStream: true,
       dynacast: true,
+      disconnectOnPageLeave: false, // it acts on beforeunload, which a download link fires too
       stopLocalTrackOnUnpublish: false,
       encryption: this.encryption,
       reconnectPolicy,
@@ -116,6 +117,11 @@ export class MediaRoom {
 
   get connected(): boolean {
     return this.room.state === ConnectionState.Connected;
+  }
+
+  /** Whether the connection has failed, and LiveKit's client tries to restore it. */
+  get reconnecting(): boolean {
+    return this.room.state === ConnectionState.Reconnecting || this.room.state === ConnectionState.SignalReconnecting;
   }
 
   get speaking(): boolean {

@@ -6,11 +6,16 @@ import { explain, toast } from "../ui/Toasts.tsx";
 import { Capture } from "./capture.ts";
 import type { MediaRoom } from "./livekit-room.ts";
 import { lastCall, setCancelled, setLastCall, type LastCall } from "./remembered.ts";
+import { playArrival } from "./use-tone.ts";
 
 /** A call that ends after its media has been down for this many milliseconds has failed, whichever side gave up first. */
 const outageMin = 8_000;
 /** How long a failed connection waits for the news that the call has ended or moved, which also closes its room. */
 const endWait = 1_500;
+/** A call that ends after the user has been alone for this many milliseconds has ended for that reason. */
+const aloneMin = 10_000;
+/** How long after a move the earlier participants arrive without a tone, in milliseconds. */
+const regroupTime = 5_000;
 
 const loadMedia = () => import("./livekit-room.ts");
 
@@ -21,7 +26,9 @@ const refusalText = (e: Failure): string =>
     unsupported: e.message.replace(/^unsupported: /, ""), // a development server says how to install LiveKit
     bad_request: e.message.replace(/^bad_request: /, ""), // it names a gateway that is too old
     unavailable: t("The call server can’t be reached. You can still send messages."),
-    slow_mode: t("You have called too often. Try again later."),
+    slow_mode: e.message.includes("too many")
+      ? t("You have called too often. Try again later.")
+      : t("Slow mode is on. Try again in a moment."),
     too_late: t("This call has ended."),
     encrypted: t("This device doesn’t have the key for this call."),
   });
@@ -44,6 +51,14 @@ export class CallSession {
   interrupted: LastCall | undefined;
   private current: CurrentCall | undefined;
   private downSince: number | undefined;
+  /** The connection to LiveKit has failed, and has not come back. */
+  private broken = false;
+  private aloneSince: number | undefined;
+  /** The devices whose presence the user knows of. */
+  private known = new Set<string>();
+  /** Those that were in the call before it moved, and have not arrived again. */
+  private expected = new Set<string>();
+  private movedAt = 0;
 
   constructor(private readonly live: Live) {
     this.calls = callsOf(live.client);
@@ -54,8 +69,12 @@ export class CallSession {
   /** Follows the SDK's calls until the returned function is called, which also hangs up. */
   run(): () => void {
     const unsubscribe = this.calls.subscribe(() => this.follow());
+    const page = new AbortController();
+    addEventListener("pagehide", () => this.leavePage(), { signal: page.signal });
+    addEventListener("pageshow", (e) => void (e.persisted && this.calls.rejoin()), { signal: page.signal });
     this.follow();
     return () => {
+      page.abort();
       void this.calls.leave();
       this.capture.closeAll();
       unsubscribe();
@@ -98,6 +117,37 @@ export class CallSession {
   dismissFailure(): void {
     this.failure = "";
     this.live.changed("calls");
+  }
+
+  /** A call that was answered waits for a reload. */
+  private leavePage(): void {
+    if (this.current && !this.current.answered) this.hangUp();
+    this.room?.close();
+  }
+
+  private mediaChanged(): void {
+    const { room } = this;
+    if (room?.connected) {
+      this.downSince = undefined;
+      this.broken = false;
+      this.capture.revive();
+      this.announce(room);
+    } else {
+      this.downSince ??= performance.now();
+      this.broken ||= !!room?.reconnecting;
+    }
+    this.live.changed("media");
+  }
+
+  /** Plays a tone whenever another device starts to hear the user. */
+  private announce(room: MediaRoom): void {
+    const [others, now] = [room.others(), performance.now()];
+    if (now > this.movedAt + regroupTime) this.expected.clear();
+    const arrived = others.filter((p) => !this.known.has(p.identity) && !this.expected.delete(p.identity));
+    this.known = new Set(others.map((p) => p.identity));
+    if (arrived.length > 0) playArrival();
+    if (this.minimized) for (const { user } of arrived) toast(t("{name} joined the call", { name: this.live.person(user).name }));
+    this.aloneSince = others.some((p) => p.user !== this.live.client.user) ? undefined : (this.aloneSince ?? now);
   }
 
   private remember(): void {
@@ -152,13 +202,19 @@ export class CallSession {
   private end(ended: EndedCall | undefined): void {
     const outage = performance.now() - (this.downSince ?? Infinity);
     this.capture.closeAll();
-    this.answeredAt = this.downSince = undefined;
+    const alone = performance.now() - (this.aloneSince ?? Infinity);
+    const failed = outage > outageMin || (this.broken && outage > endWait);
+    this.answeredAt = this.downSince = this.aloneSince = undefined;
+    this.broken = false;
+    this.known.clear();
     if (!ended) return;
     const c = this.live.client.conversation(ended.conversation);
     if (!c || c.left || c.blocked || ended.error?.code === "not_member") toast(t("Call ended"));
+    else if (failed && ended.error?.code === "too_late") this.failure = mediaText();
     else if (ended.error) this.failure = refusalText(ended.error);
-    else if (outage > outageMin) this.failure = mediaText();
+    else if (failed) this.failure = mediaText();
     else if (ended.status === "declined") toast(t("Call declined"));
+    else if (ended.status === "ended" && alone > aloneMin) toast(t("The call ended because nobody else was in it"));
     else toast(ended.status === "missed" ? t("No answer") : t("Call ended"));
   }
 
@@ -168,12 +224,10 @@ export class CallSession {
     if (!wanted()) return;
     if (!media) return this.fail(t("This screen couldn’t be loaded. Check your connection and reload the page."));
     if (access.key && !media.canEncrypt()) return this.fail(t("This browser can’t encrypt calls. Update it, or use another."));
+    [this.expected, this.known, this.movedAt] = [this.known, new Set(), performance.now()];
     try {
       this.room = new media.MediaRoom(access, this.capture, {
-        changed: () => {
-          this.downSince = this.room?.connected ? undefined : (this.downSince ?? performance.now());
-          this.live.changed("media");
-        },
+        changed: () => this.mediaChanged(),
         lost: (replaced) => (replaced ? this.hangUp(true) : void this.calls.rejoin()),
         unpublishable: (source) => {
           this.capture.close(source);

@@ -4,11 +4,12 @@ import { useEffect } from "react";
 const tones = {
   ring: { volume: 0.25, notes: [0, 0.9].flatMap((at) => [659, 831, 988].map((hertz, i) => [at + i * 0.16, 0.4, hertz] as const)) },
   ringback: { volume: 0.06, notes: [[0, 1, 425] as const] },
+  arrival: { volume: 0.2, notes: [[0, 0.35, 587] as const, [0.15, 0.45, 880] as const] },
 };
 const period = 3; // seconds
 
 /** A looped buffer needs no timer, which a hidden tab would delay. */
-function play(context: AudioContext, name: keyof typeof tones): void {
+function play(context: AudioContext, name: keyof typeof tones, loop = true): void {
   const rate = context.sampleRate;
   const buffer = context.createBuffer(1, period * rate, rate);
   const samples = buffer.getChannelData(0);
@@ -20,9 +21,17 @@ function play(context: AudioContext, name: keyof typeof tones): void {
       samples[Math.round(start * rate) + i]! += volume * envelope * Math.sin(2 * Math.PI * hertz * time);
     }
   }
-  const source = new AudioBufferSourceNode(context, { buffer, loop: true });
+  const source = new AudioBufferSourceNode(context, { buffer, loop });
   source.connect(context.destination);
   source.start();
+}
+
+/** Plays the tone that announces a participant. */
+export function playArrival(): void {
+  if (!globalThis.AudioContext) return;
+  const context = new AudioContext();
+  play(context, "arrival", false);
+  setTimeout(() => void context.close(), period * 1_000);
 }
 
 /** Repeats a tone in one tab of a device: the first that the browser allows to play sound. */
