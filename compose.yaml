@@ -24,9 +24,10 @@ services:
     image: livekit/livekit-server:v1.13.5
     environment:
       LIVEKIT_KEYS: "development: a-public-secret-only-for-development"
+      # It announces the container's address, because Firefox refuses loopback, and loopback for Docker Desktop.
       LIVEKIT_CONFIG: |
         port: 7880
-        rtc: {tcp_port: 7881, udp_port: 7882, use_external_ip: false, node_ip: 127.0.0.1, stun_servers: ["127.0.0.1:13478"]}
+        rtc: {tcp_port: 7881, udp_port: 7882, use_external_ip: false, enable_loopback_candidate: true, stun_servers: ["127.0.0.1:13478"]}
         room: {auto_create: false}
     ports:
       - 127.0.0.1:7880:7880
