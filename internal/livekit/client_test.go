@@ -1,6 +1,7 @@
 package livekit_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/internal/livekit"
 	"github.com/parleychat/parley/internal/livekit/livekittest"
@@ -73,4 +75,27 @@ func TestDevelopmentStartsTheProgramOnlyForACall(t *testing.T) {
 		_, err = livekittest.Join(t, url, token)
 		expect(t, err, "refused")
 	}
+}
+
+type writerFunc func([]byte)
+
+func (f writerFunc) Write(b []byte) (int, error) {
+	f(b)
+	return len(b), nil
+}
+
+func TestWatchReportsAutoCreate(t *testing.T) {
+	createsRooms := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
+	defer createsRooms.Close()
+	client, err := livekit.Open(createsRooms.URL, "", livekittest.Start(t).KeyFile)
+	expect(t, err, "")
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var logged string
+	client.Watch(ctx, slog.New(slog.NewTextHandler(writerFunc(func(line []byte) {
+		logged = string(line)
+		cancel()
+	}), nil)))
+	expect(t, errors.New(logged), "room.auto_create")
 }

@@ -127,6 +127,20 @@ test("a call's notification becomes an ordinary one after the ring time", async 
   await ann.shows();
 });
 
+test("a push ends the ringing, and a late one does not start it again", async () => {
+  const ring = payload(8, { seq: 3, call: "voice", ring_ms: 45_000 });
+  await ann.deliver(ring);
+  await ann.shows("c8: Voice call");
+  await ann.deliver(payload(8, { seq: 3, ring_end: "missed" }));
+  await ann.shows("c8: Missed call");
+  await ann.deliver(ring);
+  await ann.deliver(payload(9, { seq: 3, body: "later" }));
+  await ann.shows("c8: Missed call", "c9: later");
+  assert.deepEqual(await ann.inWorker(staying), []);
+  for (const n of [8, 9]) await ann.deliver(payload(n, { seq: 3, type: "clear" }));
+  await ann.shows();
+});
+
 test("a click opens the conversation, and reading it there removes the notification", async () => {
   ann.page = await ann.sameUserTab();
   await row(ann.page, "bob").waitFor();

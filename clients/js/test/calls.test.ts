@@ -52,9 +52,9 @@ async function scene(fake: Fake) {
     asked,
     post,
     answer: async (what: string, reply: Init<wire.ServerMessage>) => s.reply(await asked(what), reply),
-    async storeCard() {
+    async storeCard(follows = 0) {
       const q = await take("a card", ({ send }) => send);
-      assert.equal(q.send!.card, card);
+      assert.equal(q.send!.card, follows ? card.replace("}", `,"follows":${follows}}`) : card);
       s.reply(q, { sent: { seq: last + 1, version: version + 1, at: 1 } });
       post({ from: "ann", stream: q.send!.stream, number: q.send!.number, text: q.send!.text });
     },
@@ -170,11 +170,33 @@ scripted("a moved call continues in a successor", async (x) => {
   await talk(x);
   x.annotate(1, "moved", "0100");
   await x.answer("check 1", status(1, "moved"));
-  await x.storeCard();
+  await x.storeCard(1);
   const start = await x.asked("start 2");
   assert.equal(start.call!.follows, 1);
   x.s.reply(start, status(2, "active", 0, 1));
   await eventually(() => x.calls.state.current?.access?.token, "token 2");
+});
+
+scripted("a participant whose card slow mode refuses joins another's successor, and keeps no draft", async (x) => {
+  await talk(x);
+  x.annotate(1, "moved", "0100");
+  await x.answer("check 1", status(1, "moved"));
+  x.s.reply(await x.take("a card", ({ send }) => send), refuse(1008, { name: "slow_mode", retryAfterMs: 600_000 }));
+  await eventually(() => x.c.drafts(id), []);
+  x.post();
+  x.annotate(2, "active");
+  for (const request of ["check 2", "check 2", "join 2"]) await x.answer(request, status(2, "active", 0, 1)); // the ringer checks too
+  await eventually(() => x.calls.state.current?.access?.token, "token 2");
+});
+
+scripted("a start during a move joins the successor", async (x) => {
+  const started = x.calls.start(id);
+  await x.answer("check 0", { callStatus: { moving: true } });
+  x.post();
+  x.annotate(1, "active");
+  for (const request of ["check 0", "join 1"]) await x.answer(request, status(1, "active"));
+  await started;
+  assert.ok(!x.s.seen.some((q) => q.send));
 });
 
 test("an encrypted conversation accepts only a key that was encrypted", async () => {
@@ -197,4 +219,6 @@ test("a phone's notification says for how long to ring", () => {
   const conversation = "00000000-0000-0000-0000-000000000001";
   const push = notificationOf({ parley: { type: "message", user: "ann", conversation, seq: 1, call: "video", ring_ms: 44_000 } });
   assert.deepEqual([push?.action, push?.ring, push?.video], ["show", 44_000, true]);
+  const end = notificationOf({ parley: { type: "clear", user: "ann", conversation, seq: 1, ring_end: "answered" } });
+  assert.deepEqual([end?.action, end?.ringEnd], ["remove", "answered"]);
 });

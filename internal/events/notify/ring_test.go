@@ -43,6 +43,7 @@ func TestWhoseDevicesRing(t *testing.T) {
 	}
 	w.want("bob <- Team | ann: Video call")
 	w.check(w.EndCall(ctx, ann.Tenant, c))
-	publish() // as after a crash
-	w.want()
+	w.ahead.Add(int64(time.Second))
+	publish() // a repeat does not ring again
+	w.want("bob <- Team | ann: Missed video call")
 }

@@ -225,6 +225,9 @@ func TestFCMPayloadAndTokenRenewal(t *testing.T) {
 	equal(t, "clear", fmt.Sprintln(m.Notification, m.Android.Priority, m.Android.Notification, m.APNs.Payload.APS),
 		"<nil> NORMAL <nil> map[badge:0 content-available:1]\n")
 	equal(t, "OAuth tokens", r.fcm.Tokens.Load(), 2)
+	stop := clearing(a)
+	stop.Content.RingEnd = push.RingAnswered
+	equal(t, "priority of the end of a ring", next(stop).Android.Priority, "HIGH")
 }
 
 func TestCheck(t *testing.T) {

@@ -101,7 +101,10 @@ func TestCallEndsWithItsRoom(t *testing.T) {
 	for _, notice := range []func(seq uint64){
 		func(uint64) { w.pollAfter(emptyTime) },
 		func(seq uint64) { w.refused(w.cem, join, seq, parley.TooLate) },
-		func(seq uint64) { equal(t, "ring time", w.do(w.cem, check, seq).RingMs, 0) },
+		func(seq uint64) {
+			w.pollAfter(3 * pollEvery)
+			equal(t, "ring time", w.do(w.cem, check, seq).RingMs, 0)
+		},
 		func(uint64) { w.failOver(); w.call(w.cem) }, // as after a restore
 	} {
 		seq, _ := w.call(w.ann, w.bob)
@@ -269,8 +272,12 @@ func TestUnansweredCallsAreLimited(t *testing.T) {
 	group, err := w.CreateGroup(w.ctx, w.ann, "Another way", []parley.UserID{w.bob.User, w.cem.User})
 	w.ok(err)
 	w.c = group
-	w.refused(w.ann, check, 0, parley.SlowMode)
+	seq, _ := w.call(w.ann)
+	equal(t, "bob's ring time", w.do(w.bob, check, seq).RingMs, 0)
+	equal(t, "cem's ring time", w.do(w.cem, check, seq).RingMs, 45000)
+	w.do(w.cem, join, seq)
 	w.c = direct
+	w.refused(w.ann, check, 0, parley.SlowMode) // the answer was not bob's
 	w.do(w.bob, leave, w.do(w.bob, start, w.card(w.bob)).Seq)
 	w.call(w.ann)
 }
@@ -287,7 +294,6 @@ func TestRefusedRequests(t *testing.T) {
 	seq, _ = w.call(w.ann)
 	w.ok(w.Add(w.ctx, w.ann, w.c, dan.User))
 	w.refused(dan, join, seq, parley.BadRequest)
-	w.refused(dan, start, w.card(dan), parley.NotAllowed)
 	w.ok(w.Control(w.ctx, parley.Identity{}, w.c, chat.ControlChange{Locked: new(true)}))
 	w.refused(w.bob, join, seq, parley.NotAllowed)
 }

@@ -41,17 +41,17 @@ type world struct {
 	clock         atomic.Int64
 	c             parley.ConversationID
 	ann, bob, cem parley.Identity
-	numbers       map[parley.Identity]parley.Number
+	device        parley.DeviceID // from which requests come
+	disk          vfs.FS
+	numbers       map[sender]parley.Number
 }
 
 func newWorld(t *testing.T, kind parley.ConversationKind) *world {
-	w := &world{t: t, ctx: t.Context(), media: livekittest.Start(t), numbers: map[parley.Identity]parley.Number{}}
+	w := &world{t: t, ctx: t.Context(), media: livekittest.Start(t), numbers: map[sender]parley.Number{}}
 	w.clock.Store(time.Now().Truncate(time.Second).UnixNano())
-	o := chat.Options{Calls: true}
-	o.Engine.Partitions, o.Engine.HeadSize, o.Engine.Now, o.Engine.Logger = 1, 1<<20, w.now, slog.New(slog.DiscardHandler)
+	w.device, w.disk = device, vfs.NewMem()
+	w.openStore()
 	var err error
-	w.Service, err = chat.Open(vfs.NewMem(), "data", o)
-	w.ok(err)
 	t.Cleanup(func() { w.ok(w.Close()) })
 	w.ok(chat.Outbox{Service: w.Service}.SetEnabled(w.ctx, true))
 	w.client, err = livekit.Open(w.media.URL, "", w.media.KeyFile)
@@ -68,11 +68,19 @@ func newWorld(t *testing.T, kind parley.ConversationKind) *world {
 	return w
 }
 
+func (w *world) openStore() {
+	o := chat.Options{Calls: true}
+	o.Engine.Partitions, o.Engine.HeadSize, o.Engine.Now, o.Engine.Logger = 1, 1<<20, w.now, slog.New(slog.DiscardHandler)
+	var err error
+	w.Service, err = chat.Open(w.disk, "data", o)
+	w.ok(err)
+}
+
 // failOver loses all that the leader has in memory.
 func (w *world) failOver() {
 	w.x = New(Options{
 		Service: w.Service, LiveKit: w.client, Now: w.now, Logger: slog.New(slog.DiscardHandler),
-		Device:  func(wire.SessionID) (parley.DeviceID, bool) { return device, true },
+		Device:  func(wire.SessionID) (parley.DeviceID, bool) { return w.device, true },
 		Confirm: func(context.Context) error { return nil },
 	})
 	w.pollAfter(0)
@@ -120,13 +128,35 @@ func (w *world) user(name string) parley.Identity {
 
 func (w *world) card(by parley.Identity) uint64 {
 	w.t.Helper()
-	w.numbers[by]++
-	sent, err := w.Send(w.ctx, by, parley.Draft{
-		Conversation: w.c, Stream: 1, Number: w.numbers[by], Kind: parley.KindText, Body: []byte("Voice call"),
-		Extras: parley.Extras{Card: `{"type":"call"}`},
-	})
+	seq, err := w.send(by, "Voice call", callCard)
 	w.ok(err)
-	return uint64(sent.Seq)
+	return seq
+}
+
+const callCard = `{"type":"call"}`
+
+func (w *world) send(by parley.Identity, text, card string) (uint64, error) {
+	key := sender{by, w.c}
+	sent, err := w.Send(w.ctx, by, parley.Draft{
+		Conversation: w.c, Stream: 1, Number: w.numbers[key] + 1, Kind: parley.KindText, Body: []byte(text), Extras: parley.Extras{Card: card},
+	})
+	if err == nil {
+		w.numbers[key]++
+	}
+	return uint64(sent.Seq), err
+}
+
+type sender struct {
+	parley.Identity
+	conversation parley.ConversationID
+}
+
+func (w *world) write(by parley.Identity) {
+	w.t.Helper()
+	w.clock.Add(int64(time.Second))
+	_, err := w.send(by, "Call me now", "")
+	w.ok(err)
+	w.clock.Add(int64(time.Second))
 }
 
 func (w *world) try(by parley.Identity, q *wire.Call) (_ *wire.CallStatus, err error) {

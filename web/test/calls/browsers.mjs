@@ -300,6 +300,135 @@ test("stranger: nobody can ring again and again", async () => {
   await fails(ann, "You have called too often");
 });
 
+const hear = (...pages) => Promise.all(pages.map((page) => receives(page, 0, pages.length - 1)));
+const arrivals = (page) => page.evaluate(() => globalThis.probe.arrivals);
+
+async function voiceCall(caller, ...others) {
+  await press(caller, "Voice call");
+  for (const page of others) await press(page, "Answer");
+  await hear(caller, ...others);
+}
+
+/** Follows a link without the attribute `download`, so the page gets `beforeunload`. */
+async function download(page) {
+  const follow = () => location.assign(URL.createObjectURL(new Blob(["data"], { type: "application/zip" })));
+  await Promise.all([page.waitForEvent("download"), page.evaluate(follow)]);
+}
+
+async function add(page, name) {
+  if (!(await page.getByRole("button", { name: "Add people" }).isVisible())) await page.locator(".chat-bar .who").click();
+  await press(page, "Add people");
+  await page.getByLabel("Add people by name").fill(name);
+  await page.getByLabel("Add people by name").press("Enter");
+  await press(page, "Add 1");
+}
+
+for (const kind of ["plain", "encrypted"]) {
+  test(`changes, ${kind}: Bob goes on with a new phone, Cat is added and joins, and a download starts`, async () => {
+    round++;
+    const [ann, laptop, cat] = await Promise.all(["ann", "bob", "cat"].map((name) => stage.logIn(named(name))));
+    await makeGroup(ann, "Team", named("bob"));
+    await open(laptop, "Team");
+    if (kind === "encrypted") await turnEncryptionOn(ann, laptop);
+    await voiceCall(ann, laptop);
+
+    const phone = await stage.logIn(named("bob"));
+    await open(phone, "Team");
+    await press(phone, "Join call");
+    await hear(ann, laptop, phone);
+    await press(laptop, "Hang up");
+    await over(laptop);
+    await hear(ann, phone);
+
+    await press(ann, "Show chats");
+    await add(ann, named("cat"));
+    await open(cat, "Team");
+    await press(cat, kind === "plain" ? "Join call" : "Voice call");
+    await hear(ann, phone, cat);
+    assert.equal(await cat.locator(".call-lock").count(), kind === "plain" ? 0 : 1);
+
+    await download(ann);
+    await hear(ann, phone, cat);
+    assert.deepEqual(await capturing(ann), ["audio"]);
+  });
+}
+
+test("handover: a direct call ends with Bob's last device", async () => {
+  const [ann, laptop] = await meet("ann", "bob");
+  const phone = await stage.logIn(named("bob"));
+  await open(phone, named("ann"));
+  await turnEncryptionOn(ann, laptop, phone);
+  await voiceCall(ann, laptop);
+  await press(phone, "Join call");
+  await hear(ann, laptop, phone);
+  await press(laptop, "Hang up");
+  await becomes("two tiles", () => ann.locator(".call-tile").count(), 2);
+  await hear(ann, phone);
+  await press(phone, "Hang up");
+  await over(ann, laptop, phone);
+});
+
+test("page: a download keeps the connection, and a rejoin reopens stopped tracks", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await call(ann, bob);
+  const peers = () => ann.evaluate(() => globalThis.probe.peers.length);
+  const before = await peers();
+  await download(ann);
+  assert.deepEqual((await capturing(ann)).sort(), ["audio", "video"]);
+  await together(ann, bob);
+  assert.equal(await peers(), before);
+  await ann.evaluate(() => dispatchEvent(new Event("freeze"))); // LiveKit's client disconnects, and stops the tracks
+  await until("a new connection", peers, (n) => n > before);
+  await together(ann, bob);
+});
+
+test("alone: a tone announces each arrival, and the last person's call ends", async () => {
+  const [ann, bob, cat] = await meet("ann", "bob", "cat");
+  await voiceCall(ann, bob);
+  await press(cat, "Decline");
+  assert.equal(await arrivals(ann), 1);
+  await press(bob, "Hang up");
+  await ann.getByText("Waiting for others to connect…").waitFor();
+  await press(bob, "Voice call");
+  await becomes("a second tone", () => arrivals(ann), 2);
+  await press(bob, "Hang up");
+  await ann.getByText("The call ended because nobody else was in it").waitFor();
+  await over(ann);
+});
+
+test("busy: the caller sees the callee and that they are in another call, and closing the tab stops the ringing", async () => {
+  const [ann, bob] = await meet("ann", "bob");
+  await voiceCall(ann, bob);
+  const cat = await stage.logIn(named("cat"));
+  await begin(cat, named("bob"));
+  await press(cat, "Voice call");
+  await ringing(bob).waitFor();
+  assert.equal(await cat.locator(".call-tile .avatar").first().textContent(), await cat.locator(".chat-bar .avatar").textContent());
+  await cat.getByText("In another call").waitFor();
+  await cat.close();
+  await ringing(bob).waitFor({ state: "detached" });
+  await hear(ann, bob);
+});
+
+test("slow mode: an encrypted call moves although all have just written, and the next one fails at once", async () => {
+  const [ann, bob, cat] = await meet("ann", "bob", "cat");
+  await turnEncryptionOn(ann, bob, cat);
+  await ann.getByRole("button", { name: /^Slow mode/ }).click();
+  await ann.getByRole("dialog").getByText("1 hour").click();
+  await cat.getByText(/^Slow mode: /).waitFor();
+  await write(cat, "Call us");
+  await voiceCall(bob, cat);
+  await press(ann, "Decline");
+  await stage.logIn(named("dan"));
+  await add(ann, named("dan"));
+  for (const page of [bob, cat]) await becomes("a second key", async () => new Set(await keys(page)).size, 2);
+  await hear(bob, cat);
+  for (const page of [bob, cat]) await press(page, "Hang up");
+  await bob.locator(".call-banner").waitFor({ state: "detached" });
+  await press(bob, "Voice call");
+  await fails(bob, "Slow mode is on");
+});
+
 test("kills: a call outlasts Parley, and ends with LiveKit or a browser", async () => {
   const [ann, bob] = await meet("ann", "bob");
   await call(ann, bob);

@@ -26,10 +26,13 @@ room: {auto_create: false}`;
 class LiveKit {
   keys = `test: ${randomBytes(24).toString("hex")}`;
 
-  async start() {
-    this.process = spawn(liveKitBinary, { env: { LIVEKIT_KEYS: this.keys, LIVEKIT_CONFIG: config }, stdio: "ignore" });
+  /** Another configuration must keep the port of the API, and name no outside server. */
+  async start(settings = config, cwd = undefined) {
+    this.process = spawn(liveKitBinary, { cwd, env: { LIVEKIT_KEYS: this.keys, LIVEKIT_CONFIG: settings }, stdio: "ignore" });
     this.ended = once(this.process, "exit");
-    await until("LiveKit's start", () => fetch(liveKitUrl).catch(() => undefined), Boolean);
+    const exited = () => this.process.exitCode !== null;
+    await until("LiveKit's start", () => fetch(liveKitUrl).catch(exited), Boolean);
+    assert.ok(!exited(), `LiveKit has exited with this configuration:\n${settings}`);
   }
 
   async kill() {
@@ -41,7 +44,7 @@ class LiveKit {
 /** Runs in each page. It records what the page uses in `probe`, makes the media cheap, and injects the faults that `probe` names. */
 function instrument() {
   if (!navigator.mediaDevices) return; // about:blank
-  const probe = { tracks: [], peers: [], sockets: [], tones: [], players: [], keys: [], refuse: {} };
+  const probe = { tracks: [], peers: [], sockets: [], tones: [], arrivals: 0, players: [], keys: [], refuse: {} };
   globalThis.probe = probe;
   const wrap = (object, name, around) => {
     const real = object[name];
@@ -61,7 +64,8 @@ function instrument() {
   });
   navigator.mediaDevices.getDisplayMedia = () => navigator.mediaDevices.getUserMedia({ video: {} });
   wrap(AudioBufferSourceNode.prototype, "start", function (real) {
-    probe.tones.push(this.context);
+    if (this.loop) probe.tones.push(this.context);
+    else probe.arrivals++;
     real();
   });
   wrap(HTMLMediaElement.prototype, "play", function (real) {
