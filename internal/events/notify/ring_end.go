@@ -135,7 +135,7 @@ func (p *Planner) endRing(ctx context.Context, r *ring, cause string) error {
 	r.ending = true
 	defer func() { r.ending = false }()
 	ringing := to.without(cannotRing)
-	if r.held.Seq != 0 && cause != push.RingEnded {
+	if member && p.heldIsDue(ctx, r, &to, &state) {
 		return p.add(ctx, ringing, r.conversation, r.held, r.expires)
 	}
 	at, seq, note := slot{r.who.User, r.conversation}, parley.Seq(r.content.Seq), r.note(cause, &state)
@@ -152,6 +152,16 @@ func (p *Planner) endRing(ctx context.Context, r *ring, cause string) error {
 	}
 	phones := ringing.without(func(t chat.PushTarget) bool { return t.Provider == parley.WebPush })
 	return p.add(ctx, phones, r.conversation, push.Content{Type: push.TypeClear, Seq: note.Seq, RingEnd: cause}, expires)
+}
+
+// heldIsDue reports whether a notification was held back, and the user is still to be notified of its message.
+func (p *Planner) heldIsDue(ctx context.Context, r *ring, to *recipient, state *chat.Recipient) bool {
+	seq := parley.Seq(r.held.Seq)
+	if seq == 0 || (state.Muted && !r.held.Mention) {
+		return false
+	}
+	read, err := p.service.InspectMessages(ctx, r.who.Tenant, r.conversation, parley.SeqRange{From: seq, To: seq}, 1, false)
+	return err == nil && len(read.Items) > 0 && exists(&read.Items[0]) && !to.info.HasBlocked(read.Items[0].Message.From)
 }
 
 // note returns a notification that says what has become of a call.

@@ -101,6 +101,25 @@ func TestNoOtherPushReplacesARing(t *testing.T) {
 	w.want("bob <- ann | Pick up", "bob <- ann | Pick up")
 }
 
+func TestHeldNotificationOutlastsTheCallsMessage(t *testing.T) {
+	w := startRinging(t)
+	w.say(w.ann, w.c, "Wrong button")
+	w.settle()
+	w.check(w.Delete(t.Context(), w.ann.Identity, w.c, w.seq))
+	w.pass()
+	w.want("bob <- ann | Wrong button", "bob <- ann | Wrong button")
+}
+
+func TestHeldNotificationIsDroppedWithItsMessage(t *testing.T) {
+	w := startRinging(t)
+	w.say(w.ann, w.c, "Wrong chat")
+	w.settle()
+	w.check(w.Delete(t.Context(), w.ann.Identity, w.c, w.seq+1))
+	w.hangUp()
+	w.pass()
+	w.want("bob <- ann | Missed voice call", "bob <- ann | Missed voice call")
+}
+
 func TestSuccessorAlertsNobody(t *testing.T) {
 	w := &ringing{world: open(t, Options{NoBadgeUpdates: true})}
 	w.ann, w.bob = w.login("ann"), w.user("bob")
