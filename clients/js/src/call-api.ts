@@ -50,10 +50,10 @@ export interface CurrentCall {
   readonly video: boolean;
   /** Whether a second user has joined. */
   readonly answered: boolean;
-  /** Set while a direct call rings for a user who is in another call. They can still answer. */
-  readonly busy?: boolean;
   /** Connect again whenever the token changes. Absent while the call starts or moves. */
   readonly access?: CallAccess;
+  /** Set while a direct call rings for a user who is in another call. They can still answer. */
+  readonly busy?: boolean;
 }
 
 /** How this client's last call ended. */

@@ -22,7 +22,7 @@ import (
 // Every ring must end on every device, and no sooner than its cause. Every call must end, but not while two people are in it.
 func TestModel(t *testing.T) {
 	t.Setenv("PARLEY_TEST_LIVEKIT", "") // the real one counts by its own clock
-	first, last := testenv.Seeds(t, testenv.Size[uint64](3, 6, 150))
+	first, last := testenv.Seeds(t, testenv.Depth[uint64](3, 6, 500))
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			m := newModel(t, seed)

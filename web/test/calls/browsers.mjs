@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { serious } from "../axe.mjs";
-import { begin, Device, logIn, makeGroup, mark, message, open, reconnect, row, write } from "../browser.mjs";
+import { begin, Device, expectToast, logIn, makeGroup, mark, message, open, reconnect, row, write } from "../browser.mjs";
 import { startServer } from "../server.mjs";
 import { until } from "../wait.mjs";
 import {
@@ -391,8 +391,7 @@ test("alone: a tone announces each arrival, and the last person's call ends", as
   await ann.getByText("Waiting for others to connect…").waitFor();
   await press(bob, "Voice call");
   await becomes("a second tone", () => arrivals(ann), 2);
-  await press(bob, "Hang up");
-  await ann.getByText("The call ended because nobody else was in it").waitFor();
+  await expectToast(ann, "The call ended because nobody else was in it", () => press(bob, "Hang up"));
   await over(ann);
 });
 
