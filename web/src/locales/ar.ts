@@ -109,6 +109,8 @@ export default {
   "You have logged out.": "لقد سجّلت الخروج.",
   "You logged out in another tab.": "لقد سجّلت الخروج في علامة تبويب أخرى.",
   "You may have new messages.": "قد تكون لديك رسائل جديدة.",
+  "Call answered": "تم الرد على المكالمة",
+  "Missed call": "مكالمة فائتة",
   "You will be notified even when Parley is closed.": "ستصلك الإشعارات حتى عندما يكون Parley مغلقًا.",
   "You will be notified only while Parley is open. Push notifications couldn’t be set up.":
     "لن تصلك الإشعارات إلا عندما يكون Parley مفتوحًا. تعذّر إعداد الإشعارات الفورية.",

@@ -111,6 +111,8 @@ export default {
   "You have logged out.": "Du hast dich abgemeldet.",
   "You logged out in another tab.": "Du hast dich in einem anderen Tab abgemeldet.",
   "You may have new messages.": "Du hast vielleicht neue Nachrichten.",
+  "Call answered": "Anruf angenommen",
+  "Missed call": "Verpasster Anruf",
   "You will be notified even when Parley is closed.": "Du wirst auch benachrichtigt, wenn Parley geschlossen ist.",
   "You will be notified only while Parley is open. Push notifications couldn’t be set up.":
     "Du wirst nur benachrichtigt, solange Parley geöffnet ist. Push-Benachrichtigungen konnten nicht eingerichtet werden.",

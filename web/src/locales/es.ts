@@ -111,6 +111,8 @@ export default {
   "You have logged out.": "Has cerrado sesión.",
   "You logged out in another tab.": "Cerraste sesión en otra pestaña.",
   "You may have new messages.": "Puede que tengas mensajes nuevos.",
+  "Call answered": "Llamada contestada",
+  "Missed call": "Llamada perdida",
   "You will be notified even when Parley is closed.": "Recibirás notificaciones aunque Parley esté cerrado.",
   "You will be notified only while Parley is open. Push notifications couldn’t be set up.":
     "Solo recibirás notificaciones mientras Parley esté abierto. No se pudieron configurar las notificaciones push.",
