@@ -22,7 +22,7 @@ func (s *Service) Features() []string {
 		features = append(features, "waiting", "rooms", "batches")
 	}
 	if s.has(rules.Version8) {
-		features = append(features, "room_limits")
+		features = append(features, "room_limits", "sorted_search")
 	}
 	if s.has(rules.Version7) && s.opts.OwnerRooms {
 		features = append(features, "owner_rooms")

@@ -3,6 +3,7 @@ package request
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -23,6 +24,14 @@ func (h messages) HandleSearchMessages(ctx context.Context, j *work.Job) (_ *wir
 		return nil, fmt.Errorf("%w: unknown kind, or a negative time", parley.BadRequest)
 	}
 	q := search.Query{By: j.Who, Text: w.Query, Kind: parley.Kind(w.Kind), Archive: w.Archive, Cursor: w.Cursor, Limit: int(w.Limit)}
+	for _, k := range w.Kinds {
+		if k <= 0 || k > wire.Kind_KIND_SYSTEM {
+			return nil, fmt.Errorf("%w: unknown kind %d", parley.BadRequest, k)
+		}
+		if !slices.Contains(q.Kinds, parley.Kind(k)) {
+			q.Kinds = append(q.Kinds, parley.Kind(k))
+		}
+	}
 	if w.Since != 0 {
 		q.Since = time.UnixMicro(w.Since).UTC()
 	}
@@ -48,7 +57,7 @@ func (h messages) HandleSearchMessages(ctx context.Context, j *work.Job) (_ *wir
 		return nil, err
 	}
 	return convert.Build(ctx, h.service, func(e *convert.Encoder) *wire.ServerMessage {
-		out := &wire.SearchPage{Cursor: page.Cursor, Archived: page.Archived, Unavailable: page.Unavailable}
+		out := &wire.SearchPage{Cursor: page.Cursor, Archived: page.Archived, Unavailable: page.Unavailable, Reached: page.Reached}
 		for i := range page.Encrypted {
 			out.Encrypted = append(out.Encrypted, page.Encrypted[i][:])
 		}

@@ -26,8 +26,8 @@ func TestImportedMessagesAreFoundByTheirOriginalDate(t *testing.T) {
 		want         []parley.Seq
 	}{
 		{year(2019), year(2020), []parley.Seq{of2019}},
-		{time.Time{}, year(2022), []parley.Seq{of2019, of2021}},
-		{year(2020), time.Time{}, []parley.Seq{of2021, live}},
+		{time.Time{}, year(2022), []parley.Seq{of2021, of2019}},
+		{year(2020), time.Time{}, []parley.Seq{live, of2021}},
 		{year(2022), time.Time{}, []parley.Seq{live}},
 	} {
 		if got := seqs(s.hits(Query{By: s.ann, Text: "hello", Since: q.since, Until: q.until})); !slices.Equal(got, q.want) {

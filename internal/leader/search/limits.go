@@ -43,6 +43,7 @@ const (
 type limiter struct {
 	mu      sync.Mutex // guards below
 	callers map[caller]int
+	parts   map[searchID]int
 	running int
 	free    time.Time // when the slices so far are paid for
 }
@@ -53,7 +54,7 @@ type caller struct {
 }
 
 // process is the only limiter, because the socket, the REST API and all shards of a node share its CPUs.
-var process = &limiter{callers: make(map[caller]int)}
+var process = &limiter{callers: make(map[caller]int), parts: make(map[searchID]int)}
 
 func (l *limiter) admit(s *chat.Service, q *Query) (leave func(), err error) {
 	c, limit, whose := caller{s, q.By}, userMax, "user"
@@ -79,6 +80,28 @@ func (l *limiter) admit(s *chat.Service, q *Query) (leave func(), err error) {
 			delete(l.callers, c)
 		}
 	}, nil
+}
+
+type searchID struct {
+	who    parley.Identity
+	search uint64
+}
+
+// join reports whether a part is the first of its search in this process. Only that one needs admission,
+// or a search of many shards on one node would exceed the limit by itself.
+func (l *limiter) join(p *sortedPart) (first bool, leave func()) {
+	id := searchID{p.Query.By, p.At.Search}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.parts[id]++
+	return l.parts[id] == 1, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.parts[id]--
+		if l.parts[id] == 0 {
+			delete(l.parts, id)
+		}
+	}
 }
 
 // charge books a slice of work, and returns how long the search must rest. Searches take turns in

@@ -157,17 +157,17 @@ func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.Seq
 	x.messages += int(want.Len())
 	from := want.From
 	if !q.Archive {
-		from, err = x.firstLocal(ctx, want)
+		from, err = firstLocal(ctx, x.service.Engine(), x.At.Partition, x.At.Conversation, want)
 		if err != nil {
 			return false, err
 		}
 	}
 	x.found = candidates{list: x.found.list[:0]}
 	err = history.Read(ctx, parley.SeqRange{From: from, To: want.To}, func(m *parley.Message) {
-		x.pace.worked(ctx, messageWork+len(m.Body)+len(m.Card)/cardBytesPerWork)
+		x.pace.worked(ctx, readWork(m))
 		if m.At.Before(q.Since) {
 			last = true // an older message has a later time only if the clock was wrong
-		} else if x.wants(m) {
+		} else if q.admits(m) && (m.Markdown || x.matcher.Finds(m)) {
 			x.found.add(m)
 		}
 	})
@@ -198,21 +198,19 @@ func (x *scanner) addFound(ctx context.Context) bool {
 	return !x.found.dropped
 }
 
-// wants reports whether a message is a candidate.
-func (x *scanner) wants(m *parley.Message) bool {
-	q, sent := &x.query, m.At
-	if !m.Imported.IsZero() {
-		sent = m.Imported
-	}
-	return (q.Kind == 0 || m.Kind == q.Kind) && (q.Sender.IsZero() || m.From == q.Sender) &&
-		!sent.Before(q.Since) && (q.Until.IsZero() || sent.Before(q.Until)) && (m.Markdown || x.matcher.Finds(m))
+func readWork(m *parley.Message) int { return messageWork + len(m.Body) + len(m.Card)/cardBytesPerWork }
+
+// hitBytes estimates the size of a hit in a reply.
+func hitBytes(m *parley.Message, text string) int {
+	const fixed, name = 256, 32 // about the bytes of the other fields, and of a user
+	item := chat.Item{Message: *m}
+	return fixed + item.Bytes() + len(text) + name*len(m.Mentions)
 }
 
 // add puts a hit on the page, or marks the page as full.
 func (x *scanner) add(ctx context.Context, m *parley.Message) bool {
-	const fixed, name = 256, 32 // about the bytes of the other fields, and of a user
-	text, item, first := x.matcher.Found(m), chat.Item{Message: *m}, x.Bytes == pageBytesMax
-	x.Bytes -= fixed + item.Bytes() + len(text) + name*len(m.Mentions)
+	text, first := x.matcher.Found(m), x.Bytes == pageBytesMax
+	x.Bytes -= hitBytes(m, text)
 	if x.Bytes < 0 && !first {
 		return false
 	}
@@ -222,9 +220,11 @@ func (x *scanner) add(ctx context.Context, m *parley.Message) bool {
 }
 
 // firstLocal returns the first sequence of a range that is not in the archive, or the one after the range.
-func (x *scanner) firstLocal(ctx context.Context, want parley.SeqRange) (_ parley.Seq, failed error) {
+func firstLocal(
+	ctx context.Context, e *engine.Engine, p parley.PartitionID, c parley.ConversationID, want parley.SeqRange,
+) (_ parley.Seq, failed error) {
 	local := func(i int) bool {
-		away, err := x.service.Engine().Away(ctx, x.At.Partition, x.At.Conversation, want.From+parley.Seq(i))
+		away, err := e.Away(ctx, p, c, want.From+parley.Seq(i))
 		if err != nil {
 			failed = err
 		}

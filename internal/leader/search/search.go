@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -37,8 +36,9 @@ type Query struct {
 	Conversation parley.ConversationID
 	Sender       parley.UserID
 	Kind         parley.Kind
-	Since, Until time.Time // Since <= Message.At < Until, or Message.Imported if that is set
-	Archive      bool      // also read archived messages
+	Kinds        []parley.Kind // of the message, or of any of its files
+	Since, Until time.Time     // Since <= Message.At < Until, or Message.Imported if that is set
+	Archive      bool          // also read archived messages
 
 	Cursor []byte
 	Limit  int
@@ -55,6 +55,8 @@ type Hit struct {
 type Page struct {
 	Hits   []Hit
 	Cursor []byte // nil after the last page
+	// Reached is a time in microseconds after which no hit of a later page was sent, or 0 if that is unknown.
+	Reached int64
 
 	// What this request has left out.
 	Encrypted             []parley.ConversationID
@@ -84,8 +86,9 @@ func Serve(term context.Context, s *chat.Service) {
 	if peers == nil {
 		return
 	}
+	callSorted.HandleDuring(term, peers, func(ctx context.Context, p sortedPart) (sortedResult, error) { return answerSorted(ctx, s, p) })
 	callScan.HandleDuring(term, peers, func(ctx context.Context, p part) (result, error) {
-		m, err := match.New(p.Query.Text)
+		m, err := p.Query.matcher()
 		if err != nil {
 			return result{}, err
 		}
@@ -101,15 +104,11 @@ func Serve(term context.Context, s *chat.Service) {
 // Messages returns one page of a search. Any shard can answer it. The users whom the hits name
 // are in the directory cache.
 func Messages(ctx context.Context, s *chat.Service, q Query) (Page, error) {
-	m, err := match.New(q.Text)
+	m, err := q.matcher()
 	if err != nil {
 		return Page{}, err
 	}
-	if q.Kind > parley.KindDocument {
-		return Page{}, fmt.Errorf("%w: messages of kind %v cannot be searched", parley.BadRequest, q.Kind)
-	}
-	at, err := start(s.Engine(), &q)
-	if err != nil {
+	if err := q.checkKinds(s); err != nil {
 		return Page{}, err
 	}
 	leave, err := process.admit(s, &q)
@@ -117,8 +116,13 @@ func Messages(ctx context.Context, s *chat.Service, q Query) (Page, error) {
 		return Page{}, err
 	}
 	defer leave()
-	q.Cursor, q.Limit = nil, min(cmp.Or(max(q.Limit, 0), hitsUsual), hitsMax)
-	page, err := gather(ctx, s, m, part{Query: q, At: at, Bytes: pageBytesMax})
+	q.Limit = min(cmp.Or(max(q.Limit, 0), hitsUsual), hitsMax)
+	var page Page
+	if isSorted(s, &q) {
+		page, err = gatherSorted(ctx, s, q, pageTime)
+	} else {
+		page, err = gather(ctx, s, m, q)
+	}
 	if err != nil {
 		return Page{}, err
 	}
@@ -127,7 +131,13 @@ func Messages(ctx context.Context, s *chat.Service, q Query) (Page, error) {
 }
 
 // gather asks the shards in the order of their partitions, pass after pass, until one has spent the budget.
-func gather(ctx context.Context, s *chat.Service, m *match.Matcher, next part) (page Page, err error) {
+func gather(ctx context.Context, s *chat.Service, m *match.Matcher, q Query) (page Page, err error) {
+	at, err := start(s.Engine(), &q)
+	if err != nil {
+		return Page{}, err
+	}
+	q.Cursor = nil
+	next := part{Query: q, At: at, Bytes: pageBytesMax}
 	one, partitions := !next.Query.Conversation.IsZero(), parley.PartitionID(s.Engine().Partitions())
 	var wanted shard.Set // nil for all
 	if !one && !next.Query.By.User.IsZero() {

@@ -24,6 +24,9 @@ func seqs(hits []Hit) (list []parley.Seq) {
 	return list
 }
 
+// releasedCursor is a cursor of release 0.5.0, at the start of the first pass.
+var releasedCursor = append([]byte{1}, make([]byte, 28)...)
+
 func TestPassesFindEveryMessageOnce(t *testing.T) {
 	s := newStore(t)
 	// The numbers of messages before the end are at the edges of chunks and passes.
@@ -39,7 +42,7 @@ func TestPassesFindEveryMessageOnce(t *testing.T) {
 		want = append(want, parley.Seq(long+1-back))
 	}
 	for _, limit := range []int{1, 4, 100} {
-		hits := s.hits(Query{By: s.ann, Text: "true", Limit: limit})
+		hits := s.hits(Query{By: s.ann, Text: "true", Limit: limit, Cursor: releasedCursor})
 		for _, c := range busy {
 			own := slices.DeleteFunc(slices.Clone(hits), func(h Hit) bool { return h.Message.Conversation != c })
 			alone := s.hits(Query{By: s.ann, Text: "true", Limit: limit, Conversation: c})
@@ -59,7 +62,7 @@ func TestMessagesThatArriveLeaveNoGap(t *testing.T) {
 	const n = 1200
 	s.say(c, n, always("old"))
 	found := map[parley.Seq]bool{}
-	for q := (Query{By: s.ann, Text: "old", Limit: 100}); ; {
+	for q := (Query{By: s.ann, Text: "old", Limit: 100, Cursor: releasedCursor}); ; {
 		page, err := Messages(t.Context(), s.Service, q)
 		s.check(err)
 		for _, seq := range seqs(page.Hits) {
@@ -182,10 +185,15 @@ func TestEncryptedConversationIsReportedOnce(t *testing.T) {
 }
 
 func TestCursorGrantsNothing(t *testing.T) {
+	t.Run("sorted", func(t *testing.T) { testCursorGrantsNothing(t, nil) })
+	t.Run("released", func(t *testing.T) { testCursorGrantsNothing(t, releasedCursor) })
+}
+
+func testCursorGrantsNothing(t *testing.T, first []byte) {
 	s := newStore(t)
 	c := s.group()
 	s.say(c, 5, always("secret"))
-	cursor := s.pages(Query{By: s.ann, Text: "secret", Limit: 1})[0].Cursor
+	cursor := s.pages(Query{By: s.ann, Text: "secret", Limit: 1, Cursor: first})[0].Cursor
 	for _, by := range []parley.Identity{s.user("eve"), {Tenant: s.ann.Tenant + 1}, {Tenant: s.ann.Tenant + 1, User: s.ann.User}} {
 		for _, in := range []parley.ConversationID{{}, c} {
 			if page, _ := Messages(t.Context(), s.Service, Query{By: by, Text: "secret", Conversation: in, Cursor: cursor}); len(page.Hits) > 0 {

@@ -11,6 +11,9 @@ import (
 // a link's destination, and a query with markers. A link preview counts as part of the text.
 // It allocates only for a text that has formatting or a preview.
 func (m *Matcher) Finds(message *parley.Message) bool {
+	if len(m.parts) == 0 {
+		return hasContent(message)
+	}
 	return m.findsBody(message) || m.findsPreview(message)
 }
 
