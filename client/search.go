@@ -35,14 +35,16 @@ type SearchOptions struct {
 	DeviceOnly bool
 	// Archive also searches messages that the server has archived, which is slower.
 	Archive bool
+	// Eager returns as soon as there are hits, so a result can be short before the end.
+	Eager bool
 	// Cursor is that of the previous result for the same query and options.
 	Cursor *SearchCursor
 }
 
 // SearchResult is one page of a search.
 type SearchResult struct {
-	// Hits are newest first. Across conversations, and after an import, a later page can have newer ones.
-	// No message comes twice.
+	// Hits are newest first, also across results, and no message comes twice. A later result can have newer
+	// ones if the server is older than 0.6, or within one conversation whose imported dates are out of order.
 	Hits    []SearchHit
 	Cursor  *SearchCursor // nil after the last page
 	Skipped SearchSkipped
@@ -73,6 +75,7 @@ type SearchCursor struct {
 	scopes  []searchScope // the conversations on the device
 	asking  bool          // the server has more; otherwise server means nothing
 	server  []byte        // its cursor
+	reached time.Time     // its later pages have nothing newer; zero if that is unknown
 	plain   bool          // the device also searches the messages that are not encrypted
 	found   []SearchHit   // not returned yet, newest first
 	seen    map[parley.MessageID]bool
@@ -89,13 +92,16 @@ type search struct {
 }
 
 // Search finds messages whose text, caption or file names contain every part of the query, whatever
-// the case and accents. Spaces separate the parts, except within double quotes. An empty or
-// oversized query is parley.BadRequest.
+// the case and accents. Spaces separate the parts, except within double quotes. An oversized query
+// is parley.BadRequest, and so is an empty one without SearchOptions.Kind.
 //
 // The server searches plain messages. This device searches encrypted ones, and everything that it
 // holds while it is offline. The query is not sent if the server has nothing to search.
 func (c *Client) Search(ctx context.Context, query string, o SearchOptions) (SearchResult, error) {
 	matcher, err := match.New(query)
+	if query == "" && o.Kind != 0 {
+		matcher, err = match.All(), nil
+	}
 	if err != nil {
 		return SearchResult{}, fmt.Errorf("client: search: %w", err)
 	}
@@ -124,26 +130,47 @@ func (c *Client) Search(ctx context.Context, query string, o SearchOptions) (Sea
 
 // fill searches until it has a page of hits, or nothing is left.
 func (s *search) fill(ctx context.Context) error {
-	if !s.o.Conversation.IsZero() { // its encrypted messages are the newer ones
-		if err := s.scan(ctx); err != nil {
-			return err
+	for {
+		// Across conversations, the server's first page says how far back the device must look.
+		if serverFirst := s.asking && len(s.server) == 0 && s.o.Conversation.IsZero(); !serverFirst {
+			if err := s.scan(ctx); err != nil || !s.asking || s.settled() >= s.wanted() {
+				return err
+			}
 		}
-	}
-	for s.asking && s.counted() < s.o.Limit {
-		if err := s.ask(ctx); errors.Is(err, ErrInterrupted) || errors.Is(err, parley.Unsupported) {
+		err := s.ask(ctx)
+		if errors.Is(err, ErrInterrupted) || errors.Is(err, parley.Unsupported) {
 			s.asking, s.plain, s.skipped.Offline = false, true, true
 		} else if err != nil {
 			return err
 		}
 	}
-	return s.scan(ctx)
 }
 
-// counted returns how many hits make asking the server unnecessary. Across conversations the
-// encrypted ones do not count, or they would hide newer ones on the server.
-func (s *search) counted() (n int) {
+// wanted returns how many hits make a result.
+func (s *search) wanted() int {
+	if s.o.Eager {
+		return 1
+	}
+	return s.o.Limit
+}
+
+// settled returns how many of the hits are newer than all that the server has yet to send.
+func (s *search) settled() (n int) {
+	switch {
+	case !s.asking, !s.o.Conversation.IsZero(): // a conversation's encrypted messages are its newer ones
+		return len(s.found)
+	case s.plainHits() >= s.o.Limit: // also ends the result if the server does not sort
+		return s.o.Limit
+	}
+	for !s.reached.IsZero() && n < len(s.found) && !sentAt(&s.found[n].Message).Before(s.reached) {
+		n++
+	}
+	return n
+}
+
+func (s *search) plainHits() (n int) {
 	for i := range s.found {
-		if m := &s.found[i].Message; !s.o.Conversation.IsZero() || m.Seq < s.c.encryptedFrom(m.Conversation) {
+		if m := &s.found[i].Message; m.Seq < s.c.encryptedFrom(m.Conversation) {
 			n++
 		}
 	}
@@ -176,14 +203,20 @@ func (s *search) take(m *Message) bool {
 		hit.Ranges = append(hit.Ranges, TextRange(r))
 	}
 	at, _ := slices.BinarySearchFunc(s.found, m, func(h SearchHit, m *Message) int {
-		return cmp.Or(sentAt(m).Compare(sentAt(&h.Message)), cmp.Compare(m.Seq, h.Message.Seq))
+		other := &h.Message
+		return cmp.Or(sentAt(m).Compare(sentAt(other)), slices.Compare(m.Conversation[:], other.Conversation[:]), cmp.Compare(m.Seq, other.Seq))
 	})
 	s.found = slices.Insert(s.found, at, hit)
 	return true
 }
 
 func (s *search) result() SearchResult {
-	n := min(len(s.found), s.o.Limit)
+	n := min(s.settled(), s.o.Limit)
+	for i := range s.scopes { // an eager scan stops once its first hit is certain
+		for scope := &s.scopes[i]; n > 1 && scope.to >= s.floor(scope) && scope.newest.After(sentAt(&s.found[n-1].Message)); {
+			n--
+		}
+	}
 	r := SearchResult{Hits: s.found[:n:n], Skipped: s.skipped}
 	s.found = s.found[n:]
 	more := s.asking || len(s.found) > 0

@@ -22,6 +22,9 @@ type searchScope struct {
 
 func (s *search) scopeOf(v *Conversation) (scope searchScope, err error) {
 	scope = searchScope{id: v.ID, encrypted: s.c.encryptedFrom(v.ID), to: v.Last}
+	if !v.Left && !v.Blocked { // otherwise Active is not the newest message's time
+		scope.newest = v.Active
+	}
 	if scope.encrypted >= v.Last {
 		return scope, nil
 	}
@@ -65,9 +68,15 @@ func (s *search) scan(ctx context.Context) error {
 	return nil
 }
 
-// outdone reports whether the page is full of hits that are newer than the rest of a conversation.
+// outdone reports whether the rest of a conversation can wait: the page is full of newer hits, or the server may still have some.
 func (s *search) outdone(scope *searchScope) bool {
-	return len(s.found) >= s.o.Limit && !scope.newest.IsZero() && scope.newest.Before(sentAt(&s.found[s.o.Limit-1].Message))
+	if scope.newest.IsZero() {
+		return false
+	}
+	if s.asking && scope.newest.Before(s.reached) {
+		return true
+	}
+	return len(s.found) >= s.wanted() && scope.newest.Before(sentAt(&s.found[s.wanted()-1].Message))
 }
 
 // scanNext searches up to MessagesMax sequences.
@@ -93,7 +102,7 @@ func (s *search) scanNext(scope *searchScope) error {
 		if m.Unreadable == UnreadableHistory || m.Unreadable == UnreadableWaiting {
 			scope.lacking = slices.Clone(scope.lacking).add(parley.SeqRange{From: m.Seq, To: m.Seq})
 		}
-		scope.newest = sentAt(m)
+		scope.newest = m.At // not the imported date: an import can follow newer messages
 		if ranges(v.Hidden).contains(m.Seq) || !s.take(m) {
 			continue
 		}

@@ -141,6 +141,9 @@ func (s *search) ask(ctx context.Context) error {
 	if !s.c.reachable(ctx) {
 		return ErrInterrupted
 	}
+	if features, _ := s.c.Features(); s.query == "" && !slices.Contains(features, "sorted_search") {
+		return parley.Unsupported
+	}
 	q := &wire.SearchMessages{
 		Query: s.query, Conversation: mediaScope(s.o.Conversation), Sender: s.o.Sender, Kind: wire.Kind(s.o.Kind),
 		Since: max(microsOf(s.o.Since), 0), Cursor: s.server, Limit: uint32(s.o.Limit), Archive: s.o.Archive,
@@ -157,7 +160,7 @@ func (s *search) ask(ctx context.Context) error {
 			}
 		}
 		s.server = bytes.Clone(page.GetCursor())
-		s.asking = len(s.server) > 0
+		s.asking, s.reached = len(s.server) > 0, timeOf(page.GetReached())
 		s.skipped.Archive = s.skipped.Archive || page.GetArchived()
 		s.skipped.Unavailable = s.skipped.Unavailable || page.GetUnavailable()
 	})

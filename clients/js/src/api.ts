@@ -45,7 +45,8 @@ export type Permission =
   | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions" | "pin" | "thread" | "poll" | "call";
 
 /** Something that an older server lacks, or that its operator must turn on. */
-export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting" | "rooms" | "owner_rooms" | "calls";
+export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting" | "rooms" | "owner_rooms" | "calls"
+  | "sorted_search";
 
 /** Restrictions on what the members of a conversation can do. */
 export interface Controls {

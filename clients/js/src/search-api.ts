@@ -22,6 +22,10 @@ export interface SearchOptions {
   readonly cursor?: SearchCursor | undefined;
   /** Ends the search, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+  /** Only messages that are of one of these kinds, or have such a file. With this or `kind`, the query may be empty. */
+  readonly kinds?: readonly Kind[] | undefined;
+  /** Returns as soon as there are hits, so a result can be short before the end. */
+  readonly eager?: boolean | undefined;
 }
 
 declare const opaque: unique symbol;
@@ -58,7 +62,7 @@ export interface SearchSkipped {
 
 /** One page of a search. */
 export interface SearchResult {
-  /** Newest first. Across conversations, a later page can have newer hits. No message comes twice. */
+  /** Newest first, also across pages if the server has the feature `sorted_search`. No message comes twice. */
   readonly hits: readonly SearchHit[];
   /** Set if there may be more hits. */
   readonly cursor?: SearchCursor;

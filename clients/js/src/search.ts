@@ -1,5 +1,5 @@
 // Runs a search in the calling tab: it takes steps in the core, and merges the device's hits with the server's.
-import type { Range } from "./api.js";
+import type { Kind, Range } from "./api.js";
 import type { Link } from "./core/calls.js";
 import type { Filter, Scope, Steps } from "./core/search.js";
 import { ParleyError } from "./errors.js";
@@ -19,6 +19,8 @@ interface Progress {
   scopes: Scope[];
   /** The server's cursor, or undefined if it is not asked any more. */
   server: Uint8Array | undefined;
+  /** A time in milliseconds after which the server has no more hits, or Infinity if it has not said so. */
+  reached: number;
   /** The device also searches the messages that are not encrypted. */
   plain: boolean;
   /** Hits that were found and not returned yet, and the keys of all that were found. */
@@ -28,13 +30,18 @@ interface Progress {
 }
 
 const sentAt = ({ message }: SearchHit): number => +(message.importedAt ?? message.at);
-const newestFirst = (a: SearchHit, b: SearchHit): number => sentAt(b) - sentAt(a) || b.message.seq - a.message.seq;
+/** The sort is stable, so hits of the same millisecond keep the order in which they were found. */
+const newestFirst = (a: SearchHit, b: SearchHit): number => sentAt(b) - sentAt(a);
+
+function searchedKind(kind: Kind): number {
+  if (kind === "ciphertext") throw new ParleyError("bad_request", "messages of kind ciphertext cannot be searched");
+  return kind === "text" ? KIND_TEXT : kindNumber(kind as "image");
+}
 
 function filterOf(query: string, o: SearchOptions): Filter {
   const [since, until] = [o.since ? Math.max(+o.since, 0) * 1000 : 0, o.until ? Math.max(+o.until * 1000, 1) : 0];
   if (Number.isNaN(since + until)) throw new ParleyError("bad_request", "since and until must be valid dates");
-  if (o.kind === "ciphertext") throw new ParleyError("bad_request", "messages of kind ciphertext cannot be searched");
-  partsOf(query);
+  if (query || !(o.kind || o.kinds?.length)) partsOf(query);
   return {
     query: wellFormed(query),
     conversation: o.conversation ?? "",
@@ -42,7 +49,8 @@ function filterOf(query: string, o: SearchOptions): Filter {
     archive: !!o.archive,
     since: Math.min(since, Number.MAX_SAFE_INTEGER),
     until: Math.min(until, Number.MAX_SAFE_INTEGER),
-    kind: o.kind === "text" ? KIND_TEXT : o.kind ? kindNumber(o.kind as "image") : 0,
+    kind: o.kind ? searchedKind(o.kind) : 0,
+    kinds: o.kinds?.map(searchedKind) ?? [],
     limit: Math.min(Math.max(Math.floor(o.limit || 20), 1), limitMax),
   };
 }
@@ -57,7 +65,7 @@ export async function search(link: Link, query: string, o: SearchOptions): Promi
   if (!p) {
     const { scopes, server } = await step("plan", !!o.deviceOnly);
     const skipped = { offline: false, unavailable: false, archive: false };
-    p = { scopes, server: server ? new Uint8Array() : undefined, plain: !server, found: [], seen: new Set(), skipped };
+    p = { scopes, server: server ? new Uint8Array() : undefined, reached: Infinity, plain: !server, found: [], seen: new Set(), skipped };
   }
   const { found, seen, skipped, scopes } = p;
   const take = (hits: readonly SearchHit[]) => {
@@ -65,34 +73,46 @@ export async function search(link: Link, query: string, o: SearchOptions): Promi
     found.sort(newestFirst);
   };
   const floor = (s: Scope) => (p.plain ? 1 : s.encrypted);
-  /** Whether the device may still have a hit that belongs on this page. */
-  const due = (s: Scope) => s.to >= floor(s) && (found.length < filter.limit || s.newest >= sentAt(found[filter.limit - 1]!));
-  const scan = async () => {
-    for (const s of scopes) {
-      while (due(s)) {
-        const { hits, unreadable, ...next } = await step("scan", { ...s, from: floor(s) });
-        Object.assign(s, next);
-        for (const seq of unreadable) s.lacking = ranges.add(s.lacking, seq, seq);
-        take(hits);
-      }
-    }
+  const encryptedFrom = new Map(scopes.map((s) => [s.id, s.encrypted]));
+  /** Returns a time after which the server has nothing more. */
+  const serverReached = () => {
+    // A conversation's plain messages are older than its encrypted ones.
+    if (!p.server || filter.conversation) return -Infinity;
+    // A server that does not sort is trusted for a page at a time.
+    const last = found.filter((h) => h.message.seq < (encryptedFrom.get(h.conversation) ?? Infinity))[filter.limit - 1];
+    return Math.min(p.reached, last ? sentAt(last) : Infinity);
   };
-
-  // The plain hits are counted alone, or many encrypted ones would hide newer ones on the server.
-  const plainHits = () => found.filter((h) => h.message.seq < (scopes.find((s) => s.id === h.conversation)?.encrypted ?? Infinity)).length;
-  // Within one conversation they are older, so the server is not asked while the device fills the page.
-  if (filter.conversation) await scan();
-  while (p.server && (filter.conversation ? found.length : plainHits()) < filter.limit) {
-    const page = await step("ask", p.server);
+  const scan = async (s: Scope) => {
+    const { hits, unreadable, ...next } = await step("scan", { ...s, from: floor(s) });
+    Object.assign(s, next);
+    for (const seq of unreadable) s.lacking = ranges.add(s.lacking, seq, seq);
+    take(hits);
+  };
+  const ask = async (cursor: Uint8Array) => {
+    const page = await step("ask", cursor);
     p.server = page?.cursor.length ? page.cursor : undefined;
+    p.reached = page?.reached ? Math.floor(page.reached / 1000) : Infinity;
     if (!page) p.plain = skipped.offline = true;
     skipped.archive ||= !!page?.archived;
     skipped.unavailable ||= !!page?.unavailable;
     take(page?.hits ?? []);
-  }
-  await scan();
+  };
 
-  const hits = found.splice(0, filter.limit);
+  // Each step advances the source that may have the newest hit. A hit is settled once no source can have a newer one.
+  let settled: number;
+  for (;;) {
+    let device: Scope | undefined;
+    for (const s of scopes) if (s.to >= floor(s) && s.newest > (device?.newest ?? -Infinity)) device = s;
+    const server = serverReached();
+    const reached = Math.max(server, Math.floor(device?.newest ?? -Infinity));
+    settled = found.filter((hit) => sentAt(hit) >= reached).length;
+    if (settled >= (o.eager ? 1 : filter.limit)) break;
+    if (device && device.newest > server) await scan(device);
+    else if (p.server) await ask(p.server);
+    else break;
+  }
+
+  const hits = found.splice(0, Math.min(settled, filter.limit));
   const more = found.length > 0 || p.server || scopes.some((s) => s.to >= floor(s));
   const encrypted = scopes.flatMap((s) => (s.lacking.length > 0 ? { conversation: s.id, ranges: s.lacking.map(rangeOf) } : []));
   return { hits, skipped: { ...skipped, encrypted }, ...(more && { cursor: p as unknown as SearchCursor }) };

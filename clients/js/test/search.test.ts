@@ -167,3 +167,34 @@ test("bad input and an aborted signal end a search before it is sent", async () 
   await assert.rejects(ann.c.search("a", { signal: AbortSignal.abort(new Error("enough")) }), /enough/);
   assert.equal(asked(ann), 0);
 });
+
+test("many chats come newest first, and an eager search returns what is settled", async () => {
+  const ann = await device("ann-order");
+  const secret = (await ann.c.createGroup("s", [], { encrypted: true })).id;
+  const want: string[] = [];
+  for (let i = 0; i < 12; i++) {
+    want.unshift("refund " + i);
+    await ann.say(i % 4 === 1 ? secret : (await ann.c.createGroup("ticket", [])).id, want[0]!);
+  }
+  assert.deepEqual((await pages(ann, "refund", { limit: 2 })).flat(), want);
+  assert.deepEqual((await pages(ann, "", { kinds: ["text"], limit: 5 })).flat(), want);
+
+  const onDevice = await pages(ann, "refund", { eager: true, deviceOnly: true });
+  assert.deepEqual([onDevice[0], onDevice.flat()], [["refund 11"], want]);
+
+  ann.outgoing = (q) => {
+    if (q.searchMessages) q.searchMessages.limit = 1; // as if the server ran out of budget
+  };
+  const eager = await pages(ann, "refund", { eager: true });
+  assert.deepEqual([eager[0], eager.flat()], [["refund 11"], want]);
+});
+
+test("on the device, an import does not hide the newer messages before it", async () => {
+  const ann = await device("ann-backfill");
+  const { id } = await ann.c.createGroup("g", []);
+  await ann.say(id, "word of today");
+  const imported = [2019, 2020].map((year) => ({ from: ann.user, at: `${year}-05-15T12:00:00Z`, text: `word of ${year}` }));
+  await parley.admin("POST", `conversations/${id}/messages`, { after: 2, messages: imported });
+  await holds(ann, id, 3);
+  assert.deepEqual(await found(ann, "word", { deviceOnly: true, limit: 1 }), ["word of today"]);
+});

@@ -7,7 +7,7 @@ import * as ranges from "../ranges.js";
 import type { MatchRange, SearchHit } from "../search-api.js";
 import type { MessageRecord, Span } from "../store.js";
 import { plainText } from "../text/formatting.js";
-import { messageView } from "../views.js";
+import { kindNumber, messageView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
@@ -23,7 +23,9 @@ const connectWait = 2_000;
 const probeMax = 50;
 
 /** A search, with the fields of `wire.SearchMessages`. */
-export interface Filter extends Omit<wire.SearchMessages, "conversation" | "cursor"> {
+export interface Filter extends Omit<wire.SearchMessages, "conversation" | "cursor" | "kinds"> {
+  /** Absent if the calling tab runs an older SDK. */
+  readonly kinds?: number[];
   readonly conversation: string;
 }
 
@@ -70,7 +72,8 @@ async function scopeOf(core: Core, { r }: Conv): Promise<Scope> {
   const keys = encrypted < r.last ? await layerCall(core, "decryptedRanges", r.id) : undefined;
   let lacking = ranges.missing(keys?.have ?? [], encrypted + 1, r.last);
   for (const known of core.o.encryption ? [r.hidden, r.held] : []) lacking = lacking.flatMap((span) => ranges.missing(known, ...span));
-  return { id: r.id, encrypted, stored: keys?.stored ?? [], lacking, to: r.last, newest: Infinity };
+  const newest = r.left || r.blocked || !r.active ? Infinity : r.active / 1000; // in those cases it is not the newest message's time
+  return { id: r.id, encrypted, stored: keys?.stored ?? [], lacking, to: r.last, newest };
 }
 
 /** Returns the messages from before encryption that may match, and that the device does not hold. */
@@ -120,6 +123,7 @@ async function ask(
 ): Promise<(Omit<wire.SearchPage, "hits"> & { hits: SearchHit[] }) | undefined> {
   const { core } = host;
   if (!(await isOnline(core))) return undefined;
+  if ((!f.query || f.kinds?.length) && !core.meta.features?.includes("sorted_search")) return undefined;
   const reply = await host.ask({ searchMessages: { ...f, conversation: fromHex(f.conversation), cursor } }).catch((e: ParleyError) => {
     if (!["network", "interrupted", "unsupported"].includes(e.code)) throw e;
   });
@@ -130,6 +134,8 @@ async function ask(
       hits: page.hits.flatMap(({ message: w, text, ranges: at }) => {
         const id = w ? toHex(w.conversation) : "";
         if (!w || w.seq >= encryptedFrom(core, id)) return [];
+        const v = core.conversations.get(id);
+        if (v) v.repliesFrom = Math.min(v.repliesFrom, w.seq); // as with replies, the app must hear of changes to what is not held
         w.reactions = w.reactions.filter((r) => !/^🔒\w{32}$/u.test(r.emoji)); // encrypted, on an older message
         return hitOf(
           core,
@@ -144,10 +150,17 @@ async function ask(
 
 const sentAt = (m: MessageRecord): number => m.imported ?? m.at;
 
+/** Returns whether a message passes the filters. */
+function admits(m: MessageRecord, f: Filter): boolean {
+  if (m.deleted || m.streaming || (f.sender && m.from !== f.sender) || (f.kind && m.kind !== f.kind)) return false;
+  if ((f.since && sentAt(m) < f.since) || (f.until && sentAt(m) >= f.until)) return false;
+  const { kinds = [] } = f;
+  if (kinds.length === 0 || kinds.includes(m.kind)) return true;
+  return m.kind !== wire.KIND_TEXT && !!messageView(m, "").attachments?.some((file) => kinds.includes(kindNumber(file.kind)));
+}
+
 /** Returns what a search looks at, with the text or the caption in the given form. */
-function searchedText(m: MessageRecord, f: Filter, form = (text: string) => text): string {
-  if (m.deleted || m.streaming || (f.sender && m.from !== f.sender) || (f.kind && m.kind !== f.kind)) return "";
-  if ((f.since && sentAt(m) < f.since) || (f.until && sentAt(m) >= f.until)) return "";
+function searchedText(m: MessageRecord, form = (text: string) => text): string {
   return m.kind === wire.KIND_TEXT
     ? form(m.text ?? "")
     : m.kind >= wire.KIND_IMAGE && m.kind <= wire.KIND_DOCUMENT && m.data
@@ -175,24 +188,26 @@ async function scan(
 
   // If the parser cannot be loaded, Markdown is still searched as it was written.
   const parser = all.some((m) => m.markdown) ? await import("../markdown.js").catch(() => undefined) : undefined;
-  const parts = partsOf(f.query);
+  const parts = f.query ? partsOf(f.query) : [];
   const out = { to: from - 1, newest: s.newest, hits: [] as SearchHit[], unreadable: [] as number[] };
   for (const m of all) {
     if (ranges.run(r.hidden, m.seq)) continue;
     if (m.unreadable === "history") out.unreadable.push(m.seq);
-    out.newest = sentAt(m) / 1000;
-    const shown = searchedText(m, f, m.markdown ? parser?.plainMarkdown : plainText);
-    const written = searchedText(m, f);
+    out.newest = m.at / 1000; // not the imported date: an import can follow newer messages
+    if (!admits(m, f)) continue;
+    const shown = searchedText(m, m.markdown ? parser?.plainMarkdown : plainText);
+    const written = searchedText(m);
     const [preferred, other] = m.markdown ? [shown, written] : [written, shown]; // as on the server
     let found = rangesOf(parts, preferred);
-    let text = found.length > 0 ? preferred : other;
+    const matches = () => found.length > 0 || parts.length === 0;
+    let text = matches() ? preferred : other;
     if (text !== preferred) found = rangesOf(parts, text);
-    const link = found.length === 0 && written && cardView(m)?.link;
+    const link = !matches() && written && cardView(m)?.link;
     if (link) {
       text = [written, link.title, link.description].filter(Boolean).join("\n");
       found = rangesOf(parts, text);
     }
-    if (found.length > 0 && out.hits.push(hitOf(core, m, text, found)) === f.limit) return { ...out, to: m.seq - 1 };
+    if (matches() && out.hits.push(hitOf(core, m, text, found)) === f.limit) return { ...out, to: m.seq - 1 };
   }
   return out;
 }

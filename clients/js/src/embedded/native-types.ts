@@ -193,9 +193,14 @@ export interface SearchCursor {
 }
 
 /** The filters of a search. */
-export interface SearchOptions extends Omit<Options, "cursor" | "signal"> {
+export interface SearchOptions extends Omit<Options, "cursor" | "signal" | "kinds" | "eager"> {
   /** From the previous result for the same query and options. */
   readonly cursor?: SearchCursor;
+  // These follow the released options, whose positions Kotlin callers can rely on.
+  /** Only messages that are of one of these kinds, or have such a file. With this or `kind`, the query may be empty. */
+  readonly kinds?: readonly api.Kind[];
+  /** Returns as soon as there are hits, so a result can be short before the end. */
+  readonly eager?: boolean;
 }
 
 /** A part of a text, in UTF-16 code units. */
