@@ -1,7 +1,8 @@
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { ActionButton } from "./ActionButton.tsx";
 import { path, useApi } from "./api.ts";
 import { deleteConversation } from "./changes.tsx";
+import { FindInConversation } from "./FindInConversation.tsx";
 import { kindOf, number, titleOf } from "./format.ts";
 import { Heading } from "./Heading.tsx";
 import { History } from "./History.tsx";
@@ -25,6 +26,12 @@ export function ConversationScreen({ id, around }: { id: string; around?: number
   const membersChanged = () => {
     setMemberChanges(memberChanges + 1);
     conversation.reload();
+  };
+  const [place, setPlace] = useState({ around, round: 0 });
+  const history = useRef<HTMLDivElement>(null);
+  const show = (seq: number) => {
+    setPlace((now) => ({ around: seq, round: now.round + 1 }));
+    history.current?.focus();
   };
   const title = conversation.data ? titleOf(conversation.data) : "Conversation";
   return (
@@ -97,12 +104,15 @@ export function ConversationScreen({ id, around }: { id: string; around?: number
         </div>
         <div>
           <h2>Messages</h2>
-          <History
-            key={memberChanges}
-            conversation={id}
-            around={around}
-            onBanned={conversation.data?.kind === "channel" ? banned : undefined}
-          />
+          {api.allows("read") && <FindInConversation id={id} show={show} />}
+          <div ref={history} class="history" tabIndex={-1}>
+            <History
+              key={`${memberChanges} ${place.round}`}
+              conversation={id}
+              around={place.around}
+              onBanned={conversation.data?.kind === "channel" ? banned : undefined}
+            />
+          </div>
         </div>
       </div>
     </>

@@ -7,7 +7,7 @@ import { useScan } from "./use-scan.ts";
 
 /** The reports about a user's messages, newest first. */
 export function UserReports({ name }: { name: string }) {
-  const scan = useScan<ReportPage>(path`/users/${name}/reports?limit=10`, (page) => page.reports.length === 0);
+  const scan = useScan<ReportPage>(path`/users/${name}/reports?limit=10`, (page) => page.reports.length);
   const empty = scan.more ? "No recent reports about them." : "No reports about them.";
   return (
     <>
