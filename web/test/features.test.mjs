@@ -194,7 +194,7 @@ test("clearing a chat empties it for this user only", async () => {
   assert.deepEqual([...ann.errors, ...bob.errors], []);
 });
 
-test("an encrypted group keeps its picture, and its gallery pages", longOnly, async () => {
+test("an encrypted group keeps its picture, and its gallery scrolls on", longOnly, async () => {
   await makeGroup(ann.page, "Secret", "bob");
   await setPicture(ann.page);
   await ann.page.getByRole("dialog").waitFor({ state: "detached" });
@@ -215,9 +215,8 @@ test("an encrypted group keeps its picture, and its gallery pages", longOnly, as
   await details(bob.page, "Media and files");
   const gallery = bob.page.getByRole("dialog", { name: "Media and files" });
   await loaded(gallery.locator("img:not(.blurred)"), 24);
-  await button(gallery, "Older").click();
-  await loaded(gallery.locator("img:not(.blurred)"), 3);
-  assert.ok(await button(gallery, "Older").isDisabled());
+  await gallery.getByRole("status").scrollIntoViewIfNeeded();
+  await loaded(gallery.locator("img:not(.blurred)"), 27);
   await button(gallery, "Close").click();
 });
 

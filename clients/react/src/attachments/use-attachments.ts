@@ -1,57 +1,98 @@
-import { useEffect, useState } from "react";
-import type { ConversationId, Message } from "@parleychat/client";
+import { useEffect, useRef, useState } from "react";
+import type { Client, ConversationId, Failure, Kind, Message, SearchCursor, SearchSkipped } from "@parleychat/client";
 import { amended } from "../base/amended.ts";
+import { followFound } from "../base/follow-found.ts";
+import { sentAt } from "../base/format.ts";
 import { fileKinds } from "../uploads/attached.ts";
 import { useLive } from "../state/live.ts";
 
+/** How many files the gallery adds at a time. */
+export const pageSize = 24;
 const readMax = 500; // the SDK's limit for one read
 
+/** Reads the next messages with attachments. */
+type Read = (signal: AbortSignal) => Promise<Found>;
+
 interface Found {
-  /** The messages with attachments, newest first. */
   readonly messages: readonly Message[];
-  /** The oldest sequence number that has been read. */
-  readonly from: number;
-  readonly complete: boolean;
+  readonly next: Read | undefined;
+  readonly skipped?: SearchSkipped;
 }
 
-/**
- * Reads a conversation backwards for its attachments, for as long as `wanted` asks for more. The server
- * has no index of them, and could have none for an encrypted conversation.
- */
-export function useAttachments(id: ConversationId, wanted: (found: Found) => boolean): Found & { status: "idle" | "reading" | "failed" } {
-  const { client } = useLive("connection");
-  const [found, setFound] = useState<Found>(() => ({ messages: [], from: (client.conversation(id)?.last ?? 0) + 1, complete: false }));
-  const [failed, setFailed] = useState(false);
-  const reading = !found.complete && wanted(found);
-  const online = client.connection.status === "online";
+function fromSearch(client: Client, id: ConversationId, kinds: readonly Kind[], archive: boolean, cursor?: SearchCursor): Read {
+  return async (signal) => {
+    if (!client.supports("sorted_search")) return fromHistory(client, id)(signal);
+    try {
+      const page = await client.search("", { conversation: id, kinds, archive, cursor, signal, limit: pageSize, eager: true });
+      const next = page.cursor && fromSearch(client, id, kinds, archive, page.cursor);
+      return { messages: page.hits.map((hit) => hit.message), next, skipped: page.skipped };
+    } catch (e) {
+      if ((e as Failure).code !== "bad_request") throw e;
+      return fromHistory(client, id)(signal); // an older gateway or tab has dropped the kinds
+    }
+  };
+}
 
-  useEffect(
-    () =>
-      client.on("amended", (e) => {
-        if (e.id === id) setFound((now) => ({ ...now, messages: amended(now.messages, e.items) }));
-      }),
-    [client, id],
-  );
+/** For a server that cannot search by kind. */
+function fromHistory(client: Client, id: ConversationId, before = (client.conversation(id)?.last ?? 0) + 1): Read {
+  return async () => {
+    const page = await client.history(id, { before, limit: readMax });
+    if (page.partial && page.from >= before) throw new Error("the device is offline, and holds no older messages");
+    return {
+      messages: page.items.filter((i): i is Message => i.type === "message" && !i.deleted && fileKinds.has(i.kind)),
+      next: page.before ? fromHistory(client, id, page.from) : undefined,
+    };
+  };
+}
+
+const merged = (...all: Message[]) =>
+  [...new Map(all.map((m) => [m.seq, m])).values()].sort((a, b) => sentAt(b) - sentAt(a) || b.seq - a.seq);
+
+/** Finds a conversation's messages with files of some kinds, newest first, for as long as `wanted` asks for more. */
+export function useAttachments(id: ConversationId, kinds: readonly Kind[], wanted: (messages: readonly Message[]) => boolean) {
+  const { client } = useLive("connection");
+  const [found, setFound] = useState<Found>(() => ({ messages: [], next: fromSearch(client, id, kinds, false) }));
+  const [failed, setFailed] = useState(false);
+  const { messages, next, skipped } = found;
+  const reading = !!next && !failed && wanted(messages);
+  const online = client.connection.status === "online";
+  const restart = (archive: boolean) => setFound((now) => ({ messages: now.messages, next: fromSearch(client, id, kinds, archive) }));
+  const retry = () => {
+    setFailed(false);
+    if (skipped?.offline || skipped?.unavailable) restart(false);
+  };
+
+  const shown = useRef(messages);
+  shown.current = messages;
+  useEffect(() => {
+    const current = () => shown.current;
+    return followFound(client, current, (changed, items) => {
+      if (changed === id) setFound((now) => ({ ...now, messages: amended(now.messages, items) }));
+    });
+  }, [client, id]);
+
+  useEffect(() => {
+    if (online) retry();
+  }, [online]);
 
   useEffect(() => {
     if (!reading) return;
-    let stale = false;
-    setFailed(false);
-    client.history(id, { before: found.from, limit: readMax }).then(
-      (page) => {
-        if (stale) return;
-        if (page.partial && page.from >= found.from) return setFailed(true);
-        const more = page.items.filter((i): i is Message => i.type === "message" && !i.deleted && fileKinds.has(i.kind)).reverse();
-        setFound((now) => ({ messages: [...now.messages, ...more], from: page.from, complete: !page.before }));
-      },
-      () => {
-        if (!stale) setFailed(true);
-      },
+    const stop = new AbortController();
+    next(stop.signal).then(
+      (page) => stop.signal.aborted || setFound((now) => ({ ...page, messages: merged(...now.messages, ...page.messages) })),
+      () => stop.signal.aborted || setFailed(true),
     );
-    return () => {
-      stale = true;
-    };
-  }, [client, id, reading, found.from, online]);
+    return () => stop.abort();
+  }, [reading, next]);
 
-  return { ...found, status: !reading ? "idle" : failed ? "failed" : "reading" };
+  return {
+    messages,
+    reading,
+    ended: !next,
+    lacksEncrypted: !!skipped?.encrypted.length,
+    /** Set if some messages could not be read. */
+    retry: failed || skipped?.offline || skipped?.unavailable ? retry : undefined,
+    /** Set at the end, if the server's archive has older messages. */
+    readArchive: !next && skipped?.archive ? () => restart(true) : undefined,
+  };
 }

@@ -10,8 +10,10 @@ import { useLive, type Live } from "../state/live.ts";
 import { WithLock } from "../ui/Lock.tsx";
 import { explain } from "../ui/Toasts.tsx";
 import { useSearch } from "../search/use-search.ts";
+import { kindTitle } from "../text/summary.ts";
 import { Part } from "../ui/parts.tsx";
 import { PersonHit, useFoundPeople } from "./PersonHit.tsx";
+import { optionsOf, SearchFilters, type Filters } from "./SearchFilters.tsx";
 import type { UseConversationsOptions } from "./use-conversations.ts";
 
 /** How much of a text is shown before its first match, and in all, in UTF-16 code units. */
@@ -34,7 +36,10 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
   const live = useLive("people", "list", "connection");
   const [deviceOnly, setDeviceOnly] = useState(kept.get(deviceOnlyKey) === "1");
   const [archive, setArchive] = useState(false);
-  const { hits: all, skipped, loading: busy, error, loadMore: more } = useSearch(query, { conversation, deviceOnly, archive });
+  const [filters, setFilters] = useState<Filters>();
+  const narrowed = optionsOf(filters ?? {}, !query.trim() && live.client.supports("sorted_search"));
+  const filtered = Object.values(narrowed).some(Boolean);
+  const { hits: all, skipped, loading: busy, error, loadMore: more } = useSearch(query, { ...narrowed, conversation, deviceOnly, archive });
   const hits = all.filter((hit) => {
     const c = live.client.conversation(hit.conversation);
     return c && !c.left && (!filter || !!conversation || filter(c));
@@ -59,6 +64,7 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
           </ul>
         </>
       )}
+      <SearchFilters filters={filters} set={setFilters} conversation={conversation} hits={hits} />
       {hits.length > 0 && <h2>{t("Messages")}</h2>}
       <ul aria-busy={busy}>
         {hits.map((hit) => (
@@ -68,11 +74,11 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
       <div className="empty" role="status">
         {busy && <span className="spinner" role="img" aria-label={t("Searching")} />}
         {showError && <p className="error-text">{explain(error, refusals())}</p>}
-        {skipped && !busy && !more && hits.length === 0 && !foundOthers && (
+        {skipped && !busy && !more && hits.length === 0 && (filtered || !foundOthers) && (
           <Part part="Empty" kind="results">
             <Icon name="search" />
             <h2>{t("No results")}</h2>
-            <p>{rich("Nothing matches “{query}”.", { query: <bdi>{query}</bdi> })}</p>
+            <p>{filtered ? t("No messages match these filters.") : rich("Nothing matches “{query}”.", { query: <bdi>{query}</bdi> })}</p>
           </Part>
         )}
         {skipped && !deviceOnly && gaps(skipped).map((text) => <p key={text}>{text}</p>)}
@@ -132,7 +138,7 @@ function Hit({ found, query, live, jump }: { found: SearchHit; query: string; li
                   <bdi>{live.name(hit.message.from)}</bdi>:{" "}
                 </>
               )}
-              <bdi>{excerpt(hit)}</bdi>
+              <bdi>{hit.text ? excerpt(hit) : kindTitle(hit.message.kind)}</bdi>
             </span>
           </span>
         </Part>
@@ -147,7 +153,7 @@ function withoutMarkers(hit: SearchHit, query: string): SearchHit {
   if (hit.message.markdown || !written || !hit.text.startsWith(written)) return hit;
   const text = plainText(written) + hit.text.slice(written.length);
   const ranges = text === hit.text ? [] : matchRanges(query, text);
-  return ranges.length > 0 ? { ...hit, text, ranges } : hit;
+  return ranges.length > 0 || !query.trim() ? { ...hit, text, ranges } : hit;
 }
 
 /** excerpt is the text from shortly before the first match, with the matches marked. */

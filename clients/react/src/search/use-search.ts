@@ -1,5 +1,6 @@
-import { useEffect, useState } from "react";
-import type { Failure, SearchHit, SearchResult } from "@parleychat/client";
+import { useEffect, useRef, useState } from "react";
+import type { Failure, SearchHit, SearchOptions, SearchResult } from "@parleychat/client";
+import { followFound } from "../base/follow-found.ts";
 import { useProvided } from "../state/live.ts";
 import { useConversationId } from "../state/use-conversation-id.ts";
 
@@ -7,7 +8,7 @@ const debounce = 250; // milliseconds
 const pageSize = 30;
 
 /** The options of `useSearch`. */
-export interface UseSearchOptions {
+export interface UseSearchOptions extends Pick<SearchOptions, "sender" | "kinds" | "since" | "until"> {
   /** Searches only this conversation. */
   readonly conversation?: string | undefined;
   /** Searches only what this device holds, and sends nothing to the server. */
@@ -29,8 +30,13 @@ export interface SearchState {
 
 const idle: SearchState = { hits: [], loading: false };
 
-/** Searches messages once the user pauses typing. It drops the hits that are later edited, deleted or expired. */
-export function useSearch(text: string, { conversation: reference, deviceOnly, archive }: UseSearchOptions = {}): SearchState {
+/**
+ * Searches messages once the user pauses typing, and adds hits as they are found, newest first.
+ * It drops the hits that are later edited, deleted or expired.
+ */
+export function useSearch(text: string, options: UseSearchOptions = {}): SearchState {
+  const { conversation: reference, deviceOnly, archive, sender, kinds, since, until } = options;
+  const filters = { deviceOnly, archive, sender, kinds, since, until };
   const client = useProvided("connection")?.client;
   const { id, pending } = useConversationId(reference);
   const conversation = id || reference;
@@ -40,23 +46,26 @@ export function useSearch(text: string, { conversation: reference, deviceOnly, a
   const online = client?.connection.status === "online";
 
   useEffect(() => {
-    setSearch({ ...idle, loading: query !== "" && (pending || !unresolved) });
-    if (!query || !client || unresolved) return;
+    const asked = query !== "" || !!kinds?.length;
+    setSearch({ ...idle, loading: asked && (pending || !unresolved) });
+    if (!asked || !client || unresolved) return;
     const stop = new AbortController();
-    async function load(cursor?: SearchResult["cursor"]): Promise<void> {
+    async function load(cursor?: SearchResult["cursor"], limit = pageSize): Promise<void> {
       setSearch(({ hits }) => ({ hits, loading: true }));
       try {
         const page = await client!.search(query, {
-          deviceOnly,
-          archive,
-          limit: pageSize,
+          ...filters,
+          limit,
+          eager: true,
           signal: stop.signal,
           ...(conversation && { conversation }),
           ...(cursor && { cursor }),
         });
-        const more = page.cursor && { loadMore: () => void load(page.cursor) };
-        if (!stop.signal.aborted)
-          setSearch(({ hits }) => ({ hits: [...hits, ...page.hits], skipped: page.skipped, loading: false, ...more }));
+        if (stop.signal.aborted) return;
+        const loading = !!page.cursor && page.hits.length < limit;
+        const more = page.cursor && !loading && { loadMore: () => void load(page.cursor) };
+        setSearch(({ hits }) => ({ hits: [...hits, ...page.hits], skipped: page.skipped, loading, ...more }));
+        if (loading) await load(page.cursor, limit - page.hits.length);
       } catch (e) {
         if (!stop.signal.aborted)
           setSearch(({ hits }) => ({ hits, loading: false, error: e as Failure, loadMore: () => void load(cursor) }));
@@ -67,22 +76,24 @@ export function useSearch(text: string, { conversation: reference, deviceOnly, a
       stop.abort();
       clearTimeout(timer);
     };
-  }, [client, query, conversation, pending, deviceOnly, archive, online]);
+  }, [client, query, conversation, pending, JSON.stringify(filters), online]);
 
-  useEffect(
-    () =>
-      client?.on("amended", ({ id, items }) => {
-        const outdated = ({ conversation, message: m }: SearchHit) =>
-          conversation === id &&
-          items.some((i) =>
-            i.type === "message"
-              ? i.seq === m.seq && (i.deleted || i.editedAt?.getTime() !== m.editedAt?.getTime())
-              : i.from <= m.seq && m.seq <= i.to,
-          );
-        setSearch((s) => (s.hits.some(outdated) ? { ...s, hits: s.hits.filter((hit) => !outdated(hit)) } : s));
-      }),
-    [client],
-  );
+  const shown = useRef(search.hits);
+  shown.current = search.hits;
+  useEffect(() => {
+    if (!client) return;
+    const messages = () => shown.current.map((hit) => hit.message);
+    return followFound(client, messages, (id, items) => {
+      const outdated = ({ conversation, message: m }: SearchHit) =>
+        conversation === id &&
+        items.some((i) =>
+          i.type === "message"
+            ? i.seq === m.seq && (i.deleted || i.editedAt?.getTime() !== m.editedAt?.getTime())
+            : i.from <= m.seq && m.seq <= i.to,
+        );
+      setSearch((s) => (s.hits.some(outdated) ? { ...s, hits: s.hits.filter((hit) => !outdated(hit)) } : s));
+    });
+  }, [client]);
 
   return search;
 }
