@@ -30,6 +30,7 @@ type importInput struct {
 		After    *uint64    `json:"after,omitempty" doc:"Store the messages only if the conversation has no imported message after this sequence number. Otherwise the request fails with already_exists."`
 		Partial  bool       `json:"partial,omitempty" doc:"Report an unknown author or an invalid message in that message's outcome and store the others, instead of failing the request."`
 		Quiet    bool       `json:"quiet,omitempty" doc:"Do not push the messages, and mark them as read for members who had nothing unread."`
+		Silent   bool       `json:"silent,omitempty" doc:"Send no notifications. Without quiet, the messages still count as unread."`
 	}
 }
 
@@ -70,7 +71,7 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 				return nil, unknown
 			}
 		}
-		l.draft.Conversation, l.imported = c, true
+		l.draft.Conversation, l.draft.Silent, l.imported = c, in.Body.Silent, true
 	}
 	if unknown != nil {
 		return a.firstImport(ctx, in.Key, all, unknown)

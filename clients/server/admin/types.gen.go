@@ -893,6 +893,8 @@ type ImportMessagesRequest struct {
 	Partial bool `json:"partial,omitzero"`
 	// Do not push the messages, and mark them as read for members who had nothing unread.
 	Quiet bool `json:"quiet,omitzero"`
+	// Send no notifications. Without quiet, the messages still count as unread.
+	Silent bool `json:"silent,omitzero"`
 	// Makes a later call a repeat of this one. The default is a new key.
 	IdempotencyKey string `json:"-"`
 }

@@ -720,6 +720,8 @@ export interface ImportMessagesRequest {
   partial?: boolean;
   /** Do not push the messages, and mark them as read for members who had nothing unread. */
   quiet?: boolean;
+  /** Send no notifications. Without quiet, the messages still count as unread. */
+  silent?: boolean;
 }
 
 export interface EditAnyMessageRequest {

@@ -646,6 +646,7 @@ class Operations(Transport):
         messages: list[t.Imported],
         partial: bool | None = None,
         quiet: bool | None = None,
+        silent: bool | None = None,
         skip_unknown_mentions: bool | None = None,
         idempotency_key: str | None = None,
     ) -> t.Outcomes:
@@ -658,6 +659,7 @@ class Operations(Transport):
         :param partial: Report an unknown author or an invalid message in that message's outcome and store the others, instead
         of failing the request.
         :param quiet: Do not push the messages, and mark them as read for members who had nothing unread.
+        :param silent: Send no notifications. Without quiet, the messages still count as unread.
         :param skip_unknown_mentions: Store a message without its mentions of unknown users.
         """
         return cast(
@@ -668,7 +670,7 @@ class Operations(Transport):
                     "POST",
                     path("/v1/admin/conversations/{conversation}/messages", conversation=conversation),
                     "keyed",
-                    body={"after": after, "messages": messages, "partial": partial, "quiet": quiet},
+                    body={"after": after, "messages": messages, "partial": partial, "quiet": quiet, "silent": silent},
                     query={"skip_unknown_mentions": skip_unknown_mentions},
                     kinds={"skip_unknown_mentions": "boolean"},
                     key=idempotency_key,
