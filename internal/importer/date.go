@@ -53,8 +53,8 @@ func number(digits string) int {
 	return n
 }
 
-// parse returns the instant in UTC, truncated to the microseconds that the server stores.
-func (d Dates) parse(text string) (time.Time, error) {
+// Parse returns the instant in UTC, truncated to the microseconds that the server stores.
+func (d Dates) Parse(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
 		text = strings.Join(strings.Fields(text), " ")

@@ -50,7 +50,7 @@ func TestDateSpellings(t *testing.T) {
 		{Dates{}, "zero time", []string{"0001-01-01T00:00:00Z"}},
 	} {
 		for _, text := range c.texts {
-			at, err := c.dates.parse(text)
+			at, err := c.dates.Parse(text)
 			got := at.Format(time.RFC3339Nano)
 			if err != nil {
 				got = strings.ReplaceAll(err.Error(), noon, "")

@@ -9,4 +9,6 @@
 // from any machine. Each batch is conditional on nothing else having been imported since the
 // previous one, which makes retries and concurrent runs safe. Everything that grows with the
 // input is kept on disk.
+//
+// Package migrate, which interleaves messages with other changes, uses the parts: Objects, ParseMessage, Matcher and BatchSize.
 package importer

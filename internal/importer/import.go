@@ -37,8 +37,8 @@ type Result struct {
 	Rejected uint64
 }
 
-// record is an imported message as the server lists it.
-type record struct {
+// Record is an imported message as the server lists it.
+type Record struct {
 	Seq     uint64
 	From    string
 	At      time.Time
@@ -109,7 +109,7 @@ func (o *Options) listRecords(ctx context.Context, x *index) (uint64, error) {
 	for after := uint64(0); ; {
 		var page struct {
 			To, Last uint64
-			Messages []record
+			Messages []Record
 		}
 		if err := o.call(ctx, http.MethodGet, fmt.Sprint("/imports?after=", after), nil, &page); err != nil {
 			return 0, err

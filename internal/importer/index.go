@@ -29,6 +29,7 @@ const (
 	tableClaimed = 'c' // sequence → position
 	tableMatches = 'm' // position → how it matched, if not by content
 	tableIDs     = 'i' // the file's ID → position
+	tableRoots   = 't' // position of a reply in a thread → position of the root
 )
 
 // The values of tableMatches.
@@ -52,9 +53,10 @@ func originOf(from string, at time.Time) []byte {
 // index is a temporary on-disk database that maps the messages of the input, by position, to
 // those of the conversation. Its first failure is kept in err; later results are void.
 type index struct {
-	db   *pebble.DB
-	seqs *os.File // the sequence of each position, 8 bytes each; the most frequent lookup
-	err  error
+	db     *pebble.DB
+	prefix []byte   // of all keys, if the database is shared
+	seqs   *os.File // the sequence of each position, 8 bytes each; the most frequent lookup
+	err    error
 
 	records uint64 // imported messages in the conversation
 	matched uint64 // those that belong to a position
@@ -68,16 +70,21 @@ type silentLogger struct{ pebble.Logger }
 // Infof drops Pebble's progress messages.
 func (silentLogger) Infof(string, ...any) {}
 
+// OpenScratch creates a database for temporary data in a directory.
+func OpenScratch(dir string) (*pebble.DB, error) {
+	return pebble.Open(filepath.Join(dir, "index"), &pebble.Options{
+		DisableWAL:   true,
+		MemTableSize: 8 << 20,
+		Logger:       silentLogger{pebble.DefaultLogger},
+	})
+}
+
 func openIndex(dir string) (*index, error) {
 	seqs, err := os.CreateTemp(dir, "sequences-")
 	if err != nil {
 		return nil, err
 	}
-	db, err := pebble.Open(filepath.Join(dir, "index"), &pebble.Options{
-		DisableWAL:   true,
-		MemTableSize: 8 << 20,
-		Logger:       silentLogger{pebble.DefaultLogger},
-	})
+	db, err := OpenScratch(dir)
 	if err != nil {
 		return nil, errors.Join(err, seqs.Close())
 	}
@@ -97,9 +104,11 @@ func editedKey(origin []byte, seq uint64) []byte {
 // lastNumber is the number at the end of a key.
 func lastNumber(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
 
+func (x *index) prefixed(key ...byte) []byte { return slices.Concat(x.prefix, key) }
+
 func (x *index) set(key, value []byte) {
 	if x.err == nil {
-		x.err = x.db.Set(key, value, pebble.NoSync)
+		x.err = x.db.Set(x.prefixed(key...), value, pebble.NoSync)
 	}
 }
 
@@ -108,7 +117,7 @@ func (x *index) get(key []byte) uint64 {
 	if x.err != nil {
 		return 0
 	}
-	value, closer, err := x.db.Get(key)
+	value, closer, err := x.db.Get(x.prefixed(key...))
 	if err != nil {
 		if !errors.Is(err, pebble.ErrNotFound) {
 			x.err = err
@@ -125,7 +134,7 @@ func (x *index) scan(table byte, f func(*pebble.Iterator)) {
 	if x.err != nil {
 		return
 	}
-	it, err := x.db.NewIter(&pebble.IterOptions{LowerBound: []byte{table}, UpperBound: []byte{table + 1}})
+	it, err := x.db.NewIter(&pebble.IterOptions{LowerBound: x.prefixed(table), UpperBound: x.prefixed(table + 1)})
 	if err == nil {
 		f(it)
 		err = it.Close()
@@ -140,12 +149,19 @@ func (x *index) addID(id string, position uint64) {
 // positionOf is the position of the latest message with an ID, or 0.
 func (x *index) positionOf(id string) uint64 { return x.get(append([]byte{tableIDs}, id...)) }
 
+// joinThread returns the root for a reply to parent, which can be a reply itself.
+func (x *index) joinThread(position, parent uint64) (root uint64) {
+	root = cmp.Or(x.get(numberKey(tableRoots, parent)), parent)
+	x.set(numberKey(tableRoots, position), uint64Bytes(root))
+	return root
+}
+
 func (x *index) addLine(position uint64, origin, sum []byte) {
 	x.set(slices.Concat([]byte{tableLines}, origin, sum, uint64Bytes(position)), nil)
 	x.set(numberKey(tableOrigins, position), origin)
 }
 
-func (x *index) addRecord(r *record) {
+func (x *index) addRecord(r *Record) {
 	x.records++
 	origin := originOf(r.From, r.At)
 	switch {
@@ -221,11 +237,11 @@ func (x *index) claim(position, seq uint64) {
 // join pairs a table of unmatched lines with the unclaimed messages of another table whose keys
 // agree in the first width bytes. It is a merge join.
 func (x *index) join(lines, messages byte, width int) {
-	fresh := x.matched == 0
+	fresh, start := x.matched == 0, len(x.prefix)+1
 	x.scan(lines, func(line *pebble.Iterator) {
 		x.scan(messages, func(stored *pebble.Iterator) {
 			for more := stored.First() && line.First(); more; {
-				order := bytes.Compare(line.Key()[1:1+width], stored.Key()[1:1+width])
+				order := bytes.Compare(line.Key()[start:start+width], stored.Key()[start:start+width])
 				switch seq := lastNumber(stored.Key()); {
 				case order < 0:
 					more = line.Next()
@@ -254,7 +270,7 @@ func (x *index) align(forward bool) {
 			for more := start(line); more; more = step(line) {
 				position := lastNumber(line.Key())
 				seq := x.seqOf(position)
-				if seq == 0 && neighbour != 0 && stored.SeekGE(numberKey(tableRecords, neighbour)) && step(stored) {
+				if seq == 0 && neighbour != 0 && stored.SeekGE(x.prefixed(numberKey(tableRecords, neighbour)...)) && step(stored) {
 					next := lastNumber(stored.Key())
 					if bytes.HasPrefix(line.Value(), stored.Value()) && !x.claimed(next) {
 						seq = next

@@ -17,7 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/importer/digest"
 )
 
-// draft is a message as the REST API takes it, without reply_to.
+// draft is a message as the REST API takes it, without reply_to and its thread.
 type draft struct {
 	From      string          `json:"from"`
 	At        time.Time       `json:"at"`
@@ -28,14 +28,19 @@ type draft struct {
 	Mentions  []string        `json:"mentions,omitempty"`
 	Media     []string        `json:"media,omitempty"`
 	Metadata  json.RawMessage `json:"metadata,omitempty"`
+	Card      json.RawMessage `json:"card,omitempty"`
+	Markdown  bool            `json:"markdown,omitempty"`
 }
 
-// message is a parsed object of the input.
-type message struct {
+// Message is a parsed object of the input.
+type Message struct {
 	draft
-	id, replyTo string
-	hasText     bool     // "text" is present, even if it is empty
-	unknown     []string // fields that are not imported
+	ID, ReplyTo, Thread string
+	ThreadOnly          bool
+	Unknown             []string // fields that are not imported
+
+	hasText bool // "text" is present, even if it is empty, or "files" replaces it
+	extra   map[string]any
 }
 
 // digest matches the digest in the server's list of imported messages.
@@ -52,24 +57,14 @@ var (
 	escapePattern = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\.`)
 )
 
-// parseMessage parses the object that starts on a line. Its error names the line.
-func parseMessage(object []byte, line int, dates Dates) (*message, error) {
-	for at := 0; at < len(object); {
-		r, size := utf8.DecodeRune(object[at:])
-		if r == utf8.RuneError && size == 1 {
-			return nil, fmt.Errorf("line %d: byte 0x%02X is not UTF-8; pass the file's encoding, for example --encoding windows-1252",
-				lineAt(object, at, line), object[at])
-		}
-		at += size
-	}
+// ParseMessage parses the object that starts on a line. Its error names the line.
+// The fields that extra names are decoded into its values.
+func ParseMessage(object []byte, line int, dates Dates, extra map[string]any) (*Message, error) {
 	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(object, &fields); err != nil {
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			line = lineAt(object, int(syntax.Offset), line)
-		}
-		return nil, fmt.Errorf("line %d: invalid JSON: %w", line, err)
+	if err := Unmarshal(object, line, &fields); err != nil {
+		return nil, err
 	}
-	m := &message{}
+	m := &Message{extra: extra}
 	if err := m.setAll(fields, dates); err != nil {
 		return nil, fmt.Errorf("line %d: %w", line, err)
 	}
@@ -80,11 +75,18 @@ func lineAt(object []byte, offset, first int) int {
 	return first + bytes.Count(object[:min(offset, len(object))], []byte("\n"))
 }
 
-func (m *message) setAll(fields map[string]json.RawMessage, dates Dates) error {
+func (m *Message) setAll(fields map[string]json.RawMessage, dates Dates) error {
 	var seen []string
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		value, field := fields[name], strings.ToLower(name)
 		if string(value) == "null" {
+			continue
+		}
+		if into := m.extra[field]; into != nil {
+			if err := json.Unmarshal(value, into); err != nil { // without an excerpt, because a file's URL can hold a token
+				return fmt.Errorf("%q: %w", name, explainJSON(err))
+			}
+			m.hasText = m.hasText || field == "files"
 			continue
 		}
 		known, err := m.set(field, value, dates)
@@ -92,7 +94,7 @@ func (m *message) setAll(fields map[string]json.RawMessage, dates Dates) error {
 		case err != nil:
 			return fmt.Errorf("%q is %s: %w", name, excerpt(value), err)
 		case !known:
-			m.unknown = append(m.unknown, name)
+			m.Unknown = append(m.Unknown, name)
 		case slices.Contains(seen, field):
 			return fmt.Errorf("%q appears twice", field)
 		default:
@@ -111,19 +113,19 @@ func excerpt(value []byte) string {
 	return text
 }
 
-func (m *message) set(field string, value json.RawMessage, dates Dates) (known bool, err error) {
+func (m *Message) set(field string, value json.RawMessage, dates Dates) (known bool, err error) {
 	switch field {
 	case "from":
-		m.From, err = scalar(value)
+		m.From, err = Scalar(value)
 	case "id":
-		m.id, err = scalar(value)
+		m.ID, err = Scalar(value)
 	case "reply_to":
-		m.replyTo, err = scalar(value)
+		m.ReplyTo, err = Scalar(value)
 	case "at":
 		var text string
-		text, err = scalar(value)
+		text, err = Scalar(value)
 		if err == nil {
-			m.At, err = dates.parse(text)
+			m.At, err = dates.Parse(text)
 		}
 	case "text":
 		m.hasText, err = true, decode(value, &m.Text, "a string")
@@ -142,14 +144,32 @@ func (m *message) set(field string, value json.RawMessage, dates Dates) (known b
 	case "metadata":
 		m.Metadata, err = value, decode(value, &struct{}{}, "an object")
 	default:
-		return false, nil
+		return m.setIfValid(field, value), nil
 	}
 	return true, err
 }
 
-// scalar returns a JSON string, or a number as it is written. It drops the ".0" that tools
+// setIfValid sets the fields that 0.5.0 ignored. A value of another type is still ignored.
+func (m *Message) setIfValid(field string, value json.RawMessage) (known bool) {
+	var err error
+	switch {
+	case field == "thread":
+		m.Thread, err = Scalar(value)
+	case field == "thread_only":
+		err = json.Unmarshal(value, &m.ThreadOnly)
+	case field == "markdown":
+		err = json.Unmarshal(value, &m.Markdown)
+	case field == "card" && value[0] == '{':
+		m.Card = value
+	default:
+		return false
+	}
+	return err == nil
+}
+
+// Scalar returns a JSON string, or a number as it is written. It drops the ".0" that tools
 // such as pandas add to whole numbers.
-func scalar(value json.RawMessage) (text string, err error) {
+func Scalar(value json.RawMessage) (text string, err error) {
 	if value[0] == '-' || (value[0] >= '0' && value[0] <= '9') {
 		return strings.TrimSuffix(string(value), ".0"), nil
 	}
@@ -173,10 +193,10 @@ func decode(value json.RawMessage, into any, expected string) error {
 }
 
 // validate also checks the limits for which the server would reject a whole batch.
-func (m *message) validate() error {
+func (m *Message) validate() error {
 	isText := m.Kind == "" || m.Kind == "text"
 	switch {
-	case m.From == "" && slices.Contains(m.unknown, "messages"):
+	case m.From == "" && slices.Contains(m.Unknown, "messages"):
 		return errors.New(`the messages are wrapped in an object; extract them, for example with jq -c '.messages[]'`)
 	case m.From == "":
 		return errors.New(`"from" is missing or empty`)
@@ -186,7 +206,7 @@ func (m *message) validate() error {
 		return errors.New(`"at" is missing`)
 	case isText && len(m.Data) > 0:
 		return errors.New(`a text message must not have "data"; set "kind"`)
-	case isText && !m.hasText && len(m.Media) == 0:
+	case isText && !m.hasText && len(m.Media) == 0 && m.Card == nil:
 		return errors.New(`"text" is missing`)
 	case !isText && m.Text != "":
 		return fmt.Errorf(`a message of kind %s must not have "text"; use "data"`, m.Kind)

@@ -21,6 +21,9 @@ type entry struct {
 	Target uint64 // position of the message that reply_to names by ID, or 0
 
 	Missing string // the ID in reply_to, if no earlier message has it
+
+	Root       uint64 // position of the thread's root, or 0
+	ThreadOnly bool
 }
 
 // Limits on what the first phase reports.
@@ -80,24 +83,32 @@ func (p *parser) run(in io.Reader, spool io.Writer) error {
 
 func (p *parser) add(object []byte, line int) (*entry, error) {
 	p.count++
-	m, err := parseMessage(object, line, p.Dates)
+	m, err := ParseMessage(object, line, p.Dates, nil)
 	if err != nil {
 		return nil, err
 	}
 	e := &entry{Line: line, From: m.From}
-	p.hasIDs = p.hasIDs || m.id != ""
+	p.hasIDs = p.hasIDs || m.ID != ""
 	err = p.resolveReply(m, e)
-	if m.id != "" {
-		p.index.addID(m.id, p.count)
+	if m.Thread != "" && m.Thread != m.ID {
+		e.Root, e.ThreadOnly = p.index.positionOf(m.Thread), m.ThreadOnly
+		if e.Root == 0 {
+			p.warn(line, `ignoring a "thread" that is not the "id" of an earlier message`)
+		} else {
+			e.Root = p.index.joinThread(p.count, e.Root)
+		}
+	}
+	if m.ID != "" {
+		p.index.addID(m.ID, p.count)
 		p.warn(line, `"id" is not stored; "reply_to" is read as the "id" of an earlier message`)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("line %d: %w", line, err)
 	}
-	for _, name := range m.unknown {
+	for _, name := range m.Unknown {
 		p.warn(line, fmt.Sprintf("ignoring the unknown field %.60q", name))
 	}
-	if m.Text == "" && len(m.Data) == 0 && len(m.Media) == 0 {
+	if m.Text == "" && len(m.Data) == 0 && len(m.Media) == 0 && m.Card == nil {
 		p.warn(line, "the message is empty")
 	}
 	if m.At.Before(p.latest) {
@@ -114,18 +125,18 @@ func (p *parser) add(object []byte, line int) (*entry, error) {
 	return e, err
 }
 
-func (p *parser) resolveReply(m *message, e *entry) (err error) {
+func (p *parser) resolveReply(m *Message, e *entry) (err error) {
 	switch {
-	case m.replyTo == "":
+	case m.ReplyTo == "":
 	case p.hasIDs:
-		e.Target = p.index.positionOf(m.replyTo)
-		if e.Target == 0 && m.replyTo != "0" {
-			e.Missing = m.replyTo
+		e.Target = p.index.positionOf(m.ReplyTo)
+		if e.Target == 0 && m.ReplyTo != "0" {
+			e.Missing = m.ReplyTo
 		}
 	default:
-		e.Seq, err = strconv.ParseUint(m.replyTo, 10, 64)
+		e.Seq, err = strconv.ParseUint(m.ReplyTo, 10, 64)
 		if err != nil {
-			return fmt.Errorf(`"reply_to" is %.60q: expected a sequence number, because the messages have no "id"`, m.replyTo)
+			return fmt.Errorf(`"reply_to" is %.60q: expected a sequence number, because the messages have no "id"`, m.ReplyTo)
 		}
 	}
 	return nil

@@ -18,10 +18,26 @@ import (
 
 // Limits of one batch, within the server's limits for a request.
 const (
-	batchMax       = 1000
-	batchBytesMax  = 512 << 10
-	batchValuesMax = 19_000
+	batchMax        = 1000
+	batchBytesMax   = 512 << 10
+	batchValuesMax  = 19_000
+	batchRepliesMax = 100 // in threads; each is a write of its own
 )
+
+// BatchSize keeps an import request within the server's limits. The zero value is an empty request.
+type BatchSize struct{ messages, bytes, values, replies int }
+
+// Add counts the JSON of a message, and reports whether it fits.
+func (b *BatchSize) Add(message []byte, inThread bool) (fits bool) {
+	// This overestimates the number of JSON values. The references to other messages and the separator add four.
+	values := 4 + bytes.Count(message, []byte(",")) + bytes.Count(message, []byte("{")) + bytes.Count(message, []byte("["))
+	fits = b.messages < batchMax && b.bytes+len(message) <= batchBytesMax && b.values+values <= batchValuesMax && b.replies < batchRepliesMax
+	b.messages, b.bytes, b.values = b.messages+1, b.bytes+len(message), b.values+values
+	if inThread {
+		b.replies++
+	}
+	return fits
+}
 
 // sender is the last phase of an import.
 type sender struct {
@@ -34,9 +50,9 @@ type sender struct {
 
 	shifted bool // a rerun would detect another base
 
-	batch         []json.RawMessage
-	pending       []pending // one for each of batch
-	bytes, values int       // in batch
+	batch   []json.RawMessage
+	pending []pending // one for each of batch
+	size    BatchSize
 }
 
 type pending struct {
@@ -98,14 +114,13 @@ func (s *sender) add(ctx context.Context, position uint64, e *entry) error {
 			e.Seq, s.base+1, s.base+position))
 		return nil
 	}
-	// This overestimates the number of JSON values. reply_to and the separator add two.
-	values := 2 + bytes.Count(e.JSON, []byte(",")) + bytes.Count(e.JSON, []byte("{")) + bytes.Count(e.JSON, []byte("["))
-	full := len(s.batch) == batchMax || s.bytes+len(e.JSON) > batchBytesMax || s.values+values > batchValuesMax
 	// A message's sequence is known only once it is stored, because others may write meanwhile.
-	if full || (len(s.pending) > 0 && target >= s.pending[0].position) {
+	if !s.size.Add(e.JSON, e.Root != 0) || (len(s.pending) > 0 && max(target, e.Root) >= s.pending[0].position) {
 		if err := s.flush(ctx); err != nil {
 			return err
 		}
+		s.size = BatchSize{}
+		s.size.Add(e.JSON, e.Root != 0)
 	}
 	if e.Missing != "" {
 		s.Report(fmt.Sprintf(`line %d: warning: importing it without "reply_to", because no earlier message has the "id" %.60q`,
@@ -118,11 +133,18 @@ func (s *sender) add(ctx context.Context, position uint64, e *entry) error {
 			return s.index.err
 		}
 	}
+	if e.Root != 0 {
+		root := s.index.seqOf(e.Root)
+		if root == 0 {
+			s.reject(e.Line, "the root of its thread was rejected")
+			return s.index.err
+		}
+		e.JSON = fmt.Appendf(nil, `{"thread":%d,"thread_only":%t,%s`, root, e.ThreadOnly, e.JSON[1:])
+	}
 	if replyTo != 0 {
 		e.JSON = fmt.Appendf(nil, `{"reply_to":%d,%s`, replyTo, e.JSON[1:])
 	}
 	s.batch, s.pending = append(s.batch, e.JSON), append(s.pending, pending{position, e.Line, e.From})
-	s.bytes, s.values = s.bytes+len(e.JSON), s.values+values
 	return nil
 }
 
@@ -177,7 +199,7 @@ func (s *sender) flush(ctx context.Context) error {
 			s.reject(p.line, m.Problem.explain(p.from))
 		}
 	}
-	s.batch, s.pending, s.bytes, s.values = s.batch[:0], s.pending[:0], 0, 0
+	s.batch, s.pending = s.batch[:0], s.pending[:0]
 	return errors.Join(fatal, s.index.err)
 }
 

@@ -25,22 +25,32 @@ type splitter struct {
 	afterCR    bool
 	array      int // line of the open "[", or 0
 	object     []byte
+
+	noun  string // what errors call an object
+	limit int    // bytes of an object
+	lists map[string]Visit
+	inner bool // it reads one of the lists of another splitter
 }
 
-// newSplitter detects Unicode encodings from the first bytes. Other input is decoded with
-// fallback, or is UTF-8 if that is nil.
 func newSplitter(in io.Reader, fallback encoding.Encoding) (*splitter, error) {
-	r := bufio.NewReaderSize(in, 64<<10)
+	r, transcoded, err := ToUTF8(in, fallback)
+	return &splitter{in: r, line: 1, transcoded: transcoded, noun: "message", limit: objectMax}, err
+}
+
+// ToUTF8 detects Unicode encodings from the first bytes. Other input is decoded with
+// fallback, or is UTF-8 if that is nil.
+func ToUTF8(in io.Reader, fallback encoding.Encoding) (_ *bufio.Reader, transcoded bool, _ error) {
+	r := bufio.NewReaderSize(in, 16<<10)
 	head, err := r.Peek(4)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
+		return nil, false, err
 	}
 	enc := fallback
 	switch h := append(bytes.Clone(head), 1, 1, 1, 1); { // JSON starts with an ASCII character
 	case bytes.HasPrefix(h, []byte("\xef\xbb\xbf")):
 		enc = nil
 	case bytes.HasPrefix(h, []byte("\x1f\x8b")), bytes.HasPrefix(h, []byte("PK\x03\x04")):
-		return nil, errors.New("the input is a gzip or ZIP file; extract it first")
+		return nil, false, errors.New("the input is a gzip or ZIP file; extract it first")
 	case h[0] == 0 && h[1] == 0:
 		enc = utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)
 	case h[2] == 0 && h[3] == 0:
@@ -51,9 +61,9 @@ func newSplitter(in io.Reader, fallback encoding.Encoding) (*splitter, error) {
 		enc = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
 	}
 	if enc == nil || enc == unicode.UTF8 { // the UTF-8 decoder would replace invalid bytes
-		return &splitter{in: r, line: 1}, nil
+		return r, false, nil
 	}
-	return &splitter{in: bufio.NewReader(transform.NewReader(r, enc.NewDecoder())), line: 1, transcoded: true}, nil
+	return bufio.NewReader(transform.NewReader(r, enc.NewDecoder())), true, nil
 }
 
 // next returns the next object, which is valid until the next call, and the line on which it
@@ -77,9 +87,12 @@ func (s *splitter) next() ([]byte, int, error) {
 			s.array = s.line
 		case r == ']' && s.array != 0:
 			s.array = 0
+			if s.inner {
+				return nil, 0, io.EOF
+			}
 		case !isSeparator(r):
-			return nil, 0, fmt.Errorf(`line %d: found %q where a message should start with "{"; `+
-				`the input must be JSON Lines or a JSON array of objects`, s.line, r)
+			return nil, 0, fmt.Errorf(`line %d: found %q where a %s should start with "{"; `+
+				`the input must be JSON Lines or a JSON array of objects`, s.line, r, s.noun)
 		}
 	}
 }
@@ -110,11 +123,11 @@ func (s *splitter) readObject() error {
 		b, err := s.in.ReadByte()
 		switch {
 		case errors.Is(err, io.EOF):
-			return fmt.Errorf(`line %d: the message has no closing "}"; the file may be truncated`, start)
+			return fmt.Errorf(`line %d: the %s has no closing "}"; the file may be truncated`, start, s.noun)
 		case err != nil:
 			return err
-		case len(s.object) == objectMax:
-			return fmt.Errorf(`line %d: the message is longer than %d KiB, or has no closing "}"`, start, objectMax>>10)
+		case len(s.object) >= s.limit:
+			return fmt.Errorf(`line %d: the %s is longer than %d KiB, or has no closing "}"`, start, s.noun, s.limit>>10)
 		case quoted && (b == '\n' || b == '\r'):
 			return fmt.Errorf(`line %d: a string has no closing quote; inside strings, write a line break as \n and a quote as \"`, s.line)
 		case escaped:
@@ -127,6 +140,11 @@ func (s *splitter) readObject() error {
 			depth++
 		case b == '}':
 			depth--
+		case b == '[' && depth == 1 && s.list() != nil:
+			if err := s.readList(); err != nil {
+				return err
+			}
+			continue
 		}
 		s.count(rune(b))
 		s.object = append(s.object, b)
