@@ -26,7 +26,8 @@ export function ThreadSummary({ message, conversation, open }: { message: Messag
       <Label size={13} bold color={accent}>
         {replies ? repliesText(replies.count) : t("View thread")}
       </Label>
-      {replies?.lastAt && (
+      {/* For an imported reply, lastAt is the time of the import. */}
+      {replies?.lastAt && !message.importedAt && (
         <Label size={12} color={inkSoft}>
           {listTime(replies.lastAt.getTime())}
         </Label>

@@ -26,7 +26,8 @@ export function ThreadSummary({ message, conversation, open }: { message: Messag
             )}
           </span>
           <span>{replies ? repliesText(replies.count) : t("View thread")}</span>
-          {replies?.lastAt && <time>{listTime(replies.lastAt.getTime())}</time>}
+          {/* For an imported reply, lastAt is the time of the import. */}
+          {replies?.lastAt && !message.importedAt && <time>{listTime(replies.lastAt.getTime())}</time>}
           {!!mentions && <Mentioned />}
           {unread > 0 && (
             <span className="badge">
