@@ -34,13 +34,13 @@ var layers = [][]string{
 		"internal/cluster/bus", "internal/cluster/directory", "internal/cluster/merge", "internal/cluster/registry",
 	},
 	// Components that need no storage engine.
-	{"client", "gateway", "link", "media", "verify", "internal/budget", "internal/text/wordlist"},
+	{"client", "gateway", "link", "media", "verify", "internal/budget", "internal/text/wordlist", "internal/migrate/export"},
 
 	// Storage, replication and the chat rules.
-	{"engine", "client/*", "internal/cluster/route"},
+	{"engine", "client/*", "internal/cluster/route", "internal/migrate/source"},
 	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog", "internal/cluster/backups/encrypted"},
 	{"backup", "chat", "internal/cluster/peer", "internal/logtuning", "internal/salvage"},
-	{"logs"},
+	{"logs", "internal/migrate"},
 
 	// What the leader's features share, events, and cluster membership.
 	{
@@ -164,7 +164,7 @@ var libraries = map[string]struct {
 		why: "other packages see only a registry",
 	},
 	"github.com/cockroachdb/pebble/v2": {
-		in:  []string{"bench", "engine", "verify", "internal/importer", "internal/kv", "internal/pebblecheck"},
+		in:  []string{"bench", "engine", "verify", "internal/importer", "internal/kv", "internal/migrate/export", "internal/pebblecheck"},
 		why: "the catalogue belongs to the engine; verify reads it independently, and bench compares the engine with Pebble",
 	},
 	"github.com/twmb/franz-go": {

@@ -29,6 +29,8 @@ type operator struct {
 // processes.
 const keyVariable = "PARLEY_KEY"
 
+var errNoAPIKey = usagef(`no API key: set %s or --key; "parley key create" creates one`, keyVariable)
+
 func adminCommand() *cobra.Command {
 	o := &operator{}
 	cmd := &cobra.Command{
@@ -46,8 +48,8 @@ or any item in it, fails.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			o.key, o.out = cmp.Or(o.key, os.Getenv(keyVariable)), cmd.OutOrStdout()
-			if o.key == "" && cmd.Name() != "admin" {
-				return usagef(`no API key: set %s or --key; "parley key create" creates one`, keyVariable)
+			if o.key == "" && cmd.Name() != "admin" && cmd.Name() != "migrate" {
+				return errNoAPIKey
 			}
 			return applyURLVariable(cmd)
 		},
@@ -55,7 +57,7 @@ or any item in it, fails.`,
 	cmd.PersistentFlags().StringVar(&o.url, "url", "http://127.0.0.1:8080", "base "+urlHelp)
 	cmd.PersistentFlags().StringVar(&o.key, "key", "", "API key; prefer the "+keyVariable+" environment variable, which other users cannot see")
 	cmd.AddCommand(
-		o.tokenCommand(), o.sendCommand(), o.importCommand(), o.eraseCommand(),
+		o.tokenCommand(), o.sendCommand(), o.importCommand(), o.migrateCommand(), o.eraseCommand(),
 		o.getCommand("user USER", "Show a user", "a user name", "/users/%s"),
 		o.getCommand("list USER", "List up to 100 of a user's conversations", "a user name", "/users/%s/conversations"),
 		o.getCommand("conversation ID", "Show a conversation, without its messages", "a conversation ID", "/conversations/%s"),

@@ -57,19 +57,28 @@ after an interruption or after fixing the file. See docs/backend/import.md.`,
 				defer func() { _ = file.Close() }()
 				in = file
 			}
-			display := &importDisplay{out: cmd.ErrOrStderr(), enabled: f.progress || (!cmd.Flags().Changed("progress") && terminalOnly() != nil)}
-			return o.runImport(cmd.Context(), args[0], in, options, display)
+			return o.runImport(cmd.Context(), args[0], in, options, f.display(cmd))
 		},
 	}
+	f.addShared(cmd)
+	flags := cmd.Flags()
+	flags.Uint64Var(&f.base, "base", 0,
+		"read a reply_to of this `sequence` plus n as the file's nth message (default: the conversation's last sequence before the import)")
+	flags.BoolVar(&f.notify, "notify", false, "push the imported messages to members and leave them unread")
+	return cmd
+}
+
+// addShared adds the flags that "parley admin migrate" has too.
+func (f *importFlags) addShared(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.encoding, "encoding", "utf-8", "`name` of the input's encoding, such as windows-1252; UTF-16 and UTF-32 are detected")
 	flags.StringVar(&f.timezone, "timezone", "", "time `zone` of dates that have no UTC offset, such as UTC, Europe/Berlin or +02:00")
 	flags.StringVar(&f.dateOrder, "date-order", "", "`order` of day and month in dates like 01/02/2024: dmy or mdy")
-	flags.Uint64Var(&f.base, "base", 0,
-		"read a reply_to of this `sequence` plus n as the file's nth message (default: the conversation's last sequence before the import)")
-	flags.BoolVar(&f.notify, "notify", false, "push the imported messages to members and leave them unread")
 	flags.BoolVar(&f.progress, "progress", false, "show a progress bar on standard error (default: if it is a terminal)")
-	return cmd
+}
+
+func (f *importFlags) display(cmd *cobra.Command) *importDisplay {
+	return &importDisplay{out: cmd.ErrOrStderr(), enabled: f.progress || (!cmd.Flags().Changed("progress") && terminalOnly() != nil)}
 }
 
 func (f *importFlags) options(cmd *cobra.Command) (o importer.Options, err error) {

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/parleychat/parley/internal/migrate"
+	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/source"
+)
+
+func (o *operator) migrateCommand() *cobra.Command {
+	var (
+		shared  importFlags
+		options migrate.Options
+		details string
+	)
+	cmd := &cobra.Command{
+		Use: "migrate --from FORMAT PATH...", Short: "Move users, conversations and history from another chat service",
+		Long: `Store the export of Slack, Sendbird, Stream (preview) or your own database. A PATH is a ZIP
+file, a directory or a JSON file. The API key needs the scopes users, conversations, messages
+and read.
+
+The whole export is checked first. If any of it is invalid, nothing is stored. The command ends
+with a list of what was skipped or changed, and notifies nobody.
+
+Run it again after an interruption, or with a later export. Each run removes the members that the
+export does not list, and adds what is missing. See docs/start/migrate.md.`,
+		Example: `  parley admin migrate --from slack export.zip --users users.csv --dry-run
+  parley admin migrate --from slack export.zip --users users.csv --files-from files.slack.com`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			return exactly(max(len(args), 1), "the path of an export")(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			parsing, err := shared.options(cmd)
+			if err != nil {
+				return err
+			}
+			options.Paths, options.URL, options.Key, options.Encoding, options.Dates = args, o.url, o.key, parsing.Encoding, parsing.Dates
+			if err := checkMigration(&options); err != nil {
+				return err
+			}
+			return runMigration(cmd, options, details, shared.display(cmd))
+		},
+	}
+	shared.addShared(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&options.Format, "from", "", "`format` of the export: slack, sendbird, stream (preview) or parley")
+	flags.StringVar(&options.UserMap, "users", "", "CSV `file` that maps the export's users to the subjects of their tokens")
+	flags.StringSliceVar(&options.FileHosts, "files-from", nil, "`hosts` from which attachments may be downloaded, or none")
+	flags.BoolVar(&options.SkipFailedFiles, "skip-failed-files", false,
+		"store a message without an attachment that cannot be copied, instead of stopping its conversation")
+	flags.BoolVar(&options.DryRun, "dry-run", false, "only list what would be stored, skipped or changed; needs no server")
+	flags.StringVar(&options.Convert, "convert", "", "write the export to this `directory` in the format parley, instead of storing it")
+	flags.StringVar(&details, "report", "", "write each skipped or changed record to this `file`, as JSON Lines")
+	return cmd
+}
+
+func checkMigration(o *migrate.Options) error {
+	for i, host := range o.FileHosts {
+		o.FileHosts[i] = strings.TrimSpace(host)
+		if host == "" || strings.ContainsAny(host, "/*") {
+			return usagef("invalid value for --files-from: expected host names without a scheme or wildcard, such as files.slack.com")
+		}
+	}
+	switch {
+	case source.Formats[o.Format] == nil:
+		return usagef("invalid value %q for --from: expected slack, sendbird, stream or parley", o.Format)
+	case o.Format == "slack" && o.UserMap == "":
+		return usagef("--from slack needs --users, a CSV file with each person's Slack ID or email address and the subject of their tokens")
+	case o.DryRun && o.Convert != "":
+		return usagef("pass either --dry-run or --convert")
+	case o.Key == "" && !o.DryRun && o.Convert == "":
+		return errNoAPIKey
+	}
+	return nil
+}
+
+func runMigration(cmd *cobra.Command, options migrate.Options, details string, display *importDisplay) (err error) {
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM) // to remove the temporary files
+	defer stop()
+	var report export.Report
+	if details != "" {
+		file, failure := os.Create(details)
+		if failure != nil {
+			return failure
+		}
+		out := bufio.NewWriter(file)
+		report.Details = out
+		defer func() { err = errors.Join(err, out.Flush(), file.Close()) }()
+	}
+	options.Progress = display.progress
+	err = migrate.Run(ctx, options, &report)
+	display.clear()
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprint(cmd.OutOrStdout(), report.String())
+	if options.DryRun {
+		display.report("\nDry run: nothing was stored.")
+	}
+	if report.Failed > 0 {
+		return fmt.Errorf(`%d of the conversations or messages failed; fix the causes marked "failed" and run it again`, report.Failed)
+	}
+	return err
+}

@@ -1,0 +1,177 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/importer/digest"
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+const pageSize = 100
+
+// history is what a conversation has from before this run.
+type history struct {
+	hasMessages bool             // other than system messages
+	matched     uint64           // the last position that is stored
+	newest      time.Time        // of the imported messages
+	next        time.Time        // of the first message to store, or zero
+	joined      map[string]int64 // the sequence at which a user was last added
+}
+
+// covers reports whether a message is stored, or would belong before one that is.
+func (h *history) covers(m *export.Message) bool {
+	return m.Position <= h.matched || m.At.Before(h.newest)
+}
+
+// compare matches the plan's messages with those of the server.
+func (c *conversation) compare(ctx context.Context, last int64) (*history, error) {
+	h := &history{joined: map[string]int64{}}
+	isNew := last == 0 || (last == 1 && c.Kind != export.Direct) // the first message records the creation
+	if !isNew {
+		if err := c.match(ctx, h); err != nil {
+			return nil, err
+		}
+		needsEvents := c.Kind == export.Group && (c.Plan.HidesHistory() || len(c.unknownAuthors()) > 0)
+		if needsEvents || !h.hasMessages {
+			if err := c.readEvents(ctx, h); err != nil {
+				return nil, err
+			}
+		}
+	}
+	isNewcomer := func(m export.Member) bool { return c.Roles[m.User] == "" }
+	otherMembers := len(c.Roles) != len(c.Plan.Members) || slices.ContainsFunc(c.Plan.Members, isNewcomer)
+	if h.hasMessages && h.matched == 0 && otherMembers {
+		return nil, conversationError("a conversation with this external ID has other members and other messages; " +
+			"pass an export with the whole history, or change the ID")
+	}
+	c.Late = slices.DeleteFunc(slices.Clone(c.Plan.Members), func(m export.Member) bool { return m.HistoryFrom.IsZero() })
+	slices.SortStableFunc(c.Late, func(a, b export.Member) int { return a.HistoryFrom.Compare(b.HistoryFrom) })
+	if len(c.Late) > 0 {
+		c.compareLimits(h)
+	}
+	return h, cmp.Or(c.matcher.Err(), context.Cause(ctx))
+}
+
+func (c *conversation) match(ctx context.Context, h *history) error {
+	for page, err := range c.api.ListImportsPages(ctx, c.ID, admin.ListImportsQuery{}) {
+		if err != nil {
+			return err
+		}
+		c.After = page.To
+		for _, r := range page.Messages {
+			c.matcher.AddStored(importer.Record{Seq: uint64(r.Seq), From: r.From, At: r.At, Digest: r.Digest, Deleted: r.Deleted})
+			h.hasMessages, c.Authors[r.From] = true, true
+			if r.At.After(h.newest) {
+				h.newest = r.At
+			}
+		}
+	}
+	if !h.hasMessages {
+		return nil
+	}
+	for m := range c.export.Messages(c.Plan) {
+		sum := digest.Of(cmp.Or(m.Kind, "text"), append([]byte(m.Text), m.Data...), nil, string(m.Metadata))
+		c.matcher.AddExported(m.Position, m.From, m.At, sum)
+	}
+	c.matcher.Match(func(seq uint64) {
+		c.report.Change(export.Messages, c.place(int64(seq)), "deleted in the source, or missing from this export: stays in Parley")
+	})
+	h.matched = c.Plan.Length
+	for h.matched > 0 && c.matcher.Seq(h.matched) == 0 {
+		h.matched--
+	}
+	return nil
+}
+
+func (c *conversation) place(seq int64) string {
+	return fmt.Sprintf("conversation %s, message %d", c.ID, seq)
+}
+
+// readEvents learns from the system messages who has been a member.
+func (c *conversation) readEvents(ctx context.Context, h *history) error {
+	for page, err := range c.api.InspectMessagesPages(ctx, c.ID, admin.InspectMessagesQuery{After: new(int64(0)), Limit: pageSize}) {
+		if err != nil {
+			return err
+		}
+		for _, m := range page.Messages {
+			if m.Event == nil {
+				h.hasMessages = true
+				continue
+			}
+			for _, user := range m.Event.Users {
+				c.Authors[user] = true
+				if m.Event.Type == "added" {
+					h.joined[user] = m.Seq
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// compareLimits sets h.next, and reports the members whose history starts elsewhere than the export says.
+func (c *conversation) compareLimits(h *history) {
+	unreported := slices.Clone(c.Late)
+	for m := range c.export.Messages(c.Plan) {
+		if !h.covers(m) {
+			h.next = m.At
+			return
+		}
+		seq := int64(c.matcher.Seq(m.Position))
+		unreported = slices.DeleteFunc(unreported, func(late export.Member) bool {
+			switch reads, hidden := c.Roles[late.User] != "" && h.joined[late.User] < seq, m.At.Before(late.HistoryFrom); {
+			case seq == 0 || reads != hidden:
+				return false
+			case hidden:
+				c.changeMember(late.User, "keeps messages of an earlier run, which the source has since hidden from them")
+			default:
+				c.changeMember(late.User, "has limited history, so does not get the messages of an earlier run")
+			}
+			return true
+		})
+	}
+}
+
+// revisit accounts for a message that the history covers, and adds the reactions and the pin that it lacks.
+func (c *conversation) revisit(ctx context.Context, m *export.Message) error {
+	seq := int64(c.matcher.Seq(m.Position))
+	changed, deleted := c.matcher.Differs(m.Position)
+	switch {
+	case seq == 0:
+		c.skip(m.Counts(), m.Where, "older than messages that are already stored: history can only be appended")
+		return nil
+	case deleted:
+		c.skip(m.Counts(), m.Where, "deleted in Parley after an earlier run")
+		return nil
+	}
+	var stored admin.Message
+	if len(m.Files)+len(m.Reactions) > 0 {
+		if seq < c.page.From || seq > c.page.To {
+			page, err := c.api.InspectMessages(ctx, c.ID, admin.InspectMessagesQuery{After: new(seq - 1), Limit: pageSize})
+			if err != nil {
+				return err
+			}
+			c.page = page
+		}
+		if i := slices.IndexFunc(c.page.Messages, func(m admin.Message) bool { return m.Seq == seq }); i >= 0 {
+			stored = c.page.Messages[i]
+		}
+	}
+	files := min(len(m.Files), len(stored.Media))
+	if len(m.Files) > 0 { // the digest covers the IDs of uploads
+		changed = !strings.HasPrefix(stored.Text+stored.Caption, m.Text)
+		c.skip(export.Counts{export.Files: len(m.Files) - files}, m.Where, "an earlier run stored the message without it")
+	}
+	if changed {
+		c.report.Change(export.Messages, m.Where+": "+c.place(seq), "edited since an earlier run: Parley keeps its version")
+	}
+	c.report.Exists(m.Counts()[export.Messages])
+	return c.complete(ctx, m, seq, files, stored.Reactions)
+}

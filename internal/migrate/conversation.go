@@ -1,0 +1,222 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"reflect"
+
+	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+// conversation brings one conversation of the server in line with its plan.
+type conversation struct {
+	*loader
+	state
+
+	matcher *importer.Matcher // only in the first pass
+	page    admin.Messages    // the stored messages that were read last
+	batch   []pending
+	size    importer.BatchSize
+	pins    []pin
+}
+
+// state is the part of a conversation that waits on disk between the two passes.
+type state struct {
+	Plan  *export.Plan
+	Left  export.Counts // records that the report does not account for yet
+	Final *pending      // the last message, unless it is stored
+
+	// What the server has.
+	ID        string
+	Kind      string // in the terms of package export
+	Policy    admin.Policy
+	Frozen    bool
+	StaffOnly bool              // a room's followers cannot send
+	Roles     map[string]string // of the current members
+	Authors   map[string]bool   // users who are known to be accepted as authors without being members
+	After     int64             // this run knows every imported message up to this sequence
+	Newest    int64             // sequence of the last message that this run has stored or passed
+
+	Read      map[string]int64 // read watermarks
+	ReadByAll int64
+	Late      []export.Member // who join later, by HistoryFrom
+	Readers   []export.Member // whose read position comes later, by ReadAt
+}
+
+// load is the first pass.
+func (c *conversation) load(ctx context.Context) (err error) {
+	found, err := c.open(ctx)
+	if err != nil {
+		return err
+	}
+	c.matcher, err = c.export.NewMatcher()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.matcher.Err(), c.matcher.Close()) }()
+	past, err := c.compare(ctx, found.Last)
+	if err != nil {
+		return err
+	}
+	if err := c.setMembers(ctx, past, found.Followers); err != nil {
+		return err
+	}
+	if err := c.describe(ctx, &found); err != nil {
+		return err
+	}
+	return c.storeMessages(ctx, past)
+}
+
+// finish is the second pass.
+func (c *conversation) finish(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{c.storeFinal, c.storePins, c.finishMembers, c.restrict} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	c.done(export.Counts{export.Conversations: 1, export.Members: c.Plan.Counts[export.Members]})
+	return nil
+}
+
+func (c *conversation) done(n export.Counts) {
+	c.Left.Add(n, -1)
+	c.report.Done(n)
+	c.advance(n[export.Messages])
+}
+
+func (c *conversation) skip(n export.Counts, where, why string) {
+	c.Left.Add(n, -1)
+	c.report.Skip(n, where, why)
+	c.advance(n[export.Messages])
+}
+
+// giveUp lists the rest of the conversation as skipped, unless the error must stop the whole run.
+func (c *conversation) giveUp(err error) bool {
+	if !affectsOne(err) {
+		return false
+	}
+	c.report.Fail()
+	c.skip(c.Left, c.Plan.Where, "failed: "+err.Error())
+	return true
+}
+
+// open finds or creates the conversation. One that exists keeps its kind.
+func (c *conversation) open(ctx context.Context) (found admin.Inspected, err error) {
+	if c.Plan.Kind != export.Group {
+		found, err = c.api.InspectConversation(ctx, "external:"+c.Plan.ID)
+	}
+	if c.Plan.Kind == export.Group || refused(err) {
+		found, err = c.api.CreateConversationAs(ctx, c.creation())
+	}
+	if failure(err).Code == "already_exists" {
+		found, err = c.api.InspectConversation(ctx, "external:"+c.Plan.ID)
+	}
+	controls := cmp.Or(found.Controls, &admin.Controls{})
+	c.ID, c.Kind, c.After, c.Policy, c.Frozen = found.ID, found.Kind, found.Last, *cmp.Or(found.Policy, &admin.Policy{}), controls.Frozen
+	if found.Kind == "channel" {
+		c.Kind, c.StaffOnly = export.Room, controls.Permissions == nil || controls.Permissions.Send != "member"
+	}
+	c.Roles, c.Read, c.Authors = map[string]string{}, map[string]int64{}, map[string]bool{}
+	for _, m := range found.Members {
+		if m.User != "" && m.Role != "none" {
+			c.Roles[m.User], c.Read[m.User] = m.Role, m.Read
+		}
+	}
+	switch {
+	case found.Encrypted:
+		err = conversationError("the conversation is end-to-end encrypted, so it accepts no imports")
+	case c.Kind == export.Room && c.Plan.HidesHistory():
+		err = conversationError("the conversation is stored as a room, which cannot hide history from a member")
+	}
+	return found, err
+}
+
+func (c *conversation) creation() admin.CreateConversationAsRequest {
+	p := c.Plan
+	r := admin.CreateConversationAsRequest{Kind: p.Kind, ExternalID: p.ID, Title: p.Title, Metadata: objectOf(p.Metadata)}
+	switch p.Kind {
+	case export.Direct:
+		r.ExternalID, r.As, r.Peer = "", p.Members[0].User, p.Members[1].User
+	case export.Room:
+		r.Kind, r.Controls = "channel", &admin.NewControls{
+			Public: &p.Public, Permissions: &admin.NewControlsPermissions{Send: "member", Attach: "member", Edit: "member", Delete: "member"},
+		}
+	default:
+		r.OpenHistory = !p.HidesHistory()
+		for _, m := range p.Members {
+			if m.HistoryFrom.IsZero() {
+				r.Members = append(r.Members, m.User)
+			}
+		}
+		r.Members = append(r.Members, p.Former...) // setMembers removes them
+		if len(r.Members) > export.GroupMax {
+			r.Members = nil
+		}
+	}
+	return r
+}
+
+// describe updates the settings that do not restrict the import.
+func (c *conversation) describe(ctx context.Context, found *admin.Inspected) error {
+	p := c.Plan
+	if public := found.Controls != nil && found.Controls.Public; c.Kind == export.Room && public != p.Public {
+		if err := c.api.SetControls(ctx, c.ID, admin.SetControlsRequest{Public: &p.Public}); err != nil {
+			return err
+		}
+	}
+	change := admin.UpdateConversationRequest{
+		Title: ifChanged(found.Title, cmp.Or(p.Title, found.Title)), Description: ifChanged(found.Description, p.Description),
+		Picture: ifChanged(found.Picture, p.Picture),
+	}
+	if metadata := objectOf(p.Metadata); !reflect.DeepEqual(metadata, found.Metadata) {
+		change.Metadata = metadata
+	}
+	if reflect.ValueOf(change).IsZero() {
+		return nil
+	}
+	return c.update(ctx, change)
+}
+
+func (c *conversation) update(ctx context.Context, change admin.UpdateConversationRequest) error {
+	return retry(ctx, attemptsMax, func() error { return c.api.UpdateConversation(ctx, c.ID, change) })
+}
+
+// setPolicy changes a field of c.Policy, in a group.
+func (c *conversation) setPolicy(ctx context.Context, field *bool, on bool) error {
+	if c.Kind != export.Group || *field == on {
+		return nil
+	}
+	*field = on
+	return c.update(ctx, admin.UpdateConversationRequest{Policy: &c.Policy})
+}
+
+func (c *conversation) setFrozen(ctx context.Context, on bool) error {
+	if c.Frozen == on {
+		return nil
+	}
+	c.Frozen = on
+	return c.api.SetControls(ctx, c.ID, admin.SetControlsRequest{Frozen: &on})
+}
+
+func (c *conversation) setAdminsSend(ctx context.Context, on bool) error {
+	if c.Kind != export.Room || c.StaffOnly == on {
+		return c.setPolicy(ctx, &c.Policy.AdminsSend, on)
+	}
+	c.StaffOnly = on
+	least := "member"
+	if on {
+		least = "admin"
+	}
+	return c.api.SetControls(ctx, c.ID, admin.SetControlsRequest{Permissions: &admin.SetControlsRequestPermissions{Send: least}})
+}
+
+// restrict comes last, because these settings also refuse what the backend does in a member's name.
+func (c *conversation) restrict(ctx context.Context) error {
+	if err := c.setAdminsSend(ctx, c.Plan.AdminsSend); err != nil {
+		return err
+	}
+	return c.setFrozen(ctx, c.Plan.Frozen)
+}

@@ -1,0 +1,182 @@
+package export
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley"
+)
+
+// Plan is a conversation as it is to be stored. It names users by their subjects, and Members has only current ones.
+type Plan struct {
+	Conversation
+	Banned []Member
+	Former []string // authors who are not members at the time of one of their messages
+	Pair   bool     // it is direct, or would be without Former
+	Counts Counts
+	Length uint64 // the last position
+	LastAt time.Time
+}
+
+// HidesHistory reports whether any member cannot read from the start.
+func (p *Plan) HidesHistory() bool {
+	return slices.ContainsFunc(p.Members, func(m Member) bool { return !m.HistoryFrom.IsZero() })
+}
+
+// Messages returns a plan's messages in order.
+func (e *Export) Messages(p *Plan) iter.Seq[*Message] { return e.prepared.All(KeyOf(p.ID)) }
+
+// Prepare checks the export and makes the plans. Without a map, the source's IDs are the subjects.
+func (e *Export) Prepare(names *UserMap) error {
+	e.prepareUsers(names)
+	for c := range e.used.All(nil) {
+		if e.conversations.Get(KeyOf(c.ID)) == nil {
+			e.Invalid(c.Where, "the message's conversation %.60q is not in the export; add the file that describes it", c.ID)
+		}
+	}
+	if err := e.Err(); err != nil {
+		return err
+	}
+	pairs, targets, done := e.choosePairs(), NewTable[target](e), uint64(0)
+	for c := range e.conversations.All(nil) {
+		done++
+		e.Progress("checking", done, uint64(e.Report.Total[Conversations]))
+		if c.Skip != "" {
+			e.Report.Skip(Counts{Conversations: 1, Members: max(len(c.Members), c.MemberCount)}, c.Where, c.Skip)
+			for m := range e.messages.All(KeyOf(c.ID)) {
+				e.Report.Skip(m.Counts(), m.Where, c.Skip)
+			}
+			continue
+		}
+		p := planner{Export: e, plan: Plan{Conversation: *c}, targets: targets, members: map[string]Member{}, former: map[string]bool{}}
+		if pair := pairOf(c); pair != nil {
+			for oldest := range pairs.All(pair) {
+				p.plan.Pair = *oldest == c.ID
+				break
+			}
+		}
+		p.addMembers(c.Members)
+		p.addMessages()
+		p.describe()
+		e.Plans.Set(KeyOf(c.ID), &p.plan)
+	}
+	return e.Err()
+}
+
+// pairOf returns the users of a conversation that can be a direct one, or nil.
+func pairOf(c *Conversation) Key {
+	restricted := func(m Member) bool { return m.Skip != "" || m.Banned || !m.HistoryFrom.IsZero() }
+	if c.Kind != Direct || c.Skip != "" || len(c.Members) != 2 || c.MemberCount > 2 || slices.ContainsFunc(c.Members, restricted) {
+		return nil
+	}
+	a, b := c.Members[0].User, c.Members[1].User
+	if a == b {
+		return nil
+	}
+	return KeyOf(min(a, b)).Text(max(a, b))
+}
+
+// choosePairs sorts each pair's conversations by their first message, so that a later export has the same one first.
+func (e *Export) choosePairs() Table[string] {
+	pairs := NewTable[string](e)
+	for c := range e.conversations.All(nil) {
+		if pair := pairOf(c); pair != nil {
+			first := time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+			for m := range e.messages.All(KeyOf(c.ID)) {
+				first = m.At
+				break
+			}
+			pairs.Set(pair.Time(first).Text(c.ID), &c.ID)
+		}
+	}
+	return pairs
+}
+
+// planner makes one plan.
+type planner struct {
+	*Export
+	plan    Plan
+	targets Table[target]
+	members map[string]Member // by subject
+	former  map[string]bool
+	names   []string // of the first members
+}
+
+func (p *planner) addMembers(all []Member) {
+	c := &p.plan
+	c.Members = []Member{}
+	p.Report.Skip(Counts{Members: max(c.MemberCount-len(all), 0)}, c.Where, "counted, but not listed in the export")
+	seen := map[string]Member{}
+	for _, m := range all {
+		u := p.requireUser(m.User, c.Where)
+		m.User, m.Role = u.Subject, cmp.Or(m.Role, "member")
+		other, twice := seen[m.User]
+		seen[m.User] = m
+		skip := func(why string) { p.Report.Skip(Counts{Members: 1}, fmt.Sprintf("%s: %q", c.Where, u.ID), why) }
+		switch {
+		case !slices.Contains([]string{"member", "admin", "owner"}, m.Role):
+			p.Invalid(c.Where, "the role of %.60q is %.60q: expected member, admin or owner", u.ID, m.Role)
+		case twice && other != m:
+			p.Invalid(c.Where, "the member %.60q is listed twice, with different fields; remove one", u.ID)
+		case twice:
+			skip("listed twice")
+		case m.Skip != "":
+			skip(m.Skip)
+		case m.Banned && !m.BannedUntil.IsZero() && m.BannedUntil.Before(time.Now()):
+			skip("banned at the time of the export")
+		case m.Banned:
+			c.Banned = append(c.Banned, m)
+		case u.Deactivated && !c.Pair:
+			skip("deactivated user")
+		default:
+			c.Members, p.members[m.User] = append(c.Members, m), m
+			if len(p.names) < parley.SmallGroupMax {
+				p.names = append(p.names, cmp.Or(u.Name, u.Subject))
+			}
+		}
+	}
+	c.Counts = Counts{Conversations: 1, Members: len(c.Members) + len(c.Banned)}
+}
+
+// describe chooses the conversation's kind and fits its settings.
+func (p *planner) describe() {
+	c := &p.plan
+	change := func(how string) { p.Report.Change(Conversations, c.Where, how) }
+	switch {
+	case c.ID == "" || len(c.ID) > externalIDMax:
+		p.Invalid(c.Where, "the conversation's ID has %d bytes: expected 1 to %d", len(c.ID), externalIDMax)
+	case !slices.Contains([]string{"", Direct, Group, Room}, c.Kind):
+		p.Invalid(c.Where, `"kind" is %.60q: expected direct, group or room`, c.Kind)
+	case c.Kind != Room && len(c.Members) > GroupMax:
+		c.Kind = Room
+		change("more than 500 members: becomes a room, whose followers start muted")
+	case c.Kind == Direct && (!c.Pair || len(c.Former) > 0):
+		c.Kind = Group
+		change("direct conversation becomes a group: the pair has another one, or it is not between two equal members")
+	}
+	c.Kind = cmp.Or(c.Kind, Group)
+	switch {
+	case c.Kind == Room && c.HidesHistory():
+		p.Invalid(c.Where, "%.60q hides history from a member, which a room cannot do; remove that member or their limit", c.ID)
+	case c.Kind != Room && c.Public:
+		c.Public = false
+		change("public in the source: only its members can find it")
+	}
+	if len(c.Members) == 0 && !c.Public {
+		change("has no members: nobody can read it until you add some")
+	}
+	if c.Kind != Direct {
+		c.Title = cmp.Or(oneLine(c.Title), strings.Join(p.names, ", "), c.ID)
+	} else if c.Title+c.Description+c.Picture != "" {
+		c.Title, c.Description, c.Picture = "", "", ""
+		change("a direct conversation has no title, description or picture")
+	}
+	c.Title = p.fitText(Conversations, c.Where, "title", c.Title, titleMax)
+	c.Description = p.fitText(Conversations, c.Where, "description", c.Description, descriptionMax)
+	c.Picture = p.fitPicture(Conversations, c.Where, c.Picture)
+	c.Metadata = p.fitObject(Conversations, c.Where, "metadata", c.Metadata, parley.MetadataMax)
+}

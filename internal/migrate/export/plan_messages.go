@@ -1,0 +1,185 @@
+package export
+
+import (
+	"cmp"
+	"net/url"
+	"path"
+	"regexp"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/rivo/uniseg"
+
+	"github.com/parleychat/parley"
+)
+
+// target is a message that later ones can refer to.
+type target struct {
+	ID       string
+	Position uint64
+	At       time.Time
+	Thread   string `json:",omitempty"`
+	Replies  int    `json:",omitempty"`
+}
+
+const fileHostsMax = 10
+
+func (p *planner) addMessages() {
+	c := &p.plan
+	var previousID string
+	var previousAt time.Time
+	for m := range p.messages.All(KeyOf(c.ID)) {
+		switch {
+		case m.ID != "" && m.ID == previousID && m.At.Equal(previousAt):
+			m.Skip = "another copy of a message"
+		case m.Skip != "":
+		case !m.At.After(c.Truncated):
+			m.Skip = "message before the channel was truncated"
+		case m.Text == "" && len(m.Data)+len(m.Files)+len(m.Card)+len(m.Metadata) == 0:
+			m.Skip = "empty message"
+		}
+		previousID, previousAt = m.ID, m.At
+		if m.Skip != "" {
+			p.Report.Skip(m.Counts(), m.Where, m.Skip)
+			continue
+		}
+		m.From = p.requireUser(m.From, m.Where).Subject
+		if !p.reads(m.From, m.At) && !p.former[m.From] {
+			p.former[m.From], c.Former = true, append(c.Former, m.From)
+		}
+		p.link(m)
+		p.fitReactions(m)
+		p.fitContent(m)
+		parts := split(m)
+		if len(parts) > 1 {
+			m.Changes = append(m.Changes, "split into several: a long text, more than 10 files, or files with a card")
+		}
+		for _, how := range m.Changes {
+			p.Report.Change(Messages, m.Where, how)
+		}
+		for _, part := range parts {
+			c.Length++
+			part.Position, part.Changes, c.LastAt = c.Length, nil, m.At
+			c.Counts.Add(part.Counts(), 1)
+			p.prepared.Set(KeyOf(c.ID).Number(c.Length), part)
+		}
+	}
+}
+
+// reads reports whether a user is a member who can read a message of a time.
+func (p *planner) reads(user string, at time.Time) bool {
+	m, ok := p.members[user]
+	return ok && !at.Before(m.HistoryFrom)
+}
+
+func (p *planner) targetKey(id string) Key { return KeyOf(p.plan.ID).Text(id) }
+
+// link resolves the references of the next message.
+func (p *planner) link(m *Message) {
+	for _, id := range []*string{&m.ReplyTo, &m.Thread} {
+		if *id == "0" && p.targets.Get(p.targetKey(*id)) == nil { // many tables write "none" so
+			*id = ""
+		}
+	}
+	if m.ReplyTo != "" {
+		if quoted := p.targets.Get(p.targetKey(m.ReplyTo)); quoted != nil && quoted.ID == m.ReplyTo {
+			m.Quote = quoted.Position
+		} else {
+			m.ReplyTo, m.Changes = "", append(m.Changes, "quote dropped: the quoted message is missing")
+		}
+	}
+	self := target{ID: m.ID, Position: p.plan.Length + 1, At: m.At}
+	if m.Thread != "" && m.Thread != m.ID {
+		p.joinThread(m, &self)
+	}
+	if m.Root == 0 {
+		m.Thread, m.ThreadOnly = "", false
+	} else if p.plan.Kind == Room || len(p.members) > GroupMax {
+		m.Changes = append(m.Changes, "reply in a thread becomes a quote: a room has no threads")
+	}
+	if m.ID != "" {
+		p.targets.Set(p.targetKey(m.ID), &self)
+	}
+}
+
+func (p *planner) joinThread(m *Message, self *target) {
+	thread := m.Thread
+	root := p.targets.Get(p.targetKey(thread))
+	if root != nil && root.Thread != "" { // threads are one level deep
+		thread = root.Thread
+		root = p.targets.Get(p.targetKey(thread))
+	}
+	switch {
+	case root == nil:
+		m.ID = cmp.Or(m.ID, thread)
+		self.ID = m.ID
+		root, m.Changes = self, append(m.Changes, "first reply replaces the missing root of its thread")
+	case root.Replies == parley.ThreadRepliesMax:
+		root, m.Changes = self, append(m.Changes, "starts a new thread after 10,000 replies")
+	case p.reads(m.From, m.At) && !p.reads(m.From, root.At):
+		m.Changes = append(m.Changes, "moved out of a thread whose root is hidden from the author")
+	default:
+		root.Replies++
+		m.Thread, m.Root, self.Thread = root.ID, root.Position, thread
+	}
+	p.targets.Set(p.targetKey(thread), root)
+}
+
+var shortCode = regexp.MustCompile(`^[A-Za-z0-9_+:-]{1,40}$`)
+
+func (p *planner) fitReactions(m *Message) {
+	if m.Unlisted == 0 && m.Reactions == nil {
+		return
+	}
+	p.Report.Skip(Counts{Reactions: m.Unlisted}, m.Where, "counted, but not listed in the export")
+	var kept []Reaction
+	seen := map[string]bool{}
+	skip := func(why string) { p.Report.Skip(Counts{Reactions: 1}, m.Where, why) }
+	for _, r := range slices.Backward(m.Reactions) {
+		switch u := p.User(r.User); {
+		case u == nil || !p.reads(u.Subject, m.At):
+			skip("from a user who is no longer a member, or cannot read the message")
+		case !shortCode.MatchString(r.Emoji) && uniseg.GraphemeClusterCount(r.Emoji) != 1:
+			skip("neither an emoji nor a short code of up to 40 ASCII characters")
+		case seen[r.User]:
+			skip("a user has only one reaction on a message")
+		default:
+			seen[r.User], kept = true, append(kept, Reaction{u.Subject, r.Emoji})
+		}
+	}
+	slices.Reverse(kept)
+	m.Reactions, m.Unlisted = kept, 0
+}
+
+func (p *planner) fitContent(m *Message) {
+	m.Metadata = p.fitObject(Messages, m.Where, "metadata", m.Metadata, parley.MetadataMax)
+	m.Card = p.fitObject(Messages, m.Where, "card", m.Card, parley.CardMax)
+	var mentions []string
+	for _, id := range m.Mentions {
+		if u := p.User(id); u == nil || len(mentions) == parley.MentionsMax {
+			m.Changes = append(m.Changes, "mention dropped: an unknown user, or more than 50")
+		} else if !slices.Contains(mentions, u.Subject) {
+			mentions = append(mentions, u.Subject)
+		}
+	}
+	m.Mentions = mentions
+	if m.Pinned && p.plan.Counts[Pins] == parley.PinsMax {
+		m.Pinned = false
+		p.Report.Skip(Counts{Pins: 1}, m.Where, "a conversation has at most 50 pins")
+	}
+	for i := range m.Files {
+		f := &m.Files[i]
+		location := f.Path
+		if u, err := url.Parse(f.URL); err == nil && u.Host != "" {
+			location = u.Path
+			if len(p.FileHosts) < fileHostsMax && !slices.Contains(p.FileHosts, u.Host) {
+				p.FileHosts = append(p.FileHosts, u.Host)
+			}
+		}
+		if _, name := path.Split(location); f.Name == "" && utf8.ValidString(name) {
+			f.Name = name
+		}
+		f.Name = p.fitText(Files, m.Where, "name", cmp.Or(f.Name, "file"), titleMax)
+	}
+}

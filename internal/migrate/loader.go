@@ -1,0 +1,142 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+// workers is how many conversations load concurrently, so that they share the server's disk writes.
+const workers = 32
+
+// loader stores a prepared export.
+type loader struct {
+	export  *export.Export
+	report  *export.Report
+	api     *admin.Client
+	files   *fileSource
+	uploads chan struct{} // a semaphore
+
+	mu            sync.Mutex
+	loaded, total uint64 // messages
+}
+
+func newLoader(e *export.Export, files *fileSource, url, key string) *loader {
+	return &loader{export: e, report: e.Report, api: newClient(url, key), files: files, uploads: make(chan struct{}, uploadsMax)}
+}
+
+// run makes two passes. Lists are ordered by when the server stored a conversation's last message,
+// so the first pass holds that message back, and the second goes by its time.
+func (l *loader) run(ctx context.Context) error {
+	if err := l.storeUsers(ctx); err != nil {
+		return fmt.Errorf("create users: %w", err)
+	}
+	l.total = uint64(l.report.Total[export.Messages] - l.report.Skipped[export.Messages])
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var running sync.WaitGroup
+	slots := make(chan struct{}, workers)
+	start := func(c *conversation, step func() error) {
+		slots <- struct{}{}
+		running.Go(func() {
+			if err := step(); err != nil && !c.giveUp(err) {
+				stop(fmt.Errorf("conversation %q: %w", c.Plan.ID, err))
+			}
+			<-slots
+		})
+	}
+
+	unfinished := export.NewTable[state](l.export)
+	for p := range l.export.Plans.All(nil) {
+		if ctx.Err() != nil {
+			break
+		}
+		c := &conversation{loader: l, state: state{Plan: p, Left: p.Counts}}
+		start(c, func() error {
+			err := c.load(ctx)
+			if err == nil {
+				unfinished.Set(export.Key{}.Time(p.LastAt).Text(p.ID), &c.state)
+			}
+			return err
+		})
+	}
+	running.Wait()
+
+	var order turns
+	finished, total := uint64(0), uint64(l.report.Total[export.Conversations]-l.report.Skipped[export.Conversations])
+	l.total = 0
+	for s := range unfinished.All(nil) {
+		if ctx.Err() != nil {
+			break
+		}
+		c, turn := &conversation{loader: l, state: *s}, order.next(s.Plan.Members)
+		start(c, func() error {
+			turn.wait(ctx)
+			err := c.finish(ctx)
+			if err == nil || affectsOne(err) { // otherwise the context ends
+				close(turn.done)
+			}
+			return err
+		})
+		finished++
+		l.export.Progress("ordering", finished, total)
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
+
+// advance shows the progress of the first pass.
+func (l *loader) advance(messages int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.loaded += uint64(messages)
+	if l.total > 0 {
+		l.export.Progress("storing", l.loaded, l.total)
+	}
+}
+
+func (l *loader) storeUsers(ctx context.Context) error {
+	var batch []admin.NewUser
+	var size importer.BatchSize
+	flush := func() (err error) {
+		if len(batch) > 0 {
+			err = l.api.ImportUsers(ctx, admin.ImportUsersRequest{Users: batch})
+		}
+		l.report.Done(export.Counts{export.Users: len(batch)})
+		l.export.Progress("users", uint64(l.report.Migrated[export.Users]), uint64(l.report.Total[export.Users]))
+		batch, size = nil, importer.BatchSize{}
+		return err
+	}
+	for u := range l.export.Users.All(nil) {
+		user := admin.NewUser{
+			User: u.Subject, Name: ifChanged("", u.Name), Picture: ifChanged("", u.Picture),
+			Metadata: objectOf(u.Metadata), Service: ifChanged(false, u.Service),
+		}
+		text, err := export.Marshal(user)
+		if err == nil && !size.Add(text, false) {
+			err = flush()
+			size.Add(text, false)
+		}
+		if err != nil {
+			return err
+		}
+		batch = append(batch, user)
+	}
+	return flush()
+}
+
+// conversationError stops one conversation, and not the run.
+type conversationError string
+
+// Error implements error.
+func (e conversationError) Error() string { return string(e) }
+
+func affectsOne(err error) bool {
+	_, own := errors.AsType[conversationError](err)
+	return own || refused(err)
+}

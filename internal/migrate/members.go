@@ -1,0 +1,251 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+// forever is after every message, and is also the end of a permanent mute.
+var forever = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
+
+func (c *conversation) changeMember(user, how string) {
+	c.report.Change(export.Members, fmt.Sprintf("%s: %q", c.Plan.Where, user), how)
+}
+
+// setMembers leaves the conversation with exactly those who may read the next message.
+func (c *conversation) setMembers(ctx context.Context, past *history, followers int64) error {
+	if c.Kind == export.Direct {
+		return nil
+	}
+	next, stays := past.next, map[string]bool{}
+	if next.IsZero() {
+		next = forever
+	}
+	var unlimited []export.Member
+	for _, m := range c.Plan.Members {
+		stays[m.User] = !next.Before(m.HistoryFrom)
+		if m.HistoryFrom.IsZero() {
+			unlimited = append(unlimited, m)
+		}
+	}
+	for _, user := range slices.Sorted(maps.Keys(c.Roles)) {
+		if stay, listed := stays[user]; !stay {
+			if _, err := c.remove(ctx, user, past.hasMessages && !listed); err != nil {
+				return err
+			}
+		}
+	}
+	if err := c.admitFormerMembers(ctx, past); err != nil {
+		return err
+	}
+	if err := c.setPolicy(ctx, &c.Policy.OpenHistory, !c.Plan.HidesHistory()); err != nil {
+		return err
+	}
+	if err := c.join(ctx, unlimited, c.Kind == export.Group); err != nil || followers == 0 {
+		return err
+	}
+	return c.removeFollowers(ctx)
+}
+
+// unknownAuthors returns the former members whom the server may not know as such.
+func (c *conversation) unknownAuthors() []string {
+	return slices.DeleteFunc(slices.Clone(c.Plan.Former), func(user string) bool { return c.Authors[user] || c.Roles[user] != "" })
+}
+
+// admitFormerMembers adds and removes a group's former members. Whoever is added under open history keeps it.
+func (c *conversation) admitFormerMembers(ctx context.Context, past *history) error {
+	users := c.unknownAuthors()
+	if c.Kind != export.Group || len(users) == 0 {
+		return nil
+	}
+	if past.hasMessages {
+		if err := c.setPolicy(ctx, &c.Policy.OpenHistory, false); err != nil {
+			return err
+		}
+	}
+	for some := range slices.Chunk(users, max(export.GroupMax-len(c.Roles), 1)) {
+		if err := c.addAndRemove(ctx, some...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addAndRemove makes users former members, from whom the server accepts imports.
+func (c *conversation) addAndRemove(ctx context.Context, users ...string) error {
+	if err := c.addUsers(ctx, users, false); err != nil {
+		return err
+	}
+	for _, user := range users {
+		if _, err := c.remove(ctx, user, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addUsers also lifts the bans of an earlier export.
+func (c *conversation) addUsers(ctx context.Context, users []string, shareHistory bool) error {
+	request := admin.AdminAddMembersRequest{Users: users, ShareHistory: shareHistory}
+	if err := c.api.AdminAddMembers(ctx, c.ID, request); failure(err).Code != "not_allowed" {
+		return err
+	}
+	bans, err := c.api.ListBans(ctx, c.ID)
+	for _, user := range bans.Users {
+		if err == nil && slices.Contains(users, user) {
+			c.changeMember(user, "ban lifted: the export has them as a member or a new author")
+			err = c.api.Unban(ctx, c.ID, user)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return c.api.AdminAddMembers(ctx, c.ID, request)
+}
+
+func (c *conversation) remove(ctx context.Context, user string, report bool) (removed bool, err error) {
+	delete(c.Roles, user)
+	err = c.api.AdminRemoveMember(ctx, c.ID, user)
+	if failure(err).Code == "not_member" {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	c.Authors[user] = true
+	if report {
+		c.changeMember(user, "removed: not a member in this export")
+	}
+	return true, nil
+}
+
+// removeFollowers removes a room's leavers. The API only counts followers, so it tries other users until the count is right.
+func (c *conversation) removeFollowers(ctx context.Context) error {
+	room, err := c.api.InspectConversation(ctx, c.ID)
+	extra := int(room.Followers) + len(room.Members) - len(c.Roles)
+	if err != nil || extra <= 0 {
+		return err
+	}
+	for page, err := range c.api.ListUsersPages(ctx, admin.ListUsersQuery{}) {
+		if err != nil {
+			return err
+		}
+		for _, u := range page.Users {
+			if c.Roles[u.User] != "" {
+				continue
+			}
+			removed, err := c.remove(ctx, u.User, true)
+			if removed {
+				extra--
+			}
+			if err != nil || extra == 0 {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// join adds the members who are missing, and sets their roles.
+func (c *conversation) join(ctx context.Context, members []export.Member, shareHistory bool) error {
+	var missing []string
+	for _, m := range members {
+		if c.Roles[m.User] == "" {
+			missing, c.Roles[m.User] = append(missing, m.User), "member"
+		}
+	}
+	for some := range slices.Chunk(missing, export.GroupMax) {
+		if err := c.addUsers(ctx, some, shareHistory); err != nil {
+			return err
+		}
+	}
+	for _, role := range []string{"owner", "admin", "member"} { // the only owner cannot take a lower role
+		for _, m := range members {
+			if m.Role != role || c.Roles[m.User] == role {
+				continue
+			}
+			if err := c.api.AdminSetRole(ctx, c.ID, m.User, admin.AdminSetRoleRequest{Role: role}); refused(err) {
+				c.changeMember(m.User, "role not changed: "+err.Error())
+			} else if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// reach does what must precede a message of a time. It marks the messages so far for those who have not read that
+// one, and adds the members whose history starts there. A later mark would not clear a thread that is partly read.
+func (c *conversation) reach(ctx context.Context, at time.Time) error {
+	readers := takeWhile(&c.Readers, func(m export.Member) bool { return !m.HasRead(at) })
+	joiners := takeWhile(&c.Late, func(m export.Member) bool { return !at.Before(m.HistoryFrom) })
+	if len(readers)+len(joiners) == 0 {
+		return nil
+	}
+	if err := c.flush(ctx); err != nil {
+		return err
+	}
+	if err := c.markRead(ctx, readers); err != nil {
+		return err
+	}
+	return c.join(ctx, joiners, false)
+}
+
+func takeWhile(members *[]export.Member, due func(export.Member) bool) (taken []export.Member) {
+	n := 0
+	for n < len(*members) && due((*members)[n]) {
+		n++
+	}
+	taken, *members = (*members)[:n], (*members)[n:]
+	return taken
+}
+
+// markRead marks the messages so far as read.
+func (c *conversation) markRead(ctx context.Context, members []export.Member) error {
+	for _, m := range members {
+		if c.Roles[m.User] == "" || max(c.Read[m.User], c.ReadByAll) >= c.Newest {
+			continue
+		}
+		if err := c.api.MarkAs(ctx, c.ID, m.User, admin.MarkAsRequest{Read: c.Newest}); refused(err) {
+			c.changeMember(m.User, "read position not set: "+err.Error())
+		} else if err != nil {
+			return err
+		}
+		c.Read[m.User] = c.Newest
+	}
+	return nil
+}
+
+// finishMembers does what follows the last message.
+func (c *conversation) finishMembers(ctx context.Context) error {
+	if err := c.markRead(ctx, c.Readers); err != nil {
+		return err
+	}
+	if err := c.join(ctx, c.Late, false); err != nil {
+		return err
+	}
+	for _, m := range c.Plan.Members {
+		r := admin.PreferAsRequest{Archived: ifChanged(false, m.Archived), Pinned: ifChanged(false, m.Pinned)}
+		if m.Muted {
+			r.MutedUntil = &forever
+		}
+		if m.Archived || m.Pinned || m.Muted {
+			if err := c.api.PreferAs(ctx, c.ID, m.User, r); err != nil {
+				return err
+			}
+		}
+	}
+	for _, m := range c.Plan.Banned {
+		if m.BannedUntil.IsZero() || m.BannedUntil.After(time.Now()) {
+			if err := c.api.Ban(ctx, c.ID, m.User, admin.BanRequest{Until: m.BannedUntil}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

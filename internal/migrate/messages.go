@@ -1,0 +1,265 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+// pending is a message to store.
+type pending struct {
+	*export.Message
+	QuoteSeq, RootSeq int64
+
+	draft   admin.Imported
+	quiet   bool // every member has read it
+	seq     int64
+	refusal string
+}
+
+type pin struct {
+	seq   int64
+	where string
+}
+
+// storeMessages stores all messages but the last.
+func (c *conversation) storeMessages(ctx context.Context, past *history) error {
+	c.Readers = slices.SortedStableFunc(slices.Values(c.Plan.Members), func(a, b export.Member) int {
+		return cmp.Or(a.ReadAt, forever).Compare(cmp.Or(b.ReadAt, forever))
+	})
+	for m := range c.export.Messages(c.Plan) {
+		if err := c.reach(ctx, m.At); err != nil {
+			return err
+		}
+		handle := c.enqueue
+		if past.covers(m) {
+			handle = c.revisit
+		}
+		if err := cmp.Or(handle(ctx, m), c.matcher.Err(), context.Cause(ctx)); err != nil {
+			return err
+		}
+	}
+	if err := c.flush(ctx); err != nil {
+		return err
+	}
+	return c.storePins(ctx)
+}
+
+func (c *conversation) enqueue(ctx context.Context, m *export.Message) error {
+	// A message's sequence is known only once it is stored, because others may write meanwhile.
+	if len(c.batch) > 0 && max(m.Quote, m.Root) >= c.batch[0].Position {
+		if err := c.flush(ctx); err != nil {
+			return err
+		}
+	}
+	p := pending{Message: m, QuoteSeq: int64(c.matcher.Seq(m.Quote)), RootSeq: int64(c.matcher.Seq(m.Root))}
+	if p.RootSeq != 0 {
+		if _, deleted := c.matcher.Differs(m.Root); deleted || c.Kind == export.Room {
+			p.QuoteSeq, p.RootSeq = cmp.Or(p.QuoteSeq, p.RootSeq), 0
+		}
+	} else if m.Root != 0 || (m.Quote != 0 && p.QuoteSeq == 0) {
+		c.report.Change(export.Messages, m.Where, "reply to a message that is not stored: becomes an ordinary message")
+	}
+	if m.Position == c.Plan.Length {
+		c.Final = &p
+		return nil
+	}
+	return c.add(ctx, p)
+}
+
+func (c *conversation) storeFinal(ctx context.Context) error {
+	if c.Final == nil {
+		return nil
+	}
+	if err := c.add(ctx, *c.Final); err != nil {
+		return err
+	}
+	return c.flush(ctx)
+}
+
+// add appends a message to the batch. reach has ended the batch where its messages stop being quiet.
+func (c *conversation) add(ctx context.Context, p pending) error {
+	// A room's history is always open, so a former member joins only here, where it has nothing newer than their message.
+	if c.Kind == export.Room && c.Roles[p.From] == "" && !c.Authors[p.From] {
+		if err := c.addAndRemove(ctx, p.From); err != nil {
+			return err
+		}
+	}
+	p.quiet = len(c.Readers) == len(c.Plan.Members)
+	p.draft = admin.Imported{
+		From: p.From, At: p.At, Text: p.Text, Kind: p.Kind, Data: p.Data, Markdown: p.Markdown, Forwarded: p.Forwarded, Mentions: p.Mentions,
+		Metadata: objectOf(p.Metadata), Card: objectOf(p.Card),
+		ReplyTo: p.QuoteSeq, Thread: p.RootSeq, ThreadOnly: p.ThreadOnly && p.RootSeq != 0,
+	}
+	if err := c.attach(ctx, &p); err != nil {
+		return err
+	}
+	text, err := export.Marshal(&p.draft)
+	if err == nil && !c.size.Add(text, p.RootSeq != 0) {
+		err = c.flush(ctx)
+		c.size.Add(text, p.RootSeq != 0)
+	}
+	c.batch = append(c.batch, p)
+	if err == nil && len(p.draft.Media) > 0 { // if the media store fails, no later message may overtake this one
+		err = c.flush(ctx)
+	}
+	return err
+}
+
+// flush stores the batch.
+func (c *conversation) flush(ctx context.Context) error {
+	batch := c.batch
+	c.batch, c.size = nil, importer.BatchSize{}
+	if len(batch) == 0 {
+		return nil
+	}
+	// A quiet import advances the members who have nothing unread, but not a room's followers.
+	advances := batch[0].quiet && c.Kind != export.Room
+	err := c.setAdminsSend(ctx, false)
+	if err == nil && advances {
+		err = c.markRead(ctx, c.Readers)
+	}
+	if err == nil {
+		err = retry(ctx, attemptsMax, func() error { return c.send(ctx, batch) })
+	}
+	for i := 0; i < len(batch) && err == nil; i++ {
+		p := &batch[i]
+		if p.seq == 0 {
+			n := p.Counts()
+			n[export.Files] = len(p.draft.Media)
+			c.report.Fail()
+			c.skip(n, p.Where, "failed: "+p.refusal)
+			continue
+		}
+		if c.matcher != nil {
+			c.matcher.SetSeq(p.Position, uint64(p.seq))
+		}
+		err = c.complete(ctx, p.Message, p.seq, len(p.draft.Media), nil)
+	}
+	if advances {
+		c.ReadByAll = c.Newest
+	}
+	return err
+}
+
+// send makes one attempt to store the messages that have no outcome yet.
+func (c *conversation) send(ctx context.Context, batch []pending) error {
+	var open []*pending
+	request := admin.ImportMessagesRequest{After: new(c.After), Partial: true, Quiet: batch[0].quiet, Silent: true}
+	for i := range batch {
+		if p := &batch[i]; p.seq == 0 && p.refusal == "" {
+			open, request.Messages = append(open, p), append(request.Messages, p.draft)
+		}
+	}
+	if len(open) == 0 {
+		return nil
+	}
+	response, err := c.api.ImportMessages(ctx, c.ID, request, admin.ImportMessagesQuery{})
+	switch e := failure(err); {
+	case e.Outcomes != nil:
+		response.Messages, err = e.Outcomes, nil
+	case e.Code == "already_exists":
+		if err := c.findStored(ctx, open); err != nil {
+			return err
+		}
+		return c.send(ctx, batch)
+	case err != nil:
+		return err
+	}
+	if len(response.Messages) != len(open) {
+		return fmt.Errorf("the server returned %d outcomes for %d messages", len(response.Messages), len(open))
+	}
+	for i, outcome := range response.Messages {
+		switch p := outcome.Problem; {
+		case p == nil:
+			open[i].seq, c.After = outcome.Seq, max(c.After, outcome.Seq)
+		case p.Code < 2000: // the codes that ask for a retry
+			err = &admin.Error{Code: p.Name, Detail: p.Detail, Status: http.StatusServiceUnavailable}
+		default:
+			open[i].refusal = cmp.Or(p.Detail, p.Name)
+		}
+	}
+	return err
+}
+
+var errOtherImport = errors.New("another import is writing to the conversation")
+
+// findStored learns the outcomes of an attempt whose response was lost. It finds at least one, or fails.
+func (c *conversation) findStored(ctx context.Context, open []*pending) error {
+	result := errOtherImport
+	for page, err := range c.api.ListImportsPages(ctx, c.ID, admin.ListImportsQuery{After: c.After}) {
+		if err != nil {
+			return err
+		}
+		for _, r := range page.Messages {
+			i := slices.IndexFunc(open, func(p *pending) bool { return p.From == r.From && p.At.Equal(r.At) })
+			if i < 0 {
+				return errOtherImport
+			}
+			open[i].seq, c.After, result = r.Seq, r.Seq, nil
+			open = open[i+1:]
+		}
+	}
+	return result
+}
+
+// complete accounts for a stored message, and adds the reactions that it does not have.
+func (c *conversation) complete(ctx context.Context, m *export.Message, seq int64, files int, has []admin.Reaction) error {
+	c.Newest = max(c.Newest, seq)
+	c.done(export.Counts{export.Messages: m.Counts()[export.Messages], export.Files: files})
+	if m.Pinned {
+		c.pins = append(c.pins, pin{seq, m.Where})
+	}
+	plain := func(emoji string) string { return strings.ReplaceAll(emoji, "\ufe0f", "") }
+	missing := map[string]int64{} // by count, because the server names only some of the users
+	for _, r := range m.Reactions {
+		missing[plain(r.Emoji)]++
+	}
+	for _, r := range has {
+		missing[plain(r.Emoji)] -= r.Count
+	}
+	for _, r := range m.Reactions {
+		var err error
+		if missing[plain(r.Emoji)] > 0 {
+			err = c.setFrozen(ctx, false)
+			if err == nil {
+				err = c.api.ReactAs(ctx, c.ID, seq, r.User, admin.ReactAsRequest{Emoji: r.Emoji})
+			}
+		}
+		if err := c.account(export.Counts{export.Reactions: 1}, m.Where, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// storePins runs before the last message, so that a pin's system message is not the conversation's preview.
+func (c *conversation) storePins(ctx context.Context) error {
+	for _, p := range c.pins {
+		if err := c.account(export.Counts{export.Pins: 1}, p.where, c.api.AdminPinMessage(ctx, c.ID, p.seq)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// account reports the result of a request for records that the conversation can do without.
+func (c *conversation) account(n export.Counts, where string, err error) error {
+	switch {
+	case err == nil:
+		c.done(n)
+	case refused(err):
+		c.skip(n, where, "refused by the server: "+err.Error())
+	default:
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,121 @@
+// Package migrate moves the export of a chat service into Parley, through the REST API.
+// docs/reference/migration.md describes the behaviour, and decision 0116 the reasons.
+//
+// Package source reads the export, and package export checks it and makes a plan for each conversation. This package
+// compares each plan with the server and stores the difference. The server is the only record of progress.
+//
+// Invariants:
+//   - Nothing is stored unless the whole export is valid.
+//   - A message is stored only while every member of the conversation may read it.
+//   - Of two conversations that share a member, the one with the newer last message is completed later.
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"golang.org/x/text/encoding"
+
+	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/source"
+)
+
+// Options configure a migration.
+type Options struct {
+	Format   string // a key of source.Formats
+	Paths    []string
+	UserMap  string // path of a CSV file, or empty
+	Encoding encoding.Encoding
+	Dates    importer.Dates
+
+	FileHosts       []string // from which files may be downloaded
+	SkipFailedFiles bool
+
+	DryRun   bool
+	Convert  string // a directory to write instead of a server
+	URL, Key string
+
+	Progress func(phase string, done, total uint64) // required; never called concurrently
+}
+
+// Run migrates an export. Without an error, the report accounts for every record.
+func Run(ctx context.Context, o Options, report *export.Report) (err error) {
+	e, ctx, err := export.New(ctx, report, o.Progress)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, e.Close()) }()
+	archive, err := source.OpenArchive(o.Paths, e.Dir)
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	files := &fileSource{archive: archive, temp: e.Dir, hosts: o.FileHosts, skipFailed: o.SkipFailedFiles}
+	l := newLoader(e, files, o.URL, o.Key)
+	if !o.DryRun && o.Convert == "" { // first, because reading can take minutes
+		if err := l.checkAccess(ctx); err != nil {
+			return err
+		}
+	}
+	if err := o.read(ctx, &source.Input{Export: e, Archive: archive, Encoding: o.Encoding, Dates: o.Dates}); err != nil {
+		return fmt.Errorf("nothing was stored:\n%w", err)
+	}
+	if o.Convert != "" {
+		return cmp.Or(convert(ctx, e, files, o.Convert), e.Err())
+	}
+	report.Warn("--retention and disappearing-message timers count from the migration, not from a message's date.")
+	report.Warn("Webhooks and other event consumers get every migrated message.")
+	if o.DryRun {
+		dryRun(e, files)
+		return e.Err()
+	}
+	if err := cmp.Or(l.run(ctx), e.Err()); err != nil {
+		return fmt.Errorf("the migration stopped; run it again to continue: %w", err)
+	}
+	return nil
+}
+
+func (o *Options) read(ctx context.Context, in *source.Input) (err error) {
+	var names *export.UserMap
+	if o.UserMap != "" {
+		names, err = in.ReadUserMap(o.UserMap, o.Format+":")
+	}
+	if err == nil {
+		err = source.Formats[o.Format](ctx, in)
+	}
+	if err := cmp.Or(in.Err(), err); err != nil {
+		return err
+	}
+	switch err := in.Prepare(names); {
+	case err != nil:
+		return err
+	case in.Report.Total == export.Counts{}:
+		return fmt.Errorf("%s: contains no users or conversations; check the path and --from", o.Paths[0])
+	case len(in.FileHosts) > 0 && len(o.FileHosts) == 0 && !o.DryRun:
+		return fmt.Errorf("the export has files on %s, and a later run cannot add them; "+
+			"pass the hosts that you trust as --files-from, or --files-from none", strings.Join(in.FileHosts, ", "))
+	}
+	return nil
+}
+
+// dryRun accounts for the records as a run would, if the server and the hosts of the files refuse nothing.
+func dryRun(e *export.Export, files *fileSource) {
+	e.Report.Done(export.Counts{export.Users: e.Report.Total[export.Users]})
+	for p := range e.Plans.All(nil) {
+		if p.Counts[export.Files] > 0 {
+			for m := range e.Messages(p) {
+				for _, f := range m.Files {
+					if err := files.check(f); err != nil {
+						p.Counts[export.Files]--
+						e.Report.Skip(export.Counts{export.Files: 1}, m.Where, err.Error())
+					}
+				}
+			}
+		}
+		e.Report.Done(p.Counts)
+	}
+}

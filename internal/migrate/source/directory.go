@@ -1,0 +1,227 @@
+package source
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+// directory reads Parley's own format.
+type directory struct {
+	*Input
+	dir  string
+	read export.Table[bool] // the names of files
+}
+
+func readDirectory(ctx context.Context, in *Input) error {
+	d := directory{Input: in, read: export.NewTable[bool](in.Export)}
+	if len(in.Archive.roots) != 1 {
+		return errors.New("--from parley takes one directory or ZIP file")
+	}
+	if err := in.Archive.walk(false, func(e entry) error {
+		outermost := d.dir == "" || strings.Count(e.name, "/") < strings.Count(path.Join(d.dir, "file"), "/")
+		if path.Base(e.name) == "conversations.jsonl" && e.name != in.Archive.roots[0].name && outermost {
+			d.dir = path.Dir(e.name)
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	if d.dir == "" {
+		return fmt.Errorf("%s: contains no conversations.jsonl; pass its directory, or change --from", in.Archive.roots[0].name)
+	}
+	if err := d.file(ctx, "users.jsonl", d.user); err != nil {
+		return err
+	}
+	if err := d.file(ctx, "conversations.jsonl", func(r record) error { return d.conversation(ctx, r) }); err != nil {
+		return err
+	}
+	return in.Archive.walk(false, func(e entry) error {
+		if path.Ext(e.name) == ".jsonl" && d.read.Get(export.KeyOf(e.name)) == nil {
+			in.ignore(e)
+		}
+		return nil
+	})
+}
+
+// resolve returns the name in the archive of a path that a record has.
+func (d *directory) resolve(name string) (string, error) {
+	name = strings.ReplaceAll(name, `\`, "/")
+	if !filepath.IsLocal(name) {
+		return "", fmt.Errorf("the path %.100q must be relative, and inside the directory", name)
+	}
+	name = path.Join(d.dir, name)
+	d.read.Set(export.KeyOf(name), new(true))
+	return name, nil
+}
+
+func (d *directory) file(ctx context.Context, name string, h handler) error {
+	name, err := d.resolve(name)
+	if err != nil {
+		return err
+	}
+	return d.records(ctx, entry{name, func() (io.ReadCloser, error) { return d.Archive.Open(name) }}, nil, h)
+}
+
+// unknownField returns an error that names the first field of a valid object that into does not have.
+func unknownField(object []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(object))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(into); err != nil {
+		return errors.New(strings.TrimPrefix(err.Error(), "json: "))
+	}
+	return nil
+}
+
+func (d *directory) decode(kind export.Kind, r record, into any) error {
+	if err := r.decode(into); err != nil {
+		return err
+	}
+	if err := unknownField(r.json, into); err != nil {
+		d.Report.Change(kind, r.where(), fmt.Sprintf("ignored the %.80v", err))
+	}
+	return nil
+}
+
+func (d *directory) user(r record) error {
+	var u struct {
+		ID, Name             scalar
+		Picture              string
+		Metadata             json.RawMessage
+		Service, Deactivated boolean
+	}
+	if err := d.decode(export.Users, r, &u); err != nil {
+		return err
+	}
+	if other := d.User(string(u.ID)); other != nil && u.ID != "" {
+		return r.errorf("the user %.60q is also at %s; remove one", u.ID, other.Where)
+	}
+	d.SetUser(export.User{
+		ID: string(u.ID), Name: string(u.Name), Picture: u.Picture, Metadata: u.Metadata,
+		Service: bool(u.Service), Deactivated: bool(u.Deactivated), Where: r.where(),
+	})
+	return nil
+}
+
+func (d *directory) conversation(ctx context.Context, r record) error {
+	var c struct {
+		ID, Title                            scalar
+		Kind, Description, Picture, Messages string
+		Metadata                             json.RawMessage
+		Public, Frozen                       boolean
+		AdminsSend                           boolean `json:"admins_send"`
+		Members                              []json.RawMessage
+	}
+	if err := d.decode(export.Conversations, r, &c); err != nil {
+		return err
+	}
+	if c.Members == nil {
+		return r.errorf(`"members" is missing; for a conversation without members, write []`)
+	}
+	out := export.Conversation{
+		ID: string(c.ID), Kind: c.Kind, Title: string(c.Title), Description: c.Description, Picture: c.Picture, Metadata: c.Metadata,
+		Public: bool(c.Public), Frozen: bool(c.Frozen), AdminsSend: bool(c.AdminsSend), Where: r.where(),
+	}
+	for _, value := range c.Members {
+		m, err := d.member(r.part(value))
+		if err != nil {
+			return err
+		}
+		out.Members = append(out.Members, m)
+	}
+	d.AddConversation(&out)
+	if c.Messages == "" {
+		return nil
+	}
+	if err := d.file(ctx, c.Messages, func(r record) error { return d.message(out.ID, r) }); err != nil && ctx.Err() == nil {
+		return r.errorf("%w", err)
+	}
+	return nil
+}
+
+func (d *directory) member(r record) (out export.Member, err error) {
+	if id, err := importer.Scalar(r.json); err == nil {
+		return export.Member{User: id}, nil
+	}
+	var m struct {
+		User                            scalar
+		Role                            string
+		Banned, Archived, Pinned, Muted boolean
+		ReadAt                          scalar `json:"read_at"`
+		HistoryFrom                     scalar `json:"history_from"`
+		BannedUntil                     scalar `json:"banned_until"`
+	}
+	if err := r.decode(&m); err != nil {
+		return out, err
+	}
+	if err := unknownField(r.json, &m); err != nil { // a misspelled restriction would open the history
+		return out, r.errorf("the member %.60q has the %w; correct or remove it", m.User, err)
+	}
+	date := func(field string, text scalar) time.Time {
+		if text == "" {
+			return time.Time{}
+		}
+		t, invalid := d.Dates.Parse(string(text))
+		if invalid != nil {
+			err = r.errorf("%q of the member %.60q is %.60q: %w", field, m.User, text, invalid)
+		}
+		return t
+	}
+	out = export.Member{
+		User: string(m.User), Role: m.Role, Banned: bool(m.Banned) || m.BannedUntil != "",
+		Archived: bool(m.Archived), Pinned: bool(m.Pinned), Muted: bool(m.Muted),
+		ReadAt: date("read_at", m.ReadAt), HistoryFrom: date("history_from", m.HistoryFrom), BannedUntil: date("banned_until", m.BannedUntil),
+	}
+	return out, err
+}
+
+func (d *directory) message(conversation string, r record) error {
+	var (
+		files              []export.File
+		reactions          []struct{ User, Emoji scalar }
+		mentions           []scalar
+		pinned, threadOnly boolean
+	)
+	extra := map[string]any{"files": &files, "reactions": &reactions, "mentions": &mentions, "pinned": &pinned, "thread_only": &threadOnly}
+	m, err := importer.ParseMessage(r.json, r.line, d.Dates, extra)
+	if err != nil {
+		return err
+	}
+	if len(m.Media) > 0 {
+		return r.errorf(`"media" names uploads of an existing conversation; use "files"`)
+	}
+	out := export.Message{
+		ID: m.ID, From: m.From, At: m.At, Text: m.Text, Kind: m.Kind, Data: m.Data, Markdown: m.Markdown, Forwarded: m.Forwarded,
+		ReplyTo: m.ReplyTo, Thread: m.Thread, ThreadOnly: bool(threadOnly), Metadata: m.Metadata, Card: m.Card,
+		Files: files, Pinned: bool(pinned), Notes: export.Notes{Where: r.where()},
+	}
+	for i := range files {
+		if files[i].Path != "" {
+			files[i].Path, err = d.resolve(files[i].Path)
+		}
+		if err != nil {
+			return r.errorf("%w", err)
+		}
+	}
+	for _, x := range reactions {
+		out.Reactions = append(out.Reactions, export.Reaction{User: string(x.User), Emoji: string(x.Emoji)})
+	}
+	for _, user := range mentions {
+		out.Mentions = append(out.Mentions, string(user))
+	}
+	for _, name := range m.Unknown {
+		out.Changes = append(out.Changes, fmt.Sprintf("ignored the field %.60q, which is unknown or has the wrong type", name))
+	}
+	d.AddMessage(conversation, &out)
+	return nil
+}

@@ -1,0 +1,141 @@
+package source
+
+import (
+	"cmp"
+	"encoding/json"
+	"regexp"
+	"strings"
+
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+// slackAttachment is a link preview, a shared message or a bot's layout.
+type slackAttachment struct {
+	Pretext, Title, Text, Fallback string
+	Link                           string `json:"title_link"`
+	From                           string `json:"from_url"`
+	Shared                         bool   `json:"is_share"`
+	Unfurled                       bool   `json:"is_msg_unfurl"`
+	Fields                         []struct{ Title, Value scalar }
+	Blocks                         json.RawMessage
+}
+
+var (
+	slackToken     = regexp.MustCompile(`(\?t=)?xox[a-z][.-][\w.-]{8,}\w`)
+	slackReference = regexp.MustCompile(`<[^<>\n]+>`)
+	slackMarkup    = regexp.MustCompile("(?s)```.+?```|`[^`\n]+`|" + slackReference.String() + `|\d(:\d+)+|:[\w+-]+:(:skin-tone-\d:)?`)
+	slackEntities  = strings.NewReplacer("&lt;", "<", "&gt;", ">", "&amp;", "&")
+)
+
+// content converts a message's text, files and attachments.
+func (s *slack) content(m *slackMessage, out *export.Message) {
+	text := m.Text
+	if layout := blockText(m.Blocks); layout != "" {
+		text, out.Changes = lines(text, layout), append(out.Changes, "an app's layout or a shared message becomes text")
+	}
+	if m.File != nil && m.Files == nil && m.Subtype == "file_share" {
+		m.Files = []slackFile{*m.File}
+	}
+	for _, f := range m.Files {
+		if f.External {
+			text = lines(text, "<"+f.URL+">")
+			continue
+		}
+		out.Files = append(out.Files, export.File{
+			URL: f.URL, Name: cmp.Or(f.Name, f.Title), Type: f.Mimetype, Width: f.Width.number(), Height: f.Height.number(),
+		})
+	}
+	for _, a := range m.Attachments {
+		switch {
+		case a.Unfurled && !a.Shared:
+			out.Changes = append(out.Changes, "preview of another message dropped: not every member may be allowed to read it")
+		case a.From != "" && !a.Shared:
+			var preview export.Message
+			addLink(out, slackToken.ReplaceAllString(a.From, ""), s.text(a.Title, &preview), s.text(a.Text, &preview))
+		default:
+			text, out.Changes = lines(text, a.text()), append(out.Changes, "an app's layout or a shared message becomes text")
+		}
+	}
+	out.Text = s.text(text, out)
+}
+
+func (a slackAttachment) text() string {
+	if a.Link != "" {
+		a.Title = "<" + a.Link + "|" + a.Title + ">"
+	}
+	text := lines(a.Pretext, a.Title, a.Text, blockText(a.Blocks))
+	for _, f := range a.Fields {
+		text = lines(text, strings.TrimPrefix(string(f.Title+": "+f.Value), ": "))
+	}
+	text = cmp.Or(text, a.Fallback)
+	if a.Shared {
+		return "> " + strings.ReplaceAll(text, "\n", "\n> ")
+	}
+	return text
+}
+
+// blockText returns the text of an app's layout. A person's rich_text block only repeats the message's text.
+func blockText(list json.RawMessage) (text string) {
+	var blocks []struct {
+		Type             string
+		Text             struct{ Text string }
+		Fields, Elements []struct{ Text string }
+	}
+	_ = json.Unmarshal(list, &blocks) // it skips the fields that have other types, such as a button's
+	for _, b := range blocks {
+		if b.Type != "rich_text" {
+			text = lines(text, b.Text.Text)
+			for _, part := range append(b.Fields, b.Elements...) {
+				text = lines(text, part.Text)
+			}
+		}
+	}
+	return text
+}
+
+// text converts Slack's markup to Parley's, and adds the mentions to a message.
+func (s *slack) text(text string, m *export.Message) string {
+	if strings.Contains(text, "xox") && slackToken.MatchString(text) {
+		text, m.Changes = slackToken.ReplaceAllString(text, ""), append(m.Changes, "a Slack token was removed from the text")
+	}
+	if !strings.ContainsAny(text, "<:&") {
+		return text
+	}
+	reference := func(markup string) string { return s.reference(markup[1:len(markup)-1], m) }
+	return slackEntities.Replace(slackMarkup.ReplaceAllStringFunc(text, func(markup string) string {
+		switch markup[0] {
+		case '`', '<':
+			return slackReference.ReplaceAllStringFunc(markup, reference)
+		case ':':
+			return cmp.Or(emojiOf(strings.Trim(markup, ":")), markup)
+		}
+		return markup // a time or a ratio, such as 1:100:2
+	}))
+}
+
+func (s *slack) reference(markup string, m *export.Message) string {
+	to, label, _ := strings.Cut(markup, "|")
+	_, address, isLink := strings.Cut(to, ":")
+	switch {
+	case strings.HasPrefix(to, "@"):
+		m.Mentions = append(m.Mentions, to[1:])
+		if u := s.User(to[1:]); u != nil {
+			label = cmp.Or(u.Name, label)
+		}
+		return "@" + cmp.Or(label, to[1:])
+	case strings.HasPrefix(to, "#"):
+		if title := s.titles.Get(export.KeyOf(to[1:])); title != nil {
+			label = *title
+		}
+		return "#" + cmp.Or(label, to[1:])
+	case to == "!here" || to == "!channel" || to == "!everyone":
+		return "@" + to[1:]
+	case strings.HasPrefix(to, "!"): // a user group or a date
+		return cmp.Or(label, "@"+to[1:])
+	case !isLink:
+		return "<" + markup + ">"
+	case label == "" || label == to || label == strings.TrimPrefix(address, "//"):
+		return cmp.Or(label, to)
+	}
+	return label + " (" + to + ")"
+}
