@@ -9,6 +9,7 @@ import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { messageOf, type Conv, type Translated } from "./conversation.js";
 import type { Core } from "./core.js";
+import { storedCount } from "./message-cache.js";
 import { noteReaction } from "./last-reaction.js";
 import type { Session } from "./session.js";
 
@@ -186,6 +187,7 @@ export class Amender {
   hide(v: Conv, from: number, to: number): void {
     const { r } = v;
     this.remove(v, from, to);
+    this.#core.cache.dropped(storedCount(r, ranges.within(r.held, from, to)));
     for (const [a, b] of ranges.missing(r.hidden, from, to)) {
       r.hidden = ranges.add(r.hidden, a, b);
       this.#outdate(v, a, b);

@@ -20,11 +20,13 @@ export function storedCount(r: ConversationRecord, held: readonly Span[]): numbe
 
 /** Counts the messages on the device, and evicts old ones above `messagesMax`. */
 export class MessageCache {
-  /** How many messages the store holds. */
+  /** The sum of `storedCount` over all held ranges. Messages that a restore has put in doubt do not count. */
   size = 0;
 
   readonly #core: Needs;
   #clock = 0;
+  /** After a pass that could not reach the limit, how many messages are added before the next. */
+  #rest = 0;
 
   constructor(core: Needs) {
     this.#core = core;
@@ -33,6 +35,7 @@ export class MessageCache {
   /** Stores a message. */
   add(m: MessageRecord): void {
     this.size++;
+    this.#rest--;
     this.#core.change().changes.messages.push(m);
   }
 
@@ -48,23 +51,24 @@ export class MessageCache {
 
   /** Evicts old messages of the least recently used conversations, if there are more than `max`. */
   trim(max = this.#core.o.messagesMax): void {
-    if (this.size <= max) return;
+    if (this.size <= max || (max > 0 && this.#rest > 0)) return;
     const target = max * 0.9;
     const all = [...this.#core.conversations.values()].sort((a, b) => (a.r.viewedAt ?? 0) - (b.r.viewedAt ?? 0) || a.r.active - b.r.active);
     const keep = Math.min(Math.ceil(this.#core.o.messagesMax / 2 / all.length), keepMax);
     for (const v of all) {
       if (this.size <= target) return;
-      this.#evict(v, v.r.last - keep, 1);
+      this.evict(v, v.r.last - keep, 1);
     }
+    if (this.size > max && all.every((v) => v.reading === 0 && v.told >= v.r.tail)) this.#rest = max / 10;
   }
 
   /** Evicts a room's old messages, whether or not they were read. */
   trimRoom(v: Conv): void {
-    if (v.room) this.#evict(v, v.r.last - roomKeep, roomBatch, v.r.pinnedMessages);
+    if (v.room) this.evict(v, v.r.last - roomKeep, roomBatch, v.r.pinnedMessages);
   }
 
   /** Evicts the messages up to a sequence that no screen shows, if there are at least `min`. */
-  #evict(v: Conv, to: number, min: number, except: readonly number[] = []): void {
+  evict(v: Conv, to: number, min: number, except: readonly number[] = []): void {
     const { gate, live, meta } = this.#core;
     const { id, encryptedSince, left } = v.r;
     let used = except.reduce((all, seq) => ranges.add(all, seq, seq), live.onScreen(id));

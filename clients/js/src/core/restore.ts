@@ -5,6 +5,7 @@ import { sameBytes } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
 import { blankRecord, Conv, messageOf } from "./conversation.js";
 import type { Core } from "./core.js";
+import { storedCount } from "./message-cache.js";
 import { pageMax } from "./pull.js";
 import type { Session } from "./session.js";
 
@@ -36,6 +37,7 @@ export class Restorer {
 
   /** Takes a conversation into the new incarnation, of which w is the first state. */
   reset(v: Conv, w: wire.State): void {
+    this.#core.cache.dropped(storedCount(v.r, v.r.held));
     let old: Span[] = v.r.held;
     for (const [from, to] of v.r.doubt) old = ranges.add(old, from, to); // of yet another restore
     const last = w.left ? ranges.top(old) : w.last; // unknown; the comparison will tell
@@ -59,7 +61,6 @@ export class Restorer {
     const to = ranges.top(held);
     const lost = ranges.size(ranges.within(held, from, to));
     if (lost === 0) return;
-    this.#core.cache.dropped(lost);
     const { id } = v.r;
     const p = this.#core.change();
     p.lost.push({ conversation: id, from, to });
@@ -99,6 +100,7 @@ export class Restorer {
   }
 
   #trust(v: Conv, from: number, to: number): void {
+    this.#core.cache.size += storedCount(v.r, ranges.missing(v.r.held, from, to));
     v.hold(from, to);
     v.asOf(0);
   }
@@ -110,7 +112,6 @@ export class Restorer {
     for (const [a, b] of ranges.within(r.doubt, 1, to)) {
       for (const [x, y] of ranges.missing(r.held, a, b)) {
         this.#core.change().cut(r.id, x, y);
-        this.#core.cache.dropped(y - x + 1);
       }
     }
     const there = page.items.flatMap(({ message }) => (message && message.seq <= to ? messageOf(r.id, message) : []));

@@ -125,7 +125,7 @@ export class Syncer {
   gone(v: Conv): void {
     // A full sync omits conversations that were left long ago, so their absence shows no loss.
     if (v.r.incarnation !== this.#core.meta.incarnation && !v.r.left) this.#core.restorer.lose(v, v.r.held, 1);
-    else this.#core.cache.dropped(storedCount(v.r, v.r.held));
+    this.#core.cache.dropped(storedCount(v.r, v.r.held));
     this.#core.conversations.delete(v.r.id);
     if (v.r.blocked) this.#core.waiting.blocksChanged();
     this.#core.change().gone(v);

@@ -1,6 +1,7 @@
 // Where encryption starts in a conversation. Plaintext from the server is shown only before that point.
 import type { Conv } from "../core/conversation.js";
 import type { Core } from "../core/core.js";
+import { storedCount } from "../core/message-cache.js";
 import * as ranges from "../ranges.js";
 import type { Room } from "./room.js";
 
@@ -31,7 +32,7 @@ export function screen(core: Core, v: Conv, since: number): void {
   r.encryptedSince = Math.min(r.encryptedSince || since, since);
   const to = Math.max(ranges.top(r.held), ranges.top(r.doubt));
   if (from <= to) {
-    core.cache.dropped(ranges.size(ranges.within(r.held, from, to)));
+    core.cache.dropped(storedCount(r, ranges.within(r.held, from, to)));
     core.change().cut(r.id, from, to);
     r.held = ranges.within(r.held, 1, from - 1);
     r.doubt = ranges.within(r.doubt, 1, from - 1);

@@ -121,6 +121,7 @@ export class Pauser implements Pause {
     this.asleep = false;
     this.wake();
     core.nudge();
+    if (core.meta.erasing) core.putMeta(); // the erasure pass continues with the next write
     if (asleep) {
       core.connectionIs({ status: "connecting" });
     } else if (!core.session) {
