@@ -25,7 +25,7 @@ func withDeviceRequests(all map[string]*Request) map[string]*Request {
 			Conversation: conversation, User: "bob", Data: []byte("signed"), Device: bytes.Repeat([]byte{7}, 16),
 		}},
 	})
-	return withControlRequests(withSearchRequests(withAnnotationRequests(all)))
+	return withControlRequests(withSearchRequests(withAnnotationRequests(withBatchRequests(all))))
 }
 
 // withDeviceMessages adds the replies to those requests.
@@ -45,5 +45,5 @@ func withDeviceMessages(all map[string]*ServerMessage) map[string]*ServerMessage
 		"devices_with_keys":      {ReplyTo: 93, Devices: &Devices{Devices: []*Device{{Device: bytes.Repeat([]byte{7}, 16), Key: signatureKey}}}},
 		"welcome_cannot_encrypt": {Welcome: &Welcome{User: "ann", CannotEncrypt: true}},
 	})
-	return withControlMessages(withSearchMessages(withAnnotationMessages(all)))
+	return withControlMessages(withSearchMessages(withAnnotationMessages(withBatchMessages(all))))
 }
