@@ -21,6 +21,7 @@ import { AccountCalls } from "./devices-api.js";
 import { Emitter } from "./emitter.js";
 import type { DevicesApi } from "./encryption-api.js";
 import { closedError, erasedError, noEncryption, ParleyError } from "./errors.js";
+import type { FoundMember, MentionQuery, MentionResult } from "./find-api.js";
 import type { Copy } from "./forward.js";
 import { plainId, uuidOf } from "./ids.js";
 import { IndexedDBStore } from "./indexeddb-store.js";
@@ -258,6 +259,11 @@ export class Client implements ClientApi {
 
   async history(id: ConversationId, query: HistoryQuery = {}): Promise<Page> {
     return this.#call("history", id, { ...query });
+  }
+
+  /** Returns the first unread message that mentions the user. Offline, it fails with `network` if the device lacks the messages. */
+  async findMention(id: ConversationId, query: MentionQuery = {}): Promise<MentionResult> {
+    return this.#call("findMention", id, { ...query });
   }
 
   /**
@@ -671,6 +677,11 @@ export class Client implements ClientApi {
 
   async profiles(users: readonly UserId[]): Promise<readonly Profile[]> {
     return this.#link.call("profiles", [...users]);
+  }
+
+  /** Finds up to 50 current members of the user's groups by name. It fails with `unsupported` on a server before 0.6. */
+  async searchMembers(query: string): Promise<readonly FoundMember[]> {
+    return this.#link.call("searchMembers", query);
   }
 
   async searchUsers(query: string, limit = 0): Promise<readonly Profile[]> {

@@ -3,6 +3,7 @@ export type * from "./api.js";
 export type * from "./attachment-api.js";
 export type { CallStatus, CallSummary } from "./call-api.js";
 export type * from "./encryption-api.js";
+export type * from "./find-api.js";
 export type * from "./link-api.js";
 export type * from "./poll-api.js";
 export type * from "./search-api.js";

@@ -183,6 +183,8 @@ export interface ConversationRecord {
   timelineOnly?: boolean;
   /** The device has seen a thread here. */
   threaded?: boolean;
+  /** Ranges that have only replies to these roots. A collapsed timeline passes them without holding them. */
+  replyRuns?: readonly { readonly from: number; readonly to: number; readonly roots: readonly number[] }[];
   /** The newest reaction to a message of the user, and the conversation's last sequence when it arrived. */
   reaction?: { readonly seq: number; readonly user: string; readonly emoji: string; readonly last: number };
   /** What the user may do, as the wire's bit set. 0 or absent if no server has said. */

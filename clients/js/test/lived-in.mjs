@@ -17,11 +17,11 @@ const contract = { kind: "document", name: "contract.pdf", type: "application/pd
 const base64 = (data, encoding) => Buffer.from(data, encoding).toString("base64");
 const times = (count, f) => Array.from({ length: count }, (_, i) => f(i));
 
-/** Calls `f` for each item, 100 at a time, which stays within the server's limits for one user. */
+/** Calls `f` for each item, 64 at a time, which stays within the server's limits for one user. */
 async function each(items, f) {
   const results = [];
-  for (let at = 0; at < items.length; at += 100) {
-    const [some] = await Promise.all([Promise.all(items.slice(at, at + 100).map((item, i) => f(item, at + i))), sleep(8)]);
+  for (let at = 0; at < items.length; at += 64) {
+    const [some] = await Promise.all([Promise.all(items.slice(at, at + 64).map((item, i) => f(item, at + i))), sleep(4)]);
     results.push(...some);
   }
   return results;
@@ -54,13 +54,18 @@ class Socket {
   async #reply(id) {
     const m = await new Promise((resolve) => this.#waiting.set(id, resolve));
     this.#waiting.delete(id);
-    assert.equal(m.error, undefined);
     return m;
   }
 
-  ask(type, id, fields) {
-    this.ws.send(`${JSON.stringify({ id: ++this.#lastId, [type]: { ...(id && { conversation: base64(id, "hex") }), ...fields } })}\n`);
-    return this.#reply(this.#lastId);
+  /** Repeats a request that a busy server has refused, and the sends that followed it. */
+  async ask(type, id, fields) {
+    const attempt = () => {
+      this.ws.send(`${JSON.stringify({ id: ++this.#lastId, [type]: { ...(id && { conversation: base64(id, "hex") }), ...fields } })}\n`);
+      return this.#reply(this.#lastId);
+    };
+    const m = await until(type, attempt, ({ error }) => !["overloaded", "retry_in_order"].includes(error?.name));
+    assert.equal(m.error, undefined, `${type}: ${JSON.stringify(m.error)}`);
+    return m;
   }
 
   async create(fields) {
@@ -75,8 +80,16 @@ class Socket {
 
   async sendFile(id, file) {
     const { type, kind } = file;
-    const { ticket } = await this.ask("upload", id, { size: pixel.length, type, sha256: createHash("sha256").update(pixel).digest("base64") });
-    const put = await fetch(new URL(ticket.url, `http://${this.address}`), { method: "PUT", body: pixel, headers: { "Content-Type": type } });
+    const { ticket } = await this.ask("upload", id, {
+      size: pixel.length,
+      type,
+      sha256: createHash("sha256").update(pixel).digest("base64"),
+    });
+    const put = await fetch(new URL(ticket.url, `http://${this.address}`), {
+      method: "PUT",
+      body: pixel,
+      headers: { "Content-Type": type },
+    });
     assert.ok(put.ok, await put.text());
     const data = base64(JSON.stringify({ caption: "", files: [{ ...file, size: pixel.length }] }));
     return this.send(id, { kind: `KIND_${kind.toUpperCase()}`, data, media: [ticket.media] });

@@ -85,6 +85,7 @@ var laterRows = []row{
 	{name: "shard-suites/js", command: fourShards + scenarios + " --sdk js", paths: scenarioInputs},
 	{name: "shard-suites/model", dir: "internal/test/model", command: fourShards + goTest + "internal/test/model"},
 	{name: "long/js-test", command: "LONG=1 node clients/js/test/run.mjs encrypted-features.test.ts", paths: scenarioInputs},
+	{name: "long/everyday", command: "LONG=1 node clients/js/test/run.mjs everyday.test.ts", paths: scenarioInputs},
 	{name: "long/react-test", command: makeTarget + "react-test LONG=1", paths: reactInputs, rebuilds: true},
 	{name: "long/react-native-test", command: makeTarget + "react-native-test LONG=1",
 		paths: slices.Concat(phoneTests, reactNative), rebuilds: true},

@@ -262,7 +262,7 @@ export const encryptedRefusal = (): wire.ServerMessage =>
  * Whether a push or reply has an MLS private message, an encrypted reaction or annotation, or the event that starts encryption.
  * Apps can send other ciphertext.
  */
-function looksEncrypted(m: wire.ServerMessage): boolean {
+export function looksEncrypted(m: wire.ServerMessage): boolean {
   const all = [m.message, m.amendment, ...(m.page?.items.map((i) => i.message) ?? []), ...(m.amendments?.amendments ?? [])];
   all.push(m.threadPage?.root, ...(m.threadPage?.replies ?? []), ...(m.messageList?.messages ?? []));
   return all.some((x) => {

@@ -1,5 +1,6 @@
 import type { Held, HistoryQuery, Item, Message, Page } from "../api.js";
 import { ParleyError } from "../errors.js";
+import type { FoundMember, MentionQuery, MentionResult } from "../find-api.js";
 import * as ranges from "../ranges.js";
 import type { Span } from "../store.js";
 import { conversationData, itemsOf } from "../views.js";
@@ -10,10 +11,13 @@ import type { Core } from "./core.js";
 import type { Lookup } from "./lookup.js";
 import { pageMax } from "./pull.js";
 import type { Filter, Host, Steps } from "./search.js";
+import type { TimelineQuery } from "./timeline-page.js";
 
 /** How many messages `messages` and `history` return at most. */
 const messagesMax = 1_000;
 const historyMax = 500;
+
+const finders = () => import("./find.js");
 
 /** The calls that read and search messages. */
 export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
@@ -31,10 +35,12 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
     return core.shown(itemsOf(id, span, await core.messages(id, span[0], span[1], messagesMax), core.meta.user));
   }
 
-  async function history(id: string, q: HistoryQuery): Promise<Page> {
+  async function history(id: string, q: TimelineQuery): Promise<Page> {
     if (!core.conversations.has(id)) await lookup.load(id);
     const v = lookup.get(id);
-    return reading(v, () => readPage(v, stretch(q, v.r.last)));
+    const find = q.rows && v.r.threaded ? await finders().catch(() => undefined) : undefined;
+    const page = find && (await find.timelinePage(core, asker, v, q));
+    return page ?? reading(v, () => readPage(v, stretch(q, v.r.last)));
   }
 
   async function readPage(v: Conv, { from, to, anchor }: Stretch): Promise<Page> {
@@ -99,8 +105,12 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
       return (await import("./search.js")).steps[step](host, filter, argument as never);
     },
 
+    findMention: async (id: string, q: MentionQuery): Promise<MentionResult> => (await finders()).findMention(core, asker, id, q),
+    searchMembers: async (query: string): Promise<FoundMember[]> => (await finders()).searchMembers(core, asker, query),
+
     previews(ids: readonly string[]): void {
       core.pulls.previews(ids);
+      for (const id of ids) core.pulls.hurry(id);
     },
   };
 }

@@ -10,7 +10,7 @@ import type { Core } from "./core.js";
 const usersMax = 200;
 
 /** The calls for presence, typing and profiles. */
-export function peopleCalls(core: Pick<Core, "live" | "marks" | "names" | "session" | "store" | "typing">, asker: Asker) {
+export function peopleCalls(core: Pick<Core, "live" | "marks" | "names" | "pulls" | "session" | "store" | "typing">, asker: Asker) {
   /** Answers from the device. Profiles that are missing or old, or all with `refresh`, are fetched and follow as events. */
   function knownProfiles(users: readonly string[], refresh = false): Promise<Profile[]> {
     const { live, names } = core;
@@ -37,6 +37,7 @@ export function peopleCalls(core: Pick<Core, "live" | "marks" | "names" | "sessi
     show(timeline: string, id: string, spans: readonly Span[]): void {
       core.live.show(timeline, id, spans);
       if (spans.length === 0) core.marks.hurry(id);
+      else core.pulls.hurry(id);
     },
 
     typing(id: string, active: boolean): void {

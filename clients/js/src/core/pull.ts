@@ -6,7 +6,8 @@ import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
-import type { Session } from "./session.js";
+import { batchMax, readBatch, type Read } from "./read-batch.js";
+import type { Answer, Session } from "./session.js";
 
 /** How many messages the server gives in one page. */
 export const pageMax = 200;
@@ -43,6 +44,12 @@ export class Puller {
     this.#queue = [];
   }
 
+  /** Moves a conversation that is on screen to the front of the queue. */
+  hurry(id: string): void {
+    const at = this.#queue.findIndex((v) => v.r.id === id);
+    if (at > 0) this.#queue.unshift(...this.#queue.splice(at, 1));
+  }
+
   /** Has the last messages of conversations read. */
   previews(ids: readonly string[]): void {
     for (const id of ids) {
@@ -59,7 +66,8 @@ export class Puller {
     const s = this.#core.session;
     if (!s || v.pulling || !v.stated || !this.#core.holds(v) || !lacks(v)) return;
     v.pulling = true;
-    this.#queue.push(v);
+    if (this.#core.live.onScreen(v.r.id).length > 0) this.#queue.unshift(v);
+    else this.#queue.push(v);
     this.more(s);
   }
 
@@ -67,19 +75,25 @@ export class Puller {
   more(s: Session): void {
     // The server batches pages into one WebSocket message, which on a slow link could take longer than two heartbeats.
     const most = s.o.watchdog.slow ? 1 : pullsMax;
-    for (let n = this.#queue.length; n > 0 && s.pulling < most && s.open; n--) {
+    // A long queue is read in batches, each of which also costs only one write to the store and one render.
+    const long = most > 1 && s.pulling < most && this.#queue.length > pullsMax && !s.refusesBatches && s.welcome.features.includes("batches");
+    const batch: Read[] = [];
+    for (let n = this.#queue.length; n > 0 && s.pulling < (long ? batchMax : most) && s.open; n--) {
       const v = this.#queue.shift()!;
       if (now() < v.pullAt) {
         this.#queue.push(v);
         this.#core.attend(v.pullAt);
         continue;
       }
-      this.#pull(s, v);
+      const read = this.#pull(s, v);
+      if (long && !v.r.encryptedSince) batch.push([v.r.id, ...read]);
+      else s.ask(...read);
     }
+    readBatch(s, this.#core.gate.pins, batch);
   }
 
-  /** Reads one part of what a conversation lacks. */
-  #pull(s: Session, v: Conv): void {
+  /** Returns the request for one part of what a conversation lacks, and what takes its answer. */
+  #pull(s: Session, v: Conv): [Init<wire.Request>, Answer] {
     const { r } = v;
     const { id, last, tail, amended } = r;
     const doubt = ranges.top(r.doubt);
@@ -100,7 +114,7 @@ export class Puller {
     if (preview) v.previewDue = false;
     const asked = { doubt, jump, last, tail, amended, preview: preview && !newest, slots: r.encryptedSince && this.#core.o.encryption && !q.members ? 0 : 1 };
     s.pulling += asked.slots;
-    s.ask(q, (m) => void this.#answered(s, v, m, asked));
+    return [q, (m) => void this.#answered(s, v, m, asked)];
   }
 
   async #answered(s: Session, v: Conv, m: wire.ServerMessage | undefined, asked: Asked): Promise<void> {

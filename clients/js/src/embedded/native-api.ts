@@ -96,6 +96,8 @@ export const direct = {
     "revoke",
     "profiles",
     "searchUsers",
+    "searchMembers",
+    "findMention",
     "setProfile",
     "reconnect",
     "pause",

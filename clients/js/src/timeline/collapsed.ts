@@ -1,4 +1,5 @@
 import type { ClientApi, ConversationId, Draft, HistoryQuery, Item, Page, Range } from "../api.js";
+import type { ReplyRun, TimelineQuery } from "../core/timeline-page.js";
 import { endOf, firstRows, isRow, lastRows, skipped, startOf, within } from "./items.js";
 import type { Selection } from "./window.js";
 
@@ -14,6 +15,9 @@ const opensThread = (item: Item | undefined): boolean =>
 
 /** Returns the root of a thread-only reply that still exists. */
 const rootOf = (item: Item): number | undefined => (item.type === "message" && item.threadOnly && !item.deleted ? item.thread : undefined);
+
+/** Returns the threads of a run of replies that the server has left out. */
+const rootsOfRun = (item: Item): readonly number[] => (item as Partial<ReplyRun>).roots ?? [];
 
 /** Chooses everything but the thread-only replies that the user can reach through their root. */
 export class Collapsed implements Selection {
@@ -50,9 +54,9 @@ export class Collapsed implements Selection {
   }
 
   async read(query: HistoryQuery & { readonly limit: number }, to?: number): Promise<Page> {
-    let page = await this.#page(query);
+    let page = await this.#page(query.around === undefined ? { ...query, rows: query.limit, to } : query);
     if (to !== undefined) return page;
-    const wanted = page.items.length;
+    const wanted = page.items.some((item) => "roots" in item) ? query.limit : page.items.length;
     const rows = page.items.filter(isRow).length;
     if (query.after !== undefined) return this.#extended(page, wanted, false);
     if (query.around !== undefined) page = await this.#extended(page, Math.ceil((rows + wanted) / 2), false);
@@ -64,7 +68,7 @@ export class Collapsed implements Selection {
     for (let n = 0; n < pagesMax && !page.partial && (backward ? page.before : page.after); n++) {
       const lacking = rows - page.items.filter(isRow).length;
       if (lacking <= 0) break;
-      const next = await this.#page({ ...(backward ? { before: page.from } : { after: page.to }), limit: pageSize });
+      const next = await this.#page({ ...(backward ? { before: page.from } : { after: page.to }), limit: pageSize, rows: lacking });
       const added = backward ? lastRows(next.items, lacking) : firstRows(next.items, lacking);
       const items = backward ? [...added, ...page.items] : [...page.items, ...added];
       const from = startOf(items[0]!);
@@ -74,9 +78,10 @@ export class Collapsed implements Selection {
     return page;
   }
 
-  async #page(query: HistoryQuery): Promise<Page> {
+  async #page(query: TimelineQuery): Promise<Page> {
     const page = await this.client.history(this.id, query);
     await this.#lookUp(this.#unknownRoots(page.items));
+    if (page.items.flatMap(rootsOfRun).some((root) => !this.#roots.get(root))) return this.#page({ ...query, rows: 0 });
     return { ...page, items: this.#collapse(page.items) };
   }
 
@@ -88,7 +93,7 @@ export class Collapsed implements Selection {
   }
 
   #unknownRoots(items: readonly Item[]): number[] {
-    const roots = new Set(items.flatMap((item) => rootOf(item) ?? []));
+    const roots = new Set(items.flatMap((item) => rootOf(item) ?? rootsOfRun(item)));
     return [...roots].filter((root) => !this.#roots.has(root));
   }
 

@@ -310,6 +310,15 @@ import Parley
     request in
     try await request.client().findConversation(externalID: request.args[0].read(String.self))
   }
+  actions["findMention"] = {
+    request in
+    try await request.client().findMention(
+      request.args[0].read(String.self),
+      after: request.args[1]["after"].read(Int?.self),
+      thread: request.args[1]["thread"].read(Int?.self),
+      timelineOnly: request.args[1]["timelineOnly"].read(or: false)
+    )
+  }
   actions["followThread"] = {
     request in
     try await request.client().setFollowing(
@@ -596,6 +605,10 @@ import Parley
       archive: request.args[1]["archive"].read(or: false),
       cursor: request.args[1]["cursor"].read(SearchCursor?.self)
     )
+  }
+  actions["searchMembers"] = {
+    request in
+    try await request.client().searchMembers(request.args[0].read(String.self))
   }
   actions["searchUsers"] = {
     request in

@@ -403,6 +403,28 @@ extension ParleyClient {
     return try await engine.call("findConversation", arguments, isolation: isolation, as: Conversation?.self)
   }
 
+  /// Returns the first unread message that mentions the user. Offline, it fails with `network` if the device lacks
+  /// the messages.
+  ///
+  /// - Parameter after: Only messages after this sequence.
+  /// - Parameter thread: Only replies to this root.
+  /// - Parameter timelineOnly: Leaves out the replies that are only in a thread.
+  public func findMention(
+    _ conversation: String,
+    after: Int? = nil,
+    thread: Int? = nil,
+    timelineOnly: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> MentionResult {
+    let queryFields: [String: Wire] = [
+      "after": after.wire,
+      "thread": thread.wire,
+      "timelineOnly": timelineOnly.wire
+    ]
+    let arguments: [Wire] = [conversation.wire, .fields(queryFields)]
+    return try await engine.call("findMention", arguments, isolation: isolation, as: MentionResult.self)
+  }
+
   /// Makes a thread's later replies unread and notified for the user, or ends that until they reply or are
   /// mentioned there.
   public func setFollowing(
@@ -905,6 +927,16 @@ extension ParleyClient {
     ]
     let arguments: [Wire] = [query.wire, .fields(optionsFields)]
     return try await engine.call("search", arguments, isolation: isolation, as: SearchResult.self)
+  }
+
+  /// Finds up to 50 current members of the user's groups by name. It fails with `unsupported` on a server before
+  /// 0.6.
+  public func searchMembers(
+    _ query: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> [FoundMember] {
+    let arguments: [Wire] = [query.wire]
+    return try await engine.call("searchMembers", arguments, isolation: isolation, as: [FoundMember].self)
   }
 
   /// Finds users by display name, best match first: 20 by default and at most 50. It fails with `unsupported`

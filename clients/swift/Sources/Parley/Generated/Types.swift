@@ -997,6 +997,20 @@ extension FileProgress: WireReadable {
   }
 }
 
+/// A person whom `searchMembers` has found.
+public struct FoundMember: Sendable, Hashable {
+  public let profile: Profile
+  /// A group that the user shares with them.
+  public let conversation: String
+}
+
+extension FoundMember: WireReadable {
+  package init(wire: Wire) throws {
+    self.profile = try wire["profile"].read(Profile.self)
+    self.conversation = try wire["conversation"].read(String.self)
+  }
+}
+
 /// A conversation no longer exists for this user.
 public struct GoneEvent: Sendable, Hashable {
   public let id: String
@@ -1227,6 +1241,20 @@ extension Member: WireReadable {
     self.read = try wire["read"].read(Int.self)
     self.service = try wire["service"].read(or: false)
     self.silencedUntil = try wire["silencedUntil"].read(Date?.self)
+  }
+}
+
+/// The result of `findMention`. Without either field, there is no unread mention.
+public struct MentionResult: Sendable, Hashable {
+  public let message: Message?
+  /// The search stopped early. Pass this as `after` to continue.
+  public let next: Int?
+}
+
+extension MentionResult: WireReadable {
+  package init(wire: Wire) throws {
+    self.message = try wire["message"].read(Message?.self)
+    self.next = try wire["next"].read(Int?.self)
   }
 }
 

@@ -1,0 +1,130 @@
+// Mentions, long threads and many unread chats, without reading everything.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import type { Timeline } from "../src/index.js";
+import { toHex } from "../src/wire/bytes.js";
+import { agree, Device } from "./encrypted.js";
+import { message, room, state, withFake } from "./fake.js";
+import { livedIn, type Account } from "./lived-in.mjs";
+import { MeteredDevice } from "./metered.js";
+import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
+
+let parley: Parley;
+let account: Account;
+
+before(async () => {
+  parley = await Parley.start();
+  account = await livedIn(parley, 1);
+});
+
+after(() => parley.stop());
+
+const plain = { encryption: undefined as never, catchUpMax: 100 };
+const texts = ({ state }: Timeline) => state.rows.flatMap((row) => row.text || []);
+const incidents = Array.from({ length: 20 }, (_, i) => `Incident ${i + 1}`);
+
+async function agent(): Promise<MeteredDevice> {
+  const d = await new MeteredDevice(parley, account.user).open(plain);
+  await d.idle();
+  return d;
+}
+
+test("a timeline that skipped replies opens offline, and history still has them", async () => {
+  const d = await agent();
+  assert.deepEqual(texts(await d.timeline(account.threads)), incidents);
+  assert.ok((await d.store.messages(account.threads, 1, Infinity, Infinity)).length < 60);
+  assert.equal((await d.c.history(account.threads, { after: 1, limit: 50 })).items.length, 50);
+  await d.c.close();
+  d.loses = () => true;
+  await d.open(plain);
+  await until("offline", () => d.c.connection.status === "offline");
+  const offline = await d.timeline(account.threads);
+  await eventually(() => [texts(offline), offline.state.partial], [incidents, false]);
+  await d.c.close();
+});
+
+for (const server of ["this", "an older"]) {
+  test(`with ${server} server, pages in both directions have each root once`, async () => {
+    const d = await agent();
+    if (server !== "this") d.outgoing = (q) => void (q.history && (q.history.timelineLimit = 0));
+    const timeline = await d.timeline(account.threads, { pageSize: 2, around: 400 });
+    while (timeline.state.hasOlder) await timeline.loadOlder();
+    while (timeline.state.hasNewer) await timeline.loadNewer();
+    assert.deepEqual(texts(timeline), incidents);
+    await d.c.close();
+  });
+}
+
+test("skipped replies appear when the user hides their root", async () => {
+  const d = await agent();
+  const timeline = await d.timeline(account.threads);
+  const { seq } = timeline.state.rows.at(-2)!.message!;
+  await d.c.deleteForMe(account.threads, [seq]);
+  await eventually(() => texts(timeline).filter((text) => text.startsWith("Update")).length, 40);
+  await d.c.close();
+});
+
+test("a search for a mention that the server does not name stops early, and continues", async () => {
+  const id = account.tickets[1]!;
+  await account.write(Array<string>(5_000).fill(id));
+  const [seq] = await account.write([id], { mentions: [account.user] });
+  const d = await agent();
+  d.incoming = (m) => [{ ...m, state: m.state && { ...m.state, mentionedIn: [] } }];
+  const { message, next } = await d.c.findMention(id);
+  assert.deepEqual([message, next], [undefined, 5_002]);
+  assert.equal((await d.c.findMention(id, { after: next })).message?.seq, seq);
+  await d.c.close();
+});
+
+test("mentions are found by view, and not once they are read", async () => {
+  const id = account.tickets[2]!;
+  const mentions = [account.user];
+  const [reply] = await account.write([id], { mentions, thread: 2, threadOnly: true });
+  const [later] = await account.write([id], { mentions });
+  const { c } = await agent();
+  const queries = [{}, { timelineOnly: true }, { thread: 2 }, { after: reply }];
+  const found = () => Promise.all(queries.map(async (q) => (await c.findMention(id, q)).message?.seq));
+  assert.deepEqual(await found(), [reply, later, reply, later]);
+  await c.markRead(id, later, { timelineOnly: true });
+  assert.deepEqual(await found(), [reply, undefined, reply, undefined]);
+  await c.close();
+});
+
+test("in an encrypted chat, the device checks the mention that the server names", async () => {
+  const [ann, bob] = await Promise.all([new Device(parley, "ann").online(), new Device(parley, "bob").online()]);
+  const { id } = await ann.c.createGroup("Secret", ["bob"], { encrypted: true });
+  await ann.say(id, "for nobody");
+  await agree(id, ann, bob);
+  await ann.c.send(id, "for bob", { mentions: ["bob"] });
+  await until("mentioned", () => bob.c.conversation(id)!.mentions === 1);
+  assert.equal((await bob.c.findMention(id)).message?.text, "for bob");
+  bob.incoming = (m) => [{ ...m, state: m.state && { ...m.state, mentionedIn: [m.state.last - 1] } }];
+  assert.equal((await bob.c.findMention(id)).message?.text, "for bob");
+});
+
+test(
+  "a chat on screen is read first, and what a batch leaves out is read again",
+  withFake(async (fake) => {
+    const states = Array.from({ length: 60 }, (_, i) => state({ n: i + 1, last: 1, ordinal: 1 }));
+    const { c, s } = await fake.online(states, {}, { features: ["batches"] });
+    const page = { last: 1, from: 1, to: 1, items: [{ message: message(1) }] };
+    const batch = (n: number) => until("a batch", () => s.seen.filter((q) => q.readBatch)[n]);
+    const alone = (n: number) => until("a read", () => s.seen.find((q) => q.history && toHex(q.history.conversation) === room(n)));
+    c.previews([room(60)]);
+    s.reply(await alone(1), { page });
+    const first = await batch(0);
+    const { reads } = first.readBatch!;
+    assert.equal(toHex(reads[0]!.history!.conversation), room(60));
+    s.reply(first, { readResults: { results: [{ page }, {}] } });
+    await until("the preview", () => c.conversation(room(60))!.preview);
+    await alone(5);
+    assert.deepEqual((await batch(1)).readBatch!.reads, reads.slice(2));
+    s.reply(await batch(1), { error: { code: 1001 } });
+    s.reply(await alone(5), { page });
+    const next = await batch(2);
+    assert.equal(s.seen.filter((q) => q.history).length, 5, "an overloaded server gets no single reads in place of a batch");
+    s.reply(next, { error: { code: 2000 } });
+    await alone(59);
+  }),
+);
