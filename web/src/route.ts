@@ -57,7 +57,7 @@ function useLinks(): void {
   }, [openThread]);
 }
 
-/** On a phone, gives the photo viewer an entry of its own until the returned function is called. */
+/** On a phone, gives the photo viewer or a selection of chats an entry of its own until the returned function is called. */
 export function closeOnBack(close: () => void): (() => void) | undefined {
   if (!phone()) return undefined;
   history.pushState({ ...entry(), viewer: true } satisfies Entry, "");

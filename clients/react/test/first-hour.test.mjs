@@ -15,7 +15,7 @@ const { outputFiles } = await build({
   write: false,
 });
 const bundle = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
-const { amend, clockTime, firstMatch, firstSince, mayType, noteReaction, setLanguage } = bundle;
+const { amend, clockTime, firstSince, mayType, noteReaction, setLanguage } = bundle;
 
 const last = 1_000_000;
 
@@ -49,16 +49,6 @@ for (const [name, history, time, want] of [
 test("offline, a search of messages that the device lacks fails", async () => {
   const read = reader({ heldFrom: last - 300 });
   await assert.rejects(firstSince(read, last, 50), { code: "network" });
-  await assert.rejects(
-    firstMatch(read, 1, () => true),
-    { code: "network" },
-  );
-});
-
-test("the search for a mention reads 20,000 messages", async () => {
-  for (const [seq, want] of [[10], [11, 11], [211, 211], [20_010, 20_010], [20_011]]) {
-    assert.equal((await firstMatch(reader({}), 11, (m) => m.seq === seq))?.seq, want);
-  }
 });
 
 test("only a 24-hour clock has a leading zero", async () => {

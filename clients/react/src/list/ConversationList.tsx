@@ -1,14 +1,16 @@
 import { useEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode, type RefObject } from "react";
 import type { Conversation, ConversationId, SearchHit } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
-import { ListFilters, type ListView } from "./ListFilters.tsx";
+import { inView, ListFilters, type ListView } from "./ListFilters.tsx";
 import { ConversationRows } from "./ConversationRows.tsx";
 import { composing } from "../base/device.ts";
 import { fold } from "../base/fold.ts";
 import { formatNumber, rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
-import { MyThreads, SearchResults } from "../ui/on-demand.tsx";
+import { Menu, MenuItem } from "../ui/Menu.tsx";
+import { useLasting } from "../ui/offline.ts";
+import { ChatSelectionBar, MarkAllDialog, MyThreads, SearchResults } from "../ui/on-demand.tsx";
 import { RowMenus } from "./RowMenus.tsx";
 import { SetUpLine } from "../devices/SetUpLine.tsx";
 import { useConversations, type UseConversationsOptions } from "./use-conversations.ts";
@@ -65,8 +67,15 @@ export function ConversationList(props: Props) {
   const view = filters ? props.view : "all";
   // A chat that the user reads stays among the unread ones until they leave it.
   const stays = useRef<ConversationId>(undefined);
-  const unread = view === "unread" ? all.filter((c) => isUnread(c) || (c.id === open && c.id === stays.current)) : [];
-  stays.current = unread.find((c) => c.id === open)?.id;
+  const filtered = view === "unread" || view === "mentions";
+  const kept = (c: Conversation) => inView(view, c) || (c.id === open && c.id === stays.current);
+  const shown = filtered ? (view === "mentions" ? [...all, ...archive] : all).filter(kept) : rows;
+  stays.current = filtered ? shown.find((c) => c.id === open)?.id : undefined;
+  const [selected, select] = useState<readonly ConversationId[]>();
+  const toggle = (id: ConversationId) => select((ids = []) => (ids.includes(id) ? ids.filter((other) => other !== id) : [...ids, id]));
+  const [markingAll, markAll] = useState(false);
+  const bulk = offers("listFilters") && view !== "threads" && !within && all.length > 0;
+  const updating = useLasting(live.client.connection.status === "syncing");
   const mayCreate = useMayCreate();
   const opens = (dialog: DialogName, allowed: boolean) => (allowed ? () => show(dialog) : undefined);
   const newConversation = opens("chat", mayCreate);
@@ -98,8 +107,16 @@ export function ConversationList(props: Props) {
     }
   };
   const listed = (conversations: readonly Conversation[]) => (
-    <RowMenus>
-      <ConversationRows key={`${archived} ${view}`} rows={conversations} open={open} go={go} live={live} height={rowHeight} />
+    <RowMenus select={bulk && !selected ? toggle : undefined}>
+      <ConversationRows
+        key={`${archived} ${view}`}
+        rows={conversations}
+        open={open}
+        go={selected ? toggle : go}
+        selected={selected}
+        live={live}
+        height={rowHeight}
+      />
     </RowMenus>
   );
   const bar = (
@@ -117,6 +134,26 @@ export function ConversationList(props: Props) {
       )}
       <h1 className="grow one-line">{archived ? t("Archive#noun") : t("Chats")}</h1>
       <div className="actions">
+        {bulk && (
+          <Menu label={t("List actions")} icon="check">
+            {(close) => (
+              <>
+                <MenuItem icon="check" act={() => select([])}>
+                  {t("Select chats")}
+                </MenuItem>
+                <MenuItem
+                  icon="envelope"
+                  act={() => {
+                    close();
+                    markAll(true);
+                  }}
+                >
+                  {t("Mark all as read")}
+                </MenuItem>
+              </>
+            )}
+          </Menu>
+        )}
         {newConversation && (
           <button className="icon-button" aria-label={t("New conversation")} onClick={newConversation}>
             <Icon name="pencil" />
@@ -128,7 +165,9 @@ export function ConversationList(props: Props) {
   );
   return (
     <nav className="pane list" aria-label={t("Conversations")}>
-      {archived ? (
+      {selected ? (
+        <ChatSelectionBar selected={selected} shown={shown} select={select} close={() => select(undefined)} />
+      ) : archived ? (
         bar
       ) : (
         <Part
@@ -222,12 +261,12 @@ export function ConversationList(props: Props) {
         <Skeleton />
       ) : view === "threads" ? (
         <MyThreads filter={filter} current={thread} go={go} keys={moveInResults} close={() => setView("all")} />
-      ) : view === "unread" ? (
-        unread.length > 0 ? (
-          listed(unread)
+      ) : filtered ? (
+        shown.length > 0 ? (
+          listed(shown)
         ) : (
           <p className="empty" role="status">
-            {t("No unread chats")}
+            {view === "unread" ? t("No unread chats") : t("No unread mentions")}
           </p>
         )
       ) : rows.length === 0 ? (
@@ -235,6 +274,15 @@ export function ConversationList(props: Props) {
       ) : (
         listed(rows)
       )}
+      <div className="updating" aria-live="polite">
+        {updating && (
+          <>
+            <span className="spinner" />
+            {t("Updating…")}
+          </>
+        )}
+      </div>
+      {markingAll && <MarkAllDialog conversations={shown} close={() => markAll(false)} />}
     </nav>
   );
 }

@@ -17,13 +17,14 @@ import { useUnread } from "./use-unread.ts";
 interface Props {
   conversation: Conversation;
   current: boolean;
+  checked: boolean | undefined; // set while chats are being selected
   stop: boolean; // Tab stops here
   go: (id: ConversationId) => void;
   focused: (id: ConversationId) => void;
 }
 
 /** ConversationRow is a conversation in the list. */
-export function ConversationRow({ conversation: c, current, stop, go, focused }: Props) {
+export function ConversationRow({ conversation: c, current, checked, stop, go, focused }: Props) {
   const live = useLive("people", "presence");
   const face = live.face(c);
   const reaction = reactionOf(c, live);
@@ -33,6 +34,7 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
   const muted = !!mutedNow(c);
   const undelivered = !!useResendRequests(c)?.length;
   const online = c.kind === "direct" && live.client.connection.status === "online" && !!live.presence(face.id)?.online;
+  const selecting = checked !== undefined;
   const content = (
     <>
       <Avatar {...face} online={online} />
@@ -101,12 +103,15 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
       data-id={c.id}
       tabIndex={stop ? 0 : -1}
       aria-current={current ? "true" : undefined}
+      role={selecting ? "checkbox" : undefined}
+      aria-checked={checked}
       onClick={() => {
-        openPreviewedThread(c, live);
+        if (!selecting) openPreviewedThread(c, live);
         go(c.id);
       }}
       onFocus={() => focused(c.id)}
     >
+      {selecting && <span className="box">{checked && <Icon name="check" />}</span>}
       <Part part="ConversationRow" conversation={c} title={face.name} selected={current}>
         {content}
       </Part>

@@ -10,12 +10,13 @@ interface Props {
   rows: readonly Conversation[];
   open: ConversationId | null;
   go: (id: ConversationId) => void;
+  selected: readonly ConversationId[] | undefined;
   live: Live;
   height: number; // of a row
 }
 
 /** ConversationRows draws those in sight. Arrow keys move the focus, Enter opens. */
-export function ConversationRows({ rows, open, go, live, height }: Props) {
+export function ConversationRows({ rows, open, go, selected, live, height }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [top, setTop] = useState(0);
   const [room, setRoom] = useState(900);
@@ -83,7 +84,7 @@ export function ConversationRows({ rows, open, go, live, height }: Props) {
       <ul className="space" style={{ height: `${rows.length * height}px` }} role="list">
         {visible.map((c, i) => (
           <li className="row-place" key={c.id} style={{ height: `${height}px`, transform: `translateY(${(from + i) * height}px)` }} aria-setsize={rows.length} aria-posinset={from + i + 1}>
-            <ConversationRow conversation={c} current={c.id === open} stop={c.id === stop} go={go} focused={setHeld} />
+            <ConversationRow conversation={c} current={c.id === open} checked={selected?.includes(c.id)} stop={c.id === stop} go={go} focused={setHeld} />
           </li>
         ))}
       </ul>

@@ -1,14 +1,15 @@
 import { useMemo, useState, type MouseEvent, type ReactNode } from "react";
 import type { ConversationId } from "@parleychat/client";
+import { t } from "../base/i18n.ts";
 import { ConversationActions } from "../conversation/ConversationMenu.tsx";
 import { Fingers } from "../ui/fingers.ts";
 import { useLive } from "../state/live.ts";
-import { FloatingMenu, type Place } from "../ui/Menu.tsx";
+import { FloatingMenu, MenuItem, type Place } from "../ui/Menu.tsx";
 import { Part } from "../ui/parts.tsx";
 
 /** RowMenus gives the conversations in it a menu: for the right button, a finger that rests,
  * and the key for menus. */
-export function RowMenus({ children }: { children: ReactNode }) {
+export function RowMenus({ select, children }: { select: ((id: ConversationId) => void) | undefined; children: ReactNode }) {
   const live = useLive("list");
   const [menu, setMenu] = useState<{ id: ConversationId; at: Place } | null>(null);
   const open = (on: Element, at: Place) => {
@@ -18,10 +19,11 @@ export function RowMenus({ children }: { children: ReactNode }) {
   const fingers = useMemo(() => new Fingers(open), []);
   const close = () => setMenu(null);
   const c = menu && live.client.conversation(menu.id);
+  const selectItem = c && select && <MenuItem icon="check" act={() => { close(); select(c.id); }}>{t("Select")}</MenuItem>;
   return (
     <>
       <div className="row-menus" onContextMenu={(e) => { e.preventDefault(); open(e.target as Element, placeOf(e)); }} {...fingers.handlers}>{children}</div>
-      {c && !c.left && <FloatingMenu key={c.id} label={live.face(c).name} at={menu.at} close={close}><Part part="ConversationMenu" conversation={c}><ConversationActions conversation={c} close={close} /></Part></FloatingMenu>}
+      {c && !c.left && <FloatingMenu key={c.id} label={live.face(c).name} at={menu.at} close={close}><Part part="ConversationMenu" conversation={c}><ConversationActions conversation={c} close={close} />{selectItem}</Part></FloatingMenu>}
     </>
   );
 }

@@ -38,10 +38,11 @@ interface Props {
   set: (filters: Filters | undefined) => void;
   conversation: ConversationId | undefined;
   hits: readonly SearchHit[];
+  deviceOnly: boolean;
 }
 
 /** SearchFilters narrows a message search by sender, kind and date. */
-export function SearchFilters({ filters, set, conversation, hits }: Props) {
+export function SearchFilters({ filters, set, conversation, hits, deviceOnly }: Props) {
   const { client } = useLive();
   const day = (name: "first" | "last", label: string) => (
     <label className="field">
@@ -64,7 +65,7 @@ export function SearchFilters({ filters, set, conversation, hits }: Props) {
       </div>
       {filters && (
         <div className="search-filters" role="group" aria-label={t("Filter messages")}>
-          <SenderFilter sender={filters.sender} choose={(sender) => set({ ...filters, sender })} {...{ conversation, hits }} />
+          <SenderFilter sender={filters.sender} choose={(sender) => set({ ...filters, sender })} {...{ conversation, hits, deviceOnly }} />
           {day("first", t("From date"))}
           {day("last", t("To date"))}
           {client.supports("sorted_search") && (

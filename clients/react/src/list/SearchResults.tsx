@@ -44,8 +44,9 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
     const c = live.client.conversation(hit.conversation);
     return c && !c.left && (!filter || !!conversation || filter(c));
   });
-  const people = useFoundPeople(conversation ? "" : query, filter);
-  const foundOthers = foundChats || people.length > 0;
+  const people = useFoundPeople(conversation ? "" : query, filter, deviceOnly);
+  // "Nothing matches" would be false while some groups have not been searched.
+  const foundOthers = foundChats || people.found.length > 0 || people.loading || !!people.more;
   // A chat or person can have a name, such as an emoji, that is not a valid query for messages.
   const showError = error && !(foundOthers && error.code === "bad_request");
   const keepOnDevice = (on: boolean) => {
@@ -54,17 +55,22 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
   };
   return (
     <>
-      {people.length > 0 && (
+      {(people.found.length > 0 || people.more) && (
         <>
           <h2>{t("People")}</h2>
           <ul>
-            {people.map((found) => (
+            {people.found.map((found) => (
               <PersonHit key={found.person.user} {...found} go={go} />
             ))}
           </ul>
+          {people.more && (
+            <button className="button plain small" onClick={people.more}>
+              {t("Search for more people")}
+            </button>
+          )}
         </>
       )}
-      <SearchFilters filters={filters} set={setFilters} conversation={conversation} hits={hits} />
+      <SearchFilters filters={filters} set={setFilters} conversation={conversation} hits={hits} deviceOnly={deviceOnly} />
       {hits.length > 0 && <h2>{t("Messages")}</h2>}
       <ul aria-busy={busy}>
         {hits.map((hit) => (
@@ -72,7 +78,7 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
         ))}
       </ul>
       <div className="empty" role="status">
-        {busy && <span className="spinner" role="img" aria-label={t("Searching")} />}
+        {(busy || people.loading) && <span className="spinner" role="img" aria-label={t("Searching")} />}
         {showError && <p className="error-text">{explain(error, refusals())}</p>}
         {skipped && !busy && !more && hits.length === 0 && (filtered || !foundOthers) && (
           <Part part="Empty" kind="results">

@@ -13,22 +13,24 @@ interface Props {
   choose: (sender: Person | undefined) => void;
   conversation: ConversationId | undefined;
   hits: readonly SearchHit[];
+  deviceOnly: boolean;
 }
 
 /** SenderFilter offers people as the user types a name: the authors of the results and the chat's members first. */
-export function SenderFilter({ sender, choose, conversation, hits }: Props) {
+export function SenderFilter({ sender, choose, conversation, hits, deviceOnly }: Props) {
   const live = useLive("people");
   const input = useRef<HTMLInputElement>(null);
   const [typed, setTyped] = useState("");
   const sought = sender ? "" : typed.trim();
-  const inGroups = useFoundPeople(sought, undefined).map((found) => found.person);
+  const inGroups = useFoundPeople(sought, undefined, deviceOnly);
   const known = () => [
     ...[live.client.user, ...hits.map((hit) => hit.message.from)].filter(Boolean).map((user) => live.person(user)),
     ...membersOf(conversation ? live.client.conversation(conversation)?.members : [], live),
     ...acquainted(live),
-    ...inGroups,
+    ...inGroups.found.map((found) => found.person),
   ];
   const offered = sought ? matching([...new Map(known().map((p) => [p.user, p])).values()], sought, offeredMax) : [];
+  const none = sought && offered.length === 0 && !inGroups.loading;
   const pick = (person: Person) => {
     choose(person);
     input.current!.focus();
@@ -58,7 +60,8 @@ export function SenderFilter({ sender, choose, conversation, hits }: Props) {
             <bdi>{person.name}</bdi>
           </button>
         ))}
-        {sought && offered.length === 0 && <small>{t("No results")}</small>}
+        {none && inGroups.more && <button onClick={inGroups.more}>{t("Search for more people")}</button>}
+        {none && !inGroups.more && <small>{t("No results")}</small>}
       </div>
     </div>
   );

@@ -22,6 +22,7 @@ export default {
   "{count} person voted|{count} people voted": { one: "{count} persona ha votado", other: "{count} personas han votado" },
   "{count} reaction|{count} reactions": { one: "{count} reacción", other: "{count} reacciones" },
   "{count} reply|{count} replies": { one: "{count} respuesta", other: "{count} respuestas" },
+  "{count} selected|{count} selected#chats": { one: "{count} seleccionado", other: "{count} seleccionados" },
   "{count} selected|{count} selected": { one: "{count} seleccionado", other: "{count} seleccionados" },
   "{count} unread thread|{count} unread threads": { one: "{count} hilo sin leer", other: "{count} hilos sin leer" },
   "{count} use left|{count} uses left": { one: "queda {count} uso", other: "quedan {count} usos" },
@@ -224,6 +225,8 @@ export default {
   "The microphone is blocked. Allow it in your browser’s settings for this site.":
     "El micrófono está bloqueado. Permítelo en los ajustes del navegador para este sitio.",
   "No microphone was found. Connect one and try again.": "No se encontró ningún micrófono. Conecta uno e inténtalo de nuevo.",
+  "The mention wasn’t found yet. There are more unread messages to search.":
+    "Aún no se ha encontrado la mención. Quedan mensajes sin leer por revisar.",
   "The microphone couldn’t start. Another app may be using it.":
     "No se pudo iniciar el micrófono. Puede que otra aplicación lo esté usando.",
   "Sound and video couldn’t connect. A firewall may be blocking them, or the call server is down.":
@@ -479,6 +482,7 @@ export default {
   "Link this device?": "¿Vincular este dispositivo?",
   "Link your other devices from this browser.": "Vincula tus otros dispositivos desde este navegador.",
   "Linking a device doesn’t change the number": "Vincular un dispositivo no cambia el número",
+  "List actions": "Acciones de la lista",
   "Loading conversations": "Cargando conversaciones",
   "Loading messages": "Cargando mensajes",
   "Loading…": "Cargando…",
@@ -510,6 +514,7 @@ export default {
   Members: "Miembros",
   "Members wait this long between two messages. Admins don’t.":
     "Los miembros esperan este tiempo entre dos mensajes. Los administradores no.",
+  Mentions: "Menciones",
   Menu: "Menú",
   "Menu → Your devices → Link a device": "Menú → Tus dispositivos → Vincular un dispositivo",
   "Menu → Your devices → Set up this browser → Link from another device":
@@ -557,6 +562,7 @@ export default {
   "No replies yet": "Aún no hay respuestas",
   "No results": "Sin resultados",
   "No time limit": "Sin límite",
+  "No unread mentions": "No hay menciones sin leer",
   "No user named “{name}”.": "No hay ningún usuario llamado «{name}».",
   Nobody: "Nadie",
   "Nobody will be able to vote. This can’t be undone.": "Nadie podrá votar. Esto no se puede deshacer.",
@@ -712,6 +718,7 @@ export default {
   Search: "Buscar",
   "Search conversations": "Buscar conversaciones",
   "Search emoji": "Buscar emojis",
+  "Search for more people": "Buscar más personas",
   "Search in": "Buscar en",
   "Search older messages": "Buscar en mensajes anteriores",
   "Search only on this device": "Buscar solo en este dispositivo",
@@ -723,6 +730,8 @@ export default {
   Select: "Seleccionar",
   "Select a conversation or start a new one.": "Elige una conversación o empieza una nueva.",
   "Select a conversation.": "Selecciona una conversación.",
+  "Select all": "Seleccionar todo",
+  "Select chats": "Seleccionar chats",
   "Selected messages": "Mensajes seleccionados",
   Send: "Enviar",
   "Send and see read receipts in direct chats": "Enviar y ver confirmaciones de lectura en chats individuales",
@@ -935,12 +944,14 @@ export default {
   unread: "sin leer",
   Unread: "No leídos",
   "No unread chats": "No hay chats sin leer",
+  "Unread chats in this list: {number}": "Chats sin leer en esta lista: {number}",
   "unread replies": "respuestas sin leer",
   "Unread threads": "Hilos sin leer",
   "Unsupported message. Reload to update Parley.": "Mensaje no compatible. Recarga para actualizar Parley.",
   "Unsupported update. Reload to update Parley.": "Cambio no compatible. Recarga para actualizar Parley.",
   "until {time}": "hasta {time}",
   "Updating your backup…": "Actualizando tu copia de seguridad…",
+  "Updating…": "Actualizando…",
   "Upload failed. Retrying…": "Error al subir. Reintentando…",
   "Upload picture": "Subir imagen",
   "User not found.": "Usuario no encontrado.",

@@ -1,11 +1,11 @@
-import { useEffect } from "react";
+import { useEffect, useState } from "react";
 import type { Conversation, Message } from "@parleychat/client";
 import { t } from "../base/i18n.ts";
-import { blockedUsers, waits } from "../base/waiting.ts";
 import { useLive } from "../state/live.ts";
 import type { Timeline } from "../state/timeline.ts";
+import { Dialog } from "../ui/Dialog.tsx";
 import { attempt, toast } from "../ui/Toasts.tsx";
-import { firstMatch } from "./find-message.ts";
+import { offline } from "./find-message.ts";
 
 interface Props {
   conversation: Conversation;
@@ -16,22 +16,18 @@ interface Props {
   close: () => void;
 }
 
-/** JumpToMessage finds a message, shows it and closes. It renders nothing, and unmounting cancels it. */
+/** JumpToMessage finds a message, shows it and closes. If the search stops early, it asks whether to continue. Unmounting cancels it. */
 export function JumpToMessage({ conversation: c, timeline, seq, show, close }: Props) {
   const { client } = useLive("connection");
+  const [after, setAfter] = useState(0);
+  const [stopped, setStopped] = useState(0);
 
-  async function linked(to: number) {
-    const { items } = await client.history(c.id, { after: to - 1, limit: 1 });
-    return items.find((item): item is Message => item.type === "message" && item.seq === to);
-  }
-
-  function mention() {
+  async function find(): Promise<{ message?: Message | undefined; next?: number }> {
     const { thread, collapseThreads } = timeline.view;
-    const blocked = blockedUsers(client);
-    const counts = (m: Message) => !m.own && !m.deleted && !blocked.includes(m.from) && waits(c, m);
-    const inView = (m: Message) => (thread ? m.thread === thread : !collapseThreads || !m.threadOnly);
-    const matches = (m: Message) => (m.mentionsEveryone || m.mentions.includes(client.user)) && counts(m) && inView(m);
-    return firstMatch((query) => client.history(c.id, query), timeline.unread.first ?? c.last, matches);
+    if (seq === undefined) return client.findMention(c.id, { after, thread, timelineOnly: !thread && collapseThreads });
+    const { items, partial } = await client.history(c.id, { after: seq - 1, limit: 1 });
+    if (partial) throw offline();
+    return { message: items.find((item): item is Message => item.type === "message" && item.seq === seq) };
   }
 
   // A link can be newer than what the device has synced.
@@ -40,15 +36,33 @@ export function JumpToMessage({ conversation: c, timeline, seq, show, close }: P
     if (!ready) return;
     let current = true;
     async function jump() {
-      const found = await (seq === undefined ? mention() : linked(seq));
+      const { message, next } = await find();
       if (!current) return;
-      if (found) show(found.seq, found);
+      if (next) return setStopped(next);
+      if (message) show(message.seq, message);
       else toast(t("This message isn’t available."));
+      close();
     }
-    void attempt(jump()).then(() => current && close());
+    void attempt(jump()).then((done) => !done && current && close());
     return () => {
       current = false;
     };
-  }, [seq, ready]);
-  return null;
+  }, [seq, ready, after]);
+
+  if (stopped <= after) return null;
+  const footer = (
+    <>
+      <button className="button plain" onClick={close}>
+        {t("Cancel")}
+      </button>
+      <button className="button primary" data-first onClick={() => setAfter(stopped)}>
+        {t("Continue")}
+      </button>
+    </>
+  );
+  return (
+    <Dialog title={t("Jump to next mention")} close={close} footer={footer}>
+      <p>{t("The mention wasn’t found yet. There are more unread messages to search.")}</p>
+    </Dialog>
+  );
 }

@@ -5,11 +5,11 @@ import { sentAt } from "../base/format.ts";
 /** Reads a page of one conversation. */
 export type ReadPage = (query: HistoryQuery) => Promise<Page>;
 
-/** How many pages one search reads, and the sequences in a page of each kind of search. */
+/** How many pages one search reads, and the sequences in a page. */
 const readsMax = 100;
-const [probeSize, scanSize] = [50, 200];
+const probeSize = 50;
 
-const offline = () => Object.assign(new Error("the device does not hold these messages, and is offline"), { code: "network" });
+export const offline = () => Object.assign(new Error("the device does not hold these messages, and is offline"), { code: "network" });
 
 /** System messages are left out, because those of an imported conversation are newer than the messages after them. */
 const messagesOf = (page: Page) => page.items.filter((item): item is Message => item.type === "message" && item.kind !== "system");
@@ -40,15 +40,4 @@ export async function firstSince(read: ReadPage, last: number, time: number): Pr
   }
   if (missed.some(matters)) throw offline();
   return found < Infinity ? found : undefined;
-}
-
-/** Returns the first message from a sequence on that matches. */
-export async function firstMatch(read: ReadPage, from: number, matches: (m: Message) => boolean): Promise<Message | undefined> {
-  for (let reads = 0; reads < readsMax; reads++) {
-    const page = await read({ after: from - 1 + reads * scanSize, limit: scanSize });
-    const found = messagesOf(page).find(matches);
-    if (!found && page.partial) throw offline();
-    if (found || !page.after) return found;
-  }
-  return undefined;
 }

@@ -2,6 +2,7 @@ import { useEffect, useMemo, useState } from "react";
 import type { Client, Failure } from "@parleychat/client";
 import type { Live, Person } from "../state/live.ts";
 import { acquainted, matching } from "./people.ts";
+import { useMemberSearch } from "./use-member-search.ts";
 
 const debounce = 250; // milliseconds
 
@@ -46,7 +47,8 @@ export function usePeople(live: Live, text: string): People {
     };
   }, [live, text]);
 
-  const remote = results.text === text ? results.people : [];
+  const members = useMemberSearch(text).found.map(({ profile }) => ({ ...profile, name: profile.name || profile.user }));
+  const remote = [...members, ...(results.text === text ? results.people : [])];
   const found = [...new Map([...matching(known, text), ...remote].map((p) => [p.user, p])).values()].sort(
     (a, b) => Number(b.user === text) - Number(a.user === text),
   );

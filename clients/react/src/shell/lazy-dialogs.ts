@@ -1,4 +1,5 @@
 // The chunk that on-demand.tsx fetches. Importing these files from anywhere else adds them to the first load.
+import "../styles/chat-selection.css";
 import "../styles/keys.css";
 import "../styles/picker.css";
 import "../styles/poll-dialogs.css";
@@ -7,6 +8,7 @@ import "../styles/search.css";
 
 export { AddMembersDialog } from "../groups/AddMembersDialog.tsx";
 export { BackupDialog } from "../devices/BackupDialog.tsx";
+export { ChatSelectionBar } from "../list/ChatSelectionBar.tsx";
 export { DateDialog } from "../messages/DateDialog.tsx";
 export { DescribeDialog } from "../groups/DescribeDialog.tsx";
 export { DevicesDialog } from "../devices/DevicesDialog.tsx";
@@ -16,6 +18,7 @@ export { ForwardDialog } from "../messages/ForwardDialog.tsx";
 export { InvitationsDialog } from "../groups/InvitationsDialog.tsx";
 export { JoinDialog } from "../groups/JoinDialog.tsx";
 export { JumpToMessage } from "../messages/JumpToMessage.tsx";
+export { MarkAllDialog } from "../list/MarkAllDialog.tsx";
 export { MyThreads } from "../threads/MyThreads.tsx";
 export { NewChatDialog } from "../list/NewChatDialog.tsx";
 export { NewGroupDialog } from "../groups/NewGroupDialog.tsx";

@@ -13,14 +13,18 @@ export function offlineText(code: string | undefined): string {
 
 /** Is true once the connection has been lost for a moment. A short loss needs no banner. */
 export function useDisconnected(status: Connection["status"]): boolean {
-  const lost = status === "offline" || status === "connecting";
+  return useLasting(status === "offline" || status === "connecting");
+}
+
+/** Is true once a condition has held for a moment. */
+export function useLasting(holds: boolean): boolean {
   const [lasting, setLasting] = useState(false);
   useEffect(() => {
-    if (!lost) return setLasting(false);
+    if (!holds) return setLasting(false);
     const timer = setTimeout(() => setLasting(true), 800);
     return () => clearTimeout(timer);
-  }, [lost]);
-  return lost && lasting;
+  }, [holds]);
+  return holds && lasting;
 }
 
 /** Reports whether a client has stopped because the user is logged out. */

@@ -28,6 +28,7 @@ function onDemand<Name extends keyof typeof Dialogs>(name: Name): LazyDialog<Nam
 
 export const AddMembersDialog = onDemand("AddMembersDialog");
 export const BackupDialog = onDemand("BackupDialog");
+export const ChatSelectionBar = onDemand("ChatSelectionBar");
 export const DateDialog = onDemand("DateDialog");
 export const DescribeDialog = onDemand("DescribeDialog");
 export const DevicesDialog = onDemand("DevicesDialog");
@@ -37,6 +38,7 @@ export const ForwardDialog = onDemand("ForwardDialog");
 export const InvitationsDialog = onDemand("InvitationsDialog");
 export const JoinDialog = onDemand("JoinDialog");
 export const JumpToMessage = onDemand("JumpToMessage");
+export const MarkAllDialog = onDemand("MarkAllDialog");
 export const MyThreads = onDemand("MyThreads");
 export const NewChatDialog = onDemand("NewChatDialog");
 export const NewGroupDialog = onDemand("NewGroupDialog");
