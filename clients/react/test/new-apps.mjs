@@ -72,7 +72,7 @@ async function chat(cwd, name, command, talk = greet, ready = "No conversations 
 async function vite() {
   npm(outside, "create", "--yes", "vite@latest", "vite-app", "--", "--template", "react", "--no-interactive");
   const app = join(outside, "vite-app");
-  for (const file of ["src/main.jsx", "token.js", "vite.config.js"]) cpSync(join(example, file), join(app, file));
+  for (const file of ["src/main.jsx", "guests.js", "token.js", "vite.config.js"]) cpSync(join(example, file), join(app, file));
   install(app);
   npm(app, "run", "build");
   const serve = (mode) => ["node_modules/vite/bin/vite.js", mode, "--host", "127.0.0.1", "--port", port, "--strictPort"];
