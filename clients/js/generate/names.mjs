@@ -42,6 +42,7 @@ export const ints = new Set([
   "conversations",
   "badge",
   "bodyMax",
+  "maxLength",
   "messagesMax",
   "catchUpMax",
   "start",

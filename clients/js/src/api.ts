@@ -46,7 +46,7 @@ export type Permission =
 
 /** Something that an older server lacks, or that its operator must turn on. */
 export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting" | "rooms" | "owner_rooms" | "calls"
-  | "sorted_search";
+  | "sorted_search" | "room_limits";
 
 /** Restrictions on what the members of a conversation can do. */
 export interface Controls {
@@ -67,6 +67,10 @@ export interface Controls {
   readonly followThreads?: boolean;
   /** Any user can follow the channel without an invitation, and read its history. */
   readonly public?: boolean;
+  /** The most characters (code points) in a text or caption of a channel's follower. */
+  readonly maxLength?: number;
+  /** Only those followers of a channel can write who first joined before this time. */
+  readonly joinedBefore?: Date;
 }
 
 /** A change of a conversation's controls. Absent fields stay as they are. */
@@ -82,6 +86,10 @@ export interface ControlChange {
   readonly permissions?: Partial<Record<Permission, Role | "nobody" | "default">>;
   /** Lets any user follow a channel and read its whole history, or ends that. It needs the feature `owner_rooms`. */
   readonly public?: boolean;
+  /** Limits the texts of a channel's followers, to at most 65,535 characters. Zero ends that. It needs the feature `room_limits`. */
+  readonly maxLength?: number;
+  /** Lets only followers write who first joined before this time. The start of 1970 ends that. It needs the feature `room_limits`. */
+  readonly joinedBefore?: Date;
 }
 
 /** Options of `Client.joinRoom`. */
@@ -143,6 +151,8 @@ export interface Connection {
   readonly editWindow?: number;
   /** While online: the same for deleting a message for everyone. */
   readonly deleteWindow?: number;
+  /** While online: the token is for reading only. `Conversation.may` takes that into account. */
+  readonly readOnly?: true;
 }
 
 /**

@@ -8,7 +8,7 @@ import { attachmentKinds, withCaption } from "./attachment.js";
 import { Blobs } from "./blobs.js";
 import { linkKey } from "./call.js";
 import { encodeCard, linkCard } from "./card.js";
-import { overridesOf } from "./controls.js";
+import { limitsOf, overridesOf } from "./controls.js";
 import type { CallName, Calls, Link } from "./core/calls.js";
 import { atMost as waitAtMost } from "./core/clock.js";
 import { fetchToken } from "./core/connect.js";
@@ -569,13 +569,13 @@ export class Client implements ClientApi {
   }
 
   /** Freezes a group or channel, or changes its slow mode or permissions, if `Conversation.may` allows. Absent values stay. */
-  async control(id: ConversationId, { frozen, slowMode, permissions, public: open }: ControlChange): Promise<void> {
+  async control(id: ConversationId, { frozen, slowMode, permissions, public: open, maxLength, joinedBefore }: ControlChange): Promise<void> {
     const others = { frozen, slowMode, permissions: overridesOf(permissions) };
-    if (open !== undefined) {
-      // An older gateway drops this field. Alone, the emptied request fails instead of reporting success.
-      await this.#call("control", id, { public: open });
-      if (frozen === undefined && slowMode === undefined && others.permissions.length === 0) return;
-    }
+    const limits = limitsOf(maxLength, joinedBefore);
+    // An older gateway drops these fields. Alone, the emptied request fails instead of reporting success.
+    if (limits) await this.#call("control", id, limits);
+    if (open !== undefined) await this.#call("control", id, { public: open });
+    if ((limits || open !== undefined) && frozen === undefined && slowMode === undefined && others.permissions.length === 0) return;
     return this.#call("control", id, others);
   }
 

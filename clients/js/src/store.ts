@@ -2,6 +2,9 @@
 // Everything here is plain: it can be put into IndexedDB, or posted to another tab.
 import type { Controls } from "./api.js";
 
+/** `joinedBefore` is in microseconds, because not every store can hold a date. */
+export type ControlsRecord = Omit<Controls, "joinedBefore"> & { readonly joinedBefore?: number };
+
 /** Sequences from..to, both among them. */
 export type Span = readonly [from: number, to: number];
 
@@ -171,7 +174,7 @@ export interface ConversationRecord {
   removed?: boolean | undefined;
   /** This device has joined the room only for a visit. */
   visiting?: boolean | undefined;
-  controls?: Controls | undefined;
+  controls?: ControlsRecord | undefined;
   /** The pinned messages, including those that the user has hidden. */
   pinnedMessages?: readonly number[];
   /** The message of the open call, or 0. */
@@ -368,6 +371,8 @@ export interface MetaRecord {
   features?: readonly string[];
   /** Whether both the server and the SDK had the feature `waiting` at the last connection. */
   waiting?: boolean;
+  /** The token of the last session was for reading only. */
+  readOnly?: boolean;
   /** Edits and reactions that were made without a connection, oldest first. */
   changes?: readonly ChangeRecord[];
   /** The erased users that stored messages still name, and the conversation and sequence at which their removal continues. */

@@ -10,7 +10,7 @@ import { ParleyError } from "./errors.js";
 import { messageIdOf } from "./ids.js";
 import { metadataView } from "./metadata.js";
 import * as ranges from "./ranges.js";
-import type { DraftRecord, MemberRecord, MessageRecord, Span, SummaryRecord } from "./store.js";
+import type { ControlsRecord, DraftRecord, MemberRecord, MessageRecord, Span, SummaryRecord } from "./store.js";
 import type { ThreadSummary, UnreadThread } from "./thread-api.js";
 import { toHex } from "./wire/bytes.js";
 import * as wire from "./wire/schema.js";
@@ -181,7 +181,11 @@ export function invitedView(i: wire.Invited): Invited {
   return { conversation: toHex(i.conversation), kind: kindOf(i.kind), title, description, picture, size: members };
 }
 
-export function conversationData(v: Conv, user: string): ConversationData {
+function controlsView({ joinedBefore, ...rest }: ControlsRecord): Controls {
+  return { ...rest, ...(joinedBefore && { joinedBefore: dateOf(joinedBefore) }) };
+}
+
+export function conversationData(v: Conv, user: string, readOnly = false): ConversationData {
   const r = v.r;
   const direct = r.kind === wire.CONVERSATION_DIRECT;
   if (v.memberViews === undefined) {
@@ -191,7 +195,8 @@ export function conversationData(v: Conv, user: string): ConversationData {
       ...((direct || r.membersKnown) && { members: members.filter((m) => m.role !== "none") }),
     };
   }
-  const may = r.left ? 0 : r.may ?? 0;
+  const forReaders = 1 << wire.PERMISSION_READ | (r.kind === wire.CONVERSATION_CHANNEL ? 1 << wire.PERMISSION_LEAVE : 0);
+  const may = r.left ? 0 : (r.may ?? 0) & (readOnly ? forReaders : -1);
   if (v.mayView?.of !== may) v.mayView = { of: may, view: permissionsOf(may) };
   const { preview, waiting } = v;
   const reaction = r.reaction?.last === r.last && { seq: r.reaction.seq, user: r.reaction.user, emoji: r.reaction.emoji };
@@ -209,7 +214,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
     ...(except?.length && { tickExcept: except }), ...(!r.left && r.unseen?.[0] && { firstUnseen: r.unseen[0][0] }),
     told: v.told, amended: r.amended,
     ...v.memberViews, ...(v.metadataView ??= metadataView(r.metadata)), ...(r.externalId && { externalId: r.externalId }),
-    ...(r.backendOwned && { backendOwned: true }), ...(r.controls && { controls: r.controls }), ...(r.may && { may: v.mayView.view }),
+    ...(r.backendOwned && { backendOwned: true }), ...(r.controls && { controls: unchanged(v.shown?.controls, controlsView(r.controls)) }), ...(r.may && { may: v.mayView.view }),
     ...(r.silence && { silencedUntil: dateOf(r.silence.until) }), ...(r.left && r.removed && { removed: true }),
     ...(pins?.length && { pinnedMessages: unchanged(v.shown?.pinnedMessages, pins) }),
     ...(r.call && !r.left && !ranges.run(r.hidden, r.call) && { call: r.call }),

@@ -238,3 +238,28 @@ test("a visit joins again only after another device has left", async () => {
   await banned.host.unban(banned.id, "banned");
   assert.equal((await banned.c.joinRoom("banned")).left, false);
 });
+
+test("a room's limits are set, stored and lifted", async () => {
+  const ann = await parley.online("limits-ann");
+  const { id } = await ann.createChannel("Limits");
+  const limits = () => [ann.conversation(id)!.controls?.maxLength, ann.conversation(id)!.controls?.joinedBefore?.getTime()];
+  await ann.control(id, { maxLength: 5, joinedBefore: new Date(1_000), slowMode: 3 });
+  await eventually(() => [...limits(), ann.conversation(id)!.controls?.slowMode], [5, 1_000, 3]);
+  for (const bad of [{ maxLength: -1 }, { maxLength: 0.5 }, { maxLength: NaN }, { maxLength: 2 ** 32 }, { joinedBefore: new Date(NaN) }]) {
+    await assert.rejects(ann.control(id, bad), { code: "bad_request" });
+  }
+  await ann.control(id, { maxLength: 0, joinedBefore: new Date(0) });
+  await eventually(limits, [undefined, undefined]);
+});
+
+test("a read-only token reduces the permissions of stored conversations, until another replaces it", async (t) => {
+  const { fake } = await frozen(t);
+  const { c, s } = await fake.online([crowd(0)], {}, { ...welcome, readOnly: true });
+  assert.deepEqual([c.connection.readOnly, c.conversation(room())!.may], [true, ["read"]]);
+  await assert.rejects(c.control(room(), { maxLength: 0 }), { code: "unsupported" });
+  s.cut();
+  const again = await fake.accept();
+  again.states = [crowd(0)];
+  again.welcome(welcome);
+  await eventually(() => c.conversation(room())!.may, ["read", "send"]);
+});

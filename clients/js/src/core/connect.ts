@@ -139,6 +139,10 @@ async function attach(core: Core, s: Session, tenant: number): Promise<void> {
   if (waiting && !meta.waiting) meta.cursor = new Uint8Array();
   meta.waiting = waiting;
   meta.features = w.features;
+  if (w.readOnly !== !!meta.readOnly) {
+    meta.readOnly = w.readOnly;
+    for (const v of core.conversations.values()) core.put(v);
+  }
   // An older SDK or server has left conversations without their permissions: sync everything once.
   if (w.features.includes("controls") && [...core.conversations.values()].some((v) => v.stated && !v.r.left && !v.r.may)) {
     meta.cursor = new Uint8Array();

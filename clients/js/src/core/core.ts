@@ -159,7 +159,7 @@ export class Core {
     const all = [...this.outbox.drafts.values()].filter((d) => d.r.status !== "sent");
     return {
       user: this.meta.user, device: this.meta.device, bodyMax: this.meta.bodyMax, features: this.meta.features, connection: this.connection,
-      conversations: [...this.conversations.values()].filter((v) => v.stated).map((v) => (v.shown ??= conversationData(v, this.meta.user))),
+      conversations: [...this.conversations.values()].filter((v) => v.stated).map((v) => (v.shown ??= conversationData(v, this.meta.user, this.meta.readOnly))),
       drafts: all.map((d) => ({ order: d.r.order, draft: draftView(d.r, d.progress) })),
     };
   }

@@ -64,6 +64,10 @@ export function governCalls(core: Needs, asker: Asker) {
       return made(await asker.ask({ state: { externalId } }, true));
     },
 
+    async readState(id: string): Promise<void> {
+      await made(await asker.ask({ state: { conversation: fromHex(id) } }, true));
+    },
+
     async join(code: string): Promise<string> {
       return join({ code }, false);
     },

@@ -26,7 +26,7 @@ export function listCalls(core: Needs, asker: Asker) {
       if (s) core.inbox.state(s, w);
       const v = core.conversations.get(id);
       if (!v?.stated) return [];
-      const data = conversationData(v, core.meta.user);
+      const data = conversationData(v, core.meta.user, core.meta.readOnly);
       return data.preview || !s || !w.preview ? data : { ...data, preview: messageView(messageOf(id, w.preview), core.meta.user) };
     });
   }

@@ -72,7 +72,7 @@ export function patchOf(
   for (const v of p.conversations) {
     const here = core.holds(v);
     if (here && v.stated) {
-      const data = conversationData(v, user);
+      const data = conversationData(v, user, core.meta.readOnly);
       if (!v.shown || !sameData(v.shown, data)) conversations.push((v.shown = data));
     }
     for (const [id, seq] of v.untoldDrafts) {

@@ -118,20 +118,28 @@ export interface PermissionOverrides {
 }
 
 /** Restrictions on what the members of a conversation can do. */
-export interface Controls extends Omit<api.Controls, "permissions" | "followThreads" | "public"> {
+export interface Controls extends Omit<api.Controls, "permissions" | "followThreads" | "public" | "maxLength" | "joinedBefore"> {
   readonly permissions: PermissionOverrides;
   /** Every member follows each thread, as in a small group. Only the backend sets it. */
   readonly followThreads?: boolean;
   /** Any user can follow the channel without an invitation, and read its history. */
   readonly public?: boolean;
+  /** The most characters (code points) in a text or caption of a channel's follower. */
+  readonly maxLength?: number;
+  /** Only those followers of a channel can write who first joined before this time. */
+  readonly joinedBefore?: Date;
 }
 
 /** Changes to a conversation's controls. Absent values stay as they are. */
-export interface ControlChange extends Omit<api.ControlChange, "permissions" | "public"> {
+export interface ControlChange extends Omit<api.ControlChange, "permissions" | "public" | "maxLength" | "joinedBefore"> {
   /** The least role for each permission to change. Absent values stay as they are. */
   readonly permissions?: Partial<PermissionOverrides>;
   /** Lets any user follow a channel and read its whole history, or ends that. It needs the feature `owner_rooms`. */
   readonly public?: boolean;
+  /** Limits the texts of a channel's followers, to at most 65,535 characters. Zero ends that. It needs the feature `room_limits`. */
+  readonly maxLength?: number;
+  /** Lets only followers write who first joined before this time. The start of 1970 ends that. It needs the feature `room_limits`. */
+  readonly joinedBefore?: Date;
 }
 
 /** What an edit does with the message's card. By default the card stays. */

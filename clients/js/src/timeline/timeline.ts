@@ -20,6 +20,8 @@ const pollsMax = 10;
 /** In a large channel, that interval is this many milliseconds for each follower, up to a limit. */
 const pollsPerFollower = 5;
 const pollsEveryMax = 120_000;
+/** How often a room's size is read, in milliseconds. Its followers together make at most about 20 requests a second. */
+const sizeEvery = { staff: 10_000, follower: 30_000, perFollower: 50 };
 const everything = { from: 1, to: Infinity };
 const none: readonly never[] = [];
 
@@ -60,6 +62,7 @@ export class LiveTimeline implements Timeline {
   /** The target of the last jump. */
   #target = 0;
   #publishing: Promise<void> | undefined;
+  #sizeTimer: ReturnType<typeof setTimeout> | undefined;
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
   #closed = false;
 
@@ -111,6 +114,7 @@ export class LiveTimeline implements Timeline {
     this.#closed = true;
     this.#window.close();
     clearTimeout(this.#pollTimer);
+    clearTimeout(this.#sizeTimer);
     this.#keepMessages();
     for (const stop of this.#stops) stop();
   };
@@ -179,6 +183,20 @@ export class LiveTimeline implements Timeline {
     this.#pollTimer = setTimeout(() => void refresh(), Math.max(pollsEvery, crowd));
   }
 
+  /** A room pushes no joins. */
+  #watchSize(): void {
+    const c = this.client.conversation(this.id);
+    if (this.#sizeTimer || this.#closed || this.client.connection.status !== "online" || !c || c.left || !isRoom(c)) return;
+    const refresh = async () => {
+      await this.link.call("readState", c.id).catch(() => {});
+      this.#sizeTimer = undefined;
+      this.#watchSize();
+    };
+    const crowd = Math.max(sizeEvery.follower, c.size * sizeEvery.perFollower) * (1 + Math.random());
+    this.#sizeTimer = setTimeout(() => void refresh(), c.role === "member" ? crowd : sizeEvery.staff);
+    (this.#sizeTimer as { unref?: () => void }).unref?.(); // it must not keep Node.js running
+  }
+
   #retry(): void {
     for (const [seq, message] of this.#quoted) {
       if (message === undefined) this.#quoted.delete(seq);
@@ -231,6 +249,7 @@ export class LiveTimeline implements Timeline {
       this.#keepMessages();
       this.#checkSenders();
       this.#watchPolls();
+      this.#watchSize();
       // Each listener has its own task, so that its exception reaches neither the others nor a load.
       for (const listener of this.#listeners) queueMicrotask(listener);
     });

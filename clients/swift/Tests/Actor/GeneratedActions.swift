@@ -48,7 +48,9 @@ import Parley
       frozen: request.args[1]["frozen"].read(Bool?.self),
       slowMode: request.args[1]["slowMode"].read(TimeInterval?.self),
       permissions: request.args[1]["permissions"].read(PermissionChange?.self),
-      public: request.args[1]["public"].read(Bool?.self)
+      public: request.args[1]["public"].read(Bool?.self),
+      maxLength: request.args[1]["maxLength"].read(Int?.self),
+      joinedBefore: request.args[1]["joinedBefore"].read(Date?.self)
     )
   }
   actions["conversation"] = {

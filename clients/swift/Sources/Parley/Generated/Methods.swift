@@ -87,19 +87,27 @@ extension ParleyClient {
   /// - Parameter permissions: The least role for each permission to change. Absent values stay as they are.
   /// - Parameter `public`: Lets any user follow a channel and read its whole history, or ends that. It needs the
   /// feature `ownerRooms`.
+  /// - Parameter maxLength: Limits the texts of a channel's followers, to at most 65,535 characters. Zero ends
+  /// that. It needs the feature `roomLimits`.
+  /// - Parameter joinedBefore: Lets only followers write who first joined before this time. The start of 1970 ends
+  /// that. It needs the feature `roomLimits`.
   public func control(
     _ conversation: String,
     frozen: Bool? = nil,
     slowMode: TimeInterval? = nil,
     permissions: PermissionChange? = nil,
     `public`: Bool? = nil,
+    maxLength: Int? = nil,
+    joinedBefore: Date? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
     let changeFields: [String: Wire] = [
       "frozen": frozen.wire,
       "slowMode": Wire.seconds(slowMode),
       "permissions": permissions.wire,
-      "public": `public`.wire
+      "public": `public`.wire,
+      "maxLength": maxLength.wire,
+      "joinedBefore": joinedBefore.wire
     ]
     let arguments: [Wire] = [conversation.wire, .fields(changeFields)]
     _ = try await engine.call("control", arguments, isolation: isolation, as: Wire.self)

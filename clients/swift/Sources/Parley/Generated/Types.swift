@@ -286,6 +286,8 @@ public struct Connection: Sendable, Hashable {
   public let editWindow: TimeInterval?
   /// While online: the same for deleting a message for everyone.
   public let deleteWindow: TimeInterval?
+  /// While online: the token is for reading only. `Conversation.may` takes that into account.
+  public let readOnly: Bool
 }
 
 extension Connection: WireReadable {
@@ -299,6 +301,7 @@ extension Connection: WireReadable {
     self.cannotCreate = try wire["cannotCreate"].read(or: false)
     self.editWindow = try wire["editWindow"].read(Double?.self).map { $0 / 1000 }
     self.deleteWindow = try wire["deleteWindow"].read(Double?.self).map { $0 / 1000 }
+    self.readOnly = try wire["readOnly"].read(or: false)
   }
 }
 
@@ -345,6 +348,10 @@ public struct Controls: Sendable, Hashable {
   public let followThreads: Bool
   /// Any user can follow the channel without an invitation, and read its history.
   public let `public`: Bool
+  /// The most characters (code points) in a text or caption of a channel's follower.
+  public let maxLength: Int?
+  /// Only those followers of a channel can write who first joined before this time.
+  public let joinedBefore: Date?
 }
 
 extension Controls: WireReadable {
@@ -356,6 +363,8 @@ extension Controls: WireReadable {
     self.permissions = try wire["permissions"].read(PermissionOverrides.self)
     self.followThreads = try wire["followThreads"].read(or: false)
     self.public = try wire["public"].read(or: false)
+    self.maxLength = try wire["maxLength"].read(Int?.self)
+    self.joinedBefore = try wire["joinedBefore"].read(Date?.self)
   }
 }
 
@@ -970,6 +979,7 @@ public enum Feature: String, Sendable {
   case ownerRooms = "owner_rooms"
   case pins
   case polls
+  case roomLimits = "room_limits"
   case rooms
   case threads
   case waiting
