@@ -15,6 +15,7 @@ export { openPreviewedThread, previewOf } from "./list/preview.ts";
 export { useUnread } from "./list/use-unread.ts";
 export { useSlowMode } from "./conversation/use-slow-mode.ts";
 export { useDraftActions } from "./messages/use-draft-actions.ts";
+export { shownLink } from "./links/shown-link.ts";
 export { collapseBlocked } from "./rooms/collapse-blocked.ts";
 export { mayResend, refusalText, uploadText } from "./messages/draft-status.ts";
 export { actionsOf } from "./messages/message-actions.ts";

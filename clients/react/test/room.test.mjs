@@ -55,7 +55,7 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   await expectToast(ann.page, /can join again/, () => press(ann.page, "Lift ban"));
   await parley.setControls("external:match-17", { slow_mode: 0 });
   await press(guest.page, "Try again");
-  await write(guest.page, "tall\n".repeat(150));
+  await write(guest.page, "tall\n".repeat(60));
   await bubble(ann.page, "tall").getByText("Read more").waitFor();
   assert.ok((await bubble(ann.page, "tall").boundingBox()).height < 150);
 
@@ -65,10 +65,10 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   for (const text of ["One", "Two"]) await write(guest.page, text);
   await guest.page.getByText("Not sent: slow mode was on.").first().waitFor();
   await parley.setControls("external:match-17", { frozen: true });
-  await guest.page.getByText("This conversation is closed.").waitFor();
+  await guest.page.getByText("This room is closed.").waitFor();
   await guest.page.getByText("Resend").first().waitFor({ state: "detached" });
   await guest.page.reload();
-  await guest.page.getByText(/This (room|conversation) is closed/).waitFor(); // the old page may have left the room
+  await guest.page.getByText("This room is closed.").waitFor();
   assert.deepEqual(guest.errors, []);
 
   await guest.page.goto("about:blank");
@@ -76,6 +76,6 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   run(guide.cleanUp, "unknown", "guest-1");
   await guest.page.goto(`${site.url}/?user=guest-1`);
   await guest.page.getByText("This room is closed.").waitFor();
-  await ann.page.getByText("This conversation is closed.").waitFor();
+  await ann.page.getByText("This room is closed.").waitFor();
   assert.deepEqual(ann.errors, []);
 });

@@ -70,11 +70,12 @@ function Time({ message, mark, color, openMenu }: Pick<Props, "message" | "mark"
   const time = clockTime("from" in message ? sentAt(message) : message.createdAt.getTime());
   const text = stored?.editedAt && !stored.deleted ? `${t("edited")} ${time}` : time;
   const ticks = stored?.deleted ? undefined : mark;
+  const named = !stored || !live.nameless(stored);
   const who = stored?.notice ? t("Notice") : live.name(stored?.from ?? live.client.user);
   return (
     <Pressable
       role="button"
-      aria-label={[who, text, stored?.pinned && t("Pinned message"), ticks && markText(ticks), openMenu && t("Message options")]
+      aria-label={[named && who, text, stored?.pinned && t("Pinned message"), ticks && markText(ticks), openMenu && t("Message options")]
         .filter(Boolean)
         .join(", ")}
       disabled={!openMenu}

@@ -11,6 +11,7 @@ import {
   isValid,
   locationOf,
   mentionedIn,
+  shownLink,
   summary,
   t,
   useCardRenderer,
@@ -85,13 +86,14 @@ function Words({ message }: { message: Message | Draft }) {
 function Card({ message, softColor, viewVotes, onLongPress }: Props) {
   const card = message.card!;
   const Renderer = useCardRenderer(card);
+  const link = shownLink(message, useLive().client);
   const place = locationOf(card);
   const shown = place && describePlace(place);
   const builtIn = message.poll ? (
     <PollCard message={message} poll={message.poll} viewVotes={viewVotes} softColor={softColor} onLongPress={onLongPress} />
   ) : (
     <>
-      {message.link && <LinkCard link={message.link} onLongPress={onLongPress} />}
+      {link && <LinkCard link={link} onLongPress={onLongPress} />}
       {shown && (
         <Tile
           icon="place"

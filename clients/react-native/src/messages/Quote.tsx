@@ -13,7 +13,7 @@ export function Quote({ message }: { message: Message | null | undefined }) {
   const absent = message === null ? t("Original message unavailable") : t("Loading…");
   return (
     <View style={[layout.lines, styles.quote, { backgroundColor: colors.quote, borderColor: hue }]}>
-      {message && (
+      {message && !live.nameless(message) && (
         <Label size={13} bold numberOfLines={1}>
           {live.name(message.from)}
         </Label>

@@ -55,7 +55,7 @@ export function MessageRow({ conversation, message, first, repliedTo, actions, s
       message={message}
       first={first}
       mark={own && !notice ? tickOf(conversation, message) : undefined}
-      sender={conversation.kind !== "direct" && !own && !notice ? live.person(from) : undefined}
+      sender={conversation.kind !== "direct" && !own && !notice && !live.nameless(message) ? live.person(from) : undefined}
       origin={notice ? noticeText() : message.forwarded ? t("Forwarded") : ""}
       quote={quote}
       openMenu={openMenu}

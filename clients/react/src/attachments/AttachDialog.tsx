@@ -12,6 +12,7 @@ import { usePrepared } from "./use-prepared.ts";
 import { explain, toast } from "../ui/Toasts.tsx";
 import { inputKey } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
+import { lengthError } from "../rooms/length-limit.ts";
 
 export const filesMost = 10; // sent at once
 const captionMax = 4000; // the SDK's limit
@@ -65,6 +66,8 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
   function send(e: SyntheticEvent) {
     e.preventDefault();
     if (!ready || storing) return;
+    const tooLong = lengthError(c, caption);
+    if (tooLong) return setError(tooLong);
     const answers = live.answers(input);
     const placement = live.placement(c.id, thread);
     const text = caption.trim();

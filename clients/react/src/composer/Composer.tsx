@@ -9,7 +9,7 @@ import type { Place } from "../ui/Menu.tsx";
 import { MentionList } from "./MentionList.tsx";
 import { mentionAt } from "../text/mentions.ts";
 import { EmojiPicker, VoiceRecorder } from "../ui/on-demand.tsx";
-import { matching, membersOf, peopleIn } from "../people/people.ts";
+import { matching, mentionable, peopleIn } from "../people/people.ts";
 import { Quote } from "../text/Quote.tsx";
 import { useComposer } from "./use-composer.ts";
 import { may } from "../base/may.ts";
@@ -22,6 +22,7 @@ import { inputKey } from "../base/thread.ts";
 import { chunk } from "../ui/chunk.ts";
 import { recordingsOf } from "../state/recordings.ts";
 import { ComposerButtons } from "./ComposerButtons.tsx";
+import { lengthLimit, lengthOf } from "../rooms/length-limit.ts";
 
 const useAids = chunk(() => import("./WritingAids.tsx"));
 
@@ -60,10 +61,13 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, c
   const listId = useId();
   const max = live.client.bodyMax;
   const size = text.length * 3 > max * near ? bytesOf(text) : 0; // three bytes at most for a unit
-  const over = size > max;
+  const limit = lengthLimit(c);
+  const length = limit && lengthOf(text);
+  const over = size > max || length > limit;
+  const counter = length > limit * near ? `${length}/${limit}` : size > max * near && t("{count} bytes left|{count} bytes left", { count: max - size });
   const begun = c.kind === "direct" ? null : mentionAt(text, place);
   const all = !!begun && !editing && may.mentionEveryone(c) && everyone.name.startsWith(begun.name.toLowerCase());
-  const people = [...membersOf(peopleIn(c), live), ...(all ? [everyone] : [])];
+  const people = [...mentionable(c, peopleIn(c), live), ...(all ? [everyone] : [])];
   const attaches = offers("attachments") && !editing && may.attach(c);
   const records = offers("voiceMessages") && !editing && may.attach(c);
   const polls = offers("polls") && !editing && live.client.supports("polls") && may.poll(c);
@@ -144,7 +148,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, c
     <form className="composer" onSubmit={(e) => { e.preventDefault(); send(); }}>
       {found.length > 0 && <MentionList id={listId} people={found} at={Math.min(chosen, found.length - 1)} choose={mention} />}
       {error && <p className="composer-error" role="alert">{error}</p>}
-      {size > max * near && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{t("{count} bytes left|{count} bytes left", { count: max - size })}</span>}
+      {counter && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{counter}</span>}
       {!recording && about}
       {link && <PendingLink link={link} focusInput={() => field.current!.focus()} />}
       <textarea

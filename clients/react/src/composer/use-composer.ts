@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from "react";
-import { linkPreviewOf, type Card, type Failure, type Message } from "@parleychat/client";
+import { isRoom, linkPreviewOf, type Card, type Failure, type Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";
 import { useConversationId } from "../state/use-conversation-id.ts";
 import { bytesOf } from "../base/format.ts";
@@ -11,6 +11,7 @@ import { explain } from "../ui/Toasts.tsx";
 import { inputKey } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
 import { useLinkPreview, type ComposerLink } from "../links/use-link-preview.ts";
+import { lengthError } from "../rooms/length-limit.ts";
 
 /** The result of `useComposer`. */
 export interface ComposerState {
@@ -74,6 +75,12 @@ export function useComposer(conversation: string | null | undefined, options: Us
     [live, id],
   );
 
+  // A room's staff are read only when they are needed, because every viewer would ask.
+  const needsStaff = isRoom(c) && text.includes("@");
+  useEffect(() => {
+    if (needsStaff) live?.client.members(id).catch(() => undefined);
+  }, [live, id, needsStaff]);
+
   function setText(value: string): void {
     setError("");
     if (editing) return setEdited({ of: editing, text: value });
@@ -87,6 +94,11 @@ export function useComposer(conversation: string | null | undefined, options: Us
     const typed = current();
     const body = typed.trim();
     if (!live || !c || !body) return false;
+    const tooLong = lengthError(c, body);
+    if (tooLong) {
+      setError(tooLong);
+      return false;
+    }
     const excess = bytesOf(typed) - live.client.bodyMax;
     setError(
       excess > 0

@@ -1,4 +1,4 @@
-import { useCallback, useEffect, useRef, useState, type DragEvent, type KeyboardEvent, type ReactNode } from "react";
+import { useCallback, useContext, useEffect, useRef, useState, type DragEvent, type KeyboardEvent, type ReactNode } from "react";
 import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@parleychat/client";
 import { isRoom } from "@parleychat/client";
 import type { Act, Action } from "../state/actions.ts";
@@ -24,7 +24,7 @@ import { useEncryptionStatus } from "../state/use-encryption.ts";
 import { useSelection } from "../messages/use-selection.ts";
 import { SlowMode } from "./SlowMode.tsx";
 import { useFeatures } from "../state/features.ts";
-import { closedText } from "./status-texts.ts";
+import { closedText, needsSignIn } from "./status-texts.ts";
 import { useChatTimeline } from "./use-chat-timeline.ts";
 import { inputKey, threadOf, type ThreadTarget } from "../base/thread.ts";
 import { setPinned } from "../pins/set-pinned.ts";
@@ -33,8 +33,10 @@ import { NextThreadButton } from "../threads/NextThreadButton.tsx";
 import { ThreadHeader } from "../threads/ThreadHeader.tsx";
 import { usePanelFocus } from "../threads/use-panel-focus.ts";
 import { chunk } from "../ui/chunk.ts";
+import { SignInContext } from "../rooms/sign-in.ts";
 
 const usePins = chunk(() => import("../pins/PinBar.tsx"));
+const useNewcomers = chunk(() => import("../rooms/NewcomersBar.tsx"));
 
 interface Props {
   id: ConversationId;
@@ -83,6 +85,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   usePrefetchDetails();
   usePanelFocus(pane, !!panel);
   const pins = usePins(offers("pins") && !panel && only !== "composer" && !!conversation.pinnedMessages?.length);
+  const newcomers = useNewcomers(!only && isRoom(conversation) && may.setSlowMode(conversation) && live.client.supports("room_limits"));
 
   const sidePane = details || !!threads?.current;
   // There is no pane while unmounting.
@@ -217,6 +220,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
         </Part>
       )}
       {only !== "composer" && !panel && <CallPart part="Banner" conversation={conversation} />}
+      {newcomers && <newcomers.NewcomersBar conversation={conversation} />}
       {pins && <pins.PinBar conversation={conversation} show={(m) => show(m.seq, m)} />}
       {threads && <NextThreadButton conversation={conversation} except={threads.current?.root} open={threads.open} />}
       <div className="scroll" hidden={only === "composer"}>
@@ -298,10 +302,12 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
 
 /** Closed stands in the place of the field where the user can not write. */
 function Closed({ conversation: c, live }: { conversation: Conversation; live: Live }) {
+  const signIn = useContext(SignInContext);
   const blocked = c.blocked && !c.left && c.peer?.user;
   return (
     <div className="composer closed" role="status">
       {closedText(c, live)}
+      {needsSignIn(c, live) && signIn}
       {blocked && (
         <button className="button plain small" onClick={() => attempt(live.client.block(blocked, false))}>
           {t("Unblock")}

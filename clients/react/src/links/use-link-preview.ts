@@ -2,6 +2,8 @@ import { useEffect, useMemo, useRef, useState } from "react";
 import { linkPreviewOf, type Card, type Conversation, type LinkPreview } from "@parleychat/client";
 import { parseText, type Inline } from "@parleychat/client/text";
 import { useProvided } from "../state/live.ts";
+import { may } from "../base/may.ts";
+import { withoutImage } from "./shown-link.ts";
 
 /** The preview of the first link in an input. */
 export interface ComposerLink {
@@ -72,7 +74,8 @@ export function useLinkPreview(
     if (running.current?.url === url) return running.current;
     const controller = new AbortController();
     const card = client!.previewLink(conversation!.id, url, { signal: controller.signal, evenIfEncrypted: accepted });
-    running.current = { url, card: card.catch(() => undefined), abort: () => controller.abort() };
+    const allowed = may.attach(conversation!) ? card : card.then((fetched) => fetched && withoutImage(fetched));
+    running.current = { url, card: allowed.catch(() => undefined), abort: () => controller.abort() };
     return running.current;
   }
 

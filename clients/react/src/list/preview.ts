@@ -55,7 +55,7 @@ export function previewOf(c: Conversation, live: Live, open: boolean, reacted: M
   const preview: Preview = { at, text: summary(m, live, nounOf(c)) };
   if (m.kind === "system") return preview;
   if (m.own && !m.notice && !m.deleted) preview.mark = tickOf(c, m);
-  if ((c.kind === "group" || isRoom(c) || m.notice) && !m.own) preview.sender = live.name(m.from);
+  if ((c.kind === "group" || isRoom(c) || m.notice) && !m.own && !live.nameless(m)) preview.sender = live.name(m.from);
   if (!m.deleted) preview.kind = m.kind;
   return preview;
 }

@@ -311,6 +311,7 @@ export default {
   "Join call": "الانضمام إلى المكالمة",
   "Ringing…": "جارٍ الرنين…",
   "Call declined": "رُفضت المكالمة",
+  "Newcomers are paused": "المنضمون الجدد موقوفون مؤقتًا",
   "No answer": "لا يوجد رد",
   "Call cancelled": "أُلغيت المكالمة",
   Rejoin: "إعادة الانضمام",
@@ -525,6 +526,7 @@ export default {
   "For 8 hours": "لمدة 8 ساعات",
   Forward: "إعادة توجيه",
   Forwarded: "تمت إعادة التوجيه",
+  "For now, only people who joined earlier can write.": "في الوقت الحالي، يمكن الكتابة فقط لمن انضموا سابقًا.",
   "Forwarded to {count} conversation|Forwarded to {count} conversations": {
     zero: "تمت إعادة التوجيه إلى {count} محادثة",
     one: "تمت إعادة التوجيه إلى محادثة واحدة",
@@ -757,6 +759,7 @@ export default {
   "Parley isn’t allowed to use the camera. Paste the code instead.": "لا يُسمح لـ Parley باستخدام الكاميرا. الصق الرمز بدلًا من ذلك.",
   "Paste or type the code from where you saved it.": "الصق الرمز أو اكتبه من المكان الذي حفظته فيه.",
   Pause: "إيقاف مؤقت",
+  "Pause newcomers": "إيقاف المنضمين الجدد مؤقتًا",
   "Pause voice message": "إيقاف الرسالة الصوتية مؤقتًا",
   People: "الأشخاص",
   "People I share a conversation with": "من أشاركهم محادثة",
@@ -1030,6 +1033,7 @@ export default {
   "This link has no preview.": "لا توجد معاينة لهذا الرابط.",
   "This message can no longer be changed.": "لم يعد بالإمكان تغيير هذه الرسالة.",
   "This message couldn’t be decrypted": "تعذّر فك تشفير هذه الرسالة",
+  "This message is too long. The character limit is {limit}.": "هذه الرسالة طويلة جدًا. الحد الأقصى للأحرف هو {limit}.",
   "This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.": {
     zero: "هذه الرسالة طويلة جدًا: تتجاوز الحد بمقدار {count} بايت.",
     one: "هذه الرسالة طويلة جدًا: تتجاوز الحد بمقدار بايت واحد.",
@@ -1079,6 +1083,8 @@ export default {
   "Unread threads": "سلاسل غير مقروءة",
   "Unsupported message. Reload to update Parley.": "رسالة غير مدعومة. أعد التحميل لتحديث Parley.",
   "Unsupported update. Reload to update Parley.": "تغيير غير مدعوم. أعد التحميل لتحديث Parley.",
+  "Newcomers cannot write until you turn this off. Include those who first joined within the last:":
+    "إلى أن توقف هذا الخيار، لن يتمكن من الكتابة من ينضم من الآن أو من انضم لأول مرة خلال آخر:",
   "until {time}": "حتى {time}",
   "Updating your backup…": "جارٍ تحديث نسختك الاحتياطية…",
   "Updating…": "جارٍ التحديث…",
@@ -1133,6 +1139,7 @@ export default {
   "You are silenced until {time}.": "أنت ممنوع من الكتابة حتى {time}.",
   "You can delete these messages for everyone, or only from your own devices.": "يمكنك حذف هذه الرسائل لدى الجميع، أو من أجهزتك فقط.",
   "You can delete this message for everyone, or only from your own devices.": "يمكنك حذف هذه الرسالة لدى الجميع، أو من أجهزتك فقط.",
+  "You can only read until you sign in.": "يمكنك القراءة فقط إلى أن تسجّل الدخول.",
   "You can select up to {count} message.|You can select up to {count} messages.": {
     zero: "يمكنك تحديد {count} رسالة كحد أقصى.",
     one: "يمكنك تحديد رسالة واحدة كحد أقصى.",

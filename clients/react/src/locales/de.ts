@@ -177,6 +177,7 @@ export default {
   "Join call": "Teilnehmen",
   "Ringing…": "Es klingelt…",
   "Call declined": "Anruf abgelehnt",
+  "Newcomers are paused": "Neuzugänge sind pausiert",
   "No answer": "Keine Antwort",
   "Call cancelled": "Anruf abgebrochen",
   Rejoin: "Wieder beitreten",
@@ -392,6 +393,7 @@ export default {
   "For 8 hours": "Für 8 Stunden",
   Forward: "Weiterleiten",
   Forwarded: "Weitergeleitet",
+  "For now, only people who joined earlier can write.": "Zurzeit kann nur schreiben, wer früher beigetreten ist.",
   "Forwarded to {count} conversation|Forwarded to {count} conversations": {
     one: "An {count} Unterhaltung weitergeleitet",
     other: "An {count} Unterhaltungen weitergeleitet",
@@ -624,6 +626,7 @@ export default {
     "Parley darf die Kamera nicht verwenden. Füge den Code stattdessen ein.",
   "Paste or type the code from where you saved it.": "Füge den gespeicherten Code ein oder tippe ihn ab.",
   Pause: "Anhalten",
+  "Pause newcomers": "Neuzugänge pausieren",
   "Pause voice message": "Sprachnachricht anhalten",
   People: "Menschen",
   "People I share a conversation with": "Personen, mit denen ich eine Unterhaltung teile",
@@ -909,6 +912,7 @@ export default {
   "This link has no preview.": "Für diesen Link gibt es keine Vorschau.",
   "This message can no longer be changed.": "Diese Nachricht kann nicht mehr geändert werden.",
   "This message couldn’t be decrypted": "Diese Nachricht konnte nicht entschlüsselt werden",
+  "This message is too long. The character limit is {limit}.": "Diese Nachricht ist zu lang. Das Zeichenlimit ist {limit}.",
   "This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.": {
     one: "Diese Nachricht ist um {count} Byte zu lang.",
     other: "Diese Nachricht ist um {count} Bytes zu lang.",
@@ -956,6 +960,8 @@ export default {
   "Unread threads": "Ungelesene Threads",
   "Unsupported message. Reload to update Parley.": "Nicht unterstützte Nachricht. Lade neu, um Parley zu aktualisieren.",
   "Unsupported update. Reload to update Parley.": "Nicht unterstützte Änderung. Lade neu, um Parley zu aktualisieren.",
+  "Newcomers cannot write until you turn this off. Include those who first joined within the last:":
+    "Bis du das ausschaltest, kann nicht schreiben, wer ab jetzt beitritt oder in diesem Zeitraum erstmals beigetreten ist:",
   "until {time}": "bis {time}",
   "Updating your backup…": "Dein Backup wird aktualisiert…",
   "Updating…": "Wird aktualisiert…",
@@ -1017,6 +1023,7 @@ export default {
     "Du kannst diese Nachrichten für alle löschen oder nur von deinen eigenen Geräten.",
   "You can delete this message for everyone, or only from your own devices.":
     "Du kannst diese Nachricht für alle löschen oder nur von deinen eigenen Geräten.",
+  "You can only read until you sign in.": "Bis du dich anmeldest, kannst du nur lesen.",
   "You can select up to {count} message.|You can select up to {count} messages.": {
     one: "Du kannst bis zu {count} Nachricht auswählen.",
     other: "Du kannst bis zu {count} Nachrichten auswählen.",

@@ -183,6 +183,7 @@ export default {
   "Join call": "Unirse a la llamada",
   "Ringing…": "Llamando…",
   "Call declined": "Llamada rechazada",
+  "Newcomers are paused": "Los recién llegados están en pausa",
   "No answer": "Sin respuesta",
   "Call cancelled": "Llamada cancelada",
   Rejoin: "Volver a unirse",
@@ -395,6 +396,7 @@ export default {
   "For 8 hours": "Durante 8 horas",
   Forward: "Reenviar",
   Forwarded: "Reenviado",
+  "For now, only people who joined earlier can write.": "Por ahora, solo pueden escribir quienes se unieron antes.",
   "Forwarded to {count} conversation|Forwarded to {count} conversations": {
     one: "Reenviado a {count} conversación",
     other: "Reenviado a {count} conversaciones",
@@ -625,6 +627,7 @@ export default {
     "Parley no tiene permiso para usar la cámara. Pega el código en su lugar.",
   "Paste or type the code from where you saved it.": "Pega o escribe el código desde donde lo guardaste.",
   Pause: "Pausar",
+  "Pause newcomers": "Pausar a los recién llegados",
   "Pause voice message": "Pausar el mensaje de voz",
   People: "Personas",
   "People I share a conversation with": "Personas con las que comparto una conversación",
@@ -903,6 +906,7 @@ export default {
   "This link has no preview.": "Este enlace no tiene vista previa.",
   "This message can no longer be changed.": "Este mensaje ya no se puede cambiar.",
   "This message couldn’t be decrypted": "No se pudo descifrar este mensaje",
+  "This message is too long. The character limit is {limit}.": "Este mensaje es demasiado largo. El límite de caracteres es {limit}.",
   "This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.": {
     one: "Este mensaje es demasiado largo: supera el límite en {count} byte.",
     other: "Este mensaje es demasiado largo: supera el límite en {count} bytes.",
@@ -949,6 +953,8 @@ export default {
   "Unread threads": "Hilos sin leer",
   "Unsupported message. Reload to update Parley.": "Mensaje no compatible. Recarga para actualizar Parley.",
   "Unsupported update. Reload to update Parley.": "Cambio no compatible. Recarga para actualizar Parley.",
+  "Newcomers cannot write until you turn this off. Include those who first joined within the last:":
+    "Hasta que lo desactives, no podrán escribir quienes se unan a partir de ahora o se hayan unido por primera vez hace menos de:",
   "until {time}": "hasta {time}",
   "Updating your backup…": "Actualizando tu copia de seguridad…",
   "Updating…": "Actualizando…",
@@ -1010,6 +1016,7 @@ export default {
     "Puedes eliminar estos mensajes para todos, o solo de tus dispositivos.",
   "You can delete this message for everyone, or only from your own devices.":
     "Puedes eliminar este mensaje para todos, o solo de tus dispositivos.",
+  "You can only read until you sign in.": "Solo puedes leer hasta que inicies sesión.",
   "You can select up to {count} message.|You can select up to {count} messages.": {
     one: "Puedes seleccionar hasta {count} mensaje.",
     other: "Puedes seleccionar hasta {count} mensajes.",

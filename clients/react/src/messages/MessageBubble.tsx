@@ -52,8 +52,9 @@ interface Props {
 export function MessageBubble({ row, conversation: c, answered, receipts, actions, act, live }: Props) {
   const { message: m, first, last } = row;
   const room = isRoom(c);
+  const named = !m.notice && !live.nameless(m);
   // Only groups and channels show who sent a message.
-  const person = c.kind !== "direct" && !room && !m.own && !m.notice ? live.person(m.from) : undefined;
+  const person = c.kind !== "direct" && !room && !m.own && named ? live.person(m.from) : undefined;
   const { viewSender } = actions;
   const Sender = viewSender ? "button" : "bdi";
   const streaming = m.streaming && !m.deleted;
@@ -127,8 +128,8 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
                 {person.name}
               </Sender>
             )}
-            {room && !m.notice && <SenderName user={m.from} staff={m.own ? isAdmin(c) : m.fromStaff} />}
-            {!person && !room && !m.notice && <span className="hidden-text">{live.name(m.from)}: </span>}
+            {room && named && <SenderName user={m.from} staff={m.own ? isAdmin(c) : m.fromStaff} />}
+            {!person && !room && named && <span className="hidden-text">{live.name(m.from)}: </span>}
             {content(meta)}
           </div>
         </div>

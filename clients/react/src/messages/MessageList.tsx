@@ -27,6 +27,7 @@ import type { Offers } from "../state/features.ts";
 import { actionsOf } from "./message-actions.ts";
 import { focusableRows, skipOtherRows } from "./tab-order.ts";
 import { noteText, timelineRows } from "./timeline-rows.ts";
+import { lineOf } from "./use-arrivals.ts";
 
 interface Props {
   self: { current: MessageList | null }; // is set to this list: a ref is not, of a component
@@ -547,7 +548,7 @@ export class MessageList extends Component<Props, State> {
         return (
           <li key={r.key} data-key={r.key} data-seq={m.seq}>
             {selected.length > 0 && (
-              <button className="select" role="checkbox" aria-checked={selected.some((s) => s.seq === m.seq)} aria-label={`${live.name(m.from)}: ${summary(m, live)}`} onClick={() => act("select", m)}>
+              <button className="select" role="checkbox" aria-checked={selected.some((s) => s.seq === m.seq)} aria-label={lineOf(m, live)} onClick={() => act("select", m)}>
                 <span className="box"><Icon name="check" /></span>
               </button>
             )}

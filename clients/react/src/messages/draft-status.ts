@@ -4,6 +4,7 @@ import { t } from "../base/i18n.ts";
 import { onlyAdminsSend } from "../base/may.ts";
 import type { Live } from "../state/live.ts";
 import { explain, rejection } from "../ui/Toasts.tsx";
+import { lengthError } from "../rooms/length-limit.ts";
 
 const refusals = (c: Conversation): Record<string, string> => ({
   too_large: t("Not sent: the message is too long."),
@@ -29,6 +30,8 @@ export function refusalText(draft: Draft, c: Conversation): string {
   const { error } = draft;
   if (error && uploadFailed(draft) && error.code !== "no_media") return `${t("Not sent.")} ${explain(error)}`;
   if (error?.code === "rejected") return t("Not sent: {reason}", { reason: rejection(error) });
+  const tooLong = error?.code === "too_large" && lengthError(c, draft.text ?? draft.caption ?? "");
+  if (tooLong) return `${t("Not sent.")} ${tooLong}`;
   return refusals(c)[error?.code ?? ""] ?? t("Not sent.");
 }
 

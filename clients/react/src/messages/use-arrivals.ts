@@ -1,5 +1,6 @@
 import { useEffect, useRef } from "react";
 import type { ConversationId, Item, Message } from "@parleychat/client";
+import { isRoom } from "@parleychat/client";
 import { t } from "../base/i18n.ts";
 import { blockedUsers, fromAudience } from "../base/waiting.ts";
 import { useLive, type Live } from "../state/live.ts";
@@ -11,7 +12,7 @@ const unfinishedMax = 1_000;
 const audienceEvery = 5_000;
 
 /** Returns a message in one line, after its sender's name. */
-export const lineOf = (m: Message, live: Live): string => `${live.name(m.from)}: ${summary(m, live)}`;
+export const lineOf = (m: Message, live: Live): string => (live.nameless(m) ? "" : `${live.name(m.from)}: `) + summary(m, live);
 
 /** Reports other people's new messages, with a text for screen readers. A streamed reply is reported when it ends. */
 export function useArrivals(report: (id: ConversationId, fresh: Message[], text: string) => void): void {
@@ -35,7 +36,12 @@ export function useArrivals(report: (id: ConversationId, fresh: Message[], text:
         audienceAt = performance.now() + audienceEvery;
       }
       if (fresh.some((m) => m.markdown)) await loadPlainMarkdown(); // a notification cannot be drawn again
-      const line = lineOf(fresh.at(-1)!, live);
+      const last = fresh.at(-1)!;
+      if (last.from && isRoom(live.client.conversation(id))) {
+        // The message has carried this profile, so it costs no request.
+        for (const profile of await live.client.profiles([last.from]).catch(() => [])) live.learn(profile);
+      }
+      const line = lineOf(last, live);
       latest.current(id, fresh, count > 1 ? `${t("{count} new message.|{count} new messages.", { count })} ${line}` : line);
     }
     const ends = [

@@ -27,6 +27,16 @@ export function matching(people: readonly Person[], words: string, most = 50): P
 export const membersOf = (members: readonly Member[] | undefined, live: Live): Person[] =>
   (members ?? []).filter((m) => m.user !== live.client.user).map((m) => live.person(m.user));
 
+/** Returns the given members, and in a room also its recent writers, the newest first. */
+export function mentionable(c: Conversation, members: readonly Member[] | undefined, live: Live): Person[] {
+  const people = new Map(membersOf(members, live).map((p) => [p.user, p]));
+  for (const m of [...(live.roomItems.get(c.id) ?? [])].reverse()) {
+    if (m.type !== "message" || !m.from || m.own || m.notice || m.deleted || live.hides(m) || people.has(m.from)) continue;
+    people.set(m.from, { ...live.person(m.from), picture: "" }); // a room shows no follower's picture
+  }
+  return [...people.values()];
+}
+
 /** peopleIn leaves out service accounts, except in an encrypted conversation, whose members must see all who can read it. */
 export const peopleIn = (c: Conversation, members = c.members): readonly Member[] | undefined =>
   c.encrypted ? members : members?.filter((m) => !m.service);

@@ -1,9 +1,11 @@
-import { useContext, useMemo } from "react";
+import { useContext, useMemo, type ReactNode } from "react";
 import { t } from "../base/i18n.ts";
 import { isAdmin } from "../base/may.ts";
+import { SignInContext } from "../rooms/sign-in.ts";
 import { useRoom } from "../rooms/use-room.ts";
 import { FeaturesContext } from "../state/features.ts";
 import { useLive } from "../state/live.ts";
+import { Replaced } from "../ui/parts.tsx";
 import { explain, refusals } from "../ui/Toasts.tsx";
 import { SinglePane } from "./ConversationView.tsx";
 import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
@@ -14,20 +16,31 @@ export interface RoomProps extends StyleProps {
   externalId: string | null | undefined;
   /** Focuses the input when the room appears. */
   autoFocus?: boolean | undefined;
+  /** Your sign-in button or link. It is shown in place of the input while the token is for reading only. */
+  signIn?: ReactNode;
 }
 
 /** A public room. It joins when it opens, and leaves when it closes unless the user followed the room before. */
-export function Room({ externalId, autoFocus, className, style }: RoomProps) {
+export function Room({ externalId, autoFocus, signIn, className, style }: RoomProps) {
+  const styledByApp = (
+    <Replaced by={SignIn} slot="signIn" props={{ signIn }}>
+      {null}
+    </Replaced>
+  );
   return (
     <Root kind="room" className={className} style={style}>
       {externalId && (
         <WhenOpen>
-          <Visited key={externalId} externalId={externalId} autoFocus={autoFocus} />
+          <SignInContext.Provider value={styledByApp}>
+            <Visited key={externalId} externalId={externalId} autoFocus={autoFocus} />
+          </SignInContext.Provider>
         </WhenOpen>
       )}
     </Root>
   );
 }
+
+const SignIn = ({ signIn }: Pick<RoomProps, "signIn">) => <>{signIn}</>;
 
 function Visited({ externalId, autoFocus }: RoomProps) {
   const { id = "", error, join } = useRoom(externalId);

@@ -1,5 +1,16 @@
 import { createContext, useContext, useEffect, useState, type ComponentType } from "react";
-import type { Client, Connection, Conversation, ConversationId, SendOptions, Message, Presence, Profile, UserId } from "@parleychat/client";
+import type {
+  Client,
+  Connection,
+  Conversation,
+  ConversationId,
+  Item,
+  SendOptions,
+  Message,
+  Presence,
+  Profile,
+  UserId,
+} from "@parleychat/client";
 import { isRoom } from "@parleychat/client";
 import { isBlank } from "@parleychat/client/text";
 import { mayType } from "../base/may.ts";
@@ -66,6 +77,8 @@ export class Live {
   requestedMessage: Pick<Message, "conversation" | "seq"> | undefined;
   /** Where the user has stopped reading, by `inputKey`: a message, and how far its end was below the top of the pane. */
   readonly places = new Map<string, { readonly seq: number; readonly bottom: number }>();
+  /** The messages that each open room shows. */
+  readonly roomItems = new Map<ConversationId, readonly Item[]>();
   /** Its topic is "call parts". */
   callParts: CallParts | undefined;
   readonly files: Files;
@@ -190,6 +203,12 @@ export class Live {
     return !notice && this.blocked.users.includes(from) && isRoom(this.client.conversation(conversation));
   }
 
+  /** Reports whether a message is shown without its sender. A banned stranger could otherwise go on writing by changing their name. */
+  nameless(m: Message): boolean {
+    const c = m.deleted && !m.own && !m.notice && this.client.conversation(m.conversation);
+    return !!c && (isRoom(c) || (c.kind === "channel" && !!m.moderated)); // a room may be closed for a while
+  }
+
   private draw(): void {
     const topics = [...this.stale];
     this.stale.clear();
@@ -232,7 +251,7 @@ export class Live {
     if (this.wanted.size > 0) setTimeout(() => this.ask(), 20);
   }
 
-  private learn(p: Pick<Profile, "user" | "name" | "picture">): void {
+  learn(p: Pick<Profile, "user" | "name" | "picture">): void {
     if (!p.user) return;
     const before = this.people.get(p.user);
     if (before && before.picture === p.picture && before.name === (p.name || p.user)) return;

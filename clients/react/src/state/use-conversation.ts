@@ -72,6 +72,7 @@ export function useTimeline(
       for (const { message, senderName, senderPicture } of room ? timeline.rows : none) {
         if (message?.from) live.remember({ user: message.from, name: senderName, picture: senderPicture });
       }
+      if (room) live.roomItems.set(id, timeline.items);
       if (room && pushed) live.changedInRoom(`room ${id}`);
       else setState({ live, timeline });
     };
@@ -81,6 +82,7 @@ export function useTimeline(
     start(timeline);
     return () => {
       timeline.close();
+      live.roomItems.delete(id);
       unwatch();
     };
   }, [live, id, thread, collapseThreads]);

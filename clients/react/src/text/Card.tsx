@@ -9,6 +9,7 @@ import { LinkCard } from "../links/LinkCard.tsx";
 import { chunk } from "../ui/chunk.ts";
 import type { MessageActions } from "../ui/slots.ts";
 import { isValid } from "./valid-card.ts";
+import { shownLink } from "../links/shown-link.ts";
 
 /** Until it has arrived, or if it cannot be loaded, a poll shows its text. */
 const usePollCard = chunk(() => import("../polls/PollCard.tsx"));
@@ -25,13 +26,14 @@ interface Props {
 
 /** Card shows a message's card, or its text if the card is unknown or invalid. */
 export function Card({ message, text, mentions, actions = {}, children }: Props) {
-  const { card, link, poll } = message;
+  const { card, poll } = message;
   const stored = "from" in message ? message : undefined;
   const place = card && locationOf(card);
   const appRenderer = useCardRenderer(card ?? { type: "" });
   const renderer = stored && card && isValid(card, message) ? appRenderer : undefined;
   const polls = usePollCard(!!poll);
-  const { callParts } = useLive("call parts");
+  const { callParts, client } = useLive("call parts");
+  const link = shownLink(message, client);
   const call = stored?.call && callParts && <callParts.Card message={stored} />;
   const words = (time?: ReactNode) => (
     <Text text={text} mentions={mentions} markdown={message.markdown}>

@@ -14,7 +14,7 @@ export function Quote({ message: m, live }: { message: Message | null | undefine
   return (
     <span className={`quote hue-${hueOf(m.from)}`}>
       <span className="quote-text">
-        <bdi className="from one-line">{live.name(m.from)}</bdi>
+        {!live.nameless(m) && <bdi className="from one-line">{live.name(m.from)}</bdi>}
         <span className="one-line" dir="auto">{summary(m, live)}</span>
       </span>
       {preview && <img src={preview} alt="" />}

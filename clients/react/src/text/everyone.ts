@@ -2,7 +2,7 @@
 import type { Conversation, SendOptions } from "@parleychat/client";
 import { mentionedUsers } from "@parleychat/client/text";
 import { may } from "../base/may.ts";
-import { membersOf } from "../people/people.ts";
+import { mentionable } from "../people/people.ts";
 import type { Live, Person } from "../state/live.ts";
 
 type Mentions = Pick<SendOptions, "mentions" | "mentionsEveryone">;
@@ -16,7 +16,7 @@ export const everyone: Person = { user: "", name: "everyone", picture: "" };
 export function mentionsFor(text: string, c: Conversation, live: Live): Mentions {
   if (c.kind === "direct") return { mentions: [] };
   const all = may.mentionEveryone(c);
-  const users = mentionedUsers(text, [...(all ? [everyone] : []), ...membersOf(c.members, live)]);
+  const users = mentionedUsers(text, [...(all ? [everyone] : []), ...mentionable(c, c.members, live)]);
   return { mentions: users.filter(Boolean).slice(0, mentionsMax), ...(all && users.includes(everyone.user) && { mentionsEveryone: true }) };
 }
 
