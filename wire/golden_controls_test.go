@@ -19,6 +19,7 @@ func withControlRequests(all map[string]*Request) map[string]*Request {
 		"control": {Id: 93, Control: &Control{
 			Conversation: conversation, Frozen: new(true), SlowMode: new(uint32(30)), Permissions: sampleOverrides,
 		}},
+		"control_limits": {Id: 140, Control: &Control{Conversation: conversation, MaxLength: new(uint32(300)), JoinedBefore: new(int64(0))}},
 		"control_public": {Id: 120, Control: &Control{Conversation: conversation, Public: new(true)}},
 		"join_room":      {Id: 121, Join: &Join{ExternalId: "match-17"}},
 		"ban": {Id: 122, ChangeMembers: &ChangeMembers{
@@ -46,6 +47,9 @@ func withControlMessages(all map[string]*ServerMessage) map[string]*ServerMessag
 		"members_service":  {ReplyTo: 1, Members: &Members{Members: []*Member{{User: "shop", Service: true, SilencedUntil: at}}}},
 		"profiles_service": {ReplyTo: 1, Profiles: &Profiles{Profiles: []*Profile{{User: "shop", Service: true}}}},
 		"message_room":     {Message: &Message{Seq: 41, From: "ann", FromName: "Ann", FromPicture: "https://example.com/a", FromStaff: true}},
+		"state_limits":     {State: &State{Conversation: conversation, Controls: &Controls{MaxLength: 300, JoinedBefore: 1 << 50}}},
+		"welcome_reader":   {Welcome: &Welcome{User: "ann", ReadOnly: true}},
+		"device_in_login":  {Devices: &Devices{Devices: []*Device{{ChecksReadOnly: true}}}},
 		"state_public":     {State: &State{Conversation: conversation, Controls: &Controls{Public: true}}},
 		"state_removed":    {State: &State{Conversation: conversation, Left: true, Removed: true}},
 		"state_controls": {State: &State{
