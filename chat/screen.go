@@ -63,6 +63,8 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 			r.Code = parley.NotAllowed
 		case refused != parley.OK:
 			r.Code = refused
+		case tooLong(sender, d.Kind, d.Body, d.Card):
+			r = engine.Result{Code: parley.TooLarge, Expected: parley.Number(row.MaxLength())}
 		case rules.SettingsIn(rows.view).RefuseBlocked && sender.IsBlocked():
 			r.Code = parley.Blocked
 		case row.Encrypted():
@@ -113,7 +115,11 @@ func (x Screen) Revise(
 	if err != nil {
 		return revised, false, err
 	}
-	revised, repeat = f.Message, f.repeatsEdit(body) && card == f.Card
+	kept, err := s.limitEdit(ctx, by, &f, body, card)
+	if err != nil {
+		return revised, false, err
+	}
+	revised, repeat = f.Message, f.repeatsEdit(body) && kept == f.Card
 	revised.Body, revised.Card = body, card
 	command, err := f.editKind(by.User, body, card)
 	if command == 0 {
@@ -147,7 +153,7 @@ func (x Screen) Revise(
 		err = cmp.Or(s.checkCard(card, f.Kind, body), checkCardEdit(f.Card, card))
 	}
 	if err == nil && !repeat {
-		err = s.predictRoomEdit(ctx, by, c, len(body)+len(card))
+		err = s.predictRoomEdit(ctx, by, c, len(body)+len(kept))
 	}
 	return revised, err == nil && repeat, err
 }
