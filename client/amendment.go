@@ -100,7 +100,7 @@ func amendmentOf(c parley.ConversationID, w *wire.Amendment) Amendment {
 func (c *Client) pushedAmendment(s *session, w *wire.Amendment) {
 	id, ok := conversationOf(w.Conversation)
 	v := c.conversations[id]
-	if !ok || v == nil || c.outdated(s, id) {
+	if !ok || v == nil || w.Seq == 0 || c.outdated(s, id) { // without a sequence it has a room's reaction totals
 		return
 	}
 	a := amendmentOf(id, w)

@@ -339,6 +339,9 @@ func (c *Client) handle(s *session, m *wire.ServerMessage) {
 	case m.Amendment != nil:
 		s.pushes++
 		c.pushedAmendment(s, m.Amendment)
+	case m.Deletions != nil:
+		s.pushes++
+		c.pushedDeletions(s, m.Deletions)
 	case m.Expired != nil:
 		s.pushes++
 		c.pushedExpired(s, m.Expired)

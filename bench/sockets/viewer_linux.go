@@ -120,7 +120,7 @@ func (c *clients) viewerTake(u *client, m *wire.ServerMessage) {
 	case m.Message != nil:
 		u.pushes++
 		c.viewerPushed(u, m.Message)
-	case m.State != nil, m.Marks != nil, m.Amendment != nil, m.Expired != nil:
+	case m.State != nil, m.Marks != nil, m.Amendment != nil, m.Expired != nil, m.Deletions != nil:
 		u.pushes++
 	case m.Check != nil && m.Check.Pushes > u.pushes:
 		c.tally.Missed += m.Check.Pushes - u.pushes

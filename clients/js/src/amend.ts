@@ -20,7 +20,7 @@ export function byMessage(all: readonly AmendmentRecord[]): AmendmentRecord[][] 
 
 /** A message as it is after what was changed about it; undefined if that makes no difference. */
 export function amend(m: MessageRecord | undefined, all: readonly AmendmentRecord[]): MessageRecord | undefined {
-  const now = m && all.reduce((before, a) => summarized(a.reply ? before : one(before, a), a), m);
+  const now = m && all.reduce((before, a) => summarized(a.reply ? before : (a.totals ? withTotals : one)(before, a), a), m);
   if (now && now !== m) reactionsBefore.set(now, m.reactions ?? []);
   return now === m ? undefined : now;
 }
@@ -53,6 +53,14 @@ function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
     reactions: a.news ? a.reactions.map((r) => ({ ...r, mine: r.emoji === mineOf(m, a.news!) })) : a.reactions,
   };
   return isSame(m, next) ? m : next;
+}
+
+/** Totals can be older than the user's own reaction, which then stays. */
+function withTotals(m: MessageRecord, a: AmendmentRecord): MessageRecord {
+  const own = m.reactions?.find((r) => r.mine);
+  const reactions = a.reactions.map((r) => ({ ...r, mine: r.emoji === own?.emoji }));
+  if (own && !reactions.some((r) => r.mine)) reactions.push({ ...own, count: 1 });
+  return m.deleted ? m : { ...m, reactions };
 }
 
 /** What the user answers with, after news. */

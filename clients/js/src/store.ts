@@ -130,6 +130,8 @@ export interface AmendmentRecord {
   readonly summary?: SummaryRecord;
   /** If set, the message has a new reply, and nothing else has changed. */
   readonly reply?: ReplyRecord;
+  /** If set, `reactions` has the latest counts in a room, and nothing else has changed. */
+  readonly totals?: boolean;
 }
 
 export interface MemberRecord {

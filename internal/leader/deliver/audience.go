@@ -238,6 +238,16 @@ func (a *Audience) appendRecipients(into []parley.UserID, c parley.ConversationI
 	return into
 }
 
+// size returns the number of a channel's online followers.
+func (a *Audience) size(c parley.ConversationID) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if f := a.channels[c]; f != nil {
+		return len(f.users)
+	}
+	return 0
+}
+
 // Len returns the number of indexed follows.
 func (a *Audience) Len() int {
 	a.mu.Lock()

@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/wire"
 )
 
 // backlog holds the changes that cannot be pushed until users are fetched from other shards.
@@ -49,6 +50,7 @@ type heldConversation struct {
 type heldChange struct {
 	chat.Told
 	recipients []parley.UserID
+	merged     *wire.Deletions // see pusher.push
 	size       int64
 }
 
@@ -120,7 +122,7 @@ func (b *backlog) blocker(t *chat.Told) (_ parley.UserID, blocked bool) {
 }
 
 // hold takes over a change and returns true, unless the caller can push it at once.
-func (b *backlog) hold(t *chat.Told, to []parley.UserID) bool {
+func (b *backlog) hold(t *chat.Told, to []parley.UserID, merged *wire.Deletions) bool {
 	u, blocked := b.blocker(t)
 	if !blocked && (b.size.Load() == 0 || mutant.On(mutant.LeaderPushOvertakes)) {
 		return false
@@ -141,6 +143,7 @@ func (b *backlog) hold(t *chat.Told, to []parley.UserID) bool {
 		b.conversations[k] = c
 	}
 	h := copyChange(t, to)
+	h.merged, h.size = merged, h.size+int64(16*len(merged.GetSeqs()))
 	c.changes++
 	c.lane.changes = append(c.lane.changes, h)
 	b.size.Add(h.size)
@@ -217,7 +220,7 @@ func (b *backlog) push(p *pusher, batch []heldChange) {
 		h := &batch[i]
 		named = appendNamed(named[:0], &h.Told)
 		if b.directory.Cached(named...) {
-			p.push(&h.Told, h.recipients)
+			p.push(&h.Told, h.recipients, h.merged)
 		} else if !mutant.On(mutant.LeaderLostPushSilent) {
 			pushLost(b.Sockets, h.recipients, 0)
 		}

@@ -2,6 +2,7 @@
 package deliver
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -53,7 +54,7 @@ func (o *Options) online(u parley.UserID, but wire.SessionID) bool {
 	return o.Sockets.Online(u, but) || o.registry.Online(u)
 }
 
-// Deliverer runs on the applier. It never waits, and allocates nothing for a plain message.
+// Deliverer runs on the applier. It waits for no I/O, and allocates nothing for a plain message.
 type Deliverer struct {
 	// Delivered counts the changes that had an online recipient.
 	Delivered atomic.Uint64
@@ -62,10 +63,16 @@ type Deliverer struct {
 
 	opts       Options
 	prefetcher prefetcher // may be nil
-	pusher     *pusher
-	pacer      pacer
-	backlog    *backlog        // nil without other shards
-	users      []parley.UserID // scratch memory
+	backlog    *backlog   // nil without other shards
+	burstsDue  *work.Task
+	totalsDue  *work.Task
+
+	mu     sync.Mutex // guards below, which the two tasks share with the applier
+	pusher *pusher
+	pacer  pacer
+	users  []parley.UserID // scratch memory
+	bursts map[watch.Key]*burst
+	totals map[watch.Key]*roomTotals
 }
 
 // New returns a deliverer.
@@ -75,7 +82,8 @@ func New(opts Options) *Deliverer {
 		opts.registry.Retain(opts.Audience.has)
 	}
 	opts.writers = new(latestWriters)
-	d := &Deliverer{opts: opts, pusher: newPusher(opts)}
+	d := &Deliverer{opts: opts, pusher: newPusher(opts), bursts: make(map[watch.Key]*burst), totals: make(map[watch.Key]*roomTotals)}
+	d.burstsDue, d.totalsDue = opts.Pool.NewTask(mergeEvery, d.pushBursts), opts.Pool.NewTask(totalsEvery, d.pushTotals)
 	d.prefetcher, _ = opts.Sockets.(prefetcher)
 	d.pacer.links, _ = opts.Sockets.(linked)
 	if peers := chat.PeersOf(opts.Service); peers.Several() {
@@ -87,6 +95,7 @@ func New(opts Options) *Deliverer {
 
 // Close waits for the pushes that are held for user lookups. Close the pool first.
 func (d *Deliverer) Close() {
+	d.pushBursts()
 	if d.backlog != nil {
 		d.backlog.close()
 	}
@@ -95,11 +104,20 @@ func (d *Deliverer) Close() {
 // Deliver pushes a conversation's messages and marks in the order in which they were applied.
 // It then pushes each changed conversation state once, as it is after the whole batch.
 func (d *Deliverer) Deliver(changes []chat.Told) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for i := range changes {
 		if i%prefetchChanges == 0 {
 			d.prefetch(changes[i:min(i+prefetchChanges, len(changes))])
 		}
 		t := &changes[i]
+		if rules.TotalsOf(t) != nil {
+			d.noteTotals(t)
+			continue
+		}
+		if endsBurst(t) && d.merge(t) {
+			continue
+		}
 		if t.Message.Event != nil {
 			d.updateWatches(t) // also if nobody is online: an ending session still has its watches
 		}
@@ -111,25 +129,25 @@ func (d *Deliverer) Deliver(changes []chat.Told) {
 			continue
 		}
 		d.Delivered.Add(uint64(max(len(rules.RunOf(t)), 1)))
-		if t.Room && len(to) > pacedAbove {
-			d.pushPaced(t, to)
-		} else {
-			d.push(t, to)
-		}
+		d.pushPaced(t, to, nil)
 	}
 	d.pusher.finish()
 }
 
-func (d *Deliverer) push(t *chat.Told, to []parley.UserID) {
-	if d.backlog == nil || !d.backlog.hold(t, to) {
-		d.pusher.push(t, to)
+func (d *Deliverer) push(t *chat.Told, to []parley.UserID, merged *wire.Deletions) {
+	if d.backlog == nil || !d.backlog.hold(t, to, merged) {
+		d.pusher.push(t, to, merged)
 	}
 }
 
-// pushPaced pushes to a large room, and slows the room down if delivery is behind.
-func (d *Deliverer) pushPaced(t *chat.Told, to []parley.UserID) {
+// pushPaced is push, and slows a large room down if delivery is behind.
+func (d *Deliverer) pushPaced(t *chat.Told, to []parley.UserID, merged *wire.Deletions) {
+	if !t.Room || len(to) <= pacedAbove {
+		d.push(t, to, merged)
+		return
+	}
 	start := time.Now()
-	d.push(t, to)
+	d.push(t, to, merged)
 	if wait := d.pacer.pushed(start, time.Now()); wait > 0 {
 		d.RoomsSlowed.Add(1)
 		d.opts.Service.SlowRoom(t.Conversation, wait)

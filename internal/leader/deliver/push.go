@@ -64,9 +64,13 @@ func newPusher(opts Options) *pusher {
 	return p
 }
 
-// push pushes one change, and records which states it has changed.
-func (p *pusher) push(t *chat.Told, to []parley.UserID) {
+// push pushes one change, and records which states it has changed. If merged is set, the change is the last of those deletions.
+func (p *pusher) push(t *chat.Told, to []parley.UserID, merged *wire.Deletions) {
 	switch {
+	case merged != nil:
+		p.pushEarly(t.Conversation)
+		p.Sockets.Push(to, 0, &wire.ServerMessage{Deletions: merged})
+		p.markChanged(t, 0, t.To...)
 	case t.Seq > 0:
 		if t.Message.ThreadOnly {
 			p.pushAuthorState(t)

@@ -36,28 +36,31 @@ var reach = []struct {
 	requests, routes string
 	limit            limit
 	block            afterBlock
+	cost             cost
+	ban              afterBan
 }{
-	{"send", "send-message", byRate, shown},
-	{"edit", "edit-message", byRate, shown},
-	{"react", "react take-back-reaction", byRate, shown},
-	{"annotate", "vote close-poll pin-message unpin-message", byRate, shown},
-	{"rename describe", "describe-conversation", byRate, shown},
-	{"control silence set_role", "control silence unsilence set-role", byRate, shown},
-	{"join", "join join-room remove-member ban-from-room unban-from-room", byRate, shown},
-	{"create change_members", "create-conversation add-members", byRate, refused},
-	{"set_profile block stop_text", "set-profile block unblock", byRate, unseen},
-	{"commit claim_keys send_note publish_keys set_device_list", "", byRate, shown},
-	{"send_direct_note", "", byRate, unseen},
-	{"delete finish_text acknowledge call", "delete-message mark", onlyOnce, shown},
-	{"revoke_device withdraw_device", "revoke-device", onlyOnce, unseen},
-	{"typing append_text", "", merged, unseen},
-	{"prefer follow_thread report", "prefer follow-thread unfollow-thread report", private, unseen},
-	{"invite take_back_invite", "invite take-back-invitation", private, unseen},
-	{"upload forward_file put_user_file delete_user_files", "upload-media forward-media upload-picture preview-link", private, unseen},
-	{"set_push", "set-push-address remove-push-address create-stream", private, unseen},
+	{"send", "send-message", byRate, shown, cost{1, 256}, noTrace},
+	{"edit", "edit-message", byRate, shown, cost{1, 256}, noTrace},
+	{"react", "react take-back-reaction", byRate, shown, cost{1, 1024}, noTrace},
+	{"annotate", "vote close-poll pin-message unpin-message", byRate, shown, cost{2, 256}, aVote},
+	{"rename describe", "describe-conversation", byRate, shown, cost{1, 256}, noTrace},
+	{"control silence set_role", "control silence unsilence set-role", byRate, shown, cost{1, 256}, noTrace},
+	{"join", "join join-room remove-member ban-from-room unban-from-room", byRate, shown, cost{9, 5000}, noTrace},
+	{"create change_members", "create-conversation add-members", byRate, refused, cost{9, 5000}, noTrace},
+	{"set_profile block stop_text", "set-profile block unblock", byRate, unseen, cost{1, 256}, noTrace},
+	{"commit claim_keys send_note publish_keys set_device_list", "", byRate, shown, cost{}, noTrace},
+	{"send_direct_note", "", byRate, unseen, cost{}, noTrace},
+	{"delete finish_text acknowledge call", "delete-message mark", onlyOnce, shown, cost{9, 5000}, noTrace},
+	{"revoke_device withdraw_device", "revoke-device", onlyOnce, unseen, cost{}, noTrace},
+	{"typing append_text", "", merged, unseen, cost{1, 256}, noTrace},
+	{"prefer follow_thread report", "prefer follow-thread unfollow-thread report", private, unseen, cost{}, noTrace},
+	{"invite take_back_invite", "invite take-back-invitation", private, unseen, cost{}, noTrace},
+	{"upload forward_file put_user_file delete_user_files", "upload-media forward-media upload-picture preview-link",
+		private, unseen, cost{}, noTrace},
+	{"set_push", "set-push-address remove-push-address create-stream", private, unseen, cost{}, noTrace},
 	{`history sync members state find_sent presence watch devices profiles amendments edits invites look_at_invite list badge download
 		search_users push group group_log get_user_file list_user_files get_device_lists search_messages get_text direct_notes
-		pinned_messages voters thread threads`, "", private, unseen},
+		pinned_messages voters thread threads read_batch search_members`, "", private, unseen, cost{}, noTrace},
 }
 
 // attempt is one request of the table. Ann makes it, and gets the name of an error or nothing.
@@ -65,6 +68,8 @@ type attempt struct {
 	name  string
 	limit limit
 	block afterBlock
+	cost  cost
+	ban   afterBan
 	run   func(w *world) string
 }
 
@@ -77,11 +82,11 @@ func attempts(t *testing.T, routes []route) (all []attempt) {
 				listed, prefix = row.routes, "rest_"
 			}
 			if slices.Contains(strings.Fields(listed), name) {
-				all = append(all, attempt{prefix + name, row.limit, row.block, f})
+				all = append(all, attempt{prefix + name, row.limit, row.block, row.cost, row.ban, f})
 				return
 			}
 		}
-		t.Errorf("%s has no row in reach: say what limits it, and what a block does to it", name)
+		t.Errorf("%s has no row in reach: say what limits it, what it costs a room, and what a block and a ban do to it", name)
 	}
 	for _, r := range routes {
 		if !r.admin() && r.method != "GET" {

@@ -1,6 +1,7 @@
 package e2eetest
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/parleychat/parley"
@@ -35,6 +36,28 @@ func TestReleasedClientsInARoom(t *testing.T) {
 			}
 			g.addDevices(goSDK.of(version), nodeJS.of(version))
 			g.expectUnread("a sync from nothing", 4)
+			g.survivesTroll(owner)
 		})
 	}
+}
+
+// survivesTroll causes the pushes that released SDKs do not know: reaction totals, and the merged deletions of a large room.
+func (g *mixedGroup) survivesTroll(owner *observer) {
+	var troll *observer
+	for i := range 50 {
+		troll = g.observe(fmt.Sprint("viewer", i))
+		troll.call(&wire.Request{Join: &wire.Join{Code: chat.PublicCode(parley.ConversationID(g.c))}})
+	}
+	troll.call(&wire.Request{React: &wire.React{Conversation: g.c[:], Seq: g.state().Last, Emoji: "👍"}})
+	var spam []uint64
+	for range 30 {
+		spam = append(spam, g.send(troll, &wire.Send{Text: "spam"}))
+	}
+	g.expectUnread("the spam", 35)
+	ban := &wire.ChangeMembers{Conversation: g.c[:], Ban: []string{troll.conn.Welcome().User}, DeleteMessages: true}
+	owner.call(&wire.Request{ChangeMembers: ban})
+	for _, seq := range spam {
+		delete(g.texts, seq)
+	}
+	g.expectUnread("the ban", 6)
 }

@@ -43,6 +43,8 @@ export class Amender {
     const v = this.#heard(s, id, w.version, w.thread === 0);
     if (!v) return;
     const { r } = v;
+    // Only a channel has totals. In an encrypted conversation, they would let the server forge reactions.
+    if (!r.encryptedSince) for (const totals of w.totals) this.#amend(v, { ...amendmentOf(id, w), ...totals, totals: true });
     const reacted = w.by === this.#core.meta.user && !w.body && !w.deleted;
     this.#amend(v, { ...amendmentOf(id, w), news: { mine: reacted ? w.emoji : undefined } });
     this.#outdate(v, w.seq, w.seq);

@@ -187,6 +187,8 @@ async function handle(core: Core, s: Session, messages: wire.ServerMessage[], ne
   core.o.hooks?.pause.wake();
 }
 
+const deletion = { deleted: true, editedAt: 0, reactions: [], by: "", emoji: "", annotations: [], own: 0 as const, thread: 0, totals: [] };
+
 function take(core: Core, s: Session, m: wire.ServerMessage, next: { token?: string }): void {
   if (m.message) {
     s.pushes++;
@@ -200,6 +202,13 @@ function take(core: Core, s: Session, m: wire.ServerMessage, next: { token?: str
   } else if (m.amendment) {
     s.pushes++;
     core.gate.push(s, m, m.amendment.conversation, () => core.amender.pushed(s, m.amendment!));
+  } else if (m.deletions) {
+    s.pushes++;
+    const { conversation, seqs, versions, moderated } = m.deletions;
+    seqs.forEach((seq, i) => {
+      const amendment = { ...deletion, conversation, seq, version: versions[i] ?? 0, moderated };
+      core.gate.push(s, { replyTo: 0, amendment }, conversation, () => core.amender.pushed(s, amendment));
+    });
   } else if (m.expired) {
     s.pushes++;
     core.gate.push(s, m, m.expired.conversation, () => core.amender.expired(s, m.expired!));
