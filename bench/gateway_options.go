@@ -166,14 +166,16 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --shape channel requires --backend server, one client process and no --baseline", ErrOptions)
 	case o.Trouble != "" && (!slices.Contains(Troubles, o.Trouble) || o.silent() || o.Backend != BackendServer || len(o.Baselines) > 0):
 		return fmt.Errorf("%w: --trouble %q must be a known fault, and requires a shape that sends messages, --backend server and no --baseline", ErrOptions, o.Trouble)
+	case o.trolled() && o.Shape != ShapeRoom:
+		return fmt.Errorf("%w: --trouble %s requires --shape room", ErrOptions, o.Trouble)
 	case o.Trouble == TroubleKill && o.Gateways > 0:
 		return fmt.Errorf("%w: --trouble kill cannot be combined with --gateways; use --trouble store", ErrOptions)
 	case o.Messages != 0 && (o.Messages < o.Clients || !serverOnly || o.Replicas > 0 || o.Deaf > 0 || o.Rate > 0 || o.Share > 0 || o.Trouble != ""):
 		return fmt.Errorf("%w: --messages must be at least --clients, requires a shape that sends to --backend server, "+
 			"and cannot be combined with --baseline, --replicas, --deaf, --rate, --share or --trouble", ErrOptions)
-	case o.Singles != 0 && (o.Singles < 0 || o.Singles > sockets.UsersMax/2 || !serverOnly || (o.Shape != ShapePipelined && o.Shape != ShapeRoom) || o.Users%2 != 0 || o.Messages > 0 || o.Trouble != ""):
+	case o.Singles != 0 && (o.Singles < 0 || o.Singles > sockets.UsersMax/2 || !serverOnly || (o.Shape != ShapePipelined && o.Shape != ShapeRoom) || o.Users%2 != 0 || o.Messages > 0 || (o.Trouble != "" && !o.trolled())):
 		return fmt.Errorf("%w: --singles must be between 1 and %d, requires --shape pipelined or room, even --users and --backend server, "+
-			"and cannot be combined with --baseline, --messages or --trouble", ErrOptions, sockets.UsersMax/2)
+			"and cannot be combined with --baseline, --messages or a --trouble other than ban and paste", ErrOptions, sockets.UsersMax/2)
 	case o.Stages && (!serverOnly || o.Gateways > 0 || o.Replicas > 0 || o.Messages > 0):
 		return fmt.Errorf("%w: --stages requires a shape that sends to --backend server, "+
 			"and cannot be combined with --baseline, --gateways, --replicas or --messages", ErrOptions)

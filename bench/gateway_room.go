@@ -2,6 +2,8 @@ package bench
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/bench/sockets"
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // roomID is the external ID of the room of ShapeRoom.
@@ -30,33 +33,63 @@ func (o *GatewayOptions) roomCrews() []sockets.Options {
 	return all
 }
 
-// createRoom does the part of an application's backend.
-func createRoom(ctx context.Context, s *Server) error {
-	create := exec.CommandContext(ctx, s.command.Path, "key", "create", "bench", "--scope", "conversations", "--data", s.data)
+// roomBackend does the part of an application's backend.
+type roomBackend struct {
+	server  *Server
+	key, id string
+	trolls  [3]string // their tokens
+}
+
+func createRoom(ctx context.Context, s *Server) (*roomBackend, error) {
+	create := exec.CommandContext(ctx, s.command.Path, "key", "create", "bench", "--scope", "conversations,messages", "--data", s.data)
 	var said tail
 	create.Stderr = &said
 	key, err := create.Output()
 	if err != nil {
-		return fmt.Errorf("create an API key: %w: %s", err, &said)
+		return nil, fmt.Errorf("create an API key: %w: %s", err, &said)
 	}
 	const room = `{"kind": "channel", "title": "Benchmark", "external_id": "` + roomID + `",
 		"controls": {"public": true, "permissions": {"send": "member"}}}`
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.public("http", "/v1/admin/conversations"), strings.NewReader(room))
-	if err != nil {
-		return err
+	b := &roomBackend{server: s, key: strings.TrimSpace(string(key))}
+	var created struct {
+		ID string `json:"id"`
 	}
-	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(key)))
-	request.Header.Set("Content-Type", "application/json")
-	response, err := s.do(request)
-	if err != nil {
-		return fmt.Errorf("create the room: %w", err)
+	err = b.call(ctx, b.key, http.MethodPost, "/admin/conversations", room, &created)
+	b.id = created.ID
+	return b, err
+}
+
+// admin makes a request about the room.
+func (b *roomBackend) admin(ctx context.Context, method, path, body string) error {
+	return b.call(ctx, b.key, method, "/admin/conversations/"+b.id+path, body, nil)
+}
+
+// call makes a REST request, and repeats it while a rate limit refuses it. result may be nil.
+func (b *roomBackend) call(ctx context.Context, bearer, method, path, body string, result any) error {
+	for {
+		request, err := http.NewRequestWithContext(ctx, method, b.server.public("http", "/v1"+path), strings.NewReader(body))
+		if err != nil {
+			return err
+		}
+		request.Header = http.Header{"Authorization": {"Bearer " + bearer}, "Content-Type": {"application/json"}}
+		response, err := b.server.do(request)
+		if err != nil {
+			return err
+		}
+		text, err := io.ReadAll(response.Body)
+		switch err := errors.Join(err, response.Body.Close()); {
+		case err != nil:
+			return fmt.Errorf("%s %s: %w", method, path, err)
+		case response.StatusCode == http.StatusTooManyRequests:
+			timing.Sleep(ctx, time.Second/2)
+		case response.StatusCode >= http.StatusMultipleChoices:
+			return fmt.Errorf("%s %s: %s: %s", method, path, response.Status, text)
+		case result == nil:
+			return nil
+		default:
+			return json.Unmarshal(text, result)
+		}
 	}
-	defer response.Body.Close()
-	if response.StatusCode >= http.StatusMultipleChoices {
-		reason, _ := io.ReadAll(io.LimitReader(response.Body, tailMax))
-		return fmt.Errorf("create the room: %s: %s", response.Status, reason)
-	}
-	return nil
 }
 
 // failOver kills the leader's node. It returns the command that has all clients reconnect to the others.

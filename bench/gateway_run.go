@@ -23,7 +23,8 @@ type gatewayRun struct {
 	server  *Server
 	nodes   nodes // the server, or all nodes of a cluster
 	crews   crews
-	singles crews // empty without Singles
+	singles crews        // empty without Singles
+	room    *roomBackend // of ShapeRoom
 	metrics map[string]float64
 	flaws   []string // seen from here
 	count   int      // of them
@@ -111,7 +112,11 @@ func (r *gatewayRun) start(ctx context.Context) (err error) {
 	}
 	r.server = r.nodes[0]
 	if r.Shape == ShapeRoom {
-		if err := createRoom(ctx, r.server); err != nil {
+		r.room, err = createRoom(ctx, r.server)
+		if err == nil && r.trolled() {
+			err = r.prepareTrolls(ctx)
+		}
+		if err != nil {
 			return err
 		}
 		r.say("  room %q is at %s", roomID, r.server.public("http", ""))
@@ -191,14 +196,14 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	if _, err := r.ask("load"); err != nil {
 		return err
 	}
-	if err := sleep(ctx, r.Warmup); err != nil {
+	if err := errors.Join(sleep(ctx, r.Warmup), r.spam(ctx, spamShown, "recent spam", time.Second/4)); err != nil {
 		return err
 	}
 	if _, err := r.ask("mark"); err != nil {
 		return err
 	}
 	troubled := newHeard()
-	if r.Trouble != "" {
+	if r.Trouble != "" && !r.trolled() {
 		var err error
 		if troubled, err = r.trouble(ctx); err != nil {
 			return err
@@ -215,13 +220,14 @@ func (r *gatewayRun) load(ctx context.Context) error {
 		close(steady)
 	}
 	addStages := r.profileStages(ctx)
+	awaitTrolls := r.startTrolls(ctx)
 	h, err := r.watch(ctx, &loaded)
 	if err != nil {
 		return err
 	}
 	after := r.read(ctx)
 	r.addLoad(h, &loaded, &after)
-	if err := errors.Join(addStages(), r.stopSingles()); err != nil {
+	if err := errors.Join(addStages(), awaitTrolls(), r.stopSingles()); err != nil {
 		return err
 	}
 	if !slices.Equal(roles, r.layout.roles(ctx, r.nodes)) {

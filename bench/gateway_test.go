@@ -67,6 +67,8 @@ func testShapes(t *testing.T, executable string) {
 		{"marks", GatewayOptions{Shape: ShapeFanout, Backend: BackendServer, Users: 500, Rate: 20, Marks: 100 * time.Millisecond, Duration: seldom}, []string{"spread_ms_p50"}},
 		{"channel", GatewayOptions{Shape: ShapeChannel, Backend: BackendServer, Users: 700, Duration: seldom}, []string{"spread_ms_p50", "deliver_ms_p99"}},
 		{"room", GatewayOptions{Shape: ShapeRoom, Backend: BackendServer, Users: 100, Clients: 2, Singles: 2, Duration: seldom}, []string{"join_s", "deliver_ms_p99", "single_ms_p99"}},
+		{"room-ban", GatewayOptions{Shape: ShapeRoom, Backend: BackendServer, Users: 100, Singles: 2, Trouble: troubleBan}, []string{"ban_ms"}},
+		{"room-paste", GatewayOptions{Shape: ShapeRoom, Backend: BackendServer, Users: 200, Trouble: troublePaste}, []string{"paste_ms"}},
 		{"room-failover", GatewayOptions{Shape: ShapeRoom, Backend: BackendServer, Users: 600, Replicas: 3, Trouble: TroubleFailover, Duration: seldom}, []string{"back_ms", "deliver_ms_p99"}},
 		{"rare", GatewayOptions{Shape: ShapeFanout, Backend: BackendServer, Users: 20, Members: 10, RareReaders: 8, TLS: true, Size: 5000}, []string{"socket_writes_per_send", "busiest_thread_pct"}},
 		{"deaf", GatewayOptions{Shape: ShapeFanout, Backend: BackendServer, Users: 500, Deaf: 400, Rate: 50}, []string{"outbox_kib_per_deaf", "msgs_per_s"}},

@@ -26,7 +26,7 @@ const (
 )
 
 // Troubles are the names of all.
-var Troubles = []string{TroubleStorm, TroubleGateway, TroubleUpgrade, TroubleStore, TroubleKill, TroubleFailover}
+var Troubles = []string{TroubleStorm, TroubleGateway, TroubleUpgrade, TroubleStore, TroubleKill, TroubleFailover, troubleBan, troublePaste}
 
 // trouble makes it, and waits until everybody is connected again. What is lost by
 // it must be sent again by the rules of the protocol, and nothing else.
