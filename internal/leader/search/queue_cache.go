@@ -61,14 +61,18 @@ var queues queueCache
 func (c *queueCache) take(key queueKey, now time.Time) (*queue, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if i := slices.IndexFunc(c.all, func(cached *cachedQueue) bool { return cached.key == key }); i >= 0 {
+		return c.remove(i), nil
+	}
 	oldest, owned := 0, 0
 	for i, cached := range slices.Backward(c.all) {
-		if cached.key == key {
-			return c.remove(i), nil
+		if cached.key.owner != key.owner {
+			continue
 		}
-		if cached.key.owner == key.owner {
-			oldest, owned = i, owned+1
+		if owned > 0 { // probably abandoned while the user typed on
+			cached.pinned = time.Time{}
 		}
+		oldest, owned = i, owned+1
 	}
 	if owned >= userQueuesMax {
 		c.remove(oldest)

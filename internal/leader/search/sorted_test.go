@@ -195,6 +195,11 @@ func TestQueueCacheIsLimited(t *testing.T) {
 			t.Fatalf("two users have %d queues: %v", len(c.all), err)
 		}
 	}
+	for user := range 12 { // the first two users keep two queues each
+		if err := begin(3+user, 0, now); err != nil {
+			t.Fatalf("a cache that is full of replaced searches: %v", err)
+		}
+	}
 	if err := begin(2, 0, now); !errors.Is(err, parley.Overloaded) {
 		t.Errorf("a cache that is full of running searches: %v", err)
 	}
