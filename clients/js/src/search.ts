@@ -68,8 +68,10 @@ export async function search(link: Link, query: string, o: SearchOptions): Promi
     p = { scopes, server: server ? new Uint8Array() : undefined, reached: Infinity, plain: !server, found: [], seen: new Set(), skipped };
   }
   const { found, seen, skipped, scopes } = p;
+  // An older gateway, or an older SDK in the tab with the connection, ignores `kinds`.
+  const hasKind = ({ message: m }: SearchHit) => !o.kinds?.length || [m, ...(m.attachments ?? [])].some((x) => o.kinds!.includes(x.kind));
   const take = (hits: readonly SearchHit[]) => {
-    for (const hit of hits) if (seen.size < seen.add(hit.message.messageId).size) found.push(hit);
+    for (const hit of hits.filter(hasKind)) if (seen.size < seen.add(hit.message.messageId).size) found.push(hit);
     found.sort(newestFirst);
   };
   const floor = (s: Scope) => (p.plain ? 1 : s.encrypted);
@@ -82,9 +84,16 @@ export async function search(link: Link, query: string, o: SearchOptions): Promi
     const last = found.filter((h) => h.message.seq < (encryptedFrom.get(h.conversation) ?? Infinity))[filter.limit - 1];
     return Math.min(p.reached, last ? sentAt(last) : Infinity);
   };
+  const unfinished = () => scopes.filter((s) => s.to >= floor(s)).sort((a, b) => a.newest - b.newest || 0);
+  let waiting = unfinished(); // the most recent last
   const scan = async (s: Scope) => {
     const { hits, unreadable, ...next } = await step("scan", { ...s, from: floor(s) });
     Object.assign(s, next);
+    if (s.to >= floor(s)) {
+      let at = waiting.length;
+      while (at > 0 && waiting[at - 1]!.newest > s.newest) at--;
+      waiting.splice(at, 0, s);
+    }
     for (const seq of unreadable) s.lacking = ranges.add(s.lacking, seq, seq);
     take(hits);
   };
@@ -92,7 +101,10 @@ export async function search(link: Link, query: string, o: SearchOptions): Promi
     const page = await step("ask", cursor);
     p.server = page?.cursor.length ? page.cursor : undefined;
     p.reached = page?.reached ? Math.floor(page.reached / 1000) : Infinity;
-    if (!page) p.plain = skipped.offline = true;
+    if (!page) {
+      p.plain = skipped.offline = true;
+      waiting = unfinished();
+    }
     skipped.archive ||= !!page?.archived;
     skipped.unavailable ||= !!page?.unavailable;
     take(page?.hits ?? []);
@@ -101,19 +113,18 @@ export async function search(link: Link, query: string, o: SearchOptions): Promi
   // Each step advances the source that may have the newest hit. A hit is settled once no source can have a newer one.
   let settled: number;
   for (;;) {
-    let device: Scope | undefined;
-    for (const s of scopes) if (s.to >= floor(s) && s.newest > (device?.newest ?? -Infinity)) device = s;
+    const device = waiting.at(-1);
     const server = serverReached();
     const reached = Math.max(server, Math.floor(device?.newest ?? -Infinity));
     settled = found.filter((hit) => sentAt(hit) >= reached).length;
     if (settled >= (o.eager ? 1 : filter.limit)) break;
-    if (device && device.newest > server) await scan(device);
+    if (device && device.newest > server) await scan(waiting.pop()!);
     else if (p.server) await ask(p.server);
     else break;
   }
 
   const hits = found.splice(0, Math.min(settled, filter.limit));
-  const more = found.length > 0 || p.server || scopes.some((s) => s.to >= floor(s));
+  const more = found.length > 0 || p.server || waiting.length > 0;
   const encrypted = scopes.flatMap((s) => (s.lacking.length > 0 ? { conversation: s.id, ranges: s.lacking.map(rangeOf) } : []));
   return { hits, skipped: { ...skipped, encrypted }, ...(more && { cursor: p as unknown as SearchCursor }) };
 }

@@ -56,10 +56,14 @@ export function useAttachments(id: ConversationId, kinds: readonly Kind[], wante
   const { messages, next, skipped } = found;
   const reading = !!next && !failed && wanted(messages);
   const online = client.connection.status === "online";
-  const restart = (archive: boolean) => setFound((now) => ({ messages: now.messages, next: fromSearch(client, id, kinds, archive) }));
+  const withArchive = useRef(false);
+  const restart = (archive: boolean) => {
+    withArchive.current = archive;
+    setFound((now) => ({ messages: now.messages, next: fromSearch(client, id, kinds, archive) }));
+  };
   const retry = () => {
     setFailed(false);
-    if (skipped?.offline || skipped?.unavailable) restart(false);
+    if (skipped?.offline || skipped?.unavailable) restart(withArchive.current);
   };
 
   const shown = useRef(messages);

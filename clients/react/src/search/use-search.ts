@@ -88,7 +88,7 @@ export function useSearch(text: string, options: UseSearchOptions = {}): SearchS
         conversation === id &&
         items.some((i) =>
           i.type === "message"
-            ? i.seq === m.seq && (i.deleted || i.editedAt?.getTime() !== m.editedAt?.getTime())
+            ? i.seq === m.seq && (i.deleted || i.from !== m.from || i.editedAt?.getTime() !== m.editedAt?.getTime())
             : i.from <= m.seq && m.seq <= i.to,
         );
       setSearch((s) => (s.hits.some(outdated) ? { ...s, hits: s.hits.filter((hit) => !outdated(hit)) } : s));
