@@ -1,4 +1,4 @@
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { ActionButton } from "./ActionButton.tsx";
 import { path, useApi } from "./api.ts";
 import { deleteConversation } from "./changes.tsx";
@@ -28,11 +28,7 @@ export function ConversationScreen({ id, around }: { id: string; around?: number
     conversation.reload();
   };
   const [place, setPlace] = useState({ around, round: 0 });
-  const history = useRef<HTMLDivElement>(null);
-  const show = (seq: number) => {
-    setPlace((now) => ({ around: seq, round: now.round + 1 }));
-    history.current?.focus();
-  };
+  const show = (seq: number) => setPlace((now) => ({ around: seq, round: now.round + 1 }));
   const title = conversation.data ? titleOf(conversation.data) : "Conversation";
   return (
     <>
@@ -105,14 +101,13 @@ export function ConversationScreen({ id, around }: { id: string; around?: number
         <div>
           <h2>Messages</h2>
           {api.allows("read") && <FindInConversation id={id} show={show} />}
-          <div ref={history} class="history" tabIndex={-1}>
-            <History
-              key={`${memberChanges} ${place.round}`}
-              conversation={id}
-              around={place.around}
-              onBanned={conversation.data?.kind === "channel" ? banned : undefined}
-            />
-          </div>
+          <History
+            key={`${memberChanges} ${place.round}`}
+            conversation={id}
+            around={place.around}
+            sought={place.round > 0 ? place.around : undefined}
+            onBanned={conversation.data?.kind === "channel" ? banned : undefined}
+          />
         </div>
       </div>
     </>

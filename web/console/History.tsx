@@ -11,13 +11,15 @@ const pageSize = 15;
 interface Props {
   conversation: string;
   around?: number;
+  /** A message to mark and move to. */
+  sought?: number;
   reported?: number[];
   /** Offers to ban each sender, for a channel, whose list of members omits the followers. */
   onBanned?: () => void;
 }
 
 /** One page of a conversation: the messages around a sequence, or else the newest. */
-export function History({ conversation, around, reported = [], onBanned }: Props) {
+export function History({ conversation, around, sought, reported = [], onBanned }: Props) {
   const [place, setPlace] = useState<{ before?: number; after?: number }>(
     around ? { after: Math.max(around - Math.ceil(pageSize / 2), 0) } : {},
   );
@@ -39,6 +41,7 @@ export function History({ conversation, around, reported = [], onBanned }: Props
           <MessageList
             conversation={conversation}
             messages={messages}
+            sought={sought}
             reported={reported}
             onDeleted={page.reload}
             onBanned={onBanned && banned}

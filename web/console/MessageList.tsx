@@ -5,6 +5,7 @@ interface Props {
   conversation: string;
   messages: Message[];
   reported: number[];
+  sought?: number;
   onDeleted: () => void;
   onBanned?: () => void;
   /** Opens the thread of a root at one of its messages. */
@@ -12,7 +13,7 @@ interface Props {
 }
 
 /** A page of a conversation or of a thread. */
-export function MessageList({ conversation, messages, reported, onDeleted, onBanned, onThread }: Props) {
+export function MessageList({ conversation, messages, reported, sought, onDeleted, onBanned, onThread }: Props) {
   if (messages.length === 0) return <p class="card empty">No messages here. They may have expired.</p>;
   return (
     <ol class="card rows messages">
@@ -22,6 +23,7 @@ export function MessageList({ conversation, messages, reported, onDeleted, onBan
           conversation={conversation}
           message={m}
           reported={reported.includes(m.seq)}
+          sought={m.seq === sought}
           quoted={messages.find(({ seq }) => seq === m.reply_to)}
           onDeleted={onDeleted}
           onBanned={onBanned}

@@ -1,3 +1,4 @@
+import { useEffect, useRef } from "preact/hooks";
 import { ActionButton } from "./ActionButton.tsx";
 import { ban, deleteMessage } from "./changes.tsx";
 import { contentOf, date, number } from "./format.ts";
@@ -28,6 +29,7 @@ interface Props {
   conversation: string;
   message: Message;
   reported: boolean;
+  sought?: boolean;
   onDeleted: () => void;
   /** Offers to ban the sender. */
   onBanned?: () => void;
@@ -37,8 +39,14 @@ interface Props {
   onThread?: (root: number) => void;
 }
 
-export function MessageRow({ conversation, message, reported, onDeleted, onBanned, quoted, onThread }: Props) {
+export function MessageRow({ conversation, message, reported, sought, onDeleted, onBanned, quoted, onThread }: Props) {
   const { seq, from, event, thread, replies } = message;
+  const row = useRef<HTMLLIElement>(null);
+  useEffect(() => {
+    if (!sought) return;
+    row.current?.focus();
+    row.current?.scrollIntoView({ block: "center" });
+  }, [sought]);
   if (event) {
     const users = event.type === "left" || event.type === "joined" ? [] : (event.users ?? []);
     return (
@@ -59,7 +67,7 @@ export function MessageRow({ conversation, message, reported, onDeleted, onBanne
     );
   }
   return (
-    <li class={reported ? "reported" : undefined}>
+    <li ref={row} class={reported ? "reported" : undefined} aria-current={sought || undefined} tabIndex={sought ? -1 : undefined}>
       <div>
         <p class="byline">
           <UserLink user={from} />

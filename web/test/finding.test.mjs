@@ -142,18 +142,19 @@ test("a search is filtered by date, person and kind, also without words", async 
   await shows(excerpts, ["refund.pdf"]);
   await excerpts.click();
   await page.locator(".bubble", { hasText: "refund.pdf" }).waitFor();
+  await button(page, "Clear search").click();
   assert.deepEqual(ann.errors, []);
 });
 
-test("the console goes to a date, and its search of a conversation goes on by itself", async () => {
+test("the console goes to a date, and its search of a conversation goes on by itself", longOnly, async () => {
   const { page, errors } = await openConsole(browser, server, { timezoneId: "UTC", hasTouch: true });
   page.setDefaultTimeout(late);
   await page.goto(`${server.url}/console/#conversations?id=${id}`);
-  const history = page.locator(".messages");
-  for (const day of [200, 0, 299]) {
+  const marked = page.locator(".messages [aria-current]:focus");
+  for (const day of [200, 1, 299]) {
     await page.getByLabel("Date").fill(dayOf(day).slice(0, 10));
     await button(page, "Go to date").click();
-    await history.getByText(`of day ${day}.`).waitFor();
+    await marked.getByText(`of day ${day}.`).waitFor();
   }
 
   let [empty, emptyMax] = [0, Infinity]; // pages, as in a long history
@@ -170,7 +171,7 @@ test("the console goes to a date, and its search of a conversation goes on by it
   emptyMax = 0;
   await button(page, "Search further").press("Enter");
   await button(page, "In context").tap();
-  await history.getByText("of day 178.").waitFor();
+  await marked.getByText("of day 177.").waitFor();
   await look(page, "console-search-desktop");
   await page.setViewportSize(phone.viewport);
   await page.getByLabel("Date").fill("2025-01-01");
@@ -208,7 +209,7 @@ test("a result and a photo that the device does not hold go when they are delete
     const { messages } = await admin(`GET /search/messages?conversation=${id}&${query}`);
     await admin(`DELETE /conversations/${id}/messages/${messages[0].seq}`);
   }
-  await button(page, "Clear search").click();
+  await open(page, "Support");
   await page.getByLabel("Search conversations").fill("140.");
   await counts(page.locator(".hit"), 1);
   await remove("q=140.");
