@@ -12,7 +12,7 @@ import (
 
 func (a *API) registerSearch() {
 	const pages = "Each request scans a part of the history, so a page can be short or empty before the end. " +
-		"Messages are newest first within a conversation, but not across conversations."
+		"Messages are newest first. A search of a whole tenant keeps that order only within each conversation."
 	mine := toCaller.get("/search/messages", "search-messages", "Search the user's messages")
 	mine.Description = pages
 	forUsers(a, mine, func(ctx context.Context, who parley.Identity, in *SearchParameters) (*content[SearchPage], error) {

@@ -447,9 +447,9 @@ func (c *Client) CloseReport(ctx context.Context, report int64) error {
 
 // AdminSearchMessages calls GET /v1/admin/search/messages.
 // Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request
-// scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a
-// conversation, but not across conversations. On behalf of a user, use search-user-messages, which cannot search more if
-// the user is missing.
+// scans a part of the history, so a page can be short or empty before the end. Messages are newest first. A search of a
+// whole tenant keeps that order only within each conversation. On behalf of a user, use search-user-messages, which cannot
+// search more if the user is missing.
 func (c *Client) AdminSearchMessages(ctx context.Context, query AdminSearchMessagesQuery) (SearchPage, error) {
 	return fetch[SearchPage](ctx, c, call{method: "GET", path: "/v1/admin/search/messages", repeat: repeatSafe, query: query})
 }
@@ -571,8 +571,8 @@ func (c *Client) ListReportsAboutPages(ctx context.Context, user string, query L
 
 // SearchUserMessages calls GET /v1/admin/users/{user}/search/messages.
 // Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the
-// history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across
-// conversations.
+// history, so a page can be short or empty before the end. Messages are newest first. A search of a whole tenant keeps
+// that order only within each conversation.
 func (c *Client) SearchUserMessages(ctx context.Context, user string, query SearchUserMessagesQuery) (SearchPage, error) {
 	return fetch[SearchPage](ctx, c, call{method: "GET", path: "/v1/admin/users/{user}/search/messages", repeat: repeatSafe, segments: []any{user}, query: query})
 }

@@ -310,7 +310,7 @@ export class Operations extends Transport {
     return this.call({ id: "close-report", method: "PUT", path: `/v1/admin/reports/${segment(report, "report")}/closure`, repeat: "safe" }, options);
   }
 
-  /** Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across conversations. On behalf of a user, use search-user-messages, which cannot search more if the user is missing. */
+  /** Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first. A search of a whole tenant keeps that order only within each conversation. On behalf of a user, use search-user-messages, which cannot search more if the user is missing. */
   async adminSearchMessages(query: t.AdminSearchMessagesQuery, options?: CallOptions): Promise<t.SearchPage> {
     return this.call({ id: "admin-search-messages", method: "GET", path: `/v1/admin/search/messages`, repeat: "safe", query, parameters: { q: "other", conversation: "filter", sender: "filter", kind: "other", since: "time", until: "time", archive: "boolean", cursor: "other", limit: "other", user: "filter" } }, options);
   }
@@ -395,7 +395,7 @@ export class Operations extends Transport {
     return pages.iterate<t.ListReportsAboutQuery, t.ReportPage>(query, (at) => this.listReportsAbout(user, at, options), pages.byCursor);
   }
 
-  /** Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across conversations. */
+  /** Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the history, so a page can be short or empty before the end. Messages are newest first. A search of a whole tenant keeps that order only within each conversation. */
   async searchUserMessages(user: string, query: t.SearchUserMessagesQuery, options?: CallOptions): Promise<t.SearchPage> {
     return this.call({ id: "search-user-messages", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/search/messages`, repeat: "safe", query, parameters: { q: "other", conversation: "filter", sender: "filter", kind: "other", since: "time", until: "time", archive: "boolean", cursor: "other", limit: "other" } }, options);
   }

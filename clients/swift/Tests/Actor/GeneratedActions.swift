@@ -605,7 +605,9 @@ import Parley
       limit: request.args[1]["limit"].read(Int?.self),
       deviceOnly: request.args[1]["deviceOnly"].read(or: false),
       archive: request.args[1]["archive"].read(or: false),
-      cursor: request.args[1]["cursor"].read(SearchCursor?.self)
+      cursor: request.args[1]["cursor"].read(SearchCursor?.self),
+      kinds: request.args[1]["kinds"].read(or: []),
+      eager: request.args[1]["eager"].read(or: false)
     )
   }
   actions["searchMembers"] = {

@@ -909,6 +909,9 @@ extension ParleyClient {
   /// - Parameter deviceOnly: Searches only what this device holds, and sends nothing to the server.
   /// - Parameter archive: Also searches messages that the server has archived, which is slower.
   /// - Parameter cursor: From the previous result for the same query and options.
+  /// - Parameter kinds: Only messages that are of one of these kinds, or have such a file. With this or `kind`, the
+  /// query may be empty.
+  /// - Parameter eager: Returns as soon as there are hits, so a result can be short before the end.
   public func search(
     _ query: String,
     conversation: String? = nil,
@@ -920,6 +923,8 @@ extension ParleyClient {
     deviceOnly: Bool = false,
     archive: Bool = false,
     cursor: SearchCursor? = nil,
+    kinds: [MessageKind] = [],
+    eager: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> SearchResult {
     let optionsFields: [String: Wire] = [
@@ -931,7 +936,9 @@ extension ParleyClient {
       "limit": limit.wire,
       "deviceOnly": deviceOnly.wire,
       "archive": archive.wire,
-      "cursor": cursor.wire
+      "cursor": cursor.wire,
+      "kinds": kinds.wire,
+      "eager": eager.wire
     ]
     let arguments: [Wire] = [query.wire, .fields(optionsFields)]
     return try await engine.call("search", arguments, isolation: isolation, as: SearchResult.self)

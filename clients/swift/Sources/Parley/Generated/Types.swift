@@ -549,6 +549,8 @@ public struct CurrentCall: Sendable, Hashable {
   public let answered: Bool
   /// Connect again whenever the token changes. Absent while the call starts or moves.
   public let access: CallAccess?
+  /// Set while a direct call rings for a user who is in another call. They can still answer.
+  public let busy: Bool
 }
 
 extension CurrentCall: WireReadable {
@@ -558,6 +560,7 @@ extension CurrentCall: WireReadable {
     self.video = try wire["video"].read(Bool.self)
     self.answered = try wire["answered"].read(Bool.self)
     self.access = try wire["access"].read(CallAccess?.self)
+    self.busy = try wire["busy"].read(or: false)
   }
 }
 
@@ -981,6 +984,7 @@ public enum Feature: String, Sendable {
   case polls
   case roomLimits = "room_limits"
   case rooms
+  case sortedSearch = "sorted_search"
   case threads
   case waiting
 }

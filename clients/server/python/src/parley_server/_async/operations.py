@@ -1341,9 +1341,9 @@ class AsyncOperations(AsyncTransport):
         user: str | None = OMITTED,
     ) -> t.SearchPage:
         """Search the messages of a user, a conversation or the tenant. Requires an API key with the scope `read`. Each request
-        scans a part of the history, so a page can be short or empty before the end. Messages are newest first within a
-        conversation, but not across conversations. On behalf of a user, use search-user-messages, which cannot search more if
-        the user is missing.
+        scans a part of the history, so a page can be short or empty before the end. Messages are newest first. A search of a
+        whole tenant keeps that order only within each conversation. On behalf of a user, use search-user-messages, which cannot
+        search more if the user is missing.
 
         :param q: Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the
         parts, except within double quotes.
@@ -1614,8 +1614,8 @@ class AsyncOperations(AsyncTransport):
         limit: int | None = None,
     ) -> t.SearchPage:
         """Search the messages that one user can read. Requires an API key with the scope `read`. Each request scans a part of the
-        history, so a page can be short or empty before the end. Messages are newest first within a conversation, but not across
-        conversations.
+        history, so a page can be short or empty before the end. Messages are newest first. A search of a whole tenant keeps
+        that order only within each conversation.
 
         :param q: Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the
         parts, except within double quotes.
