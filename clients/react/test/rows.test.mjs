@@ -13,5 +13,8 @@ test("hidden messages get a line only before the user's own arrival", () => {
     return rowsOf([{ type: "withheld", from: 1, to: 2 }, arrival], [], undefined, [], "cat").some((row) => row.type === "withheld");
   };
   assert.deepEqual([hasLine("ann", "added", ["cat"]), hasLine("cat", "joined", [])], [true, true]);
-  assert.deepEqual([hasLine("ann", "added", ["dan"]), hasLine("cat", "added", ["dan"]), hasLine("dan", "joined", [])], [false, false, false]);
+  assert.deepEqual(
+    [hasLine("ann", "added", ["dan"]), hasLine("cat", "added", ["dan"]), hasLine("dan", "joined", [])],
+    [false, false, false],
+  );
 });
