@@ -72,6 +72,12 @@ func (m *Matcher) Seq(position uint64) uint64 {
 // SetSeq records where a message was stored.
 func (m *Matcher) SetSeq(position, seq uint64) { m.x.setSeq(position, seq) }
 
+// Unmatch makes the message at a position count as not stored.
+func (m *Matcher) Unmatch(position uint64) {
+	m.x.setSeq(position, 0)
+	m.x.set(numberKey(tableMatches, position), uint64Bytes(0))
+}
+
 // Differs reports whether the stored message that Match found for a position has other content, or is deleted.
 func (m *Matcher) Differs(position uint64) (changed, deleted bool) {
 	how := m.x.howMatched(position)

@@ -18,11 +18,14 @@ const pageSize = 100
 
 // history is what a conversation has from before this run.
 type history struct {
-	hasMessages bool             // other than system messages
-	matched     uint64           // the last position that is stored
-	newest      time.Time        // of the imported messages
-	next        time.Time        // of the first message to store, or zero
-	joined      map[string]int64 // the sequence at which a user was last added
+	hasMessages  bool             // other than system messages
+	matched      uint64           // the last position that is stored
+	certain      uint64           // the last one whose message is not deleted
+	hasAbsent    bool             // it has imported messages that the export lacks
+	hasTruncated bool             // some of which the source no longer shows to anyone
+	newest       time.Time        // of the imported messages
+	next         time.Time        // of the first message to store, or zero
+	joined       map[string]int64 // the sequence at which a user was last added
 }
 
 // covers reports whether a message is stored, or would belong before one that is.
@@ -47,7 +50,7 @@ func (c *conversation) compare(ctx context.Context, last int64) (*history, error
 	}
 	isNewcomer := func(m export.Member) bool { return c.Roles[m.User] == "" }
 	otherMembers := len(c.Roles) != len(c.Plan.Members) || slices.ContainsFunc(c.Plan.Members, isNewcomer)
-	if h.hasMessages && h.matched == 0 && otherMembers {
+	if h.hasMessages && h.matched == 0 && otherMembers && !h.hasTruncated {
 		return nil, conversationError("a conversation with this external ID has other members and other messages; " +
 			"pass an export with the whole history, or change the ID")
 	}
@@ -68,6 +71,7 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 		for _, r := range page.Messages {
 			c.matcher.AddStored(importer.Record{Seq: uint64(r.Seq), From: r.From, At: r.At, Digest: r.Digest, Deleted: r.Deleted})
 			h.hasMessages, c.Authors[r.From] = true, true
+			h.hasTruncated = h.hasTruncated || (!r.Deleted && !r.At.After(c.Plan.Truncated))
 			if r.At.After(h.newest) {
 				h.newest = r.At
 			}
@@ -81,13 +85,52 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 		c.matcher.AddExported(m.Position, m.From, m.At, sum)
 	}
 	c.matcher.Match(func(seq uint64) {
+		h.hasAbsent = true
 		c.report.Change(export.Messages, c.place(int64(seq)), "deleted in the source, or missing from this export: stays in Parley")
 	})
-	h.matched = c.Plan.Length
-	for h.matched > 0 && c.matcher.Seq(h.matched) == 0 {
-		h.matched--
+	for position := c.Plan.Length; position > 0 && h.certain == 0; position-- {
+		if c.matcher.Seq(position) != 0 {
+			h.matched = max(h.matched, position)
+			if _, deleted := c.matcher.Differs(position); !deleted {
+				h.certain = position
+			}
+		}
+	}
+	if h.certain == h.matched {
+		return nil
+	}
+	return c.checkDeleted(ctx, h)
+}
+
+// checkDeleted undoes the last matches where a message was written after its match was stored. A deleted message matches by author alone.
+func (c *conversation) checkDeleted(ctx context.Context, h *history) error {
+	h.matched = h.certain
+	for m := range c.export.Messages(c.Plan) {
+		seq := int64(c.matcher.Seq(m.Position))
+		if m.Position <= h.certain || seq == 0 {
+			continue
+		}
+		switch stored, err := c.storedMessage(ctx, seq); {
+		case err != nil:
+			return err
+		case !stored.At.IsZero() && m.At.After(stored.At):
+			c.matcher.Unmatch(m.Position)
+		default:
+			h.matched = m.Position
+		}
 	}
 	return nil
+}
+
+// storedMessage returns the zero value for a message that has expired.
+func (c *conversation) storedMessage(ctx context.Context, seq int64) (stored admin.Message, err error) {
+	if seq < c.page.From || seq > c.page.To {
+		c.page, err = c.api.InspectMessages(ctx, c.ID, admin.InspectMessagesQuery{After: new(seq - 1), Limit: pageSize})
+	}
+	if i := slices.IndexFunc(c.page.Messages, func(m admin.Message) bool { return m.Seq == seq }); i >= 0 {
+		stored = c.page.Messages[i]
+	}
+	return stored, err
 }
 
 func (c *conversation) place(seq int64) string {
@@ -140,12 +183,17 @@ func (c *conversation) compareLimits(h *history) {
 }
 
 // revisit accounts for a message that the history covers, and adds the reactions and the pin that it lacks.
-func (c *conversation) revisit(ctx context.Context, m *export.Message) error {
+func (c *conversation) revisit(ctx context.Context, m *export.Message, past *history) error {
 	seq := int64(c.matcher.Seq(m.Position))
 	changed, deleted := c.matcher.Differs(m.Position)
 	switch {
 	case seq == 0:
-		c.skip(m.Counts(), m.Where, "older than messages that are already stored: history can only be appended")
+		c.report.Fail()
+		c.skip(m.Counts(), m.Where, "failed: older than messages that are already stored, and history can only be appended")
+		return nil
+	case deleted && m.Position > past.certain:
+		c.report.Fail()
+		c.skip(m.Counts(), m.Where, "failed: may be the message that was deleted in Parley; if it is not, send it yourself")
 		return nil
 	case deleted:
 		c.skip(m.Counts(), m.Where, "deleted in Parley after an earlier run")
@@ -153,15 +201,10 @@ func (c *conversation) revisit(ctx context.Context, m *export.Message) error {
 	}
 	var stored admin.Message
 	if len(m.Files)+len(m.Reactions) > 0 {
-		if seq < c.page.From || seq > c.page.To {
-			page, err := c.api.InspectMessages(ctx, c.ID, admin.InspectMessagesQuery{After: new(seq - 1), Limit: pageSize})
-			if err != nil {
-				return err
-			}
-			c.page = page
-		}
-		if i := slices.IndexFunc(c.page.Messages, func(m admin.Message) bool { return m.Seq == seq }); i >= 0 {
-			stored = c.page.Messages[i]
+		var err error
+		stored, err = c.storedMessage(ctx, seq)
+		if err != nil {
+			return err
 		}
 	}
 	files := min(len(m.Files), len(stored.Media))

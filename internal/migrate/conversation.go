@@ -34,6 +34,7 @@ type state struct {
 	Kind      string // in the terms of package export
 	Policy    admin.Policy
 	Frozen    bool
+	Public    bool
 	StaffOnly bool              // a room's followers cannot send
 	Roles     map[string]string // of the current members
 	Authors   map[string]bool   // users who are known to be accepted as authors without being members
@@ -67,14 +68,22 @@ func (c *conversation) load(ctx context.Context) (err error) {
 	if err := c.describe(ctx, &found); err != nil {
 		return err
 	}
-	return c.storeMessages(ctx, past)
+	return c.restrictAfter(ctx, c.storeMessages(ctx, past))
+}
+
+// restrictAfter keeps a conversation that fails from staying without its bans and its freeze.
+func (c *conversation) restrictAfter(ctx context.Context, err error) error {
+	if affectsOne(err) {
+		return cmp.Or(c.restrict(ctx), err)
+	}
+	return err
 }
 
 // finish is the second pass.
 func (c *conversation) finish(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{c.storeFinal, c.storePins, c.finishMembers, c.restrict} {
 		if err := step(ctx); err != nil {
-			return err
+			return c.restrictAfter(ctx, err)
 		}
 	}
 	c.done(export.Counts{export.Conversations: 1, export.Members: c.Plan.Counts[export.Members]})
@@ -117,6 +126,7 @@ func (c *conversation) open(ctx context.Context) (found admin.Inspected, err err
 	controls := cmp.Or(found.Controls, &admin.Controls{})
 	c.ID, c.Kind, c.After, c.Policy, c.Frozen = found.ID, found.Kind, found.Last, *cmp.Or(found.Policy, &admin.Policy{}), controls.Frozen
 	if found.Kind == "channel" {
+		c.Public = controls.Public
 		c.Kind, c.StaffOnly = export.Room, controls.Permissions == nil || controls.Permissions.Send != "member"
 	}
 	c.Roles, c.Read, c.Authors = map[string]string{}, map[string]int64{}, map[string]bool{}
@@ -142,7 +152,8 @@ func (c *conversation) creation() admin.CreateConversationAsRequest {
 		r.ExternalID, r.As, r.Peer = "", p.Members[0].User, p.Members[1].User
 	case export.Room:
 		r.Kind, r.Controls = "channel", &admin.NewControls{
-			Public: &p.Public, Permissions: &admin.NewControlsPermissions{Send: "member", Attach: "member", Edit: "member", Delete: "member"},
+			Public:      new(p.Public && len(p.Banned) == 0), // otherwise after the bans
+			Permissions: &admin.NewControlsPermissions{Send: "member", Attach: "member", Edit: "member", Delete: "member"},
 		}
 	default:
 		r.OpenHistory = !p.HidesHistory()
@@ -162,10 +173,8 @@ func (c *conversation) creation() admin.CreateConversationAsRequest {
 // describe updates the settings that do not restrict the import.
 func (c *conversation) describe(ctx context.Context, found *admin.Inspected) error {
 	p := c.Plan
-	if public := found.Controls != nil && found.Controls.Public; c.Kind == export.Room && public != p.Public {
-		if err := c.api.SetControls(ctx, c.ID, admin.SetControlsRequest{Public: &p.Public}); err != nil {
-			return err
-		}
+	if err := c.setPublic(ctx, c.Public && p.Public); err != nil {
+		return err
 	}
 	change := admin.UpdateConversationRequest{
 		Title: ifChanged(found.Title, cmp.Or(p.Title, found.Title)), Description: ifChanged(found.Description, p.Description),
@@ -193,6 +202,14 @@ func (c *conversation) setPolicy(ctx context.Context, field *bool, on bool) erro
 	return c.update(ctx, admin.UpdateConversationRequest{Policy: &c.Policy})
 }
 
+func (c *conversation) setPublic(ctx context.Context, on bool) error {
+	if c.Kind != export.Room || c.Public == on {
+		return nil
+	}
+	c.Public = on
+	return c.api.SetControls(ctx, c.ID, admin.SetControlsRequest{Public: &on})
+}
+
 func (c *conversation) setFrozen(ctx context.Context, on bool) error {
 	if c.Frozen == on {
 		return nil
@@ -215,6 +232,12 @@ func (c *conversation) setAdminsSend(ctx context.Context, on bool) error {
 
 // restrict comes last, because these settings also refuse what the backend does in a member's name.
 func (c *conversation) restrict(ctx context.Context) error {
+	if err := c.setBans(ctx); err != nil {
+		return err
+	}
+	if err := c.setPublic(ctx, c.Plan.Public); err != nil {
+		return err
+	}
 	if err := c.setAdminsSend(ctx, c.Plan.AdminsSend); err != nil {
 		return err
 	}

@@ -125,7 +125,8 @@ func (s *fileSource) open(ctx context.Context, f export.File) (io.ReadCloser, er
 	}
 	client := http.Client{CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		next.Header.Del("Referer")
-		if !s.trusts(next.URL) || len(via) > redirectsMax {
+		dropsTLS := via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https"
+		if !s.trusts(next.URL) || dropsTLS || len(via) > redirectsMax {
 			return http.ErrUseLastResponse
 		}
 		return nil

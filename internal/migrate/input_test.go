@@ -148,6 +148,7 @@ func TestBadExportsAreNamed(t *testing.T) {
 	refuses("slack", zipFile(t, samples["slack"].zipped(t)[:500]), "e.zip", "truncated")
 	refuses("slack", zipFile(t, tree{"users.json": strings.Repeat(" ", 80<<20)}.zipped(t)), "expands to more than 64 MiB")
 	contains(t, fmt.Sprint(convert(t, "parley", samples["parley"].with("all/é.jsonl", "").write(t), "")), "is empty; check")
+	refuses("parley", samples["parley"].with("all/é.jsonl", `{"from":1,"at":"2999-01-01T00:00:00Z","text":"a"}`).write(t), "in the future")
 	refuses("stream", t.TempDir(), "contains no users or conversations")
 	for conversation, problem := range map[string]string{
 		`{"id":1,"members":[3]}`:                                                  `the user "3"`,

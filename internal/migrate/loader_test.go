@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate/export"
@@ -49,6 +50,7 @@ func TestLoader(t *testing.T) {
 		for name, test := range map[string]func(*testing.T, *target){
 			"changes": testChanges, "bans": testBans, "hidden later": testHiddenLater, "collision": testCollision, "large": testLarge,
 			"content": testContent, "downloads": testDownloads, "refusals": testRefusals, "readers": testReaders, "import": testImport,
+			"deleted last": testDeletedLast, "stop": testStop, "truncated": testTruncated, "public": testPublic,
 		} {
 			t.Run(name, func(t *testing.T) { test(t, to) })
 		}
@@ -59,10 +61,74 @@ func testChanges(t *testing.T, to *target) {
 	a, d := line(2, "ann", "a", ""), line(5, "bob", "d", "")
 	to.migrate(t, group(t, `"ann","bob"`, a, line(3, "bob", "b", ""), line(4, "ann", "c", ""), d, line(6, "ann", "e", "")))
 	check(t, to.api.DeleteAnyMessage(t.Context(), to.group(t).ID, 5))
-	report := to.migrate(t, group(t, `"ann","bob"`,
+	report := to.failing(t, group(t, `"ann","bob"`,
 		line(1, "ann", "old", ""), a, line(3, "bob", "B", ""), d, line(6, "ann", "e", ""), line(7, "ann", "f", `,"thread":5`)))
-	contains(t, report.String(), "1  older than", "1  edited since", "1  deleted in the source", "1  deleted in Parley", "1 new, 3 already")
+	contains(t, report, "1  failed: older than", "1  edited since", "1  deleted in the source", "1  deleted in Parley", "1 new, 3 already")
 	to.wantTexts(t, "bob", "a,b,c,,e,f")
+}
+
+// failing returns the report of a run in which something fails.
+func (s *target) failing(t *testing.T, files tree) string {
+	t.Helper()
+	report, err := run(t, s.options(files.write(t)))
+	if err != nil || report.Failed == 0 {
+		t.Fatal(report, err)
+	}
+	return report.String()
+}
+
+func testDeletedLast(t *testing.T, to *target) {
+	a := line(1, "ann", "a", "")
+	first := group(t, `"ann"`, a, line(2, "ann", "b", ""))
+	to.migrate(t, first)
+	check(t, to.api.DeleteAnyMessage(t.Context(), to.group(t).ID, 3))
+	contains(t, to.failing(t, first), "may be the message that was deleted")
+	to.migrate(t, group(t, `"ann"`, a, jsonLines(export.Message{From: "ann", At: time.Now().Add(time.Second), Text: "c"})))
+	to.wantTexts(t, "ann", "a,,c")
+}
+
+func testStop(t *testing.T, to *target) {
+	to.migrate(t, group(t, `"ann"`))
+	allow := func(role string) {
+		permissions := admin.SetControlsRequestPermissions{Attach: role}
+		check(t, to.api.SetControls(t.Context(), to.group(t).ID, admin.SetControlsRequest{Permissions: &permissions}))
+	}
+	files := group(t, `"ann",{"user":"bob","banned":true}`, line(1, "ann", "a", `,"files":[{"path":"m.jsonl"}]`), line(2, "bob", "b", ""))
+	allow("nobody")
+	contains(t, to.failing(t, files), "has refused a message")
+	contains(t, jsonLines(admin.Must(to.api.ListBans(t.Context(), to.group(t).ID))), "bob")
+	allow("member")
+	to.migrate(t, files)
+	to.wantTexts(t, "ann", "a,b")
+}
+
+func testTruncated(t *testing.T, to *target) {
+	migrate := func(fields, member string, second int) string {
+		o := to.options(tree{"e.json": fmt.Sprintf(`{"channel":{"cid":%q%s},"members":[{"user_id":"ann"},{"user_id":%q}],
+			"messages":[{"id":"%[4]d","user_id":"ann","text":"%[4]d","created_at":170000000%[4]d}]}`, t.Name(), fields, member, second)}.write(t))
+		o.Format = "stream"
+		return fmt.Sprint(run(t, o))
+	}
+	contains(t, migrate("", "bob", 1), "in export")
+	contains(t, migrate(`,"member_count":3`, "cat", 1), "lists only some of the members")
+	contains(t, migrate(`,"truncated_at":1700000002`, "cat", 3), "has truncated")
+	to.wantTexts(t, "bob", "1")
+	to.wantTexts(t, "cat", "3")
+}
+
+func testPublic(t *testing.T, to *target) {
+	files := group(t, `"ann",{"user":"bob","banned":true}`, line(1, "bob", "a", ""))
+	files["conversations.jsonl"] = `{"kind":"room","public":true,` + files["conversations.jsonl"][1:]
+	p := proxy(to, func(_ int64, r *http.Request) bool {
+		if strings.Contains(r.URL.Path, "/bans/") && to.group(t).Controls.Public {
+			t.Error("the room was public before its ban")
+		}
+		return false
+	})
+	defer p.Close()
+	if out, err := to.command(p.URL, files.write(t)).Run(t.Context()); err != nil || !to.group(t).Controls.Public {
+		t.Error(out, err)
+	}
 }
 
 func testBans(t *testing.T, to *target) {

@@ -23,6 +23,9 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 	if c.Kind == export.Direct {
 		return nil
 	}
+	if c.Kind == export.Room && past.hasTruncated {
+		return conversationError("the source has truncated the room since an earlier run; delete the reported messages first")
+	}
 	next, stays := past.next, map[string]bool{}
 	if next.IsZero() {
 		next = forever
@@ -32,6 +35,7 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 		stays[m.User] = !next.Before(m.HistoryFrom)
 		if m.HistoryFrom.IsZero() {
 			unlimited = append(unlimited, m)
+			c.reportNewcomer(m.User, past)
 		}
 	}
 	for _, user := range slices.Sorted(maps.Keys(c.Roles)) {
@@ -44,13 +48,23 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 	if err := c.admitFormerMembers(ctx, past); err != nil {
 		return err
 	}
-	if err := c.setPolicy(ctx, &c.Policy.OpenHistory, !c.Plan.HidesHistory()); err != nil {
+	if err := c.setPolicy(ctx, &c.Policy.OpenHistory, !c.Plan.HidesHistory() && !past.hasTruncated); err != nil {
 		return err
 	}
-	if err := c.join(ctx, unlimited, c.Kind == export.Group); err != nil || followers == 0 {
+	if err := c.join(ctx, unlimited, c.Kind == export.Group && !past.hasTruncated); err != nil || followers == 0 {
 		return err
 	}
 	return c.removeFollowers(ctx)
+}
+
+func (c *conversation) reportNewcomer(user string, past *history) {
+	switch {
+	case c.Kind != export.Group || c.Roles[user] != "":
+	case past.hasTruncated:
+		c.changeMember(user, "does not get the messages of an earlier run, because the source has truncated some of them")
+	case past.hasAbsent:
+		c.changeMember(user, "new member who can also read the stored messages that this export lacks")
+	}
 }
 
 // unknownAuthors returns the former members whom the server may not know as such.
@@ -70,7 +84,9 @@ func (c *conversation) admitFormerMembers(ctx context.Context, past *history) er
 		}
 	}
 	for some := range slices.Chunk(users, max(export.GroupMax-len(c.Roles), 1)) {
-		if err := c.addAndRemove(ctx, some...); err != nil {
+		if err := c.addAndRemove(ctx, some...); failure(err).Code == "group_full" {
+			return conversationError("the group is too full to add and remove a former author; remove a member, whom the next run adds again")
+		} else if err != nil {
 			return err
 		}
 	}
@@ -109,7 +125,13 @@ func (c *conversation) addUsers(ctx context.Context, users []string, shareHistor
 	return c.api.AdminAddMembers(ctx, c.ID, request)
 }
 
-func (c *conversation) remove(ctx context.Context, user string, report bool) (removed bool, err error) {
+func (c *conversation) remove(ctx context.Context, user string, isLeaver bool) (removed bool, err error) {
+	if isLeaver && c.Plan.Incomplete {
+		return false, conversationError("the export lists only some of the members, so it does not say who has left; export all members")
+	}
+	if c.Roles[user] != "" { // the retry after a lost response gets not_member
+		c.Authors[user] = true
+	}
 	delete(c.Roles, user)
 	err = c.api.AdminRemoveMember(ctx, c.ID, user)
 	if failure(err).Code == "not_member" {
@@ -118,7 +140,7 @@ func (c *conversation) remove(ctx context.Context, user string, report bool) (re
 		return false, err
 	}
 	c.Authors[user] = true
-	if report {
+	if isLeaver {
 		c.changeMember(user, "removed: not a member in this export")
 	}
 	return true, nil
@@ -240,6 +262,10 @@ func (c *conversation) finishMembers(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
+}
+
+func (c *conversation) setBans(ctx context.Context) error {
 	for _, m := range c.Plan.Banned {
 		if m.BannedUntil.IsZero() || m.BannedUntil.After(time.Now()) {
 			if err := c.api.Ban(ctx, c.ID, m.User, admin.BanRequest{Until: m.BannedUntil}); err != nil {

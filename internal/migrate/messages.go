@@ -23,6 +23,7 @@ type pending struct {
 	quiet   bool // every member has read it
 	seq     int64
 	refusal string
+	invalid bool // no setting of the server would make it accept the message
 }
 
 type pin struct {
@@ -39,11 +40,13 @@ func (c *conversation) storeMessages(ctx context.Context, past *history) error {
 		if err := c.reach(ctx, m.At); err != nil {
 			return err
 		}
-		handle := c.enqueue
+		var err error
 		if past.covers(m) {
-			handle = c.revisit
+			err = c.revisit(ctx, m, past)
+		} else {
+			err = c.enqueue(ctx, m)
 		}
-		if err := cmp.Or(handle(ctx, m), c.matcher.Err(), context.Cause(ctx)); err != nil {
+		if err := cmp.Or(err, c.matcher.Err(), context.Cause(ctx)); err != nil {
 			return err
 		}
 	}
@@ -130,6 +133,7 @@ func (c *conversation) flush(ctx context.Context) error {
 	if err == nil {
 		err = retry(ctx, attemptsMax, func() error { return c.send(ctx, batch) })
 	}
+	var stop error // later messages would take the place of one that the next run could store
 	for i := 0; i < len(batch) && err == nil; i++ {
 		p := &batch[i]
 		if p.seq == 0 {
@@ -137,7 +141,13 @@ func (c *conversation) flush(ctx context.Context) error {
 			n[export.Files] = len(p.draft.Media)
 			c.report.Fail()
 			c.skip(n, p.Where, "failed: "+p.refusal)
+			if !p.invalid {
+				stop = conversationError("the server has refused a message: " + p.refusal)
+			}
 			continue
+		}
+		if p.seq < c.Newest {
+			c.report.Change(export.Messages, p.Where, "stored before an older message, which had to be sent again")
 		}
 		if c.matcher != nil {
 			c.matcher.SetSeq(p.Position, uint64(p.seq))
@@ -147,7 +157,7 @@ func (c *conversation) flush(ctx context.Context) error {
 	if advances {
 		c.ReadByAll = c.Newest
 	}
-	return err
+	return cmp.Or(err, stop)
 }
 
 // send makes one attempt to store the messages that have no outcome yet.
@@ -184,7 +194,7 @@ func (c *conversation) send(ctx context.Context, batch []pending) error {
 		case p.Code < 2000: // the codes that ask for a retry
 			err = &admin.Error{Code: p.Name, Detail: p.Detail, Status: http.StatusServiceUnavailable}
 		default:
-			open[i].refusal = cmp.Or(p.Detail, p.Name)
+			open[i].refusal, open[i].invalid = cmp.Or(p.Detail, p.Name), p.Name == "bad_request" || p.Name == "bad_card"
 		}
 	}
 	return err

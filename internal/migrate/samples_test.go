@@ -38,7 +38,8 @@ var samples = map[string]tree{
 		"2/g1.json": `{"messages":[
 {"message_id":9,"channel_url":"g1","created_at":1700000001000,"updated_at":0,"user":{"user_id":"di"},"message":"HIDDEN"},
 {"message_id":10,"channel_url":"g1","created_at":1700000002000,"user":{"user_id":"ed"},"is_removed":true},
-{"message_id":11,"channel_url":"g1","created_at":1700000003000,"type":"ADMM","message":"closed","data":"{\"n\":1}","file":{}}]}`,
+{"message_id":11,"channel_url":"g1","created_at":1700000003000,"type":"ADMM","message":"closed",
+ "data":"[{\"n\":1,\"token\":\"SECRET\"}]","file":{}}]}`,
 	},
 	"stream": {
 		"v1.json": `[{"channel":{"cid":"team:t","id":"t","type":"team","name":"Tëam","floor":3},
@@ -54,6 +55,7 @@ var samples = map[string]tree{
  "poll":{"name":"When?","options":[{"id":"x","text":"Now"}],"vote_counts_by_option":{"x":2}}}]}]`,
 		"v2.jsonl": `{"id":"e","cid":"messaging:!members-1","user_id":"hal","created_at":"2024-01-05T00:00:00Z","text":"direct"}
 {"cid":"messaging:!members-1","id":"!members-1","type":"messaging"}
+{"channel_cid":"team:t","user_id":"hal","channel_role":"channel_member"}
 {"channel_cid":"messaging:!members-1","user_id":"gil","channel_role":"channel_member"}
 {"channel_cid":"messaging:!members-1","user_id":"hal","channel_role":"channel_member"}`,
 	},
@@ -78,7 +80,7 @@ var expected = map[string][]string{
 	"sendbird": {
 		`"name":"Dï","metadata":{"tier":"gold"}`, `"metadata":{"data":"plain"},"frozen":true`, `"text":"edited"`,
 		`[{"user":"di","role":"admin","read_at":"2023-11-14T22:13:21Z"},{"user":"ed","role":"member","read_at":"1970-01-01T00:00:00Z"}]`,
-		`"from":"migration:system"`, `"metadata":{"data":{"n":1}}`, "2  another copy", "1  invited",
+		`"from":"migration:system"`, `"metadata":{"data":[{"n":1}]}`, "2  another copy", "1  invited",
 	},
 	"stream": {
 		`"title":"Tëam","metadata":{"floor":3}`, `{"user":"gil","role":"admin","read_at":"2024-01-01T12:00:00Z"}`, `"banned":true`,

@@ -20,6 +20,8 @@ type Plan struct {
 	Counts Counts
 	Length uint64 // the last position
 	LastAt time.Time
+
+	Incomplete bool // the source counts more members than the export lists
 }
 
 // HidesHistory reports whether any member cannot read from the start.
@@ -108,7 +110,7 @@ type planner struct {
 
 func (p *planner) addMembers(all []Member) {
 	c := &p.plan
-	c.Members = []Member{}
+	c.Members, c.Incomplete = []Member{}, c.MemberCount > len(all)
 	p.Report.Skip(Counts{Members: max(c.MemberCount-len(all), 0)}, c.Where, "counted, but not listed in the export")
 	seen := map[string]Member{}
 	for _, m := range all {

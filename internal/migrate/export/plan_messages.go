@@ -23,7 +23,10 @@ type target struct {
 	Replies  int    `json:",omitempty"`
 }
 
-const fileHostsMax = 10
+const (
+	fileHostsMax = 10
+	clockSkewMax = 10 * time.Minute
+)
 
 func (p *planner) addMessages() {
 	c := &p.plan
@@ -43,6 +46,9 @@ func (p *planner) addMessages() {
 		if m.Skip != "" {
 			p.Report.Skip(m.Counts(), m.Where, m.Skip)
 			continue
+		}
+		if time.Until(m.At) > clockSkewMax { // a later run could not store the messages before it
+			p.Invalid(m.Where, "the message is dated %s, in the future; correct that, or check --timezone", m.At.Format(time.RFC3339))
 		}
 		m.From = p.requireUser(m.From, m.Where).Subject
 		if !p.reads(m.From, m.At) && !p.former[m.From] {
@@ -167,6 +173,9 @@ func (p *planner) fitContent(m *Message) {
 	if m.Pinned && p.plan.Counts[Pins] == parley.PinsMax {
 		m.Pinned = false
 		p.Report.Skip(Counts{Pins: 1}, m.Where, "a conversation has at most 50 pins")
+	}
+	if m.Markdown && m.Text != "" && len(m.Files) > 0 {
+		m.Changes = append(m.Changes, "a caption is not shown as Markdown")
 	}
 	for i := range m.Files {
 		f := &m.Files[i]

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/parleychat/parley/internal/migrate/export"
 )
@@ -163,14 +164,14 @@ func (s *sendbird) channel(r record, list string) error {
 	return nil
 }
 
-// custom keeps data as an object if it is one.
+// custom keeps data as an object or an array if it is one.
 func (s *sendbird) custom(kind export.Kind, where, customType, data string) json.RawMessage {
 	fields := map[string]any{}
 	if customType != "" {
 		fields["custom_type"] = customType
 	}
-	if object := objectOf([]byte(data)); len(object) > 0 {
-		fields["data"] = object
+	if strings.ContainsAny(data, "{[") && json.Valid([]byte(data)) {
+		fields["data"] = objectOf([]byte(`{"data":` + data + "}"))["data"]
 	} else if data != "" {
 		fields["data"] = data
 	}

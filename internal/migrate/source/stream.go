@@ -220,7 +220,7 @@ func (s *stream) channel(r record, outer *streamShape) error {
 		Truncated: c.Truncated.Time, MemberCount: c.MemberCount, Where: r.where(),
 	}, cmp.Or(outer.HideBefore, c.HideBefore).Time}
 	if c.Disabled || !c.Deleted.IsZero() {
-		out.Skip = "deleted or disabled channel"
+		out.Skip = "deleted or disabled channel; if an earlier run has stored it, delete it in Parley"
 	} else if c.Type == "livestream" {
 		out.Kind = export.Room
 		s.Report.Change(export.Conversations, out.Where, "livestream becomes a private room: the export does not say who may read it")
@@ -281,6 +281,15 @@ func (s *stream) member(r record, parent string, belongs bool, hideBefore time.T
 		out.Skip = "invited, but has not joined"
 	case m.Shadowed:
 		s.Report.Change(export.Members, r.where(), "shadow ban becomes a ban")
+	}
+	if other := s.members.Get(key); other != nil { // the stricter record wins
+		out.Skip = cmp.Or(out.Skip, other.Skip)
+		if other.HistoryFrom.After(out.HistoryFrom) {
+			out.HistoryFrom = other.HistoryFrom
+		}
+		if other.Banned {
+			out.Banned, out.BannedUntil = true, other.BannedUntil
+		}
 	}
 	s.members.Set(key, &streamMember{out, m.channel(parent), r.where()})
 	return err
