@@ -340,6 +340,7 @@ func fromHTTP(want *wire.ServerMessage) *wire.ServerMessage {
 	m := proto.Clone(want).(*wire.ServerMessage)
 	if s := m.State; s != nil {
 		s.Ordinal, s.ReadOrdinal, s.Own, s.OwnAtRead, s.Gone, s.MayAfterSilence = 0, 0, 0, 0, 0, 0
+		s.MentionedIn = nil
 	}
 	for _, i := range m.GetPage().GetItems() {
 		if i.Message != nil {

@@ -61,7 +61,7 @@ func (w *world) screen(by string) screen {
 func (w *world) lasting(user string, s screen) {
 	for _, c := range s {
 		channel := c.State.Kind == wire.ConversationKind_CONVERSATION_CHANNEL
-		c.State.Delivered, c.State.Description = 0, ""
+		c.State.Delivered, c.State.Description, c.State.MentionedIn = 0, "", nil
 		if c.State.Blocked {
 			c.State.Metadata = "" // the system message that announces it is not pushed to a blocker
 		}

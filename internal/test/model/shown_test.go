@@ -132,6 +132,11 @@ func count(s *wire.State, x *message, seq uint64, by string, follows bool) {
 func (w *world) described(c *conversation, by string) *wire.ServerMessage {
 	s := w.state(c, by)
 	s.Description = c.description
+	for i, x := range c.messages[:s.Last] {
+		if s.Mentions > 0 && x.waitsFor(by, uint64(i+1), s.Read) && x.hasMentionFor(by) {
+			s.MentionedIn = append(s.MentionedIn, uint64(i+1))
+		}
+	}
 	return &wire.ServerMessage{State: s}
 }
 
