@@ -15,6 +15,7 @@ import { startSite, visit } from "./site.mjs";
 
 let site, browser, parley, room, maya, guest;
 
+const raidSize = process.env.LONG ? 200 : 5;
 const options = { viewport: { width: 400, height: 640 } };
 const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
 const input = (page) => page.getByLabel("Message", { exact: true });
@@ -122,11 +123,11 @@ test("the number of followers follows", async () => {
   await bubble(guest.page, "Welcome").waitFor();
   const before = await count();
   await (await enter()).call("POST /rooms/join", { external_id: "final" });
-  const later = () => maya.page.clock.fastForward(10_000).then(count);
-  await until("the header counts the new follower", later, (n) => n > before);
+  await maya.page.clock.runFor(10_000); // only once: after a longer silence, the SDK would reconnect and sync
+  await until("the header counts the new follower", count, (n) => n > before);
 });
 
-test("a moderator ends a raid of 200 guests in two actions", async () => {
+test(`a moderator ends a raid of ${raidSize} guests in two actions`, async () => {
   await maya.page.clock.setFixedTime(Date.now() + 60_000); // so the raid begins one minute ago
   const raiders = [];
   const spam = (raider) => raider.call(`POST /conversations/${room.id}/messages`, { text: "RAID" });
@@ -136,7 +137,7 @@ test("a moderator ends a raid of 200 guests in two actions", async () => {
     await spam(raider);
     raiders.push(raider);
   };
-  while (raiders.length < 200) await Promise.all(Array.from({ length: 5 }, raid));
+  while (raiders.length < raidSize) await Promise.all(Array.from({ length: 5 }, raid));
 
   await press(maya.page, "Pause newcomers");
   await shot(maya.page, "raid");
@@ -152,6 +153,7 @@ test("a moderator ends a raid of 200 guests in two actions", async () => {
 
   const late = await visit(browser, `${site.url}/`, options);
   await late.page.getByText("only people who joined earlier").waitFor();
+  await bubble(late.page, "Still here").waitFor();
   await shot(late.page, "newcomer");
   await press(maya.page, "Newcomers are paused");
   await press(maya.page, "Off");
