@@ -30,20 +30,24 @@ func tooLong(m rules.Member, kind parley.Kind, body []byte, card string) bool {
 	return max(utf8.RuneCount(body), utf8.RuneCountInString(name+address)) > limit
 }
 
-// forbiddenPreview reports whether a card shows a picture, which its sender has chosen, although they cannot attach any.
+// forbiddenPreview reports whether a link card has a picture that its sender could not attach, or a text that they could not send.
 // The card is then dropped. A refusal would fail the messages of released apps, which add previews by themselves.
 func forbiddenPreview(m rules.Member, card string) bool {
-	if m.May(parley.MayAttach) || cardType(card) != "link" {
+	var link linkCard
+	if cardType(card) != "link" || decodeCard(card, &link) != nil {
 		return false
 	}
-	var link linkCard
-	return decodeCard(card, &link) == nil && link.Image != ""
+	long := func(text string) bool { return tooLong(m, parley.KindText, []byte(text), "") }
+	return (link.Image != "" && !m.May(parley.MayAttach)) || long(link.Title) || long(link.Description)
 }
 
 // limitSend applies both to a send that is not stored yet. With parley.TooLarge, Expected is the limit.
 func limitSend(m rules.Member, c *engine.Command) engine.Result {
 	x, body, _ := rules.ContentOf(c.Body)
 	_, stream, number, kind := rules.SendOf(c.Body)
+	if kind != parley.KindText && kind != parley.KindCiphertext && !m.May(parley.MayAttach) {
+		return engine.Result{} // it is refused anyway, so its body is not worth decoding
+	}
 	long, preview := tooLong(m, kind, body, x.Card), forbiddenPreview(m, x.Card)
 	if !long && !preview {
 		return engine.Result{}

@@ -35,7 +35,7 @@ func (conv *Conversation) hasRoomRules(u parley.UserID) bool {
 
 // beginFollowing is follow that records the time of a first join.
 func (m *Model) beginFollowing(c *Command, conv *Conversation, u parley.UserID) {
-	if conv.Followers[u] == nil && conv.Members[u] == nil && conv.isOpen() && m.allows(c, rules8) {
+	if conv.Followers[u] == nil && conv.Members[u] == nil && m.allows(c, rules8) {
 		conv.follower(u).joined = c.Time
 	}
 	conv.follow(u)

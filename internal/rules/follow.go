@@ -35,7 +35,7 @@ type Follower struct {
 
 	sends           sends
 	removed, erased bool
-	joined          int64 // when they first followed the channel, if it was Open under Version8; otherwise 0
+	joined          int64 // when they first followed the channel, if that was under Version8; otherwise 0
 }
 
 // Reacted is a follower's reaction to one message.
@@ -169,7 +169,7 @@ func (m *Machine) begin(tx *engine.Tx, c *engine.Command, at *engine.Conversatio
 		return engine.Result{Repeat: true, Version: row.Version() + f.Version}
 	}
 	f.Flags, f.muted, f.removed = FlagFollows, 0, false
-	if f.at == nil && row.Open() && enabled(tx, Version8) {
+	if f.at == nil && enabled(tx, Version8) { // in any channel, because a room can be closed during a raid
 		f.joined = tx.Time()
 	}
 	if row.Room() {

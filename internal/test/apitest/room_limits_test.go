@@ -15,6 +15,7 @@ func TestRoomModeration(t *testing.T) {
 	s := newShardedServer(t, "4", []string{"--room-rate", "-1", "--events"})
 	for name, run := range map[string]func(*room){
 		"a follower's length is limited":      (*room).lengthIsLimited,
+		"so is that of their preview":         (*room).previewIsLimited,
 		"newcomers can be paused":             (*room).newcomersArePaused,
 		"an owner reopens what they closed":   (*room).ownerReopens,
 		"a preview's picture needs attach":    (*room).pictureNeedsAttach,
@@ -66,7 +67,10 @@ func (r *room) newcomersArePaused() {
 	card := object{"type": "poll", "question": "Who wins?", "options": list{"We", "They"}}
 	poll := r.ann.must("POST "+r.c.path("messages"), object{"text": "Who wins?", "card": card})
 	eve := r.user("eve")
-	r.join(eve).ok()
+	closed := object{"send": "default", "attach": "default", "edit": "default", "delete": "default"}
+	r.must("PATCH "+r.c.admin("controls"), object{"public": false, "permissions": closed})
+	r.must("POST "+r.c.admin("members"), object{"users": names(eve)})
+	r.must("PATCH "+r.c.admin("controls"), roomControls)
 	spam := eve.say(r.c, "spam")
 	r.cem.must("PATCH "+r.c.path("controls"), object{"joined_before": poll.text("at")})
 	for _, u := range []user{r.bob, eve} {
@@ -126,6 +130,16 @@ func (r *room) pictureNeedsAttach() {
 		r.must("PATCH "+c.admin("controls"), object{"permissions": object{"attach": "member"}})
 		equal(r.t, "a retry with the permission", bob.must(q).Sent.Seq, seq)
 	}
+}
+
+func (r *room) previewIsLimited() {
+	const url = "https://example.com/"
+	r.must("PATCH "+r.c.admin("controls"), object{"max_length": len(url)})
+	for _, title := range []string{url, url + "!"} {
+		r.bob.must("POST "+r.c.path("messages"), object{"text": url, "card": object{"type": "link", "url": url, "title": title}})
+	}
+	all := r.messages(r.cem.connect(wire.Binary))
+	equal(r.t, "previews", list{all[0].Card != "", all[1].Card != ""}, list{true, false})
 }
 
 func (r *room) silenceAfterLeaving() {
