@@ -83,14 +83,18 @@ func batchEqualsSingleReads(t *testing.T, b backend) {
 func timelineSkipsReplies(t *testing.T, b backend) {
 	ann, bob, _ := b.trio()
 	c, s := ann.group(bob), ann.connect(wire.Binary)
+	send := func(q *wire.Request) uint64 {
+		s.numbers[c]++
+		return s.must(q).Sent.Seq
+	}
 	for _, replies := range []int{20, 2, 16} {
 		q := s.draft(c, "root")
 		q.Send.Mentions = names(bob)
-		root := s.must(q).Sent.Seq
+		root := send(q)
 		for range replies {
 			q = s.draft(c, "reply")
 			q.Send.Thread, q.Send.ThreadOnly = root, true
-			s.must(q)
+			send(q)
 		}
 	}
 	for want, q := range map[string]*wire.History{
