@@ -19,10 +19,10 @@ func (s *Service) Features() []string {
 	}
 	features := []string{"cards", "controls", "pins", "polls", "threads"}
 	if s.has(rules.Version7) {
-		features = append(features, "waiting", "rooms", "batches")
+		features = append(features, "waiting", "rooms")
 	}
 	if s.has(rules.Version8) {
-		features = append(features, "room_limits", "sorted_search")
+		features = append(features, "room_limits", "sorted_search", "batches")
 	}
 	if s.has(rules.Version7) && s.opts.OwnerRooms {
 		features = append(features, "owner_rooms")
