@@ -61,11 +61,15 @@ func (c *Client) evict() {
 		return cmp.Or(a.viewedAt.Compare(b.viewedAt), a.Active.Compare(b.Active))
 	})
 	keep := parley.Seq(min(max(c.o.HeldMax/2/len(plain), 1), keepMax))
-	for excess := c.o.HeldMax/10 - c.heldRoom; excess > 0 && len(plain) > 0; plain = plain[1:] {
+	excess := c.o.HeldMax/10 - c.heldRoom
+	for ; excess > 0 && len(plain) > 0; plain = plain[1:] {
 		v := plain[0]
 		to := v.Last - min(v.Last, keep)
 		excess -= v.stored(to) // also those that can only go later, so that no other conversation pays for them
 		c.evictUpTo(v, min(to, v.told, v.Counted))
+	}
+	if excess > c.o.HeldMax/10 { // the messages that are always kept exceed the limit, so the next pass waits for new ones
+		c.heldRoom = c.o.HeldMax / 10
 	}
 }
 
