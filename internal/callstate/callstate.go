@@ -40,6 +40,7 @@ type pass struct {
 	moved  parley.Seq
 	stream parley.StreamID
 	number parley.Number // 0 until it is used
+	denied bool
 }
 
 // GrantPass lets a member send the card of a moved call's successor in spite of slow mode. A repeat does nothing.
@@ -51,6 +52,13 @@ func (s *State) GrantPass(m Member, moved parley.Seq, now time.Time) {
 	}
 }
 
+// DenyPass keeps the member who has asked for a move from getting a pass for it.
+func (s *State) DenyPass(m Member, moved parley.Seq, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.passes.Set(m, pass{moved: moved, denied: true}, now, PassTime)
+}
+
 // UsePass reports whether a send is exempt. It gives the same answer for a resend.
 func (s *State) UsePass(m Member, stream parley.StreamID, number parley.Number, now time.Time) bool {
 	s.mu.Lock()
@@ -60,5 +68,5 @@ func (s *State) UsePass(m Member, stream parley.StreamID, number parley.Number, 
 		p.stream, p.number = stream, number
 		s.passes.Set(m, p, now, PassTime)
 	}
-	return ok && p.stream == stream && p.number == number
+	return ok && !p.denied && p.stream == stream && p.number == number
 }

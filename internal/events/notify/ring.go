@@ -116,9 +116,12 @@ func (p ringSink) ring(ctx context.Context, who parley.Identity, e *chat.Change)
 		Unread: state.Unread, Total: state.Unread + rules.UnreadReplies(state.UnreadThreads()), Call: kind, RingMs: left.Milliseconds(),
 	}
 	content.Title, content.Body = titleAndBody(e.Conversation, state.Title, name, line)
-	p.rings.all[slot{who.User, e.Conversation}] = &ring{
-		who: who, conversation: e.Conversation, content: content, caller: name, group: state.Title, until: now.Add(left),
+	at := slot{who.User, e.Conversation}
+	next := &ring{who: who, conversation: e.Conversation, content: content, caller: name, group: state.Title, until: now.Add(left)}
+	if earlier := p.rings.all[at]; earlier != nil && earlier.held.Seq > content.Seq { // apps ignore a push below the ringing one
+		next.held, next.expires = earlier.held, earlier.expires
 	}
+	p.rings.all[at] = next
 	if left == 0 {
 		return nil
 	}

@@ -120,6 +120,17 @@ func TestHeldNotificationIsDroppedWithItsMessage(t *testing.T) {
 	w.want("bob <- ann | Missed voice call", "bob <- ann | Missed voice call")
 }
 
+func TestHeldNotificationOutlastsARepeatedRing(t *testing.T) {
+	w := startRinging(t)
+	w.say(w.ann, w.c, "Pick up")
+	w.settle()
+	w.pass(w.started)
+	w.want("bob <- ann | Voice call", "bob <- ann | Voice call")
+	w.hangUp()
+	w.pass()
+	w.want("bob <- ann | Pick up", "bob <- ann | Pick up")
+}
+
 func TestSuccessorAlertsNobody(t *testing.T) {
 	w := &ringing{world: open(t, Options{NoBadgeUpdates: true})}
 	w.ann, w.bob = w.login("ann"), w.user("bob")

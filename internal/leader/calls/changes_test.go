@@ -151,6 +151,37 @@ func TestSlowModeExemptsOneCardOfAMove(t *testing.T) {
 	slowed("a card after a deletion", w.bob, "Voice call", callCard)
 }
 
+// checkKeyless asks as a second device that cannot decrypt the card.
+func (w *world) checkKeyless(by parley.Identity) (status *wire.CallStatus, err error) {
+	row, err := w.x.row(w.ctx, w.id(0))
+	w.ok(err)
+	r := request{w.x, by, participant{by.User, parley.DeviceID{2}}, w.id(0), row.Member(by.User)}
+	w.despiteStalls(func() { status, err = r.preflight(w.ctx, true) })
+	return status, err
+}
+
+func TestCallersKeylessDeviceStopsNoRing(t *testing.T) {
+	w := newWorld(t, parley.Direct)
+	seq, _ := w.call(w.ann)
+	_, err := w.checkKeyless(w.ann)
+	equal(t, "refused", errors.Is(err, parley.NotAllowed), true)
+	w.expect(seq, rules.PhaseRinging)
+}
+
+func TestKeylessDeviceEarnsItsUserNoExemption(t *testing.T) {
+	w := newWorld(t, parley.Group)
+	w.ok(w.Control(w.ctx, w.ann, w.c, chat.ControlChange{SlowMode: new(time.Hour)}))
+	w.write(w.cem)
+	seq, _ := w.call(w.bob, w.cem)
+	status, err := w.checkKeyless(w.bob)
+	w.ok(err)
+	equal(t, "moving", status.Moving, true)
+	w.do(w.bob, check, seq)
+	_, err = w.send(w.bob, "Voice call", callCard)
+	equal(t, "slowed", errors.Is(err, parley.SlowMode), true)
+	w.follow(w.cem, seq)
+}
+
 func TestSlowModeRefusesACallAtOnce(t *testing.T) {
 	w := newWorld(t, parley.Group)
 	w.ok(w.Control(w.ctx, w.ann, w.c, chat.ControlChange{SlowMode: new(time.Minute)}))

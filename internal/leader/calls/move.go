@@ -57,6 +57,9 @@ func (r *request) moveToJoin(ctx context.Context, c *call) error {
 	if len(room.remaining(now)) == 0 {
 		return r.end(ctx, c, r.finished(c))
 	}
+	if c.Phase == rules.PhaseRinging && c.message.From == r.who.User { // the move would count as an answer
+		return fmt.Errorf("%w: the device cannot read the user's own call, and can join it once it is answered", parley.NotAllowed)
+	}
 	if !r.canContinue(room, row) {
 		return fmt.Errorf("%w: the device cannot read the open call's message, and no participant may send a new one", parley.NotAllowed)
 	}
@@ -71,6 +74,7 @@ func (r *request) moveToJoin(ctx context.Context, c *call) error {
 	if err := r.conclude(ctx, c, final, row); err != nil {
 		return err
 	}
+	callstate.Of(r.opts.Service).DenyPass(c.id.member(r.who.User), c.id.seq, r.opts.Now())
 	return errMoving
 }
 
