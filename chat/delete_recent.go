@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -15,6 +16,8 @@ import (
 // recentFor is the age up to which DeleteRecent deletes messages.
 const recentFor = 24 * time.Hour
 
+const listCleanupWithin = 10 * time.Second
+
 // DeleteRecent deletes what a user has sent to a conversation in the last 24 hours, notices aside, for the backend or
 // a member with parley.MayDeleteAny. Ban the user first, so that nothing follows. It is idempotent, and must run on
 // the conversation's shard. It leaves each message with attachments to deleteWithFiles, which must also release those.
@@ -24,16 +27,16 @@ func (s *Service) DeleteRecent(
 ) error {
 	now := s.now().UnixMicro()
 	x := recentDeletion{s: s, by: by, c: c, author: u, since: now - recentFor.Microseconds(), until: math.MaxInt64, withFiles: deleteWithFiles}
-	if err := x.run(ctx); err != nil {
+	err := x.run(ctx)
+	e := revocation.Entry{Tenant: by.Tenant, Kind: revocation.Cleanup, Of: c, Target: u, Value: x.since}
+	if !x.changed && (err != nil || s.revocations.order.latest(e).stored) { // refusals and repeats must not grow the list
 		return err
 	}
-	e := revocation.Entry{Tenant: by.Tenant, Kind: revocation.Cleanup, Of: c, Target: u, Value: x.since}
-	if _, listed := s.revocations.order.lastValue(e); listed && x.found == 0 { // repeats must not grow the list
-		return nil
-	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listCleanupWithin) // an unfinished one is listed too
+	defer cancel()
 	p, at := s.engine.Partition(by.Tenant, c), s.now().UnixMicro()
 	s.engine.View(p, func(v *engine.View) { at = max(at, v.Time()) }) // not before its last deletion
-	return s.listRevocations(ctx, p, revocationTurn{time: at, at: at}, []revocation.Entry{e})
+	return cmp.Or(err, s.listRevocations(ctx, p, revocationTurn{time: at, at: at}, []revocation.Entry{e}))
 }
 
 // deleteRecentAgain repeats a DeleteRecent after a restore. The files of the messages can no longer be downloaded.
@@ -76,7 +79,7 @@ func (x *recentDeletion) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	x.found += len(reactions)
+	x.changed = x.changed || len(reactions) > 0
 	return s.appendSome(ctx, reactions)
 }
 
@@ -102,8 +105,8 @@ type recentDeletion struct {
 	until     int64
 	withFiles func(parley.Seq) error
 
-	found int   // messages and reactions to remove
-	left  int64 // at most this many of the author's recent messages remain
+	changed bool
+	left    int64 // at most this many of the author's recent messages remain
 }
 
 func (x *recentDeletion) step(ctx context.Context, r parley.SeqRange) error {
@@ -130,15 +133,16 @@ func (x *recentDeletion) step(ctx context.Context, r parley.SeqRange) error {
 			deletions = append(deletions, x.command(rules.KindDelete, s.deletionOf(x.by, &found{Message: v})))
 		}
 	}
-	x.found += len(deletions) + len(withFiles)
 	var refused error
 	err := s.appendEach(ctx, deletions, func(r *engine.Result) {
+		x.changed = x.changed || r.Code == parley.OK
 		if r.Code != parley.OK && r.Code != parley.TooLate { // the latter has expired
 			refused = r.Code
 		}
 	})
 	for i := 0; err == nil && i < len(withFiles); i++ {
 		err = x.withFiles(withFiles[i])
+		x.changed = x.changed || err == nil
 		if errors.Is(err, parley.TooLate) {
 			err = nil
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -15,8 +16,12 @@ import (
 // Leaving a public channel is not listed, because every viewer does it. When a channel becomes private,
 // the list gets those who have stayed, and a restore removes the others.
 
-// listedFollowersMax limits the time and the entries that this takes. Above it, a restore reports that it cannot tell who has left.
-const listedFollowersMax = 50_000
+// Beyond these limits only the number of followers is listed, and a restore reports that it cannot tell who has left.
+const (
+	listedFollowersMax = 50_000
+	longListFrom       = 100
+	longListEvery      = time.Hour
+)
 
 // followerHash is short, so that four fit in an entry.
 type followerHash [8]byte
@@ -44,18 +49,14 @@ func (s *Service) watchClosing(ctx context.Context, c *engine.Command) (func(rev
 		return nil, err
 	}
 	return func(turn revocationTurn) error {
-		public, listed := s.revocations.order.lastValue(revocation.Entry{Tenant: c.Tenant, Kind: revocation.Public, Of: id})
-		retry := turn.repeat && (!listed || public != 0)
-		if wasPublic || retry {
-			entries, err := s.followerEntries(ctx, c.Tenant, id)
-			if err == nil {
-				err = s.listRevocations(ctx, c.Partition, revocationTurn{time: turn.time, at: turn.at}, entries)
-			}
-			if err != nil {
-				return err
-			}
+		if err := s.listRevocations(ctx, c.Partition, turn, controlEntries(c)); err != nil || !wasPublic {
+			return err
 		}
-		return s.listRevocations(ctx, c.Partition, turn, controlEntries(c))
+		entries, err := s.followerEntries(ctx, c.Tenant, id)
+		if err != nil {
+			return err
+		}
+		return s.listRevocations(ctx, c.Partition, revocationTurn{time: turn.time, at: turn.at}, entries)
 	}, nil
 }
 
@@ -72,8 +73,10 @@ func (s *Service) followerEntries(ctx context.Context, tenant parley.TenantID, c
 	slices.SortFunc(users, rules.CompareUsers)
 	users = slices.Compact(users)
 	e := revocation.Entry{Tenant: tenant, Kind: revocation.Followers, Of: c, Value: int64(len(users))}
-	if len(users) == 0 || len(users) > listedFollowersMax {
-		return []revocation.Entry{e}, nil
+	count, long := e, len(users) >= longListFrom
+	tooSoon := long && s.now().UnixMicro()-s.revocations.order.latest(count).At < longListEvery.Microseconds()
+	if len(users) == 0 || len(users) > listedFollowersMax || tooSoon {
+		return []revocation.Entry{count}, nil
 	}
 	var entries []revocation.Entry
 	for four := range slices.Chunk(users, 4) {
@@ -85,24 +88,31 @@ func (s *Service) followerEntries(ctx context.Context, tenant parley.TenantID, c
 		e.Target, e.Token = [16]byte(packed[:]), [16]byte(packed[16:])
 		entries = append(entries, e)
 	}
+	if long { // by which the next closing finds the time of this one
+		entries = append(entries, count)
+	}
 	return entries, nil
 }
 
 // closing is the last time that a channel became private.
 type closing struct {
-	entry          *revocation.Entry // the first of its list
+	entry          *revocation.Entry // the first of its list, or the Public entry if it has none
 	stayed, joined map[followerHash]bool
 }
 
-// closings takes entries in order. It leaves out the channels that became public again.
-func closings(entries []*revocation.Entry) (all []*closing) {
-	last := make(map[[16]byte]*closing)
+// closings takes entries in order. It leaves out the channels that became public again. Call it before they are repeated.
+func (s *Service) closings(ctx context.Context, entries []*revocation.Entry) (all []*closing) {
+	last, public := make(map[[16]byte]*closing), make(map[[16]byte]bool)
+	begin := func(e *revocation.Entry) *closing {
+		x := &closing{entry: e, stayed: make(map[followerHash]bool), joined: make(map[followerHash]bool)}
+		last[e.Of], all = x, append(all, x)
+		return x
+	}
 	for _, e := range entries {
 		switch x := last[e.Of]; {
 		case e.Kind == revocation.Followers:
-			if x == nil || x.entry.At != e.At {
-				x = &closing{entry: e, stayed: make(map[followerHash]bool), joined: make(map[followerHash]bool)}
-				last[e.Of], all = x, append(all, x)
+			if x == nil || x.entry.At != e.At || x.entry.Kind != e.Kind {
+				x = begin(e)
 			}
 			for h := range slices.Chunk(slices.Concat(e.Target[:], e.Token[:]), len(followerHash{})) {
 				x.stayed[followerHash(h)] = true
@@ -110,6 +120,13 @@ func closings(entries []*revocation.Entry) (all []*closing) {
 			delete(x.stayed, followerHash{})
 		case e.Kind == revocation.Public && e.Value != 0, e.Kind == revocation.Deletion:
 			delete(last, e.Of)
+			public[e.Of] = e.Kind == revocation.Public
+		case e.Kind == revocation.Public && x == nil:
+			was := public[e.Of]
+			err := s.lookRow(ctx, e.Tenant, e.Of, func(row rules.Conversation, _ parley.Seq) { was = was || row.Public() })
+			if err == nil && was { // repeating the entry reports an error
+				begin(e)
+			}
 		case x != nil && e.OfMembership(): // lowerMembers has decided about them
 			x.joined[hashFollower(e.Target)] = true
 		}
@@ -124,7 +141,7 @@ func (r *repetition) removeDeparted(ctx context.Context, x *closing) error {
 	if err != nil || len(followers) == 0 {
 		return err
 	}
-	if int64(len(x.stayed)) < e.Value {
+	if e.Kind != revocation.Followers || int64(len(x.stayed)) < e.Value {
 		r.lost = append(r.lost, e.Describe()+": the list of the remaining followers is incomplete; remove those who had left")
 		return nil
 	}

@@ -87,12 +87,11 @@ func (o *revocationOrder) begin(e revocation.Entry, repeat bool) bool {
 	return true
 }
 
-// lastValue returns the value of the last entry about a subject, and whether that entry is known to be durable.
-func (o *revocationOrder) lastValue(e revocation.Entry) (value int64, stored bool) {
+// latest returns the last entry about a subject, if it is remembered.
+func (o *revocationOrder) latest(e revocation.Entry) listedEntry {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	last := o.last[entrySubject(e)]
-	return last.Value, last.stored
+	return o.last[entrySubject(e)]
 }
 
 // stored notes that entries for which begin has returned true are durable.

@@ -44,7 +44,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 			returned[[2][16]byte{e.Of, e.Target}] = e.At
 		}
 	}
-	r := &repetition{s: s}
+	r, closed := &repetition{s: s}, s.closings(ctx, own)
 	for _, e := range own { // before the bans, whose removals would choose other owners
 		all := members[subject{tenant: e.Tenant, of: e.Of}]
 		if len(all) == 0 || all[0] != e || last[subject{e.Tenant, e.Of, revocation.Deletion}] != nil {
@@ -73,7 +73,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		}
 		n++
 	}
-	for _, x := range closings(own) {
+	for _, x := range closed {
 		if err := r.removeDeparted(ctx, x); err != nil {
 			return n, r.lost, err
 		}

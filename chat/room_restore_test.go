@@ -2,6 +2,7 @@ package chat
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,7 +57,7 @@ func TestRestoreRepeatsTheDeletionsOfABan(t *testing.T) {
 }
 
 func TestRestoreOfARoomThatBecamePrivate(t *testing.T) {
-	for _, then := range []string{"stays private", "reopens", "loses an entry"} {
+	for _, then := range []string{"stays private", "reopens", "loses an entry", "loses the list"} {
 		t.Run(then, func(t *testing.T) {
 			w, ctx := open(t, Options{}), t.Context()
 			u, backend := w.users(9), parley.Identity{}
@@ -69,10 +70,13 @@ func TestRestoreOfARoomThatBecamePrivate(t *testing.T) {
 			w.check(w.Add(ctx, backend, c, added.User))
 			w.check(w.Control(ctx, backend, c, ControlChange{Public: new(then == "reopens")}))
 			entries := w.revocationEntries()
-			if i := slices.IndexFunc(entries, func(e revocation.Entry) bool { return e.Kind == "followers" }); then == "loses an entry" && i >= 0 {
+			switch i := slices.IndexFunc(entries, listsFollowers); then {
+			case "loses an entry":
 				entries = slices.Delete(entries, i, i+1)
+			case "loses the list":
+				entries = slices.DeleteFunc(entries, listsFollowers)
 			}
-			if lost := restore(entries); (len(lost) > 0) != (then == "loses an entry") {
+			if lost := restore(entries); (len(lost) > 0) != strings.HasPrefix(then, "loses") {
 				t.Errorf("not repeated: %q", lost)
 			}
 			seq := w.say(u[0], c, "after the restore").Seq
@@ -83,5 +87,21 @@ func TestRestoreOfARoomThatBecamePrivate(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func listsFollowers(e revocation.Entry) bool { return e.Kind == revocation.Followers }
+
+func TestRoomThatClosesAgainListsOnlyACount(t *testing.T) {
+	w, ctx := open(t, Options{}), t.Context()
+	u := w.users(longListFrom)
+	c := w.publicRoom(u[0], u[1:]...)
+	for _, public := range []bool{false, false, true, false} {
+		w.clock.pass(time.Second)
+		w.check(w.Control(ctx, parley.Identity{}, c, ControlChange{Public: &public}))
+	}
+	listed := slices.DeleteFunc(w.revocationEntries(), func(e revocation.Entry) bool { return !listsFollowers(e) })
+	if want := longListFrom/4 + 2; len(listed) != want {
+		t.Errorf("%d entries list followers, want %d", len(listed), want)
 	}
 }
