@@ -178,6 +178,12 @@ func serverMessages() map[string]*ServerMessage {
 			Reactions: reactions(), By: "bob", Emoji: "👋",
 		}},
 		"expired": {Expired: &Expired{Conversation: conversation, Version: 101, Ranges: []*SeqRange{{From: 3, To: 5}, {From: 7, To: 7}}}},
+		"deletions": {Deletions: &Deletions{
+			Conversation: conversation, Seqs: []uint64{42, 40}, Versions: []uint64{102, 103}, Moderated: true,
+		}},
+		"amendment_totals": {Amendment: &Amendment{
+			Conversation: conversation, Totals: []*ReactionTotals{{Seq: 42, Reactions: []*Reaction{{Emoji: "👋", Count: 7}}}},
+		}},
 		"amendments": {ReplyTo: 11, Amendments: &Amendments{
 			Conversation: conversation, Version: 100, From: 1, To: 42, Amendments: []*Amendment{{Seq: 42, Version: 100}}, Hidden: []*SeqRange{{From: 3, To: 5}},
 		}},
