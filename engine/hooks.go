@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"context"
+
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/enginehook"
 	"github.com/parleychat/parley/internal/segmenthook"
@@ -8,9 +10,10 @@ import (
 )
 
 var (
-	cachedRow      = segmenthook.CachedRow.(func(*segment.Reader, segment.Key, []byte) ([]byte, bool))
-	useShortBlocks = segmenthook.UseShortBlocks.(func(*segment.Writer, *segment.BlockCache, []*segment.Reader))
-	chargeIndex    = segmenthook.ChargeIndex.(func(*segment.Reader))
+	cachedRow       = segmenthook.CachedRow.(func(*segment.Reader, segment.Key, []byte) ([]byte, bool))
+	useShortBlocks  = segmenthook.UseShortBlocks.(func(*segment.Writer, *segment.BlockCache, []*segment.Reader))
+	chargeIndex     = segmenthook.ChargeIndex.(func(*segment.Reader))
+	preloadSegments = segmenthook.Preload.(func(context.Context, []*segment.Reader, int64))
 )
 
 func init() {

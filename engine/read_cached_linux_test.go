@@ -262,3 +262,22 @@ func TestCachesForgetErasedMessages(t *testing.T) {
 		t.Error("no read used the block cache")
 	}
 }
+
+func TestPreloadStaysWithinTheCacheSize(t *testing.T) {
+	s := openDiskStore(t, 4, Options{})
+	if s.diskBytes(s.verifyAll) == 0 {
+		t.Skip("the temporary directory does not count reads from a device")
+	}
+	s.dropPages()
+	all := s.segments.current.Load().all
+	limit := all[0].size
+	if n := s.diskBytes(func() { preloadSegments(t.Context(), readersOf(all), limit) }); n < limit/2 || n > 2*limit {
+		t.Errorf("read %d bytes with a limit of %d", n, limit)
+	}
+	s.preload()
+	s.dropRows()
+	s.segments.cache.Resize(0)
+	if n := s.diskBytes(s.verifyAll); n != 0 {
+		t.Errorf("read %d bytes from the disk after preloading everything", n)
+	}
+}

@@ -79,6 +79,9 @@ func Open(fs vfs.FS, dir string, m Machine, opts Options) (*Engine, error) {
 	}
 	e.merges.start()
 	e.startUpkeep()
+	if e.opts.embedded {
+		e.upkeep.running.Go(e.preload)
+	}
 	return e, nil
 }
 

@@ -11,4 +11,6 @@ var (
 	UseShortBlocks any
 	// ChargeIndex is a func(*segment.Reader).
 	ChargeIndex any
+	// Preload is a func(context.Context, []*segment.Reader, int64).
+	Preload any
 )

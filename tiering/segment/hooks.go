@@ -7,4 +7,5 @@ func init() {
 	segmenthook.CachedRow = (*Reader).cachedRow
 	segmenthook.UseShortBlocks = (*Writer).useShortBlocks
 	segmenthook.ChargeIndex = (*Reader).chargeIndex
+	segmenthook.Preload = preload
 }
