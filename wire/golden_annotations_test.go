@@ -19,6 +19,7 @@ func withAnnotationRequests(all map[string]*Request) map[string]*Request {
 		"thread":        {Id: 104, Thread: &GetThread{Conversation: conversation, Root: 41, From: 42, To: 90, Backward: true, Limit: 20}},
 		"threads":       {Id: 105, Threads: &GetThreads{Conversation: conversation, Cursor: 90, Limit: 20}},
 		"follow_thread": {Id: 106, FollowThread: &FollowThread{Conversation: conversation, Root: 41, Off: true}},
+		"call_check":    {Id: 141, Call: &Call{Conversation: conversation, Busy: true, Keyless: true}},
 		"call": {Id: 120, Call: &Call{
 			Conversation: conversation, Seq: 41, Action: CallAction_CALL_ACTION_START, Video: true, Follows: 40,
 		}},
@@ -49,12 +50,13 @@ func withAnnotationMessages(all map[string]*ServerMessage) map[string]*ServerMes
 		"amendment_encrypted_vote": {Amendment: &Amendment{Seq: 41, Annotations: []*Annotation{
 			{Type: vote, Count: 1, Encrypted: []*EncryptedValue{{User: "bob", Digest: []byte("digest-of-a-vote")}}, Incomplete: true},
 		}}},
-		"amendment_reply": {Amendment: &Amendment{Seq: 42, Deleted: true, Thread: 41}},
-		"badge_threads":   {ReplyTo: 1, Badge: &Badge{Threads: 2}},
-		"badge_total":     {ReplyTo: 1, Badge: &Badge{Unread: 1, Threads: 2, Total: 5}},
-		"badge_blocked":   {ReplyTo: 1, Badge: &Badge{Unread: 3, UnreadBlocked: 2}},
-		"state_blocked":   {State: &State{UnreadBlocked: 2}},
-		"state_call":      {State: &State{Call: 41}},
+		"amendment_reply":  {Amendment: &Amendment{Seq: 42, Deleted: true, Thread: 41}},
+		"badge_threads":    {ReplyTo: 1, Badge: &Badge{Threads: 2}},
+		"badge_total":      {ReplyTo: 1, Badge: &Badge{Unread: 1, Threads: 2, Total: 5}},
+		"badge_blocked":    {ReplyTo: 1, Badge: &Badge{Unread: 3, UnreadBlocked: 2}},
+		"state_blocked":    {State: &State{UnreadBlocked: 2}},
+		"state_call":       {State: &State{Call: 41}},
+		"call_status_busy": {ReplyTo: 141, CallStatus: &CallStatus{Busy: true, Moving: true}},
 		"call_status": {ReplyTo: 1, CallStatus: &CallStatus{
 			Seq: 41, Value: []byte{1}, RingMs: 45000, Url: "wss://a.example", Token: "t",
 		}},

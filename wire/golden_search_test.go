@@ -9,6 +9,7 @@ import (
 func withSearchRequests(all map[string]*Request) map[string]*Request {
 	other := bytes.Repeat([]byte{0x3c}, 16)
 	maps.Copy(all, map[string]*Request{
+		"search_kinds": {Id: 142, SearchMessages: &SearchMessages{Kinds: []Kind{Kind_KIND_IMAGE, Kind_KIND_VIDEO}}},
 		"search_messages": {Id: 77, SearchMessages: &SearchMessages{
 			Query: `grüße "from Köln"`, Conversation: conversation, Sender: "bob", Kind: Kind_KIND_TEXT,
 			Since: at - 1, Until: at + 1, Cursor: []byte{1, 2}, Limit: 30, Archive: true,
@@ -29,6 +30,7 @@ func withSearchRequests(all map[string]*Request) map[string]*Request {
 func withSearchMessages(all map[string]*ServerMessage) map[string]*ServerMessage {
 	found := &Message{Conversation: conversation, Seq: 41, From: "bob", Kind: Kind_KIND_TEXT, At: at, Text: "Grüße"}
 	maps.Copy(all, map[string]*ServerMessage{
+		"search_page_reached": {ReplyTo: 142, SearchPage: &SearchPage{Reached: 1 << 50}},
 		"search_page": {ReplyTo: 77, SearchPage: &SearchPage{
 			Hits:   []*Hit{{Message: found, Text: "Grüße", Ranges: []uint32{0, 5}}},
 			Cursor: []byte{1, 3}, Encrypted: [][]byte{conversation}, Archived: true, Unavailable: true,
