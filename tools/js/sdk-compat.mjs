@@ -132,7 +132,9 @@ function memberBreaks(where, old, now, flow) {
     else if (flow === out && isReadonly(b) && !isReadonly(a)) found.push(`${where}.${name}: is now readonly`);
     else found.push(...breaks(`${where}.${name}`, typeOf(a), typeOf(b), flow));
   }
-  for (const [name, b] of flow === into ? is : []) {
+  // Only the SDK can make an instance of a class with private members, so its new members demand nothing of a caller.
+  const callerMakesIt = flow === into && checker.getPropertiesOfType(old).every(isPublic);
+  for (const [name, b] of callerMakesIt ? is : []) {
     if (!isOptional(b) && (!was.has(name) || isOptional(was.get(name)))) found.push(`${where}.${name}: is now required`);
   }
   return found;
