@@ -18,14 +18,18 @@ const pageSize = 100
 
 // history is what a conversation has from before this run.
 type history struct {
-	hasMessages  bool             // other than system messages
-	matched      uint64           // the last position that is stored
-	certain      uint64           // the last one whose message is not deleted
-	hasAbsent    bool             // it has imported messages that the export lacks
-	hasTruncated bool             // some of which the source no longer shows to anyone
-	newest       time.Time        // of the imported messages
-	next         time.Time        // of the first message to store, or zero
-	joined       map[string]int64 // the sequence at which a user was last added
+	hasMessages bool             // other than system messages
+	matched     uint64           // the last position that is stored
+	certain     uint64           // the last one whose message is not deleted
+	hasAbsent   bool             // it has imported messages that the export lacks
+	deletedLast int              // how many of the last imported messages are deleted
+	newest      time.Time        // of the imported messages
+	next        time.Time        // of the first message to store, or zero
+	joined      map[string]int64 // the sequence at which a user was last added
+
+	unmatched    export.Table[admin.ImportRecord] // stored messages that the plan lacks, by time and sequence
+	hasMarked    bool                             // the export marks one of them as deleted, hidden or truncated
+	hasTombstone bool                             // it does so by naming that message
 }
 
 // covers reports whether a message is stored, or would belong before one that is.
@@ -34,9 +38,9 @@ func (h *history) covers(m *export.Message) bool {
 }
 
 // compare matches the plan's messages with those of the server.
-func (c *conversation) compare(ctx context.Context, last int64) (*history, error) {
-	h := &history{joined: map[string]int64{}}
-	isNew := last == 0 || (last == 1 && c.Kind != export.Direct) // the first message records the creation
+func (c *conversation) compare(ctx context.Context, found *admin.Inspected) (*history, error) {
+	h := &history{joined: map[string]int64{}, unmatched: export.NewTable[admin.ImportRecord](c.export)}
+	isNew := found.Last == 0 || (found.Last == 1 && c.Kind != export.Direct) // the first message records the creation
 	if !isNew {
 		if err := c.match(ctx, h); err != nil {
 			return nil, err
@@ -48,11 +52,8 @@ func (c *conversation) compare(ctx context.Context, last int64) (*history, error
 			}
 		}
 	}
-	isNewcomer := func(m export.Member) bool { return c.Roles[m.User] == "" }
-	otherMembers := len(c.Roles) != len(c.Plan.Members) || slices.ContainsFunc(c.Plan.Members, isNewcomer)
-	if h.hasMessages && h.matched == 0 && otherMembers && !h.hasTruncated {
-		return nil, conversationError("a conversation with this external ID has other members and other messages; " +
-			"pass an export with the whole history, or change the ID")
+	if err := cmp.Or(c.checkIdentity(h, found.Title), c.checkAuthors(h)); err != nil {
+		return nil, err
 	}
 	c.Late = slices.DeleteFunc(slices.Clone(c.Plan.Members), func(m export.Member) bool { return m.HistoryFrom.IsZero() })
 	slices.SortStableFunc(c.Late, func(a, b export.Member) int { return a.HistoryFrom.Compare(b.HistoryFrom) })
@@ -62,7 +63,51 @@ func (c *conversation) compare(ctx context.Context, last int64) (*history, error
 	return h, cmp.Or(c.matcher.Err(), context.Cause(ctx))
 }
 
+// checkIdentity refuses a conversation that seems to share only its external ID with the plan.
+func (c *conversation) checkIdentity(h *history, title string) error {
+	p := c.Plan
+	if !h.hasMessages || h.matched > 0 || h.hasTombstone {
+		return nil
+	}
+	isNewcomer := func(m export.Member) bool { return c.Roles[m.User] == "" }
+	isKnown := func(m export.Member) bool { return !isNewcomer(m) || c.Authors[m.User] }
+	otherMembers := len(c.Roles) != len(p.Members) || slices.ContainsFunc(p.Members, isNewcomer)
+	emptied := h.hasMarked || (h.deletedLast > 0 && h.newest.IsZero() && (p.HasTombstones || !p.Truncated.IsZero()))
+	const advice = " and other messages; pass an export with the whole history, or change the ID"
+	switch {
+	case otherMembers && (!emptied || !slices.ContainsFunc(p.Members, isKnown)):
+		return conversationError("a conversation with this external ID has other members" + advice)
+	case p.Titled && p.Title != title:
+		return conversationError("a conversation with this external ID has another title" + advice)
+	}
+	return nil
+}
+
+// checkAuthors refuses to store a message again under another author.
+func (c *conversation) checkAuthors(h *history) error {
+	if !h.hasAbsent {
+		return nil
+	}
+	for m := range c.export.Messages(c.Plan) {
+		if m.At.After(h.newest) || c.matcher.Seq(m.Position) != 0 {
+			continue
+		}
+		for r := range h.unmatched.All(export.Key{}.Time(m.At)) {
+			if r.From != "" && (len(m.Files) > 0 || slices.Equal(r.Digest, digestOf(m))) {
+				return conversationError(fmt.Sprintf("an earlier run has stored a message of %q as one of %q; "+
+					"restore the user map, or delete the conversation in Parley", m.From, r.From))
+			}
+		}
+	}
+	return nil
+}
+
+func digestOf(m *export.Message) []byte {
+	return digest.Of(cmp.Or(m.Kind, "text"), append([]byte(m.Text), m.Data...), nil, string(m.Metadata))
+}
+
 func (c *conversation) match(ctx context.Context, h *history) error {
+	records := export.NewTable[admin.ImportRecord](c.export)
 	for page, err := range c.api.ListImportsPages(ctx, c.ID, admin.ListImportsQuery{}) {
 		if err != nil {
 			return err
@@ -71,7 +116,12 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 		for _, r := range page.Messages {
 			c.matcher.AddStored(importer.Record{Seq: uint64(r.Seq), From: r.From, At: r.At, Digest: r.Digest, Deleted: r.Deleted})
 			h.hasMessages, c.Authors[r.From] = true, true
-			h.hasTruncated = h.hasTruncated || (!r.Deleted && !r.At.After(c.Plan.Truncated))
+			if r.Deleted {
+				h.deletedLast++
+				continue
+			}
+			h.deletedLast = 0
+			records.Set(export.Key{}.Number(uint64(r.Seq)), &r)
 			if r.At.After(h.newest) {
 				h.newest = r.At
 			}
@@ -81,12 +131,15 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 		return nil
 	}
 	for m := range c.export.Messages(c.Plan) {
-		sum := digest.Of(cmp.Or(m.Kind, "text"), append([]byte(m.Text), m.Data...), nil, string(m.Metadata))
-		c.matcher.AddExported(m.Position, m.From, m.At, sum)
+		c.matcher.AddExported(m.Position, m.From, m.At, digestOf(m))
 	}
 	c.matcher.Match(func(seq uint64) {
-		h.hasAbsent = true
-		c.report.Change(export.Messages, c.place(int64(seq)), "deleted in the source, or missing from this export: stays in Parley")
+		if r := records.Get(export.Key{}.Number(seq)); r != nil {
+			h.unmatched.Set(export.Key{}.Time(r.At).Number(seq), r)
+			marked := c.isMarked(r)
+			h.hasMarked, h.hasAbsent = h.hasMarked || marked, h.hasAbsent || !marked
+			h.hasTombstone = h.hasTombstone || c.export.HasTombstone(c.Plan, r.From, r.At)
+		}
 	})
 	for position := c.Plan.Length; position > 0 && h.certain == 0; position-- {
 		if c.matcher.Seq(position) != 0 {
@@ -102,9 +155,11 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 	return c.checkDeleted(ctx, h)
 }
 
-// checkDeleted undoes the last matches where a message was written after its match was stored. A deleted message matches by author alone.
+// checkDeleted undoes the last matches where a message was written after its match was stored, or where tombstones
+// account for the deleted messages. A deleted message matches by author alone.
 func (c *conversation) checkDeleted(ctx context.Context, h *history) error {
 	h.matched = h.certain
+	explained := c.tombstonesEnd(h)
 	for m := range c.export.Messages(c.Plan) {
 		seq := int64(c.matcher.Seq(m.Position))
 		if m.Position <= h.certain || seq == 0 {
@@ -113,7 +168,7 @@ func (c *conversation) checkDeleted(ctx context.Context, h *history) error {
 		switch stored, err := c.storedMessage(ctx, seq); {
 		case err != nil:
 			return err
-		case !stored.At.IsZero() && m.At.After(stored.At):
+		case !stored.At.IsZero() && m.At.After(stored.At), m.At.After(explained):
 			c.matcher.Unmatch(m.Position)
 		default:
 			h.matched = m.Position

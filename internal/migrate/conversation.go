@@ -16,11 +16,12 @@ type conversation struct {
 	*loader
 	state
 
-	matcher *importer.Matcher // only in the first pass
-	page    admin.Messages    // the stored messages that were read last
-	batch   []pending
-	size    importer.BatchSize
-	pins    []pin
+	matcher  *importer.Matcher // only in the first pass
+	page     admin.Messages    // the stored messages that were read last
+	batch    []pending
+	size     importer.BatchSize
+	accepted map[class]bool // see mayBeRefused
+	pins     []pin
 }
 
 // state is the part of a conversation that waits on disk between the two passes.
@@ -38,6 +39,7 @@ type state struct {
 	StaffOnly bool              // a room's followers cannot send
 	Roles     map[string]string // of the current members
 	Authors   map[string]bool   // users who are known to be accepted as authors without being members
+	Earlier   int64             // the last sequence before this run
 	After     int64             // this run knows every imported message up to this sequence
 	Newest    int64             // sequence of the last message that this run has stored or passed
 
@@ -48,27 +50,37 @@ type state struct {
 }
 
 // load is the first pass.
-func (c *conversation) load(ctx context.Context) (err error) {
+func (c *conversation) load(ctx context.Context) error {
 	found, err := c.open(ctx)
 	if err != nil {
 		return err
 	}
+	return c.withHistory(ctx, &found, func(past *history) error {
+		if err := c.setMembers(ctx, past, found.Followers); err != nil {
+			return err
+		}
+		if err := c.describe(ctx, &found); err != nil {
+			return err
+		}
+		return c.restrictAfter(ctx, c.storeMessages(ctx, past))
+	})
+}
+
+// withHistory compares the plan with the server, and deletes messages before next can share them with a new member.
+func (c *conversation) withHistory(ctx context.Context, found *admin.Inspected, next func(*history) error) (err error) {
 	c.matcher, err = c.export.NewMatcher()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.matcher.Err(), c.matcher.Close()) }()
-	past, err := c.compare(ctx, found.Last)
+	past, err := c.compare(ctx, found)
 	if err != nil {
 		return err
 	}
-	if err := c.setMembers(ctx, past, found.Followers); err != nil {
+	if err := c.deleteMarked(ctx, past); err != nil {
 		return err
 	}
-	if err := c.describe(ctx, &found); err != nil {
-		return err
-	}
-	return c.restrictAfter(ctx, c.storeMessages(ctx, past))
+	return next(past)
 }
 
 // restrictAfter keeps a conversation that fails from staying without its bans and its freeze.
@@ -108,21 +120,44 @@ func (c *conversation) giveUp(err error) bool {
 		return false
 	}
 	c.report.Fail()
+	if c.Left == (export.Counts{}) {
+		c.report.Change(export.Conversations, c.Plan.Where, "failed: "+err.Error())
+	}
 	c.skip(c.Left, c.Plan.Where, "failed: "+err.Error())
 	return true
 }
 
 // open finds or creates the conversation. One that exists keeps its kind.
 func (c *conversation) open(ctx context.Context) (found admin.Inspected, err error) {
-	if c.Plan.Kind != export.Group {
+	create := c.Plan.Kind == export.Group
+	if !create || c.Plan.SharesPair {
 		found, err = c.api.InspectConversation(ctx, "external:"+c.Plan.ID)
+		create = refused(err)
 	}
-	if c.Plan.Kind == export.Group || refused(err) {
+	if create && c.Plan.SharesPair && len(c.Plan.Members) == 2 && len(c.Plan.Former) == 0 {
+		if err := c.chooseKind(ctx); err != nil {
+			return found, err
+		}
+	}
+	if create {
 		found, err = c.api.CreateConversationAs(ctx, c.creation())
 	}
 	if failure(err).Code == "already_exists" {
 		found, err = c.api.InspectConversation(ctx, "external:"+c.Plan.ID)
 	}
+	c.adopt(&found)
+	switch {
+	case found.Encrypted:
+		err = conversationError("the conversation is end-to-end encrypted, so it accepts no imports")
+	case c.Kind == export.Room && c.Plan.HidesHistory():
+		err = conversationError("the conversation is stored as a room, which cannot hide history from a member")
+	}
+	return found, err
+}
+
+// adopt records what the server has.
+func (c *conversation) adopt(found *admin.Inspected) {
+	c.Earlier, c.accepted = found.Last, map[class]bool{}
 	controls := cmp.Or(found.Controls, &admin.Controls{})
 	c.ID, c.Kind, c.After, c.Policy, c.Frozen = found.ID, found.Kind, found.Last, *cmp.Or(found.Policy, &admin.Policy{}), controls.Frozen
 	if found.Kind == "channel" {
@@ -135,13 +170,6 @@ func (c *conversation) open(ctx context.Context) (found admin.Inspected, err err
 			c.Roles[m.User], c.Read[m.User] = m.Role, m.Read
 		}
 	}
-	switch {
-	case found.Encrypted:
-		err = conversationError("the conversation is end-to-end encrypted, so it accepts no imports")
-	case c.Kind == export.Room && c.Plan.HidesHistory():
-		err = conversationError("the conversation is stored as a room, which cannot hide history from a member")
-	}
-	return found, err
 }
 
 func (c *conversation) creation() admin.CreateConversationAsRequest {

@@ -66,19 +66,21 @@ func (c converter) users(out *json.Encoder) error {
 
 func (c converter) conversations(ctx context.Context, out *json.Encoder) error {
 	n := uint64(0)
-	for p := range c.Plans.All(nil) {
-		n++
-		c.Progress("writing", n, uint64(c.Report.Total[export.Conversations]))
-		line := export.Conversation{
-			ID: p.ID, Kind: p.Kind, Title: p.Title, Description: p.Description, Picture: p.Picture, Metadata: p.Metadata,
-			Public: p.Public, Frozen: p.Frozen, AdminsSend: p.AdminsSend, Members: append(slices.Clip(p.Members), p.Banned...),
-			Messages: fmt.Sprintf("messages/%d.jsonl", n),
+	for _, plans := range []export.Table[export.Plan]{c.Plans, c.Deleted} {
+		for p := range plans.All(nil) {
+			n++
+			c.Progress("writing", n, uint64(c.Report.Total[export.Conversations]))
+			line := export.Conversation{
+				ID: p.ID, Kind: p.Kind, Title: p.Title, Description: p.Description, Picture: p.Picture, Metadata: p.Metadata,
+				Public: p.Public, Frozen: p.Frozen, AdminsSend: p.AdminsSend, Members: append(slices.Clip(p.Members), p.Banned...),
+				Messages: fmt.Sprintf("messages/%d.jsonl", n), Truncated: p.Truncated, Deleted: p.Deleted,
+			}
+			err := c.writeLines(line.Messages, func(out *json.Encoder) error { return c.messages(ctx, p, out) })
+			if err := errors.Join(err, out.Encode(line)); err != nil {
+				return err
+			}
+			c.Report.Done(p.Counts)
 		}
-		err := c.writeLines(line.Messages, func(out *json.Encoder) error { return c.messages(ctx, p, out) })
-		if err := errors.Join(err, out.Encode(line)); err != nil {
-			return err
-		}
-		c.Report.Done(p.Counts)
 	}
 	return nil
 }
@@ -95,6 +97,11 @@ func (c converter) messages(ctx context.Context, p *export.Plan, out *json.Encod
 		}
 		m.Notes = export.Notes{}
 		if err := out.Encode(m); err != nil {
+			return err
+		}
+	}
+	for t := range c.Tombstones(p) {
+		if err := out.Encode(map[string]any{"from": t.From, "at": t.At, "deleted": true}); err != nil {
 			return err
 		}
 	}

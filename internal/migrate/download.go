@@ -168,6 +168,7 @@ func (s *fileSource) copy(in io.Reader, f export.File) (*localFile, error) {
 	if err != nil {
 		return nil, err
 	}
+	_ = os.Remove(file.Name()) // where the system allows it, a killed process then leaves no copy
 	local, sum := &localFile{File: file}, sha256.New()
 	local.size, err = io.Copy(io.MultiWriter(file, sum), io.LimitReader(in, fileMax+1))
 	switch _, onDisk := errors.AsType[*fs.PathError](err); {

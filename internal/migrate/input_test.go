@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // convert returns an export in the directory format. Only Slack gets the user map.
@@ -146,7 +147,9 @@ func TestBadExportsAreNamed(t *testing.T) {
 		}
 	}
 	refuses("slack", zipFile(t, samples["slack"].zipped(t)[:500]), "e.zip", "truncated")
-	refuses("slack", zipFile(t, tree{"users.json": strings.Repeat(" ", 80<<20)}.zipped(t)), "expands to more than 64 MiB")
+	if testenv.Long() {
+		refuses("slack", zipFile(t, tree{"users.json": strings.Repeat(" ", 80<<20)}.zipped(t)), "expands to more than 64 MiB")
+	}
 	contains(t, fmt.Sprint(convert(t, "parley", samples["parley"].with("all/é.jsonl", "").write(t), "")), "is empty; check")
 	refuses("parley", samples["parley"].with("all/é.jsonl", `{"from":1,"at":"2999-01-01T00:00:00Z","text":"a"}`).write(t), "in the future")
 	refuses("stream", t.TempDir(), "contains no users or conversations")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/importer"
@@ -21,6 +22,8 @@ type loader struct {
 	api     *admin.Client
 	files   *fileSource
 	uploads chan struct{} // a semaphore
+
+	largest atomic.Int64 // the size of a long text that the server has accepted
 
 	mu            sync.Mutex
 	loaded, total uint64 // messages
@@ -50,6 +53,12 @@ func (l *loader) run(ctx context.Context) error {
 			<-slots
 		})
 	}
+
+	for p := range l.export.Deleted.All(nil) {
+		c := &conversation{loader: l, state: state{Plan: p}}
+		start(c, func() error { return c.retire(ctx) })
+	}
+	running.Wait()
 
 	unfinished := export.NewTable[state](l.export)
 	for p := range l.export.Plans.All(nil) {

@@ -46,11 +46,13 @@ func (s *target) wantTexts(t *testing.T, user, want string) {
 }
 
 func TestLoader(t *testing.T) {
-	eachLayout(t, testenv.Long(), func(t *testing.T, to *target) {
+	eachLayout(t, func(t *testing.T, to *target) {
 		for name, test := range map[string]func(*testing.T, *target){
 			"changes": testChanges, "bans": testBans, "hidden later": testHiddenLater, "collision": testCollision, "large": testLarge,
 			"content": testContent, "downloads": testDownloads, "refusals": testRefusals, "readers": testReaders, "import": testImport,
 			"deleted last": testDeletedLast, "stop": testStop, "truncated": testTruncated, "public": testPublic,
+			"overtaking": testOvertaking, "marked": testMarked, "tombstones": testTombstones, "deleted channel": testDeletedChannel,
+			"pair": testPair, "mismatches": testMismatches, "late reply": testLateReply, "converted marks": testConvertedMarks,
 		} {
 			t.Run(name, func(t *testing.T) { test(t, to) })
 		}
@@ -63,7 +65,7 @@ func testChanges(t *testing.T, to *target) {
 	check(t, to.api.DeleteAnyMessage(t.Context(), to.group(t).ID, 5))
 	report := to.failing(t, group(t, `"ann","bob"`,
 		line(1, "ann", "old", ""), a, line(3, "bob", "B", ""), d, line(6, "ann", "e", ""), line(7, "ann", "f", `,"thread":5`)))
-	contains(t, report, "1  failed: older than", "1  edited since", "1  deleted in the source", "1  deleted in Parley", "1 new, 3 already")
+	contains(t, report, "1  failed: older than", "1  edited since", "1  missing from this export", "1  deleted in Parley", "1 new, 3 already")
 	to.wantTexts(t, "bob", "a,b,c,,e,f")
 }
 
@@ -111,9 +113,9 @@ func testTruncated(t *testing.T, to *target) {
 	}
 	contains(t, migrate("", "bob", 1), "in export")
 	contains(t, migrate(`,"member_count":3`, "cat", 1), "lists only some of the members")
-	contains(t, migrate(`,"truncated_at":1700000002`, "cat", 3), "has truncated")
-	to.wantTexts(t, "bob", "1")
-	to.wantTexts(t, "cat", "3")
+	contains(t, migrate(`,"truncated_at":1700000002`, "cat", 3), "now deleted")
+	to.wantTexts(t, "bob", "")
+	to.wantTexts(t, "cat", ",3")
 }
 
 func testPublic(t *testing.T, to *target) {
@@ -164,6 +166,7 @@ func testCollision(t *testing.T, to *target) {
 }
 
 func testLarge(t *testing.T, to *target) {
+	testenv.LongOnly(t)
 	for size, kind := range map[int]string{500: "group", 501: "channel"} {
 		t.Run(kind, func(t *testing.T) {
 			members, users := `"ann"`, ""
@@ -183,6 +186,7 @@ func testLarge(t *testing.T, to *target) {
 }
 
 func testContent(t *testing.T, to *target) {
+	testenv.LongOnly(t)
 	long := strings.Repeat("ü", 30<<10)
 	messages := []string{
 		line(1, "ann", long+"!", ""), line(2, "ann", "files", `,"files":[{"path":"m.jsonl"}`+strings.Repeat(`,{"path":"users.jsonl"}`, 10)+"]"),
@@ -218,9 +222,9 @@ func testDownloads(t *testing.T, to *target) {
 	contains(t, fmt.Sprint(err), "nothing was stored", "--files-from", host.Listener.Addr().String())
 
 	o.FileHosts = []string{host.Listener.Addr().String()}
-	contains(t, fmt.Sprint(run(t, o)), "failed: download", "redirected to", "--skip-failed-files")
+	contains(t, fmt.Sprint(run(t, o)), "HTTP 404", "failed: download", "redirected to", "--skip-failed-files")
 	o.SkipFailedFiles = true
-	contains(t, fmt.Sprint(run(t, o)), "HTTP 404", "got a web page")
+	contains(t, fmt.Sprint(run(t, o)), "got a web page")
 	to.wantTexts(t, "ann", ",[Missing file: gone],[Missing file: other],[Missing file: away],[Missing file: login]")
 	id := to.group(t).ID
 	stored := to.visible(t, "ann", id)
@@ -240,10 +244,9 @@ func testRefusals(t *testing.T, to *target) {
 		t.Fatal("the conversation was created")
 	}
 	o.Key = to.key
-	if report, err := run(t, o); err != nil || report.Failed != 1 || report.Skipped[export.Messages] != 1 {
-		t.Error(report, err)
-	}
-	to.wantTexts(t, "ann", "b,c")
+	contains(t, fmt.Sprint(run(t, o)), "failed: ")
+	to.migrate(t, group(t, `"ann"`, line(1, "ann", "a", ""), line(2, "ann", "b", ""), line(3, "ann", "c", "")))
+	to.wantTexts(t, "ann", "a,b,c")
 }
 
 // testReaders checks that the server accepts what the readers make.

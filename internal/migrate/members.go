@@ -23,9 +23,6 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 	if c.Kind == export.Direct {
 		return nil
 	}
-	if c.Kind == export.Room && past.hasTruncated {
-		return conversationError("the source has truncated the room since an earlier run; delete the reported messages first")
-	}
 	next, stays := past.next, map[string]bool{}
 	if next.IsZero() {
 		next = forever
@@ -48,21 +45,17 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 	if err := c.admitFormerMembers(ctx, past); err != nil {
 		return err
 	}
-	if err := c.setPolicy(ctx, &c.Policy.OpenHistory, !c.Plan.HidesHistory() && !past.hasTruncated); err != nil {
+	if err := c.setPolicy(ctx, &c.Policy.OpenHistory, !c.Plan.HidesHistory()); err != nil {
 		return err
 	}
-	if err := c.join(ctx, unlimited, c.Kind == export.Group && !past.hasTruncated); err != nil || followers == 0 {
+	if err := c.join(ctx, unlimited, c.Kind == export.Group); err != nil || followers == 0 {
 		return err
 	}
 	return c.removeFollowers(ctx)
 }
 
 func (c *conversation) reportNewcomer(user string, past *history) {
-	switch {
-	case c.Kind != export.Group || c.Roles[user] != "":
-	case past.hasTruncated:
-		c.changeMember(user, "does not get the messages of an earlier run, because the source has truncated some of them")
-	case past.hasAbsent:
+	if c.Kind == export.Group && c.Roles[user] == "" && past.hasAbsent {
 		c.changeMember(user, "new member who can also read the stored messages that this export lacks")
 	}
 }
@@ -193,9 +186,11 @@ func (c *conversation) join(ctx context.Context, members []export.Member, shareH
 			}
 			if err := c.api.AdminSetRole(ctx, c.ID, m.User, admin.AdminSetRoleRequest{Role: role}); refused(err) {
 				c.changeMember(m.User, "role not changed: "+err.Error())
+				continue
 			} else if err != nil {
 				return err
 			}
+			c.Roles[m.User] = role
 		}
 	}
 	return nil

@@ -23,7 +23,6 @@ type pending struct {
 	quiet   bool // every member has read it
 	seq     int64
 	refusal string
-	invalid bool // no setting of the server would make it accept the message
 }
 
 type pin struct {
@@ -44,7 +43,7 @@ func (c *conversation) storeMessages(ctx context.Context, past *history) error {
 		if past.covers(m) {
 			err = c.revisit(ctx, m, past)
 		} else {
-			err = c.enqueue(ctx, m)
+			err = c.enqueue(ctx, m, past)
 		}
 		if err := cmp.Or(err, c.matcher.Err(), context.Cause(ctx)); err != nil {
 			return err
@@ -56,7 +55,7 @@ func (c *conversation) storeMessages(ctx context.Context, past *history) error {
 	return c.storePins(ctx)
 }
 
-func (c *conversation) enqueue(ctx context.Context, m *export.Message) error {
+func (c *conversation) enqueue(ctx context.Context, m *export.Message, past *history) error {
 	// A message's sequence is known only once it is stored, because others may write meanwhile.
 	if len(c.batch) > 0 && max(m.Quote, m.Root) >= c.batch[0].Position {
 		if err := c.flush(ctx); err != nil {
@@ -65,7 +64,9 @@ func (c *conversation) enqueue(ctx context.Context, m *export.Message) error {
 	}
 	p := pending{Message: m, QuoteSeq: int64(c.matcher.Seq(m.Quote)), RootSeq: int64(c.matcher.Seq(m.Root))}
 	if p.RootSeq != 0 {
-		if _, deleted := c.matcher.Differs(m.Root); deleted || c.Kind == export.Room {
+		if open, err := c.canReply(ctx, m.From, p.RootSeq, past); err != nil {
+			return err
+		} else if !open {
 			p.QuoteSeq, p.RootSeq = cmp.Or(p.QuoteSeq, p.RootSeq), 0
 		}
 	} else if m.Root != 0 || (m.Quote != 0 && p.QuoteSeq == 0) {
@@ -76,6 +77,19 @@ func (c *conversation) enqueue(ctx context.Context, m *export.Message) error {
 		return nil
 	}
 	return c.add(ctx, p)
+}
+
+// canReply reports whether a user can reply in a message's thread. The plan does not know what earlier runs have stored.
+func (c *conversation) canReply(ctx context.Context, user string, seq int64, past *history) (bool, error) {
+	if c.Kind == export.Room || seq > c.Earlier {
+		return c.Kind != export.Room, nil
+	}
+	limited := slices.ContainsFunc(c.Plan.Members, func(m export.Member) bool { return m.User == user && !m.HistoryFrom.IsZero() })
+	if joined := past.joined[user]; limited && c.Roles[user] != "" && (joined == 0 || joined > seq) {
+		return false, nil
+	}
+	root, err := c.storedMessage(ctx, seq)
+	return !root.Deleted && root.Thread == 0, err // the replacement of a deleted root is stored as a reply
 }
 
 func (c *conversation) storeFinal(ctx context.Context) error {
@@ -111,10 +125,32 @@ func (c *conversation) add(ctx context.Context, p pending) error {
 		c.size.Add(text, p.RootSeq != 0)
 	}
 	c.batch = append(c.batch, p)
-	if err == nil && len(p.draft.Media) > 0 { // if the media store fails, no later message may overtake this one
+	if err == nil && c.mayBeRefused(&p.draft) {
 		err = c.flush(ctx)
 	}
 	return err
+}
+
+// class is what decides whether a conversation permits a text message.
+type class struct {
+	role, user      string
+	inThread, empty bool
+}
+
+func (c *conversation) classOf(d *admin.Imported) class {
+	k := class{role: c.Roles[d.From], inThread: d.Thread != 0, empty: d.Text == ""}
+	if k.role == "" || c.Kind == export.Direct {
+		k.user = d.From
+	}
+	return k
+}
+
+// mayBeRefused reports whether a message must be the last of its batch, because the server has accepted none like it.
+// The server continues a batch after a refusal, and no later run could fill the gap.
+func (c *conversation) mayBeRefused(d *admin.Imported) bool {
+	isText := cmp.Or(d.Kind, "text") == "text" && d.Card == nil && d.Data == nil
+	inOldThread := d.Thread != 0 && d.Thread <= c.Earlier
+	return !isText || inOldThread || int64(len(d.Text)) > c.largest.Load() || !c.accepted[c.classOf(d)]
 }
 
 // flush stores the batch.
@@ -141,9 +177,7 @@ func (c *conversation) flush(ctx context.Context) error {
 			n[export.Files] = len(p.draft.Media)
 			c.report.Fail()
 			c.skip(n, p.Where, "failed: "+p.refusal)
-			if !p.invalid {
-				stop = conversationError("the server has refused a message: " + p.refusal)
-			}
+			stop = conversationError("the server has refused a message: " + p.refusal)
 			continue
 		}
 		if p.seq < c.Newest {
@@ -151,7 +185,9 @@ func (c *conversation) flush(ctx context.Context) error {
 		}
 		if c.matcher != nil {
 			c.matcher.SetSeq(p.Position, uint64(p.seq))
+			c.accepted[c.classOf(&p.draft)] = true
 		}
+		c.largest.Store(max(c.largest.Load(), int64(len(p.draft.Text)))) // a lost update only costs a request
 		err = c.complete(ctx, p.Message, p.seq, len(p.draft.Media), nil)
 	}
 	if advances {
@@ -194,7 +230,7 @@ func (c *conversation) send(ctx context.Context, batch []pending) error {
 		case p.Code < 2000: // the codes that ask for a retry
 			err = &admin.Error{Code: p.Name, Detail: p.Detail, Status: http.StatusServiceUnavailable}
 		default:
-			open[i].refusal, open[i].invalid = cmp.Or(p.Detail, p.Name), p.Name == "bad_request" || p.Name == "bad_card"
+			open[i].refusal = cmp.Or(p.Detail, p.Name)
 		}
 	}
 	return err

@@ -19,7 +19,7 @@ import (
 )
 
 func TestTwoExportsMatchTheSource(t *testing.T) {
-	eachLayout(t, true, func(t *testing.T, to *target) {
+	eachLayout(t, func(t *testing.T, to *target) {
 		for seed, last := testenv.Seeds(t, testenv.Depth[uint64](1, 1, 30)); seed <= last; seed++ {
 			t.Log("seed", seed)
 			s := newService(fmt.Sprint(seed), seed)
@@ -80,9 +80,10 @@ func compareWithOneRun(t *testing.T, to *target, migrate func(s *service, dir st
 }
 
 func TestKilledCommandResumes(t *testing.T) {
-	eachLayout(t, testenv.Long(), func(t *testing.T, to *target) {
+	testenv.LongOnly(t)
+	eachLayout(t, func(t *testing.T, to *target) {
 		compareWithOneRun(t, to, func(s *service, dir string) {
-			for limit, killed := int64(2), true; killed; limit += testenv.Size[int64](20, 12, 2) {
+			for limit, killed := int64(2), true; killed; limit += 2 {
 				ctx, kill := context.WithCancel(t.Context())
 				p := proxy(to, func(write int64, _ *http.Request) bool {
 					if write >= limit {
@@ -106,7 +107,8 @@ func TestKilledCommandResumes(t *testing.T) {
 }
 
 func TestKilledServerAndLostResponses(t *testing.T) {
-	eachLayout(t, testenv.Long(), func(t *testing.T, to *target) {
+	testenv.LongOnly(t)
+	eachLayout(t, func(t *testing.T, to *target) {
 		compareWithOneRun(t, to, func(_ *service, dir string) {
 			var imports atomic.Int64
 			p := proxy(to, func(write int64, r *http.Request) bool {
@@ -117,7 +119,7 @@ func TestKilledServerAndLostResponses(t *testing.T) {
 					}
 					return true
 				}
-				return write%testenv.Size[int64](30, 30, 7) == 0
+				return write%7 == 0
 			})
 			defer p.Close()
 			if out, err := to.command(p.URL, dir).Run(t.Context()); err != nil || imports.Load() < 12 {

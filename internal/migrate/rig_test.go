@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/internal/migrate"
 	"github.com/parleychat/parley/internal/migrate/export"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func check(t testing.TB, err error) {
@@ -116,10 +117,10 @@ func (s *target) newKey(t testing.TB, scopes string) string {
 	return key
 }
 
-func eachLayout(t *testing.T, withShards bool, test func(*testing.T, *target)) {
+func eachLayout(t *testing.T, test func(*testing.T, *target)) {
 	t.Parallel()
 	layouts := map[string]int{"standalone": 0}
-	if withShards {
+	if testenv.Long() {
 		layouts["shards"] = 2
 	}
 	for name, shards := range layouts {

@@ -6,6 +6,7 @@ package export
 
 import (
 	"context"
+	"crypto/cipher"
 	"errors"
 	"fmt"
 	"math"
@@ -32,17 +33,20 @@ type Export struct {
 	// The results of Prepare.
 	Users     Table[User]
 	Plans     Table[Plan]
-	FileHosts []string // the first few
+	Deleted   Table[Plan] // conversations that the source has deleted or disabled
+	FileHosts []string    // the first few
 
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
 	db       *pebble.DB
+	cipher   cipher.AEAD // for the values of all tables
 	prefixes atomic.Uint64
 
 	conversations Table[Conversation]
 	messages      Table[Message]      // by conversation, time and ID, the newest version first
 	prepared      Table[Message]      // by conversation and position
 	used          Table[Conversation] // the ID and a place of each conversation that has messages
+	tombstones    Table[Tombstone]    // by conversation, time, ID and author
 	lastUsed      string
 	serial        uint64
 	cachedUsers   map[string]*User
@@ -51,6 +55,10 @@ type Export struct {
 
 // New returns an empty export, and a context that ends if its database fails.
 func New(ctx context.Context, report *Report, progress func(phase string, done, total uint64)) (*Export, context.Context, error) {
+	aead, err := newCipher()
+	if err != nil {
+		return nil, nil, err
+	}
 	dir, err := os.MkdirTemp("", "parley-migrate-")
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w; set TMPDIR to a writable directory", err)
@@ -59,10 +67,11 @@ func New(ctx context.Context, report *Report, progress func(phase string, done, 
 	if err != nil {
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	e := &Export{Dir: dir, Report: report, Progress: progress, db: db, cachedUsers: map[string]*User{}}
+	e := &Export{Dir: dir, Report: report, Progress: progress, db: db, cipher: aead, cachedUsers: map[string]*User{}}
 	e.ctx, e.cancel = context.WithCancelCause(ctx)
 	e.Users, e.Plans, e.conversations, e.used = NewTable[User](e), NewTable[Plan](e), NewTable[Conversation](e), NewTable[Conversation](e)
 	e.messages, e.prepared = NewTable[Message](e), NewTable[Message](e)
+	e.Deleted, e.tombstones = NewTable[Plan](e), NewTable[Tombstone](e)
 	return e, e.ctx, nil
 }
 

@@ -21,7 +21,10 @@ type Plan struct {
 	Length uint64 // the last position
 	LastAt time.Time
 
-	Incomplete bool // the source counts more members than the export lists
+	Titled        bool // the title is the source's
+	HasTombstones bool
+	SharesPair    bool // the export has several direct conversations of its two users
+	Incomplete    bool // the source may have more members than the export lists
 }
 
 // HidesHistory reports whether any member cannot read from the start.
@@ -47,19 +50,24 @@ func (e *Export) Prepare(names *UserMap) error {
 	for c := range e.conversations.All(nil) {
 		done++
 		e.Progress("checking", done, uint64(e.Report.Total[Conversations]))
-		if c.Skip != "" {
-			e.Report.Skip(Counts{Conversations: 1, Members: max(len(c.Members), c.MemberCount)}, c.Where, c.Skip)
-			for m := range e.messages.All(KeyOf(c.ID)) {
-				e.Report.Skip(m.Counts(), m.Where, c.Skip)
-			}
+		p := planner{
+			Export: e, plan: Plan{Conversation: *c, Titled: c.Title != "" && c.Kind != Direct}, userMap: names, targets: targets,
+			members: map[string]Member{}, former: map[string]bool{},
+		}
+		if c.Deleted {
+			p.addDeleted()
 			continue
 		}
-		p := planner{Export: e, plan: Plan{Conversation: *c}, targets: targets, members: map[string]Member{}, former: map[string]bool{}}
 		if pair := pairOf(c); pair != nil {
-			for oldest := range pairs.All(pair) {
-				p.plan.Pair = *oldest == c.ID
-				break
+			n := 0
+			for id := range pairs.All(pair) {
+				n++
+				if n > 1 {
+					break
+				}
+				p.plan.Pair = *id == c.ID
 			}
+			p.plan.SharesPair = n > 1
 		}
 		p.addMembers(c.Members)
 		p.addMessages()
@@ -72,7 +80,7 @@ func (e *Export) Prepare(names *UserMap) error {
 // pairOf returns the users of a conversation that can be a direct one, or nil.
 func pairOf(c *Conversation) Key {
 	restricted := func(m Member) bool { return m.Skip != "" || m.Banned || !m.HistoryFrom.IsZero() }
-	if c.Kind != Direct || c.Skip != "" || len(c.Members) != 2 || c.MemberCount > 2 || slices.ContainsFunc(c.Members, restricted) {
+	if c.Kind != Direct || c.Deleted || len(c.Members) != 2 || c.MemberCount > 2 || slices.ContainsFunc(c.Members, restricted) {
 		return nil
 	}
 	a, b := c.Members[0].User, c.Members[1].User
@@ -102,6 +110,7 @@ func (e *Export) choosePairs() Table[string] {
 type planner struct {
 	*Export
 	plan    Plan
+	userMap *UserMap
 	targets Table[target]
 	members map[string]Member // by subject
 	former  map[string]bool
@@ -110,7 +119,7 @@ type planner struct {
 
 func (p *planner) addMembers(all []Member) {
 	c := &p.plan
-	c.Members, c.Incomplete = []Member{}, c.MemberCount > len(all)
+	c.Members, c.Incomplete = []Member{}, c.MemberCount > len(all) || (c.Frozen && len(all) == 0) // Slack can omit those of an archive
 	p.Report.Skip(Counts{Members: max(c.MemberCount-len(all), 0)}, c.Where, "counted, but not listed in the export")
 	seen := map[string]Member{}
 	for _, m := range all {

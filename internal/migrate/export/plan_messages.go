@@ -33,6 +33,9 @@ func (p *planner) addMessages() {
 	var previousID string
 	var previousAt time.Time
 	for m := range p.messages.All(KeyOf(c.ID)) {
+		if m.Hidden || !m.At.After(c.Truncated) {
+			p.addTombstone(m)
+		}
 		switch {
 		case m.ID != "" && m.ID == previousID && m.At.Equal(previousAt):
 			m.Skip = "another copy of a message"

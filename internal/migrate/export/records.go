@@ -37,13 +37,13 @@ type Conversation struct {
 	Public      bool            `json:"public,omitempty"`
 	Frozen      bool            `json:"frozen,omitempty"`
 	AdminsSend  bool            `json:"admins_send,omitempty"`
+	Truncated   time.Time       `json:"truncated_at,omitzero"` // the source shows no message up to this time
+	Deleted     bool            `json:"deleted,omitempty"`     // or disabled
 	Members     []Member        `json:"members"`
 	Messages    string          `json:"messages,omitempty"` // path of their file
 
-	Where       string    `json:",omitempty"`
-	Skip        string    `json:",omitempty"` // why it is not migrated
-	Truncated   time.Time `json:",omitzero"`  // the source shows no message up to this time
-	MemberCount int       `json:",omitempty"` // as the source states it
+	Where       string `json:",omitempty"`
+	MemberCount int    `json:",omitempty"` // as the source states it
 }
 
 // Member is a user in a conversation.
@@ -91,6 +91,7 @@ type Message struct {
 type Notes struct {
 	Where    string   `json:",omitempty"`
 	Skip     string   `json:",omitempty"`
+	Hidden   bool     `json:",omitempty"` // it is skipped because the source has deleted or hidden it
 	Changes  []string `json:",omitempty"` // for the report
 	Unlisted int      `json:",omitempty"` // reactions that the export only counts
 

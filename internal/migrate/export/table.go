@@ -2,6 +2,9 @@ package export
 
 import (
 	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -42,8 +45,27 @@ func NewTable[T any](e *Export) Table[T] { return Table[T]{e, e.newPrefix()} }
 func (t Table[T]) Set(k Key, value *T) {
 	text, err := Marshal(value)
 	if t.e.check(err) {
-		t.e.check(t.e.db.Set(slices.Concat(t.prefix, k), text, pebble.NoSync))
+		t.e.check(t.e.db.Set(slices.Concat(t.prefix, k), t.e.cipher.Seal(nil, nil, text, nil), pebble.NoSync))
 	}
+}
+
+func (t Table[T]) decode(sealed []byte, value *T) error {
+	text, err := t.e.cipher.Open(nil, nil, sealed, nil)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, value)
+}
+
+// newCipher returns a cipher whose key is only in memory, so that a killed process leaves no readable token or message.
+func newCipher() (cipher.AEAD, error) {
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
 }
 
 // Get returns a value, or nil.
@@ -53,7 +75,7 @@ func (t Table[T]) Get(k Key) *T {
 		return nil
 	}
 	value := new(T)
-	t.e.check(errors.Join(json.Unmarshal(text, value), closer.Close()))
+	t.e.check(errors.Join(t.decode(text, value), closer.Close()))
 	return value
 }
 
@@ -65,7 +87,7 @@ func (t Table[T]) All(prefix Key) iter.Seq[*T] {
 			var page [][]byte
 			page, next = t.e.readPage(next, end)
 			for _, text := range page {
-				if value := new(T); t.e.ctx.Err() != nil || !t.e.check(json.Unmarshal(text, value)) || !yield(value) {
+				if value := new(T); t.e.ctx.Err() != nil || !t.e.check(t.decode(text, value)) || !yield(value) {
 					return
 				}
 			}

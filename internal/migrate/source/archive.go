@@ -35,8 +35,9 @@ type Archive struct {
 type root struct {
 	name string
 	dir  *os.Root
-	zip  *zip.ReadCloser
-	left uint64 // bytes to which the ZIP files inside it may expand
+	zip  *zip.Reader
+	file *os.File // of zip
+	left uint64   // bytes to which the ZIP files inside it may expand
 }
 
 // entry is a file of an archive. Its name starts with that of its root.
@@ -57,13 +58,16 @@ func OpenArchive(paths []string, temp string) (*Archive, error) {
 			r.dir, err = os.OpenRoot(name)
 		case isZIP(name) || startsAsZIP(name):
 			r.left = allowance(info.Size())
-			r.zip, err = openZIP(name, name, &r.left)
+			r.file, err = os.Open(name)
+			if err == nil {
+				r.zip, err = openZIP(r.file, info.Size(), name, &r.left)
+			}
 		}
+		a.roots = append(a.roots, r)
 		if err != nil {
 			a.Close()
 			return nil, err
 		}
-		a.roots = append(a.roots, r)
 	}
 	return a, nil
 }
@@ -73,8 +77,8 @@ func (a *Archive) Close() {
 	for _, r := range a.roots {
 		if r.dir != nil {
 			_ = r.dir.Close()
-		} else if r.zip != nil {
-			_ = r.zip.Close()
+		} else if r.file != nil {
+			_ = r.file.Close()
 		}
 	}
 }
@@ -95,16 +99,16 @@ func startsAsZIP(name string) bool {
 }
 
 // openZIP returns the files with clean names, sorted. It subtracts their stated sizes, which archive/zip enforces, from left.
-func openZIP(file, name string, left *uint64) (*zip.ReadCloser, error) {
-	z, err := zip.OpenReader(file)
+func openZIP(file io.ReaderAt, size int64, name string, left *uint64) (*zip.Reader, error) {
+	z, err := zip.NewReader(file, size)
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
 		return nil, fmt.Errorf("%s: %w; the file may be truncated, so download it again", name, err)
 	}
 	z.File = slices.DeleteFunc(z.File, func(f *zip.File) bool { return !f.Mode().IsRegular() || strings.HasSuffix(f.Name, `\`) })
 	for _, f := range z.File {
 		if f.UncompressedSize64 > *left {
-			return nil, errors.Join(z.Close(), fmt.Errorf("%s: expands to more than %d MiB plus %d times its size; "+
-				"if you trust it, unpack it and pass the directory", name, expansionFree>>20, expansionRatio))
+			return nil, fmt.Errorf("%s: expands to more than %d MiB plus %d times its size; "+
+				"if you trust it, unpack it and pass the directory", name, expansionFree>>20, expansionRatio)
 		}
 		*left -= f.UncompressedSize64
 		f.Name = cleanName(f.Name)
@@ -180,7 +184,7 @@ type walker struct {
 	visit  func(entry) error
 }
 
-func (w walker) zip(name string, z *zip.ReadCloser, left *uint64, depth int) error {
+func (w walker) zip(name string, z *zip.Reader, left *uint64, depth int) error {
 	for _, f := range z.File {
 		if isClutter(f.Name) {
 			continue
@@ -209,18 +213,18 @@ func (w walker) file(e entry, left *uint64, depth int) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(copied.Name()) }()
+	defer func() { _, _ = copied.Close(), os.Remove(copied.Name()) }()
+	_ = os.Remove(copied.Name()) // where the system allows it, a killed process then leaves no copy
 	size, err := io.Copy(copied, in)
-	if err := errors.Join(err, copied.Close()); err != nil {
+	if err != nil {
 		return fmt.Errorf("%s: %w", e.name, err)
 	}
 	if left == nil {
 		left = new(allowance(size))
 	}
-	z, err := openZIP(copied.Name(), e.name, left)
+	z, err := openZIP(copied, size, e.name, left)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = z.Close() }()
 	return w.zip(e.name, z, left, depth+1)
 }

@@ -118,7 +118,8 @@ func (d *directory) conversation(ctx context.Context, r record) error {
 		ID, Title                            scalar
 		Kind, Description, Picture, Messages string
 		Metadata                             json.RawMessage
-		Public, Frozen                       boolean
+		Truncated                            scalar `json:"truncated_at"`
+		Public, Frozen, Deleted              boolean
 		AdminsSend                           boolean `json:"admins_send"`
 		Members                              []json.RawMessage
 	}
@@ -130,7 +131,14 @@ func (d *directory) conversation(ctx context.Context, r record) error {
 	}
 	out := export.Conversation{
 		ID: string(c.ID), Kind: c.Kind, Title: string(c.Title), Description: c.Description, Picture: c.Picture, Metadata: c.Metadata,
-		Public: bool(c.Public), Frozen: bool(c.Frozen), AdminsSend: bool(c.AdminsSend), Where: r.where(),
+		Public: bool(c.Public), Frozen: bool(c.Frozen), AdminsSend: bool(c.AdminsSend), Deleted: bool(c.Deleted), Where: r.where(),
+	}
+	if c.Truncated != "" {
+		at, err := d.Dates.Parse(string(c.Truncated))
+		if err != nil {
+			return r.errorf(`"truncated_at" is %.60q: %w`, c.Truncated, err)
+		}
+		out.Truncated = at
 	}
 	for _, value := range c.Members {
 		m, err := d.member(r.part(value))
@@ -185,14 +193,40 @@ func (d *directory) member(r record) (out export.Member, err error) {
 	return out, err
 }
 
+// tombstone reads a message if it is marked as deleted. Such a message needs no content.
+func (d *directory) tombstone(conversation string, r record) (deleted bool, err error) {
+	var m struct {
+		ID, From, At scalar
+		Deleted      boolean
+	}
+	if !bytes.Contains(r.json, []byte(`"deleted"`)) {
+		return false, nil
+	}
+	if err := r.decode(&m); err != nil || !m.Deleted {
+		return false, err
+	}
+	at, err := d.Dates.Parse(string(m.At))
+	if err != nil {
+		return false, r.errorf(`"at" is %.60q: %w`, m.At, err)
+	}
+	notes := export.Notes{Where: r.where(), Skip: "deleted message", Hidden: true}
+	d.AddMessage(conversation, &export.Message{ID: string(m.ID), From: string(m.From), At: at, Notes: notes})
+	return true, nil
+}
+
 func (d *directory) message(conversation string, r record) error {
+	if deleted, err := d.tombstone(conversation, r); deleted || err != nil {
+		return err
+	}
 	var (
 		files              []export.File
 		reactions          []struct{ User, Emoji scalar }
 		mentions           []scalar
 		pinned, threadOnly boolean
 	)
-	extra := map[string]any{"files": &files, "reactions": &reactions, "mentions": &mentions, "pinned": &pinned, "thread_only": &threadOnly}
+	extra := map[string]any{
+		"files": &files, "reactions": &reactions, "mentions": &mentions, "pinned": &pinned, "thread_only": &threadOnly, "deleted": new(boolean),
+	}
 	m, err := importer.ParseMessage(r.json, r.line, d.Dates, extra)
 	if err != nil {
 		return err

@@ -225,7 +225,7 @@ func (s *sendbird) message(r record) error {
 	out.Where, out.Metadata = r.where(), s.custom(export.Messages, r.where(), m.CustomType, m.Data)
 	switch {
 	case m.Removed:
-		out.Skip = "deleted message"
+		out.Skip, out.Hidden, out.From = "deleted message", true, string(m.User.ID)
 	case m.Survival > 0:
 		out.Skip = "disappearing message"
 	case m.User.ID == "":

@@ -53,7 +53,8 @@ type slackMessage struct {
 	Profile                       slackProfile          `json:"user_profile"`
 	PinnedTo                      []string              `json:"pinned_to"`
 	Hidden                        bool
-	Ephemeral                     bool `json:"is_ephemeral"`
+	Ephemeral                     bool   `json:"is_ephemeral"`
+	Deleted                       scalar `json:"deleted_ts"`
 	Edited                        struct{ TS timestamp }
 	Comment                       struct{ User string }
 	File                          *slackFile
@@ -189,6 +190,9 @@ func (s *slack) message(c *slackChannel, r record) error {
 	if err := r.decode(&m); err != nil {
 		return err
 	}
+	if m.Subtype == "message_deleted" && m.Deleted != "" {
+		m.Subtype, m.TS = "tombstone", m.Deleted
+	}
 	at, err := s.Dates.Parse(string(m.TS))
 	if err != nil {
 		return r.errorf(`"ts" is %.40q: expected a time such as "1434139102.000002"`, m.TS)
@@ -197,11 +201,11 @@ func (s *slack) message(c *slackChannel, r record) error {
 	out.Where, out.Pinned = r.where(), slices.Contains(m.PinnedTo, c.ID) || slices.Contains(c.Pins, struct{ ID string }{out.ID})
 	switch user := cmp.Or(m.User, m.Comment.User); {
 	case m.Subtype == "tombstone":
-		out.Skip = "deleted message"
+		out.Skip, out.Hidden = "deleted message", true
 	case m.Subtype == "message_changed" || m.Subtype == "message_deleted":
 		out.ID, out.Skip = "", "log entry about an edit or a deletion"
 	case m.Hidden || m.Ephemeral:
-		out.Skip = "message for some users only"
+		out.Skip, out.Hidden = "message for some users only", true
 	case slackEvent.MatchString(m.Subtype):
 		out.Skip = "line about joining, leaving or a setting"
 	case user != "" && (m.Bot == "" || s.User(user) != nil):

@@ -220,7 +220,7 @@ func (s *stream) channel(r record, outer *streamShape) error {
 		Truncated: c.Truncated.Time, MemberCount: c.MemberCount, Where: r.where(),
 	}, cmp.Or(outer.HideBefore, c.HideBefore).Time}
 	if c.Disabled || !c.Deleted.IsZero() {
-		out.Skip = "deleted or disabled channel; if an earlier run has stored it, delete it in Parley"
+		out.Deleted = true
 	} else if c.Type == "livestream" {
 		out.Kind = export.Room
 		s.Report.Change(export.Conversations, out.Where, "livestream becomes a private room: the export does not say who may read it")

@@ -87,12 +87,12 @@ func (s *stream) message(r record, channel string) (err error) {
 		Pinned: m.Pinned && (m.PinExpires.IsZero() || m.PinExpires.After(time.Now())), Notes: export.Notes{Where: r.where()},
 		Metadata: s.metadata(export.Messages, r.where(), customFields(r.json, streamMessageFields)),
 	}
-	switch {
+	switch author := cmp.Or(streamUserID(m.User), m.UserID); {
 	case m.Type == "deleted" || !m.Deleted.IsZero():
-		out.Skip = "deleted message"
+		out.Skip, out.Hidden, out.From = "deleted message", true, author
 	case m.Shadowed || m.Pending || len(m.Restricted) > 0 || m.Type == "ephemeral" || m.Type == "error":
-		out.Skip = "message for some users only"
-	case m.UserID == "" && streamUserID(m.User) == "":
+		out.Skip, out.Hidden, out.From = "message for some users only", true, author
+	case author == "":
 		out.From = s.system(out.Where)
 	default:
 		out.From, err = s.named(r, m.User, m.UserID)
