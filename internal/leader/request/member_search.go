@@ -149,7 +149,8 @@ func (h memberSearch) sharedGroups(ctx context.Context, q memberQuery) (groups m
 	return groups, nil, nil
 }
 
-// rankName puts equal names first, and then matches at the start of a word.
+// rankName matches a name that has every word of the text. Equal names come first, then those with the whole text
+// at the start of a word, and then those with it anywhere.
 func rankName(name, text string) (rank int, matches bool) {
 	name = textfold.Fold(name)
 	switch {
@@ -157,8 +158,15 @@ func rankName(name, text string) (rank int, matches bool) {
 		return 0, true
 	case strings.Contains(" "+name, " "+text):
 		return 1, true
+	case strings.Contains(name, text):
+		return 2, true
 	}
-	return 2, strings.Contains(name, text)
+	for word := range strings.FieldsSeq(text) {
+		if !strings.Contains(name, word) {
+			return 0, false
+		}
+	}
+	return 3, true
 }
 
 func bestMembers(all []foundMember) []foundMember {

@@ -33,3 +33,9 @@ export function fold(text: string): string {
     .replace(/[^ -~]/g, (c) => letters[c] ?? c)
     .trim();
 }
+
+/** Reports whether a name contains every word of a folded query, in any order. */
+export function hasWords(name: string, query: string): boolean {
+  const folded = fold(name);
+  return query.split(" ").every((word) => folded.includes(word));
+}

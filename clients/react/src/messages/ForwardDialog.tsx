@@ -2,7 +2,7 @@ import { useState } from "react";
 import type { ConversationId, Message } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Dialog } from "../ui/Dialog.tsx";
-import { fold } from "../base/fold.ts";
+import { fold, hasWords } from "../base/fold.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
@@ -27,7 +27,7 @@ export function ForwardDialog({ messages, live, close, done }: Props) {
   const [chosen, setChosen] = useState<readonly ConversationId[]>([]);
   const words = fold(sought);
   const allowed = messages.every((m) => m.kind === "text") ? may.write : may.attach;
-  const all = [...live.list(), ...live.list(true)].filter((c) => allowed(c) && fold(live.face(c).name).includes(words)).slice(0, shown);
+  const all = [...live.list(), ...live.list(true)].filter((c) => allowed(c) && hasWords(live.face(c).name, words)).slice(0, shown);
   const toggle = (id: ConversationId) => setChosen(chosen.includes(id) ? chosen.filter((c) => c !== id) : [...chosen, id].slice(-most));
 
   const encrypted = (id: ConversationId) => live.client.conversation(id)?.encrypted;

@@ -1,5 +1,5 @@
 import type { Conversation, Member } from "@parleychat/client";
-import { fold } from "../base/fold.ts";
+import { fold, hasWords } from "../base/fold.ts";
 import type { Live, Person } from "../state/live.ts";
 
 /** acquainted are those the user has a conversation with, and the members of his
@@ -19,7 +19,7 @@ export function acquainted(live: Live): Person[] {
 export function matching(people: readonly Person[], words: string, most = 50): Person[] {
   const sought = fold(words);
   const opaque = (p: Person) => sought.length < 8 && /[\da-f-]{16}/i.test(p.user); // a few letters occur in almost any UUID
-  const fits = (p: Person) => fold(p.name).includes(sought) || (!opaque(p) && fold(p.user).includes(sought));
+  const fits = (p: Person) => hasWords(p.name, sought) || (!opaque(p) && fold(p.user).includes(sought));
   return (sought ? people.filter(fits) : people).slice(0, most);
 }
 
