@@ -118,7 +118,7 @@ let agents: [MeteredDevice, Account][];
 async function agentAt(scale: number): Promise<[MeteredDevice, Account]> {
   const user = `agent${scale}`;
   await (await new Device(parley, `${user}-colleague`).online()).c.close(); // an encrypted message needs a recipient with keys
-  return [new MeteredDevice(parley, user), await livedIn(parley, scale, user)];
+  return [new MeteredDevice(parley, user), await livedIn(parley, scale, user, !process.env.LONG)];
 }
 
 before(async () => {

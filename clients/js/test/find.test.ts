@@ -15,7 +15,7 @@ let account: Account;
 
 before(async () => {
   parley = await Parley.start();
-  account = await livedIn(parley, 1);
+  account = await livedIn(parley, 1, "agent", true);
 });
 
 after(() => parley.stop());
@@ -67,7 +67,8 @@ test("skipped replies appear when the user hides their root", async () => {
 
 test("a search for a mention that the server does not name stops early, and continues", async () => {
   const id = account.tickets[1]!;
-  await account.write(Array<string>(5_000).fill(id));
+  const messages = Array.from({ length: 500 }, () => ({ from: account.colleague, text: "Any news?", at: new Date() }));
+  for (let after = 2; after < 5_000; after += 500) await parley.admin("POST", `conversations/${id}/messages`, { after, messages });
   const [seq] = await account.write([id], { mentions: [account.user] });
   const d = await agent();
   d.incoming = (m) => [{ ...m, state: m.state && { ...m.state, mentionedIn: [] } }];
@@ -75,6 +76,13 @@ test("a search for a mention that the server does not name stops early, and cont
   assert.deepEqual([message, next], [undefined, 5_002]);
   assert.equal((await d.c.findMention(id, { after: next })).message?.seq, seq);
   await d.c.close();
+});
+
+test("a member is found by all the words of a query, in any order", async () => {
+  const { c } = await agent();
+  const counts = ["quillfeather zoe", "zo feather", "zoe okafor"].map(async (query) => (await c.searchMembers(query)).length);
+  assert.deepEqual(await Promise.all(counts), [1, 1, 0]);
+  await c.close();
 });
 
 test("mentions are found by view, and not once they are read", async () => {

@@ -35,5 +35,8 @@ export interface Account {
   write(ids: readonly string[], fields?: object): Promise<number[]>;
 }
 
-/** Creates an account and 200 other users. A scale of 10 gives 500 chats and 20,000 messages. */
-export function livedIn(server: DevServer, scale: number, user?: string): Promise<Account>;
+/**
+ * Creates an account and 200 other users. A scale of 10 gives 500 chats and 20,000 messages.
+ * With `brief`, `team` has little more than its unread messages, and a thread has at most 80 replies.
+ */
+export function livedIn(server: DevServer, scale: number, user?: string, brief?: boolean): Promise<Account>;

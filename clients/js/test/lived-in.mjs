@@ -143,7 +143,7 @@ async function fillThreads(s, id, replies) {
   return last;
 }
 
-export async function livedIn(server, scale, user = "agent") {
+export async function livedIn(server, scale, user = "agent", brief = false) {
   const [colleague, bot] = [`${user}-colleague`, `${user}-bot`];
   const customers = times(200 * scale, (i) => ({ user: `${user}-c${i}`, name: `${givenNames[i % 11]} ${familyNames[i % 7]}` }));
   const [oldCustomer, stranger] = [customers[0], customers.at(-1)];
@@ -165,8 +165,8 @@ export async function livedIn(server, scale, user = "agent") {
     await each(encrypted, (id) => s.ask("describe", id, { encrypt: true }));
     const [team, threads] = [await group("Support team", ...writers), await group("Incidents")];
     await each(writers, (writer) => asUser(server, writer, (w) => w.send(team, { text: "Hello, everybody" })));
-    marks.set(threads, await fillThreads(s, threads, Math.max(20 * Math.min(scale, 10), 40)));
-    const { mention, last } = await fillTeam(s, team, user, 2_000 * scale);
+    marks.set(threads, await fillThreads(s, threads, Math.max((brief ? 8 : 20) * Math.min(scale, 10), 40)));
+    const { mention, last } = await fillTeam(s, team, user, (brief ? 300 : 2_000) * scale);
     marks.set(team, last - 300 * scale);
     return { left: tickets.splice(45 * scale), tickets, encrypted, team, threads, mention };
   });
