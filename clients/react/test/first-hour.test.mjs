@@ -43,8 +43,16 @@ for (const [name, history, time, want] of [
   ["a cleared chat", { visible: () => false }, 50, undefined],
   ["a time that an offline device holds", { heldFrom: last - 300 }, 10 * (last - 200), last - 200],
 ]) {
-  test(`a jump to ${name}`, async () => assert.equal(await firstSince(reader(history), last, time), want));
+  test(`a jump to ${name}`, async () => assert.equal((await firstSince(reader(history), last, time)).seq, want));
 }
+
+test("a jump that stops early says so, and continues to the first message", async () => {
+  assert.equal((await firstSince(reader({}), last, 50)).more, undefined);
+  let result = await firstSince(reader({ visible: (seq) => seq === 12_345 || seq === 40_000 }), 40_000, 50);
+  assert.equal(result.seq, 40_000);
+  while (result.more) result = await result.more();
+  assert.equal(result.seq, 12_345);
+});
 
 test("offline, a search of messages that the device lacks fails", async () => {
   const read = reader({ heldFrom: last - 300 });

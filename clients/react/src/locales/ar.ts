@@ -353,6 +353,8 @@ export default {
   "The microphone is blocked. Allow it in your browser’s settings for this site.":
     "الميكروفون محظور. اسمح به في إعدادات المتصفح لهذا الموقع.",
   "No microphone was found. Connect one and try again.": "لم يُعثر على ميكروفون. وصّل واحدًا وحاول مجددًا.",
+  "The date wasn’t found yet. There are more messages to search.": "لم يُعثر على التاريخ بعد. توجد رسائل أخرى للبحث فيها.",
+  "Show closest match": "عرض أقرب نتيجة",
   "The mention wasn’t found yet. There are more unread messages to search.":
     "لم يُعثر على الإشارة بعد. توجد رسائل أخرى غير مقروءة للبحث فيها.",
   "The microphone couldn’t start. Another app may be using it.": "تعذّر تشغيل الميكروفون. ربما يستخدمه تطبيق آخر.",
@@ -689,6 +691,7 @@ export default {
   "No connection. Try again when you are back online; what was transferred is kept.":
     "لا يوجد اتصال. حاول مجددًا عند عودة الاتصال؛ يُحتفظ بما تم نقله.",
   "No connection. Try again when you are back online.": "لا يوجد اتصال. حاول مجددًا عند عودة الاتصال.",
+  "All chats are archived": "كل الدردشات مؤرشفة",
   "No conversations yet": "لا توجد محادثات بعد",
   "No emoji found": "لم يُعثر على رموز تعبيرية",
   "No files of this kind": "لا توجد ملفات من هذا النوع",

@@ -220,6 +220,9 @@ export default {
   "The microphone is blocked. Allow it in your browser’s settings for this site.":
     "Das Mikrofon ist blockiert. Bitte in den Website-Einstellungen des Browsers erlauben.",
   "No microphone was found. Connect one and try again.": "Kein Mikrofon gefunden. Bitte eines anschließen und erneut versuchen.",
+  "The date wasn’t found yet. There are more messages to search.":
+    "Das Datum wurde noch nicht gefunden. Es gibt weitere Nachrichten zu durchsuchen.",
+  "Show closest match": "Besten Treffer anzeigen",
   "The mention wasn’t found yet. There are more unread messages to search.":
     "Die Erwähnung wurde noch nicht gefunden. Es gibt weitere ungelesene Nachrichten zu durchsuchen.",
   "The microphone couldn’t start. Another app may be using it.": "Das Mikrofon konnte nicht starten. Vielleicht nutzt es eine andere App.",
@@ -554,6 +557,7 @@ export default {
   "No connection. Try again when you are back online; what was transferred is kept.":
     "Keine Verbindung. Versuche es erneut, wenn du wieder online bist. Was übertragen wurde, bleibt erhalten.",
   "No connection. Try again when you are back online.": "Keine Verbindung. Versuche es erneut, wenn du wieder online bist.",
+  "All chats are archived": "Alle Chats sind archiviert",
   "No conversations yet": "Noch keine Unterhaltungen",
   "No emoji found": "Keine Emojis gefunden",
   "No files of this kind": "Keine Dateien dieser Art",

@@ -226,6 +226,8 @@ export default {
   "The microphone is blocked. Allow it in your browser’s settings for this site.":
     "El micrófono está bloqueado. Permítelo en los ajustes del navegador para este sitio.",
   "No microphone was found. Connect one and try again.": "No se encontró ningún micrófono. Conecta uno e inténtalo de nuevo.",
+  "The date wasn’t found yet. There are more messages to search.": "Aún no se ha encontrado la fecha. Quedan mensajes por revisar.",
+  "Show closest match": "Ver el más cercano",
   "The mention wasn’t found yet. There are more unread messages to search.":
     "Aún no se ha encontrado la mención. Quedan mensajes sin leer por revisar.",
   "The microphone couldn’t start. Another app may be using it.":
@@ -555,6 +557,7 @@ export default {
   "No connection. Try again when you are back online; what was transferred is kept.":
     "Sin conexión. Inténtalo cuando vuelvas a estar en línea; lo transferido se conserva.",
   "No connection. Try again when you are back online.": "Sin conexión. Inténtalo cuando vuelvas a estar en línea.",
+  "All chats are archived": "Todos los chats están archivados",
   "No conversations yet": "Aún no hay conversaciones",
   "No emoji found": "No se encontraron emojis",
   "No files of this kind": "No hay archivos de este tipo",

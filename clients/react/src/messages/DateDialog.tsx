@@ -5,7 +5,7 @@ import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
 import { Dialog } from "../ui/Dialog.tsx";
 import { explain } from "../ui/Toasts.tsx";
-import { firstSince } from "./find-message.ts";
+import { firstSince, type DateResult } from "./find-message.ts";
 
 interface Props {
   conversation: Conversation;
@@ -23,17 +23,25 @@ export function DateDialog({ conversation: c, at, show, close }: Props) {
   const { client } = useLive();
   const form = useId();
   const input = useRef<HTMLInputElement>(null);
-  const [sought, seek] = useState<{ time: number }>();
+  const [sought, setSought] = useState<{ find: () => Promise<DateResult> }>();
+  const seek = (time: number) => setSought({ find: () => firstSince((query) => client.history(c.id, query), c.last, time) });
+  const [stopped, setStopped] = useState<DateResult>();
   const [error, setError] = useState("");
+  const finish = (seq: number | undefined) => {
+    close();
+    show(seq);
+  };
   useEffect(() => {
     if (!sought) return;
     let current = true;
     setError("");
-    firstSince((query) => client.history(c.id, query), c.last, sought.time).then(
-      (seq) => {
+    setStopped(undefined);
+    sought.find().then(
+      (result) => {
         if (!current) return;
-        close();
-        show(seq);
+        if (!result.more) return finish(result.seq);
+        setStopped(result);
+        setSought(undefined);
       },
       (e) => current && setError(explain(e)),
     );
@@ -43,12 +51,12 @@ export function DateDialog({ conversation: c, at, show, close }: Props) {
   }, [sought]);
   const footer = (
     <>
-      <button className="button plain" onClick={() => seek({ time: -Infinity })}>
-        {t("First message")}
+      <button className="button plain" onClick={() => (stopped?.seq ? finish(stopped.seq) : seek(-Infinity))}>
+        {stopped?.seq ? t("Show closest match") : t("First message")}
       </button>
       <button className="button primary" form={form}>
         {sought && !error && <span className="spinner" />}
-        {t("Jump")}
+        {stopped ? t("Continue") : t("Jump")}
       </button>
     </>
   );
@@ -56,9 +64,11 @@ export function DateDialog({ conversation: c, at, show, close }: Props) {
     <Dialog title={t("Jump to date")} close={close} footer={footer}>
       <form
         id={form}
+        onInput={() => setStopped(undefined)}
         onSubmit={(e) => {
           e.preventDefault();
-          seek({ time: new Date(`${input.current!.value}T00:00`).getTime() }); // local midnight
+          if (stopped?.more) setSought({ find: stopped.more });
+          else seek(new Date(`${input.current!.value}T00:00`).getTime()); // local midnight
         }}
       >
         <label className="field">
@@ -66,9 +76,9 @@ export function DateDialog({ conversation: c, at, show, close }: Props) {
           <input ref={input} className="input" type="date" required data-first defaultValue={inputValue(at)} max={inputValue(Date.now())} />
         </label>
       </form>
-      {error && (
+      {(error || stopped) && (
         <p className="lead" role="alert">
-          {error}
+          {error || t("The date wasn’t found yet. There are more messages to search.")}
         </p>
       )}
     </Dialog>
