@@ -40,3 +40,7 @@ export const covered = (inside?: Element | null): boolean => widthOf(inside) < 1
 
 /** phone says that there is room for one pane. */
 export const phone = (inside?: Element | null): boolean => widthOf(inside) < 760;
+
+/** Reports whether a modal dialog covers an element. The emoji picker is too small for that. */
+export const underDialog = (e: Element | null): boolean =>
+  !!e && !!(e.closest("dialog") ?? (e.getRootNode() as ParentNode)).querySelector("dialog:modal:not(.emoji-picker)");

@@ -6,7 +6,7 @@ import { LazyAttachDialog, useAttachPreload } from "../attachments/lazy-attach.t
 import { CallPart } from "../ui/CallPart.tsx";
 import { ChatBar } from "./ChatBar.tsx";
 import { Composer } from "../composer/Composer.tsx";
-import { composing, covered } from "../base/device.ts";
+import { composing, covered, underDialog } from "../base/device.ts";
 import { WaitingNotice } from "../encryption/EncryptionNotices.tsx";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
@@ -90,7 +90,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const sidePane = details || !!threads?.current;
   // There is no pane while unmounting.
   const obscured = () => document.hidden || (sidePane && (!pane.current || covered(pane.current))) || live.callParts?.covering;
-  const visible = () => !obscured() && !!pane.current?.clientHeight;
+  const visible = () => !obscured() && !underDialog(pane.current) && !!pane.current?.clientHeight;
   const target = panel ? panel.thread.seq : threads && hit?.message.threadOnly ? hit.message.thread : hit?.message.seq;
   const { timeline, unread, setUnread } = useChatTimeline(conversation, { thread: root, collapseThreads: !!threads }, visible, !target);
   useEffect(() => {
@@ -119,9 +119,9 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   }, [live, id]);
   useEffect(() => (only === "messages" ? live.subscribe(`sent ${id}`, sent) : undefined), [only, sent]);
 
-  const show = (seq: number, message = timeline?.message(seq)) => {
+  const show = (seq: number, message = timeline?.message(seq), skip = false) => {
     if (threads && message?.threadOnly) threads.open(threadOf(message));
-    else list.current?.show(seq);
+    else list.current?.show(seq, skip);
   };
   const act: Act = (what, m, which) => {
     switch (what) {

@@ -12,7 +12,8 @@ interface Props {
   timeline: Timeline;
   /** Without it, the target is the timeline's first unread mention of the user. */
   seq: number | undefined;
-  show: (seq: number, message: Message) => void;
+  /** `skip` is set for the next mention, with which the user skips the unread messages before it. */
+  show: (seq: number, message: Message, skip: boolean) => void;
   close: () => void;
 }
 
@@ -39,7 +40,7 @@ export function JumpToMessage({ conversation: c, timeline, seq, show, close }: P
       const { message, next } = await find();
       if (!current) return;
       if (next) return setStopped(next);
-      if (message) show(message.seq, message);
+      if (message) show(message.seq, message, seq === undefined);
       else toast(t("This message isn’t available."));
       close();
     }

@@ -5,7 +5,7 @@ import { collapseBlocked } from "../rooms/collapse-blocked.ts";
 import type { Act } from "../state/actions.ts";
 import { dayTitle } from "../base/format.ts";
 import { inputKey } from "../base/thread.ts";
-import { still, touch } from "../base/device.ts";
+import { still, touch, underDialog } from "../base/device.ts";
 import { DraftBubble } from "./DraftBubble.tsx";
 import { DevicesNotice, HistoryNotice } from "../encryption/EncryptionNotices.tsx";
 import { Fingers } from "../ui/fingers.ts";
@@ -54,7 +54,7 @@ interface State {
   day: number; // a time of the day at the top of the view, or 0 if no date floats there
   mention: boolean; // an unread mention is below the view
   opened: string | null; // key of the message whose readers are shown
-  missed: boolean; // a resent message that is still unread is above the view
+  missed: boolean; // an unread message, resent or passed by a jump, is above the view
   menu: { seq: number; at: Place; emoji: boolean } | null;
 }
 
@@ -87,6 +87,7 @@ export class MessageList extends Component<Props, State> {
   private flooded = false;
   private rows: Row[] = [];
   private sought = 0; // the message to be shown when it is here
+  private jumped = false; // the view has not been at or above the first unread message since a jump
   private approached: number | undefined; // the first unseen message, once the view has been at it or above it
   private readonly fingers = new Fingers((on, at) => this.menuAt(on, at), (on) => this.reply(on));
 
@@ -131,8 +132,9 @@ export class MessageList extends Component<Props, State> {
     this.reach();
   }
 
-  /** show goes to a message, reading it first if it is not here. */
-  show = (seq: number): void => {
+  /** show goes to a message, reading it first if it is not here. Unread messages on the way stay unread, except with `skip`. */
+  show = (seq: number, skip = false): void => {
+    this.jumped = !skip && !isRoom(this.props.conversation);
     this.props.timeline.missed = undefined;
     if (this.isHere(seq)) return this.reveal(seq);
     this.following = false;
@@ -209,6 +211,7 @@ export class MessageList extends Component<Props, State> {
     const { timeline } = this.props;
     const smooth = !timeline.after && !still() && this.distance() < 4000;
     this.following = true;
+    this.jumped = false;
     timeline.missed = undefined;
     if (timeline.after) void timeline.newest();
     else if (smooth) this.box.current!.scrollTo({ top: this.box.current!.scrollHeight, behavior: "smooth" });
@@ -411,26 +414,31 @@ export class MessageList extends Component<Props, State> {
     if (this.lookAgain) return;
     const seq = this.inSight();
     if (seq === 0) return; // before the timer, which would delay the first messages that are shown
+    const covered = underDialog(this.box.current); // no event reports that a dialog was removed
     this.lookTimer = window.setTimeout(() => {
       this.lookTimer = 0;
-      if (this.lookAgain) this.look();
+      if (this.lookAgain || covered) this.look();
     }, 150);
     this.report(seq);
   };
 
   private report(seq: number): void {
-    if (seq === 0) return;
+    if (seq === 0 || underDialog(this.box.current)) return;
+    const { first } = this.props.timeline.unread;
+    const passed = this.jumped && !!first && this.isAbove(first);
+    if (!this.sought) this.jumped = passed;
     const firstUnseen = this.props.timeline.view.thread ? undefined : this.props.conversation.firstUnseen;
     if (firstUnseen === undefined || !this.isAbove(firstUnseen)) this.approached = firstUnseen;
-    const missed = this.approached !== firstUnseen;
+    const missed = passed || this.approached !== firstUnseen;
     if (missed !== this.state.missed) this.setState({ missed });
-    this.props.seen(seq, !missed && firstUnseen !== undefined && firstUnseen <= seq);
+    if (!passed) this.props.seen(seq, !missed && firstUnseen !== undefined && firstUnseen <= seq);
   }
 
   /** Reports whether a message ends above the view. */
   private isAbove(seq: number): boolean {
-    const row = this.list.current!.querySelector<HTMLElement>(`[data-seq="${seq}"]`);
-    return row ? row.offsetTop + row.offsetHeight <= this.box.current!.scrollTop : seq < this.props.timeline.from;
+    const { from, before } = this.props.timeline;
+    const row = this.rowFrom(seq);
+    return (before && seq < from) || (!!row && row.offsetTop + row.offsetHeight <= this.box.current!.scrollTop);
   }
 
   /** inSight is the last message in sight of a page that is looked at. */
@@ -459,7 +467,7 @@ export class MessageList extends Component<Props, State> {
     const empty = timeline.loaded && this.rows.length === 0;
     const chosen = menu && timeline.message(menu.seq);
     const { thread } = timeline.view;
-    const { count } = timeline.unread;
+    const { count, first } = timeline.unread;
     const lastOwn = c.kind === "group" && !thread ? this.lastOwn() : undefined;
     return (
       <>
@@ -484,8 +492,8 @@ export class MessageList extends Component<Props, State> {
         <span ref={this.exit} tabIndex={0} onFocus={this.enter} />
         {!menu && this.props.selected.length === 0 && <MessageTools box={this.box} find={this.find} actionsOf={this.actionsOf} act={act} menu={this.menu} />}
         {menu && chosen && <MessageMenu key={menu.seq} conversation={c} message={chosen} at={menu.at} emoji={menu.emoji} actions={this.actionsOf(chosen)} act={act} close={() => this.setState({ menu: null })} />}
-        {missed && c.firstUnseen && (
-          <button className="to-newest to-unseen" aria-label={t("Show earlier unread messages")} onClick={() => this.press(() => this.show(c.firstUnseen!))}>
+        {missed && first && (
+          <button className="to-newest to-unseen" aria-label={t("Show earlier unread messages")} onClick={() => this.press(() => this.show(first))}>
             <Icon name="down" />
           </button>
         )}
