@@ -6,7 +6,7 @@ import { shareBrowser } from "./browser.mjs";
 import { load } from "./suite.mjs";
 
 // These run only in the long form. scroll.test.mjs measures movement per frame, which depends on the machine's speed.
-const longFiles = ["many-chats.test.mjs", "rooms.test.mjs", "scroll.test.mjs"];
+const longFiles = ["busy-group.test.mjs", "many-chats.test.mjs", "rooms.test.mjs", "scroll.test.mjs"];
 
 const suites = new Map();
 for (const file of readdirSync(new URL(".", import.meta.url)).filter((f) => f.endsWith(".test.mjs") && !longFiles.includes(f))) {

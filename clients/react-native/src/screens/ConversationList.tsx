@@ -17,6 +17,7 @@ export interface ConversationListProps extends UseConversationsOptions, Pick<Vie
 /** The user's conversations, each with its latest message and its unread count. */
 export function ConversationList({ onConversationChange, style, ...options }: ConversationListProps): ReactElement {
   const { conversations, loading } = useConversations(options);
+  const archived = useConversations({ ...options, archived: true }).conversations.length > 0;
   const threads = useFeatures()("threads") && !options.archived;
   return (
     <Frame style={style}>
@@ -30,7 +31,7 @@ export function ConversationList({ onConversationChange, style, ...options }: Co
         renderItem={({ item }) => <ConversationRow conversation={item} onPress={() => onConversationChange(item.id)} />}
         windowSize={7}
         contentContainerStyle={{ flexGrow: 1 }}
-        ListEmptyComponent={loading ? <Waiting /> : <Empty text={t("No conversations yet")} />}
+        ListEmptyComponent={loading ? <Waiting /> : <Empty text={archived ? t("All chats are archived") : t("No conversations yet")} />}
       />
     </Frame>
   );

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from "react";
-import type { Client, ConversationId, Failure, Kind, Message, SearchCursor, SearchSkipped } from "@parleychat/client";
+import type { Client, ConversationId, Failure, Item, Kind, Message, SearchCursor, SearchSkipped } from "@parleychat/client";
 import { amended } from "../base/amended.ts";
 import { followFound } from "../base/follow-found.ts";
 import { sentAt } from "../base/format.ts";
@@ -18,6 +18,8 @@ interface Found {
   readonly next: Read | undefined;
   readonly skipped?: SearchSkipped;
 }
+
+const hasFiles = (i: Item): i is Message => i.type === "message" && !i.deleted && fileKinds.has(i.kind);
 
 function fromSearch(client: Client, id: ConversationId, kinds: readonly Kind[], archive: boolean, cursor?: SearchCursor): Read {
   return async (signal) => {
@@ -39,7 +41,7 @@ function fromHistory(client: Client, id: ConversationId, before = (client.conver
     const page = await client.history(id, { before, limit: readMax });
     if (page.partial && page.from >= before) throw new Error("the device is offline, and holds no older messages");
     return {
-      messages: page.items.filter((i): i is Message => i.type === "message" && !i.deleted && fileKinds.has(i.kind)),
+      messages: page.items.filter(hasFiles),
       next: page.before ? fromHistory(client, id, page.from) : undefined,
     };
   };
@@ -72,6 +74,16 @@ export function useAttachments(id: ConversationId, kinds: readonly Kind[], wante
     const current = () => shown.current;
     return followFound(client, current, (changed, items) => {
       if (changed === id) setFound((now) => ({ ...now, messages: amended(now.messages, items) }));
+    });
+  }, [client, id]);
+
+  useEffect(() => {
+    return client.on("messages", (e) => {
+      if (e.id !== id) return;
+      const arrived = e.items.filter(hasFiles);
+      // The messages that the device has skipped can have files too.
+      if (e.hole) setFound({ messages: arrived, next: fromSearch(client, id, kinds, withArchive.current) });
+      else if (arrived.length > 0) setFound((now) => ({ ...now, messages: merged(...now.messages, ...arrived) }));
     });
   }, [client, id]);
 

@@ -4,7 +4,7 @@ import { Avatar } from "../ui/Avatar.tsx";
 import { inView, ListFilters, type ListView } from "./ListFilters.tsx";
 import { ConversationRows } from "./ConversationRows.tsx";
 import { composing } from "../base/device.ts";
-import { fold } from "../base/fold.ts";
+import { fold, hasWords } from "../base/fold.ts";
 import { formatNumber, rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
@@ -270,7 +270,7 @@ export function ConversationList(props: Props) {
           </p>
         )
       ) : rows.length === 0 ? (
-        <Nothing newConversation={newConversation} />
+        <Nothing title={archive.length > 0 ? t("All chats are archived") : t("No conversations yet")} newConversation={newConversation} />
       ) : (
         listed(rows)
       )}
@@ -303,7 +303,7 @@ function named(all: readonly Conversation[], sought: string, live: Live): readon
   if (!words) return all;
   return all.filter((c) => {
     const face = live.face(c);
-    return fold(face.name).includes(words) || (!face.group && fold(face.id).includes(words));
+    return hasWords(face.name, words) || (!face.group && fold(face.id).includes(words));
   });
 }
 
@@ -323,12 +323,12 @@ function Skeleton() {
   );
 }
 
-function Nothing({ newConversation }: { newConversation: (() => void) | undefined }) {
+function Nothing({ title, newConversation }: { title: string; newConversation: (() => void) | undefined }) {
   return (
     <Part part="Empty" kind="conversations" newConversation={newConversation}>
       <div className="empty">
         <Icon name="chat" />
-        <h2>{t("No conversations yet")}</h2>
+        <h2>{title}</h2>
         {newConversation && (
           <>
             <p>{t("Message someone or create a group.")}</p>
