@@ -57,6 +57,8 @@ export does not list, and adds what is missing. See docs/start/migrate.md.`,
 	flags.StringSliceVar(&options.FileHosts, "files-from", nil, "`hosts` from which attachments may be downloaded, or none")
 	flags.BoolVar(&options.SkipFailedFiles, "skip-failed-files", false,
 		"store a message without an attachment that cannot be copied, instead of stopping its conversation")
+	flags.BoolVar(&options.SkipFailedMessages, "skip-failed-messages", false,
+		"list a message that cannot be stored as skipped and continue its conversation; a later run cannot insert it")
 	flags.BoolVar(&options.DryRun, "dry-run", false, "only list what would be stored, skipped or changed; needs no server")
 	flags.StringVar(&options.Convert, "convert", "", "write the export to this `directory` in the format parley, instead of storing it")
 	flags.StringVar(&details, "report", "", "write each skipped or changed record to this `file`, as JSON Lines")
@@ -107,7 +109,7 @@ func runMigration(cmd *cobra.Command, options migrate.Options, details string, d
 		display.report("\nDry run: nothing was stored.")
 	}
 	if report.Failed > 0 {
-		return fmt.Errorf(`%d of the conversations or messages failed; fix the causes marked "failed" and run it again`, report.Failed)
+		return fmt.Errorf(`%d of the conversations or messages failed; see the lines marked "failed", then run it again`, report.Failed)
 	}
 	return err
 }

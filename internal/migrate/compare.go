@@ -243,12 +243,10 @@ func (c *conversation) revisit(ctx context.Context, m *export.Message, past *his
 	changed, deleted := c.matcher.Differs(m.Position)
 	switch {
 	case seq == 0:
-		c.report.Fail()
-		c.skip(m.Counts(), m.Where, "failed: older than messages that are already stored, and history can only be appended")
+		c.failMessage(m.Counts(), m.Where, "older than messages that are already stored, and history can only be appended")
 		return nil
 	case deleted && m.Position > past.certain:
-		c.report.Fail()
-		c.skip(m.Counts(), m.Where, "failed: may be the message that was deleted in Parley; if it is not, send it yourself")
+		c.failMessage(m.Counts(), m.Where, "may be the message that was deleted in Parley, of which only the author is known")
 		return nil
 	case deleted:
 		c.skip(m.Counts(), m.Where, "deleted in Parley after an earlier run")
@@ -268,7 +266,11 @@ func (c *conversation) revisit(ctx context.Context, m *export.Message, past *his
 		c.skip(export.Counts{export.Files: len(m.Files) - files}, m.Where, "an earlier run stored the message without it")
 	}
 	if changed {
-		c.report.Change(export.Messages, m.Where+": "+c.place(seq), "edited since an earlier run: Parley keeps its version")
+		how := "edited"
+		if m.OnlyNamesVary {
+			how = "names a user or channel that was renamed"
+		}
+		c.report.Change(export.Messages, m.Where+": "+c.place(seq), how+" since an earlier run: Parley keeps its version")
 	}
 	c.report.Exists(m.Counts()[export.Messages])
 	return c.complete(ctx, m, seq, files, stored.Reactions)

@@ -16,12 +16,13 @@ type conversation struct {
 	*loader
 	state
 
-	matcher  *importer.Matcher // only in the first pass
-	page     admin.Messages    // the stored messages that were read last
-	batch    []pending
-	size     importer.BatchSize
-	accepted map[class]bool // see mayBeRefused
-	pins     []pin
+	matcher   *importer.Matcher // only in the first pass
+	page      admin.Messages    // the stored messages that were read last
+	batch     []pending
+	size      importer.BatchSize
+	accepted  map[class]bool // see mayBeRefused
+	pins      []pin
+	stoppedAt string // the place of the message or file that has failed
 }
 
 // state is the part of a conversation that waits on disk between the two passes.
@@ -83,11 +84,22 @@ func (c *conversation) withHistory(ctx context.Context, found *admin.Inspected, 
 	return next(past)
 }
 
-// restrictAfter keeps a conversation that fails from staying without its bans and its freeze.
+// restrictAfter keeps a conversation that fails from staying without its bans and its freeze, and counts it as created.
 func (c *conversation) restrictAfter(ctx context.Context, err error) error {
-	if affectsOne(err) {
-		return cmp.Or(c.restrict(ctx), err)
+	if !affectsOne(err) {
+		return err
 	}
+	n := export.Counts{export.Conversations: 1}
+	for _, m := range c.Plan.Members {
+		if c.Roles[m.User] != "" {
+			n[export.Members]++
+		}
+	}
+	c.done(n)
+	if err := c.restrict(ctx); err != nil {
+		return err
+	}
+	c.done(export.Counts{export.Members: len(c.Plan.Banned)})
 	return err
 }
 
@@ -114,16 +126,26 @@ func (c *conversation) skip(n export.Counts, where, why string) {
 	c.advance(n[export.Messages])
 }
 
+// failMessage lists a message that cannot be stored.
+func (c *conversation) failMessage(n export.Counts, where, why string) {
+	if !c.skipFailed {
+		c.report.Fail()
+		why = "failed: " + why + "; to continue without it, pass --skip-failed-messages"
+	}
+	c.skip(n, where, why)
+}
+
 // giveUp lists the rest of the conversation as skipped, unless the error must stop the whole run.
 func (c *conversation) giveUp(err error) bool {
 	if !affectsOne(err) {
 		return false
 	}
 	c.report.Fail()
+	where := cmp.Or(c.stoppedAt, c.Plan.Where)
 	if c.Left == (export.Counts{}) {
-		c.report.Change(export.Conversations, c.Plan.Where, "failed: "+err.Error())
+		c.report.Change(export.Conversations, where, "failed: "+err.Error())
 	}
-	c.skip(c.Left, c.Plan.Where, "failed: "+err.Error())
+	c.skip(c.Left, where, "failed: "+err.Error())
 	return true
 }
 

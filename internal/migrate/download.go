@@ -104,14 +104,18 @@ func (s *fileSource) fetch(ctx context.Context, f export.File) (local *localFile
 		local, err = s.copy(in, f)
 		return err
 	})
-	switch detail := failure(err).Detail; {
-	case detail == "" || ctx.Err() != nil:
-		return local, err
-	case s.skipFailed:
-		return nil, missingFile(detail)
-	default:
-		return nil, conversationError(detail + "; fix that, or pass --skip-failed-files")
+	if detail := failure(err).Detail; detail != "" && ctx.Err() == nil {
+		return nil, s.failed(detail)
 	}
+	return local, err
+}
+
+// failed returns the error for a file that a later run may be able to copy.
+func (s *fileSource) failed(why string) error {
+	if s.skipFailed {
+		return missingFile(why)
+	}
+	return conversationError(why + "; fix that, or pass --skip-failed-files")
 }
 
 // open describes a failed download with the SDK's error, which retry understands.

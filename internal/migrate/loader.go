@@ -23,6 +23,8 @@ type loader struct {
 	files   *fileSource
 	uploads chan struct{} // a semaphore
 
+	skipFailed bool // a message that cannot be stored is no failure
+
 	largest atomic.Int64 // the size of a long text that the server has accepted
 
 	mu            sync.Mutex

@@ -52,6 +52,7 @@ func TestLoader(t *testing.T) {
 			"content": testContent, "downloads": testDownloads, "refusals": testRefusals, "readers": testReaders, "import": testImport,
 			"deleted last": testDeletedLast, "stop": testStop, "truncated": testTruncated, "public": testPublic,
 			"overtaking": testOvertaking, "marked": testMarked, "tombstones": testTombstones, "deleted channel": testDeletedChannel,
+			"invalid": testInvalid, "renamed": testRenamed, "failed file": testFailedFile,
 			"pair": testPair, "mismatches": testMismatches, "late reply": testLateReply, "converted marks": testConvertedMarks,
 		} {
 			t.Run(name, func(t *testing.T) { test(t, to) })
@@ -84,7 +85,8 @@ func testDeletedLast(t *testing.T, to *target) {
 	first := group(t, `"ann"`, a, line(2, "ann", "b", ""))
 	to.migrate(t, first)
 	check(t, to.api.DeleteAnyMessage(t.Context(), to.group(t).ID, 3))
-	contains(t, to.failing(t, first), "may be the message that was deleted")
+	contains(t, to.failing(t, first), "may be the message that was deleted", "--skip-failed-messages")
+	contains(t, to.skipping(t, first), "1  may be the message that was deleted")
 	to.migrate(t, group(t, `"ann"`, a, jsonLines(export.Message{From: "ann", At: time.Now().Add(time.Second), Text: "c"})))
 	to.wantTexts(t, "ann", "a,,c")
 }

@@ -116,7 +116,9 @@ func (c *conversation) add(ctx context.Context, p pending) error {
 		Metadata: objectOf(p.Metadata), Card: objectOf(p.Card),
 		ReplyTo: p.QuoteSeq, Thread: p.RootSeq, ThreadOnly: p.ThreadOnly && p.RootSeq != 0,
 	}
-	if err := c.attach(ctx, &p); err != nil {
+	if err := c.attach(ctx, &p); affectsOne(err) {
+		return cmp.Or(c.flush(ctx), err)
+	} else if err != nil {
 		return err
 	}
 	text, err := export.Marshal(&p.draft)
@@ -175,9 +177,10 @@ func (c *conversation) flush(ctx context.Context) error {
 		if p.seq == 0 {
 			n := p.Counts()
 			n[export.Files] = len(p.draft.Media)
-			c.report.Fail()
-			c.skip(n, p.Where, "failed: "+p.refusal)
-			stop = conversationError("the server has refused a message: " + p.refusal)
+			c.failMessage(n, p.Where, "refused by the server: "+p.refusal)
+			if !c.skipFailed {
+				c.stoppedAt, stop = p.Where, conversationError("the conversation stops where the server has refused a message")
+			}
 			continue
 		}
 		if p.seq < c.Newest {

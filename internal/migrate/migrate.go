@@ -32,8 +32,9 @@ type Options struct {
 	Encoding encoding.Encoding
 	Dates    importer.Dates
 
-	FileHosts       []string // from which files may be downloaded
-	SkipFailedFiles bool
+	FileHosts          []string // from which files may be downloaded
+	SkipFailedFiles    bool
+	SkipFailedMessages bool
 
 	DryRun   bool
 	Convert  string // a directory to write instead of a server
@@ -56,6 +57,7 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 	defer archive.Close()
 	files := &fileSource{archive: archive, temp: e.Dir, hosts: o.FileHosts, skipFailed: o.SkipFailedFiles}
 	l := newLoader(e, files, o.URL, o.Key)
+	l.skipFailed = o.SkipFailedMessages
 	if !o.DryRun && o.Convert == "" { // first, because reading can take minutes
 		if err := l.checkAccess(ctx); err != nil {
 			return err

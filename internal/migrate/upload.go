@@ -32,6 +32,7 @@ func (c *conversation) attach(ctx context.Context, p *pending) (err error) {
 			c.skip(export.Counts{export.Files: 1}, p.Where, err.Error())
 			d.Kind, d.Text = "", strings.TrimPrefix(d.Text+"\n", "\n")+"[Missing file: "+textcut.Prefix(f.Name, 100)+"]"
 		case err != nil:
+			c.stoppedAt = fmt.Sprintf("%s: file %.100q", p.Where, f.Name)
 			return err
 		default:
 			d.Media, files = append(d.Media, id), append(files, file)
@@ -63,11 +64,11 @@ func (c *conversation) upload(ctx context.Context, from string, f export.File) (
 	if err == nil {
 		err = retry(ctx, attemptsMax, func() error { return c.put(ctx, ticket.URL, local) })
 	}
-	switch code := failure(err).Code; {
-	case code == "too_large" && c.files.skipFailed:
-		err = missingFile("above the server's --media-size")
-	case code == "too_large":
-		err = conversationError("a file is above the server's --media-size; raise that, or pass --skip-failed-files")
+	switch {
+	case failure(err).Code == "too_large":
+		err = c.files.failed("the file is above the server's --media-size")
+	case refused(err):
+		err = c.files.failed("the server has refused the file: " + err.Error())
 	}
 	return ticket.Media, file, err
 }

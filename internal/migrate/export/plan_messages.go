@@ -20,6 +20,7 @@ type target struct {
 	Position uint64
 	At       time.Time
 	Thread   string `json:",omitempty"`
+	Replaces string `json:",omitempty"` // the ID of a root that did not precede this reply
 	Replies  int    `json:",omitempty"`
 }
 
@@ -44,6 +45,8 @@ func (p *planner) addMessages() {
 			m.Skip = "message before the channel was truncated"
 		case m.Text == "" && len(m.Data)+len(m.Files)+len(m.Card)+len(m.Metadata) == 0:
 			m.Skip = "empty message"
+		case len(m.Data) > textMax:
+			m.Skip = `"data" is above 60 KiB; put it in "files"`
 		}
 		previousID, previousAt = m.ID, m.At
 		if m.Skip != "" {
@@ -98,6 +101,7 @@ func (p *planner) link(m *Message) {
 			m.ReplyTo, m.Changes = "", append(m.Changes, "quote dropped: the quoted message is missing")
 		}
 	}
+	p.checkID(m)
 	self := target{ID: m.ID, Position: p.plan.Length + 1, At: m.At}
 	if m.Thread != "" && m.Thread != m.ID {
 		p.joinThread(m, &self)
@@ -112,6 +116,20 @@ func (p *planner) link(m *Message) {
 	}
 }
 
+// checkID reports a message whose ID already refers to an earlier one.
+func (p *planner) checkID(m *Message) {
+	if m.ID == "" {
+		return
+	}
+	switch earlier := p.targets.Get(p.targetKey(m.ID)); {
+	case earlier == nil:
+	case earlier.Replaces == m.ID:
+		m.Changes = append(m.Changes, "root dated after some of its replies: only the later ones are in its thread")
+	default:
+		m.Changes = append(m.Changes, "duplicate ID: both messages are stored, and later replies refer to this one")
+	}
+}
+
 func (p *planner) joinThread(m *Message, self *target) {
 	thread := m.Thread
 	root := p.targets.Get(p.targetKey(thread))
@@ -122,8 +140,8 @@ func (p *planner) joinThread(m *Message, self *target) {
 	switch {
 	case root == nil:
 		m.ID = cmp.Or(m.ID, thread)
-		self.ID = m.ID
-		root, m.Changes = self, append(m.Changes, "first reply replaces the missing root of its thread")
+		self.ID, self.Replaces = m.ID, thread
+		root, m.Changes = self, append(m.Changes, "reply starts a thread of its own: its root is missing or dated later")
 	case root.Replies == parley.ThreadRepliesMax:
 		root, m.Changes = self, append(m.Changes, "starts a new thread after 10,000 replies")
 	case p.reads(m.From, m.At) && !p.reads(m.From, root.At):

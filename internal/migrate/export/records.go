@@ -95,6 +95,8 @@ type Notes struct {
 	Changes  []string `json:",omitempty"` // for the report
 	Unlisted int      `json:",omitempty"` // reactions that the export only counts
 
+	OnlyNamesVary bool `json:",omitempty"` // it was never edited, but its text has the current names of users or channels
+
 	Position    uint64 `json:",omitempty"` // in the conversation, from 1
 	Quote, Root uint64 `json:",omitempty"` // the positions of ReplyTo and Thread
 	Continued   bool   `json:",omitempty"` // it is a further part of a message that was split

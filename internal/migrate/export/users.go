@@ -37,7 +37,9 @@ func (e *Export) prepareUsers(names *UserMap) {
 		case to.Problem != "":
 			e.Invalid(to.Where, "the user %.60q (%.60q) %s", u.ID, u.Name, to.Problem)
 			continue
-		case !auth.ValidSubject(to.Subject) || to.Subject == "." || to.Subject == "..":
+		case to.Subject == "." || to.Subject == "..":
+			e.Invalid(to.Where, "%q cannot name a user, because it cannot be part of a URL path; map them with --users", to.Subject)
+		case !auth.ValidSubject(to.Subject):
 			e.Invalid(to.Where, "%.60q cannot name a user: expected 1 to 128 bytes of plain UTF-8; map them with --users", to.Subject)
 		case other != nil:
 			e.Invalid(to.Where, "the users %.60q and %.60q both map to %q, and would read each other's messages", *other, u.ID, to.Subject)

@@ -56,7 +56,7 @@ type slackMessage struct {
 	Ephemeral                     bool   `json:"is_ephemeral"`
 	Deleted                       scalar `json:"deleted_ts"`
 	Edited                        struct{ TS timestamp }
-	Comment                       struct{ User string }
+	Comment                       struct{ User, Comment string }
 	File                          *slackFile
 	Files                         []slackFile
 	Attachments                   []slackAttachment

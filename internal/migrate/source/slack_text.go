@@ -12,6 +12,7 @@ import (
 // slackAttachment is a link preview, a shared message or a bot's layout.
 type slackAttachment struct {
 	Pretext, Title, Text, Fallback string
+	Author                         string `json:"author_name"`
 	Link                           string `json:"title_link"`
 	From                           string `json:"from_url"`
 	Shared                         bool   `json:"is_share"`
@@ -30,6 +31,12 @@ var (
 // content converts a message's text, files and attachments.
 func (s *slack) content(m *slackMessage, out *export.Message) {
 	text := m.Text
+	if comment := m.Comment.Comment; comment != "" {
+		out.Changes = append(out.Changes, "a comment on a file becomes an ordinary message")
+		if !strings.Contains(text, comment) {
+			text = lines(text, comment)
+		}
+	}
 	if layout := blockText(m.Blocks); layout != "" {
 		text, out.Changes = lines(text, layout), append(out.Changes, "an app's layout or a shared message becomes text")
 	}
@@ -39,6 +46,7 @@ func (s *slack) content(m *slackMessage, out *export.Message) {
 	for _, f := range m.Files {
 		if f.External {
 			text = lines(text, "<"+f.URL+">")
+			out.Changes = append(out.Changes, "external file not copied: its URL, with the query, becomes text")
 			continue
 		}
 		out.Files = append(out.Files, export.File{
@@ -56,7 +64,11 @@ func (s *slack) content(m *slackMessage, out *export.Message) {
 			text, out.Changes = lines(text, a.text()), append(out.Changes, "an app's layout or a shared message becomes text")
 		}
 	}
+	if u := s.User(out.From); u != nil && u.Service && m.Username != "" && !strings.EqualFold(m.Username, u.Name) {
+		text, out.Changes = lines(m.Username+":", text), append(out.Changes, "a bot's name for this message becomes its first line")
+	}
 	out.Text = s.text(text, out)
+	out.OnlyNamesVary = m.Edited.TS.IsZero() && m.Bot == "" && (strings.Contains(text, "<@") || strings.Contains(text, "<#"))
 }
 
 func (a slackAttachment) text() string {
@@ -68,6 +80,9 @@ func (a slackAttachment) text() string {
 		text = lines(text, strings.TrimPrefix(string(f.Title+": "+f.Value), ": "))
 	}
 	text = cmp.Or(text, a.Fallback)
+	if a.Author != "" {
+		text = lines(a.Author+":", text)
+	}
 	if a.Shared {
 		return "> " + strings.ReplaceAll(text, "\n", "\n> ")
 	}
