@@ -116,6 +116,8 @@ func (p *Planner) causeOfEnd(ctx context.Context, r *ring) string {
 		return push.RingDeclined
 	case !rung:
 		return push.RingEnded
+	case call.Moved && now.Before(r.until) && now.Sub(time.UnixMicro(call.Ended)) < usecase.RingGap:
+		return "" // the successor's ring takes its place
 	case !call.Open() || !now.Before(r.until):
 		return push.RingMissed
 	}

@@ -106,6 +106,31 @@ func TestCallMovesForANewMember(t *testing.T) {
 	}
 }
 
+func TestRingingOutlastsMoves(t *testing.T) {
+	w := newWorld(t, parley.Group)
+	dan := w.user("dan")
+	w.ok(w.Add(w.ctx, w.ann, w.c, dan.User))
+	closed := newPhones(w, []string{"cem", "dan"})
+	seq, _ := w.call(w.ann, w.bob)
+	w.do(dan, decline, seq)
+	closed.verify()
+	for _, left := range []uint32{30_000, 15_000, 0} {
+		newcomer := w.user(fmt.Sprint("new", left))
+		w.ok(w.Add(w.ctx, w.ann, w.c, newcomer.User))
+		w.pollAfter(15 * time.Second)
+		closed.verify()
+		equal(t, "cem's phone rings during the move", closed.ringing["cem"], left > 0)
+		seq = w.connect(w.follow(w.bob, seq)).Seq
+		equal(t, "cem's ring time", w.do(w.cem, check, seq).RingMs, left)
+		for _, u := range []parley.Identity{w.ann, w.bob, dan, newcomer} {
+			equal(t, "the others' ring time", w.do(u, check, seq).RingMs, 0)
+		}
+		w.connect(w.do(w.ann, join, seq))
+		w.awaitPresent(seq, 2)
+		closed.verify()
+	}
+}
+
 func TestDirectCallOutlastsOneOfTwoDevices(t *testing.T) {
 	w := newWorld(t, parley.Direct)
 	seq, _ := w.call(w.ann, w.bob)

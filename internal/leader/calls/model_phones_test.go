@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/events/notify"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -19,12 +20,14 @@ type phones struct {
 	planner   *notify.Planner
 	positions map[string]chat.Position // of each consumer
 	ringing   map[string]bool
+	rungFor   map[string]uint64 // the sequence in the last push
 	silenced  map[string]uint64 // the call for which a user need not ring again
 	restarted time.Time
 }
 
 func newPhones(w *world, names []string) *phones {
 	p := &phones{w: w, users: map[string]parley.Identity{}, ringing: map[string]bool{}, silenced: map[string]uint64{}}
+	p.rungFor = map[string]uint64{}
 	addresses := p.restart()
 	for _, name := range names {
 		p.users[name] = w.user(name)
@@ -45,6 +48,7 @@ func (p *phones) restart() *chat.PushAddresses {
 func (p *phones) Enqueue(_ context.Context, batch []push.Notification) error {
 	for i := range batch {
 		p.ringing[batch[i].Content.User] = batch[i].Content.RingMs > 0
+		p.rungFor[batch[i].Content.User] = batch[i].Content.Seq
 	}
 	return nil
 }
@@ -78,7 +82,13 @@ func (p *phones) shouldRing(who parley.Identity) bool {
 	return err == nil && status.RingMs > 0
 }
 
-// verify checks that the closed apps ring exactly while the open ones do.
+func (p *phones) hasJustMoved(seq uint64) bool {
+	c, err := p.w.x.load(p.w.ctx, parley.Identity{}, p.w.id(seq))
+	p.w.ok(err)
+	return c.Moved && p.w.now().Sub(time.UnixMicro(c.Ended)) < usecase.RingGap
+}
+
+// verify checks that the closed apps ring exactly while the open ones do, apart from the gap of a move.
 func (p *phones) verify() {
 	p.shouldRing(p.w.ann) // a check can end a call whose room is missing
 	messages := p.planner.Consumers()[0]
@@ -88,6 +98,9 @@ func (p *phones) verify() {
 	messages.Finish(p.w.ctx)
 	for name, who := range p.users {
 		should := p.shouldRing(who)
+		if !should && p.ringing[name] && p.hasJustMoved(p.rungFor[name]) {
+			continue
+		}
 		if !should || p.silenced[name] != p.w.openCall() {
 			equal(p.w.t, name+"'s phone rings", p.ringing[name], should)
 		}
