@@ -80,9 +80,9 @@ export interface Calls {
   readonly state: CallState;
   /** Calls the listener after each change of `state`, and returns a function that unsubscribes. */
   readonly subscribe: (listener: () => void) => () => void;
-  /** Calls a conversation, or joins its open call. It leaves any other call first. */
+  /** Calls a conversation, or joins its open call. Success leaves any other call. */
   start(id: ConversationId, options?: { readonly video?: boolean }): Promise<void>;
-  /** Answers or joins a conversation's open call. It leaves any other call first. Fails with `too_late` if there is none. */
+  /** Answers or joins a conversation's open call. Success leaves any other call. Fails with `too_late` if there is none. */
   join(id: ConversationId): Promise<void>;
   /** Stops the ringing on all of the user's devices, and ends a call that all have declined. */
   decline(id: ConversationId): Promise<void>;

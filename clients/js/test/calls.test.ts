@@ -94,12 +94,21 @@ async function talk(x: Scene): Promise<void> {
   await Promise.all([x.calls.join(id), x.answer("join 1", status(1, "active"))]);
 }
 
+function forbid(x: Scene, change: Init<wire.State>) {
+  x.s.say({ state: state({ version: 4, amended: 3, last: 1, call: 1, ...change }) });
+  return x.answer("check 1", status(1, "ringing"));
+}
+
 const silencers: Record<string, (x: Scene) => unknown> = {
   "another device answers": (x) => x.annotate(1, "active", "0100"),
   "another device declines": (x) => x.annotate(1, "ringing", "0200"),
   "the caller hangs up": (x) => x.annotate(1, "missed"),
   "the message expires": (x) => x.s.say({ expired: { conversation: fromHex(id), version: 4, ranges: [{ from: 1, to: 1 }] } }),
   "the user declines": (x) => Promise.all([x.calls.decline(id), x.answer("decline 1", status(1, "declined"))]),
+  "the user blocks the caller": (x) => forbid(x, { blocked: true }),
+  "another conversation reports the block": (x) => forbid(x, { conversation: fromHex(room(2)), last: 0, call: 0, blocked: true }),
+  "the user is silenced": (x) => forbid(x, { may: 1 }),
+  "the user mutes the conversation": (x) => forbid(x, { mutedUntil: 8e15 }),
   "the client closes": (x) => x.c.close(),
 };
 for (const [name, act] of Object.entries(silencers)) {
@@ -142,6 +151,49 @@ scripted("a refused call reports its cause, and sends no message", async (x) => 
   assert.ok(!x.s.seen.some((q) => q.send));
   await assert.rejects(x.calls.join(id), { code: "too_late" });
   await assert.rejects(x.calls.start(room(2)), { code: "unknown" });
+});
+
+/** During a call, another rings at sequence 2 of a second conversation. */
+async function secondCall(x: Scene): Promise<string> {
+  await talk(x);
+  const conversation = fromHex(room(2));
+  x.s.say({ state: state({ conversation }) });
+  for (const seq of [1, 2]) x.s.say({ message: message(seq, { conversation, card, version: seq + 1 }) });
+  x.s.say({ state: state({ conversation, version: 4, last: 2, call: 2 }) });
+  await x.answer("check 2", status(2, "ringing", 60_000));
+  return room(2);
+}
+
+scripted("a second call that fails keeps the current one", async (x) => {
+  const other = await secondCall(x);
+  const { current } = x.calls.state;
+  const refusal = refuse(1008, { name: "slow_mode", retryAfterMs: 1 });
+  const started = assert.rejects(x.calls.start(other), { code: "slow_mode" });
+  assert.equal(x.calls.state.current, current);
+  await Promise.all([started, x.answer("check 0", refusal)]);
+  const joined = assert.rejects(x.calls.join(other), { code: "too_late" });
+  await Promise.all([joined, x.answer("join 2", refuse(2010, { name: "too_late" })), x.answer("check 0", { callStatus: {} })]);
+  assert.deepEqual(x.calls.state, { incoming: [], current });
+  assert.ok(!x.s.seen.some((q) => q.call?.action === wire.CALL_ACTION_LEAVE));
+});
+
+scripted("a second call that is accepted ends the first, and begins without video", async (x) => {
+  const joined = x.calls.join(await secondCall(x));
+  const join = await x.asked("join 2");
+  const seen: unknown[] = [];
+  x.calls.subscribe(() => seen.push(x.calls.state.current && [x.calls.state.current.seq, x.calls.state.current.video]));
+  x.s.reply(join, status(2, "active"));
+  await Promise.all([joined, x.answer("leave 1", status(1, "ended"))]);
+  assert.deepEqual(seen, [undefined, [0, false], [2, true]]);
+});
+
+scripted("hanging up while a second call is answered leaves both", async (x) => {
+  void x.calls.join(await secondCall(x));
+  const join = await x.asked("join 2");
+  const left = x.calls.leave();
+  x.s.reply(join, status(2, "active"));
+  await Promise.all([left, x.answer("leave 1", status(1, "ended")), x.answer("leave 2", status(2, "ended"))]);
+  assert.deepEqual(x.calls.state, { incoming: [] });
 });
 
 scripted("the second of two callers joins the first, and deletes their own message", async (x) => {

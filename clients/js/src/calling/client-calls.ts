@@ -13,6 +13,10 @@ export class ClientCalls implements Calls {
   readonly #signals: Signals;
   readonly #ringer: Ringer;
   #latest: Participation | undefined;
+  /** A call that was begun during another. It replaces that only once the server has let the device in. */
+  #second: Participation | undefined;
+  /** Resolves when the server was notified of all hang-ups so far. */
+  #left = Promise.resolve();
 
   constructor(client: Client) {
     this.#signals = new Signals(client);
@@ -53,7 +57,7 @@ export class ClientCalls implements Calls {
   }
 
   async leave({ locally = false } = {}): Promise<void> {
-    await this.#latest?.leave(locally);
+    await this.#leave([this.#second, this.#latest], locally);
   }
 
   async rejoin(): Promise<void> {
@@ -66,28 +70,56 @@ export class ClientCalls implements Calls {
     return c;
   }
 
-  /** Returns undefined if the client is already in this conversation's call. */
+  /** Returns undefined if the client is already in this conversation's call, or entering it. */
   #begin(id: ConversationId, video: boolean): Participation | undefined {
-    if (this.state.current?.conversation === id) return undefined;
-    const next = new Participation(this.#signals, id, video, this.leave(), () => this.#publish());
-    this.#latest = next;
+    if (this.#in(id)) return undefined;
+    const second = !!this.state.current;
+    const next: Participation = new Participation(
+      this.#signals,
+      id,
+      video,
+      this.#leave(second ? [this.#second] : [this.#second, this.#latest]),
+      () => this.#publish(),
+      () => this.#switchTo(next),
+    );
+    if (second) this.#second = next;
+    else this.#latest = next;
     this.#ringer.silence(id);
     this.#publish();
     return next;
   }
 
+  /** Listeners see the first call end, and the second begin as any other does. */
+  #switchTo(next: Participation): void {
+    if (next !== this.#second) return;
+    void this.#leave([this.#latest]);
+    if (!next.current) return; // a listener has hung up
+    [this.#latest, this.#second] = [next, undefined];
+    this.#publish();
+  }
+
+  #leave(calls: (Participation | undefined)[], locally = false): Promise<void> {
+    const leaving = calls.flatMap((call) => call?.leave(locally) ?? []);
+    return (this.#left = Promise.all([...leaving, this.#left]).then(() => {}));
+  }
+
+  #in(id: ConversationId): Participation | undefined {
+    return [this.#latest, this.#second].find((call) => call?.current?.conversation === id);
+  }
+
   #changed(id: ConversationId): void {
+    if (this.#signals.client.conversation(id)?.blocked) this.#ringer.reviewAll(); // the peer may be calling a group
     this.#ringer.review(id);
-    if (this.state.current?.conversation === id) void this.#latest!.review("change");
+    void this.#in(id)?.review("change");
   }
 
   #arrived({ id, items }: Events["messages"]): void {
-    if (this.state.current?.conversation !== id) return;
-    for (const item of items) if (item.type === "message") this.#latest!.arrived(item);
+    const inside = this.#in(id);
+    for (const item of items) if (item.type === "message") inside?.arrived(item);
   }
 
   #amended({ id, items, again }: Events["amended"]): void {
-    const inside = this.state.current?.conversation === id ? this.#latest : undefined;
+    const inside = this.#in(id);
     for (const item of items) {
       if (item.type !== "message") continue;
       this.#ringer.amended(item);
@@ -101,12 +133,13 @@ export class ClientCalls implements Calls {
   #connected({ status }: Connection): void {
     if (status !== "online" && status !== "stopped") return;
     for (const { id } of this.#signals.client.conversations()) this.#ringer.review(id, true);
-    void (status === "online" ? this.#latest?.review("connection") : this.leave({ locally: true }));
+    if (status === "stopped") void this.leave({ locally: true });
+    else for (const call of [this.#latest, this.#second]) void call?.review("connection");
   }
 
   #publish(): void {
     const { current, ended } = this.#latest ?? {};
-    const incoming = this.#ringer.incoming.filter((call) => call.conversation !== current?.conversation);
+    const incoming = this.#ringer.incoming.filter((call) => !this.#in(call.conversation));
     this.state = { incoming, ...(current && { current }), ...(ended && { ended }) };
     for (const listener of this.#listeners) {
       try {

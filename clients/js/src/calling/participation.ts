@@ -30,6 +30,8 @@ export class Participation {
     /** The last step. At first it is the end of the previous participation, whose `leave` must not hit this one. */
     private steps: Promise<void>,
     private readonly changed: () => void,
+    /** Runs when the server has let the device in, before `current` shows that. */
+    private readonly admitted: () => void,
   ) {
     this.current = { conversation: id, seq: 0, video, answered: false };
   }
@@ -189,6 +191,7 @@ export class Participation {
   }
 
   #enter({ seq, url, token, video, status }: Reply, { message, key }: { message: Message; key?: string }): void {
+    if (this.current) this.admitted();
     if (!this.current) return;
     this.#users = message.call?.users ?? [];
     void this.signals.markRead(this.id, seq);

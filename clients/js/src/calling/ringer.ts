@@ -11,6 +11,8 @@ interface Open {
   readonly seq: number;
   /** Set once it must not ring any more. */
   silenced?: boolean;
+  /** The user's permissions and mute at the last review. */
+  terms?: string | undefined;
   ringing?: IncomingCall | undefined;
   check?: Promise<void> | undefined;
   timer?: ReturnType<typeof setTimeout>;
@@ -34,7 +36,8 @@ export class Ringer {
   /** Takes note of a conversation's open call. With `again`, it also asks about a known one, whose news the device may have missed. */
   review(id: ConversationId, again = false): void {
     const { client } = this.signals;
-    const seq = client.connection.status === "stopped" ? undefined : client.conversation(id)?.call;
+    const c = client.conversation(id);
+    const seq = client.connection.status === "stopped" ? undefined : c?.call;
     const known = this.#open.get(id)?.seq === seq;
     if (!known) {
       this.silence(id);
@@ -42,7 +45,15 @@ export class Ringer {
       else this.#open.delete(id);
     }
     const open = this.#open.get(id);
-    if (open && (!known || again)) open.check = this.#check(id, open);
+    const terms = open && JSON.stringify([c?.may, c?.mutedUntil]);
+    if (!open || (open.terms === terms && !again)) return;
+    open.terms = terms;
+    open.check = this.#check(id, open);
+  }
+
+  /** Asks again about each call that may ring. */
+  reviewAll(): void {
+    for (const id of [...this.#open.keys()]) this.review(id, true);
   }
 
   /** The user may have answered on another device, or the card may have become readable. */

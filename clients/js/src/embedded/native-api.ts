@@ -235,9 +235,9 @@ export interface AdaptedApi {
 
   /** The calls that ring and the current call, now and after each change. Pass its `access` to LiveKit's SDK. */
   callStates(this: Call): AsyncIterable<CallState>;
-  /** Calls a conversation, or joins its open call. It leaves any other call first. */
+  /** Calls a conversation, or joins its open call. Success leaves any other call. */
   startCall(id: ConversationId, video?: boolean): Promise<void>;
-  /** Answers or joins a conversation's open call. It leaves any other call first. Fails with `too_late` if there is none. */
+  /** Answers or joins a conversation's open call. Success leaves any other call. Fails with `too_late` if there is none. */
   joinCall(id: ConversationId): Promise<void>;
   /** Stops the ringing on all of the user's devices, and ends a direct call. */
   declineCall(id: ConversationId): Promise<void>;

@@ -94,6 +94,7 @@ export class CallSession {
   /** Answers or joins a call. Without a microphone, the user can still listen. */
   join(id: ConversationId, camera: boolean): void {
     if (this.current?.conversation === id) return this.setMinimized(false);
+    if (this.current) return void this.switchTo(id, camera);
     this.calls.join(id).catch(() => undefined); // the state has the cause
     if (this.current && camera) void this.capture.open("camera");
   }
@@ -117,6 +118,17 @@ export class CallSession {
   dismissFailure(): void {
     this.failure = "";
     this.live.changed("calls");
+  }
+
+  /** The current call goes on until the other is joined, and must not get the camera meanwhile. */
+  private async switchTo(id: ConversationId, camera: boolean): Promise<void> {
+    try {
+      await this.calls.join(id);
+      if (camera && this.current?.conversation === id) void this.capture.open("camera");
+    } catch (e) {
+      this.failure = refusalText(e as Failure);
+      this.live.changed("calls");
+    }
   }
 
   /** A call that was answered waits for a reload. */

@@ -533,7 +533,7 @@ extension ParleyClient {
     return try await engine.call("join", arguments, isolation: isolation, as: Conversation.self)
   }
 
-  /// Answers or joins a conversation's open call. It leaves any other call first. Fails with `tooLate` if there is
+  /// Answers or joins a conversation's open call. Success leaves any other call. Fails with `tooLate` if there is
   /// none.
   public func joinCall(_ conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [conversation.wire]
@@ -1382,7 +1382,7 @@ extension ParleyClient {
     _ = try await engine.call("silence", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Calls a conversation, or joins its open call. It leaves any other call first.
+  /// Calls a conversation, or joins its open call. Success leaves any other call.
   public func startCall(
     _ conversation: String,
     video: Bool = false,
