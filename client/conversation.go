@@ -138,7 +138,7 @@ func (v *conversation) fold() bool {
 const mentionsMax = 100
 
 // tallyOf is what a message adds. c.mu is held.
-func (c *Client) tallyOf(m *Message, ordinal uint64) tally {
+func (c *Client) tallyOf(v *conversation, m *Message, ordinal uint64) tally {
 	t := tally{
 		ordinal: parley.Ordinal(ordinal), counts: m.Kind.Counts() && !m.ThreadOnly, own: m.From == c.meta.User && m.From != "",
 		names: m.From != c.meta.User && (m.MentionsEveryone || slices.Contains(m.Mentions, c.meta.User)),
@@ -148,6 +148,9 @@ func (c *Client) tallyOf(m *Message, ordinal uint64) tally {
 	}
 	if m.ThreadOnly && c.meta.Waiting {
 		t.names = false // its thread counts it
+	}
+	if v.Kind == parley.Channel && v.Role == parley.RoleMember {
+		t.names = false // the server counts no mentions for a follower
 	}
 	return t
 }
@@ -160,7 +163,7 @@ func (c *Client) recount(v *conversation) error {
 			return err
 		}
 		for i := range messages {
-			v.count(messages[i].Seq, c.tallyOf(&messages[i], 0))
+			v.count(messages[i].Seq, c.tallyOf(v, &messages[i], 0))
 		}
 	}
 	v.fold()

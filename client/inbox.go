@@ -141,7 +141,7 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 		return true // it was taken away before it came
 	}
 	c.heldRoom--
-	v.count(m.Seq, c.tallyOf(&m, ordinal))
+	v.count(m.Seq, c.tallyOf(v, &m, ordinal))
 	v.HasThreads = v.HasThreads || m.Thread > 0
 	if m.From != c.meta.User {
 		v.foreign = max(v.foreign, m.Seq)

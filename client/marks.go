@@ -96,7 +96,7 @@ func (c *Client) countRead(v *conversation, seq parley.Seq, behind ranges) error
 			}
 			c.mu.Lock()
 			for i := range messages {
-				t := c.tallyOf(&messages[i], 0)
+				t := c.tallyOf(v, &messages[i], 0)
 				if t.counts {
 					counting++
 				}
