@@ -191,6 +191,9 @@ func (s *Service) React(ctx context.Context, by parley.Identity, c parley.Conver
 	if err := s.checkReaction(&f, emoji); err != nil {
 		return err
 	}
+	if err := s.limitReaction(ctx, by, &f, emoji); err != nil {
+		return err
+	}
 	return s.amendFound(ctx, by, &f, rules.KindReact, func(b []byte) []byte { return rules.AppendText(b, emoji) })
 }
 

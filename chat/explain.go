@@ -63,7 +63,12 @@ var explanations = map[refused]string{
 	{rules.KindAnnotate, parley.TooLate}:             "the message was deleted or has expired, or the poll is closed",
 	{rules.KindEncryptedAnnotate, parley.TooLate}:    "the message is gone or precedes encryption, or the poll is closed",
 	{rules.KindFollowThread, parley.BadRequest}:      "the root is missing, a system message or a reply",
+
+	{rules.KindEdit, parley.NotAllowed}:  "only the author can edit a finished message, and needs the permission edit" + pausedNewcomers,
+	{rules.KindReact, parley.NotAllowed}: "reacting needs the permission react" + pausedNewcomers,
 }
+
+const pausedNewcomers = ", which a channel's newcomers lack while staff have paused them (joined_before)"
 
 // annotationExplanations has the causes that depend on the type of an annotation.
 var annotationExplanations = map[parley.AnnotationType]map[parley.Code]string{
@@ -73,7 +78,7 @@ var annotationExplanations = map[parley.AnnotationType]map[parley.Code]string{
 			"unpin one first. An admin's pin replaces one that they cannot see",
 	},
 	parley.AnnotationVote: {
-		parley.NotAllowed: "voting needs the permission react",
+		parley.NotAllowed: "voting needs the permission react" + pausedNewcomers,
 		parley.TooLarge:   "the annotations of this message and its neighbours have reached their size limit",
 	},
 	parley.AnnotationPollClosed: {parley.NotAllowed: "only a poll's author or an admin can close it"},

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"unicode/utf8"
 
@@ -82,4 +83,19 @@ func (s *Service) limitEdit(ctx context.Context, by parley.Identity, f *found, b
 		return "", err
 	}
 	return card, refusal
+}
+
+// limitReaction applies the length to a short code or a free text, which viewers see as written. One emoji always fits.
+func (s *Service) limitReaction(ctx context.Context, by parley.Identity, f *found, emoji string) error {
+	ascii := utf8.RuneCountInString(emoji) == len(emoji)
+	if !f.Conversation.IsChannel() || (!ascii && reactionForm.MatchString(emoji)) || f.repeatsReaction(emoji) {
+		return nil
+	}
+	var refusal error
+	err := s.ask(ctx, by, f.Conversation, func(m rules.Member) {
+		if tooLong(m, parley.KindText, []byte(emoji), "") {
+			refusal = rules.TooLong(m.Row.MaxLength())
+		}
+	})
+	return cmp.Or(err, refusal)
 }

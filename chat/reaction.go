@@ -18,9 +18,12 @@ var reactionForm = regexp.MustCompile(`^(?:[A-Za-z0-9_+:-]{0,40}|[\x{1F1E6}-\x{1
 
 // checkReaction also accepts the repeat of a reaction that was stored before the check applied.
 func (s *Service) checkReaction(f *found, emoji string) error {
-	isRepeat := func(r parley.Reaction) bool { return r.Mine && r.Emoji == emoji }
-	if s.opts.FreeTextReactions || reactionForm.MatchString(emoji) || slices.ContainsFunc(f.Reactions, isRepeat) {
+	if s.opts.FreeTextReactions || reactionForm.MatchString(emoji) || f.repeatsReaction(emoji) {
 		return nil
 	}
 	return fmt.Errorf("%w: a reaction must be one emoji, or a short code of up to 40 characters (A-Z a-z 0-9 _ + - :)", parley.BadRequest)
+}
+
+func (f *found) repeatsReaction(emoji string) bool {
+	return slices.ContainsFunc(f.Reactions, func(r parley.Reaction) bool { return r.Mine && r.Emoji == emoji })
 }

@@ -142,7 +142,7 @@ func (x Screen) Revise(
 	case f.Deleted:
 		err = parley.TooLate
 	case refused != parley.OK && !repeat:
-		err = refused
+		err = explain(ctx, rules.KindEdit, refused)
 	case f.From != by.User || !may:
 		err = parley.NotAllowed
 	case obeyed.RefuseBlocked && blocked:

@@ -23,6 +23,7 @@ type (
 	identityKey struct{} // a parley.Identity
 	tenantKey   struct{} // a parley.TenantID
 	tokenKey    struct{} // a chat.Device with only the user's token
+	userJWTKey  struct{} // the text of the user's token
 	apiKeyKey   struct{} // the text of the API key, or a moderator's token
 )
 
@@ -59,7 +60,7 @@ func (a *API) asUser(ctx huma.Context, next func(huma.Context)) {
 		a.refuse(ctx, readonly.ErrRefused)
 		return
 	}
-	ctx = huma.WithValue(ctx, tokenKey{}, device)
+	ctx = huma.WithValue(huma.WithValue(ctx, tokenKey{}, device), userJWTKey{}, token)
 	a.admit(huma.WithValue(ctx, identityKey{}, who), a.users, who.User, next)
 }
 

@@ -62,7 +62,7 @@ func (a *API) list(ctx context.Context, who parley.Identity, in *listInput) (*co
 		return nil, err
 	}
 	page, err := a.listPage(ctx, listing{who, cursor, in.Limit, in.Archived})
-	return answer(List{page.Pinned, page.States, cursorText(page.Cursor)}, err)
+	return answer(List{limitToToken(ctx, page.Pinned...), limitToToken(ctx, page.States...), cursorText(page.Cursor)}, err)
 }
 
 func (a *API) entries(list []chat.Entry) []Conversation {
@@ -117,7 +117,8 @@ func (a *API) createFor(ctx context.Context, who parley.Identity, in *NewConvers
 
 // showOne is a conversation with its description.
 func (a *API) showOne(ctx context.Context, who parley.Identity, c parley.ConversationID) (*content[Conversation], error) {
-	return answer(callShow.at(ctx, a, a.partition(who.Tenant, c), showing{who, c}))
+	shown, err := callShow.at(ctx, a, a.partition(who.Tenant, c), showing{who, c})
+	return answer(limitToToken(ctx, shown)[0], err)
 }
 
 type showing struct {
@@ -250,6 +251,7 @@ func (a *API) sync(ctx context.Context, who parley.Identity, in *syncInput) (*co
 		return nil, err
 	}
 	page, err := a.syncPage(ctx, listing{Who: who, Cursor: cursor, Limit: in.Limit})
+	page.States = limitToToken(ctx, page.States...)
 	return answer(Changes{page.States, cursorText(page.Cursor), page.More, page.Authoritative, a.incarnation(), page.Unavailable}, err)
 }
 

@@ -149,7 +149,7 @@ func explainSend(d *parley.Draft, err error) error {
 	if d.Thread != 0 && errors.Is(err, parley.TooLarge) && err.Error() == parley.TooLarge.String() {
 		return chat.ErrThreadFull
 	}
-	return err
+	return usecase.ExplainChannelSend(d.Conversation, err)
 }
 
 func (a *API) send(ctx context.Context, who parley.Identity, in *sendInput) (*content[Sent], error) {

@@ -1,11 +1,14 @@
 package rest
 
 import (
+	"context"
 	"net/http"
+	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/access/readonly"
 )
 
 // forReaders is requests.ForReaders for a user's operation.
@@ -22,4 +25,17 @@ func forReaders(ctx huma.Context, subject string) bool {
 		return ctx.Param("user") == subject && path.check() == nil && path.id().IsChannel()
 	}
 	return ctx.Operation().Method == http.MethodGet
+}
+
+// limitToToken removes from May what the caller's token cannot do. The shards that have filled it in do not see the token.
+func limitToToken(ctx context.Context, list ...Conversation) []Conversation {
+	if token, ok := ctx.Value(userJWTKey{}).(string); !ok || !readonly.Token(token) {
+		return list
+	}
+	for i := range list {
+		if c := &list[i]; c.May != nil {
+			c.May = new(slices.DeleteFunc(*c.May, func(p string) bool { return p != "read" && (p != "leave" || c.Kind != "channel") }))
+		}
+	}
+	return list
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events/hook"
 	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/requests"
 	"github.com/parleychat/parley/internal/runs"
@@ -200,7 +201,7 @@ func (p *Path) mentions(tenant parley.TenantID, subjects []string) ([]parley.Use
 func (p *Path) firstAnswer(ctx context.Context, who parley.Identity, d *parley.Draft, refusal error) (*wire.ServerMessage, error) {
 	first, err := chat.NewScreen(p.opts.Service).FirstReceipt(ctx, who, d, refusal)
 	if err != nil {
-		return nil, err
+		return nil, usecase.ExplainChannelSend(d.Conversation, err)
 	}
 	p.repeats.Add(1)
 	return convert.Sent(first.Seq, first.At), nil

@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/streaming"
+	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/internal/runs"
@@ -198,6 +199,8 @@ func (s *submission) replyToSend(e *entry) {
 		s.replies.Refuse(s.session, e.id, &chat.SlowModeError{RetryAfter: o.RetryAfter})
 	case o.Code == parley.TooLarge && o.Expected != 0:
 		s.replies.Refuse(s.session, e.id, rules.TooLong(int(o.Expected)))
+	case o.Code == parley.NotAllowed:
+		s.replies.Refuse(s.session, e.id, usecase.ExplainChannelSend(s.batch.Draft(e.first).Conversation, o.Code))
 	case o.Code == parley.BadRequest:
 		d := s.batch.Draft(e.first)
 		s.replies.Refuse(s.session, e.id, chat.ExplainBadSend(&d))

@@ -38,4 +38,9 @@ func TestRoomRefusesBeforeTheHook(t *testing.T) {
 	r.cem.call("POST "+r.c.path("messages"), object{"text": "too long"}).fails("too_large")
 	r.bob.call("PATCH "+r.c.path("messages", seq), object{"text": "too long"}).fails("too_large")
 	equal(t, "calls of the hook after long texts", calls.Load(), 1)
+
+	r.must("PATCH "+r.c.admin("controls"), object{"joined_before": "2000-01-01T00:00:00Z"})
+	r.write(r.cem, "hi").fails("not_allowed", "joined_before")
+	r.bob.call("PATCH "+r.c.path("messages", seq), object{"text": "hi"}).fails("not_allowed", "joined_before")
+	equal(t, "a newcomer gets the cause", strings.Contains(s.call(s.draft(r.c, "hi")).Error.GetMessage(), "joined_before"), true)
 }

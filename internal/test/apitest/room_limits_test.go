@@ -56,7 +56,10 @@ func (r *room) lengthIsLimited() {
 	picture.Send.Data = []byte(`{"caption":"12345","files":[{}]}`)
 	bob.must(picture)
 	r.cem.say(r.c, "🔥🔥🔥🔥🔥") // the refusals have not used their turn
-	r.ann.say(r.c, "staff are exempt")
+	react := "PUT " + r.c.path("messages", r.ann.say(r.c, "staff are exempt"), "reaction")
+	r.cem.call(react, object{"emoji": "visit-spam"}).fails("too_large", "most 5 characters")
+	r.cem.must(react, object{"emoji": "👨\u200d👨\u200d👧\u200d👦"})
+	r.ann.must(react, object{"emoji": ":party_parrot:"})
 	r.ann.call("PATCH "+r.ann.group().path("controls"), object{"max_length": 5}).fails("bad_request", "only a channel")
 	r.ann.connect(wire.Binary).fails(&wire.Request{Control: &wire.Control{Conversation: r.c.bytes(), MaxLength: new(uint32(1 << 16))}},
 		"bad_request")
@@ -78,11 +81,13 @@ func (r *room) newcomersArePaused() {
 		r.join(u).ok()
 	}
 	r.bob.say(r.c, "still here")
-	r.write(eve, "more").fails("not_allowed")
-	eve.call("PATCH "+r.c.path("messages", spam), object{"text": "more"}).fails("not_allowed")
-	eve.call("PUT "+r.c.path("messages", spam, "reaction"), object{"emoji": "👎"}).fails("not_allowed")
-	eve.call("PUT "+r.c.path("messages", poll.number("seq"), "vote"), object{"options": list{1}}).fails("not_allowed")
-	equal(r.t, "may", parley.Permissions(eve.connect(wire.Binary).state(r.c).May).Names(), list{"read", "delete", "leave"})
+	r.write(eve, "more").fails("not_allowed", "joined_before")
+	socket := eve.connect(wire.Binary)
+	equal(r.t, "the cause is named", strings.Contains(socket.call(socket.draft(r.c, "more")).GetError().GetMessage(), "joined_before"), true)
+	eve.call("PATCH "+r.c.path("messages", spam), object{"text": "more"}).fails("not_allowed", "joined_before")
+	eve.call("PUT "+r.c.path("messages", spam, "reaction"), object{"emoji": "👎"}).fails("not_allowed", "joined_before")
+	eve.call("PUT "+r.c.path("messages", poll.number("seq"), "vote"), object{"options": list{1}}).fails("not_allowed", "joined_before")
+	equal(r.t, "may", parley.Permissions(socket.state(r.c).May).Names(), list{"read", "delete", "leave"})
 
 	r.cem.must("PATCH "+r.c.path("controls"), object{"joined_before": farFuture})
 	eve.say(r.c, "joined before now")
@@ -197,7 +202,9 @@ func (r *room) tokenOnlyReads() {
 	seq, id := r.bob.say(r.c, "goal"), r.c.bytes()
 	code := r.ann.must("POST "+r.ann.group().path("invitations"), object{}).text("code")
 	eve := user{caller{r.t, r.server, r.must("POST /admin/tokens", object{"user": "eve", "read_only": true}).text("token")}, "eve"}
-	r.join(eve).ok()
+	for _, shown := range []*response{r.join(eve), eve.get(r.c.path()), eve.get("/conversations"), eve.get("/sync")} {
+		equal(r.t, "may in "+string(shown.body), strings.Contains(string(shown.body), `"may":["read","leave"]`), true)
+	}
 	for _, protocol := range []wire.Subprotocol{wire.Binary, wire.JSON} {
 		s := eve.connect(protocol)
 		equal(r.t, "read_only in the welcome", s.conn.Welcome().ReadOnly, true)
