@@ -46,3 +46,13 @@ test("totals replace the counts, and keep the user's own reaction", async (t) =>
   await eventually(shown, ["❤2 mine"]);
   assert.deepEqual(await refetched(), []);
 });
+
+test("a mention counts only for staff, as on the server", async (t) => {
+  const { c, s } = await viewer(t);
+  const counts = () => [c.conversation(room())!.last, c.conversation(room())!.mentions];
+  s.say({ message: message(4, { mentions: ["ann"] }) });
+  await eventually(counts, [4, 0]);
+  s.say({ state: state({ kind: wire.CONVERSATION_CHANNEL, peer: undefined, role: wire.ROLE_ADMIN, last: 4, version: 10 }) });
+  s.say({ message: message(5, { mentions: ["ann"], version: 11 }) });
+  await eventually(counts, [5, 1]);
+});

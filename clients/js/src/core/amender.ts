@@ -264,7 +264,7 @@ export class Amender {
   #uncount(v: Conv, m: MessageRecord): boolean {
     const { counts, own } = this.#core.inbox.tallyOf(m, 0);
     this.#core.put(v);
-    return v.tally({ seq: m.seq, version: m.amended, gone: counts && !own ? 1 : 0, ...this.#core.waiting.shareOf(m, -1) });
+    return v.tally({ seq: m.seq, version: m.amended, gone: counts && !own ? 1 : 0, ...this.#core.waiting.shareOf(v, m, -1) });
   }
 }
 

@@ -138,7 +138,7 @@ export class Inbox {
    * and the state is older. */
   #tallied(v: Conv, m: MessageRecord): boolean {
     if (m.deleted) return m.seq <= v.r.read || m.amended <= v.r.tallied.amended;
-    const share = this.#core.waiting.shareOf(m, 1);
+    const share = this.#core.waiting.shareOf(v, m, 1);
     return !(share.mentions || share.unreadBlocked) || v.tally({ seq: m.seq, version: 0, gone: 0, ...share });
   }
 

@@ -111,7 +111,7 @@ export class Marks {
           const t = this.#core.inbox.tallyOf(m, 0);
           if (t.counts) counting++;
           if (t.counts && t.own) own++;
-          shares.push(m.deleted ? { gone: t.counts && !t.own ? 1 : 0 } : this.#core.waiting.shareOf(m, 1));
+          shares.push(m.deleted ? { gone: t.counts && !t.own ? 1 : 0 } : this.#core.waiting.shareOf(v, m, 1));
         }
       }
     }

@@ -25,11 +25,12 @@ export class Waiting {
   }
 
   /** Returns what a message adds to the timeline's counts, or with a sign of -1 what its deletion does. States count the threads. */
-  shareOf(m: MessageRecord, sign: number): { mentions: number; unreadBlocked: number } {
+  shareOf({ r }: Conv, m: MessageRecord, sign: number): { mentions: number; unreadBlocked: number } {
     const { inbox, meta } = this.#core;
     const { counts, own } = inbox.tallyOf(m, 0);
     const blocked = this.#supported && this.#blocks(m.from);
-    const mentioned = !own && !blocked && (m.mentionsEveryone || m.mentions?.includes(meta.user));
+    const follower = r.kind === wire.CONVERSATION_CHANNEL && r.role === wire.ROLE_MEMBER;
+    const mentioned = !follower && !own && !blocked && (m.mentionsEveryone || m.mentions?.includes(meta.user));
     return { mentions: mentioned && (counts || !this.#supported) ? sign : 0, unreadBlocked: counts && blocked ? sign : 0 };
   }
 
