@@ -59,7 +59,9 @@ export class MessageCache {
       if (this.size <= target) return;
       this.evict(v, v.r.last - keep, 1);
     }
-    if (this.size > max && all.every((v) => v.reading === 0 && v.told >= v.r.tail)) this.#rest = max / 10;
+    // What is on screen becomes evictable without a new message, so it is no reason to rest.
+    const shown = all.reduce((n, v) => n + ranges.size(this.#core.live.onScreen(v.r.id)), 0);
+    if (this.size - shown > max && all.every((v) => v.reading === 0 && v.told >= v.r.tail)) this.#rest = max / 10;
   }
 
   /** Evicts a room's old messages, whether or not they were read. */
