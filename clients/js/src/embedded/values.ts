@@ -7,7 +7,7 @@ import { log, side, stringify } from "./abi.js";
 import type { CallError, TickRange } from "./native-types.js";
 
 /** The fields of arguments that are dates. A test compares this with the model. */
-export const dateFields = new Set(["closes", "expires", "since", "until"]);
+export const dateFields = new Set(["closes", "expires", "joinedBefore", "since", "until"]);
 /** The fields that cross as JSON text. */
 export const jsonFields = new Set(["metadata", "card"]);
 
