@@ -13,7 +13,7 @@ const inline = {
   name: "inline",
   setup: (b) => b.onLoad({ filter: /src[\\/](client|core[\\/](history-calls|file-copies))\.ts$/ }, ({ path }) => {
     let imports = "";
-    const code = readFileSync(path, "utf8").replace(/\(await import\("(\.+\/(search|forward|photo)[\w-]*\.js)"\)\)/g, (_, file, name) => {
+    const code = readFileSync(path, "utf8").replace(/await import\("(\.+\/(search|find|forward|photo)[\w-]*\.js)"\)/g, (_, file, name) => {
       imports += `import * as ${name}Module from "${file}";\n`;
       return name + "Module";
     });

@@ -17,7 +17,7 @@ import type { TimelineQuery } from "./timeline-page.js";
 const messagesMax = 1_000;
 const historyMax = 500;
 
-const finders = () => import("./find.js");
+const finders = async () => await import("./find.js");
 
 /** The calls that read and search messages. */
 export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
