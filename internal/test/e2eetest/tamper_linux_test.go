@@ -22,7 +22,10 @@ var unrelated = []protoreflect.Name{
 	"Appended", "Hit", "SearchPage", "TextPart", // the SDKs ignore them for encrypted messages
 	"DirectNote", "DirectNotes", // only for a former member, and signed: see TestAnswerOfAnUnlistedDeviceIsIgnored in client/e2ee
 	"Tally", "Voters", // the server cannot count an encrypted poll; forgedTally and play.answer forge them
-	"CallStatus", // a call's key is in its encrypted card
+	"CallStatus",                  // a call's key is in its encrypted card
+	"FoundMember", "FoundMembers", // only profiles
+	"ReactionTotals", "ReadResult", "ReadResults", // the SDKs ignore them in an encrypted conversation
+	"Deletions", // the SDKs turn each into an Amendment before the encryption layer sees it
 }
 
 // forgedTally is what Annotation.tallies/alter adds, since an honest server sends no sample.
