@@ -1,1 +1,0 @@
-import{Ln as e,Lt as t,On as n}from"./index-D3z1D3Lo.js";import{n as r}from"./Dialog-D6bNhMsY.js";function i({title:i,text:a,choices:o,choose:s,close:c}){return n(r,{title:i,close:c,children:[n(`p`,{className:`lead`,children:a}),n(`div`,{children:o.map(r=>n(`button`,{className:`option`,onClick:()=>{c(),s(r)},children:r?t(r):e(`Off`)},r))})]})}export{i as t};
