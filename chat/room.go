@@ -96,22 +96,6 @@ func (s *Service) addBanned(ctx context.Context, tenant parley.TenantID, c parle
 	})
 }
 
-// MembersWithStaff is Members that also lists a room's staff to a follower, who can then mention them. It leaves out their watermarks.
-func (s *Service) MembersWithStaff(ctx context.Context, by parley.Identity, c parley.ConversationID) ([]Member, error) {
-	list, err := s.Members(ctx, by, c)
-	if err != nil || !c.IsChannel() || list[0].Role != parley.RoleMember {
-		return list, err
-	}
-	err = s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) {
-		for i := range row.Members() {
-			if m := row.Place(i); row.Room() && m.Role() != 0 && m.User() != by.User {
-				list = append(list, Member{User: m.User(), Role: m.Role()})
-			}
-		}
-	})
-	return list, cmp.Or(err, loadNamed(ctx, s, list, namedMember))
-}
-
 // abandonRoom removes a channel's last admin without a successor if its followers can be strangers, and reports whether that is so.
 func (s *Service) abandonRoom(ctx context.Context, who parley.Identity, c parley.ConversationID) (open bool, err error) {
 	err = s.lookRow(ctx, who.Tenant, c, func(row rules.Conversation, _ parley.Seq) { open = row.Open() || row.Withdrawn() != 0 })

@@ -28,7 +28,7 @@ type Members struct {
 }
 
 func (a *API) listMembers(ctx context.Context, who parley.Identity, in *OfConversation) (*content[Members], error) {
-	list, err := a.service.MembersWithStaff(ctx, who, in.id())
+	list, err := a.service.Members(ctx, who, in.id())
 	return answer(Members{a.members(list)}, err)
 }
 

@@ -106,7 +106,7 @@ func (h conversations) HandleBlock(ctx context.Context, j *work.Job) (*wire.Serv
 }
 
 func (h conversations) HandleMembers(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
-	list, err := h.service.MembersWithStaff(ctx, j.Who, j.Conversation)
+	list, err := h.service.Members(ctx, j.Who, j.Conversation)
 	if err != nil {
 		return nil, err
 	}

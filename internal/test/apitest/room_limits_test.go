@@ -192,7 +192,7 @@ func (r *room) staffCanBeMentioned() {
 		}
 		return all
 	}
-	equal(r.t, "members of a room", members(r.c), list{"bob", "ann"})
+	equal(r.t, "members of a room", members(r.c), list{"bob"})
 	equal(r.t, "members of a channel", members(r.ann.channel(r.bob)), list{"bob"})
 	r.bob.must("POST "+r.c.path("messages"), object{"text": "@ann @cem help", "mentions": list{"ann", "cem"}})
 	equal(r.t, "mentions", r.ann.get(r.c.path()).number("mentions"), 1)

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from "react";
-import { isRoom, linkPreviewOf, type Card, type Failure, type Message } from "@parleychat/client";
+import { linkPreviewOf, type Card, type Failure, type Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";
 import { useConversationId } from "../state/use-conversation-id.ts";
 import { bytesOf } from "../base/format.ts";
@@ -74,12 +74,6 @@ export function useComposer(conversation: string | null | undefined, options: Us
     },
     [live, id],
   );
-
-  // A room's staff are read only when they are needed, because every viewer would ask.
-  const needsStaff = isRoom(c) && text.includes("@");
-  useEffect(() => {
-    if (needsStaff) live?.client.members(id).catch(() => undefined);
-  }, [live, id, needsStaff]);
 
   function setText(value: string): void {
     setError("");
