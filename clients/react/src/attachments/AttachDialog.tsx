@@ -12,7 +12,7 @@ import { usePrepared } from "./use-prepared.ts";
 import { explain, toast } from "../ui/Toasts.tsx";
 import { inputKey } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
-import { lengthError } from "../rooms/length-limit.ts";
+import { lengthError } from "../base/length-limit.ts";
 
 export const filesMost = 10; // sent at once
 const captionMax = 4000; // the SDK's limit

@@ -22,7 +22,7 @@ import { inputKey } from "../base/thread.ts";
 import { chunk } from "../ui/chunk.ts";
 import { recordingsOf } from "../state/recordings.ts";
 import { ComposerButtons } from "./ComposerButtons.tsx";
-import { lengthLimit, lengthOf } from "../rooms/length-limit.ts";
+import { lengthLimit, lengthOf } from "../base/length-limit.ts";
 
 const useAids = chunk(() => import("./WritingAids.tsx"));
 

@@ -11,7 +11,7 @@ import { explain } from "../ui/Toasts.tsx";
 import { inputKey } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
 import { useLinkPreview, type ComposerLink } from "../links/use-link-preview.ts";
-import { lengthError } from "../rooms/length-limit.ts";
+import { lengthError } from "../base/length-limit.ts";
 
 /** The result of `useComposer`. */
 export interface ComposerState {

@@ -4,7 +4,7 @@ import { t } from "../base/i18n.ts";
 import { onlyAdminsSend } from "../base/may.ts";
 import type { Live } from "../state/live.ts";
 import { explain, rejection } from "../ui/Toasts.tsx";
-import { lengthError } from "../rooms/length-limit.ts";
+import { lengthError } from "../base/length-limit.ts";
 
 const refusals = (c: Conversation): Record<string, string> => ({
   too_large: t("Not sent: the message is too long."),
