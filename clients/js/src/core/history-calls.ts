@@ -17,7 +17,7 @@ import type { TimelineQuery } from "./timeline-page.js";
 const messagesMax = 1_000;
 const historyMax = 500;
 
-const finders = async () => await import("./find.js");
+const loadTimelinePage = async () => (await import("./find.js")).timelinePage;
 
 /** The calls that read and search messages. */
 export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
@@ -38,8 +38,8 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
   async function history(id: string, q: TimelineQuery): Promise<Page> {
     if (!core.conversations.has(id)) await lookup.load(id);
     const v = lookup.get(id);
-    const find = q.rows && v.r.threaded ? await finders().catch(() => undefined) : undefined;
-    const page = find && (await find.timelinePage(core, asker, v, q));
+    const timelinePage = q.rows && v.r.threaded ? await loadTimelinePage().catch(() => undefined) : undefined;
+    const page = timelinePage && (await timelinePage(core, asker, v, q));
     return page ?? reading(v, () => readPage(v, stretch(q, v.r.last)));
   }
 
@@ -105,8 +105,8 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
       return (await import("./search.js")).steps[step](host, filter, argument as never);
     },
 
-    findMention: async (id: string, q: MentionQuery): Promise<MentionResult> => (await finders()).findMention(core, asker, id, q),
-    searchMembers: async (query: string): Promise<FoundMember[]> => (await finders()).searchMembers(core, asker, query),
+    findMention: async (id: string, q: MentionQuery): Promise<MentionResult> => (await import("./find.js")).findMention(core, asker, id, q),
+    searchMembers: async (query: string): Promise<FoundMember[]> => (await import("./find.js")).searchMembers(core, asker, query),
 
     previews(ids: readonly string[]): void {
       core.pulls.previews(ids);
