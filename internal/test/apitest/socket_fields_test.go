@@ -59,7 +59,11 @@ func socketExamples(w *world, s *socket) []socketExample {
 		{reads, &wire.Request{SearchMessages: &wire.SearchMessages{Query: "a"}}},
 		{reads, &wire.Request{SearchUsers: &wire.SearchUsers{Query: "a"}}},
 		{reads, &wire.Request{SearchMembers: &wire.SearchMembers{Query: "a"}}},
-		{reads, &wire.Request{ReadBatch: &wire.ReadBatch{Reads: []*wire.Read{{History: &wire.History{Conversation: c}}}}}},
+		{reads, &wire.Request{ReadBatch: &wire.ReadBatch{Reads: []*wire.Read{
+			{History: &wire.History{Conversation: c}},
+			{Members: &wire.ListMembers{Conversation: c}},
+			{Amendments: &wire.GetAmendments{Conversation: c}},
+		}}}},
 		{reads, &wire.Request{Push: &wire.GetPush{}}},
 		{reads, &wire.Request{Group: &wire.GetGroup{Conversation: encrypted}}},
 		{reads, &wire.Request{GroupLog: &wire.GetGroupLog{Conversation: encrypted}}},
@@ -182,9 +186,9 @@ func (p *socketProber) probeFields(path []protoreflect.FieldDescriptor, parent p
 				return
 			}
 			p.try(fmt.Sprintf("%s = %.60q", f.FullName(), fmt.Sprint(value)), name, value, must, func(m protoreflect.Message) {
-				for _, step := range path {
+				for depth, step := range path {
 					if v := m.Mutable(step); step.IsList() {
-						m = v.List().Get(0).Message()
+						m = elementOn(v.List(), path[depth+1:])
 					} else {
 						m = v.Message()
 					}
@@ -225,6 +229,16 @@ func (p *socketProber) probeFields(path []protoreflect.FieldDescriptor, parent p
 			})
 		}
 	}
+}
+
+// elementOn returns the element in which a path continues, or else the first.
+func elementOn(elements protoreflect.List, path []protoreflect.FieldDescriptor) protoreflect.Message {
+	for i := range elements.Len() {
+		if m := elements.Get(i).Message(); len(path) > 0 && m.Has(path[0]) {
+			return m
+		}
+	}
+	return elements.Get(0).Message()
 }
 
 // lazy returns a value that may refer to the current world.
