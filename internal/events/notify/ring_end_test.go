@@ -11,7 +11,7 @@ import (
 	"github.com/parleychat/parley/internal/rules"
 )
 
-// ringing is a call from ann that rings on bob's phone and in his browser.
+// ringing is a call from ann that rings on bob's phone and browser.
 type ringing struct {
 	*world
 	ann, bob chat.Login

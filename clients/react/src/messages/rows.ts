@@ -66,7 +66,7 @@ export function rowsOf(
       continue;
     }
     if (i.type === "withheld") {
-      if (!comes(items[n + 1], user)) continue; // the user has deleted them for himself
+      if (!comes(items[n + 1], user)) continue; // the user has deleted them for themselves
       rows.push({ type: "withheld", key: `withheld ${i.from}` });
       before = null;
       continue;
