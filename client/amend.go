@@ -98,7 +98,7 @@ func (c *Client) fetchAmendments(ctx context.Context, id parley.ConversationID, 
 	}
 	return c.callAs(ctx, ask, true, func(m *wire.ServerMessage) {
 		if v := c.conversations[id]; v != nil && m.Amendments != nil && v.Incarnation == c.meta.Incarnation {
-			c.layAll(v, m.Amendments)
+			c.layAll(v, m.Amendments, nil)
 		}
 	})
 }

@@ -73,6 +73,20 @@ func (a *Amendment) Lay(m *Message) bool {
 	return true
 }
 
+// withPushes returns a requested amendment combined with the pushes that have overtaken it. Alone it would be ignored
+// as outdated, although it may have a body, reaction or vote that they omit.
+func withPushes(a Amendment, pushes []Amendment) Amendment {
+	var m Message
+	a.Lay(&m)
+	for _, push := range pushes {
+		if push.Seq == a.Seq && !push.Deleted && push.Lay(&m) {
+			a.Version, a.Reactions, a.Annotations = m.Amended, m.Reactions, m.Annotations
+			a.Body, a.Card, a.EditedAt, a.Failed = m.Body, m.Card, m.EditedAt, m.Failed
+		}
+	}
+	return a
+}
+
 // reactedWith is the user's own reaction, empty for none.
 func reactedWith(reactions []Reaction) string {
 	for _, r := range reactions {
@@ -117,6 +131,9 @@ func (c *Client) pushedAmendment(s *session, w *wire.Amendment) {
 	s.amended[v] = true
 	if w.Thread > 0 {
 		v.replied(a.Version)
+	}
+	if len(v.unasked) > 0 {
+		v.pushes = append(v.pushes, a)
 	}
 	c.lay(v, a)
 	c.save(v)
@@ -233,6 +250,7 @@ func (v *conversation) askAmendments() *wire.GetAmendments {
 	if len(v.unasked) == 0 {
 		v.unasked, v.settling, v.behind = slices.Clone(v.Held), v.Amended, false
 	}
+	v.pushes = nil
 	id := v.ID
 	return &wire.GetAmendments{
 		Conversation: id[:], From: uint64(v.unasked[0].From), To: uint64(ranges(v.unasked).top()), Since: uint64(v.Settled),
@@ -241,7 +259,8 @@ func (v *conversation) askAmendments() *wire.GetAmendments {
 
 // takeAmendments takes the answer.
 func (c *Client) takeAmendments(v *conversation, w *wire.Amendments) {
-	c.layAll(v, w)
+	c.layAll(v, w, v.pushes)
+	v.pushes = nil
 	if len(v.unasked) == 0 {
 		return // it was overtaken by heldAsOf
 	}
@@ -256,9 +275,9 @@ func (c *Client) takeAmendments(v *conversation, w *wire.Amendments) {
 	}
 }
 
-func (c *Client) layAll(v *conversation, w *wire.Amendments) {
+func (c *Client) layAll(v *conversation, w *wire.Amendments, pushes []Amendment) {
 	for _, a := range w.Amendments {
-		c.lay(v, amendmentOf(v.ID, a))
+		c.lay(v, withPushes(amendmentOf(v.ID, a), pushes))
 	}
 	c.hideAll(v, w.Hidden)
 }

@@ -130,6 +130,36 @@ func TestAChangeComesDuringASync(t *testing.T) {
 	d.untilTexts(1, "three", "four")
 }
 
+func TestAReactionOvertakesTheAnswerWithAMissedEdit(t *testing.T) {
+	s := newServer(t)
+	d := start(t, testOptions(s, wire.Binary, nil))
+	e := s.greetSynced(5, 1, state(1, 0, 1, 0, 0, 0))
+	d.untilSynced()
+	e.push(push(message(1, 1)), push(message(1, 2)))
+	d.untilReceived(room(1), "1:m1 2:m2")
+	e.cut()
+	e = s.greet(6, 1)
+	e.answerSync(amended(state(1, 2, 4, 2, 0, 0), 4))
+	q := e.expectAmendments(1, 2, 0)
+	reacted := func(seq, version uint64) *wire.ServerMessage {
+		m := edited(1, seq, version, "")
+		m.Amendment.Body, m.Amendment.Reactions = nil, []*wire.Reaction{{Emoji: "a", Count: 2}}
+		return m
+	}
+	e.push(reacted(1, 5), edited(1, 2, 6, "newest"), reacted(2, 7))
+	missed := edited(1, 1, 3, "missed")
+	missed.Amendment.Reactions = []*wire.Reaction{{Emoji: "a", Count: 1, Mine: true}}
+	e.changes(q, missed, edited(1, 2, 4, "older"))
+	d.untilTexts(1, "missed", "newest")
+	messages, _, err := d.Messages(room(1), parley.SeqRange{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := messages[0].Reactions; len(got) != 1 || got[0].Count != 2 || !got[0].Mine {
+		t.Fatalf("reactions %+v, want two, of which one is the user's", got)
+	}
+}
+
 // A page that was read before a change, and comes after its push, is asked about.
 func TestAPageIsOvertakenByAChange(t *testing.T) {
 	s := newServer(t)

@@ -47,6 +47,7 @@ type conversation struct {
 	// See amendment.go.
 	behind   bool           // changes of messages may be missing here
 	unasked  ranges         // of what is held: the rest of a question for them
+	pushes   []Amendment    // since the last request for changes, whose answer they can overtake
 	settling parley.Version // that all will have when it is answered
 }
 

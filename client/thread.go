@@ -155,7 +155,7 @@ func (c *Client) refreshRoots(v *conversation, gone parley.SeqRange) {
 			case m.GetAmendments() == nil:
 				c.refreshAmendments(v)
 			default:
-				c.layAll(v, m.Amendments)
+				c.layAll(v, m.Amendments, nil)
 			}
 		})
 	}

@@ -50,7 +50,7 @@ function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
     ...(a.body && !m.unreadable && (m.text === undefined ? { data: a.body.data } : { text: a.body.text })),
     ...(a.body && !m.unreadable && (a.body.card || m.card) && { card: a.body.card }),
     ...((a.annotations || m.annotations) && { annotations: amendedAnnotations(m.annotations, a) }),
-    reactions: a.news ? a.reactions.map((r) => ({ ...r, mine: r.emoji === mineOf(m, a.news!) })) : a.reactions,
+    reactions: reactionsAfter(m, a),
   };
   return isSame(m, next) ? m : next;
 }
@@ -63,9 +63,19 @@ function withTotals(m: MessageRecord, a: AmendmentRecord): MessageRecord {
   return m.deleted ? m : { ...m, reactions };
 }
 
-/** What the user answers with, after news. */
-function mineOf(m: MessageRecord, news: { readonly mine: string | undefined }): string | undefined {
-  return news.mine ?? m.reactions?.find((r) => r.mine)?.emoji;
+/** Returns the reactions after an amendment. A push names the user's own only if it changes it. */
+function reactionsAfter(m: MessageRecord | AmendmentRecord, a: AmendmentRecord): AmendmentRecord["reactions"] {
+  const mine = a.news?.mine ?? m.reactions?.find((r) => r.mine)?.emoji;
+  return a.news ? a.reactions.map((r) => ({ ...r, mine: r.emoji === mine })) : a.reactions;
+}
+
+/**
+ * Returns a requested amendment combined with a push, if that has overtaken it. Alone it would be ignored as outdated,
+ * although it may have a body, reaction or vote that the push omits.
+ */
+export function withPush(m: AmendmentRecord, a: AmendmentRecord): AmendmentRecord {
+  if (a.seq !== m.seq || a.version <= m.version) return m;
+  return { ...m, ...a, news: undefined, annotations: amendedAnnotations(m.annotations, a), reactions: reactionsAfter(m, a) };
 }
 
 function isSame(a: MessageRecord, b: MessageRecord): boolean {

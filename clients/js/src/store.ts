@@ -122,7 +122,7 @@ export interface AmendmentRecord {
   readonly reactions: readonly ReactionRecord[];
   /** In news, which are the same for all users: with what this one answers now; undefined
    * where he has not changed that. */
-  readonly news?: { readonly mine: string | undefined };
+  readonly news?: { readonly mine: string | undefined } | undefined;
   /** All that the message has now. A push has the user's own value only for the type `own`. */
   readonly annotations?: Annotations | undefined;
   readonly own?: number;

@@ -73,6 +73,22 @@ test("after an absence, what was changed is asked for once, and told once", with
   assert.equal(amended(events).length, 2);
 }));
 
+test("a reaction that overtakes the answer with a missed edit does not hide that edit", withFake(async (fake) => {
+  const { c, s } = await fake.online([state()]);
+  s.say({ message: message(1) }, { message: message(2) });
+  s.say({ state: state({ last: 2, version: 9, ordinal: 2, amended: 9 }) });
+  const r = await s.request();
+  const own = { emoji: "a", count: 1, users: ["ann"] };
+  const other = { emoji: "b", count: 1, users: ["bob"] };
+  s.say(amendment(1, 10, { editedAt: 5_000_000, emoji: "b", reactions: [own, other] }));
+  s.say(amendment(2, 11, edited("newest")), amendment(2, 12, { editedAt: 5_000_000, emoji: "b", reactions: [other] }));
+  const amendments = [{ seq: 1, version: 8, ...edited("missed"), reactions: [{ ...own, mine: true }] }, { seq: 2, version: 9, ...edited("older") }];
+  s.reply(r, { amendments: { conversation, version: 9, from: 1, to: 2, amendments } });
+  s.say({ message: message(3, { version: 13 }) });
+  await until("the next message", () => c.conversation(room())!.unread === 3);
+  assert.deepEqual(await held(c), ["1 missed edited a1! b1", "2 newest edited b1", "3 m3"]);
+}));
+
 test("what is read to the end is read, also while changes are asked for", withFake(async (fake) => {
   const store = new MemoryStore();
   const first = await fake.online([state()], { store });

@@ -1,5 +1,5 @@
 import type { AnyEvent, Item } from "../api.js";
-import { amend } from "../amend.js";
+import { amend, withPush } from "../amend.js";
 import { annotationsOf } from "../annotations.js";
 import * as ranges from "../ranges.js";
 import type { AmendmentRecord, MessageRecord } from "../store.js";
@@ -116,6 +116,7 @@ export class Amender {
   #amend(v: Conv, a: AmendmentRecord): void {
     if (!v.holds(a.seq)) return;
     if (a.summary) v.r.threaded = true;
+    if (a.news) v.reread?.pushes?.push(a);
     this.#core.gate.stored(v, a.seq);
     v.untold.delete(a.seq); // the store will have it as it is
     if (v.r.preview?.seq === a.seq) v.r.preview = amend(v.r.preview, [a]) ?? v.r.preview;
@@ -145,6 +146,7 @@ export class Amender {
   ask(v: Conv): Init<wire.Request> {
     const { held, amended, known, id } = v.r;
     const t = (v.reread ??= { from: 1, to: ranges.top(held), heard: amended, asOf: Infinity, gap: false });
+    t.pushes = [];
     const from = ranges.within(held, t.from, t.to)[0]?.[0] ?? t.to;
     return { amendments: { conversation: fromHex(id), from, to: t.to, since: known } };
   }
@@ -153,7 +155,7 @@ export class Amender {
   take(v: Conv, page: wire.Amendments): void {
     const t = v.reread;
     if (!t) return;
-    this.takeOver(v, page);
+    this.takeOver(v, page, t.pushes);
     t.from = page.to + 1;
     if (page.to >= page.from && ranges.within(v.r.held, t.from, t.to).length > 0) return;
     v.reread = undefined;
@@ -163,8 +165,8 @@ export class Amender {
   }
 
   /** Takes over what was changed, and what the user has deleted for himself or has expired. */
-  takeOver(v: Conv, page: wire.Amendments): void {
-    for (const a of page.amendments) this.#amend(v, amendmentOf(v.r.id, a));
+  takeOver(v: Conv, page: wire.Amendments, pushes: readonly AmendmentRecord[] = []): void {
+    for (const a of page.amendments) this.#amend(v, pushes.reduce(withPush, amendmentOf(v.r.id, a)));
     const before = ranges.size(v.r.hidden);
     for (const h of page.hidden) this.hide(v, h.from, h.to);
     if (ranges.size(v.r.hidden) > before) this.doubtSummaries(v);

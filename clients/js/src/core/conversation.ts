@@ -2,7 +2,7 @@ import type { Conversation, Message, Permission } from "../api.js";
 import { annotationsOf } from "../annotations.js";
 import { controlsOf } from "../controls.js";
 import * as ranges from "../ranges.js";
-import type { ConversationRecord, MemberRecord, MessageRecord, Span, TallyRecord } from "../store.js";
+import type { AmendmentRecord, ConversationRecord, MemberRecord, MessageRecord, Span, TallyRecord } from "../store.js";
 import { toHex } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
 
@@ -60,6 +60,8 @@ export interface Reread {
   asOf: number;
   /** News may be missing since it began. */
   gap: boolean;
+  /** The pushes since the last request, which can overtake its answer. */
+  pushes?: AmendmentRecord[];
 }
 
 /** A conversation of the client: what is stored of it, and what is not. */
