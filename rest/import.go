@@ -106,6 +106,25 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 	return out, nil
 }
 
+var errEarlierFailed = fmt.Errorf("%w: an earlier message of the import failed temporarily; retry from that message", parley.Unavailable)
+
+// isTemporary reports whether a message's outcome asks for a retry. An error without a code is reported as parley.Unavailable.
+func isTemporary(err error) bool {
+	code, ok := errors.AsType[parley.Code](err)
+	return err != nil && (!ok || code.Retry())
+}
+
+// stopImport fails the unsent messages after one that the caller must retry, because they would overtake it.
+func stopImport(round []*letter) {
+	stopped := false
+	for _, l := range round {
+		if stopped && l.again {
+			l.err, l.again = errEarlierFailed, false
+		}
+		stopped = stopped || (l.imported && !l.again && isTemporary(l.err))
+	}
+}
+
 // removeUnknownMentions returns the names that it has removed.
 func (a *API) removeUnknownMentions(ctx context.Context, tenant parley.TenantID, d *Draft) (unknown []string, err error) {
 	users, err := a.directory().Find(ctx, tenant, d.Mentions...)

@@ -1,7 +1,9 @@
 package rest
 
 import (
+	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -123,5 +125,39 @@ func TestImportOrderWithForgottenStream(t *testing.T) {
 	s.ask(s.operator, post, importBody(`"after":2,`, "ann:a", "bob:b", "ann:c")).into(nil)
 	if got := texts(s.history(ann, group, "?after=10")); !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("stored %q", got)
+	}
+}
+
+// failingClaim fails the message "b" with an error.
+type failingClaim struct {
+	Sessions
+	err error
+}
+
+func (f failingClaim) Claim(_ context.Context, _ parley.Identity, d *parley.Draft) error {
+	if string(d.Body) == "b" {
+		return f.err
+	}
+	return nil
+}
+
+func TestImportStopsAtATemporaryFailure(t *testing.T) {
+	s := start(t, Options{})
+	for _, failure := range []error{parley.Unavailable, parley.DiskFull, parley.Overloaded, errors.New("read error")} {
+		group := s.group("ann", "bob")
+		post := "POST /admin/conversations/" + group + "/messages"
+		s.api.outboxes.sessions = failingClaim{alone{s}, failure}
+		var out Outcomes
+		s.ask(s.operator, post, importBody(`"after":1,"partial":true,`, "ann:a", "ann:b", "bob:c", "ann:d")).into(&out)
+		for _, m := range out.Messages[1:] {
+			if m.Problem == nil || !parley.Code(m.Problem.Code).Retry() {
+				t.Fatalf("%v: outcomes %+v", failure, out.Messages)
+			}
+		}
+		s.api.outboxes.sessions = alone{s}
+		s.ask(s.operator, post, importBody(`"after":2,`, "ann:b", "bob:c", "ann:d")).into(nil)
+		if got := texts(s.history(s.as("ann"), group, "?after=1")); !slices.Equal(got, []string{"a", "b", "c", "d"}) {
+			t.Errorf("%v: stored %q", failure, got)
+		}
 	}
 }

@@ -157,6 +157,7 @@ func (o *outboxes) sendAll(ctx context.Context, all []letter) error {
 			}
 			return nil
 		}
+		stopImport(todo)
 		if todo = slices.DeleteFunc(todo, func(l *letter) bool { return !l.again }); len(todo) == 0 {
 			return nil
 		}
@@ -258,6 +259,8 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 			}
 		case errors.Is(l.err, parley.Overloaded): // so many bytes do not go at once
 			full, l.again = true, true
+		case l.imported && isTemporary(l.err): // see stopImport
+			full = true
 		}
 	}
 	if len(sent) == 0 {

@@ -148,7 +148,7 @@ func (c *conversation) classOf(d *admin.Imported) class {
 }
 
 // mayBeRefused reports whether a message must be the last of its batch, because the server has accepted none like it.
-// The server continues a batch after a refusal, and no later run could fill the gap.
+// The server continues a batch after a permanent refusal, and no later run could fill the gap.
 func (c *conversation) mayBeRefused(d *admin.Imported) bool {
 	isText := cmp.Or(d.Kind, "text") == "text" && d.Card == nil && d.Data == nil
 	inOldThread := d.Thread != 0 && d.Thread <= c.Earlier
