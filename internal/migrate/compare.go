@@ -26,7 +26,9 @@ type history struct {
 	newest      time.Time        // of the imported messages
 	next        time.Time        // of the first message to store, or zero
 	joined      map[string]int64 // the sequence at which a user was last added
+	memberships map[string][]span
 
+	records      export.Table[admin.ImportRecord] // stored messages that are not deleted, by sequence
 	unmatched    export.Table[admin.ImportRecord] // stored messages that the plan lacks, by time and sequence
 	hasMarked    bool                             // the export marks one of them as deleted, hidden or truncated
 	hasTombstone bool                             // it does so by naming that message
@@ -39,7 +41,10 @@ func (h *history) covers(m *export.Message) bool {
 
 // compare matches the plan's messages with those of the server.
 func (c *conversation) compare(ctx context.Context, found *admin.Inspected) (*history, error) {
-	h := &history{joined: map[string]int64{}, unmatched: export.NewTable[admin.ImportRecord](c.export)}
+	h := &history{
+		joined: map[string]int64{}, memberships: map[string][]span{},
+		records: export.NewTable[admin.ImportRecord](c.export), unmatched: export.NewTable[admin.ImportRecord](c.export),
+	}
 	isNew := found.Last == 0 || (found.Last == 1 && c.Kind != export.Direct) // the first message records the creation
 	if !isNew {
 		if err := c.match(ctx, h); err != nil {
@@ -59,6 +64,10 @@ func (c *conversation) compare(ctx context.Context, found *admin.Inspected) (*hi
 	slices.SortStableFunc(c.Late, func(a, b export.Member) int { return a.HistoryFrom.Compare(b.HistoryFrom) })
 	if len(c.Late) > 0 {
 		c.compareLimits(h)
+		c.reportExposed(h)
+		if err := c.reportExposedDirect(ctx); err != nil {
+			return nil, err
+		}
 	}
 	return h, cmp.Or(c.matcher.Err(), context.Cause(ctx))
 }
@@ -107,7 +116,6 @@ func digestOf(m *export.Message) []byte {
 }
 
 func (c *conversation) match(ctx context.Context, h *history) error {
-	records := export.NewTable[admin.ImportRecord](c.export)
 	for page, err := range c.api.ListImportsPages(ctx, c.ID, admin.ListImportsQuery{}) {
 		if err != nil {
 			return err
@@ -121,7 +129,7 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 				continue
 			}
 			h.deletedLast = 0
-			records.Set(export.Key{}.Number(uint64(r.Seq)), &r)
+			h.records.Set(export.Key{}.Number(uint64(r.Seq)), &r)
 			if r.At.After(h.newest) {
 				h.newest = r.At
 			}
@@ -134,7 +142,7 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 		c.matcher.AddExported(m.Position, m.From, m.At, digestOf(m))
 	}
 	c.matcher.Match(func(seq uint64) {
-		if r := records.Get(export.Key{}.Number(seq)); r != nil {
+		if r := h.records.Get(export.Key{}.Number(seq)); r != nil {
 			h.unmatched.Set(export.Key{}.Time(r.At).Number(seq), r)
 			marked := c.isMarked(r)
 			h.hasMarked, h.hasAbsent = h.hasMarked || marked, h.hasAbsent || !marked
@@ -203,6 +211,7 @@ func (c *conversation) readEvents(ctx context.Context, h *history) error {
 				h.hasMessages = true
 				continue
 			}
+			h.trackMemberships(&m)
 			for _, user := range m.Event.Users {
 				c.Authors[user] = true
 				if m.Event.Type == "added" {
@@ -214,7 +223,7 @@ func (c *conversation) readEvents(ctx context.Context, h *history) error {
 	return nil
 }
 
-// compareLimits sets h.next, and reports the members whose history starts elsewhere than the export says.
+// compareLimits sets h.next, and reports the members whose history starts later than the export says.
 func (c *conversation) compareLimits(h *history) {
 	unreported := slices.Clone(c.Late)
 	for m := range c.export.Messages(c.Plan) {
@@ -224,14 +233,10 @@ func (c *conversation) compareLimits(h *history) {
 		}
 		seq := int64(c.matcher.Seq(m.Position))
 		unreported = slices.DeleteFunc(unreported, func(late export.Member) bool {
-			switch reads, hidden := c.Roles[late.User] != "" && h.joined[late.User] < seq, m.At.Before(late.HistoryFrom); {
-			case seq == 0 || reads != hidden:
+			if seq == 0 || m.At.Before(late.HistoryFrom) || c.reads(h, late.User, seq) {
 				return false
-			case hidden:
-				c.changeMember(late.User, "keeps messages of an earlier run, which the source has since hidden from them")
-			default:
-				c.changeMember(late.User, "has limited history, so does not get the messages of an earlier run")
 			}
+			c.changeMember(late.User, "has limited history, so does not get the messages of an earlier run")
 			return true
 		})
 	}

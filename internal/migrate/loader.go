@@ -26,6 +26,7 @@ type loader struct {
 	skipFailed bool // a message that cannot be stored is no failure
 
 	largest atomic.Int64 // the size of a long text that the server has accepted
+	exposed sync.Once    // the warning about hidden messages that stay readable
 
 	mu            sync.Mutex
 	loaded, total uint64 // messages

@@ -52,7 +52,7 @@ func TestLoader(t *testing.T) {
 			"content": testContent, "downloads": testDownloads, "refusals": testRefusals, "readers": testReaders, "import": testImport,
 			"deleted last": testDeletedLast, "stop": testStop, "truncated": testTruncated, "public": testPublic,
 			"overtaking": testOvertaking, "marked": testMarked, "tombstones": testTombstones, "deleted channel": testDeletedChannel,
-			"invalid": testInvalid, "renamed": testRenamed, "failed file": testFailedFile,
+			"invalid": testInvalid, "renamed": testRenamed, "failed file": testFailedFile, "exposed": testExposed, "exposed pair": testExposedPair,
 			"pair": testPair, "mismatches": testMismatches, "late reply": testLateReply, "converted marks": testConvertedMarks,
 		} {
 			t.Run(name, func(t *testing.T) { test(t, to) })

@@ -152,3 +152,40 @@ func testPair(t *testing.T, to *target) {
 	to.migrate(t, files)
 	contains(t, to.migrate(t, files.with("a", line(3, "pam", "c", "")+line(4, "pam", "d", ""))).String(), "1 new, 2 already")
 }
+
+func testExposed(t *testing.T, to *target) {
+	a, b, c := line(1, "ann", "a", ""), line(2, "ann", "b", ""), line(3, "ann", "c", "")
+	to.migrate(t, group(t, `"ann","bob"`, a))
+	to.migrate(t, group(t, `"ann","bob","cat"`, a))
+	const members = `"ann",{"user":"bob","history_from":1700000003},{"user":"cat","history_from":1700000003}`
+	contains(t, to.migrate(t, group(t, members, a, b, c)).String(), "2  keeps messages", "delete each listed conversation")
+	files := group(t, members, c) // an export can omit what is hidden
+	contains(t, to.migrate(t, files).String(), "has since hidden", `"bob" reads conversation `+to.group(t).ID+" up to message 2")
+
+	check(t, to.api.DeleteConversation(t.Context(), to.group(t).ID))
+	for range 2 {
+		if report := to.migrate(t, group(t, members, a, b, c)).String(); strings.Contains(report, "hidden") {
+			t.Error(report)
+		}
+	}
+	to.wantTexts(t, "ann", "a,b,c")
+	to.wantTexts(t, "bob", "c")
+}
+
+func testExposedPair(t *testing.T, to *target) {
+	load := func(member string) string {
+		return to.migrate(t, tree{
+			"users.jsonl": `{"id":"eda"} {"id":"eli"}`, "m": line(1, "eda", "a", "") + line(2, "eda", "b", ""),
+			"conversations.jsonl": fmt.Sprintf(`{"id":%q,"kind":"direct","members":["eda",%s],"messages":"m"}`, t.Name(), member),
+		}).String()
+	}
+	load(`"eli"`)
+	direct := admin.Must(to.api.InspectList(t.Context(), "eli", admin.InspectListQuery{})).Conversations[0].ID
+	const limited = `{"user":"eli","history_from":1700000002}`
+	contains(t, load(limited), "has since hidden", `"eli" reads conversation `+direct)
+	check(t, to.api.DeleteConversation(t.Context(), direct))
+	if report := load(limited); strings.Contains(report, "hidden") {
+		t.Error(report)
+	}
+	to.wantTexts(t, "eli", "b")
+}
