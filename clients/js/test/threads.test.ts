@@ -188,3 +188,12 @@ test("a thread opens and takes replies offline", async () => {
     ],
   );
 });
+
+test("a read mark inside a thread reads its replies together with their mentions", async () => {
+  const id = await group();
+  for (const text of ["seen", "not seen"]) await ann.send(id, text, { ...only(2), mentions: ["bob"] });
+  const unread = () => bob.conversation(id)!.unreadThreads;
+  await eventually(unread, [{ root: 2, first: 3, last: 4, count: 2, mentions: 2 }]);
+  await bob.markRead(id, 3);
+  await eventually(unread, [{ root: 2, first: 4, last: 4, count: 1, mentions: 1 }]);
+});

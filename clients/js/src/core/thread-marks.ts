@@ -47,9 +47,9 @@ export class ThreadMarks {
       .catch(() => {}); // the store reports its own failure
   }
 
-  /** Marks the threads that have no unread reply after a sequence. The watermark does that only if it rises. */
+  /** Marks every thread up to a sequence. The watermark clears only whole threads and mentions, and only if it rises. */
   readAll(v: Conv, seq: number): void {
-    for (const { root, last } of v.unreadThreads) if (last <= seq) this.read(v, root, seq);
+    for (const { root, first } of v.unreadThreads) if (first <= seq) this.read(v, root, seq);
   }
 
   due(v: Conv): void {

@@ -9,16 +9,10 @@ export async function changeAll(all: readonly Conversation[], change: (c: Conver
   for (let at = 0; at < all.length; at += together) await Promise.all(all.slice(at, at + together).map(change));
 }
 
-/** A conversation's mark omits the threads that have a later reply, so those get their own. */
-function markRead(client: Client, { id, last }: Conversation): Promise<unknown> {
-  const continued = client.conversation(id)!.unreadThreads?.filter((thread) => thread.first <= last && last < thread.last) ?? [];
-  return Promise.all([...continued.map(({ root }) => client.markThreadRead(id, root, last)), client.markRead(id, last)]);
-}
-
 /** Reads conversations up to where they end in `all`, so that later messages stay unread. */
 export async function markAllRead(client: Client, all: readonly Conversation[]): Promise<void> {
   const present = all.filter((c) => client.conversation(c.id));
-  await Promise.all(present.filter((c) => totalUnread(c) > 0).map((c) => markRead(client, c)));
+  await Promise.all(present.filter((c) => totalUnread(c) > 0).map((c) => client.markRead(c.id, c.last)));
   const marked = present.filter((c) => c.markedUnread);
   await changeAll(marked, (c) => client.markUnread(c.id, false));
 }
