@@ -19,6 +19,10 @@ import (
 // checkOnly finishes serve --check.
 func checkOnly(cmd *cobra.Command, c node.Config, cluster *clusterFlags) error {
 	warnAboutSettings(cmd)
+	if cmd.Flags().Changed("sessions") {
+		raiseDescriptors()
+		resourcesOfProcess(1, true, &c.Front).warnAboutSessions(c.Gateway.SessionsMax, slog.Default())
+	}
 	check := c.Check
 	if replica := cluster.config; len(replica.Peers) > 0 {
 		replica.Config = c

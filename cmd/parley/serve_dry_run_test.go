@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -96,6 +97,21 @@ func TestCheckFindsMistakes(t *testing.T) {
 		_, err := execute("serve", "--check", "--data", dir+"/data", "--config", writeConfig(t, settings))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want an error with %q", settings, err, want)
+		}
+	}
+}
+
+func TestCheckWarnsAboutTheDescriptorLimit(t *testing.T) {
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for flags, warns := range map[string]bool{"": false, "--sessions 480": false, "--sessions 481": true} {
+		script := `ulimit -n 512 && ulimit -Sn 128 && exec "$0" serve --dev --check --data data ` + flags
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", script, program)
+		cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), runAsParley+"=1")
+		if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "fewer connections than --sessions") != warns {
+			t.Errorf("%q: got %q, %v", flags, out, err)
 		}
 	}
 }

@@ -101,8 +101,13 @@ func fitSockets(o *gateway.Options, flags *pflag.FlagSet, r socketResources, log
 	}
 	log.Info("connection capacity", "sessions", o.SessionsMax, "limited_by", limitedBy,
 		"descriptors", r.descriptors, "memory", size(r.memory>>20<<20).String(), "pollers", o.Pollers)
-	if o.SessionsMax > r.connections() {
+	r.warnAboutSessions(o.SessionsMax, log)
+}
+
+// warnAboutSessions warns if the process cannot reach a session limit.
+func (r socketResources) warnAboutSessions(sessions int, log *slog.Logger) {
+	if sessions > r.connections() {
 		log.Warn("the file descriptor limit allows fewer connections than --sessions; raise it with ulimit -Hn or LimitNOFILE=",
-			"sessions", o.SessionsMax, "connections", r.connections())
+			"sessions", sessions, "connections", r.connections())
 	}
 }
