@@ -282,6 +282,39 @@ test("an open chat stops at the first message that arrived while the user was aw
   await holds(() => client.conversation(id).unread === 0);
 });
 
+test("messages under a dialog, and those that a jump passes, stay unread", async () => {
+  const read = () => run(() => client.conversation(id).read);
+  await start(() => show({ strict: false }));
+  await run(() => bob.send(id, "Hello"));
+  await button(/Lake trip.*Hello/).click();
+  await holds(() => client.conversation(id).read === 2);
+  await button("Create a poll").click();
+  await page.getByRole("dialog").waitFor();
+  await run(async () => {
+    for (let i = 1; i <= 60; i++) await bob.send(id, `Message ${i}`);
+  });
+  await holds(() => bob.conversation(id).last === 62);
+  await run(() => bob.pinMessage(id, 55, true));
+  await page.getByText("Pinned message", { exact: true }).waitFor();
+  assert.equal(await read(), 2);
+  await button("Close").click();
+  await holds(() => client.conversation(id).read > 2);
+  await inView("New messages");
+
+  await button(/^Pinned message.*Message 53/).click();
+  await inView("Message 53");
+  const back = button("Show earlier unread messages");
+  await until("the jump does not end", async () => (await back.count()) > 0 || (await read()) > 40, Boolean);
+  const before = await read();
+  assert.ok(before < 40, `read up to ${before}`);
+  await screenshot("jump");
+  await back.click();
+  await until("reading does not continue", read, (seq) => seq > before);
+  await inView(`Message ${before - 1}`);
+  await button(/^Jump to latest/).click();
+  await holds(() => client.conversation(id).unread === 0);
+});
+
 test("a long chat opens at the first unread message, marks only what is seen, and loads in both directions", async () => {
   await start();
   await run(async () => {

@@ -67,7 +67,7 @@ export function Messages(given: Props) {
     () => timelineRows(conversation, timeline, shown, timeline.drafts, unread, encryption?.notices ?? []).reverse(),
     [given, unread],
   );
-  const { list, listKey, props, away, seen, show, showNewest } = useScrolling(timeline, rows, firstUnread, flooded, watched);
+  const { list, listKey, props, away, seen, skipped, show, showNewest } = useScrolling(timeline, rows, firstUnread, flooded, watched);
 
   const due = watched && (timeline.unreadUpTo(seen) || (!thread && seen >= firstUnseen));
   useEffect(() => {
@@ -172,7 +172,18 @@ export function Messages(given: Props) {
         contentContainerStyle={styles.content}
         ListFooterComponent={timeline.before ? older : undefined}
       />
-      {away && (
+      {!!skipped && (
+        <View style={[styles.toNewest, styles.toSkipped, { borderColor: colors.line }]}>
+          <IconButton
+            icon="down"
+            label={t("Show earlier unread messages")}
+            color={colors.inkSoft}
+            backgroundColor={colors.bgRaised}
+            onPress={() => void show(skipped)}
+          />
+        </View>
+      )}
+      {(away || !!skipped) && (
         <View style={[styles.toNewest, { borderColor: colors.line }]}>
           <IconButton
             icon="down"
@@ -201,4 +212,5 @@ export function Messages(given: Props) {
 const styles = StyleSheet.create({
   content: { paddingVertical: 8 },
   toNewest: { position: "absolute", end: 12, bottom: 12, borderRadius: 23, borderWidth: 1 },
+  toSkipped: { bottom: 66, transform: [{ rotate: "180deg" }] },
 });

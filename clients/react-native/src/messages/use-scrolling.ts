@@ -1,3 +1,4 @@
+import { isRoom } from "@parleychat/client";
 import type { Row, Timeline } from "@parleychat/react/internal";
 import { useCallback, useEffect, useRef, useState } from "react";
 import { Platform, type FlatList, type FlatListProps } from "react-native";
@@ -58,6 +59,18 @@ export function useScrolling(timeline: Timeline, rows: readonly Row[], start: nu
   }
   useEffect(() => scrolledTo(offset.current), [seeking]);
 
+  // After a jump, nothing counts as seen until the view has been at the first unread message, or above it.
+  const [jump, setJump] = useState<"loading" | "loaded">();
+  const settled = !seeking && jump !== "loading" && inView(rows);
+  const { first = Infinity } = timeline.unread;
+  const oldestVisible = Math.min(...visible.map((row) => seqOf(row) || Infinity));
+  const isSkipped = (row: Row) => seqOf(row) >= first && seqOf(row) < oldestVisible;
+  const passed =
+    !!jump && !isRoom(timeline.client.conversation(timeline.id)) && ((timeline.before && first < timeline.from) || rows.some(isSkipped));
+  useEffect(() => {
+    if (jump && settled && !passed) setJump(undefined);
+  }, [jump, settled, passed]);
+
   // This is not left to onEndReached, which fires once, even if the timeline is busy or offline at that moment.
   const nearOldest = !flooded && (rows.length === 0 || inView(rows.slice(-10)));
   const nearNewest = inView(rows.slice(0, 10));
@@ -100,17 +113,22 @@ export function useScrolling(timeline: Timeline, rows: readonly Row[], start: nu
     /** Whether the newest message is out of view. */
     away: away || timeline.after,
     /** The newest sequence number that the user can see, or 0. */
-    seen: seeking ? 0 : inView(rows.slice(0, 1)) ? timeline.to : Math.max(0, ...visible.map(seqOf)),
+    seen: seeking || jump ? 0 : inView(rows.slice(0, 1)) ? timeline.to : Math.max(0, ...visible.map(seqOf)),
+    /** The first unread message, if a jump has left it above the view. */
+    skipped: settled && passed ? first : undefined,
     async show(seq: number) {
+      setJump("loading");
       timeline.missed = undefined;
       if (seq < timeline.from || seq > timeline.to) await timeline.open(seq);
       setTarget({ seq, seeks: 0 });
+      setJump("loaded");
     },
     async showNewest() {
       timeline.missed = undefined;
       following.current = true;
       if (timeline.after) await timeline.newest();
       setTarget(null);
+      setJump(undefined);
       list.current?.scrollToOffset({ offset: 0, animated: false });
     },
   };

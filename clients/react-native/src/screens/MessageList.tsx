@@ -15,6 +15,7 @@ import { AccessibilityInfo, AppState, type ViewProps } from "react-native";
 import { Messages } from "../messages/Messages.tsx";
 import { OptionsContext, type MessageOptions } from "../messages/options.ts";
 import { Banners } from "../ui/Banner.tsx";
+import { useUnderDialog } from "../ui/Dialog.tsx";
 import { Empty, Frame, Waiting } from "../ui/Frame.tsx";
 import { useColors } from "../ui/theme.ts";
 import { EncryptionBanners } from "./EncryptionBanners.tsx";
@@ -34,10 +35,12 @@ export function MessageList({ conversation, focused = true, style, ...options }:
   const { bgChat } = useColors();
   const { id, pending } = useConversationId(conversation);
   const active = useSyncExternalStore(onAppState, () => AppState.currentState === "active");
+  const covered = useUnderDialog();
+  const watched = focused && active && !covered;
   return (
     <Frame style={[{ backgroundColor: bgChat }, style]}>
       <Banners />
-      <OptionsContext value={options}>{pending ? <Waiting /> : <Fetched key={id} id={id} watched={focused && active} />}</OptionsContext>
+      <OptionsContext value={options}>{pending ? <Waiting /> : <Fetched key={id} id={id} watched={watched} />}</OptionsContext>
     </Frame>
   );
 }
