@@ -11,8 +11,9 @@ import (
 
 // spareFormerSeries returns the chosen backups without the last one before a recent restore or accepted loss. Its log may have
 // messages that the later backups lack, so it stays as long as that log does, unless it would keep an old key in use.
+// Reclaim spares it too, because a server sets that after any failed write.
 func (p *pruning) spareFormerSeries(ctx context.Context, ids, chosen []string) ([]string, error) {
-	if p.o.Reclaim || p.o.Log == 0 {
+	if p.o.Log == 0 {
 		return chosen, nil
 	}
 	var doomed []string

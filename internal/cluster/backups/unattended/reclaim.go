@@ -7,7 +7,7 @@ import (
 )
 
 // reclaim prunes after a failed write, because a full location takes no backup that pruning could follow. Stores report
-// a lack of space in many ways, so any refusal counts.
+// a lack of space in many ways, so any refusal counts. It must therefore delete no restore point that regular pruning keeps.
 func (k *Keeper) reclaim(ctx context.Context) {
 	refusals := encrypted.Of(k.Store).Refusals()
 	mayBeFull := k.createFailed || refusals != k.refusals

@@ -84,3 +84,30 @@ func TestFullLocationIsPruned(t *testing.T) {
 		})
 	}
 }
+
+func TestFailedBackupKeepsTheSeriesBeforeARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, data, ctx := object.NewMemory(time.Now), t.TempDir(), t.Context()
+		former, err := backUp(ctx, s, t.TempDir(), ours+1, time.Now())
+		must(t, err)
+		piece := fmt.Sprintf(walPieces+"1-1-1-1-1-1", ours+1)
+		must(t, putJSON(ctx, s, piece, "lost messages"))
+		for range 2 {
+			after(time.Minute)
+			_, err = backUp(ctx, s, data, ours, time.Now())
+			must(t, err)
+		}
+		c := Config{Location: "s3://b", Every: time.Minute, Keep: backup.Keep{Last: 1}, KeepLog: 5 * time.Minute}
+		n := startNode(t, s, c, data, true)
+		n.before.Store(new(func(context.Context) error { return syscall.EACCES }))
+		after(2 * time.Minute)
+		for _, name := range []string{manifests + former.ID, piece} {
+			if _, err := s.Stat(ctx, name); err != nil {
+				t.Errorf("within --backup-keep-log: %v", err)
+			}
+		}
+		wantBackups(t, s, "within --backup-keep-log", 2)
+		after(c.KeepLog)
+		wantBackups(t, s, "after --backup-keep-log", 1)
+	})
+}
