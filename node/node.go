@@ -86,7 +86,8 @@ func Open(config Config) (*Node, error) {
 	n.clock.start(n.clock.stats, n.timestampsAhead)
 	n.openTools()
 	schedule := unattended.Config(config.Backup)
-	n.backups, err = unattended.StartServer(schedule, config.Data, Restored{}.Files, config.endWithin, config.Logger)
+	damaged := func() bool { return n.service.Engine().Health().Damaged > 0 }
+	n.backups, err = unattended.StartServer(schedule, config.Data, Restored{}.Files, damaged, config.endWithin, config.Logger)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), n.Close())
 	}

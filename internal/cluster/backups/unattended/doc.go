@@ -2,7 +2,7 @@
 //
 //	start := &unattended.Start{Config: c, Data: data, Logger: logger}
 //	err := start.Standalone(ctx, rules) // if start.StandaloneDue()
-//	server, err := unattended.StartServer(c, data, files, 0, logger) // once the store is open
+//	server, err := unattended.StartServer(c, data, files, damaged, 0, logger) // once the store is open
 //
 // Before a new store is made, Config decides whether to restore one instead (first_start.go). A cluster asks
 // that only when all its nodes are empty (Gate). Afterwards a Keeper makes and prunes backups, and a Server

@@ -71,7 +71,7 @@ func TestFailedOrStalledShippingIsReported(t *testing.T) {
 		c := Config{Location: t.TempDir()}
 		stalled, err := vfs.Default.Lock(filepath.Join(data, LogLock)) // by another shipper
 		must(t, err)
-		s, err := StartServer(c, data, nil, time.Minute, logger)
+		s, err := StartServer(c, data, nil, nil, time.Minute, logger)
 		must(t, err)
 		after(70 * time.Second)
 		wantReport(t, s.Failure(), "no progress")

@@ -2,6 +2,7 @@ package unattended
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -103,6 +104,10 @@ func (k *Keeper) checkStopped(ctx context.Context, other parley.Incarnation) err
 
 // checkPrunable fails if the location may have messages that this store lacks.
 func (k *Keeper) checkPrunable(ctx context.Context) error {
+	if k.Damaged != nil && k.Damaged() {
+		return errors.New("a data file is corrupt, and an old backup may have the only good copy; " +
+			`repair the file, or accept the loss and run "parley backup prune"`)
+	}
 	var f former
 	if err := getJSON(ctx, k.Store, k.formerObject(), &f); err != nil {
 		return fmt.Errorf("read %s: %w", k.formerObject(), err)

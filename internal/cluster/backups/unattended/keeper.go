@@ -68,6 +68,8 @@ type KeeperOptions struct {
 	// AllHaveKey, in a cluster, returns an error unless all nodes have the same newest key. Before the first backup,
 	// those that are down do not count.
 	AllHaveKey func(ctx context.Context, first bool) error
+	// Damaged reports whether a standalone store has a corrupt file. It is nil in a cluster, whose nodes repair each other.
+	Damaged func() bool
 }
 
 // Keeper makes and prunes backups. On every node of a cluster it also follows the age of the latest one.
@@ -260,8 +262,8 @@ func (k *Keeper) keep(ctx context.Context) error {
 
 // due reports whether this server should make a backup, by what it has last read.
 func (k *Keeper) due() bool {
-	if k.keyPending.Load() && k.latest == nil && time.Since(k.leading) < readEvery {
-		return false // a node that is slow to start must not cause plaintext at a new location
+	if k.keyPending.Load() && k.latest == nil && k.key == "" {
+		return false // a node that lacks the key must not cause plaintext at a new location
 	}
 	return k.led && k.Every > 0 && (k.old() || (k.gapOpen() && k.gapBackups.over()))
 }

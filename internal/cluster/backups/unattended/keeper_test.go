@@ -48,6 +48,8 @@ func count(t *testing.T, s object.Store) int {
 type testNode struct {
 	*Keeper
 	leads    atomic.Bool
+	damaged  atomic.Bool
+	keyless  atomic.Bool // another node lacks the key
 	gaps     atomic.Uint64
 	attempts atomic.Int32
 	before   atomic.Pointer[func(context.Context) error] // each backup
@@ -62,7 +64,13 @@ func startNode(t *testing.T, s object.Store, c Config, data string, leads bool) 
 	n.leads.Store(leads)
 	n.Keeper = NewKeeper(KeeperOptions{
 		Config: c, Data: data, Store: s, Logger: slog.New(slog.DiscardHandler),
-		Incarnation: func() parley.Incarnation { return ours }, Leads: n.leads.Load, Gaps: n.gaps.Load,
+		Incarnation: func() parley.Incarnation { return ours }, Leads: n.leads.Load, Gaps: n.gaps.Load, Damaged: n.damaged.Load,
+		AllHaveKey: func(context.Context, bool) error {
+			if n.keyless.Load() {
+				return errors.New("a node lacks the key")
+			}
+			return nil
+		},
 	})
 	n.create = func(ctx context.Context) (*backup.Backup, error) {
 		n.attempts.Add(1)
@@ -311,4 +319,20 @@ func TestSettingsThatCannotWork(t *testing.T) {
 			t.Errorf("%+v: got %v, want %q", c, err, want)
 		}
 	}
+}
+
+func TestDamagedStoreIsBackedUpButNotPruned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := object.NewMemory(time.Now)
+		n := startNode(t, s, Config{Location: "s3://b", Every: time.Minute, Keep: backup.Keep{Last: 1}}, t.TempDir(), true)
+		after(10 * tick)
+		n.damaged.Store(true)
+		after(2 * time.Minute)
+		wantBackups(t, s, "while the store is damaged", 3)
+		wantReport(t, n.Lapse(), "pruning")
+		n.damaged.Store(false)
+		after(2 * time.Minute)
+		wantBackups(t, s, "after the repair", 1)
+		wantReport(t, n.Lapse(), "")
+	})
 }

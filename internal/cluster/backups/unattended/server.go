@@ -46,8 +46,11 @@ type Server struct {
 	shipped                   chan error
 }
 
-// StartServer returns nil without a Location. files is as in backup.LogOptions. limit is for ShipEnd; 0 means 10 seconds.
-func StartServer(c Config, data string, files func(*engine.Command) []string, limit time.Duration, logger *slog.Logger) (*Server, error) {
+// StartServer returns nil without a Location. files is as in backup.LogOptions, and damaged as in KeeperOptions.
+// limit is for ShipEnd; 0 means 10 seconds.
+func StartServer(
+	c Config, data string, files func(*engine.Command) []string, damaged func() bool, limit time.Duration, logger *slog.Logger,
+) (*Server, error) {
 	if c.Location == "" {
 		return nil, nil //nolint:nilnil // a Server that does nothing
 	}
@@ -67,7 +70,7 @@ func StartServer(c Config, data string, files func(*engine.Command) []string, li
 	s.endLimit = cmp.Or(limit, endWithin)
 	notes := func() backup.LogNotes { return backup.ReadNotes(vfs.Default, data).Log }
 	s.keeper = NewKeeper(KeeperOptions{
-		Config: c, Data: data, Store: keys.Wrap(store, data), Logger: logger,
+		Config: c, Data: data, Store: keys.Wrap(store, data), Logger: logger, Damaged: damaged,
 		Incarnation: func() parley.Incarnation { return own }, Leads: func() bool { return true }, Gaps: func() uint64 { return notes().Gaps },
 	})
 	if notes().Sent.IsZero() { // no log follows the earlier backups

@@ -69,7 +69,7 @@ func TestStopMakesTheFirstBackup(t *testing.T) {
 	must(t, e.Close())
 	must(t, os.WriteFile(obstacle, nil, 0o600))
 	c := Config{Location: filepath.Join(obstacle, "backups"), Every: time.Hour}
-	s, err := StartServer(c, data, nil, 5*time.Minute, logger)
+	s, err := StartServer(c, data, nil, nil, 5*time.Minute, logger)
 	must(t, err)
 	s.StopBackups()
 	must(t, os.Remove(obstacle))
@@ -98,7 +98,7 @@ func TestGapAtAStopIsReportedAndRemembered(t *testing.T) {
 		_, err = backUp(t.Context(), store, data, own, time.Now()) // without the records 1 to 9
 		must(t, err)
 		start := func() *Server {
-			s, err := StartServer(c, data, nil, time.Minute, logger)
+			s, err := StartServer(c, data, nil, nil, time.Minute, logger)
 			must(t, err)
 			after(tick)
 			s.StopBackups()
