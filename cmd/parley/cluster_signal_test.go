@@ -22,6 +22,16 @@ func TestClusterNodeStopsGracefullyOnHangup(t *testing.T) {
 	}
 }
 
+func TestStandaloneServerStopsGracefullyOnHangup(t *testing.T) {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // or the server would inherit nohup
+	defer signal.Reset(syscall.SIGHUP)
+	s := startSelf(t, server.Serve(t.TempDir()))
+	err := errors.Join(s.Signal(syscall.SIGHUP), s.Exits(0))
+	if err != nil || !strings.Contains(s.Log.String(), "stopping gracefully on SIGHUP") {
+		t.Errorf("no graceful stop: %v", err)
+	}
+}
+
 // startSelf runs the test binary as the parley command.
 func startSelf(t *testing.T, p *server.Process) *server.Process {
 	t.Helper()

@@ -44,3 +44,11 @@ func TestHelpAllListsEveryFlag(t *testing.T) {
 		})
 	}
 }
+
+func TestHelpShowsNoFixedSessionLimit(t *testing.T) {
+	for _, args := range [][]string{{"serve", "--help-all"}, {"gateway", "--help"}} {
+		if help, err := execute(args...); err != nil || !strings.Contains(help, "--sessions") || strings.Contains(help, "16000") {
+			t.Errorf("%v shows a fixed default for --sessions, or lacks the flag; error %v", args, err)
+		}
+	}
+}

@@ -45,7 +45,7 @@ environment, which overrides the file.
 
 SIGTERM or Ctrl-C starts a graceful shutdown, and a second signal exits immediately.
 With --gateways, SIGHUP upgrades the running processes to the binary now on disk.
-With --peers, SIGHUP starts a graceful shutdown too.
+Without it, SIGHUP starts a graceful shutdown too.
 The exit status is 0 after a graceful shutdown and 1 if the store or a listener
 failed. Acknowledged messages survive either way.`,
 		Example: `  # Develop locally: anyone can sign in as any user
@@ -160,7 +160,7 @@ func serveWith(cmd *cobra.Command, c node.Config, supervised bool, open opener) 
 	if !c.Gateways {
 		fitSockets(&c.Gateway, cmd.Flags(), resourcesOfProcess(1, true, &c.Front), slog.Default())
 	}
-	ctx := untilTold(supervised)
+	ctx := untilHangup(untilTold(supervised))
 	c.Chat.Engine.Progress = longStart()
 	for {
 		if err := serveOnce(ctx, cmd, c, open); !errors.Is(err, node.ErrReopen) {

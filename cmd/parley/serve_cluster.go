@@ -2,10 +2,6 @@ package main
 
 import (
 	"context"
-	"log/slog"
-	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/pflag"
 
@@ -88,32 +84,5 @@ func (s *clusterFlags) open(ctx context.Context, c node.Config) (storeProcess, e
 	if err := s.config.Prepare(ctx); err != nil {
 		return nil, err
 	}
-	hangups := make(chan os.Signal, 1)
-	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
-		signal.Notify(hangups, syscall.SIGHUP)
-	}
-	r, err := node.OpenReplica(s.config)
-	return clusterNode{r, hangups}, err
-}
-
-// clusterNode also stops gracefully on SIGHUP, which "systemctl reload" and package upgrades
-// send. The service manager then starts the binary that is on disk.
-type clusterNode struct {
-	*node.Replica
-	hangups <-chan os.Signal
-}
-
-// Run implements storeProcess.
-func (n clusterNode) Run(ctx context.Context) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	go func() {
-		select {
-		case <-n.hangups:
-			slog.Info("stopping gracefully on SIGHUP; a cluster node is upgraded by a restart")
-			stop()
-		case <-ctx.Done():
-		}
-	}()
-	return n.Replica.Run(ctx)
+	return node.OpenReplica(s.config)
 }

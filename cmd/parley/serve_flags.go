@@ -207,7 +207,7 @@ func addSocketFlags(f *pflag.FlagSet, c *node.GatewayConfig) {
 	f.StringSliceVar(&c.Gateway.Origins, "origin", nil, "browser `origins` allowed to connect and to call the REST API, in addition to the server's own, such as https://app.example.com; * allows all")
 	f.BoolVar(&c.Gateway.Compression, "compression", false, "enable WebSocket compression (permessage-deflate) for clients that support it")
 	f.IntVar(&c.Gateway.SessionsMax, "sessions", sessionsDefaultMin,
-		"maximum WebSocket sessions per process; if unset, file descriptors and memory decide instead of the default, up to 250,000")
+		"maximum WebSocket sessions per process (default: computed from file descriptors and memory, at most 250,000)")
 	f.IntVar(&c.Gateway.Pollers, "pollers", 0, "threads per process that read and write sockets (default: one for every two cores, at most 8)")
 	f.DurationVar(&c.Gateway.Heartbeat, "heartbeat", 30*time.Second, "interval between pings; a session that is silent for two intervals is closed")
 	f.DurationVar(&c.DrainTimeout, "drain-timeout", 10*time.Second,

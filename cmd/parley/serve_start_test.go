@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/parleychat/parley/node"
 )
 
 func TestStopInterruptsALongStart(t *testing.T) {
@@ -18,7 +20,7 @@ func TestStopInterruptsALongStart(t *testing.T) {
 			began := time.Now()
 			p, err := openUnlessStopped(ctx, func() (storeProcess, error) {
 				time.Sleep(c.start)
-				return clusterNode{}, nil
+				return &node.Node{}, nil
 			})
 			if took := time.Since(began); err != nil || (p != nil) != c.opened || took > c.stop+startGrace {
 				t.Errorf("a start of %v that is stopped after %v returned %v, %v after %v", c.start, c.stop, p, err, took)

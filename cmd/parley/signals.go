@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
@@ -44,5 +45,25 @@ func untilTold(supervised bool) context.Context {
 		cancel(node.ErrLast)
 	}()
 	context.AfterFunc(ctx, stop)
+	return ctx
+}
+
+// untilHangup also ends on SIGHUP, which "systemctl reload" and package upgrades send. The service
+// manager then starts the binary that is on disk.
+func untilHangup(ctx context.Context) context.Context {
+	if signal.Ignored(syscall.SIGHUP) { // under nohup or the supervisor
+		return ctx
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	go func() {
+		defer cancel()
+		select {
+		case <-hangups:
+			slog.Info("stopping gracefully on SIGHUP; without --gateways, a server is upgraded by a restart")
+		case <-ctx.Done():
+		}
+	}()
 	return ctx
 }

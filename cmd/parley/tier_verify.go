@@ -33,7 +33,9 @@ as a deleted message or an erased user's name. With --archive, --backups and
 server is running, also report when pending erasures will complete.
 
 The output shows the SHA-256 of the text instead of the text, so you can keep it as a
-record. The exit status is 1 if the text was found or something could not be read.`,
+record. The exit status is 1 if the text was found or something could not be read.
+If a bucket does not list old versions, the status is 0, but the last line starts with
+"partial" instead of "gone".`,
 		Example: `  parley tier verify --deep "ann@example.com" --data /var/lib/parley --backups /mnt/backups`,
 		Args:    exactly(0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -22,11 +22,14 @@ func AcceptShorthands(f *pflag.Flag) {
 }
 
 // ForHelp returns f as it was before AcceptShorthands. pflag omits a zero default from
-// help only for its own value types.
+// help only for its own value types. A number whose usage describes its default gets no second one.
 func ForHelp(f *pflag.Flag) *pflag.Flag {
 	original := *f
 	if v, ok := f.Value.(expanding); ok {
 		original.Value = v.Value
+	}
+	if f.Value.Type() == "int" && strings.Contains(f.Usage, " (default: ") {
+		original.DefValue = "0"
 	}
 	return &original
 }
