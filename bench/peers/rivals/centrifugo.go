@@ -61,7 +61,7 @@ func (s *centrifugoServer) start(ctx context.Context) error {
 		engine = fmt.Sprintf(`{"type":"redis","redis":{"address":"redis://%s"}}`, store.address)
 	}
 	config := fmt.Sprintf(`{"http_server":{"address":"127.0.0.1","port":%s},"client":{"insecure":true,"history_max_publication_limit":1000000},
-"channel":{"without_namespace":{"history_size":1000000,"history_ttl":"1h"}},"log":{"level":"error"},"engine":%s}`, port(s.address), engine)
+"channel":{"without_namespace":{"history_size":1000000,"history_ttl":"1h"}},"log":{"level":"error"},"usage_stats":{"disabled":true},"engine":%s}`, port(s.address), engine)
 	file := filepath.Join(s.dir, "centrifugo.json")
 	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
 		return err
