@@ -25,7 +25,7 @@ type options struct {
 	program          string
 	nodes, users     int
 	rate             float64
-	lone, rest       bool
+	lone, rest, tls  bool
 	warmup, duration time.Duration
 	seed             uint64
 }
@@ -38,6 +38,7 @@ func main() {
 	flag.Float64Var(&o.rate, "rate", 600, "messages per second of all users, on a Poisson schedule")
 	flag.BoolVar(&o.lone, "lone", false, "instead of a schedule, one sender who waits for each acknowledgement")
 	flag.BoolVar(&o.rest, "rest", false, "beside the users, a backend sends in a loop through the REST API; in a cluster, to a follower")
+	flag.BoolVar(&o.tls, "tls", false, "use TLS for clients and between the nodes")
 	flag.DurationVar(&o.warmup, "warmup", 2*time.Second, "load time before the measurement")
 	flag.DurationVar(&o.duration, "duration", 7*time.Second, "measurement time")
 	flag.Uint64Var(&o.seed, "seed", 1, "random seed of the schedule")
@@ -62,7 +63,14 @@ func (o options) run() (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	servers, err := startServers(o.program, dir, o.nodes)
+	var via transport
+	if o.tls {
+		via, err = newTLS(ctx, o.program, filepath.Join(dir, "credentials"))
+		if err != nil {
+			return err
+		}
+	}
+	servers, err := startServers(ctx, o.program, dir, o.nodes, via)
 	defer servers.Kill()
 	if err != nil {
 		return err
@@ -70,12 +78,12 @@ func (o options) run() (err error) {
 	l := &load{options: o}
 	ctx, l.fail = context.WithCancelCause(ctx)
 	defer l.close()
-	if err := l.connect(ctx, servers); err != nil {
+	if err := l.connect(ctx, servers, via); err != nil {
 		return err
 	}
 	var rest *backend
 	if o.rest {
-		rest, err = newBackend(ctx, servers[0], filepath.Join(dir, servers[0].Name))
+		rest, err = newBackend(ctx, servers[0], filepath.Join(dir, servers[0].Name), via)
 		if err != nil {
 			return err
 		}
@@ -140,6 +148,9 @@ func (l *load) print(cpu time.Duration) error {
 		return errors.New("no message was measured; raise --duration or --rate")
 	}
 	result := map[string]float64{
+		"users":          float64(l.users),
+		"duration_s":     l.duration.Seconds(),
+		"server_cores":   cpu.Seconds() / l.duration.Seconds(),
 		"msgs_per_s":     float64(l.acknowledged) / l.duration.Seconds(),
 		"cpu_us_per_msg": float64(cpu.Microseconds()) / float64(l.acknowledged),
 	}
@@ -153,7 +164,7 @@ func (l *load) print(cpu time.Duration) error {
 			result[fmt.Sprint(name, "_ms_p", p)] = float64(times[len(times)*p/100].Microseconds()) / 1000
 		}
 	}
-	return json.NewEncoder(os.Stdout).Encode(result)
+	return json.NewEncoder(os.Stdout).Encode(map[string]any{"metrics": result})
 }
 
 func sleepUntil(ctx context.Context, t time.Time) {

@@ -15,16 +15,19 @@ import (
 const restMax = 1900
 
 // backend sends through the REST API, one message after the other on one connection.
-type backend struct{ url, key, conversation string }
+type backend struct {
+	web                    *http.Client
+	url, key, conversation string
+}
 
 // newBackend creates an API key on a server, and a conversation of two users who stay offline.
-func newBackend(ctx context.Context, s *server.Process, data string) (*backend, error) {
+func newBackend(ctx context.Context, s *server.Process, data string, via transport) (*backend, error) {
 	create := exec.CommandContext(ctx, s.Binary, "key", "create", "bench", "--data", data, "--scope", "users,conversations,messages")
 	key, err := create.Output()
 	if err != nil {
 		return nil, fmt.Errorf("create an API key: %w", err)
 	}
-	b := &backend{url: s.URL(), key: strings.TrimSpace(string(key))}
+	b := &backend{web: via.web(true), url: via.url("http", s), key: strings.TrimSpace(string(key))}
 	err = server.Await(func() error { // a new key takes up to a second
 		return b.post(ctx, "users", `{"users": [{"user": "ann"}, {"user": "bob"}]}`, nil)
 	})
@@ -38,7 +41,7 @@ func newBackend(ctx context.Context, s *server.Process, data string) (*backend, 
 }
 
 func (b *backend) post(ctx context.Context, path, body string, result any) error {
-	return server.Request(ctx, http.DefaultClient, http.MethodPost, b.url+"/v1/admin/"+path, b.key, body, result)
+	return server.Request(ctx, b.web, http.MethodPost, b.url+"/v1/admin/"+path, b.key, body, result)
 }
 
 // loop sends until a time or restMax, and returns the messages per second.

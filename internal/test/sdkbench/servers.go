@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,24 +17,33 @@ import (
 
 // startServers starts development servers with default settings. A cluster's leader comes last, so
 // that the same users are on followers in every run. The caller kills them, also after an error.
-func startServers(program, dir string, nodes int) (servers server.Group, err error) {
+func startServers(ctx context.Context, program, dir string, nodes int, via transport) (servers server.Group, err error) {
 	var peers []string
 	for range nodes {
 		peers = append(peers, server.FreeAddress())
 	}
 	for i, peer := range peers {
-		name, admin := fmt.Sprint("node", i+1), server.FreeAddress()
-		args := []string{"serve", "--dev", "--data", filepath.Join(dir, name), "--listen", server.FreeAddress(), "--admin-listen", admin}
+		name, address, admin := fmt.Sprint("node", i+1), server.FreeAddress(), server.FreeAddress()
+		args := []string{"serve", "--dev", "--data", filepath.Join(dir, name), "--listen", address, "--admin-listen", admin}
 		if nodes > 1 {
 			args = append(args, "--peers", strings.Join(peers, ","), "--cluster-listen", peer)
 		}
-		servers = append(servers, &server.Process{Name: name, Binary: program, Args: args, Admin: "http://" + admin})
+		s := &server.Process{Name: name, Binary: program, Args: append(args, via.flags(nodes)...), Address: address, Admin: "http://" + admin}
+		if err := s.Launch(); err != nil {
+			return servers, err
+		}
+		servers = append(servers, s)
 	}
-	if err := servers.Start(); err != nil {
-		return servers, err
+	for _, s := range servers {
+		ready := func() error {
+			return server.Request(ctx, via.web(false), http.MethodGet, via.url("http", s)+"/readyz?once", "", "", nil)
+		}
+		if err := server.Await(ready); err != nil {
+			return servers, fmt.Errorf("%s: %w\n%s", s.Name, err, &s.Log)
+		}
 	}
-	if err := servers.AwaitReady(); err != nil || nodes == 1 {
-		return servers, err
+	if nodes == 1 {
+		return servers, nil
 	}
 	err = server.Await(func() error {
 		for i, s := range servers {

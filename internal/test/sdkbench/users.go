@@ -44,14 +44,15 @@ type reading struct {
 }
 
 // connect spreads the users over the servers, and creates their conversations.
-func (l *load) connect(ctx context.Context, servers server.Group) error {
-	setup, cancel := context.WithTimeout(ctx, patience)
+func (l *load) connect(ctx context.Context, servers server.Group, via transport) error {
+	setup, cancel := context.WithTimeout(ctx, patience+time.Duration(l.users)*100*time.Millisecond)
 	defer cancel()
 	for i := range l.users {
 		s, name := servers[i%len(servers)], fmt.Sprint("user", i)
 		c, err := client.Open(client.Options{
-			URL:   s.SocketURL(),
-			Token: func(ctx context.Context) (string, error) { return server.DevToken(ctx, s.Address, name) },
+			URL:   via.url("ws", s) + "/ws",
+			TLS:   via.config,
+			Token: func(ctx context.Context) (string, error) { return via.token(ctx, s, name) },
 		})
 		if err != nil {
 			return err
