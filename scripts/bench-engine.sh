@@ -3,7 +3,7 @@
 #   ONLY=NAME    run one benchmark
 #   DURATION=2s  shorten each run
 #   DATA=DIR     keep the prepared conversations; ON_DISK is their number
-#   OUT=DIR      write there, and leave docs/bench alone
+#   OUT=DIR      write there
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -26,7 +26,6 @@ run() {
 		return
 	fi
 	bin/parley bench engine "$@" --json "$out/engine-$name.json" | tee "$out/engine-$name.txt"
-	scripts/bench-keep.sh "$out/engine-$name.json"
 	echo
 }
 

@@ -3,7 +3,7 @@
 #   ONLY=NAME                     run one benchmark; 50k runs only this way
 #   DURATION=2s PAIRS=1 LONG=10s  shorten the runs
 #   UNDER="chrt -r 1"             run them under this command
-#   OUT=DIR                       write there, and leave docs/bench alone
+#   OUT=DIR                       write there
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -24,9 +24,7 @@ run() {
 	esac
 	echo "== $name, $(date +%H:%M:%S)" >&2
 	# A run that breaks a promise is recorded too, and the others are made.
-	if ${UNDER:-} timeout 20m bin/parley bench gateway "$@" --json "$out/gateway-$name.json" | tee "$out/gateway-$name.txt"; then
-		scripts/bench-keep.sh "$out/gateway-$name.json"
-	else
+	if ! ${UNDER:-} timeout 20m bin/parley bench gateway "$@" --json "$out/gateway-$name.json" | tee "$out/gateway-$name.txt"; then
 		failed+=("$name")
 	fi
 	echo

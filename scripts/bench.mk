@@ -1,7 +1,19 @@
 ##@ More benchmarks
 .PHONY: bench-run bench-engine bench-gateway bench-50k bench-lists bench-moving bench-events bench-peers
-.PHONY: build-stamped bench-cluster bench-fleet bench-one-server count-links bench-encryption
+.PHONY: bench-cluster count-links bench-encryption
 .PHONY: cluster-availability years capacity build-peers
+
+.PHONY: bench-record bench-pages bench-programs
+bench-record: bench-programs ## record every published result and generate the pages; resumes; SMOKE=1 is a trial, and ONLY=a,b selects
+	bin/benchrecord $(if $(SMOKE),--smoke) $(if $(ONLY),--only $(ONLY))
+
+bench-pages: ## regenerate the README's results, the benchmarks page and the capacity page from the recording in docs/bench
+	$(GO) run ./internal/benchrecord --pages
+
+bench-programs: build build-peers build-logbench js ## build and install what bench-record runs
+	$(GO) build -o bin/ ./internal/benchrecord ./internal/test/sdkbench
+	scripts/tools.sh strace haproxy
+	scripts/peers.sh nats-server redis-server postgres ejabberdctl
 
 bench-run: ## run the load scenarios
 	scripts/bench-run.sh
@@ -50,20 +62,6 @@ bench-cluster: build ## three replicas, paired with a standalone server
 count-links: ## connections and idle frames of 100 nodes, GATEWAYS (16) and 1,024 shards in one process; 160 need 16 GiB and more than two cores
 	PARLEY_LONG=1 PARLEY_GATEWAYS=$(or $(GATEWAYS),16) $(GO) test -count=1 -timeout 30m -v -run TestFleetCostsFollowProcesses ./internal/cluster/route
 
-build-stamped: ## build bin/parley with its commit, which reports record
-	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
-
-# The model takes a message's costs from 4x1, whose one shard has the RATE of each of the model's shards.
-bench-fleet: LAYOUTS ?= 4x1+redis,3x64+redis
-bench-fleet: build-stamped ## a message, a returning user and idling on 1 and 64 shards, with TLS, in four minutes; then run make capacity
-	bin/parley bench fleet --tls --layouts $(LAYOUTS) --pairs $(or $(PAIRS),2) --warmup 2s --idle 5s \
-		--rate $(or $(RATE),683) --json $(or $(JSON),$(or $(OUT),docs/bench)/fleet.json)
-
-bench-one-server: build-stamped ## the peak of 100,000 users on one server, in four minutes; needs jq; then run make capacity
-	jq --version && mkdir -p bin/results
-	bin/parley bench run $(or $(SCENARIO),one-server) --json bin/results/one-server.json
-	jq 'del(.course, .stacks, .vitals, .way)' bin/results/one-server.json >$(or $(OUT),docs/bench)/one-server.json
-
 bench-encryption: build $(JS_DEPS) ## client CPU in an encrypted group of 1,000 devices, with both SDKs; linking a device
 	$(GO) test ./client/e2ee -run '^$$' -bench LargeGroup -benchtime 1x
 	$(GO) test ./client/e2ee -run '^$$' -bench Link -benchtime 1x -timeout 30m
@@ -82,7 +80,7 @@ capacity: build ## regenerate docs/internals/capacity.md from the recorded resul
 
 .PHONY: bench-logs build-logbench
 bench-logs: build-logbench ## package logs beside SQLite, bbolt and Pebble, and its memory; DATA=DIR measures another disk
-	bin/logbench -data $(or $(DATA),bin)
+	for table in appends small large; do bin/logbench -data $(or $(DATA),bin) -table $$table || exit; done
 	bin/logbench -data $(or $(DATA),bin) -memory 1000
 	bin/logbench -data $(or $(DATA),bin) -memory 1000000
 

@@ -22,4 +22,3 @@ timeout 30 bash -c "until exec 3<>/dev/tcp/127.0.0.1/$port; do sleep 0.1; done" 
 TMPDIR=${TMPDIR:-/var/tmp} bin/parley bench years --messages "$messages" --conversations $((messages / 500)) \
 	--archive "s3://archive/parley?endpoint=http://127.0.0.1:$port&style=path" \
 	--json "$out/years.json" --svg "$out/years.svg" | tee "$out/years.txt"
-scripts/bench-keep.sh "$out/years.json"

@@ -248,20 +248,22 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// TestEveryResultFileIsUsed keeps docs/bench down to the files that the model reads.
-func TestEveryResultFileIsUsed(t *testing.T) {
-	files, err := os.ReadDir("../../docs/bench")
-	if err != nil {
-		t.Fatal(err)
-	}
-	used := map[string]bool{}
-	for _, s := range plan(t, nil).Sources() {
-		used[s.File] = true
-	}
-	for _, f := range files {
-		if !used[f.Name()] {
-			t.Errorf("the capacity model does not read docs/bench/%s; other results belong in bin/results", f.Name())
+func TestTheLowEndHasBusyGateways(t *testing.T) {
+	for busy, want := range map[float64]float64{100: 100, 500: 400} {
+		low, err := plan(t, map[string]float64{"gateway": 400, "gateway_busy": busy, "spread": 1}).low()
+		if err != nil {
+			t.Fatal(err)
 		}
+		if got := low.Figure("at_gateway"); math.Abs(got-want) > 1e-6 {
+			t.Errorf("with gateway_busy %v, at_gateway is %v, want %v", busy, got, want)
+		}
+	}
+}
+
+func TestRecordedRunsCountAsTheirMedian(t *testing.T) {
+	r, parseErr := parseReport("a.json", []byte(`{"runs": {"row.cost": [9, 1, 2]}}`))
+	if got, err := (Measurements{"a": r}).value("a.row.cost"); got != 2 {
+		t.Errorf("got %v, want 2: %v", got, errors.Join(parseErr, err))
 	}
 }
 

@@ -101,6 +101,11 @@ func (p *Plan) with(lines map[string]float64) (*Plan, error) {
 	return New(p.measured, changed)
 }
 
+// low is the low end of the estimate, of which p is the high end. A busy gateway shares each wake-up among more messages.
+func (p *Plan) low() (*Plan, error) {
+	return p.with(map[string]float64{"gateway": min(p.Figure("gateway"), p.Figure("gateway_busy"))})
+}
+
 // scenario is another fleet, in words: some lines multiplied, or with other values.
 type scenario struct {
 	What string

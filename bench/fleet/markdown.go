@@ -46,7 +46,8 @@ func (p *Plan) pageValues() (map[string]string, error) {
 	large, largeErr := p.server(100_000)
 	changes, changesErr := p.Sensitivity()
 	variants, variantsErr := p.Others()
-	if err := errors.Join(smallErr, largeErr, changesErr, variantsErr); err != nil {
+	low, lowErr := p.low()
+	if err := errors.Join(smallErr, largeErr, changesErr, variantsErr, lowErr); err != nil {
 		return nil, err
 	}
 	values := map[string]string{
@@ -54,6 +55,7 @@ func (p *Plan) pageValues() (map[string]string, error) {
 		"sensitivity rows":  sensitivityRows(changes),
 		"variant rows":      variantRows(variants),
 		"source links":      sourceLinks(p.Sources()),
+		"source builds":     p.sourceBuilds(),
 		"partitions flag":   fmt.Sprintf("%.0f", p.Figure("partitions")),
 		"warning paragraph": "",
 	}
@@ -63,6 +65,7 @@ func (p *Plan) pageValues() (map[string]string, error) {
 	for name := range p.figures {
 		values[name] = p.say(name)
 		values["number "+name] = round(p.Figure(name))
+		values["low "+name] = round(low.Figure(name))
 		values["small "+name] = round(small.Figure(name))
 		values["large "+name] = round(large.Figure(name))
 	}
@@ -112,6 +115,18 @@ func variantRows(variants []Row) string {
 		rows.WriteString(tableRow(cells...))
 	}
 	return rows.String() + footnote
+}
+
+// sourceBuilds says whether the inputs describe one build.
+func (p *Plan) sourceBuilds() string {
+	commits := map[string]bool{}
+	for _, s := range p.Sources() {
+		commits[p.measured[s.Name].commit] = true
+	}
+	if len(commits) > 1 {
+		return fmt.Sprintf("**The inputs are from %d different builds,** so they do not describe the current one.", len(commits))
+	}
+	return fmt.Sprintf("All inputs were measured at commit %.8s.", p.measured["fleet"].commit)
 }
 
 func sourceLinks(sources []Source) string {

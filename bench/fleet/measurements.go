@@ -1,10 +1,13 @@
 package fleet
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -24,6 +27,28 @@ type report struct {
 		Name    string             `json:"name"`
 		Metrics map[string]float64 `json:"metrics"`
 	} `json:"rows"`
+
+	commit string
+}
+
+// parseReport also reads the files of make bench-record, whose metrics are the medians of their runs.
+func parseReport(name string, text []byte) (report, error) {
+	file := struct {
+		report
+		Commit  string
+		Machine struct{ Cores float64 }
+		Runs    map[string][]float64
+	}{report: report{File: name}}
+	err := json.Unmarshal(text, &file)
+	metrics := map[string]float64{"machine_cores": cmp.Or(file.Machine.Cores, 2)}
+	maps.Copy(metrics, file.Metrics)
+	for metric, values := range file.Runs {
+		if len(values) > 0 {
+			metrics[metric] = slices.Sorted(slices.Values(values))[len(values)/2]
+		}
+	}
+	file.Metrics, file.commit = metrics, file.Commit
+	return file.report, err
 }
 
 // ReadMeasurements reads all reports of a folder.
@@ -41,8 +66,8 @@ func ReadMeasurements(dir string) (Measurements, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := report{File: filepath.Base(file)}
-		if err := json.Unmarshal(b, &r); err != nil {
+		r, err := parseReport(filepath.Base(file), b)
+		if err != nil {
 			return nil, fmt.Errorf("fleet: %s: %w", file, err)
 		}
 		m[identifier(strings.TrimSuffix(r.File, ".json"))] = r
@@ -58,11 +83,11 @@ func identifier(name string) string { return strings.ReplaceAll(name, "-", "_") 
 func (m Measurements) value(path string) (float64, error) {
 	parts := strings.Split(path, ".")
 	r := m[parts[0]]
+	if v, ok := r.Metrics[strings.Join(parts[1:], ".")]; ok {
+		return v, nil
+	}
 	switch len(parts) {
 	case 2:
-		if v, ok := r.Metrics[parts[1]]; ok {
-			return v, nil
-		}
 		if v, ok := r.Params[parts[1]].(float64); ok {
 			return v, nil
 		}

@@ -15,6 +15,6 @@ func (p *Plan) Warning() string {
 		return ""
 	}
 	return fmt.Sprintf("each shard of the cluster has %s, but its costs were measured at %s, so the estimate of its CPU is too %s; "+
-		"record them with: make bench-fleet RATE=%.0f",
+		"measure them with: parley bench fleet --tls --layouts 4x1+redis,3x64+redis --rate %.0f",
 		p.say("shard_rate"), p.say("measured_rate"), costs, max(1, p.Figure("shard_rate")))
 }

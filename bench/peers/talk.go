@@ -24,6 +24,7 @@ func talk(ctx context.Context, out, progress io.Writer, arguments []string) erro
 	names := flags.String("peers", "", "comma-separated servers to compare (default: all)")
 	programs := flags.String("programs", "bin/peers,bin", "comma-separated directories to search for server programs before PATH")
 	files := flags.String("out", "", "also write the report to NAME.json, NAME.txt, NAME.svg and NAME.md")
+	asJSON := flags.Bool("json", false, "print the report as JSON")
 	flags.IntVar(&o.Users, "users", 200, "number of users, who chat in pairs")
 	flags.IntVar(&o.InFlight, "inflight", 16, "messages in flight per user")
 	flags.DurationVar(&o.Duration, "duration", 10*time.Second, "measurement time per server and round")
@@ -42,7 +43,11 @@ func talk(ctx context.Context, out, progress io.Writer, arguments []string) erro
 	if err != nil {
 		return err
 	}
-	if err := r.WriteText(out); err != nil {
+	write := r.WriteText
+	if *asJSON {
+		write = r.WriteJSON
+	}
+	if err := write(out); err != nil {
 		return err
 	}
 	if *files != "" {

@@ -51,25 +51,39 @@ type subject struct {
 	cold                                        []float64 // microseconds, by read
 }
 
-// compare returns the table of appends, and those of reads from small and large stores.
-func compare(dir string, names []string, w workload) (string, error) {
-	small, err := compareReads(filepath.Join(dir, "small-"), names, w, (*subject).fillSmall)
+// compare returns one table: that of appends, or that of reads from small or large stores.
+func compare(dir, table string, names []string, w workload) (string, error) {
+	prefix := filepath.Join(dir, table+"-")
+	switch table {
+	case "appends":
+		return compareAppends(prefix, names, w)
+	case "small":
+		subjects, err := compareReads(prefix, names, w, (*subject).fillSmall)
+		return readTable(subjects, 3*w.logs), err
+	case "large":
+		subjects, err := compareReads(prefix, names, w, (*subject).fillLarge)
+		return readTable(subjects, tailSize*w.logs), err
+	}
+	return "", fmt.Errorf("unknown table %q; use appends, small or large", table)
+}
+
+func compareAppends(prefix string, names []string, w workload) (string, error) {
+	subjects, err := create(prefix, names, w, (*subject).fillSmall)
 	if err != nil {
 		return "", err
 	}
-	if err := interleave(small, w.rounds, (*subject).measureAppends); err != nil {
+	if err := interleave(subjects, w.rounds, (*subject).measureAppends); err != nil {
 		return "", err
 	}
 	table := "| Store | Appends/s, 1 goroutine | Appends/s, 256 goroutines | The same, after opening |\n|---|---|---|---|\n"
-	for _, s := range small {
+	for _, s := range subjects {
 		table += fmt.Sprintf("| %s | %.0f | %.0f | %.0f |\n", s.name, median(s.alone), median(s.concurrent), median(s.first))
 	}
-	large, err := compareReads(filepath.Join(dir, "large-"), names, w, (*subject).fillLarge)
-	return table + readTable(small, 3*w.logs) + readTable(large, tailSize*w.logs), err
+	return table, nil
 }
 
-// compareReads creates the stores, and measures their size and their reads.
-func compareReads(prefix string, names []string, w workload, fill func(*subject) error) (subjects []*subject, err error) {
+// create fills the stores, and measures their size.
+func create(prefix string, names []string, w workload, fill func(*subject) error) (subjects []*subject, err error) {
 	for _, name := range names {
 		if openers[name] == nil {
 			return nil, fmt.Errorf("unknown store %q", name)
@@ -86,6 +100,14 @@ func compareReads(prefix string, names []string, w workload, fill func(*subject)
 			return nil, err
 		}
 		subjects = append(subjects, s)
+	}
+	return subjects, nil
+}
+
+func compareReads(prefix string, names []string, w workload, fill func(*subject) error) ([]*subject, error) {
+	subjects, err := create(prefix, names, w, fill)
+	if err != nil {
+		return nil, err
 	}
 	err = errors.Join(interleave(subjects, w.rounds, (*subject).measureWarmReads), interleave(subjects, 1, (*subject).measureColdReads))
 	if err != nil {

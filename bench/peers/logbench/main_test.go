@@ -8,9 +8,11 @@ import (
 
 func TestEveryStoreReturnsWhatWasAppended(t *testing.T) {
 	for name := range openers {
-		table, err := compare(t.TempDir(), []string{name}, workload{logs: 275, rounds: 1, step: 10 * time.Millisecond})
-		if err != nil || !strings.Contains(table, "| "+name+" |") {
-			t.Errorf("%s: got %q, %v", name, table, err)
+		for _, kind := range []string{"appends", "small", "large"} {
+			table, err := compare(t.TempDir(), kind, []string{name}, workload{logs: 275, rounds: 1, step: 10 * time.Millisecond})
+			if err != nil || !strings.Contains(table, "| "+name+" |") {
+				t.Errorf("%s, %s: got %q, %v", name, kind, table, err)
+			}
 		}
 	}
 }

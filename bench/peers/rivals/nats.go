@@ -30,7 +30,7 @@ var natsAlways = Rival{
 
 var natsDefault = Rival{
 	Name: "nats", Program: "nats-server", Version: []string{"--version"},
-	Settings: "as nats-always, with the default sync_interval of two minutes",
+	Settings: "JetStream, eight file streams, the default sync_interval of two minutes; WebSocket",
 	Promise:  Cached,
 	Lacks:    natsAlways.Lacks,
 	open:     func(p place) server { return &natsServer{place: p, sync: "2m"} },

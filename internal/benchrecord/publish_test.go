@@ -1,0 +1,137 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// stalePages lists the files that differ from what the result files generate.
+func stalePages(t *testing.T) (stale []string) {
+	t.Helper()
+	pages, err := (&recorder{table: measurements}).pages(resultsDir)
+	must(t, err)
+	for file, text := range pages {
+		if read(t, file) != text {
+			stale = append(stale, file)
+		}
+	}
+	return stale
+}
+
+func TestPagesMatchTheResultFiles(t *testing.T) {
+	t.Chdir("../..")
+	files, err := os.ReadDir("docs/bench")
+	must(t, err)
+	for _, file := range files {
+		if !slices.ContainsFunc(measurements, func(m measurement) bool { return m.name+".json" == file.Name() }) {
+			t.Errorf("no measurement writes %s; other results belong in bin/results", file.Name())
+		}
+	}
+	results, err := readResults(resultsDir, measurements)
+	must(t, err)
+	if len(results) == 0 {
+		checkUnrecordedPages(t)
+	} else if stale := stalePages(t); len(stale) > 0 {
+		t.Errorf("%v differ from the result files; edit the templates in internal/benchrecord, and run: make bench-pages", stale)
+	}
+}
+
+// checkUnrecordedPages applies to a tree without a recording. The page must say so, and the README may only repeat numbers of the pages.
+func checkUnrecordedPages(t *testing.T) {
+	const notice = "These results were not recorded by `make bench-record`"
+	pages := read(t, "docs/internals/benchmarks.md") + read(t, "docs/internals/capacity.md")
+	if !strings.Contains(pages, notice) {
+		t.Errorf("%s has no recording, so %s must say: %s", resultsDir, benchmarksFile, notice)
+	}
+	_, section, _, err := cutResults(read(t, "README.md"))
+	must(t, err)
+	number := regexp.MustCompile(`\d+(?:[,.]\d+)*`)
+	known := number.FindAllString(pages, -1)
+	for _, n := range number.FindAllString(section, -1) {
+		if !slices.Contains(known, n) {
+			t.Errorf("the README's result %s is in neither %s nor %s", n, benchmarksFile, capacityFile)
+		}
+	}
+}
+
+// inventedResults has the model's inputs of the source tree, and the same three values for each metric that the pages show.
+func inventedResults(t *testing.T) map[string]result {
+	needed, err := neededMetrics()
+	must(t, err)
+	published := filepath.Join("../..", resultsDir)
+	recorded, err := readResults(published, measurements)
+	must(t, err)
+	results := map[string]result{}
+	for _, m := range measurements {
+		s := sample{metrics: map[string]float64{}}
+		if text, err := os.ReadFile(filepath.Join(published, m.name+".json")); err == nil {
+			s, err = report(text)
+			must(t, err)
+		}
+		for metric, values := range recorded[m.name].Runs {
+			s.metrics[metric] = values[0]
+		}
+		command, runs := m.form(false)
+		r := result{Command: command, Runs: map[string][]float64{}}
+		for _, value := range []float64{350_400, 12.34, 7001}[:runs] {
+			for _, metric := range append(needed[m.name], elapsed) {
+				s.metrics[metric] = value
+			}
+			r.add(s)
+		}
+		results[m.name] = r
+	}
+	return results
+}
+
+func TestPublishing(t *testing.T) {
+	results, r := inventedResults(t), recorder{table: measurements}
+	t.Chdir(t.TempDir())
+	must(t, writeFile(readmeFile, []byte("Before\n## Results\n\nOld\n\n## After\n")))
+	for name, result := range results {
+		must(t, result.write(recordDir, name))
+	}
+	must(t, r.publish(results))
+	readme := read(t, readmeFile)
+	want := regexp.MustCompile(`(?s)^Before\n## Results\n\n<!--.* 7,000 \(12–350,000\) .* is 1 % of.*\n\n## After\n$`)
+	if stale := stalePages(t); len(stale) > 0 || !want.MatchString(readme) {
+		t.Fatalf("%v are stale, and the README is:\n%s", stale, readme)
+	}
+
+	sdk := results["sdk"]
+	sdk.Runs["msgs_per_s"][2] = 7100
+	must(t, sdk.write(resultsDir, "sdk"))
+	if stale := stalePages(t); !slices.Contains(stale, readmeFile) || !slices.Contains(stale, benchmarksFile) {
+		t.Errorf("after a result has changed, only %v are stale", stale)
+	}
+	delete(sdk.Runs, "msgs_per_s")
+	must(t, sdk.write(resultsDir, "sdk"))
+	if err := r.writePages(); err == nil {
+		t.Error("pages were written without a metric")
+	}
+	for _, other := range []origin{{Commit: "other"}, {Smoke: true}} {
+		sdk.origin = other
+		must(t, sdk.write(resultsDir, "sdk"))
+		if err := r.writePages(); !errors.Is(err, errOtherOrigin) {
+			t.Errorf("with a result of %+v: got %v", other, err)
+		}
+	}
+}
+
+func TestTheTemplateHasEverySectionThatIsLinked(t *testing.T) {
+	_, page, err := new(view).render()
+	must(t, err)
+	headings := strings.NewReplacer(" ", "-", ",", "").Replace(strings.ToLower(page))
+	links, err := git("-C", "../..", "grep", "-ohE", `benchmarks\.md#[a-z0-9-]+`, "--", "*.md", "*.tmpl")
+	must(t, err)
+	for link := range strings.FieldsSeq(links) {
+		if _, anchor, _ := strings.Cut(link, "#"); !strings.Contains(headings, "#-"+anchor+"\n") {
+			t.Errorf("the manual links to %s, which internal/benchrecord/benchmarks.tmpl lacks", link)
+		}
+	}
+}
