@@ -25,7 +25,7 @@ func read(t *testing.T, file string) string {
 func commit(t *testing.T, file, text string) {
 	t.Helper()
 	must(t, writeFile(file, []byte(text)))
-	for _, command := range []string{"init -q", "add .", "-c user.name=Ann -c user.email=ann@example.com -c commit.gpgsign=false commit -qm x"} {
+	for _, command := range []string{"init -q", "add .", "-c user.name=A -c user.email=a@example.com -c commit.gpgsign=false commit -qm x"} {
 		_, err := git(strings.Fields(command)...)
 		must(t, err)
 	}
