@@ -207,6 +207,19 @@ scripted("the second of two callers joins the first, and deletes their own messa
   assert.deepEqual((await x.take("a deletion", (q) => q.delete)).delete!.ranges, [{ from: 2, to: 2 }]);
 });
 
+scripted("the first of two callers hides a second message that arrives already deleted", async (x) => {
+  const started = x.calls.start(id, { video: true });
+  await x.answer("check 0", { callStatus: {} });
+  await x.storeCard();
+  x.annotate(1, "active", "0100");
+  await until("the call is listed", () => x.c.conversation(id)?.call === 1);
+  x.post({ card: "", text: "", deleted: true });
+  await x.answer("start 1", status(1, "active"));
+  await started;
+  const { ranges, forEveryone } = (await x.take("a deletion", (q) => q.delete)).delete!;
+  assert.deepEqual([ranges, forEveryone], [[{ from: 2, to: 2 }], false]);
+});
+
 scripted("hanging up during the start ends the call on the server", async (x) => {
   void x.calls.start(id, { video: true });
   await x.answer("check 0", { callStatus: {} });

@@ -63,8 +63,10 @@ export class Participation {
     return this.steps;
   }
 
-  arrived({ seq, card, call, own }: Message): void {
+  arrived({ seq, card, call, own, deleted }: Message): void {
     if (card?.type === "call" && !call && !own && this.#spares.size < sparesMax) this.#spares.add(seq);
+    // A slow device gets a withdrawn card already deleted, and recognises it by its place beside the call.
+    if (deleted && !own) void this.steps.then(() => (this.#entered && Math.abs(seq - this.#entered) === 1 ? this.#hide(seq) : undefined));
   }
 
   amended({ seq, call, deleted }: Message): void {
