@@ -92,7 +92,7 @@ var measurements = []measurement{
 
 	{"search", 1, goTest + "./internal/leader/search -run '^$' -bench OldAccount -benchtime {5x|1x}",
 		matching(`BenchmarkOldAccount/(?P<row>\S+/(?:first-30|rare-word))\S*\s+\d+\s+(?P<ns>\d+) ns/op`)},
-	{"migration", 1, goTest + "./internal/migrate -run '^$' -bench 'Migrate/={100000|10000}$' -benchtime 1x",
+	{"migration", 1, goTest + "./internal/migrate -run '^$' -bench 'Migrate/={1000000|10000}$' -benchtime 1x",
 		matching(`messages=(?P<messages>\d+)\S*\s+1\s+(?P<ns>\d+) ns/op.*\s(?P<command_mib>[\d.]+) command-MiB`)},
 }
 
