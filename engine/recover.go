@@ -44,6 +44,7 @@ func Open(fs vfs.FS, dir string, m Machine, opts Options) (*Engine, error) {
 		timings: newTimings(), landed: landed{some: make(chan struct{}, 1)}, commits: make(chan commit, commitQueue), ended: make(chan struct{}),
 	}
 	e.rowLimit.Store(int64(e.opts.RowMemory))
+	e.timings.onlyStages = e.opts.embedded
 	e.companions = companionsOf(m)
 	e.interval = newInterval(&e.opts, m)
 	e.flushes = make(chan *head, e.opts.headsQueue())

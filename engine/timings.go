@@ -62,6 +62,8 @@ const (
 // timings know when messages came how far. Nothing is done for a message but to note its
 // place in the log: clocks are read for batches and groups.
 type timings struct {
+	onlyStages bool // nobody can ask about single messages, which would take 5 MB
+
 	// Owned by the applier, of what it has not told of yet.
 	round   []timed
 	places  []uint64 // of the messages, in order
@@ -151,6 +153,9 @@ func (t *timings) told(sampled func(Sample)) {
 		x := &t.round[i]
 		x.Told = now
 		t.stages.add(&x.Timing, x.messages)
+		if t.onlyStages {
+			continue
+		}
 		places := t.places[at : at+x.messages]
 		at += x.messages
 		t.recent.add(&x.Timing, places)

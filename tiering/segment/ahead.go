@@ -52,6 +52,9 @@ func (a *readAhead) fill(s *scan, at, size int64) error {
 // scan returns a scan of a part of an input. A long one reads ahead if the merge may use other goroutines.
 func (m *merge) scan(r *Reader, from, limit int64) scan {
 	s := scan{r: r, limit: limit, pace: m.pace}
+	if _, local := r.file.(*direct.Reader); local && limit-from < direct.LongFile {
+		s.step = scanSize / 4 // a merge of many small segments has a buffer for each
+	}
 	if m.concurrent && limit-from >= direct.LongFile {
 		s.ahead = &readAhead{buffers: direct.NewPair()}
 		m.ahead = append(m.ahead, s.ahead)

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"iter"
 
 	"github.com/parleychat/parley/internal/direct"
@@ -13,6 +14,7 @@ const scanSize = 1 << 20
 type scan struct {
 	r        *Reader
 	limit    int64 // what stands from there on is not read
+	step     int64 // how much is read at once; 0 for scanSize
 	buf      []byte
 	from, to int64
 	pace     func(bytes int) error // may be nil
@@ -39,9 +41,10 @@ func (s *scan) fill(at, size int64) error {
 
 func (s *scan) read(at, size int64) error {
 	from := at &^ (direct.Align - 1)
-	to := min(max(from+scanSize, (at+size+direct.Align-1)&^(direct.Align-1)), s.limit)
+	step := cmp.Or(s.step, scanSize)
+	to := min(max(from+step, (at+size+direct.Align-1)&^(direct.Align-1)), s.limit)
 	if s.buf == nil {
-		s.buf = direct.Buffer(int(min(scanSize, to-from)))
+		s.buf = direct.Buffer(int(min(step, to-from)))
 	}
 	if int64(len(s.buf)) < to-from {
 		s.buf = direct.Buffer(int(to - from))
