@@ -51,7 +51,9 @@ func TestMessagesNameRealFlags(t *testing.T) {
 		}
 		return text == ""
 	}
-	otherPrograms := []string{"bench", "benchwatch", "bin", "clients", "examples", "node_modules", "stylecheck", "testdata", "tools", ".git"}
+	otherPrograms := []string{
+		"bench", "benchrecord", "benchwatch", "bin", "clients", "examples", "node_modules", "stylecheck", "testdata", "tools", ".git",
+	}
 	err = filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
