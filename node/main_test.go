@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -160,7 +161,13 @@ func (d *device) await(what string, is func(*wire.ServerMessage) bool) *wire.Ser
 			d.t.Fatalf("waiting for %s: %v", what, err)
 		}
 		for _, m := range read {
-			d.told = append(d.told, proto.CloneOf(m))
+			// proto.Clone would share the strings with the read buffer.
+			kept := new(wire.ServerMessage)
+			encoded, err := proto.Marshal(m)
+			if err := errors.Join(err, proto.Unmarshal(encoded, kept)); err != nil {
+				d.t.Fatal(err)
+			}
+			d.told = append(d.told, kept)
 		}
 	}
 }
