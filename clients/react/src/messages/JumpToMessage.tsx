@@ -7,6 +7,8 @@ import { Dialog } from "../ui/Dialog.tsx";
 import { attempt, toast } from "../ui/Toasts.tsx";
 import { offline } from "./find-message.ts";
 
+const arrivalWait = 5000; // ms
+
 interface Props {
   conversation: Conversation;
   timeline: Timeline;
@@ -31,8 +33,15 @@ export function JumpToMessage({ conversation: c, timeline, seq, show, close }: P
     return { message: items.find((item): item is Message => item.type === "message" && item.seq === seq) };
   }
 
-  // A link can be newer than what the device has synced.
-  const ready = (seq ?? 0) <= c.last || client.connection.status === "online";
+  // A link can be newer than what the device has, even online: its message may still be on the way.
+  const online = client.connection.status === "online";
+  const [overdue, setOverdue] = useState<number>();
+  useEffect(() => {
+    if (!online) return;
+    const timer = setTimeout(() => setOverdue(seq), arrivalWait);
+    return () => clearTimeout(timer);
+  }, [seq, online]);
+  const ready = (seq ?? 0) <= c.last || overdue === seq;
   useEffect(() => {
     if (!ready) return;
     let current = true;
