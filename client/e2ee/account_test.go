@@ -117,14 +117,18 @@ func TestLink(t *testing.T) {
 	}
 	check(t, ann.enc.Link(w.ctx, strings.ToLower(code[:30])+"\n "+code[30:], nil))
 	check(t, ann.Delete(w.ctx, id, gone))
-	check(t, laptop.enc.AwaitLink(w.ctx, nil))
+	var imported Progress
+	check(t, laptop.enc.AwaitLink(w.ctx, func(p Progress) { imported = p }))
+	if want := (Progress{StepImport, 4, 4}); imported != want {
+		t.Errorf("progress %+v, want %+v: an archive has no message under a timer", imported, want)
+	}
 	fails(t, "used", ann.enc.Link(w.ctx, code, nil), ErrCodeUsed)
 
 	laptop.has(Account{State: AccountLinked, CanLink: true})
 	if got, err := laptop.transcript(id); !slices.Equal(got[:2], []string{"secret one", "secret 2 👍1"}) || laptop.stores("gone") {
 		t.Errorf("the laptop reads %q, %v", got, err)
 	}
-	laptop.reads(group, "secret group", "<history>")
+	laptop.reads(group, "secret group", "secret timed") // the first device resends it
 	file, err := laptop.Download(w.ctx, client.Message{Conversation: id, Seq: one}, media)
 	check(t, err)
 	if data, err := io.ReadAll(file); string(data) != "secret file" || errors.Join(err, file.Close()) != nil {
