@@ -152,7 +152,8 @@ func (r *Replica) watchBackups(ctx context.Context) {
 func (r *Replica) newKeeper() *unattended.Keeper {
 	c := &r.config
 	return unattended.NewKeeper(unattended.KeeperOptions{
-		Config: unattended.Config(c.Backup), Data: c.Data, Store: c.Backups, Logger: c.Logger, AllHaveKey: r.allHaveBackupKey,
+		Config: unattended.Config(c.Backup), Data: c.Data, Store: c.Backups, Logger: c.Logger,
+		AllHaveKey: r.allHaveBackupKey, NoneHasKey: r.noneHasBackupKey,
 		Leads: func() bool { return r.leaderOf(shard.Meta) != nil }, Gaps: func() uint64 { return r.log.Notes().Gaps },
 		Incarnation: func() (own parley.Incarnation) {
 			for _, s := range r.replicas.All() {

@@ -110,3 +110,17 @@ func (r *Replica) allHaveBackupKey(ctx context.Context, first bool) error {
 	}
 	return nil
 }
+
+// noneHasBackupKey implements unattended.KeeperOptions.NoneHasKey.
+func (r *Replica) noneHasBackupKey(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	client := r.host.Client()
+	found := r.stores.sharing.Settings.Compare(ctx, client, client.CallableNodes())
+	for _, address := range slices.Sorted(maps.Keys(found)) {
+		if slices.Contains(found[address], backupKeySetting) {
+			return fmt.Errorf("%s has a key and this node, %s, has none; restart it with the same file", address, r.host.Address())
+		}
+	}
+	return nil
+}

@@ -90,6 +90,21 @@ func TestClusterEncryptsOnceAllNodesCan(t *testing.T) {
 	d.wantAcknowledged(c, sends)
 }
 
+func TestNewClusterWritesNoPlaintextIfOneNodeHasAKey(t *testing.T) {
+	testenv.LongOnly(t)
+	c, location, keys := newCluster(t), t.TempDir(), filepath.Join(t.TempDir(), "backup.key")
+	_, err := server.Run(t.Context(), "backup", "keygen", keys)
+	c.must(err)
+	nodes := c.addNodes(3, "", "--backup-location", location, "--backup-every", "1h")
+	nodes[2].Args = append(nodes[2].Args, "--backup-key-file", keys)
+	c.start(nodes...)
+	c.settle()
+	for _, n := range nodes {
+		c.leadShard(0, n.Peer)
+		c.awaitReason(n, "/healthz", "there is no backup yet")
+	}
+}
+
 func TestServerReportsBreaches(t *testing.T) {
 	c, dir := newCluster(t), t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }

@@ -26,16 +26,22 @@ func (k *Keeper) adoptKey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	key, err := s.Current(ctx)
+	if err != nil {
+		return err
+	}
+	if postponed == nil && key == "" && k.latest == nil && k.NoneHasKey != nil {
+		postponed = k.NoneHasKey(ctx)
+	}
 	if was := k.keyPending.Swap(postponed != nil); postponed != nil && (!was || postponed.Error() != k.postponed) {
 		k.postponed = postponed.Error()
 		k.Logger.Warn("backups are not encrypted with the last key of --backup-key-file yet", "cause", postponed)
 	}
-	key, err := s.Current(ctx)
-	if err == nil && key != k.key {
+	if key != k.key {
 		k.key = key
 		k.Logger.Info("encrypting backups", "key", key)
 	}
-	return err
+	return nil
 }
 
 // adoptKey is that of a command. It leaves the switch to a process that ships its log to the location, which may lack the key.

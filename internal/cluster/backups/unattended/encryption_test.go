@@ -37,3 +37,22 @@ func TestOnlyTheFirstBackupWaitsForTheKey(t *testing.T) {
 		})
 	}
 }
+
+func TestLeaderWithoutTheKeyMakesNoFirstBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := object.NewMemory(time.Now)
+		n := startNode(t, s, Config{Location: "s3://b", Every: 2 * time.Minute}, t.TempDir(), false)
+		n.keyed.Store(true)
+		n.leads.Store(true)
+		after(5 * time.Minute)
+		wantBackups(t, s, "while another node has a key", 0)
+		wantReport(t, n.Fault(), "--backup-key-file")
+
+		n.keyed.Store(false)
+		after(10 * tick)
+		wantBackups(t, s, "once no node has a key", 1)
+		n.keyed.Store(true)
+		after(2 * time.Minute)
+		wantBackups(t, s, "while a key is added node by node", 2)
+	})
+}

@@ -68,6 +68,8 @@ type KeeperOptions struct {
 	// AllHaveKey, in a cluster, returns an error unless all nodes have the same newest key. Before the first backup,
 	// those that are down do not count.
 	AllHaveKey func(ctx context.Context, first bool) error
+	// NoneHasKey, in a cluster, returns an error if a running node has a key. A node without one asks before the first backup.
+	NoneHasKey func(ctx context.Context) error
 	// Damaged reports whether a standalone store has a corrupt file. It is nil in a cluster, whose nodes repair each other.
 	Damaged func() bool
 }

@@ -50,6 +50,7 @@ type testNode struct {
 	leads    atomic.Bool
 	damaged  atomic.Bool
 	keyless  atomic.Bool // another node lacks the key
+	keyed    atomic.Bool // another node has a key
 	gaps     atomic.Uint64
 	attempts atomic.Int32
 	before   atomic.Pointer[func(context.Context) error] // each backup
@@ -65,6 +66,12 @@ func startNode(t *testing.T, s object.Store, c Config, data string, leads bool) 
 	n.Keeper = NewKeeper(KeeperOptions{
 		Config: c, Data: data, Store: s, Logger: slog.New(slog.DiscardHandler),
 		Incarnation: func() parley.Incarnation { return ours }, Leads: n.leads.Load, Gaps: n.gaps.Load, Damaged: n.damaged.Load,
+		NoneHasKey: func(context.Context) error {
+			if n.keyed.Load() {
+				return errors.New("another node has a key")
+			}
+			return nil
+		},
 		AllHaveKey: func(context.Context, bool) error {
 			if n.keyless.Load() {
 				return errors.New("a node lacks the key")
