@@ -16,22 +16,31 @@ import (
 // singlesMax is how many candidates of a chunk are queued one by one. The others wait as one span, which keeps the queue small.
 const singlesMax = 32
 
+// A part that has done little work on the local disk may take a multiple of its time. Otherwise a
+// brief stall of the process would give even a small account an empty page.
+const (
+	littleSteps      = 64
+	littleMessages   = 1000
+	littleTimeFactor = 8
+)
+
 // sortedScanner does one part of a sorted search. It always works on the highest span, so it finds hits in their order.
 type sortedScanner struct {
-	service  *chat.Service
-	matcher  *match.Matcher
-	query    Query
-	pace     pace
-	queue    *queue
-	deadline time.Time
+	service *chat.Service
+	matcher *match.Matcher
+	query   Query
+	pace    pace
+	queue   *queue
+	began   time.Time
+	budget  time.Duration
 
 	opened   parley.ConversationID
 	history  chat.Scan // of opened
 	giveBack func()    // its rows
 
-	hits                           []rankedHit
-	bytes, messages, conversations int    // so far
-	candidates                     []rank // in the current span
+	hits                                  []rankedHit
+	bytes, messages, conversations, steps int    // so far
+	candidates                            []rank // in the current span
 }
 
 // scanSorted returns this shard's next hits, as many as the budget allows.
@@ -40,7 +49,7 @@ func scanSorted(ctx context.Context, s *chat.Service, p sortedPart) (sortedResul
 	if err != nil {
 		return sortedResult{}, err
 	}
-	x := &sortedScanner{service: s, matcher: m, query: p.Query, pace: process.pace(s), deadline: time.Now().Add(p.Time)}
+	x := &sortedScanner{service: s, matcher: m, query: p.Query, pace: process.pace(s), began: time.Now(), budget: p.Time}
 	defer x.pace.rest(ctx)
 	key := keyOf(s, &p)
 	q, err := queues.take(key, time.Now())
@@ -94,14 +103,23 @@ func (x *sortedScanner) run(ctx context.Context) error {
 		if err := x.step(ctx, s); err != nil && !errors.Is(err, parley.NotMember) { // a channel that the user has left, for example
 			return err
 		}
-		if x.full() || x.messages >= messagesMax || x.conversations >= conversationsMax || !time.Now().Before(x.deadline) {
+		if x.full() || x.messages >= messagesMax || x.conversations >= conversationsMax || x.outOfTime() {
 			break
 		}
 	}
 	return nil
 }
 
+func (x *sortedScanner) outOfTime() bool {
+	budget := x.budget
+	if x.steps < littleSteps && x.messages < littleMessages && !x.query.Archive {
+		budget *= littleTimeFactor
+	}
+	return time.Since(x.began) >= budget
+}
+
 func (x *sortedScanner) step(ctx context.Context, s span) error {
+	x.steps++
 	if c := s.top.Conversation; c != x.opened {
 		x.giveBack()
 		x.pace.worked(ctx, conversationWork)
@@ -192,7 +210,7 @@ func (x *sortedScanner) arrivedLater(stored int64) bool {
 
 // mayMatch leaves Markdown to readHit once the time is up, because a chunk of it can take far longer than a request may.
 func (x *sortedScanner) mayMatch(ctx context.Context, m *parley.Message) bool {
-	return (m.Markdown && !time.Now().Before(x.deadline)) || x.matches(ctx, m)
+	return (m.Markdown && time.Since(x.began) >= x.budget) || x.matches(ctx, m)
 }
 
 func (x *sortedScanner) matches(ctx context.Context, m *parley.Message) bool {

@@ -239,3 +239,22 @@ func TestSearchByKindNeedsNoText(t *testing.T) {
 		}
 	}
 }
+
+func TestStallLeavesTimeForALittleWork(t *testing.T) {
+	for name, x := range map[string]struct {
+		scanner sortedScanner
+		spent   time.Duration
+		want    bool
+	}{
+		"little work":   {sortedScanner{steps: 1}, 2 * time.Hour, false},
+		"a long stall":  {sortedScanner{steps: 1}, littleTimeFactor * time.Hour, true},
+		"many steps":    {sortedScanner{steps: littleSteps}, 2 * time.Hour, true},
+		"many messages": {sortedScanner{messages: littleMessages}, 2 * time.Hour, true},
+		"the archive":   {sortedScanner{query: Query{Archive: true}}, 2 * time.Hour, true},
+	} {
+		x.scanner.began, x.scanner.budget = time.Now().Add(-x.spent), time.Hour
+		if got := x.scanner.outOfTime(); got != x.want {
+			t.Errorf("%s: out of time is %t", name, got)
+		}
+	}
+}
