@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -85,7 +86,14 @@ func (f writerFunc) Write(b []byte) (int, error) {
 }
 
 func TestWatchReportsAutoCreate(t *testing.T) {
-	createsRooms := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
+	var interrupted atomic.Bool
+	createsRooms := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/rtc/validate" && !interrupted.Swap(true) {
+			panic(http.ErrAbortHandler)
+		}
+		w.Header().Set("Connection", "close") // net/http would repeat a request that fails on a reused connection
+		_, _ = io.WriteString(w, "{}")
+	}))
 	defer createsRooms.Close()
 	client, err := livekit.Open(createsRooms.URL, "", livekittest.Start(t).KeyFile)
 	expect(t, err, "")

@@ -23,9 +23,11 @@ func (c *Client) Watch(ctx context.Context, logger *slog.Logger) {
 			reported = err.Error()
 			logger.Warn("LiveKit is not set up correctly for calls; see docs/operate/calls.md", "err", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-c.failed:
+		if !errors.Is(err, ErrUnreachable) { // otherwise the check is still to be done
+			select {
+			case <-ctx.Done():
+			case <-c.failed:
+			}
 		}
 		if !timing.Sleep(ctx, probeEvery) {
 			return
