@@ -1,6 +1,6 @@
 // What people write is text and nothing else, however long, and in any script.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, mark, menu, open, row, texts, title, write } from "./browser.mjs";
+import { begin, bubble, hasFocus, launch, logIn, mark, menu, open, row, texts, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
@@ -36,6 +36,7 @@ test("markup in a message, a name, a group's title, a search and a login is text
   await ann.page.keyboard.press("Enter");
   await ann.page.getByRole("button", { name: "Create group" }).click();
   await title(ann.page, "<img");
+  await hasFocus(ann.page.getByLabel("Message", { exact: true }));
   await row(bob.page, "<img").waitFor();
 
   await ann.page.getByLabel("Search conversations").fill(markup);

@@ -60,7 +60,7 @@ before(async () => {
   folder = mkdtempSync(join(tmpdir(), "parley-web-https-"));
   port = await freePort();
   url = `https://${domain}:${port}`;
-  const [acme, dns, management] = [await freePort(), await freePort(), await freePort()];
+  const [acme, dns, management] = [await freePort(), await freePort({ forUdp: true }), await freePort()];
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca -addext subjectAltName=IP:127.0.0.1";
   execFileSync("openssl", [...request.split(" "), "-out", "ca.pem", "-keyout", "ca.key"], { cwd: folder, stdio: "pipe" });
   const pebble = {

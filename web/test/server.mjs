@@ -70,13 +70,14 @@ class Server {
 }
 
 /** freePort is below those that the system gives away, so that a server which comes back finds it free. */
-export async function freePort() {
+export async function freePort({ forUdp = false } = {}) {
   for (;;) {
     const port = 20_000 + Math.floor(Math.random() * 12_000);
-    // The Go tests claim a port by holding its UDP socket, and a DNS server needs that.
+    // All tests claim a port by holding its UDP socket until they exit.
     const udp = createSocket("udp4");
     const claimed = await new Promise((done) => { udp.once("error", () => done(true)).bind(port, "127.0.0.1", () => done(false)); });
-    await new Promise((done) => { udp.close(done); });
+    udp.unref();
+    if (claimed || forUdp) await new Promise((done) => { udp.close(done); });
     if (claimed) continue;
     const s = createServer();
     const free = await new Promise((done) => { s.once("error", () => done(false)).listen(port, "127.0.0.1", () => done(true)); });

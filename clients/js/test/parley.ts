@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { createHmac, randomUUID } from "node:crypto";
+import { createSocket } from "node:dgram";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -24,6 +25,10 @@ export function build(dir: string): string {
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = 20_000 + Math.floor(Math.random() * 12_000);
+    // All tests claim a port by holding its UDP socket until they exit.
+    const udp = createSocket("udp4").unref();
+    const taken = await new Promise<boolean>((resolve) => udp.once("error", () => resolve(true)).bind(port, "127.0.0.1", () => resolve(false)));
+    if (taken) continue;
     const s = createServer();
     const free = await new Promise<boolean>((resolve) => s.once("error", () => resolve(false)).listen(port, "127.0.0.1", () => resolve(true)));
     if (!free) continue;

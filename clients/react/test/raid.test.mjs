@@ -121,8 +121,8 @@ test("the number of followers follows", async () => {
   await maya.page.clock.install();
   await maya.page.reload();
   const count = async () => parseInt(await maya.page.locator(".chat-bar .status").textContent());
-  await write(maya.page, "Welcome");
-  await bubble(guest.page, "Welcome").waitFor();
+  await write(maya.page, "Second half");
+  await maya.page.locator("li[data-seq]", { hasText: "Second half" }).waitFor();
   const before = await count();
   await (await enter()).call("POST /rooms/join", { external_id: "final" });
   await maya.page.clock.runFor(10_000); // only once: after a longer silence, the SDK would reconnect and sync

@@ -27,7 +27,9 @@ func TestCrowds(t *testing.T) {
 	}
 	for name, flags := range layouts {
 		t.Run(name, func(t *testing.T) {
-			r := newRoom(t, newShardedServer(t, "", append(flags, "--room-rate", "-1")))
+			s := newShardedServer(t, "", append(flags, "--room-rate", "-1"))
+			t.Cleanup(func() { check(t, s.stop()) })
+			r := newRoom(t, s)
 			members := []user{r.bob, r.cem}
 			for i := range 50 {
 				u := r.user(fmt.Sprint("viewer", i))
