@@ -580,7 +580,8 @@ func TestPanicIsTheLast(t *testing.T) {
 	for i := range uint32(3) {
 		rest = append(rest, clientMessage(wire.Binary, &wire.Request{Id: i + 2, Create: &wire.Create{Title: strings.Repeat("t", 40<<10)}})...)
 	}
-	go ann.write(rest)
+	// The write can fail, because the server closes the connection after the first message.
+	go func() { _, _ = ann.conn.Write(rest) }()
 	time.Sleep(100 * time.Millisecond) // as much as the socket holds
 	leave <- struct{}{}
 	eventually(t, "the end of the session", func() bool { return s.Stats().Sessions == 1 })

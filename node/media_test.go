@@ -62,6 +62,7 @@ func TestPictures(t *testing.T) {
 func sendPicture(t *testing.T, one, two server) (room, picture []byte) {
 	t.Helper()
 	ann, bob := connect(t, one, "ann", wire.Binary), connect(t, two, "bob", wire.JSON)
+	bob.ask(&wire.Request{Profiles: &wire.GetProfiles{}}) // after the reply, the store knows of the session
 	room = ann.direct("bob")
 	file := fileOver()
 	sum := sha256.Sum256(file)

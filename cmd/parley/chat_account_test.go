@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // device starts parley chat with a new store, and waits until the server has its keys.
@@ -124,6 +125,7 @@ func TestChatLinksBacksUpAndRevokes(t *testing.T) {
 	bob.enters("/link "+code, "/revoke "+id)
 	bob.matches(`\* error: the link code was already used.*`)
 	recovery := bob.matches(`\* the backup was replaced.*(?s:.*)\n\* recovery code: (\S+)`)[0]
+	testenv.Eventually(t, "the revoked device to exit", func() bool { return len(laptop.done) > 0 })
 	laptop.fails(client.ErrRevoked.Error())
 	bob.enters("/backup", "/logout", "/yes")
 	bob.sees("* backup: up to date")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -24,7 +25,9 @@ func TestChatRevokesALostPhoneAndRestores(t *testing.T) {
 	phone.enters("/revoke " + id)
 	phone.matches(`\* your backup is kept.*`)
 	phone.enters("/restore "+old[:len(old)-1], "/yes")
-	phone.matches(`\* error: the code is mistyped or incomplete: check group 25,.*`)
+	// The last group is 25, and has two characters. If the code ends with a repeated character, the error names where that run starts.
+	repeats := len(old) - len(strings.TrimRight(old, old[len(old)-1:]))
+	phone.matches(fmt.Sprintf(`\* error: the code is mistyped or incomplete: check group %d,.*`, 25-(repeats+1)/4))
 	groups := e2ee.GroupCode(old)
 	phone.enters("/restore \u201c"+strings.ReplaceAll(strings.Join(groups[:12], " "), "-", "\u2013"), strings.Join(groups[12:], " ")+"\u201d.")
 	if renewed := phone.matches(`\* recovery code: (\S+)`)[0]; renewed == old {

@@ -36,6 +36,7 @@ func TestChatPinsPollsAndThreads(t *testing.T) {
 	ann.sees(poll + " (replies: 1) (pinned)")
 	ann.types("/thread 1")
 	ann.sees("* [bob] 3 bob: At noon (in thread 1)")
+	bob.says("[ann] 3 bob: At noon") // ann can receive the reply before bob has its receipt
 	bob.types("/thread 3")
 	bob.says("* [ann] 1 ann: Lunch?")
 	bob.types("/unfollow 3")

@@ -448,7 +448,8 @@ describe("unanswered changes", { concurrency: true }, () => {
     const { seq } = (await shows(ann, id, ["first"]))[0]!;
     network.dropping = true;
     const edit = ann.edit(id, seq, "before the kill");
-    await until("it is stored", () => readFileSync(ann.directory + "/messages.db-wal").includes("before the kill"));
+    const files = ["messages.db-wal", "messages.db"]; // a checkpoint can move the edit before the next poll
+    await until("it is stored", () => files.some((name) => readFileSync(`${ann.directory}/${name}`).includes("before the kill")));
     const directory = mkdtempSync(parley.dir + "/killed-");
     cpSync(ann.directory, directory, { recursive: true });
     assert.equal(ann.connection.status, "online");

@@ -51,7 +51,7 @@ test("the outbox survives restarts, and a restored one sends nothing twice and d
   await sent(online, id); // "two" turned out to be sent
   await original.send(id, "five");
   await sent(original, id);
-  assert.deepEqual(await texts(bob, id), ["one\0", "two", "three", "four", "five"]);
+  await eventually(() => texts(bob, id), ["one\0", "two", "three", "four", "five"]);
   assert.deepEqual(
     (await messages(bob, id)).map((m) => m.number),
     [1, 2, 3, 1, 4],
@@ -62,7 +62,7 @@ test("the outbox survives restarts, and a restored one sends nothing twice and d
   await assert.rejects(original.send(id, "late"), { code: "replaced" });
   await next.send(id, "six");
   await sent(next, id);
-  assert.equal((await texts(bob, id)).slice(4).join(), "five,six");
+  await eventually(async () => (await texts(bob, id)).slice(4).join(), "five,six");
 });
 
 test("keys survive restarts and a repair, and a restored copy joins with new ones", async () => {

@@ -124,6 +124,9 @@ func TestSubstitutedKeysAreNoticed(t *testing.T) {
 	server.awaitKeys(c, devices...)
 	contacts[0].say(c, "hello")
 	server.awaitEpoch(c, devices...)
+	for _, v := range devices { // a device pins the members' account keys after it joins, and before it shows a message
+		v.awaitText(c, "hello")
+	}
 	for _, v := range contacts {
 		ours, theirs, notices := v.safety(c, "cat"), cat.safety(c, v.user), v.status(c).Notices
 		agreed := len(ours.Number) == 60 && ours == theirs && len(notices) == 0
