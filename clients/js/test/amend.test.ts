@@ -466,7 +466,10 @@ async function atRandom(fake: Fake, seed: number): Promise<void> {
     const v = c.conversation(room());
     return [v?.read, v?.unread, v?.mentions];
   };
-  await until("the end", () => isSame(drawn(), truth.expected) && isSame(counts(), truth.counts)).catch(() => {});
+  await until("the end", async () => {
+    if (truth.s!.closed) await truth.serve(fake, name); // after a long stall, the client gives a connection up
+    return isSame(drawn(), truth.expected) && isSame(counts(), truth.counts);
+  }).catch(() => {});
   clearInterval(heartbeat);
   assert.deepEqual(drawn(), truth.expected, `seed ${seed}`);
   assert.deepEqual(counts(), truth.counts, `seed ${seed}`);

@@ -5,7 +5,7 @@ import { Core } from "../src/core/core.js";
 import { Pauser } from "../src/host/pauser.js";
 import { MemoryStore, type Client, type Options } from "../src/index.js";
 import { toHex } from "../src/wire/bytes.js";
-import { Fake, message, refuse, room, state, type FakeConnection } from "./fake.js";
+import { Fake, message, next, refuse, room, state, type FakeConnection } from "./fake.js";
 import { late, until } from "./wait.js";
 
 const unread = (n: number) => state({ n, last: 50, ordinal: 50, delivered: 50 });
@@ -130,7 +130,7 @@ for (const marks of ["old", "recent", "refused", "unsent"]) {
       await expectMarks(s, "confirming", { 1: 7 });
     }
     s.cut();
-    await until("offline", () => c.connection.status !== "online");
+    await next(c, "connection", () => c.connection.status !== "online"); // a poll could come after the next attempt to connect
     if (marks === "unsent") await c.markRead(room(1), 8);
     const pausing = pauser.pause();
     assert.equal(pauser.asleep, marks === "old");
