@@ -145,6 +145,14 @@ func (e *Engine) passOn() {
 	if e.opts.Applied != nil {
 		e.opts.Applied()
 	}
+	// This must follow Applied, because Append calls Done itself if all commands have finished.
+	for _, x := range e.decided {
+		if e.finish(x.batch, x.n) {
+			e.done = append(e.done, x.batch)
+		}
+	}
+	clear(e.decided)
+	e.decided = e.decided[:0]
 }
 
 // applyGroups applies a group, and those that have become durable meanwhile:
@@ -316,9 +324,7 @@ func (a *applying) resolve(r *Result) {
 	e.stats.messages.Add(a.messages)
 	a.messages = 0
 	e.timings.piece(x, &a.group)
-	if e.finish(x.batch, x.n) {
-		e.done = append(e.done, x.batch)
-	}
+	e.decided = append(e.decided, *x)
 	a.pieces, a.at = a.pieces[1:], 0
 }
 

@@ -455,3 +455,22 @@ func TestLargeGroupIsPassedOnInParts(t *testing.T) {
 		t.Errorf("passed on at %v, want %v", seen, want)
 	}
 }
+
+// Append calls Done itself if it finds all commands finished, so none may finish before Applied has seen it.
+func TestCommandFinishesAfterApplied(t *testing.T) {
+	done := false
+	b := &Batch{Done: func(*Batch) { done = true }}
+	var unfinished int32
+	e := open(t, vfs.NewMem(), testDir, Plain{}, Options{Manual: true, Applied: func() { unfinished = b.left.Load() }})
+	defer closeEngine(t, e)
+	b.Commands = append(b.Commands, PlainAppend(e, room(1), born(100, 1), 1, []byte("x")))
+	if err := e.Append(b); err != nil {
+		t.Fatal(err)
+	}
+	if err := e.stepUntil(func() bool { return done }); err != nil {
+		t.Fatal(err)
+	}
+	if unfinished != 1 {
+		t.Errorf("%d commands were unfinished during Applied, want 1", unfinished)
+	}
+}

@@ -85,6 +85,7 @@ type Engine struct {
 	flushed chan struct{} // of the newest head closed; nil while there is none
 	pieces  []piece       // of the group that is being applied
 	kept    int           // commands that were applied, and not passed on
+	decided []piece       // the pieces of those commands
 	manual  manual
 	done    []*Batch
 	timings *timings
