@@ -240,6 +240,15 @@ test("users of two tenants with the same name share no store", withFake(async (f
   assert.equal((await stopped).error.code, "other_user");
 }));
 
+test("a conversation is created although its reply is the last of a server that goes away", withFake(async (fake) => {
+  const { c, s } = await fake.online([]);
+  const created = c.createGroup("Trip", ["bob"]);
+  const request = await s.request();
+  s.say({ goingAway: { retryAfterMs: 3_600_000 } }, { replyTo: request.id, state: state() });
+  assert.equal((await created).id, room());
+  assert.ok(c.conversation(room()));
+}));
+
 test("a server that goes away is left once it has answered, and left alone as long as it says", withFake(async (fake) => {
   const { c, s } = await fake.online([state()]);
   await c.send(room(), "one");

@@ -16,9 +16,11 @@ export function governCalls(core: Needs, asker: Asker) {
   /** Takes over the conversation that an answer brings, and returns its id. */
   async function made(m: wire.ServerMessage): Promise<string> {
     const s = core.session;
-    if (!m.state || !s) throw invalidResponse();
+    if (!m.state) throw invalidResponse();
     const id = toHex(m.state.conversation);
-    core.inbox.state(s, m.state);
+    // A session whose server goes away ends with its last reply.
+    if (s) core.inbox.state(s, m.state);
+    else if (!core.meta.restoring) core.inbox.takeState(id, m.state);
     await core.committed();
     if (core.conversations.get(id)?.stated !== true) throw new ParleyError("unavailable", "the server was restored from a backup or recovered from a power failure");
     return id;
