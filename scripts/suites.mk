@@ -54,7 +54,7 @@ kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance 
 
 web-test: build $(WEB_DEPS) ## the messenger in a browser; LONG=1 for the long form
 	scripts/tools.sh pebble
-	cd web && node --test --test-timeout=3600000 $(if $(LONG),--test-concurrency=1 test/*.test.mjs,test/short.mjs)
+	cd web && node --test --test-reporter=spec --test-timeout=3600000 $(if $(LONG),--test-concurrency=1 test/*.test.mjs,test/short.mjs)
 
 .PHONY: released-server
 released-server: ## build the newest release's server, from which a test upgrades a cluster
