@@ -34,6 +34,15 @@ after(async () => {
   await server?.stop();
 });
 
+/** Scrolls to the end, because a list stops at the first message that it missed during an outage. */
+async function readAll({ page, user }, count) {
+  const look = async () => {
+    await page.locator(".messages").press("End");
+    return { stored: await page.locator("li[data-seq] .bubble").count(), badges: await row(page, "All of us").locator(".badge").count() };
+  };
+  await until(`${user} has read all`, look, ({ stored, badges }) => stored >= count && badges === 0);
+}
+
 test(`${names.length} write at once, the server is killed, and all agree`, async () => {
   const sent = new Map(names.map((n) => [n, []]));
   for (let round = 0; round < rounds; round++) {
@@ -50,16 +59,14 @@ test(`${names.length} write at once, the server is killed, and all agree`, async
   }
   const count = names.length * rounds * 3;
   const screens = [];
+  for (const p of people) await reconnect(p.page);
+  for (const p of people) await readAll(p, count);
   for (const p of people) {
-    await reconnect(p.page);
-    screens.push(await until(`${p.user} sees all`, () => texts(p.page), (t) => t.length >= count));
     await mark(p.page, sent.get(p.user).at(-1), "read");
+    screens.push(await texts(p.page));
   }
   for (const s of screens) assert.deepEqual(s, screens[0], "the same on every screen");
   assert.equal(new Set(screens[0]).size, count, "nothing twice");
   for (const [name, all] of sent) assert.deepEqual(screens[0].filter((t) => t.startsWith(`${name} `)), all, `${name}'s in order`);
-  for (const p of people) {
-    await until("nothing is unread", () => row(p.page, "All of us").locator(".badge").count(), (n) => n === 0);
-    assert.deepEqual(p.errors, []);
-  }
+  for (const p of people) assert.deepEqual(p.errors, []);
 });
