@@ -170,8 +170,11 @@ for (const [user, { options, press, menu }] of Object.entries(inputs)) {
       await page.locator(".messages").evaluate(
         (e) =>
           new Promise((done) => {
-            e.addEventListener("scroll", () => requestAnimationFrame(done), { once: true });
+            // A render before the browser's own event would return the list to its end.
+            e.dispatchEvent(new Event("scroll"));
             e.scrollTop = 0;
+            e.dispatchEvent(new Event("scroll"));
+            requestAnimationFrame(done);
           }),
       );
       if (user === "touch") await leave();

@@ -1,6 +1,6 @@
 // A user who comes back lands at the first missed message, and only what is on screen counts as read.
 import assert from "node:assert/strict";
-import { begin, bubble, installed, launch, logIn, mark, open, reconnect, write } from "./browser.mjs";
+import { begin, bubble, installed, launch, logIn, mark, open, reconnect, row, write } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -54,6 +54,14 @@ const send = (count) =>
     "ann",
     Array.from({ length: count }, (_, i) => `missed ${i + 1}`),
   );
+
+/** Dispatches the scroll events at once, because a render before the next frame would return the list to its end. */
+const scrollUp = (pixels) =>
+  ann.page.locator(".messages").evaluate((list, pixels) => {
+    list.dispatchEvent(new Event("scroll"));
+    list.scrollBy(0, -pixels);
+    list.dispatchEvent(new Event("scroll"));
+  }, pixels);
 
 async function readToTheEnd() {
   await ann.page.locator(".messages").press("End");
@@ -126,11 +134,34 @@ test("after a few missed messages, the view follows new ones again", async () =>
 });
 
 test("a reader who has scrolled back keeps their place while more arrive than the list holds", async () => {
-  await ann.page.locator(".messages").evaluate((list) => list.scrollBy(0, -500));
+  await scrollUp(500);
   await ann.page.getByRole("button", { name: "Jump to latest message" }).waitFor();
   const shown = await onScreen();
   await send(160);
   await ann.page.getByRole("button", { name: "Jump to latest message, 160 unread" }).waitFor();
   assert.deepEqual(await onScreen(), shown);
   assert.deepEqual(ann.errors, []);
+});
+
+test("an unread message just below the view is announced by the jump button", async () => {
+  await readToTheEnd();
+  await scrollUp(100);
+  await send(1);
+  await ann.page.getByRole("button", { name: "Jump to latest message, 1 unread" }).waitFor();
+});
+
+test("a chat opens at its unread message, however many of the user's own follow the read mark", async () => {
+  await write(ann.page, "an answer");
+  await row(bob.page, "ann").locator(".badge").waitFor();
+  const shown = await bob.page.evaluateHandle(() => {
+    const state = { oldest: Infinity };
+    new MutationObserver(() => {
+      state.oldest = Math.min(state.oldest, Number(document.querySelector("li[data-seq]")?.dataset.seq ?? Infinity));
+    }).observe(document.body, { childList: true, subtree: true });
+    return state;
+  });
+  await open(bob.page, "ann");
+  await mark(ann.page, "an answer", "read");
+  const { oldest } = await shown.jsonValue();
+  assert.ok(oldest > 100, `the list went back to message ${oldest}`);
 });

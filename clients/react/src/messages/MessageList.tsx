@@ -127,7 +127,7 @@ export class MessageList extends Component<Props, State> {
     else if (this.following) this.follow();
     else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.notices !== this.props.notices || before.unread !== this.props.unread)) this.hold(anchor);
     this.track();
-    if (this.props.timeline.hold?.() && !this.following && !this.state.away && this.distance() > 300) this.setState({ away: true });
+    if (this.props.timeline.hold?.() && !this.following && !this.state.away && this.needsJump()) this.setState({ away: true });
     this.look();
     this.reach();
   }
@@ -297,6 +297,11 @@ export class MessageList extends Component<Props, State> {
     return b.scrollHeight - b.scrollTop - b.clientHeight;
   }
 
+  /** Reports whether the end is far enough away for the jump button, which is the only sign of unread messages below the view. */
+  private needsJump(): boolean {
+    return this.distance() >= (this.props.timeline.unread.count > 0 ? near : 300);
+  }
+
   /** A room stands still while the user acts on its messages. */
   private get paused(): boolean {
     return isRoom(this.props.conversation) && (!!this.state.menu || this.props.selected.length > 0 || this.pressed);
@@ -344,7 +349,7 @@ export class MessageList extends Component<Props, State> {
       this.following = true;
       this.follow();
     }
-    this.setState({ away: !this.following && this.distance() > 300 });
+    this.setState({ away: !this.following && this.needsJump() });
     this.look();
     this.reach();
   }
@@ -386,7 +391,7 @@ export class MessageList extends Component<Props, State> {
     if (far < near && !after) this.following = true;
     else if (far >= near && scrollTop < this.top - 1) this.following = false;
     this.top = scrollTop;
-    const away = !this.following && (far > 300 || after);
+    const away = !this.following && (this.needsJump() || after);
     if (away !== this.state.away) this.setState({ away });
     this.track();
     this.look();

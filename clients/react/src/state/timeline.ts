@@ -89,11 +89,19 @@ export class Timeline {
   seekMissed(): boolean {
     const { missed } = this;
     if (!missed || (missed >= this.from && missed <= this.to)) return false;
+    if (missed < this.from && this.hasAllUnread()) return false;
     if (this.busy || (missed > this.to && !this.after)) return true;
     if (this.requested === missed) return this.partial; // otherwise it no longer exists
     this.requested = missed;
     void this.open(missed);
     return true;
+  }
+
+  /** The messages between the read mark and this page may all be the user's own, sent by a backend or imported. */
+  private hasAllUnread(): boolean {
+    const { read = 0, firstUnseen } = this.client.conversation(this.id) ?? {};
+    const counts = (i: Item) => i.type === "message" && !i.own && i.kind !== "system" && !i.threadOnly && i.seq > read && !i.deleted;
+    return !firstUnseen && this.items.filter(counts).length >= Math.max(this.unread.count, 1);
   }
 
   async older(): Promise<void> {
