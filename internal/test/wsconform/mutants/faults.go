@@ -82,7 +82,7 @@ var faults = []fault{
 	c.refuse(code, "")`, "TestFrames/7.7"},
 	{"end-without-close-frame", "gateway/flush.go", `sayClose := c.state == closing && !c.closeSent`, `sayClose := c.state == closing && !c.closeSent && !ON`, "TestFrames/7.3.3"},
 
-	{"inflated-too-long", "gateway/deflate.go", `s.inflater.inflate(frame.Payload, s.options.FrameMax)`, `s.inflater.inflate(frame.Payload, s.options.FrameMax+map[bool]int{true: 1}[ON])`, "TestCompressedFrames/deflate-long"},
+	{"inflated-too-long", "gateway/deflate.go", `.inflate(frame.Payload, s.options.FrameMax)`, `.inflate(frame.Payload, s.options.FrameMax+map[bool]int{true: 1}[ON])`, "TestCompressedFrames/deflate-long"},
 	{"bombs-not-summed-up", "gateway/deflate.go", `if c.inflated > inflateExcessMax {`, `if c.inflated > inflateExcessMax && !ON {`, "TestAbuse/at_once/messages"},
 	{"window-of-the-message-before", "gateway/deflate.go", `Reset(&f.in, f.out)`, `Reset(&f.in, f.out[:map[bool]int{false: len(f.out), true: cap(f.out)}[ON]])`, "TestCompressedFrames/deflate-before"},
 	{"compressed-text-unchecked", "gateway/deflate.go", `!utf8.Valid(payload) {`, `!utf8.Valid(payload) && !ON {`, "TestCompressedFrames/deflate-utf8"},
