@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func main() {
@@ -20,7 +21,7 @@ func main() {
 	flag.Parse()
 	log.SetFlags(log.Ltime)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	r := recorder{table: measurements, smoke: *smoke, watch: watchMachine}
+	r := recorder{table: measurements, smoke: *smoke, watch: watchMachine, pause: time.Minute}
 	var err error
 	if *pages {
 		err = r.writePages()

@@ -27,13 +27,9 @@ var (
 	errOtherOrigin = errors.New("all results must be from one commit and one machine")
 )
 
-// currentOrigin refuses a dirty tree, except for a smoke run. The files that a recording writes do not count.
+// currentOrigin refuses a dirty tree, except for a smoke run. The manual, into which a recording writes, does not count.
 func currentOrigin(smoke bool) (origin, error) {
-	status := []string{"status", "--porcelain", "--untracked-files=normal", "--", ":!" + resultsDir}
-	for _, file := range []string{readmeFile, benchmarksFile, peersChartFile, capacityFile, capacityChartFile} {
-		status = append(status, ":!"+file)
-	}
-	changes, statusErr := git(status...)
+	changes, statusErr := git("status", "--porcelain", "--untracked-files=normal", "--", ":!docs", ":!*.md")
 	commit, commitErr := git("rev-parse", "HEAD")
 	files, filesErr := git(append([]string{"ls-files", "--stage", "--"}, notProduct...)...)
 	o := origin{commit, fmt.Sprintf("%.8x", sha256.Sum256([]byte(files))), bench.ThisOrigin(os.TempDir()).Machine, smoke}

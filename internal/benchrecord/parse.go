@@ -54,6 +54,19 @@ func report(output []byte) (sample, error) {
 	return s, nil
 }
 
+// reportWith returns a parser that also requires metrics to be above zero. The capacity model depends on them.
+func reportWith(names ...string) parser {
+	return func(output []byte) (sample, error) {
+		s, err := report(output)
+		for _, name := range names {
+			if err == nil && s.metrics[name] <= 0 {
+				err = fmt.Errorf("%s is zero or missing", name)
+			}
+		}
+		return s, err
+	}
+}
+
 var versionNumber = regexp.MustCompile(`\d+\.\d+`)
 
 // peerReport parses the JSON of parley-peers for one server.
@@ -72,6 +85,9 @@ func peerReport(output []byte) (sample, error) {
 		return sample{}, fmt.Errorf("the report has %d servers, want 1", len(r.Rows))
 	}
 	row := r.Rows[0]
+	if n := row.Figures["missing"] + row.Figures["gaps"] + row.Figures["repeats"]; n > 0 {
+		return sample{}, fmt.Errorf("%.0f messages were missing, out of order or repeated", n)
+	}
 	maps.Copy(row.Figures, r.Params)
 	return sample{row.Figures, map[string]string{
 		"version": versionNumber.FindString(row.Version), "settings": row.Settings, "acknowledged": row.Acknowledged, "lacks": row.Lacks,

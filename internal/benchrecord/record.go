@@ -25,6 +25,7 @@ type recorder struct {
 	smoke  bool
 	needed map[string][]string // the metrics that the pages show, by measurement
 	watch  func() (stop func() (disturbance, error))
+	pause  time.Duration // after a disturbed run
 
 	origin origin
 }
@@ -128,6 +129,11 @@ func (r *recorder) measureUndisturbed(ctx context.Context, m measurement) (s sam
 			break
 		}
 		log.Printf("  discarded: %v", err)
+		select {
+		case <-time.After(r.pause):
+		case <-ctx.Done():
+			return s, ctx.Err()
+		}
 	}
 	return s, err
 }

@@ -78,6 +78,7 @@ func TestRecordingResumes(t *testing.T) {
 	}
 	must(t, os.Remove("bin/fail"))
 	commit(t, "CHANGELOG.md", "not the product")
+	must(t, writeFile("docs/uncommitted.txt", nil))
 	if results := wantRuns(t, r, nil, 2, 3, 4, 1); results["a"].origin != results["b"].origin {
 		t.Errorf("the results name two origins: %+v", results)
 	}
@@ -130,6 +131,17 @@ func TestUnusableRunsAreRefused(t *testing.T) {
 		must(t, err)
 		if err := s.check([]string{"msgs_per_s"}, rateRuns); (err == nil) != usable {
 			t.Errorf("%s: got %v", output, err)
+		}
+	}
+}
+
+func TestParsersRefuseFaultyRuns(t *testing.T) {
+	for n, present := range map[string]bool{"0": false, "1": true} {
+		if _, err := reportWith("cost")([]byte(`{"metrics": {"cost": ` + n + `}}`)); (err == nil) != present {
+			t.Errorf("a cost of %s: got %v", n, err)
+		}
+		if _, err := peerReport([]byte(`{"rows": [{"figures": {"missing": ` + n + `}}]}`)); (err != nil) != present {
+			t.Errorf("%s missing messages: got %v", n, err)
 		}
 	}
 }

@@ -68,12 +68,17 @@ func (r result) write(dir, name string) error {
 	return writeFile(filepath.Join(dir, name+".json"), append(text, '\n'))
 }
 
-// writeFile leaves no partial file if the process is killed.
+// writeFile leaves no partial file after a crash.
 func writeFile(name string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
-	if err := os.WriteFile(name+".tmp", text, 0o644); err != nil {
+	file, err := os.Create(name + ".tmp")
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
 	return os.Rename(name+".tmp", name)

@@ -41,7 +41,7 @@ var measurements = []measurement{
 
 	{"bulk-paid", rateRuns, bulk + " --messages {17000000|50000}", report},
 	{"bulk-burst", rateRuns, bulk + " --stages" + window, report},
-	{"bulk-tls", rateRuns, bulk + " --tls" + window, report},
+	{"bulk-tls", rateRuns, bulk + " --tls --stages" + window, report},
 	{"spread", rateRuns, gateway + "--shape spread --users {1000|100} --stages" + window, report},
 	{"fanout", rateRuns, gateway + "--shape fanout --rate 600 --inflight 64" + window, report},
 	{"singles", 1, bulk + " --singles 100" + window, report},
@@ -60,13 +60,15 @@ var measurements = []measurement{
 
 	// The inputs of the capacity model. The rate of fleet is that of each of the model's shards.
 	{"fleet", rateRuns, "bin/parley bench fleet --json - --tls --layouts 4x1+redis,3x64+redis --rate {683|100}" +
-		"{| --users 40 --conversations 4 --return-rate 20 --settle 0s} --idle {5s|1s} --warmup {4s|1s} --duration {20s|1s}", report},
+		"{ --return-rate 50| --users 40 --conversations 4 --return-rate 20 --settle 0s} --idle {5s|1s} --warmup {4s|1s} --duration {20s|1s}",
+		// A load during which the leader changed has no costs by role.
+		reportWith("nodes4_shards1_redis.leader_cpu_us_per_msg", "nodes4_shards1_redis.leader_cpu_us_per_return")},
 	{"one-server", 1, run + "{one-server|" + tiny + "} --duration {1m|1s}", report},
 	{"gateway-50k", 1, gateway + "--shape spread --users {50000|5000} --clients 4 --gateways 4 --rate {5000|500}" +
 		" --warmup {10s|200ms} --duration {30s|1s}", report},
 	{"gateway-idle", 1, gateway + "--shape idle --users {10000|200} --duration {30s|1s}", report},
 	{"gateway-connect", 1, gateway + "--shape connect --users {10000|200}", report},
-	{"engine-human", 1, engine + "--locality human --on-disk {2000000|10000} --duration {20s|200ms}", report},
+	{"engine-human", 1, engine + "--locality human --on-disk {2000000|10000} --messages {3000000|20000}", report},
 	{"engine-price", 1, engine + "--price --compress=false --conversations {100000|1000} --duration {5s|100ms}", report},
 	{"engine-log", 1, engine + "--semantics log --compress=false --conversations {1000000|1000} --duration {12s|200ms}", report},
 	{"engine-reads", 1, engine + "--reads --messages {500000|20000} --head-size 16MiB", report},
