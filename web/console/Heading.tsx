@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 
 /** The title of a screen, with its buttons. It takes the focus, as after loading a page. */
 export function Heading({
@@ -12,7 +12,7 @@ export function Heading({
   children?: ComponentChildren;
 }) {
   const ref = useRef<HTMLHeadingElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     scrollTo(0, 0);
     ref.current?.focus({ preventScroll: true });
   }, []);

@@ -436,3 +436,18 @@ test("a moderator sees cards and threads as members do, and looks into their aut
   assert.deepEqual(errors, []);
   await page.context().close();
 });
+
+test("a screen takes the focus as it appears, and so never from a field in use", async () => {
+  const { page } = await openConsole(browser, server);
+  await visit(page, "Reports");
+  const focused = await page.evaluate(
+    () =>
+      new Promise((done) => {
+        const look = () => document.querySelector("h1")?.textContent === "Users" && done(document.activeElement.tagName);
+        new MutationObserver(look).observe(document.body, { childList: true, subtree: true });
+        location.hash = "#users";
+      }),
+  );
+  assert.equal(focused, "H1");
+  await page.context().close();
+});

@@ -503,7 +503,7 @@ export class MessageList extends Component<Props, State> {
           </button>
         )}
         {mention && <button className="to-newest to-mention" aria-label={t("Jump to next mention")} onClick={() => this.press(this.props.toMention)}>@</button>}
-        <button className="to-newest" hidden={!away} aria-label={count ? t("Jump to latest message, {count} unread", { count }) : t("Jump to latest message")} tabIndex={away ? 0 : -1} onClick={this.down}>
+        <button className="to-newest" hidden={!away} aria-label={count ? t("Jump to latest message, {count} unread", { count: formatBadge(count) }) : t("Jump to latest message")} tabIndex={away ? 0 : -1} onClick={this.down}>
           {count > 0 && <span className="badge" aria-hidden="true">{formatBadge(count)}</span>}
           <Icon name="down" />
         </button>
