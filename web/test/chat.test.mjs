@@ -19,6 +19,23 @@ after(async () => {
   await server?.stop();
 });
 
+test("a dialog that has closed does not take the focus from a field", async () => {
+  await ann.page.getByRole("button", { name: "New conversation" }).first().click();
+  await ann.page.getByLabel("Recipient").waitFor();
+  const kept = await ann.page.getByRole("dialog").evaluate(async (dialog) => {
+    const field = document.querySelector(".list input[type=search]");
+    new MutationObserver((_, observer) => {
+      if (dialog.isConnected) return;
+      observer.disconnect();
+      field.focus();
+    }).observe(document.body, { childList: true, subtree: true });
+    dialog.querySelector("header button").click();
+    await new Promise((done) => dialog.addEventListener("close", done));
+    return document.activeElement === field;
+  });
+  assert.ok(kept);
+});
+
 test("a message arrives, and its ticks turn blue when it is read", async () => {
   await begin(ann.page, "bob");
   await write(ann.page, "hello bob");

@@ -21,7 +21,11 @@ export function Dialog({ title, close, tall, flush, children, footer }: Props) {
     const d = box.current!;
     d.showModal();
     d.querySelector<HTMLElement>("[data-first]")?.focus();
-    return () => { d.close(); before?.focus?.(); };
+    return () => {
+      d.close();
+      // This can run a frame after the dialog was removed, when the user is already typing elsewhere.
+      if (document.activeElement === document.body) before?.focus?.();
+    };
   }, []);
   return (
     <dialog
