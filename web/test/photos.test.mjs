@@ -44,7 +44,9 @@ async function send(caption) {
   const { media } = (await get("messages")).messages.sort((a, b) => b.seq - a.seq)[0];
   const files = [];
   for (const file of media) {
-    const ticket = await get(`media/${file}`);
+    // The server asks for a retry while the page's own request for this file is slow.
+    const ask = () => get(`media/${file}`);
+    const ticket = await until("a download ticket", ask, ({ name }) => name !== "overloaded");
     assert.ok(ticket.url, JSON.stringify(ticket));
     files.push(Buffer.from(await (await fetch(new URL(ticket.url, server.url))).arrayBuffer()));
   }
