@@ -10,10 +10,10 @@ bench-record: bench-programs ## record every published result and generate the p
 bench-pages: ## regenerate the README's results, the benchmarks page and the capacity page from the recording in docs/bench
 	$(GO) run ./internal/benchrecord --pages
 
-bench-programs: build build-peers build-logbench js ## build and install what bench-record runs
+bench-programs: build build-peers build-logbench js react livekit kotlin-actor ## build and install what bench-record runs
 	$(GO) build -o bin/ ./internal/benchrecord ./internal/test/sdkbench
-	scripts/tools.sh strace haproxy
-	scripts/peers.sh nats-server redis-server postgres ejabberdctl
+	scripts/tools.sh strace haproxy ip chromium chromium-headless-shell python-packages
+	scripts/peers.sh
 
 bench-run: ## run the load scenarios
 	scripts/bench-run.sh

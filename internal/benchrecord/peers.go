@@ -18,6 +18,8 @@ func (v *view) peers() []comparedServer {
 	servers := []comparedServer{
 		{Source: "peer-parley", Name: "Parley"},
 		{Source: "peer-ejabberd", Name: "ejabberd"},
+		{Source: "peer-centrifugo", Name: "Centrifugo"},
+		{Source: "peer-mosquitto", Name: "Mosquitto"},
 		{Source: "peer-redis", Name: "Redis Streams"},
 		{Source: "peer-postgresql", Name: "PostgreSQL"},
 		{Source: "peer-nats", Name: "NATS JetStream"},

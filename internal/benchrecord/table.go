@@ -36,6 +36,8 @@ var logReads = matching(`\| (?P<row>\w+) \| (?P<warm_per_s>\d+) \| (?P<opened_pe
 var measurements = []measurement{
 	{"sdk", rateRuns, "bin/sdkbench --tls --users {1000|20} --rate {1000|100}" + window, report},
 	{"sdk-cluster", rateRuns, "bin/sdkbench --tls --nodes 3 --users {300|20} --rate {600|100}" + window, report},
+	{"rest", 1, "bin/sdkbench --rest --users {300|20} --rate {600|100}" + window, report},
+	{"rest-cluster", 1, "bin/sdkbench --rest --nodes 3 --users {300|20} --rate {600|100}" + window, report},
 	{"everyday", rateRuns, run + "{everyday|" + tiny + "} --tls --duration {30s|1s}", report},
 	{"prompt", rateRuns, run + "{prompt|" + tiny + "} --tls --duration {20s|1s}", report},
 
@@ -46,9 +48,12 @@ var measurements = []measurement{
 	{"fanout", rateRuns, gateway + "--shape fanout --rate 600 --inflight 64" + window, report},
 	{"singles", 1, bulk + " --singles 100" + window, report},
 	{"recovery", rateRuns, bulk + " --trouble kill --warmup {8s|200ms} --duration 1s", report},
+	{"engine-paid", rateRuns, engine + "--messages {6375000|20000} --conversations {375000|1000} --head-size 24MiB", report},
 
 	{"peer-parley", rateRuns, peer + "parley", peerReport},
 	{"peer-ejabberd", rateRuns, talk + " --users {200|20} --warmup {10s|200ms} --duration {20s|10s} --peers ejabberd", peerReport},
+	{"peer-centrifugo", rateRuns, peer + "centrifugo", peerReport},
+	{"peer-mosquitto", rateRuns, peer + "mosquitto", peerReport},
 	{"peer-redis", rateRuns, peer + "redis-always", peerReport},
 	{"peer-nats", rateRuns, peer + "nats-always", peerReport},
 	{"peer-nats-default", rateRuns, peer + "nats", peerReport},
@@ -56,6 +61,9 @@ var measurements = []measurement{
 
 	{"room", rateRuns, room + " --singles 10" + window, report},
 	{"room-ban", 1, room + " --singles 10 --trouble ban --warmup {4s|200ms} --duration {5s|1s}", report},
+	{"room-overload", 1, gateway + "--shape room --users {30000|200} --gateways 2 --singles 10" + window, report},
+	{"room-browser", 1, "node clients/react/test/room.bench.mjs --seconds {30|10} --shots ${TMPDIR:-/tmp}",
+		matching(`from key to frame: p50 (?P<key_ms_p50>\d+) ms, p99 (?P<key_ms_p99>\d+) ms`)},
 	{"room-failover", 1, room + " --replicas 3 --trouble failover --warmup {4s|200ms} --duration {5s|1s}", report},
 
 	// The inputs of the capacity model. The rate of fleet is that of each of the model's shards.
@@ -96,6 +104,12 @@ var measurements = []measurement{
 		matching(`BenchmarkOldAccount/(?P<row>\S+/(?:first-30|rare-word))\S*\s+\d+\s+(?P<ns>\d+) ns/op`)},
 	{"migration", 1, goTest + "./internal/migrate -run '^$' -bench 'Migrate/={1000000|10000}$' -benchtime 1x",
 		matching(`messages=(?P<messages>\d+)\S*\s+1\s+(?P<ns>\d+) ns/op.*\s(?P<command_mib>[\d.]+) command-MiB`)},
+
+	{"calls", 1, "ROUNDS={7|1} web/test/calls/run.sh bench.mjs",
+		matching(`(?m)^(?P<row>[^:\n]+): median (?P<median_ms>\d+) ms, first (?P<first_ms>\d+) ms`)},
+	{"replies", 1, "ROUNDS={5|1} node clients/server/test/replies.bench.mjs",
+		matching(`(?m)^(?P<row>.+?) +median (?P<median_ms>\d+) ms, slowest (?P<slowest_ms>\d+) ms`)},
+	{"mls", 1, "node clients/mls/test/bench.mjs --runs {7|1}", matching(`(?m)^\| (?P<row>[^|]+) \|.* (?P<cpu_ms>[\d.]+) \|$`)},
 }
 
 var choice = regexp.MustCompile(`\{([^{|}]*)\|([^{|}]*)\}`)
