@@ -14,7 +14,8 @@ import (
 // The bounds of an account.
 const (
 	DevicesMax      = 16  // beside the nameless one; the one seen longest ago makes room
-	revokedMax      = 32  // the one revoked longest ago makes room
+	revokedMax      = 32  // see makeRoomForRevocation
+	revokedValidMax = 255 // the row counts them in one byte
 	EpochsMax       = 64  // of which the last beat is kept
 	NameMax         = 100 // characters
 	PictureMax      = 512
@@ -326,11 +327,26 @@ func (m *Machine) revoke(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	a = tx.Change(slot).(*Account)
 	gone := a.forget(i)
 	dropDeviceKeys(tx, parley.Identity{Tenant: c.Tenant, User: u}, a)
-	if len(a.Revoked) == revokedMax {
-		a.Revoked = slices.Delete(a.Revoked, 0, 1)
-	}
+	a.makeRoomForRevocation(tx)
 	a.Revoked = append(a.Revoked, Revoked{gone.ID, gone.Token, gone.Expires})
 	return engine.Result{}
+}
+
+// makeRoomForRevocation drops the oldest revocation from a full list. From Version8 it keeps those whose
+// token is still valid, up to revokedValidMax, because that token would be accepted again.
+func (a *Account) makeRoomForRevocation(tx *engine.Tx) {
+	if len(a.Revoked) < revokedMax {
+		return
+	}
+	oldest := 0
+	if enabled(tx, Version8) {
+		expired := slices.IndexFunc(a.Revoked, func(r Revoked) bool { return r.Expires <= tx.Time() })
+		if expired < 0 && len(a.Revoked) < revokedValidMax {
+			return
+		}
+		oldest = max(expired, 0)
+	}
+	a.Revoked = slices.Delete(a.Revoked, oldest, oldest+1)
 }
 
 // What a profile's command changes.
