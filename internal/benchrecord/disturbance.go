@@ -68,6 +68,7 @@ type watcher struct {
 	self int
 
 	last           processes
+	ours           map[int]bool // the run's processes in last
 	total          int
 	byName         map[string]int
 	others, stolen []int // the totals at each sample
@@ -79,9 +80,10 @@ func (w *watcher) sample() error {
 		return err
 	}
 	now := readProcesses(w.proc)
-	used := 0
+	used, ours := 0, map[int]bool{}
 	for pid, p := range now {
-		if w.last == nil || p.kernel || now.descends(pid, w.self) {
+		ours[pid] = w.ours[pid] || now.descends(pid, w.self) // a browser's helpers outlive their parent
+		if w.last == nil || p.kernel || ours[pid] {
 			continue
 		}
 		used += p.own - w.last[pid].own
@@ -91,12 +93,13 @@ func (w *watcher) sample() error {
 		}
 	}
 	for pid, p := range w.last {
-		if _, running := now[pid]; !running && !p.kernel && !w.last.descends(pid, w.self) {
+		if _, running := now[pid]; !running && !p.kernel && !w.ours[pid] {
 			used -= p.own + p.children // its parent has inherited what was already counted
 		}
 	}
 	w.total += max(0, used)
-	w.last, w.others, w.stolen = now, append(w.others, w.total), append(w.stolen, field(strings.Fields(string(stat)), 8))
+	w.last, w.ours = now, ours
+	w.others, w.stolen = append(w.others, w.total), append(w.stolen, field(strings.Fields(string(stat)), 8))
 	return nil
 }
 

@@ -62,8 +62,6 @@ var measurements = []measurement{
 	{"room", rateRuns, room + " --singles 10" + window, report},
 	{"room-ban", 1, room + " --singles 10 --trouble ban --warmup {4s|200ms} --duration {5s|1s}", report},
 	{"room-overload", 1, gateway + "--shape room --users {30000|200} --gateways 2 --singles 10" + window, report},
-	{"room-browser", 1, "node clients/react/test/room.bench.mjs --seconds {30|10} --shots ${TMPDIR:-/tmp}",
-		matching(`from key to frame: p50 (?P<key_ms_p50>\d+) ms, p99 (?P<key_ms_p99>\d+) ms`)},
 	{"room-failover", 1, room + " --replicas 3 --trouble failover --warmup {4s|200ms} --duration {5s|1s}", report},
 
 	// The inputs of the capacity model. The rate of fleet is that of each of the model's shards.
@@ -105,6 +103,8 @@ var measurements = []measurement{
 	{"migration", 1, goTest + "./internal/migrate -run '^$' -bench 'Migrate/={1000000|10000}$' -benchtime 1x",
 		matching(`messages=(?P<messages>\d+)\S*\s+1\s+(?P<ns>\d+) ns/op.*\s(?P<command_mib>[\d.]+) command-MiB`)},
 
+	{"room-browser", 1, "node clients/react/test/room.bench.mjs --seconds {30|10} --shots ${TMPDIR:-/tmp}",
+		matching(`from key to frame: p50 (?P<key_ms_p50>\d+) ms, p99 (?P<key_ms_p99>\d+) ms`)},
 	{"calls", 1, "ROUNDS={7|1} web/test/calls/run.sh bench.mjs",
 		matching(`(?m)^(?P<row>[^:\n]+): median (?P<median_ms>\d+) ms, first (?P<first_ms>\d+) ms`)},
 	{"replies", 1, "ROUNDS={5|1} node clients/server/test/replies.bench.mjs",
