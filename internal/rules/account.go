@@ -332,15 +332,16 @@ func (m *Machine) revoke(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	return engine.Result{}
 }
 
-// makeRoomForRevocation drops the oldest revocation from a full list. From Version8 it keeps those whose
-// token is still valid, up to revokedValidMax, because that token would be accepted again.
+// makeRoomForRevocation drops one revocation that will not be among the newest revokedMax. From Version8 it keeps
+// those whose token is still valid, up to revokedValidMax, because that token would be accepted again.
 func (a *Account) makeRoomForRevocation(tx *engine.Tx) {
 	if len(a.Revoked) < revokedMax {
 		return
 	}
 	oldest := 0
 	if enabled(tx, Version8) {
-		expired := slices.IndexFunc(a.Revoked, func(r Revoked) bool { return r.Expires <= tx.Time() })
+		older := a.Revoked[:len(a.Revoked)+1-revokedMax]
+		expired := slices.IndexFunc(older, func(r Revoked) bool { return r.Expires <= tx.Time() })
 		if expired < 0 && len(a.Revoked) < revokedValidMax {
 			return
 		}
