@@ -16,7 +16,7 @@ type viewer struct {
 	marks         time.Duration // when the next read receipt is due
 	refusals      int           // in a row
 	cursor        []byte
-	early         []*wire.Message // pushes that came before the first page
+	early         []*wire.Message // pushes that came before the first page, or after a gap
 	joined        bool
 	showing       bool // it has had the newest page on this connection
 
@@ -141,16 +141,29 @@ func (c *clients) viewerPushed(u *client, m *wire.Message) {
 	v := c.viewer(u)
 	v.newest = max(v.newest, m.Seq)
 	switch {
-	case !v.showing:
-		v.early = append(v.early, &wire.Message{Seq: m.Seq, Text: strings.Clone(m.Text)})
-	case m.Seq == u.last+1:
-		c.roomGot(u, m)
-	case m.Seq > u.last:
-		if v.asked&askPage == 0 {
+	case !v.showing || m.Seq > u.last+1:
+		if !v.showing || len(v.early) < roomPage { // with more, it skips to the newest page
+			v.early = append(v.early, &wire.Message{Seq: m.Seq, Text: strings.Clone(m.Text)})
+		}
+		if v.showing && v.asked&askPage == 0 {
 			c.want(u, askPage)
 		}
+	case m.Seq == u.last+1:
+		c.roomGot(u, m)
+		c.takeEarly(u)
 	case m.Seq > u.late && m.Seq != v.own:
 		c.flaws.add(doubled, "room: user %d got sequence %d again", u.number, m.Seq)
+	}
+}
+
+// takeEarly takes the pushes that no longer follow a gap.
+func (c *clients) takeEarly(u *client) {
+	v := c.viewer(u)
+	for len(v.early) > 0 && v.early[0].Seq <= u.last+1 {
+		if m := v.early[0]; m.Seq == u.last+1 {
+			c.roomGot(u, m)
+		}
+		v.early = v.early[1:]
 	}
 }
 
@@ -182,6 +195,9 @@ func (c *clients) viewerReply(u *client, m *wire.ServerMessage) {
 		c.viewerPage(u, m.Page)
 	case m.Sent != nil:
 		c.roomSent(u, m.Sent.Seq)
+		if v.showing {
+			c.takeEarly(u) // a later message's push can precede the acknowledgement
+		}
 	}
 }
 
@@ -212,12 +228,8 @@ func (c *clients) viewerPage(u *client, p *wire.Page) {
 			c.roomGot(u, m)
 		}
 	}
-	for _, m := range v.early {
-		if m.Seq == u.last+1 {
-			c.roomGot(u, m)
-		}
-	}
-	v.early, u.late = nil, max(u.late, u.last)
+	c.takeEarly(u)
+	u.late = max(u.late, u.last)
 	if !v.showing {
 		v.showing = true
 		c.room.showing++
