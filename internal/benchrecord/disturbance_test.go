@@ -20,6 +20,10 @@ func TestOnlyOtherProcessesDisturb(t *testing.T) {
 		set(10, "benchrecord", 1, 0, second, 0)
 		set(11, "bash", 10, 0, 0, 0)
 		set(12, "parley", 11, 0, 100*second, 0)
+		set(13, "zygote", 11, 0, 0, 0)
+		if second >= 90 { // it loses its parent, and then waits for its children
+			set(13, "zygote", 1, 0, 0, 2000)
+		}
 		if second >= 50 { // one burst of four CPU seconds
 			set(20, "a (b) c", 1, 0, 100, 300)
 		}

@@ -1,5 +1,5 @@
 // Command benchrecord records every published benchmark result at one commit, and generates the pages that show them.
-// It runs in the root of the source tree, on Linux. See docs/internals/load-testing.md#recording-the-published-results.
+// It runs in the root of the source tree, on Linux. See docs/internals/recording.md.
 package main
 
 import (

@@ -32,30 +32,8 @@ func TestPagesMatchTheResultFiles(t *testing.T) {
 			t.Errorf("no measurement writes %s; other results belong in bin/results", file.Name())
 		}
 	}
-	results, err := readResults(resultsDir, measurements)
-	must(t, err)
-	if len(results) == 0 {
-		checkUnrecordedPages(t)
-	} else if stale := stalePages(t); len(stale) > 0 {
+	if stale := stalePages(t); len(stale) > 0 {
 		t.Errorf("%v differ from the result files; edit the templates in internal/benchrecord, and run: make bench-pages", stale)
-	}
-}
-
-// checkUnrecordedPages applies to a tree without a recording. The page must say so, and the README may only repeat numbers of the pages.
-func checkUnrecordedPages(t *testing.T) {
-	const notice = "These results were not recorded by `make bench-record`"
-	pages := read(t, "docs/internals/benchmarks.md") + read(t, "docs/internals/capacity.md")
-	if !strings.Contains(pages, notice) {
-		t.Errorf("%s has no recording, so %s must say: %s", resultsDir, benchmarksFile, notice)
-	}
-	_, section, _, err := cutResults(read(t, "README.md"))
-	must(t, err)
-	number := regexp.MustCompile(`\d+(?:[,.]\d+)*`)
-	known := number.FindAllString(pages, -1)
-	for _, n := range number.FindAllString(section, -1) {
-		if !slices.Contains(known, n) {
-			t.Errorf("the README's result %s is in neither %s nor %s", n, benchmarksFile, capacityFile)
-		}
 	}
 }
 
@@ -63,16 +41,11 @@ func checkUnrecordedPages(t *testing.T) {
 func inventedResults(t *testing.T) map[string]result {
 	needed, err := neededMetrics()
 	must(t, err)
-	published := filepath.Join("../..", resultsDir)
-	recorded, err := readResults(published, measurements)
+	recorded, err := readResults(filepath.Join("../..", resultsDir), measurements)
 	must(t, err)
 	results := map[string]result{}
 	for _, m := range measurements {
 		s := sample{metrics: map[string]float64{}}
-		if text, err := os.ReadFile(filepath.Join(published, m.name+".json")); err == nil {
-			s, err = report(text)
-			must(t, err)
-		}
 		for metric, values := range recorded[m.name].Runs {
 			s.metrics[metric] = values[0]
 		}

@@ -1,4 +1,4 @@
-// Measures how long after its last part a streamed reply is stored, in each server SDK. See docs/internals/load-testing.md.
+// Measures how long after its last part a streamed reply is stored, in each server SDK. See docs/internals/benchmarks.md.
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { latencyMs, withLatency } from "../../../web/test/realistic.mjs";
