@@ -10,6 +10,9 @@ linters:
     - misspell
     - revive # only for doc comments
   settings:
+    misspell:
+      ignore-rules:
+        - mosquitto # the MQTT server
     errcheck:
       exclude-functions:
         # Returns the command's result code, which is not a failure of the call.
