@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/invariant"
 	"github.com/parleychat/parley/internal/mutant"
 )
 
@@ -203,6 +204,9 @@ func (t *conversations) remove(c *Conversation) {
 	mask := uint64(len(t.table) - 1)
 	i := hashOf(&c.id) & mask
 	for t.table[i]&addressMask != uint64(uintptr(unsafe.Pointer(c))) {
+		if t.table[i] == 0 {
+			invariant.Violated("conversation %v is not in its partition's table", c.id)
+		}
 		i = (i + 1) & mask
 	}
 	for j := (i + 1) & mask; t.table[j] != 0; j = (j + 1) & mask {
