@@ -164,7 +164,7 @@ faults() {
 simulate() {
 	case $1 in
 	replica-damaged-votes | split-missed-joins-anew) # few seeds meet them
-		echo "$1 internal/test/clustersim TestCluster PARLEY_SEEDS=$(($2 * 5))" ;;
+		echo "$1 internal/test/clustersim TestCluster PARLEY_SEEDS=$(($2 * 10))" ;;
 	clock-far-leads | clock-stamps-alone | clock-deletes-alone) echo "$1 internal/test/clustersim TestCluster PARLEY_SEEDS=$2" ;;
 	clock-*) echo "$1 internal/test/sim TestClocks PARLEY_SEEDS=$2" ;;
 	replica-* | split-* | shard-* | merge-hides-silent) echo "$1 internal/test/clustersim TestCluster PARLEY_SEEDS=$2" ;;
