@@ -192,17 +192,32 @@ func (m *Member) recover(cause error) error {
 	case !errors.Is(cause, errNoStore):
 		m.logger.Warn("the store will be replaced by a snapshot", "cause", cause)
 	}
-	if !errors.Is(cause, replica.ErrBehind) {
-		m.sums.keep(nil)
-	}
+	return m.replaceStore(errors.Is(cause, replica.ErrBehind))
+}
+
+// replaceStore installs a snapshot. It also returns nil if the member is to start again with the store that it has.
+func (m *Member) replaceStore(intact bool) error {
 	id, err := replica.Identify(vfs.Default, m.dir.path, rand.Reader)
 	if err != nil {
 		return err
 	}
 	m.identify(id)
-	if err := m.obtainSnapshot(m.host.ctx, id); errors.Is(err, errNewID) {
-		return nil // it starts again
-	} else if err != nil {
+	var oldest uint64
+	if intact {
+		oldest, err = replica.OldestSnapshot(vfs.Default, m.dir.path)
+	} else {
+		m.sums.keep(nil)
+	}
+	if err == nil {
+		err = m.obtainSnapshot(m.host.ctx, id, oldest)
+	}
+	switch {
+	case errors.Is(err, errNewID):
+		return nil
+	case errors.Is(err, errOldSnapshot):
+		m.logger.Warn("keeping the store instead of a snapshot", "cause", err)
+		return nil
+	case err != nil:
 		return err
 	}
 	return m.dir.install()

@@ -163,7 +163,7 @@ func (m *Member) supervise(s *session) error {
 				case <-ctx.Done():
 				}
 			}()
-			err := m.obtainSnapshot(ctx, s.group.ID())
+			err := m.obtainSnapshot(ctx, s.group.ID(), 0)
 			return cmp.Or(s.group.Err(), err, errFetched)
 		}
 	}

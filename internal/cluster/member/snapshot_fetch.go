@@ -30,9 +30,13 @@ const (
 	partSuffix = ".part"
 )
 
+// errOldSnapshot ends an attempt to catch up; see replica.OldestSnapshot.
+var errOldSnapshot = errors.New("the snapshot is older than this member's log")
+
 // obtainSnapshot joins the cluster unless this node is a member, and gathers a complete
-// snapshot in replica.Incoming. It retries until ctx ends, except after a local I/O error.
-func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
+// snapshot in replica.Incoming. It retries until ctx ends, except after a local I/O error
+// or the offer of a snapshot from before the entry oldest.
+func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID, oldest uint64) error {
 	report := m.enter
 	if m.Store() != nil {
 		report = func(_, detail string) { m.enter(peer.StateRunning, "repairing its damaged store: "+detail) }
@@ -48,7 +52,7 @@ func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
 			state = peer.StateSnapshot
 			report(state, "fetching a snapshot")
 			stop := context.AfterFunc(ctx, c.Close)
-			err = m.fetch(ctx, c)
+			err = m.fetch(ctx, c, oldest)
 			stop()
 			c.Close()
 		}
@@ -58,7 +62,7 @@ func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
 		_, local := errors.AsType[*os.PathError](err)
 		_, link := errors.AsType[*os.LinkError](err)
 		diskFault := (local || link) && !errors.Is(err, syscall.ENOSPC)
-		if err == nil || errors.Is(err, peer.ErrDuplicateID) || errors.Is(err, errNewID) || diskFault {
+		if err == nil || errors.Is(err, peer.ErrDuplicateID) || errors.Is(err, errNewID) || errors.Is(err, errOldSnapshot) || diskFault {
 			return err
 		}
 		report(state, err.Error())
@@ -108,8 +112,8 @@ func (m *Member) sourceWithoutLeader(ctx context.Context, id replica.ID) string 
 	return best.Address
 }
 
-func (m *Member) fetch(ctx context.Context, c *peer.Conn) error {
-	files, total, err := receiveListing(c)
+func (m *Member) fetch(ctx context.Context, c *peer.Conn, oldest uint64) error {
+	files, total, err := receiveListing(c, oldest)
 	if err != nil {
 		return err
 	}
@@ -126,7 +130,7 @@ func (m *Member) fetch(ctx context.Context, c *peer.Conn) error {
 	return nil
 }
 
-func receiveListing(c *peer.Conn) (files []file, total int64, err error) {
+func receiveListing(c *peer.Conn, oldest uint64) (files []file, total int64, err error) {
 	var l listing
 	switch err := c.Receive(&l); {
 	case err != nil:
@@ -135,6 +139,8 @@ func receiveListing(c *peer.Conn) (files []file, total int64, err error) {
 		return nil, 0, errors.New(l.Error)
 	case l.Count <= 0 || l.Count > filesMax:
 		return nil, 0, fmt.Errorf("the snapshot has %d files, but must have 1 to %d", l.Count, filesMax)
+	case l.Index != 0 && l.Index < oldest:
+		return nil, 0, fmt.Errorf("%w: it ends at entry %d, and the log starts after entry %d", errOldSnapshot, l.Index, oldest)
 	}
 	files = make([]file, l.Count)
 	for i := range files {

@@ -112,7 +112,7 @@ func (h *Host) sendSnapshot(ctx context.Context, of shard.ID, to replica.ID, rat
 	}
 	m.logger.Info("sending a snapshot", "to", to, "files", len(files))
 	sender.sums.keep(files)
-	err := c.Send(listing{Count: len(files)})
+	err := c.Send(listing{Count: len(files), Index: engine.ReplicaOf(e).Cut().Index})
 	for _, f := range files {
 		if err == nil {
 			err = c.Send(f)

@@ -30,6 +30,19 @@ func flip(t *testing.T, path string, at func(size int) int) {
 	check(t, err)
 }
 
+// outrunLog makes more checkpoints than the log is kept for.
+func (c *cluster) outrunLog() {
+	for range 6 {
+		before := c.leader().self().Digests
+		c.send(2, 10<<10)
+		check(c.t, c.leader().Store().Engine().Checkpoint(c.ctx()))
+		testenv.Eventually(c.t, "the checkpoint is reported", func() bool {
+			now := c.leader().self().Digests
+			return now[len(now)-1] != before[len(before)-1]
+		})
+	}
+}
+
 func TestCatchUpFromSnapshot(t *testing.T) {
 	t.Parallel()
 	testenv.Simulate(t, func(t *testing.T) {
@@ -38,15 +51,7 @@ func TestCatchUpFromSnapshot(t *testing.T) {
 		n := c.except(leader)[0]
 		id := n.self().ID
 		c.stop(n)
-		for range 6 { // more checkpoints than the log is kept for
-			before := c.leader().self().Digests
-			c.send(2, 10<<10)
-			check(t, c.leader().Store().Engine().Checkpoint(c.ctx()))
-			testenv.Eventually(t, "the checkpoint is reported", func() bool {
-				now := c.leader().self().Digests
-				return now[len(now)-1] != before[len(before)-1]
-			})
-		}
+		c.outrunLog()
 		c.start(n)
 		c.settle(c.nodes...)
 		if self := n.self(); self.ID != id || self.Snapshot == nil || self.Snapshot.Done != self.Snapshot.Total {
@@ -161,6 +166,43 @@ func TestSnapshotWithoutLeader(t *testing.T) {
 		check(t, os.RemoveAll(filepath.Join(n.opts.Data, catalogueDir)))
 		testenv.Eventually(t, "the other node has no leader", func() bool { return c.nodes[0].Status().Leader == "" })
 		c.start(n)
+		c.send(1, 100)
+		c.settle(c.nodes...)
+	})
+}
+
+// The leader fails during a transfer, and the only other member that runs is even further behind.
+func TestOlderSnapshotIsRefused(t *testing.T) {
+	t.Parallel()
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newCluster(t, 5, nil)
+		for _, n := range c.nodes {
+			n.opts.SnapshotRate = 16 << 10
+		}
+		c.start(c.nodes...)
+		c.settle(c.nodes...)
+		followers := c.except(c.leader())
+		stale, behind := followers[0], followers[1]
+		majority := append([]*testNode{c.leader()}, followers[2:]...)
+		c.stop(stale)
+		c.outrunLog()
+		had := len(c.leader().messages())
+		testenv.Eventually(t, "the member is in step", func() bool { return len(behind.messages()) == had })
+		c.stop(behind)
+		c.outrunLog()
+
+		c.start(behind)
+		behind.awaitDetail(t, peer.StateSnapshot, "fetching")
+		c.stop(majority...)
+		c.start(stale)
+		testenv.Eventually(t, "the member has opened a store", func() bool { return behind.Store() != nil })
+		testenv.Eventually(t, "it has all its messages", func() bool { return len(behind.messages()) >= had })
+		behind.awaitLog(t, errOldSnapshot.Error())
+
+		for _, n := range majority {
+			n.opts.SnapshotRate = 0
+		}
+		c.start(majority...)
 		c.send(1, 100)
 		c.settle(c.nodes...)
 	})

@@ -45,6 +45,14 @@ const (
 // StoreDirs are the directories that make up a store and its snapshots.
 var StoreDirs = []string{"segments", "rest", "pages", "events", "catalogue"}
 
+// OldestSnapshot returns the lowest index of a snapshot that a member with an intact store should install.
+// An older one would cost it its log, and with that its vote. The sender of such a snapshot still has the
+// entries that the member needs, if it has them at all, so the member opens its own store again instead.
+func OldestSnapshot(fs vfs.FS, data string) (index uint64, err error) {
+	s, err := readState(fs, data)
+	return s.BaseIndex, err
+}
+
 // Install replaces the store in a data directory by the snapshot in Incoming, whose files
 // must be complete and synced. The engine must be closed. The member's ID, vote and log stay.
 func Install(fs vfs.FS, data string) error {

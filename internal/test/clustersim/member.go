@@ -124,6 +124,8 @@ func (p *member) check(doing string, err error) {
 	case errors.Is(err, replica.ErrBehind):
 		w.event(p, "needs a snapshot: behind")
 		_ = p.close() // the store is replaced
+		p.fetch.oldest, err = replica.OldestSnapshot(p.mount, p.dir)
+		p.check("read the state", err)
 	case errors.Is(err, replica.ErrDamaged) && n.impaired():
 		w.event(p, "needs a snapshot: damaged", err)
 		_ = p.close() // likewise

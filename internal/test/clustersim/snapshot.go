@@ -26,11 +26,12 @@ const (
 
 // fetch is the progress of a member towards a store.
 type fetch struct {
-	at      int  // the step of the next attempt
-	joined  bool // a leader has said that it is a member
-	refused bool // one has said that it is not
-	copied  bool // replica.Incoming is complete
-	repair  bool // the member goes on as a follower until then
+	at      int    // the step of the next attempt
+	joined  bool   // a leader has said that it is a member
+	refused bool   // one has said that it is not
+	copied  bool   // replica.Incoming is complete
+	oldest  uint64 // see replica.OldestSnapshot; 0 unless the store is intact
+	repair  bool   // the member goes on as a follower until then
 }
 
 // fetchSnapshot takes the next step: it joins, copies a snapshot, or installs it.
@@ -56,7 +57,14 @@ func (p *member) fetchSnapshot() {
 	status := peer.group.Status()
 	switch {
 	case p.fetch.joined && status.Leader == status.Self, votes(status, p.id) && status.Leader == 0 && !p.fetch.repair:
-		p.fetch.copied = p.copySnapshot(peer) == nil
+		err := p.copySnapshot(peer)
+		if err == nil && engine.ReplicaOf(peer.engine).Cut().Index < p.fetch.oldest {
+			w.event(p, "snapshots refused as too old")
+			p.fetch = fetch{}
+			p.check("start", p.start())
+			return
+		}
+		p.fetch.copied = err == nil
 		w.reached(stepCopied)
 		if w.faulty && (p.fetch.repair || w.chance(20)) {
 			p.fetch.at = w.after(w.random.IntN(100))
