@@ -106,13 +106,14 @@ func (h *Host) sendSnapshot(ctx context.Context, of shard.ID, to replica.ID, rat
 			m.logger.Warn("cannot delete a snapshot", "err", err)
 		}
 	}()
+	index := engine.ReplicaOf(e).Cut().Index // read first, because a later cut may be newer than the snapshot
 	var files []file
 	if err := c.Busy(func() (err error) { files, err = makeSnapshot(ctx, e, dir); return err }); err != nil {
 		return errors.Join(err, c.Send(listing{Error: m.host.address + ": " + err.Error()}))
 	}
 	m.logger.Info("sending a snapshot", "to", to, "files", len(files))
 	sender.sums.keep(files)
-	err := c.Send(listing{Count: len(files), Index: engine.ReplicaOf(e).Cut().Index})
+	err := c.Send(listing{Count: len(files), Index: index})
 	for _, f := range files {
 		if err == nil {
 			err = c.Send(f)

@@ -57,8 +57,9 @@ func (p *member) fetchSnapshot() {
 	status := peer.group.Status()
 	switch {
 	case p.fetch.joined && status.Leader == status.Self, votes(status, p.id) && status.Leader == 0 && !p.fetch.repair:
+		index := engine.ReplicaOf(peer.engine).Cut().Index
 		err := p.copySnapshot(peer)
-		if err == nil && engine.ReplicaOf(peer.engine).Cut().Index < p.fetch.oldest {
+		if err == nil && index < p.fetch.oldest {
 			w.event(p, "snapshots refused as too old")
 			p.fetch = fetch{}
 			p.check("start", p.start())
