@@ -38,6 +38,7 @@ func Lead(ctx context.Context, s *Service, o Options) (*Service, error) {
 	}
 	led.readLog()
 	led.epoch = led.newEpoch()
+	led.warnIfRulesExceed(raiseTo)
 	if raiseTo != 0 && !led.has(uint32(raiseTo)) {
 		if err := RaiseRules(ctx, led, raiseTo); err != nil && !errors.Is(err, parley.DiskFull) && !errors.Is(err, parley.Overloaded) {
 			return nil, errors.Join(err, led.Close())

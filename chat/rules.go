@@ -1,8 +1,10 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/parleychat/parley"
@@ -12,7 +14,20 @@ import (
 
 // enableRules brings all partitions to the version in Options.Rules. If a crash
 // interrupted an upgrade, it completes that upgrade whatever the option says.
-func (s *Service) enableRules() error { return RaiseRules(s.life, s, s.opts.Rules) }
+func (s *Service) enableRules() error {
+	err := RaiseRules(s.life, s, s.opts.Rules)
+	s.warnIfRulesExceed(s.opts.Rules)
+	return err
+}
+
+// warnIfRulesExceed tells an operator who holds a version that it is too late for a rollback.
+func (s *Service) warnIfRulesExceed(held int) {
+	if enabled := int(s.rules.Load()); held != 0 && enabled > held {
+		s.logger().Warn("a newer rules version is already enabled; releases without it cannot open the store", "enabled", enabled, "held", held)
+	}
+}
+
+func (s *Service) logger() *slog.Logger { return cmp.Or(s.opts.Engine.Logger, slog.Default()) }
 
 // readRules returns the rules version of each partition of the shard, and notes the lowest.
 func (s *Service) readRules() []uint32 {
@@ -56,6 +71,7 @@ func RaiseRules(ctx context.Context, s *Service, version int) error {
 		if err := s.appendAll(ctx, cmds); err != nil {
 			return fmt.Errorf("chat: enable rules version %d: %w", want, err)
 		}
+		s.logger().Info("rules version enabled", "version", want, "before", slices.Min(versions))
 	}
 	s.rules.Store(want)
 	return nil

@@ -2,6 +2,9 @@ package chat
 
 import (
 	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -49,6 +52,24 @@ func TestUpgradeInTheMiddleOfALog(t *testing.T) {
 		t.Errorf("the rejected ban was applied by the replay: %v, %v", banned, err)
 	}
 	w.check(SetMetadata(ctx, w.Service, u[0].Identity, after, `{"a":1}`))
+}
+
+func TestUpgradeIsLogged(t *testing.T) {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	w := open(t, Options{Rules: rules.Version7})
+	w.check(err)
+	defer log.Close()
+	w.opts.Engine.Logger = slog.New(slog.NewTextHandler(log, nil))
+	for _, step := range []struct{ rules, enabled, warned int }{{rules.Version7, 0, 0}, {0, 1, 0}, {0, 1, 0}, {rules.Version7, 1, 1}} {
+		w.opts.Rules = step.rules
+		w.restart()
+		logged, err := os.ReadFile(log.Name())
+		w.check(err)
+		text := string(logged)
+		if strings.Count(text, "rules version enabled") != step.enabled || strings.Count(text, "is already enabled") != step.warned {
+			t.Fatalf("after the step %+v, the log has:\n%s", step, text)
+		}
+	}
 }
 
 func TestInterruptedUpgradeIsCompleted(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -195,7 +194,7 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 		}
 	}
 	if errors.Is(err, parley.DiskFull) {
-		cmp.Or(opts.Engine.Logger, slog.Default()).Warn("disk is nearly full; changed settings take effect once space is freed")
+		s.logger().Warn("disk is nearly full; changed settings take effect once space is freed")
 		outbox := Outbox{s}
 		outbox.postpone(outbox.Enabled())
 	} else if err != nil {
