@@ -115,6 +115,16 @@ func (l *filledLocation) wantSound(t *testing.T) {
 	}
 }
 
+func TestSmallSampleReadsSomething(t *testing.T) {
+	forEachLocation(t, func(t *testing.T, l *filledLocation) {
+		for sample, want := range map[float64]int{0: 0, 1e-9: 1} {
+			if r, err := Verify(t.Context(), l.store, VerifyOptions{Sample: sample}); err != nil || r.Read != want {
+				t.Errorf("a sample of %v: %+v, %v; want %d objects read", sample, r, err, want)
+			}
+		}
+	})
+}
+
 // paths returns either the directories or the files.
 func (l *filledLocation) paths(t *testing.T, directories bool) (all []string) {
 	noError(t, filepath.WalkDir(l.dir, func(path string, e fs.DirEntry, err error) error {

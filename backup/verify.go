@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 
@@ -126,13 +127,14 @@ func (v *verification) flaw(name string, err error) {
 }
 
 func (v *verification) read(ctx context.Context, o VerifyOptions) error {
-	var drawn []string
+	drawn := slices.Collect(maps.Keys(v.needed))
+	rand.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
+	count := int(math.Ceil(o.Sample * float64(len(drawn)))) // so that a small backup is read too
+	drawn = drawn[:min(max(count, 0), len(drawn))]
+	slices.Sort(drawn)
 	p := progress{tell: o.Progress}
-	for _, name := range slices.Sorted(maps.Keys(v.needed)) {
-		if rand.Float64() < o.Sample {
-			drawn = append(drawn, name)
-			p.total += v.needed[name].Size
-		}
+	for _, name := range drawn {
+		p.total += v.needed[name].Size
 	}
 	v.report.Read, v.report.Bytes = len(drawn), p.total
 	damaged := make([]error, len(drawn))
