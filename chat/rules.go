@@ -71,7 +71,9 @@ func RaiseRules(ctx context.Context, s *Service, version int) error {
 		if err := s.appendAll(ctx, cmds); err != nil {
 			return fmt.Errorf("chat: enable rules version %d: %w", want, err)
 		}
-		s.logger().Info("rules version enabled", "version", want, "before", slices.Min(versions))
+		if before := slices.Min(versions); before > rules.Version1 { // every new store starts there
+			s.logger().Info("rules version enabled", "enabled", want, "before", before)
+		}
 	}
 	s.rules.Store(want)
 	return nil
