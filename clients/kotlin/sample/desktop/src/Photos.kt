@@ -9,6 +9,7 @@ import okio.ByteString
 import okio.ByteString.Companion.toByteString
 import org.jetbrains.skia.*
 import java.io.File
+import java.io.FileNotFoundException
 import kotlin.math.sin
 
 // Replaces the sample's Photos.kt, which needs Android.
@@ -16,9 +17,17 @@ import kotlin.math.sin
 const val WIDTH = 1200
 const val HEIGHT = 640
 
+/** Draws nothing for a missing file, as Coil does on Android. A draft's file moves when it is sent. */
 @Composable
 fun Picture(file: File, name: String) {
-    Image(remember(file) { file.inputStream().use(::loadImageBitmap) }, name, contentScale = ContentScale.Crop)
+    val bitmap = remember(file) {
+        try {
+            file.inputStream().use(::loadImageBitmap)
+        } catch (_: FileNotFoundException) {
+            null
+        }
+    }
+    if (bitmap != null) Image(bitmap, name, contentScale = ContentScale.Crop)
 }
 
 @Composable
