@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/settings"
@@ -41,6 +42,13 @@ func awaitNotice(web *pushtest.Web, address, body string) {
 
 func notifyAtOnce(c *ReplicaConfig) {
 	c.Push.Allow, c.Notify.After, c.Notify.Interval = pushtest.Loopback(), noticeAtOnce, noticeAtOnce
+}
+
+func useKafka(c *ReplicaConfig, broker *kafkatest.Broker) {
+	notifyAtOnce(c)
+	c.Kafka = KafkaConfig{Brokers: []string{broker.Address()}, Topic: "chat", Types: []string{"message.created"}}
+	// A device answers pings only while it waits for a message, and a broker can take minutes to restart.
+	c.Gateway.Heartbeat = 10 * time.Minute
 }
 
 // stallingLog stalls the first goroutine that logs a message until the test ends.
@@ -170,8 +178,7 @@ func TestClusterKafkaAcrossFailover(t *testing.T) {
 	t.Cleanup(func() { _ = broker.Close() })
 	web := pushtest.NewWeb(t)
 	w := startTrio(t, func(_ int, c *ReplicaConfig) {
-		notifyAtOnce(c)
-		c.Kafka = KafkaConfig{Brokers: []string{broker.Address()}, Topic: "chat", Types: []string{"message.created"}}
+		useKafka(c, broker)
 	})
 	w.transfer(0)
 	address, ann := w.subscribe(2, "bob", web), connect(t, w.nodes[2], "ann", wire.Binary)

@@ -48,8 +48,7 @@ func TestKafkaAcrossShards(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = broker.Close() })
 	w := &registryWorld{trio: startShards(t, 3, 1, func(_ int, c *ReplicaConfig) {
-		notifyAtOnce(c)
-		c.Kafka = KafkaConfig{Brokers: []string{broker.Address()}, Topic: "chat", Types: []string{"message.created"}}
+		useKafka(c, broker)
 	})}
 	web, users := pushtest.NewWeb(t), usersOfHalves()
 	addresses := []string{w.subscribe(2, users[0], web), w.subscribe(2, users[1], web)}
