@@ -497,6 +497,6 @@ test("an expiry that overtakes the state which was asked for is counted", withFa
 
 const isSame = (a: readonly unknown[], b: readonly unknown[]): boolean => a.join() === b.join();
 
-test("whatever is lost or late, the device ends with what the server has", async () => {
-  await Promise.all(Array.from({ length: 20 }, (_, i) => withFake((fake) => atRandom(fake, i + 1))()));
+test("whatever is lost or late, the device ends with what the server has", async (t) => {
+  for (let seed = 1; seed <= 20; seed++) await t.test(`seed ${seed}`, withFake((fake) => atRandom(fake, seed)));
 });

@@ -80,7 +80,7 @@ async function welcome(fake: Fake, w: Parameters<FakeConnection["welcome"]>[0] =
 /** Runs a test with a server and tabs, which it closes. */
 function inTabs(n: number, run: (fake: Fake, ...tabs: Page[]) => Promise<void>): () => Promise<void> {
   return async () => {
-    const fake = await Fake.start();
+    const fake = await Fake.listen();
     const tabs: Page[] = [];
     for (let i = 0; i < n; i++) tabs.push(await tab());
     try {

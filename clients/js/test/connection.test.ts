@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore, ParleyError, StoreError, type Client } from "../src/index.js";
 import { ownerOf, storeName } from "../src/owner.js";
-import { Fake, message, next, record, room, sent, sleep, state, textsOf, tokenOf, withFake } from "./fake.js";
+import { Fake, message, next, record, room, sent, sleep, state, textsOf, tokenOf, withFake, withRealSocket } from "./fake.js";
 import { until } from "./wait.js";
 
 const statuses = (c: Client): string[] => {
@@ -12,7 +12,7 @@ const statuses = (c: Client): string[] => {
   return all;
 };
 
-test("the token stands among the subprotocols, the device in the URL", withFake(async (fake) => {
+test("the token stands among the subprotocols, the device in the URL", withRealSocket(async (fake) => {
   for (const subprotocol of ["proto", "json"] as const) {
     const { c, s } = await fake.online([], { subprotocol, device: { name: "Ann's näme " + "x".repeat(80), platform: "test" } });
     assert.deepEqual(s.protocols, [`parley.v1.${subprotocol}`, `parley.token.${tokenOf("ann")}`]);
@@ -61,7 +61,7 @@ test("a lost connection comes back at once, then with pauses that grow", withFak
 }));
 
 test("a server that is not there is tried again, and drafts wait", async () => {
-  const fake = await Fake.start();
+  const fake = await Fake.listen();
   await fake.stop();
   const c = await fake.open();
   await next(c, "connection", (e) => e.connection.status === "offline");
@@ -131,7 +131,7 @@ test("a client is not opened with what names no user", withFake(async (fake) => 
   assert.equal(fake.connections, 0);
 }));
 
-test("a connection that is refused says where to look", withFake(async (fake) => {
+test("a connection that is refused says where to look", withRealSocket(async (fake) => {
   const c = await fake.open();
   const offline = () => next(c, "connection", (e) => e.connection.status === "offline");
   const refused = offline();
@@ -284,17 +284,17 @@ test("a client closes though its app never gives it a token", withFake(async (fa
 }));
 
 test("a server that is silent for two heartbeats is given up", withFake(async (fake) => {
-  const { s } = await fake.online([], {}, { heartbeatMs: 2_000 }); // two are longer than a machine stands still
+  const { s } = await fake.online([], {}, { heartbeatMs: 2_000 });
   for (let i = 0; i < 10; i++) {
     await sleep(500);
     s.say({ check: { pushes: 0 } });
   }
   assert.equal(fake.connections, 1);
-  (s.ws as unknown as { _socket: { pause(): void } })._socket.pause();
+  s.ws.pause();
   await fake.accept();
 }));
 
-test("what is not understood ends the connection, not the client", withFake(async (fake) => {
+test("what is not understood ends the connection, not the client", withRealSocket(async (fake) => {
   const { c, s } = await fake.online([state()]);
   s.ws.send(Buffer.from([9, 1, 2]));
   await until("closed", () => s.closed !== undefined);

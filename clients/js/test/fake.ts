@@ -1,11 +1,13 @@
 // A server whose every word a test writes.
 import assert from "node:assert/strict";
-import type { IncomingMessage } from "node:http";
+import type { TestContext } from "node:test";
 import WebSocket, { WebSocketServer } from "ws";
 import { Client, MemoryStore, type AnyEvent, type EventName, type Events, type Options, type WebSocketConstructor } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
 import { decode, encode, join, type Init, type Subprotocol } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
+import { runningClock } from "./fake-clock.js";
+import { memoryWebSocket, type ServerSocket } from "./memory-socket.js";
 import { late, until } from "./wait.js";
 
 export const webSocket = WebSocket as unknown as WebSocketConstructor;
@@ -48,7 +50,7 @@ type Answer = Init<wire.ServerMessage>;
 /** One connection of a client. */
 export class FakeConnection {
   readonly url: URL;
-  readonly protocols: string[];
+  readonly subprotocol: Subprotocol;
   readonly device: string;
   /** Answered without the test's doing, and still to be seen in `seen`. */
   readonly auto: { sync: boolean; acknowledge: boolean; state: boolean; members: boolean; previews: boolean; watch: boolean; profiles: boolean } = {
@@ -63,15 +65,14 @@ export class FakeConnection {
   private readonly queue: wire.Request[] = [];
   private readonly takers: ((r: wire.Request) => void)[] = [];
 
-  constructor(readonly ws: WebSocket, request: IncomingMessage, readonly subprotocol: Subprotocol) {
-    this.url = new URL(request.url ?? "", "ws://fake");
-    this.protocols = String(request.headers["sec-websocket-protocol"]).split(",").map((p) => p.trim());
+  constructor(readonly ws: ServerSocket, url: string, readonly protocols: string[]) {
+    this.url = new URL(url, "ws://fake");
+    this.subprotocol = protocols[0] === "parley.v1.json" ? "json" : "proto";
     this.device = this.url.searchParams.get("device") ?? "";
-    ws.binaryType = "nodebuffer";
     ws.on("close", (code) => (this.closed = { code }));
     ws.on("message", (data: Buffer, binary) => {
       this.frames.push(data.length);
-      assert.equal(binary, subprotocol === "proto");
+      assert.equal(binary, this.subprotocol === "proto");
       for (const r of decode("Request", binary ? data : data.toString())) this.received(r);
     });
   }
@@ -171,23 +172,48 @@ export class Fake {
   private readonly waiting: FakeConnection[] = [];
   private readonly takers: ((c: FakeConnection) => void)[] = [];
   private readonly clients: Client[] = [];
+  private readonly sockets: ServerSocket[] = [];
+  private stopped = false;
   connections = 0;
+  /** The class with which a client reaches this server. */
+  readonly webSocket: WebSocketConstructor;
 
-  private constructor(private readonly server: WebSocketServer, readonly url: string) {
-    server.on("connection", (ws, request) => {
-      this.connections++;
-      const c = new FakeConnection(ws, request, ws.protocol === "parley.v1.json" ? "json" : "proto");
-      const taker = this.takers.shift();
-      if (taker) taker(c);
-      else this.waiting.push(c);
+  private constructor(readonly url: string, private readonly server?: WebSocketServer) {
+    this.webSocket = server ? webSocket : memoryWebSocket((ws, url, protocols) => this.connected(ws, url, protocols));
+    server?.on("connection", (ws, request) => {
+      this.connected(ws, request.url ?? "", String(request.headers["sec-websocket-protocol"]).split(",").map((p) => p.trim()));
     });
   }
 
-  static async start(): Promise<Fake> {
+  /** Starts a server in memory, and runs the rest of the test in simulated time. */
+  static start(t: TestContext): Fake {
+    const fake = Fake.inMemory();
+    t.after(() => fake.stop()); // before the clock's own hook, because the clients need timers to close
+    runningClock(t);
+    return fake;
+  }
+
+  /** Starts a server in memory, for a test that has its clock already. */
+  static inMemory(): Fake {
+    return new Fake("ws://parley.test/ws");
+  }
+
+  /** Starts a server on a real socket, for a test on the real clock. */
+  static async listen(): Promise<Fake> {
     const server = new WebSocketServer({ host: "127.0.0.1", port: 0, handleProtocols: (all) => [...all][0] ?? false });
     await new Promise((resolve) => server.once("listening", resolve));
     const { port } = server.address() as { port: number };
-    return new Fake(server, `ws://127.0.0.1:${port}/ws`);
+    return new Fake(`ws://127.0.0.1:${port}/ws`, server);
+  }
+
+  private connected(ws: ServerSocket, url: string, protocols: string[]): void {
+    if (this.stopped) return ws.terminate();
+    this.sockets.push(ws);
+    this.connections++;
+    const c = new FakeConnection(ws, url, protocols);
+    const taker = this.takers.shift();
+    if (taker) taker(c);
+    else this.waiting.push(c);
   }
 
   async accept(ms = late): Promise<FakeConnection> {
@@ -203,7 +229,7 @@ export class Fake {
   }
 
   async open(o: Partial<Options> = {}): Promise<Client> {
-    const c = await Client.open({ url: this.url, token: () => tokenOf("ann"), webSocket, store: new MemoryStore(), ...o });
+    const c = await Client.open({ url: this.url, token: () => tokenOf("ann"), webSocket: this.webSocket, store: new MemoryStore(), ...o });
     this.clients.push(c);
     return c;
   }
@@ -219,21 +245,25 @@ export class Fake {
   }
 
   async stop(): Promise<void> {
-    for (const ws of this.server.clients) ws.terminate();
+    this.stopped = true;
+    for (const ws of this.sockets) ws.terminate();
     await Promise.all(this.clients.map((c) => c.close()));
-    await new Promise((resolve) => this.server.close(resolve));
+    const { server } = this;
+    if (server) await new Promise((resolve) => server.close(resolve));
   }
 }
 
-/** Runs a test with a server, and stops it. */
-export function withFake(run: (fake: Fake) => Promise<void>): () => Promise<void> {
-  return async () => {
-    const fake = await Fake.start();
-    try {
-      await run(fake);
-    } finally {
-      await fake.stop();
-    }
+/** Runs a test with a server in memory, in simulated time. */
+export function withFake(run: (fake: Fake, t: TestContext) => Promise<void>): (t: TestContext) => Promise<void> {
+  return (t) => run(Fake.start(t), t);
+}
+
+/** Runs a test with a server on a real socket, on the real clock. */
+export function withRealSocket(run: (fake: Fake) => Promise<void>): (t: TestContext) => Promise<void> {
+  return async (t) => {
+    const fake = await Fake.listen();
+    t.after(() => fake.stop());
+    await run(fake);
   };
 }
 

@@ -1,7 +1,6 @@
 // The load generator imitates this SDK, and bench/sdk_test.go holds it to the same trace.
 // After a change to the SDK's requests, update the trace and then bench/sdk.go.
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { toHex } from "../src/wire/bytes.js";
@@ -33,7 +32,7 @@ function describe(r: wire.Request): string {
 
 test("a chat screen makes the requests that the load generator makes", async (t) => {
   const clock = fakeClock(t);
-  const fake = await Fake.start();
+  const fake = Fake.inMemory();
   t.after(() => fake.stop());
   const c = await fake.open();
   const s = await fake.accept();
@@ -42,13 +41,8 @@ test("a chat screen makes the requests that the load generator makes", async (t)
   s.welcome();
 
   let elapsed = 0;
-  /** Moves the clock in steps. After a ping and its pong, both ends have read what was written before. */
   async function pass(ms: number): Promise<void> {
-    for (elapsed = 0; elapsed < ms; elapsed += 20) {
-      await clock.run(20);
-      s.ws.ping();
-      await once(s.ws, "pong");
-    }
+    for (elapsed = 0; elapsed < ms; elapsed += 20) await clock.run(20);
   }
   let open = 1;
   c.watch([room(open)]);

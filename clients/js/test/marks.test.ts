@@ -6,7 +6,7 @@ import { Pauser } from "../src/host/pauser.js";
 import { MemoryStore, type Client, type Options } from "../src/index.js";
 import { toHex } from "../src/wire/bytes.js";
 import { Fake, message, next, refuse, room, state, type FakeConnection } from "./fake.js";
-import { late, until } from "./wait.js";
+import { until } from "./wait.js";
 
 const unread = (n: number) => state({ n, last: 50, ordinal: 50, delivered: 50 });
 const states = [unread(1), unread(2)];
@@ -31,14 +31,10 @@ async function accept(fake: Fake, c: Client, listed = states): Promise<FakeConne
 
 /** Starts a client that has sent a read mark of 7 in room 1 without an ID. Its clock moves only with `pass`. */
 async function reader(t: TestContext, o: Partial<Options> = {}, listed = states) {
-  let time = Math.ceil(performance.now());
-  const clock = t.mock.method(performance, "now", () => time);
+  const fake = Fake.start(t);
+  let time = performance.now();
+  t.mock.method(performance, "now", () => time);
   t.mock.method(Math, "random", () => 0.999); // so that a test sees the client offline before it reconnects by itself
-  const fake = await Fake.start();
-  t.after(() => {
-    clock.mock.restore();
-    return fake.stop();
-  });
   const c = await fake.open(o);
   const s = await accept(fake, c, listed);
   await c.markRead(room(1), 7);
@@ -94,9 +90,9 @@ test("unconfirmed marks are sent again after a reconnect, and after a restart", 
   await until("offline", () => c.connection.status !== "online");
   await c.close();
 
-  const other = await Fake.start();
-  t.after(() => other.stop());
+  const other = Fake.inMemory();
   await expectMarks(await accept(other, await other.open({ store })), "unanswered", { 1: 7 });
+  await other.stop();
 });
 
 test("close waits until the marks are confirmed", async (t) => {
@@ -110,7 +106,7 @@ test("close waits until the marks are confirmed", async (t) => {
 });
 
 // The clock stands still in these tests, so a call that waited for its timeout would never end.
-test("close does not wait for the confirmation of old marks", { timeout: late }, async (t) => {
+test("close does not wait for the confirmation of old marks", async (t) => {
   const { c, s, pass } = await reader(t);
   pass(10_000);
   await c.close();
@@ -118,7 +114,7 @@ test("close does not wait for the confirmation of old marks", { timeout: late },
 });
 
 for (const marks of ["old", "recent", "refused", "unsent"]) {
-  test(`an offline pause ${marks === "old" ? "does not wait" : "waits"} for ${marks} marks`, { timeout: late }, async (t) => {
+  test(`an offline pause ${marks === "old" ? "does not wait" : "waits"} for ${marks} marks`, async (t) => {
     const started = t.mock.method(Core.prototype, "start");
     const { fake, c, s, pass } = await reader(t);
     const core = started.mock.calls[0]!.this as Core;
@@ -141,7 +137,7 @@ for (const marks of ["old", "recent", "refused", "unsent"]) {
   });
 }
 
-test("logOut retries refused marks before it withdraws the device", { timeout: late }, async (t) => {
+test("logOut retries refused marks before it withdraws the device", async (t) => {
   const { c, s, pass } = await reader(t);
   const out = c.logOut();
   s.reply(await expectMarks(s, "confirming", { 1: 7 }), refuse(1001));
@@ -158,7 +154,7 @@ test("logOut retries refused marks before it withdraws the device", { timeout: l
 });
 
 for (const age of [0, 10_000]) {
-  test(`logOut during a reconnect confirms marks that are ${age} ms old`, { timeout: late }, async (t) => {
+  test(`logOut during a reconnect confirms marks that are ${age} ms old`, async (t) => {
     const online = t.mock.method(Core.prototype, "online");
     const { fake, c, s, pass } = await reader(t);
     pass(age);
@@ -181,7 +177,7 @@ for (const age of [0, 10_000]) {
   });
 }
 
-test("an offline logOut with marks fails after one wait for a connection", { timeout: late }, async (t) => {
+test("an offline logOut with marks fails after one wait for a connection", async (t) => {
   const online = t.mock.method(Core.prototype, "online");
   const { c, s, pass } = await reader(t);
   s.cut();
@@ -193,7 +189,7 @@ test("an offline logOut with marks fails after one wait for a connection", { tim
   await assert.rejects(out, { code: "network" });
 });
 
-test("logOut waits for marks for at most 3 seconds", { timeout: late }, async (t) => {
+test("logOut waits for marks for at most 3 seconds", async (t) => {
   const { c, s, pass } = await reader(t);
   const out = c.logOut();
   await expectMarks(s, "confirming", { 1: 7 });
@@ -237,14 +233,14 @@ for (const { order, want, refusals } of [
   { order: [true, 8, true], want: true },
   { order: [true, 7], want: true }, // the watermark does not advance
 ]) {
-  test(`unread flags and read marks take effect in the order ${order.join(", ")}`, { timeout: late }, async (t) => {
+  test(`unread flags and read marks take effect in the order ${order.join(", ")}`, async (t) => {
     const { c, s } = await reader(t);
     const calls = order.map((x) => (typeof x === "number" ? c.markRead(room(1), x) : c.markUnread(room(1), x)));
     assert.equal(await flagAfter(s, c, Promise.all(calls), refusals), want);
   });
 }
 
-test("markRead does not wait for an earlier unread flag, and clears it even if it overtakes it", { timeout: late }, async (t) => {
+test("markRead does not wait for an earlier unread flag, and clears it even if it overtakes it", async (t) => {
   const { c, s, pass } = await reader(t);
   const marked = c.markUnread(room(1), true);
   s.reply(await expectMarks(s, "confirming", { 1: 7 }), { done: {} });
@@ -261,7 +257,7 @@ test("markRead does not wait for an earlier unread flag, and clears it even if i
   await next;
 });
 
-test("a preference that is retried does not undo a later one", { timeout: late }, async (t) => {
+test("a preference that is retried does not undo a later one", async (t) => {
   const { c, s } = await reader(t);
   const calls = Promise.all([c.pin(room(1), true), c.pin(room(1), false)]);
   s.reply(await s.request(), refuse(1001));
@@ -273,7 +269,7 @@ test("a preference that is retried does not undo a later one", { timeout: late }
   await calls;
 });
 
-test("a markUnread that fails does not affect the next", { timeout: late }, async (t) => {
+test("a markUnread that fails does not affect the next", async (t) => {
   const { c, s } = await reader(t);
   const failed = assert.rejects(c.markUnread(room(1), false), { code: "not_member" });
   s.reply(await s.request(), refuse(2001));

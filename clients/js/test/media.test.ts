@@ -6,11 +6,11 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { ParleyError } from "../src/index.js";
 import { Tickets } from "../src/media.js";
-import { refuse, room, state, withFake } from "./fake.js";
+import { refuse, room, state, withFake, withRealSocket } from "./fake.js";
 
 const micros = (inMs: number): number => (Date.now() + inMs) * 1_000;
 
-test("a file is put with its type, and its digest was said before", withFake(async (fake) => {
+test("a file is put with its type, and its digest was said before", withRealSocket(async (fake) => {
   const got: { q: IncomingMessage; body: Buffer }[] = [];
   let status = 201;
   const http = createServer((q, r) => {

@@ -10,8 +10,7 @@ const conversation = fromHex(room());
 
 /** A viewer with three unread messages, who has reacted to the last. */
 async function viewer(t: TestContext) {
-  const fake = await Fake.start();
-  t.after(() => fake.stop());
+  const fake = Fake.start(t);
   const { c, s } = await fake.online([state({ kind: wire.CONVERSATION_CHANNEL, peer: undefined, members: 10_000 })]);
   s.auto.profiles = true;
   s.say({ message: message(1) }, { message: message(2) }, { message: message(3, { reactions: [{ emoji: "❤", count: 1, mine: true }] }) });

@@ -1,16 +1,11 @@
-// Rooms: what a viewer asks and keeps, drafts that expire, and visits.
+// Rooms: what a viewer asks and keeps, and drafts that expire, against a scripted server.
 import assert from "node:assert/strict";
-import { after, before, test, type TestContext } from "node:test";
-import { MemoryStore, visitRoom, type Client, type RoomVisitState } from "../src/index.js";
+import { test, type TestContext } from "node:test";
+import { MemoryStore, type Client } from "../src/index.js";
 import type { Init } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
 import { Fake, message, pageOf, refuse, room, sent, state, textsOf, type FakeConnection } from "./fake.js";
-import { Parley, texts } from "./parley.js";
 import { eventually, until } from "./wait.js";
-
-let parley: Parley;
-before(async () => (parley = await Parley.start()));
-after(() => parley.stop());
 
 const welcome = { features: ["controls", "rooms"], heartbeatMs: 3_600_000 };
 
@@ -34,17 +29,13 @@ async function requests(c: Client, s: FakeConnection): Promise<string[]> {
 }
 
 /** Starts a fake server, and stops the clocks that the SDK reads. `pass` moves them. */
-async function frozen(t: TestContext) {
-  const fake = await Fake.start();
-  const [date, uptime] = [Date.now(), Math.ceil(performance.now())]; // sums of whole numbers are exact
-  const [realDate, realUptime] = [Date.now, performance.now.bind(performance)];
+function frozen(t: TestContext) {
+  const fake = Fake.start(t);
+  const date = Date.now();
+  const uptime = performance.now();
   let passed = 0;
-  Date.now = () => date + passed;
-  performance.now = () => uptime + passed;
-  t.after(() => {
-    [Date.now, performance.now] = [realDate, realUptime];
-    return fake.stop();
-  });
+  t.mock.method(Date, "now", () => date + passed);
+  t.mock.method(performance, "now", () => uptime + passed);
   const pass = (s: FakeConnection, ms: number) => {
     passed += ms;
     s.say({ presences: {} }); // any push makes the SDK read its clock
@@ -54,7 +45,7 @@ async function frozen(t: TestContext) {
 
 // The room scenario of `parley bench` imitates these requests.
 test("a viewer's requests do not grow with the messages or their senders", async (t) => {
-  const { fake, pass } = await frozen(t);
+  const { fake, pass } = frozen(t);
   const { c, s } = await fake.online([], {}, welcome);
   s.auto.profiles = true;
   const joining = c.joinRoom("final", { visit: true });
@@ -98,7 +89,7 @@ test("a viewer's requests do not grow with the messages or their senders", async
 });
 
 test("a crowd asks for the state once, after a delay", async (t) => {
-  const { fake, pass } = await frozen(t);
+  const { fake, pass } = frozen(t);
   const { c, s } = await fake.online([crowd(0)], {}, welcome);
   await requests(c, s);
   for (const [i, type] of [wire.EVENT_FROZEN, wire.EVENT_POLICY, wire.EVENT_PINNED].entries()) {
@@ -112,7 +103,7 @@ test("a crowd asks for the state once, after a delay", async (t) => {
 });
 
 test("the store keeps the newest messages and those of a timeline that holds still", async (t) => {
-  const { fake } = await frozen(t);
+  const { fake } = frozen(t);
   const store = new MemoryStore();
   const { c, s } = await fake.online([crowd(0)], { store }, welcome);
   s.auto.profiles = true;
@@ -131,7 +122,7 @@ const slow = (retryAfterMs: number) => refuse(1008, { name: "slow_mode", retryAf
 const failures = (c: Client) => c.drafts(room()).map((d) => d.error?.code);
 
 test("a follower's draft is tried for 30 seconds, and then frees its number", async (t) => {
-  const { fake, pass } = await frozen(t);
+  const { fake, pass } = frozen(t);
   const { c, s } = await fake.online([crowd(0)], {}, welcome);
   await c.send(room(), "goal");
   for (const wait of [2_000, 29_000]) {
@@ -153,7 +144,7 @@ for (const [name, role, request, answer, want] of [
   ["of an admin is sent again", wire.ROLE_ADMIN, "send", sent(1), []],
 ] as const) {
   test(`after a lost reply, an old draft ${name}`, async (t) => {
-    const { fake, pass } = await frozen(t);
+    const { fake, pass } = frozen(t);
     const { c, s } = await fake.online([crowd(0, { role })], {}, welcome);
     await c.send(room(), "goal");
     await s.sends(1);
@@ -172,13 +163,13 @@ for (const [name, role, request, answer, want] of [
 }
 
 test("an older server gets no request that it would misread", async (t) => {
-  const { c } = await (await frozen(t)).fake.online([state()], {}, { features: ["controls"] });
+  const { c } = await frozen(t).fake.online([state()], {}, { features: ["controls"] });
   const calls = [c.joinRoom("final"), c.ban(room(), "bob"), c.unban(room(), "bob"), c.control(room(), { public: false })];
   await Promise.all(calls.map((call) => assert.rejects(call, { code: "unsupported" })));
 });
 
 test("public has a request of its own, so that an older gateway cannot drop it unnoticed", async (t) => {
-  const { c, s } = await (await frozen(t)).fake.online([crowd(0)], {}, welcome);
+  const { c, s } = await frozen(t).fake.online([crowd(0)], {}, welcome);
   const changing = c.control(room(), { public: false, slowMode: 3 });
   for (const want of ["false undefined", "undefined 3"]) {
     const r = await s.request();
@@ -188,72 +179,8 @@ test("public has a request of its own, so that an older gateway cannot drop it u
   await changing;
 });
 
-/** Creates a room that `host` owns, and has a user of the same name as the room visit it. */
-async function visited(name: string, beforehand?: (c: Client) => Promise<unknown>) {
-  const [host, c] = [await parley.online(`${name}-host`), await parley.online(name)];
-  const controls = { public: true, permissions: { send: "member" } };
-  await parley.admin("POST", "conversations", { as: host.user, kind: "channel", title: name, external_id: name, controls });
-  await beforehand?.(c);
-  const states: RoomVisitState[] = [];
-  const visit = visitRoom(c, name, (s) => states.push(s));
-  const id = await until("the join", () => states[0]?.id);
-  const followers = async () => (await parley.admin("GET", `conversations/external:${name}`))["followers"] ?? 0;
-  return { host, c, id, visit, states, followers };
-}
-
-test("a visit ends after its drafts, also when the client closes, but an earlier follower stays", async () => {
-  const guest = await visited("guest");
-  await guest.c.send(guest.id, "bye");
-  await guest.visit.close();
-  assert.equal(await guest.followers(), 0);
-  await eventually(() => texts(guest.host, guest.id), ["bye"]);
-
-  const closing = await visited("closing");
-  await closing.c.close();
-  await eventually(closing.followers, 0);
-
-  const regular = await visited("regular", (c) => c.joinRoom("regular"));
-  await regular.visit.close();
-  assert.equal(await regular.followers(), 1);
-});
-
-test("a visit joins again only after another device has left", async () => {
-  const [own, removed, banned, other] = [await visited("own"), await visited("removed"), await visited("banned"), await visited("other")];
-  await own.c.leave(own.id);
-  await removed.host.removeMembers(removed.id, ["removed"]);
-  await banned.c.send(banned.id, "spam");
-  await eventually(() => texts(banned.host, banned.id), ["spam"]);
-  await banned.host.ban(banned.id, "banned", { deleteMessages: true, until: new Date(Date.now() + 3_600_000) });
-  await eventually(() => texts(banned.host, banned.id), []);
-  const device = await parley.online("other");
-  for (const joins of [2, 3]) {
-    await device.leave(other.id);
-    await eventually(() => other.states.length, joins);
-  }
-  for (const { states, followers } of [own, removed, banned]) assert.deepEqual([states.length, await followers()], [1, 0]);
-
-  await until("the ban has arrived", () => banned.c.conversation(banned.id)?.left ?? true);
-  const refusal = (name: string) => new Promise((resolve) => void visitRoom(banned.c, name, ({ error }) => resolve(error?.code)));
-  assert.deepEqual([await refusal("banned"), await refusal("missing")], ["not_allowed", "bad_invite"]);
-  await banned.host.unban(banned.id, "banned");
-  assert.equal((await banned.c.joinRoom("banned")).left, false);
-});
-
-test("a room's limits are set, stored and lifted", async () => {
-  const ann = await parley.online("limits-ann");
-  const { id } = await ann.createChannel("Limits");
-  const limits = () => [ann.conversation(id)!.controls?.maxLength, ann.conversation(id)!.controls?.joinedBefore?.getTime()];
-  await ann.control(id, { maxLength: 5, joinedBefore: new Date(1_000), slowMode: 3 });
-  await eventually(() => [...limits(), ann.conversation(id)!.controls?.slowMode], [5, 1_000, 3]);
-  for (const bad of [{ maxLength: -1 }, { maxLength: 0.5 }, { maxLength: NaN }, { maxLength: 2 ** 32 }, { joinedBefore: new Date(NaN) }]) {
-    await assert.rejects(ann.control(id, bad), { code: "bad_request" });
-  }
-  await ann.control(id, { maxLength: 0, joinedBefore: new Date(0) });
-  await eventually(limits, [undefined, undefined]);
-});
-
 test("a read-only token reduces the permissions of stored conversations, until another replaces it", async (t) => {
-  const { fake } = await frozen(t);
+  const { fake } = frozen(t);
   const { c, s } = await fake.online([crowd(0)], {}, { ...welcome, readOnly: true });
   assert.deepEqual([c.connection.readOnly, c.conversation(room())!.may], [true, ["read"]]);
   await assert.rejects(c.control(room(), { maxLength: 0 }), { code: "unsupported" });

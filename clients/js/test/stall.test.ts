@@ -76,7 +76,7 @@ for (const [what, transfer] of Object.entries(transfers)) {
       const attempt: Attempt = async (signal, moved) => {
         for (const seconds of attempts[count++]!) {
           await new Promise((resolve, reject) => {
-            setTimeout(resolve, seconds * 1_000);
+            if (seconds < Infinity) setTimeout(resolve, seconds * 1_000);
             signal?.addEventListener("abort", () => reject(new Error("aborted")));
           });
           moved();

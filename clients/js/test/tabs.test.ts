@@ -4,15 +4,36 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore } from "../src/index.js";
 import { Tabs } from "../src/tabs.js";
-import { tokenOf, webSocket, withFake } from "./fake.js";
-import { late, until } from "./wait.js";
+import { tokenOf, withFake } from "./fake.js";
+import { nextTurn } from "./memory-socket.js";
+import { until } from "./wait.js";
 
 type Held = () => unknown;
 
+const channels = new Set<MemoryChannel>();
+
+/** Replaces BroadcastChannel, for whose messages simulated time would not wait. */
+class MemoryChannel {
+  onmessage?: (e: { data: unknown }) => void;
+
+  constructor(readonly name: string) {
+    channels.add(this);
+  }
+
+  postMessage(message: unknown): void {
+    const data = structuredClone(message);
+    for (const other of channels) {
+      if (other !== this && other.name === this.name) nextTurn(() => channels.has(other) && other.onmessage?.({ data }));
+    }
+  }
+
+  close(): void {
+    channels.delete(this);
+  }
+}
+Object.assign(globalThis, { BroadcastChannel: MemoryChannel });
+
 test("a tab that is only looked at does not stay behind a leader that is frozen", withFake(async (fake) => {
-  const real = performance.now.bind(performance);
-  const speed = 4; // or the test would be long; with more, the leader is frozen whenever the machine stands still
-  performance.now = () => real() * speed;
   // The leader has the lock until it is taken from it.
   const request = async (name: string, o: { steal?: boolean } | Held, held = o as Held) =>
     name.includes(" tab ") || (o as { steal?: boolean }).steal ? held() : new Promise(() => {});
@@ -29,19 +50,18 @@ test("a tab that is only looked at does not stay behind a leader that is frozen"
     if (kind === "call") calls++;
   };
   const tab = await Tabs.open({
-    core: { url: fake.url, token: () => tokenOf("ann"), device: { name: "", platform: "" }, subprotocol: "proto", webSocket, messagesMax: 1, catchUpMax: 1 },
+    core: { url: fake.url, token: () => tokenOf("ann"), device: { name: "", platform: "" }, subprotocol: "proto", webSocket: fake.webSocket, messagesMax: 1, catchUpMax: 1 },
     name: "tabs", owner: { user: "ann", tenant: 0 }, makeStore: () => new MemoryStore(),
     told: { replace: () => {}, apply: () => {}, events: () => {} },
   });
   try {
-    await until("asked now and then", () => calls === 2, late * speed);
+    await until("asked now and then", () => calls === 2);
     assert.equal(tab.leader, false);
     frozen = true;
-    await until("leads", () => tab.leader, late * speed);
+    await until("leads", () => tab.leader);
   } finally {
     await tab.close();
     leader.close();
-    performance.now = real;
   }
 }));
 
@@ -56,7 +76,7 @@ for (const name of ["InvalidStateError", "AbortError"]) {
     Object.defineProperty(globalThis, "navigator", { value: { locks: { request } }, configurable: true });
     setTimeout(() => (refusing = false));
     const tab = await Tabs.open({
-      core: { url: fake.url, token: () => tokenOf("ann"), device: { name: "", platform: "" }, subprotocol: "proto", webSocket, messagesMax: 1, catchUpMax: 1 },
+      core: { url: fake.url, token: () => tokenOf("ann"), device: { name: "", platform: "" }, subprotocol: "proto", webSocket: fake.webSocket, messagesMax: 1, catchUpMax: 1 },
       name: "refused", owner: { user: "ann", tenant: 0 }, makeStore: () => new MemoryStore(),
       told: { replace: () => {}, apply: () => {}, events: () => {} },
     });

@@ -1,6 +1,7 @@
-// The time-outs of these tests, and their one polling loop.
+// The time-outs of these tests, and their one polling loop. In a test with a fake clock, both count simulated time.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
+import { timerNow } from "./fake-clock.js";
 
 const factor = Number(process.env.PARLEY_TIMEOUT_FACTOR || 1);
 if (!(factor > 0 && factor <= 1000)) {
@@ -13,9 +14,6 @@ export const timeout = (ms: number): number => ms * factor;
 /** How long a test waits for something that must happen. A client can pause for 30 seconds before it tries again. */
 export const late = timeout(120_000);
 
-/** The real clock, also while a test has stopped that of the SDK. */
-const clock = performance.now.bind(performance);
-
 type Look<T> = () => T | false | undefined | Promise<T | false | undefined>;
 
 /**
@@ -23,14 +21,14 @@ type Look<T> = () => T | false | undefined | Promise<T | false | undefined>;
  * It is longer after a slow call, so that the calls do not take the CPU from what they wait for.
  */
 async function poll<T>(look: Look<T>, ms: number): Promise<T | undefined> {
-  const end = clock() + ms;
+  const end = timerNow() + ms;
   for (let tries = 0; ; tries++) {
     // The time is read first, so that a call follows every stall of the process.
-    const called = clock();
+    const called = timerNow();
     const result = await look();
     if (result) return result;
     if (called > end) return undefined;
-    const pause = Math.min(2 + tries / 2, 20) + Math.min(50 * (clock() - called), 10 * tries, 200);
+    const pause = Math.min(2 + tries / 2, 20) + Math.min(50 * (timerNow() - called), 10 * tries, 200);
     await new Promise((resolve) => setTimeout(resolve, pause));
   }
 }
