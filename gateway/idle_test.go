@@ -15,6 +15,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/wire"
 )
@@ -96,7 +97,8 @@ func TestIdleSessionsAreSmall(t *testing.T) {
 	if many < 4000 {
 		t.Skipf("%d open files are too few", files.Cur)
 	}
-	s, _, addr := newServer(t, Options{})
+	// The clients answer no ping, and on a busy machine the first would be closed before the last has joined.
+	s, _, addr := newServer(t, Options{Heartbeat: time.Hour})
 	clients := exec.Command(os.Args[0])
 	clients.Env = append(os.Environ(), crowdAddr+"="+addr)
 	clients.Stderr = os.Stderr
