@@ -6,6 +6,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { showCrash } from "./crash.mjs";
 import { until } from "./wait.mjs";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -42,6 +43,7 @@ class Server {
     this.process = spawn(binary, this.args ?? [...this.command, "--listen", `127.0.0.1:${this.port}`, "--data", this.data], { env, stdio: ["ignore", "pipe", "pipe"] });
     let said = "";
     this.process.stderr.on("data", (b) => { said = (said + b).slice(-4000); });
+    showCrash(this.process);
     this.process.stdout.resume();
     const ended = new Promise((done) => this.process.once("exit", done));
     this.ended = ended;

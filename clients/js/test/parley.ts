@@ -7,6 +7,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
+import { showCrash } from "../../../web/test/crash.mjs";
 import { Client, type Options } from "../src/index.js";
 import { webSocket } from "./fake.js";
 import { until } from "./wait.js";
@@ -62,7 +63,8 @@ export class Parley {
   /** Starts it, and waits until it says that it is ready. */
   async run(): Promise<void> {
     const small = ["--head-size", "8MiB"]; // a start writes two log files of this size
-    const child = spawn(this.binary, ["serve", "--dev", ...small, "--listen", this.address, "--data", this.dir + "/data", ...this.flags], { stdio: ["ignore", "pipe", "ignore"] });
+    const child = spawn(this.binary, ["serve", "--dev", ...small, "--listen", this.address, "--data", this.dir + "/data", ...this.flags], { stdio: ["ignore", "pipe", "pipe"] });
+    showCrash(child);
     this.process = child;
     const ready = new Promise<void>((resolve, reject) => {
       createInterface(child.stdout!).once("line", (line) => (line.startsWith("listening on ") ? resolve() : reject(new Error(line))));

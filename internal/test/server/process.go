@@ -77,9 +77,21 @@ func (p *Process) Cleanup(t testing.TB) {
 			t.Error(err)
 		}
 		if t.Failed() {
-			t.Logf("end of the log of %s %s:\n%s", p.Name, p.Peer, log[max(len(log)-3000, 0):])
+			t.Logf("end of the log of %s %s:\n%s", p.Name, p.Peer, excerpt(log))
 		}
 	})
+}
+
+var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)`)
+
+// excerpt returns the end of a log, and the first panic or data race before that, which may be of an earlier run.
+func excerpt(log string) string {
+	const size = 3000
+	end := max(len(log)-size, 0)
+	if at := crash.FindStringIndex(log); at != nil && at[0] < end {
+		return log[at[0]:min(at[0]+size, end)] + "\n[...]\n" + log[end:]
+	}
+	return log[end:]
 }
 
 // Command returns the command of one run, for a caller that runs it itself.
