@@ -99,18 +99,22 @@ fmt: $(LINT_DEPS) ## format the Go and Python code, and the TypeScript and JavaS
 	bin/python/bin/ruff format --quiet
 
 ##@ Test
-.PHONY: test test-all test-changed release-check test-long test-go test-race check tools npm-dependencies
-RUN_SUITES := $(GO) run ./internal/test/suites $(if $(filter-out 0,$(LIST)),--list) $(if $(FOR),--for '$(FOR)') $(if $(JOBS),--jobs '$(JOBS)')
+.PHONY: test test-all test-changed stress release-check test-long test-go test-race check tools npm-dependencies
+RUN_SUITES := $(GO) run ./internal/test/suites $(if $(filter-out 0,$(ALL)),--all) $(if $(filter-out 0,$(LIST)),--list) \
+	$(if $(FOR),--for '$(FOR)') $(if $(JOBS),--jobs '$(JOBS)')
 
 test: ## test the message path, and kill a server under load; takes minutes and needs only Go
 	@scripts/test.sh
 
-test-all: ## run every suite in its short form, as CI does; installs its tools
+test-all: ## run the suites that have not passed with their present inputs; ALL=1 runs all, as CI does; installs its tools
 	@$(RUN_SUITES)
 
 SINCE ?= HEAD
 test-changed: ## the suites of test-all whose inputs differ from the commit SINCE (HEAD); LIST=1 prints their names instead
 	@$(RUN_SUITES) --since '$(or $(SINCE),HEAD)'
+
+stress: ## repeat the flaky tests and those that differ from SINCE, or else TESTS, COUNT (10) times beside a busy loop
+	@$(RUN_SUITES) --stress --since '$(or $(SINCE),HEAD)' --count '$(COUNT)' $(TESTS)
 
 test-go: ## the Go tests of test-all
 	@$(RUN_SUITES) go
@@ -118,7 +122,7 @@ test-go: ## the Go tests of test-all
 test-race: ## the race detector's runs of test-all
 	@$(RUN_SUITES) race
 
-check: vet lint js-layering released-exports generate-check swift-generate-check web-check ## the static checks of test-all
+check: vet lint js-types js-layering css-compat server-sdks-check released-exports generate-check swift-generate-check web-check ## the static checks of test-all
 
 release-check: ## run each scenario that test-all lacks, unless it has passed with the same inputs; LIST=1 lists the rows
 	@$(RUN_SUITES) --rows release-check

@@ -3,6 +3,7 @@
 # TypeScript and JavaScript with lint-js.sh. Older files are never reported, even if edited or renamed.
 #
 #   scripts/lint.sh [PATH...]               only the new files below these paths (default: all)
+#   scripts/lint.sh --go [PATH...]          only the Go files
 #   scripts/lint.sh --go-style [PATH...]    only internal/stylecheck, which takes a second
 #   LONG=1 scripts/lint.sh                  also lint the Go files for macOS
 set -euo pipefail
@@ -11,9 +12,9 @@ root=$PWD
 export PATH=$root/bin/node/node_modules/.bin:$PATH
 . scripts/released.sh
 
-only_go_style=false
-if [ "${1-}" = --go-style ]; then
-	only_go_style=true
+only=
+if [[ ${1-} == --go || ${1-} == --go-style ]]; then
+	only=$1
 	shift
 fi
 
@@ -71,7 +72,7 @@ if go_files=$(grep '\.go$' <<<"$added"); then
 	export CGO_ENABLED=0
 	xargs go run ./internal/stylecheck <<<"$go_files" || status=1
 fi
-if $only_go_style; then exit $status; fi
+[ "$only" != --go-style ] || exit $status
 if [ -n "$go_files" ]; then
 	scripts/tools.sh golangci-lint
 	golangci_lint=$root/bin/golangci-lint
@@ -86,5 +87,5 @@ if [ -n "$go_files" ]; then
 		GOARCH=arm64 lint_go darwin < <(sort -u <<<"$darwin_files") || status=1
 	fi
 fi
-scripts/lint-js.sh "$@" || status=1
+[ "$only" = --go ] || scripts/lint-js.sh "$@" || status=1
 exit $status

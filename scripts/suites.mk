@@ -1,33 +1,42 @@
 # The suites that are not the tests of a Go package. `make test-all` runs those that internal/test/suites/table.go lists.
+# Where a target takes FILES, it then runs only those test files, which are paths from the root.
 
 ##@ Single suites
-.PHONY: js-test js-scenarios go-scenarios react-test web-test web-check rest-check
-.PHONY: mutants-short vet lint js-layering released-exports generate-check
+.PHONY: js-test js-types js-scenarios go-scenarios react-test css-compat web-test web-check rest-check
+.PHONY: mutants-short vet lint lint-go lint-js js-layering released-exports generate-check
 
 js-test js-scenarios go-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 
 # Only `js` writes clients/js/dist, so the suites that read it can run at the same time.
-js-test: build js $(LINT_DEPS) ## the JavaScript SDK: types, and tests in Node.js and a browser; LONG=1 for the long form
-	cd clients/js && npm run --silent check && node test/run.mjs
+js-test: build js $(LINT_DEPS) $(if $(FILES),,js-types) ## the JavaScript SDK in Node.js and a browser; takes FILES, and LONG=1 for the long form
+	node clients/js/test/run.mjs $(notdir $(FILES))
+
+js-types: $(JS_DEPS) ## type-check the JavaScript SDK and its tests
+	cd clients/js && npm run --silent check
 
 js-scenarios: build js ## clients/scenarios with the JavaScript SDK
 	cd clients/js && node scenario/run.mjs
 
-go-scenarios: build ## clients/scenarios with the Go SDK
+go-scenarios: build js ## clients/scenarios with the Go SDK
 	node clients/js/scenario/run.mjs --sdk go
 
-react-test: build $(SERVER_JS) $(REACT_DEPS) ## the React package: types and tests, also with React 18 and Preact; LONG=1 for the long form
-	cd clients/react && npm test
+react-test: build react $(SERVER_JS) $(REACT_DEPS) ## the React package, also with React 18 and Preact; takes FILES, and LONG=1 for the long form
+	node --test --test-reporter=spec --test-concurrency=1 --test-timeout=1800000 $(or $(FILES),clients/react/test/*.test.mjs)
+
+css-compat: react ## fail if the React package or the manual lacks a CSS variable of a release
 	node tools/js/css-compat.mjs
 
-.PHONY: server-sdks-test
-server-sdks-test: build $(SERVER_JS) ## the server SDKs: stale code, Ruff, mypy, and the built packages against a server
+.PHONY: server-sdks-test server-sdks-check
+server-sdks-test: build $(SERVER_JS) $(if $(FILES),,server-sdks-check) ## the server SDKs' built packages against a server; takes FILES
+	scripts/tools.sh python-packages
+	node --test --test-reporter=spec $(or $(FILES),clients/server/test/*.test.mjs)
+
+server-sdks-check: ## fail if the server SDKs are stale, and run Ruff and mypy
 	scripts/tools.sh python-packages
 	node clients/server/generate/main.mjs --check
 	bin/python/bin/ruff check --quiet
 	bin/python/bin/ruff format --quiet --diff
 	PYTHONPATH=bin/python python3 -m mypy --strict --cache-dir bin/mypy-cache clients/server/python/src $(wildcard examples/*/*.py)
-	node --test --test-reporter=spec clients/server/test/*.test.mjs
 
 .PHONY: react-native-actor react-native-test
 react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for Hermes, with its conformance actor
@@ -52,9 +61,9 @@ kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance 
 	node tools/js/native-compat.mjs kotlin
 	clients/kotlin/test.sh
 
-web-test: build $(WEB_DEPS) ## the messenger in a browser; LONG=1 for the long form
+web-test: build $(WEB_DEPS) ## the messenger in a browser; takes FILES, and LONG=1 for the long form
 	scripts/tools.sh pebble
-	cd web && node --test --test-reporter=spec --test-timeout=3600000 $(if $(LONG),--test-concurrency=1 test/*.test.mjs,test/short.mjs)
+	node --test-reporter=spec web/test/run.mjs $(FILES)
 
 .PHONY: released-server
 released-server: ## build the newest release's server, from which a test upgrades a cluster
@@ -78,6 +87,12 @@ vet: ## go vet, for macOS too on the packages of make test, and gofmt
 
 lint: $(LINT_DEPS) ## golangci-lint, Prettier and ESLint on files added since the first release
 	scripts/lint.sh
+
+lint-go: ## only the Go files
+	scripts/lint.sh --go
+
+lint-js: $(LINT_DEPS) ## only the TypeScript and JavaScript files
+	scripts/lint-js.sh
 
 released-exports: $(REACT_NATIVE_DEPS) $(LINT_DEPS) ## fail if the TypeScript packages or the Swift SDK lack an export of a release
 	node tools/js/sdk-compat.mjs

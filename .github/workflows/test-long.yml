@@ -34,7 +34,7 @@ jobs:
       - id: records
         uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
-          path: ~/.cache/parley/test-long
+          path: ~/.cache/parley/test-records
           key: test-long-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: test-long-
       - if: github.event.schedule != '17 2 * * 3'
@@ -43,7 +43,7 @@ jobs:
       - if: always() && steps.records.outcome == 'success'
         uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
-          path: ~/.cache/parley/test-long
+          path: ~/.cache/parley/test-records
           key: ${{ steps.records.outputs.cache-primary-key }}
       - if: failure()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

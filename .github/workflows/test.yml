@@ -37,7 +37,7 @@ jobs:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: {node-version: 20, package-manager-cache: false}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make test-all
-      - if: failure()
+      - run: make test-all ALL=1
+      - if: always() # a flaky suite passes, and leaves both logs
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with: {name: logs, path: bin/test/logs, overwrite: true}

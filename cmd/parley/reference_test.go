@@ -29,7 +29,7 @@ func TestReferenceDocs(t *testing.T) {
 			}
 		}
 		if committed, err := os.ReadFile(path); err != nil || string(committed) != text {
-			t.Errorf("docs/%s is out of date (read error: %v); run: %s", name, err, updateCommand)
+			t.Errorf("docs/reference/%s is out of date (read error: %v); run: %s", name, err, updateCommand)
 			for line := range strings.Lines(text) {
 				if !strings.Contains(string(committed), line) {
 					t.Logf("it lacks: %s", line)

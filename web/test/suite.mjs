@@ -1,5 +1,5 @@
 // node:test's hooks and test function. Test files import them from here, so that a file can
-// run alone or as one suite among others in a shared process (see short.mjs).
+// run alone or as one suite among others in a shared process (see run.mjs).
 import * as runner from "node:test";
 
 let recorded = null;

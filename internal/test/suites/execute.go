@@ -31,6 +31,10 @@ type result struct {
 	name      string
 	err       error
 	wall, cpu time.Duration // cpu covers the child processes that were waited for
+
+	seed   string // the first seed of a row that takes one
+	flaky  bool   // it passed at the second try
+	remark string // about the second try of a failure
 }
 
 func (r result) logFile() string {
@@ -41,25 +45,35 @@ func (r result) logFile() string {
 	return filepath.Join(logDir, strings.NewReplacer("/", "-", ":", "-", " ", "-").Replace(name)+".log")
 }
 
-// prepare installs and compiles what the suites need. It stops at the first step that fails.
+// firstLogFile has the output of the first try, if there was a second.
+func (r result) firstLogFile() string {
+	return strings.TrimSuffix(r.logFile(), ".log") + ".first-try.log"
+}
+
+func install() result {
+	return measure("(install)", shown(makeCommand("tools")))
+}
+
+// prepare builds and compiles what the suites need. It stops at the first step that fails.
 func prepare(suites []suite) []result {
 	var needs []string
 	for _, s := range suites {
-		needs = append(needs, s.needs...)
+		needs = append(needs, s.inputs.needs...)
 	}
 	slices.Sort(needs)
 	fmt.Printf("Preparing %d suites. With empty caches this takes many minutes; the output is in %s.\n", len(suites), logDir)
-
-	// Installing mostly waits for downloads, so the Go code compiles meanwhile.
-	installed := make(chan result)
-	go func() { installed <- measure("(install)", shown(makeCommand("tools"))) }()
-	compiled := measure("(compile tests)", compileCommands(suites, false)...)
-	results := []result{<-installed, compiled}
-	if len(failures(results)) == 0 {
-		results = append(results, measure("(build)", buildCommands(slices.Compact(needs))...))
-	}
-	if len(failures(results)) == 0 {
-		results = append(results, measure("(compile race tests)", compileCommands(suites, true)...)) // needs the C compiler
+	var results []result
+	for _, step := range []struct {
+		name     string
+		commands []*exec.Cmd
+	}{
+		{"(build)", buildCommands(slices.Compact(needs))},
+		{"(compile tests)", compileCommands(suites, false)},
+		{"(compile race tests)", compileCommands(suites, true)},
+	} {
+		if len(step.commands) > 0 && len(failures(results)) == 0 {
+			results = append(results, measure(step.name, step.commands...))
+		}
 	}
 	return results
 }
@@ -113,9 +127,42 @@ func compileCommands(suites []suite, race bool) []*exec.Cmd {
 			byDir[dir] = cmd
 			commands = append(commands, cmd)
 		}
-		byDir[dir].Args = append(byDir[dir].Args, "./"+s.dir)
+		if !slices.Contains(byDir[dir].Args, "./"+s.dir) {
+			byDir[dir].Args = append(byDir[dir].Args, "./"+s.dir)
+		}
 	}
 	return commands
+}
+
+// command returns the suite's program with its arguments, and the variables that it gets besides the caller's.
+func (s suite) command(root string) (args, env []string) {
+	env = []string{requireTools, "PARLEY_TEST_BINARY=" + filepath.Join(root, "bin", "parley")}
+	if s.race {
+		env = append(env, strings.TrimSpace(fourPollers))
+	}
+	if !matches(defaultGCPackages, s.dir) {
+		env = append(env, lazyGC)
+	}
+	if s.dir == "" {
+		args = []string{"make", "--no-print-directory", s.target, "FILES=" + strings.Join(s.files, " ")}
+		for _, built := range slices.Sorted(slices.Values(s.inputs.needs)) {
+			args = append(args, "--assume-old="+built)
+		}
+		return args, env
+	}
+	args = []string{
+		filepath.Join(root, s.binary()), "-test.v", "-test.paniconexit0",
+		fmt.Sprintf("-test.timeout=%v", testenv.Timeout(30*time.Minute)), fmt.Sprintf("-test.short=%t", s.race),
+	}
+	if len(s.tests) > 0 {
+		args = append(args, "-test.run=^("+strings.Join(s.tests, "|")+")$")
+	}
+	return args, env
+}
+
+func (s suite) check() check {
+	args, env := s.command("") // all clones have the same command
+	return check{name: s.name, command: strings.Join(slices.Concat(env, args), " "), inputs: s.inputs}
 }
 
 // execute runs a suite. In the background, it has a lower priority than other processes.
@@ -124,30 +171,15 @@ func execute(s suite, background bool) result {
 	if err != nil {
 		return result{name: s.name, err: err}
 	}
-	var args []string
+	args, env := s.command(root)
 	if background {
 		// A higher value would starve the suite on a machine that has other work.
-		args = []string{"nice", "-n", "5"}
-	}
-	if s.dir == "" {
-		args = append(args, "make", "--no-print-directory", s.name)
-		for _, built := range s.needs {
-			args = append(args, "--assume-old="+built)
-		}
-	} else {
-		args = append(args, filepath.Join(root, s.binary()), "-test.v", "-test.paniconexit0",
-			fmt.Sprintf("-test.timeout=%v", testenv.Timeout(30*time.Minute)), fmt.Sprintf("-test.short=%t", s.race))
+		args = append([]string{"nice", "-n", "5"}, args...)
 	}
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = filepath.Join(root, s.dir)
-	cmd.Env = append(cmd.Environ(), requireTools, "PARLEY_TEST_BINARY="+filepath.Join(root, "bin", "parley"))
-	if s.race {
-		cmd.Env = append(cmd.Env, strings.TrimSpace(fourPollers))
-	}
-	if !matches(defaultGCPackages, s.dir) {
-		cmd.Env = append(cmd.Env, lazyGC)
-	}
-	return measure(s.name, cmd)
+	cmd.Env = append(cmd.Environ(), env...)
+	return runLogged(s.name, cmd)
 }
 
 // measure runs commands one after the other until one fails, and prints a line about them.
@@ -156,7 +188,7 @@ func measure(name string, commands ...*exec.Cmd) result {
 }
 
 func (r result) announce() result {
-	fmt.Printf("%-4s  %s  %.1fs\n", r.verdict(), r.name, r.wall.Seconds())
+	fmt.Printf("%-5s  %s  %.1fs\n", r.verdict(), r.name, r.wall.Seconds())
 	return r
 }
 

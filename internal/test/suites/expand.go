@@ -64,17 +64,17 @@ func (r row) split() []row {
 }
 
 // raceRows run all tests of each package under the race detector, and the servers that they start too.
-func raceRows(goInputs map[string]inputs) []row {
+func (r *repository) raceRows() []row {
 	var rows []row
-	for _, dir := range slices.Sorted(maps.Keys(goInputs)) {
+	for _, dir := range r.packages.withTests() {
 		if slices.Contains(unracedPackages, dir) {
 			continue
 		}
-		r := row{name: raceGroup + "/" + dir, dir: dir, command: raceTest + dir}
-		if goInputs[dir].startServer() {
-			r.command = raceServer + r.command
+		raced := row{name: raceGroup + "/" + dir, dir: dir, command: raceTest + dir}
+		if r.goSuite(dir).inputs.startServer() {
+			raced.command = raceServer + raced.command
 		}
-		rows = append(rows, r)
+		rows = append(rows, raced)
 	}
 	return rows
 }

@@ -6,17 +6,19 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 )
 
-// A record is what is remembered of a row. It is zero for a row that has never run.
+// A record is what is remembered of a suite or a row. It is zero for one that has never run.
 type record struct {
+	// Passes has the digests with which it has passed, the newest first.
+	Passes []string
+
 	// The last run that passed.
-	Commit string // ends in dirtySuffix if the tree had uncommitted changes
-	Inputs string // the digest of the row's command and input files
+	Commit string // see currentCommit
 	Time   time.Time
 	Wall   time.Duration
+	Flaky  bool // it was a second try
 
 	// The last run, whatever its outcome.
 	Ended  time.Time
@@ -24,9 +26,7 @@ type record struct {
 	Seed   string // the first seed, if the row takes one
 }
 
-const dirtySuffix = "-dirty"
-
-// history is a directory with a file for each row, so that runs in several clones do not overwrite each other's records.
+// history is a directory that all clones share. It has a file for each suite and row, and the logs of the flaky suites.
 type history string
 
 func openHistory() (history, error) {
@@ -34,39 +34,35 @@ func openHistory() (history, error) {
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(cache, "parley", "test-long")
+	dir := filepath.Join(cache, "parley", "test-records")
 	return history(dir), os.MkdirAll(dir, 0o755)
 }
 
-func (h history) file(name string) string {
-	return filepath.Join(string(h), url.PathEscape(name)+".json")
+func (h history) file(name, suffix string) string {
+	if name == "." {
+		name = "root"
+	}
+	return filepath.Join(string(h), url.PathEscape(name)+suffix)
 }
 
-// read takes a damaged file as no record, which only makes the row run again.
+// read takes a damaged file as no record, which only makes the suite or row run again.
 func (h history) read(name string) record {
 	var r record
-	text, err := os.ReadFile(h.file(name))
+	text, err := os.ReadFile(h.file(name, ".json"))
 	if err != nil || json.Unmarshal(text, &r) != nil {
 		return record{}
 	}
 	return r
 }
 
+// write replaces a record at once, because a run in another clone may be reading it.
 func (h history) write(name string, r record) error {
-	text, err := json.Marshal(r)
+	temp, err := os.CreateTemp(string(h), "*.tmp")
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(h.file(name), text, 0o644)
-}
-
-// currentCommit returns the value for record.Commit.
-func currentCommit() (string, error) {
-	id, err := output("git", "rev-parse", "--short=12", "HEAD")
-	changed, changedErr := changedFiles("HEAD")
-	id = strings.TrimSpace(id)
-	if len(changed) > 0 {
-		id += dirtySuffix
+	if err := errors.Join(json.NewEncoder(temp).Encode(r), temp.Close()); err != nil {
+		return errors.Join(err, os.Remove(temp.Name()))
 	}
-	return id, errors.Join(err, changedErr)
+	return os.Rename(temp.Name(), h.file(name, ".json"))
 }

@@ -1,74 +1,66 @@
 package main
 
 import (
-	"fmt"
-	"os/exec"
 	"path"
 	"slices"
 	"strings"
 )
 
-// inputs are the files that can change the result of a suite. Too many only cost time, so the rules are generous.
+// everything is the pattern of all files.
+const everything = "*"
+
+// inputs are the files that can change the result of a suite or a row. One too many costs time, and one too few lets
+// a change pass untested until a run with ALL=1. So where a rule cannot be exact, it is generous.
 type inputs struct {
-	// sources are the files that are compiled or embedded, and the directories of their packages, with a final slash.
-	// A directory stands for the Go files in it, tests aside, so that a deleted file counts too.
-	sources map[string]bool
-	// paths are files, directories with all that is below them, and extensions such as "*.go".
-	paths []string
-	// data is like paths, but never stands for a Go file.
-	data []string
+	files map[string]bool
+	// packages stand for the Go files in their directories, tests aside, so that a deleted file counts too.
+	packages map[string]bool
+	// directories stand for all that is below them, test files aside.
+	directories map[string]bool
+	// patterns are those of path.Match. One without a slash, such as "*.go", matches in every directory.
+	patterns []string
+	// needs are the builds whose output is read.
+	needs []string
+}
+
+func newInputs() *inputs {
+	return &inputs{files: map[string]bool{}, packages: map[string]bool{}, directories: map[string]bool{}}
 }
 
 // include reports whether a file, given by its path from the root of the repository, is an input.
-func (in inputs) include(file string) bool {
-	isGo := strings.HasSuffix(file, ".go")
-	isSource := isGo && !strings.HasSuffix(file, "_test.go")
-	switch {
-	case in.sources[file], isSource && in.sources[path.Dir(file)+"/"]:
-		return true
-	case !isGo && covers(in.data, file):
+func (in *inputs) include(file string) bool {
+	if in.files[file] || slices.ContainsFunc(in.patterns, func(pattern string) bool { return matchesFile(pattern, file) }) {
 		return true
 	}
-	return covers(in.paths, file)
+	if isTestFile(file) {
+		return false
+	}
+	if strings.HasSuffix(file, ".go") && in.packages[path.Dir(file)] {
+		return true
+	}
+	for dir := path.Dir(file); dir != "."; dir = path.Dir(dir) {
+		if in.directories[dir] {
+			return true
+		}
+	}
+	return false
+}
+
+func matchesFile(pattern, file string) bool {
+	if !strings.Contains(pattern, "/") {
+		file = path.Base(file)
+	}
+	matched, _ := path.Match(pattern, file) // patterns have no special character but the asterisk
+	return matched
+}
+
+// isTestFile reports whether a file holds tests. No other suite imports such a file.
+func isTestFile(file string) bool {
+	if strings.Contains(file, "/testdata/") {
+		return false
+	}
+	return strings.HasSuffix(file, "_test.go") || strings.Contains(path.Base(file), ".test.")
 }
 
 // startServer reports whether the tests with these inputs can start the server as a process.
-func (in inputs) startServer() bool { return in.sources["internal/test/server/"] }
-
-func covers(paths []string, file string) bool {
-	extension := "*" + path.Ext(file)
-	return slices.ContainsFunc(paths, func(p string) bool {
-		rest, below := strings.CutPrefix(file, p)
-		return p == everything || p == file || p == extension || (below && rest[0] == '/')
-	})
-}
-
-// changedFiles returns the files of the working tree that differ from a commit, with new and deleted ones.
-// If the commit is not in the history of HEAD, such as a branch that has moved on, their common ancestor counts.
-func changedFiles(commit string) ([]string, error) {
-	id, err := output("git", "rev-parse", "--verify", "--quiet", "--end-of-options", commit+"^{commit}")
-	if err != nil {
-		return nil, fmt.Errorf("%q is not a commit of this repository", commit)
-	}
-	tracked, err := output("git", "diff", "--name-only", "--no-renames", "--merge-base", "-z", strings.TrimSpace(id), "--")
-	if err != nil {
-		return nil, err
-	}
-	untracked, err := output("git", "ls-files", "--others", "--exclude-standard", "-z")
-	if err != nil {
-		return nil, err
-	}
-	return strings.FieldsFunc(tracked+untracked, func(r rune) bool { return r == 0 }), nil
-}
-
-// output runs a command and returns its standard output. An error includes its standard error.
-func output(name string, args ...string) (string, error) {
-	var log strings.Builder
-	cmd := exec.Command(name, args...)
-	cmd.Stderr = &log
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", cmd, err, &log)
-	}
-	return string(out), nil
-}
+func (in *inputs) startServer() bool { return in.packages["internal/test/server"] }

@@ -11,17 +11,21 @@ import (
 )
 
 // runLong runs the due rows of "release-check", all rows of "test-long", or the named rows.
-func runLong(limit, atOnce string, list bool, names []string) error {
+func runLong(o options, names []string) error {
 	start := time.Now()
-	jobs, err := strconv.Atoi(cmp.Or(atOnce, "1"))
+	jobs, err := strconv.Atoi(cmp.Or(o.jobs, "1"))
 	if err != nil || jobs < 1 {
-		return fmt.Errorf("JOBS is %q; it must be a positive number", atOnce)
+		return fmt.Errorf("JOBS is %q; it must be a positive number", o.jobs)
 	}
-	run, err := newRowRunner(limit)
+	run, err := newRowRunner(o.limit)
 	if err != nil {
 		return err
 	}
-	all, err := allRows()
+	repo, err := openRepository()
+	if err != nil {
+		return err
+	}
+	all, err := repo.allRows()
 	if err != nil {
 		return err
 	}
@@ -30,7 +34,7 @@ func runLong(limit, atOnce string, list bool, names []string) error {
 	switch {
 	case releaseCheck:
 		rows = rowsIn(releaseForm, all)
-		if atOnce == "" {
+		if o.jobs == "" {
 			jobs = 2 // one of these rows seldom keeps two CPUs busy
 		}
 	case slices.Equal(names, []string{"test-long"}):
@@ -43,11 +47,11 @@ func runLong(limit, atOnce string, list bool, names []string) error {
 			return err
 		}
 	}
-	if list {
+	if o.list {
 		run.list(rows)
 		return nil
 	}
-	if releaseCheck {
+	if releaseCheck && !o.all {
 		rows = run.due(rows)
 	}
 	if len(rows) == 0 {
@@ -61,12 +65,13 @@ func runLong(limit, atOnce string, list bool, names []string) error {
 	defer func() { _ = lock.Close() }()
 	results := []result{prepareRows(rows)}
 	if len(failures(results)) == 0 {
+		run.environment = describeEnvironment(timeoutVariables...) // with the tools that were missing
 		run.server = serverBuildID()
 		run.execute = func(r row) result { return executeRow(r, show) }
 		results = append(results, run.all(rows, jobs)...)
 		fmt.Printf("Ran %d of %d rows. LIST=1 shows where each last passed.\n", len(results)-1, len(rows))
 	}
-	if err := conclude(results, time.Since(start)); err != nil || !releaseCheck {
+	if err := conclude(os.Stdout, results, 0, time.Since(start), ""); err != nil || !releaseCheck {
 		return err
 	}
 	return run.checkNoneDue(rowsIn(releaseForm, all))
@@ -83,7 +88,7 @@ func lockClone() (*os.File, error) {
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		_ = lock.Close()
-		return nil, fmt.Errorf("other rows are running in this clone; wait for them, or use another clone: %w", err)
+		return nil, fmt.Errorf("other tests are running in this clone; wait for them, or use another clone: %w", err)
 	}
 	return lock, nil
 }

@@ -43,7 +43,7 @@ type row struct {
 	env     string
 	rest    bool // stands for a row for each package, with the tests that use the form's switches and are in no other row
 
-	paths    []string // further inputs; see inputs.paths
+	paths    []string // inputs that its command does not name; see repository.add
 	noServer bool     // the server's sources are no input
 	rebuilds bool     // it replaces the built JavaScript packages, so it cannot run beside a row that reads them
 	usesHEAD bool     // it tests the commit, so a pass with uncommitted changes does not count
@@ -51,7 +51,11 @@ type row struct {
 	// Set by allRows.
 	form    *form
 	goTests []string
-	inputs  inputs
+	inputs  *inputs
+}
+
+func (r row) check() check {
+	return check{name: r.name, command: r.command, inputs: r.inputs, usesHEAD: r.usesHEAD}
 }
 
 // selectRows returns the row with a name, or else the rows of that group.
@@ -68,7 +72,7 @@ func (r row) needsTools() bool {
 }
 
 func (r row) conflicts(other row) bool {
-	const sdk = "clients/js/package.json"
+	const sdk = "clients/js/src/index.ts"
 	return (r.rebuilds && other.inputs.include(sdk)) || (other.rebuilds && r.inputs.include(sdk))
 }
 
@@ -82,14 +86,11 @@ func withSizes(command string) string {
 	})
 }
 
-// harmlessVariables only change time-outs, or are set anyway.
-var harmlessVariables = []string{"PARLEY_TIMEOUT_FACTOR", "PARLEY_PATIENCE", "PARLEY_REQUIRE_TOOLS", "PARLEY_TEST_BINARY"}
-
 // changedBy returns a variable of the environment that makes the row run something else than the table says, or "".
 func (r row) changedBy() string {
 	names := []string{"BROWSERS", "KILLS", "LIVEKIT", "PREVIEWS"}
-	for _, entry := range os.Environ() {
-		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "PARLEY") && !slices.Contains(harmlessVariables, name) {
+	for _, entry := range setVariables(timeoutVariables) {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "PARLEY") {
 			names = append(names, name)
 		}
 	}
@@ -105,44 +106,51 @@ func (r row) changedBy() string {
 }
 
 // allRows expands the tables.
-func allRows() ([]row, error) {
-	packages, err := listPackages()
-	if err != nil {
-		return nil, err
-	}
-	graphs, goInputs := map[string]testGraph{}, map[string]inputs{}
-	for _, dir := range packages.withTests() {
-		graphs[dir], err = packages.scanTests(dir)
+func (r *repository) allRows() ([]row, error) {
+	graphs := map[string]testGraph{}
+	for _, dir := range r.packages.withTests() {
+		graph, err := r.packages.scanTests(dir)
 		if err != nil {
 			return nil, err
 		}
-		goInputs[dir], err = packages.testInputs(dir)
-		if err != nil {
-			return nil, err
-		}
+		graphs[dir] = graph
 	}
 	releases, err := listReleases()
 	if err != nil {
 		return nil, err
 	}
-	browserFiles, err := longBrowserFiles()
+	browserFiles, err := r.longBrowserFiles()
 	if err != nil {
 		return nil, err
 	}
 	rows := slices.Concat(
 		expand(releaseTable(releases, browserFiles), releaseForm, graphs),
-		expand(slices.Concat(searchTable, raceRows(goInputs)), searchForm, graphs))
-	server := packages.sources("cmd/parley")
-	for i, r := range rows {
-		in := goInputs[r.dir]
-		if r.dir == "" && !r.noServer {
-			in.sources = server
-		}
-		in.paths = slices.Concat(in.paths, r.paths, rowInputs)
-		in.paths = append(in.paths, scriptsOf(r.command+" "+strings.Join(slices.Concat(r.paths, in.data), " "))...)
-		rows[i].inputs = in
+		expand(slices.Concat(searchTable, intermediateUpgrades(releases), r.raceRows()), searchForm, graphs))
+	for i := range rows {
+		rows[i].inputs = r.rowInputs(rows[i])
 	}
 	return rows, nil
+}
+
+func (r *repository) rowInputs(of row) *inputs {
+	in := r.baseInputs()
+	switch {
+	case of.dir != "":
+		in = r.goSuite(of.dir).inputs
+	case !of.noServer:
+		r.addBuild(in, "build")
+	}
+	r.add(in, of.paths...)
+	r.addCommand(in, of.command)
+	if _, arguments, usesMake := strings.Cut(of.command, "make "); usesMake {
+		for word := range strings.FieldsSeq(arguments) {
+			r.addTarget(in, word)
+			if _, isBuild := builds[word]; isBuild {
+				r.addBuild(in, word)
+			}
+		}
+	}
+	return in
 }
 
 func listReleases() ([]string, error) {

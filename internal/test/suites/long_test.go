@@ -16,10 +16,10 @@ import (
 
 // fakeRunner runs rows on a tree that the test edits.
 func fakeRunner(t *testing.T, files *tree, execute func(row) result) *rowRunner {
-	return &rowRunner{
-		history: history(t.TempDir()), commit: "1", tree: slices.Clone(*files), execute: execute,
-		readTree: func() (tree, error) { return slices.Clone(*files), nil },
-	}
+	return &rowRunner{execute: execute, memory: &memory{
+		history: history(t.TempDir()), commit: "1", tree: slices.Clone(*files),
+		readTree: func(tree) (tree, error) { return slices.Clone(*files), nil },
+	}}
 }
 
 func clearSizes(t *testing.T) {
@@ -41,7 +41,7 @@ func TestReleaseCheckRunsWhatIsDue(t *testing.T) {
 		}
 		var rows []row
 		for _, name := range []string{"a", "b", "c"} {
-			rows = append(rows, row{name: name, inputs: inputs{paths: []string{name}}})
+			rows = append(rows, row{name: name, inputs: &inputs{files: map[string]bool{name: true}}})
 		}
 		takes := map[string]time.Duration{"a": 10 * time.Minute, "b": 15 * time.Minute, "c": time.Minute}
 		run := fakeRunner(t, &files, nil)
@@ -88,12 +88,15 @@ func TestReleaseCheckRunsWhatIsDue(t *testing.T) {
 
 func TestRebuildRunsBesideNoReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		start, sdk := time.Now(), inputs{paths: []string{"clients/js"}}
+		start, sdk := time.Now(), &inputs{directories: map[string]bool{"clients/js": true}}
 		run := fakeRunner(t, new(tree), func(r row) result {
 			time.Sleep(time.Minute)
 			return result{name: r.name, wall: time.Since(start)}
 		})
-		rows := []row{{name: "1a", inputs: sdk}, {name: "2a", inputs: sdk, rebuilds: true}, {name: "1b"}, {name: "1c", inputs: sdk}}
+		rows := []row{
+			{name: "1a", inputs: sdk}, {name: "2a", inputs: sdk, rebuilds: true},
+			{name: "1b", inputs: newInputs()}, {name: "1c", inputs: sdk},
+		}
 		for _, r := range run.all(rows, 3) {
 			if want := time.Duration(r.name[0]-'0') * time.Minute; r.wall != want {
 				t.Errorf("%s ended after %v, want %v", r.name, r.wall, want)
@@ -113,7 +116,7 @@ func TestSeedIsNewUnlessItFailed(t *testing.T) {
 		return result{}
 	})
 	for range 3 {
-		run.one(row{name: "a", command: "$FIRST_SEED"})
+		run.one(row{name: "a", command: "$FIRST_SEED", inputs: newInputs()})
 	}
 	if seeds[0] != seeds[1] || seeds[1] == seeds[2] {
 		t.Errorf("seeds of a failure and two passes: %q", seeds)
@@ -136,8 +139,8 @@ func TestDigestFollowsTheWorkingTree(t *testing.T) {
 		{"rm in/b", true},
 	} {
 		_, err := output("sh", "-c", step.command)
-		files, treeErr := readTree()
-		after := files.digest(row{inputs: inputs{paths: []string{"in"}}})
+		files, treeErr := readTree(nil)
+		after := files.only(&inputs{directories: map[string]bool{"in": true}}).digest("")
 		if err := errors.Join(err, treeErr); err != nil || (after != before) != step.changes {
 			t.Errorf("%s: changed the digest: %t, want %t; %v", step.command, after != before, step.changes, err)
 		}
@@ -154,11 +157,14 @@ func TestResizedRowIsNotRecorded(t *testing.T) {
 	}
 }
 
-var expandOnce = sync.OnceValues(allRows)
+var expandOnce = sync.OnceValues(func() ([]row, error) {
+	repo, _ := openOnce()
+	return repo.allRows()
+})
 
 // tableRows changes to the root of the repository, and returns all rows.
 func tableRows(t *testing.T) []row {
-	t.Chdir("../../..")
+	thisRepository(t)
 	rows, err := expandOnce()
 	if err != nil {
 		t.Fatal(err)
@@ -169,13 +175,17 @@ func tableRows(t *testing.T) []row {
 func TestInputsOfRows(t *testing.T) {
 	rows := tableRows(t)
 	for _, c := range []struct{ file, affects, spares string }{
-		{"wal/recover.go", "cluster-recovery messenger/rooms race/logs scenarios dist-check", "mls-check site-search"},
-		{"docs/internals/testing.md", "site-search", "cluster-recovery messenger/rooms race/node scenarios dist-check"},
-		{"docs/operate/recovery.md", "cluster-recovery", "messenger/rooms"},
+		{"wal/recover.go", "cluster-recovery messenger/1 race/logs scenarios dist-check", "mls-check site-search"},
+		{"docs/internals/testing.md", "site-search", "cluster-recovery messenger/1 race/node scenarios dist-check"},
+		{"docs/operate/recovery.md", "cluster-recovery", "messenger/1"},
 		{"clients/js/src/client.ts", "released-clients/0.4.0 scenarios long/swift-test cluster-balancer", "race/logs"},
 		{"scripts/released.sh", "rolling-upgrade/0.4.0 released-clients/0.1.0 calls/server", "scenarios"},
 		{"deploy/helm/parley/values.yaml", "chart-pods chart-test dist-check", "race/chat"},
 		{"internal/test/clustertest/faults_linux_test.go", "race/faults", "scenarios long/swift-test"},
+		{"web/dist/index.html", "messenger/1 three-browsers calls/browsers dist-check", "cluster-recovery scenarios long/kotlin-test"},
+		{"docs/sdk/android.md", "long/kotlin-test", "long/swift-test"},
+		{"docs/sdk/ios.md", "long/swift-test", "long/kotlin-test"},
+		{"docs/sdk/react-native.md", "long/react-native-test", "long/react-test"},
 	} {
 		for want, names := range map[bool]string{true: c.affects, false: c.spares} {
 			for name := range strings.FieldsSeq(names) {
@@ -183,6 +193,21 @@ func TestInputsOfRows(t *testing.T) {
 					t.Errorf("%s is an input of %s: %t, want %t", c.file, name, got, want)
 				}
 			}
+		}
+	}
+}
+
+func TestFewRowsAreDueAfterASmallChange(t *testing.T) {
+	rows := rowsIn(releaseForm, tableRows(t))
+	for change, most := range map[string]int{"clients/react/src/index.ts web/dist/index.html": 25, "web/test/rooms.test.mjs": 2} {
+		var due []string
+		for _, r := range rows {
+			if slices.ContainsFunc(strings.Fields(change), r.inputs.include) {
+				due = append(due, r.name)
+			}
+		}
+		if len(due) == 0 || len(due) > most {
+			t.Errorf("after a change of %s, want 1 to %d rows due, got %q", change, most, due)
 		}
 	}
 }

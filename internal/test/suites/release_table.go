@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -10,33 +11,48 @@ const (
 	crashTests   = "internal/test/crashtest"
 	e2eeTests    = "internal/test/e2eetest"
 
-	scenarios   = "node clients/js/scenario/run.mjs"
-	fourShards  = "PARLEY_SHARDS=4 PARLEY_NODES=6 "
-	fourPollers = "PARLEY_POLLERS=4 "                        // a machine with few cores would choose one
-	makeTarget  = "make --assume-old=build --assume-old=js " // both are built before the first row
+	scenarios     = "node clients/js/scenario/run.mjs"
+	browserRunner = "node --test-reporter=spec web/test/run.mjs "
+	fourShards    = "PARLEY_SHARDS=4 PARLEY_NODES=6 "
+	fourPollers   = "PARLEY_POLLERS=4 "                        // a machine with few cores would choose one
+	makeTarget    = "make --assume-old=build --assume-old=js " // both are built before the first row
 )
 
 // releaseTable returns the rows of `make release-check`, the most important first. Each runs scenarios that
 // `make test-all` lacks, once.
 func releaseTable(releases, browserFiles []string) []row {
-	var upgrades, clients, browsers []row
+	upgrades := []row{rollingUpgrade(releases[len(releases)-1]), rollingUpgrade(releases[firstWithClusters])}
+	var clients, browsers []row
 	for _, version := range slices.Backward(releases) {
-		if version != "0.1.0" { // it has no clusters
-			upgrades = append(upgrades, row{name: "rolling-upgrade/" + version, dir: clusterTests, tests: "TestRollingUpgrade", subtest: version})
-		}
 		clients = append(clients, row{
 			name: "released-clients/" + version, dir: e2eeTests, tests: "TestReleasedClients.*|TestDevicesOfAnEarlierRelease",
 			command: "RELEASES=" + version + " RELEASED_CLIENTS_SERVER=$PARLEY_TEST_BINARY scripts/released-clients.sh",
 		})
 	}
-	for _, file := range browserFiles {
-		browsers = append(browsers, row{
-			name:    "messenger/" + strings.TrimSuffix(file, ".test.mjs"),
-			command: "cd web && LONG=1 node --test --test-reporter=spec --test-timeout=3600000 test/" + file,
-			paths:   webInputs,
-		})
+	groups := groupFiles("messenger", browserFiles, browserRows)
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		command := "LONG=1 " + browserRunner + strings.Join(groups[name], " ")
+		browsers = append(browsers, row{name: name, command: command, paths: []string{bundle}})
 	}
 	return slices.Concat(upgrades, clients, clusterRows, []row{{name: "test-go-long", rest: true}}, browsers, laterRows)
+}
+
+const (
+	firstWithClusters = 1 // the index of 0.2.0 among the releases
+	browserRows       = 6
+)
+
+func rollingUpgrade(version string) row {
+	return row{name: "rolling-upgrade/" + version, dir: clusterTests, tests: "TestRollingUpgrade", subtest: version}
+}
+
+// intermediateUpgrades returns the upgrades that releaseTable leaves to `make test-long`.
+func intermediateUpgrades(releases []string) []row {
+	var rows []row
+	for _, version := range releases[firstWithClusters+1 : len(releases)-1] {
+		rows = append(rows, rollingUpgrade(version))
+	}
+	return rows
 }
 
 var clusterRows = []row{
@@ -55,16 +71,19 @@ var clusterRows = []row{
 }
 
 var (
-	swift      = []string{"clients/swift", "clients/mls", "docs/sdk/ios.md"}
-	phoneTests = slices.Concat(scenarioInputs, []string{"tools/js", "mls", "internal/mls", "web/test"})
+	swift      = []string{"clients/swift", "clients/mls"}
+	phoneTests = slices.Concat(scenarioInputs, []string{"mls"})
+	reactApps  = []string{"clients/react/dist", "clients/js/dist", "examples"}
 )
 
 var laterRows = []row{
 	// Calls and other browsers.
 	{name: "calls/server", command: "scripts/calls-test.sh", dir: "internal/test/apitest",
-		tests: "TestCallsAcrossShardsAfterAGatewaysUpgrade", paths: []string{"internal/livekit", "internal/leader/calls"}},
-	{name: "calls/browsers", command: "scripts/livekit.sh && make react && web/test/calls/run.sh", paths: reactInputs, rebuilds: true},
-	{name: "three-browsers", paths: webInputs,
+		tests: "TestCallsAcrossShardsAfterAGatewaysUpgrade",
+		paths: []string{"internal/livekit/*", "internal/livekit", "internal/leader/calls/*"}},
+	{name: "calls/browsers", command: "scripts/livekit.sh && make react && web/test/calls/run.sh", rebuilds: true,
+		paths: slices.Concat(reactApps, []string{"web/test/calls", bundle})},
+	{name: "three-browsers", paths: []string{"web/test/engines", bundle},
 		command: "scripts/tools.sh browsers && npm ci --prefix web/test/engines && node --test web/test/engines/journey.mjs"},
 
 	// The race detector, on the packages for which `make test-all` has no time, and in the server's processes.
@@ -84,18 +103,21 @@ var laterRows = []row{
 	{name: "shard-suites/go", command: fourShards + scenarios + " --sdk go", paths: scenarioInputs},
 	{name: "shard-suites/js", command: fourShards + scenarios + " --sdk js", paths: scenarioInputs},
 	{name: "shard-suites/model", dir: "internal/test/model", command: fourShards + goTest + "internal/test/model"},
-	{name: "long/js-test", command: "LONG=1 node clients/js/test/run.mjs encrypted-features.test.ts", paths: scenarioInputs},
-	{name: "long/everyday", command: "LONG=1 node clients/js/test/run.mjs everyday.test.ts", paths: scenarioInputs},
-	{name: "long/react-test", command: makeTarget + "react-test LONG=1", paths: reactInputs, rebuilds: true},
+	{name: "long/js-test", command: "LONG=1 node clients/js/test/run.mjs encrypted-features.test.ts",
+		paths: []string{"clients/js/test/encrypted-features.test.ts", "clients/js/dist"}},
+	{name: "long/everyday", command: "LONG=1 node clients/js/test/run.mjs everyday.test.ts",
+		paths: []string{"clients/js/test/everyday.test.ts", "clients/js/dist"}},
+	{name: "long/react-test", command: makeTarget + "react-test LONG=1", rebuilds: true,
+		paths: slices.Concat(reactApps, []string{"clients/react/test/*.test.mjs"})},
 	{name: "long/react-native-test", command: makeTarget + "react-native-test LONG=1",
-		paths: slices.Concat(phoneTests, reactNative), rebuilds: true},
+		paths: slices.Concat(phoneTests, builds["react-native-actor"].inputs, reactApps, []string{"scripts/npm-pack.sh"}), rebuilds: true},
 	{name: "long/kotlin-test", command: makeTarget + "kotlin-test LONG=1",
-		paths: slices.Concat(phoneTests, kotlin, []string{"docs/sdk/android.md", "scripts/kotlin-pack.sh"}), rebuilds: true},
+		paths: slices.Concat(phoneTests, builds["kotlin-actor"].inputs), rebuilds: true},
 	{name: "long/swift-test", command: makeTarget + "swift-test LONG=1",
-		paths: slices.Concat(phoneTests, swift, []string{"scripts/swift-pack.sh", "scripts/publish"}), rebuilds: true},
-	{name: "phones-together", paths: slices.Concat(phoneTests, kotlin, swift), command: makeTarget + "kotlin-actor swift-actor && " +
+		paths: slices.Concat(phoneTests, swift, []string{"scripts/swift.sh", "clients/swift/resources.sh"}), rebuilds: true},
+	{name: "phones-together", paths: slices.Concat(phoneTests, swift), command: makeTarget + "kotlin-actor swift-actor && " +
 		"LONG=1 node clients/conformance/run.mjs together --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh"},
-	{name: "react-apps", command: "scripts/npm-pack.sh && node clients/react/test/new-apps.mjs", paths: reactInputs, rebuilds: true},
+	{name: "react-apps", command: "scripts/npm-pack.sh && node clients/react/test/new-apps.mjs", paths: reactApps, rebuilds: true},
 
 	// Builds and release files.
 	{name: "dist-check", dir: "internal/test/deploytest", rebuilds: true, usesHEAD: true,
@@ -104,7 +126,7 @@ var laterRows = []row{
 	{name: "macos-build", command: "GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/parley"},
 	{name: "mls-check", command: "scripts/mls.sh --check", paths: []string{"mls", "internal/mls"}, noServer: true},
 	{name: "site-search", command: "scripts/site.sh && node --test web/test/site-search.mjs",
-		paths: []string{"docs", "*.md", "web/test"}, noServer: true},
+		paths: []string{"docs", "*.md"}, noServer: true},
 
 	// A sample of the searches.
 	{name: "new-seeds/kills", dir: crashTests, tests: "TestKill", env: newSeeds + "PARLEY_KILLS=40"},

@@ -12,8 +12,11 @@ import (
 )
 
 func (r result) verdict() string {
-	if r.err != nil {
+	switch {
+	case r.err != nil:
 		return "FAIL"
+	case r.flaky:
+		return "FLAKY"
 	}
 	return "ok"
 }
@@ -66,24 +69,48 @@ func processLogsFirst(log string) string {
 	return strings.Join(processLog.FindAllString(log, -1), "") + processLog.ReplaceAllString(log, "")
 }
 
-// report writes each suite's times, the most expensive last, and then the output of those that failed.
-func report(w io.Writer, results []result, wall time.Duration) {
+// failureIn returns the part of a log that shows why it failed.
+func failureIn(logFile string) string {
+	log, _ := os.ReadFile(logFile) // the result has the cause if the file could not be written
+	return processLogsFirst(withoutPassedTests(string(log)))
+}
+
+// printTimes writes each suite's times, the most expensive last.
+func printTimes(w io.Writer, results []result, wall time.Duration) {
 	var text strings.Builder
 	var cpu time.Duration
-	const row = "%-4s  %7.1f  %7.1f  %s\n"
-	fmt.Fprintf(&text, "\n%4s  %7s  %7s  %s\n", "", "wall, s", "CPU, s", "suite")
+	const row = "%-5s  %7.1f  %7.1f  %s\n"
+	fmt.Fprintf(&text, "\n%5s  %7s  %7s  %s\n", "", "wall, s", "CPU, s", "suite")
 	for _, r := range slices.SortedStableFunc(slices.Values(results), func(a, b result) int { return cmp.Compare(a.cpu, b.cpu) }) {
 		fmt.Fprintf(&text, row, r.verdict(), r.wall.Seconds(), r.cpu.Seconds(), r.name)
 		cpu += r.cpu
 	}
 	fmt.Fprintf(&text, row, "", wall.Seconds(), cpu.Seconds(), "total")
+	_, _ = io.WriteString(w, text.String())
+}
+
+// printFailures writes the output of every try that failed.
+func printFailures(w io.Writer, results []result) {
 	for _, r := range results {
-		if r.err != nil {
-			fmt.Fprintf(&text, "\n--- %s: %v; the output is in %s\n", r.name, r.err, r.logFile())
-			log, _ := os.ReadFile(r.logFile()) // r.err has the cause if the file could not be written
-			text.WriteString(processLogsFirst(withoutPassedTests(string(log))))
+		if r.flaky {
+			_, _ = fmt.Fprintf(w, "\n--- %s failed at the first try; the output is in %s\n%s", r.name, r.firstLogFile(), failureIn(r.firstLogFile()))
 		}
 	}
-	failed := len(failures(results))
-	_, _ = fmt.Fprintf(w, "%s\n%d passed, %d failed\n", &text, len(results)-failed, failed)
+	for _, r := range results {
+		if r.err != nil {
+			_, _ = fmt.Fprintf(w, "\n--- %s: %v; the output is in %s\n%s%s", r.name, r.err, r.logFile(), r.remark, failureIn(r.logFile()))
+		}
+	}
+}
+
+// conclude prints the report with some notes, and returns an error that names the failures.
+func conclude(w io.Writer, results []result, skipped int, wall time.Duration, notes string) error {
+	printTimes(w, results, wall)
+	printFailures(w, results)
+	failed := failures(results)
+	_, _ = fmt.Fprintf(w, "%s\n%d passed, %d failed, %d skipped\n", notes, len(results)-len(failed), len(failed), skipped)
+	if len(failed) > 0 {
+		return fmt.Errorf("failed: %s", strings.Join(failed, " "))
+	}
+	return nil
 }

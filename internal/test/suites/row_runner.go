@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -21,21 +20,20 @@ const rowMax = 20 * time.Minute
 // parent is `go run`, which ends on SIGTERM without passing it on. No row starts after that.
 var parent = os.Getppid()
 
-// A rowRunner runs rows, and records each outcome at once, so that an interrupted run can continue.
+// timeoutVariables do not make a row due, so that one slow row can get more time without costing the others' hours.
+var timeoutVariables = []string{"PARLEY_TIMEOUT_FACTOR", "PARLEY_PATIENCE"}
+
+// A rowRunner runs rows, and records their outcomes.
 type rowRunner struct {
-	history  history
-	commit   string
-	tree     tree      // from before the server was built
-	server   string    // its build ID
+	*memory
 	deadline time.Time // zero without a limit
 	seed     string    // the caller's FIRST_SEED
 
-	readTree func() (tree, error)
-	execute  func(row) result
+	execute func(row) result
 }
 
 func newRowRunner(limit string) (*rowRunner, error) {
-	run := &rowRunner{readTree: readTree, seed: os.Getenv("FIRST_SEED")}
+	run := &rowRunner{seed: os.Getenv("FIRST_SEED")}
 	if limit != "" {
 		d, err := time.ParseDuration(limit)
 		if err != nil || d <= 0 {
@@ -46,26 +44,19 @@ func newRowRunner(limit string) (*rowRunner, error) {
 	if _, err := strconv.ParseUint(cmp.Or(run.seed, "1"), 10, 63); err != nil {
 		return nil, fmt.Errorf("FIRST_SEED is %q; it must be a whole number", run.seed)
 	}
-	var historyErr, commitErr, treeErr error
-	run.history, historyErr = openHistory()
-	run.commit, commitErr = currentCommit()
-	run.tree, treeErr = readTree()
-	return run, errors.Join(historyErr, commitErr, treeErr)
-}
-
-// isDue reports whether a row has yet to pass with its present inputs.
-func (run *rowRunner) isDue(r row) bool {
-	last := run.history.read(r.name)
-	return last.Failed || last.Inputs != run.tree.digest(r)
+	var err error
+	run.memory, err = openMemory()
+	run.environment = describeEnvironment(timeoutVariables...)
+	return run, err
 }
 
 func (run *rowRunner) due(rows []row) []row {
-	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !run.isDue(r) })
+	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !run.isDue(r.check()) })
 }
 
 // checkNoneDue fails if a time limit, a variable or an edit during the run has left rows due.
 func (run *rowRunner) checkNoneDue(rows []row) (err error) {
-	run.tree, err = run.readTree()
+	run.tree, err = run.readTree(run.tree)
 	if due := run.due(rows); err == nil && len(due) > 0 {
 		return fmt.Errorf("%d of %d rows are still due; run make release-check again", len(due), len(rows))
 	}
@@ -82,7 +73,7 @@ func (run *rowRunner) list(rows []row) {
 			state += "; the last run FAILED"
 		}
 		due := ""
-		if r.form == releaseForm && run.isDue(r) {
+		if r.form == releaseForm && run.isDue(r.check()) {
 			due = "due"
 		}
 		fmt.Printf("%-52s %-3s  %s\n", r.name, due, state)
@@ -134,35 +125,9 @@ func (run *rowRunner) one(r row) result {
 	if outcome.wall > rowMax {
 		fmt.Printf("%s took more than %v. Unless this machine is slow, split the row.\n", r.name, rowMax)
 	}
-	if outcome.err == nil {
-		last = record{Commit: run.commit, Inputs: run.tree.digest(r), Time: time.Now(), Wall: outcome.wall}
-		if doubt := run.doubt(r); doubt != "" {
-			fmt.Printf("This pass of %s does not count, because %s.\n", r.name, doubt)
-			last.Commit, last.Inputs = strings.TrimSuffix(run.commit, dirtySuffix)+dirtySuffix, ""
-		}
-	}
-	last.Ended, last.Failed, last.Seed = time.Now(), outcome.err != nil, seed
-	outcome.err = cmp.Or(outcome.err, run.history.write(r.name, last))
+	outcome.seed = seed
+	outcome.err = cmp.Or(outcome.err, run.remember(r.check(), outcome))
 	return outcome
-}
-
-// doubt returns why a row may have tested something else than run.tree, or "". Much can change during a run of hours.
-func (run *rowRunner) doubt(r row) string {
-	now, err := run.readTree()
-	switch {
-	case err != nil || now.digest(r) != run.tree.digest(r):
-		return "its inputs have changed since this run began"
-	case run.server != "" && run.server != serverBuildID():
-		return "bin/parley was replaced during this run"
-	case r.usesHEAD && strings.HasSuffix(run.commit, dirtySuffix):
-		return "it tests the commit, and there are uncommitted changes"
-	}
-	return ""
-}
-
-func serverBuildID() string {
-	id, _ := output(goCommand, "tool", "buildid", "bin/parley") // a missing binary has none
-	return id
 }
 
 // firstSeed returns a new seed, but repeats one that has failed, so that luck cannot hide the fault.
@@ -178,7 +143,7 @@ func executeRow(r row, show bool) result {
 	if err != nil {
 		return result{name: r.name, err: err}
 	}
-	fmt.Printf("run   %s: %s\n", r.name, withSizes(r.command))
+	fmt.Printf("run    %s: %s\n", r.name, withSizes(r.command))
 	cmd := exec.Command("bash", "-ec", r.command)
 	cmd.Env = append(cmd.Environ(), requireTools, "PARLEY_TEST_BINARY="+server)
 	if show {

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,23 +31,25 @@ func (all packages) scanTests(dir string) (testGraph, error) {
 	return graph, nil
 }
 
-func (g testGraph) addFile(file *ast.File) {
+func (g testGraph) addFile(file *ast.File) { eachDeclaration(file, g.add) }
+
+func eachDeclaration(file *ast.File, visit func(name string, declaration ast.Node)) {
 	ast.Inspect(file, func(node ast.Node) bool {
 		switch node := node.(type) {
 		case *ast.FuncDecl:
 			if node.Recv != nil {
 				receiver, _, _ := strings.Cut(strings.TrimPrefix(types.ExprString(node.Recv.List[0].Type), "*"), "[")
-				g.add(receiver+"."+node.Name.Name, node)
+				visit(receiver+"."+node.Name.Name, node)
 			} else {
-				g.add(node.Name.Name, node)
+				visit(node.Name.Name, node)
 			}
 			return false
 		case *ast.TypeSpec:
-			g.add(node.Name.Name, node)
+			visit(node.Name.Name, node)
 			return false
 		case *ast.ValueSpec:
 			for _, name := range node.Names {
-				g.add(name.Name, node)
+				visit(name.Name, node)
 			}
 			return false
 		}
@@ -83,13 +84,20 @@ func (g testGraph) tests() []string {
 
 // testsUsing returns the tests that use one of the names, directly or through their package's functions.
 func (g testGraph) testsUsing(names ...string) []string {
-	hasOne := func(uses map[string]bool) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return uses[name] })
-	}
-	if !slices.ContainsFunc(slices.Collect(maps.Values(g)), hasOne) { // as in most packages
+	isUsed := func(uses map[string]bool) bool { return hasOne(uses, names) }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(g)), isUsed) { // as in most packages
 		return nil
 	}
-	return slices.DeleteFunc(g.tests(), func(test string) bool { return !hasOne(g.reach(test)) })
+	return g.testsReaching(names...)
+}
+
+// testsReaching is testsUsing for names that may also be declarations.
+func (g testGraph) testsReaching(names ...string) []string {
+	return slices.DeleteFunc(g.tests(), func(test string) bool { return !hasOne(g.reach(test), names) })
+}
+
+func hasOne(set map[string]bool, names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return set[name] })
 }
 
 // reach returns all names that a test can use.
@@ -123,25 +131,23 @@ func (g testGraph) reach(test string) map[string]bool {
 // longSwitch matches a JavaScript test that has a long form.
 var longSwitch = regexp.MustCompile(`import \{[^}]*\blong(Only)?\b|\bLONG\b`)
 
-// longBrowserFiles returns the messenger's test files that have a long form, or that short.mjs leaves out.
-func longBrowserFiles() ([]string, error) {
-	short, err := os.ReadFile("web/test/short.mjs")
-	if err != nil {
-		return nil, err
-	}
-	files, err := filepath.Glob("web/test/*.test.mjs")
-	if err != nil {
-		return nil, err
-	}
+// longBrowserFiles returns the messenger's test files that have a long form, or that `make test-all` leaves out.
+func (r *repository) longBrowserFiles() ([]string, error) {
 	var long []string
-	for _, file := range files {
+	for _, file := range r.glob(browserTests) {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return nil, err
 		}
-		if name := path.Base(file); longSwitch.Match(text) || strings.Contains(string(short), `"`+name+`"`) {
-			long = append(long, name)
+		if longSwitch.Match(text) || isLongOnly(file) {
+			long = append(long, file)
 		}
 	}
 	return long, nil
+}
+
+// isLongOnly reports whether a test file is one of the messenger's that its runner lists for the long form only.
+func isLongOnly(file string) bool {
+	runner, _ := os.ReadFile("web/test/run.mjs") // without it, the messenger's suites fail
+	return matchesFile(browserTests, file) && strings.Contains(string(runner), `"`+testName(file)+`"`)
 }

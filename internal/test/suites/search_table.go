@@ -41,9 +41,9 @@ var searchTable = []row{
 	{name: "search/rest-check", command: makeTarget + "rest-check LONG=1"},
 
 	// The SDKs and the messenger.
-	{name: "search/js-test", command: "SEED=$FIRST_SEED " + makeTarget + "js-test LONG=1", paths: scenarioInputs},
-	{name: "search/scroll", command: "cd web && PARLEY_SEARCH=1 node --test test/scroll.test.mjs", paths: webInputs},
-	{name: "search/leaving", command: "cd web && PARLEY_SEARCH=1 node --test test/leaving.test.mjs", paths: webInputs},
+	{name: "search/js-test", command: "SEED=$FIRST_SEED " + makeTarget + "js-test LONG=1", paths: []string{"clients/js/dist"}},
+	{name: "search/scroll", command: "PARLEY_SEARCH=1 " + browserRunner + "scroll.test.mjs"},
+	{name: "search/leaving", command: "PARLEY_SEARCH=1 " + browserRunner + "leaving.test.mjs"},
 	{name: "search/shards/go", command: "PARLEY_LONG=1 " + fourShards + scenarios + " --sdk go", paths: scenarioInputs},
 	{name: "search/shards/js", command: "PARLEY_LONG=1 " + fourShards + scenarios + " --sdk js", paths: scenarioInputs},
 	phoneKills("react-native"),

@@ -87,17 +87,17 @@ func TestEverySkippedJavaScriptTestHasARow(t *testing.T) {
 	if strings.Contains(commands, "web/test/calls/run.sh") {
 		commands += readAll(t, "web/test/calls/run.sh")
 	}
-	files, err := output("git", "grep", "--untracked", "-lE", `^import .* from "(node:test|.*/suite\.mjs)"`, "--", "*.mjs", "*.ts", "*.tsx")
+	const importsRunner = `^import (\{|\*|test).* from "(node:test|.*/suite\.mjs)"`
+	files, err := output("git", "grep", "--untracked", "-lE", importsRunner, "--", "*.mjs", "*.ts", "*.tsx")
 	if err != nil {
 		t.Fatal(err)
 	}
 	skips := regexp.MustCompile(`\blongOnly\b|\b(skip|todo):|\.(skip|todo)\(`)
 	always := regexp.MustCompile(`\b(skip|todo): (true|")|\b(test|it|describe)\.(skip|todo)\(`)
-	short := readAll(t, "web/test/short.mjs")
 	for file := range strings.FieldsSeq(files) {
 		name, source := path.Base(file), readAll(t, file)
-		inGate := strings.Contains(name, ".test.") || name == "short.mjs" || name == "suite.mjs" || name == "fake-clock.ts"
-		inGate = inGate && !skips.MatchString(source) && !strings.Contains(short, `"`+name+`"`)
+		inGate := strings.Contains(name, ".test.") || name == "run.mjs" || name == "suite.mjs"
+		inGate = inGate && !skips.MatchString(source) && !isLongOnly(file)
 		inRow := regexp.MustCompile(`[ /]` + regexp.QuoteMeta(name)).MatchString(commands)
 		if path.Dir(file) == "clients/react/test" {
 			inRow = strings.Contains(commands, "react-test LONG=1")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,53 +14,97 @@ import (
 	"time"
 )
 
-func TestChangesSelectSuites(t *testing.T) {
+var openOnce = sync.OnceValues(func() (*repository, error) { return openRepository() })
+
+// thisRepository changes to the root of the repository.
+func thisRepository(t *testing.T) *repository {
 	t.Chdir("../../..")
-	suites, err := allSuites()
+	repo, err := openOnce()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return repo
+}
+
+func TestChangesSelectSuites(t *testing.T) {
+	suites, err := thisRepository(t).allSuites()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ file, runs, skips string }{
-		{"wal/deleted.go", "wal race:wal engine node internal/test/crashtest web-test vet lint", "auth gateway web-check"},
-		{"wal/new_test.go", "wal race:wal vet lint", "engine internal/test/crashtest web-test"},
-		{"wal/testdata/golden", "wal", "gateway lint"},
+		{"wal/deleted.go", "wal race:wal engine node internal/test/crashtest web-test vet lint-go", "auth gateway web-check"},
+		{"wal/new_test.go", "wal race:wal vet lint-go", "engine node internal/test/compat internal/test/crashtest web-test"},
+		{"wal/testdata/golden", "wal", "gateway lint-go"},
+		{"client/e2ee/new_test.go", "client/e2ee", "client go-scenarios"},
+		{"internal/test/goactor/main.go", "go-scenarios internal/test/e2eetest", "js-test node"},
 		{"internal/mls/mls.wasm", "internal/mls client/e2ee kotlin-test js-test", "wal"},
-		{"docs/reference/protocol.md", ". wire", "wal engine web-test lint"},
-		{"docs/start/quickstart.md", "cmd/parley js-test", "wal kotlin-test"},
-		{"clients/js/src/index.ts", "js-test web-test kotlin-test internal/test/e2eetest lint", "wal engine vet"},
+		{"docs/reference/protocol.md", ". wire site", "wal engine web-test lint-go react-test internal/test/compat"},
+		{"docs/reference/protocol-sync.md", "wire chat", "node"},
+		{"docs/start/quickstart.md", "cmd/parley js-test/quickstart", "wal kotlin-test js-test/outbox"},
+		{"docs/start/live-stream.md", "react-test/room", "react-test/design"},
+		{"docs/features/messages.md", "manual-examples", "node js-test"},
+		{"clients/js/src/index.ts", "js-test web-check kotlin-test internal/test/e2eetest lint-js", "wal engine vet"},
+		{"clients/js/test/outbox.test.ts", "js-test/outbox js-types lint-js", "js-test/resend kotlin-test web-test web-check"},
+		{"clients/react/src/index.ts", "react-test web-check released-exports", "js-test kotlin-test internal/test/crashtest"},
+		{"web/dist/index.html", "web-test web-check web bundle:node", "node react-test js-test kotlin-test cmd/parley internal/test/crashtest"},
+		{"web/test/chat.test.mjs", "web-test", "react-test web-check server-sdks-test"},
+		{"web/test/server.mjs", "web-test react-test/design server-sdks-test manual-examples", "kotlin-test"},
+		{"clients/react-native/test/app.test.mjs", "react-native-test", "react-test kotlin-test"},
+		{"scripts/rest.sh", "rest-check", "wal node web-test js-test"},
+		{"scripts/released.sh", "lint-go lint-js internal/test/clustertest", "wal web-test"},
+		{"scripts/tools.sh", "wal web-test", ""},
 		{"go.mod", "wal web-test web-check", ""},
 	} {
-		var selected []string
-		for _, s := range suites {
-			if s.inputs.include(c.file) {
-				selected = append(selected, s.name)
+		runs := func(name string) bool {
+			if !slices.ContainsFunc(suites, func(s suite) bool { return s.selectedBy(name) }) {
+				t.Errorf("no suite is named %s", name)
 			}
+			return slices.ContainsFunc(suites, func(s suite) bool { return s.selectedBy(name) && s.inputs.include(c.file) })
 		}
 		for name := range strings.FieldsSeq(c.runs) {
-			if !slices.Contains(selected, name) {
+			if !runs(name) {
 				t.Errorf("a change of %s does not run %s", c.file, name)
 			}
 		}
 		for name := range strings.FieldsSeq(c.skips) {
-			if slices.Contains(selected, name) {
+			if runs(name) {
 				t.Errorf("a change of %s runs %s", c.file, name)
 			}
 		}
 	}
 	binaries := map[string]string{}
 	for _, s := range suites {
-		if other := binaries[s.binary()]; s.dir != "" && other != "" {
+		if other := binaries[s.binary()]; s.dir != "" && other != "" && other != s.dir {
 			t.Errorf("%s and %s share the binary %s", s.name, other, s.binary())
 		}
 		if s.dir != "" {
-			binaries[s.binary()] = s.name
+			binaries[s.binary()] = s.dir
 		}
 	}
+}
+
+// An input that was renamed would silently stop making its suite due.
+func TestInputsInTheTablesExist(t *testing.T) {
+	var names []string
+	for _, r := range tableRows(t) {
+		names = append(names, r.paths...)
+	}
 	for _, target := range targets {
-		for _, input := range target.inputs {
-			if _, err := os.Stat(input); err != nil && !strings.HasPrefix(input, "*") {
-				t.Errorf("input of %s: %v", target.name, err)
-			}
+		names = append(names, target.inputs...)
+	}
+	for _, b := range builds {
+		names = append(names, b.inputs...)
+	}
+	for _, inputs := range unnamedInputs {
+		names = append(names, inputs...)
+	}
+	repo, _ := openOnce()
+	files := slices.Collect(maps.Keys(repo.files))
+	for _, name := range slices.Concat(names, pinnedVersions) {
+		isPattern := strings.Contains(name, "*") && slices.ContainsFunc(files, func(file string) bool { return matchesFile(name, file) })
+		exists := repo.files[name] || repo.directories[strings.TrimPrefix(name, "./")] || buildOf(name) != ""
+		if !isPattern && !exists && name != product {
+			t.Errorf("a table names the input %s, which does not exist", name)
 		}
 	}
 }
@@ -128,10 +173,12 @@ func TestFailureIsReported(t *testing.T) {
 		measure("a/bad", exec.Command("sh", "-c", `printf %s "$0" >&2; exit 3`, output), exec.Command("touch", "later")),
 	}
 	var text strings.Builder
-	report(&text, results, time.Minute)
+	if err := conclude(&text, results, 2, time.Minute, ""); err == nil || !strings.Contains(err.Error(), "a/bad") {
+		t.Errorf("the error is %v", err)
+	}
 	got := text.String()
 	log := filepath.Join(logDir, "a-bad.log")
-	for _, want := range []string{"good\n", "a/bad: exit status 3", log, "the cause\n--- FAIL: TestB", "\n1 passed, 1 failed\n"} {
+	for _, want := range []string{"good\n", "a/bad: exit status 3", log, "the cause\n--- FAIL: TestB", "\n1 passed, 1 failed, 2 skipped\n"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the report lacks %q:\n%s", want, got)
 		}

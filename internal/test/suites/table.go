@@ -1,64 +1,133 @@
 package main
 
-import (
-	"cmp"
-	"fmt"
-	"path"
-	"slices"
-	"strings"
-)
-
 // A target is a suite that the Makefile runs.
 type target struct {
-	name   string
-	lane   lane
-	needs  []string // targets that build what it reads; `build` also makes the server's sources an input
-	inputs []string // see inputs.paths
-}
+	name  string
+	lane  lane
+	needs []string // builds, whose inputs it has too
+	// inputs are those that neither its recipe nor its scripts name; see repository.add.
+	inputs []string
 
-const everything = ""
+	// A target that takes FILES is a suite for each test file, so that a changed file runs alone.
+	files string // their pattern
+	parts int    // if starting costs too much for that, the number of suites that share the files
+}
 
 var targets = []target{
-	{"web-test", realClock, []string{"build", "js"}, webInputs},
-	{"js-test", realClock, []string{"build", "js"}, slices.Concat(scenarioInputs, examples, []string{"docs/start", "wire", "bench/testdata"})},
-	{"js-scenarios", realClock, []string{"build", "js"}, scenarioInputs},
-	{"go-scenarios", realClock, []string{"build"}, scenarioInputs},
-	{"react-test", realClock, []string{"build", "js"}, reactInputs},
-	{"react-native-test", realClock, []string{"build", "js", "react-native-actor"}, slices.Concat(scenarioInputs, reactNative)},
-	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, kotlin)},
-	{"server-sdks-test", realClock, []string{"build", "js"}, serverSDKInputs},
-	{"manual-examples", realClock, []string{"build", "js"}, slices.Concat(examples, []string{"docs", "clients/js"})},
-	{"rest-check", realClock, []string{"build"}, nil},
-	{"mutants-short", compute, []string{"build"}, []string{"internal/test/sim", "internal/test/simdisk"}},
-	{"vet", compute, nil, []string{"*.go"}},
-	{"lint", compute, nil, []string{"*.go", "*.ts", "*.tsx", "*.js", "*.jsx", "*.mjs", ".golangci.yml"}},
-	{"js-layering", compute, nil, []string{"*.ts", "*.tsx", "docs/sdk", "clients/kotlin/sample", "clients/swift/Sample"}},
-	{"released-exports", compute, nil, []string{"clients", "internal/test/compat"}},
-	{"generate-check", compute, nil, []string{"wire", "clients/js", "internal/requests", "internal/leader/request"}},
-	{"swift-generate-check", compute, nil, []string{"clients/js", "clients/swift"}},
-	{"site", compute, nil, []string{"docs", "*.md"}},
-	{"web-check", compute, []string{"js"}, webInputs},
+	{name: "web-test", needs: []string{"build"}, files: browserTests, parts: 8, inputs: []string{bundle}},
+	{name: "js-test", needs: []string{"build", "js"}, files: "clients/js/test/*.test.ts"},
+	{name: "react-test", needs: []string{"build", "js", "react"}, files: "clients/react/test/*.test.mjs"},
+	{name: "server-sdks-test", needs: []string{"build", "js"}, files: "clients/server/test/*.test.mjs", inputs: serverSDKs},
+	{name: "js-scenarios", needs: []string{"build", "js"}, inputs: scenarioInputs},
+	{name: "go-scenarios", needs: []string{"build", "js"}, inputs: scenarioInputs},
+	{name: "react-native-test", needs: []string{"build", "js", "react-native-actor"}, inputs: scenarioInputs},
+	{name: "kotlin-test", needs: []string{"build", "js", "kotlin-actor"}, inputs: scenarioInputs},
+	{name: "manual-examples", needs: []string{"build", "js"}, inputs: []string{"docs/features"}},
+	{name: "rest-check", needs: []string{"build"}},
+
+	{name: "mutants-short", lane: compute, inputs: []string{"./internal/test/sim", "internal/test/sim/*"}},
+	{name: "vet", lane: compute, inputs: []string{"*.go", "*go.mod"}},
+	{name: "lint-go", lane: compute, inputs: []string{"*.go", "*go.mod", ".golangci.yml"}},
+	{name: "lint-js", lane: compute, inputs: []string{"*.ts", "*.tsx", "*.js", "*.jsx", "*.mjs", "*.editorconfig"}},
+	{name: "js-types", lane: compute, inputs: []string{"clients/js", "clients/js/test/*", "web/test/*.d.mts"}},
+	{name: "js-layering", lane: compute, inputs: []string{"*.ts", "*.tsx", "clients/kotlin/sample", "clients/swift/Sample"}},
+	{name: "css-compat", lane: compute, needs: []string{"react"}, inputs: []string{"docs", baselines}},
+	{name: "server-sdks-check", lane: compute, inputs: []string{"clients/server", "ruff.toml", "*.py"}},
+	{name: "released-exports", lane: compute, inputs: releasedSDKs},
+	{name: "generate-check", lane: compute, inputs: []string{"wire", "clients/js/src/wire", "./internal/leader/request"}},
+	{name: "swift-generate-check", lane: compute, inputs: []string{"clients/js/src", "clients/swift"}},
+	{name: "site", lane: compute, inputs: []string{"docs", "*.md"}},
+	{name: "web-check", lane: compute, needs: []string{"js"}, inputs: webSources},
 }
 
-var (
-	scenarioInputs = []string{
-		"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/mls", "internal/s3test", "internal/leak",
-		"internal/test/scenario", "internal/test/goactor", "internal/test/server", "internal/test/testenv",
-	}
-	webInputs   = []string{"web", "clients/js", "clients/react", "clients/server/node/src", "internal/mls"}
-	reactNative = slices.Concat(webInputs, []string{"clients/react-native", "clients/mls", "docs/sdk/react-native.md"})
-	kotlin      = []string{"clients/kotlin", "clients/mls"}
-	examples    = []string{"examples", "clients/server"}
-
-	reactInputs     = slices.Concat(webInputs, examples, []string{"docs", "internal/test/compat", "clients/react-native/src"})
-	serverSDKInputs = slices.Concat(examples, []string{"docs/openapi.json", "docs/events.schema.json", "web/test", "ruff.toml", "*.py"})
+const (
+	// bundle is embedded in the server, but is an input only of what opens a page.
+	bundle       = "web/dist"
+	browserTests = "web/test/*.test.mjs"
+	baselines    = "internal/test/compat/testdata"
 )
 
-// sharedInputs are inputs of every suite.
-var sharedInputs = []string{"Makefile", "go.mod", "go.sum", "scripts", "tools", "internal/test/suites"}
+var (
+	makefiles = []string{"Makefile", "scripts/suites.mk"}
 
-// treeCheckers are the packages whose tests read the whole repository.
-var treeCheckers = []string{".", "internal/test/compat", "internal/test/suites"}
+	scenarioInputs = []string{
+		"clients/scenarios", "clients/conformance", "clients/js/scenario", "./internal/test/scenario", "./internal/test/goactor",
+	}
+	serverSDKs = []string{
+		"clients/server/admin", "clients/server/python", "clients/server/node", "clients/server/test/testdata", "examples",
+	}
+	releasedSDKs = []string{
+		"clients/js/src", "clients/react/src", "clients/react-native/src", "clients/server/node/src", "clients/swift", baselines,
+	}
+	webSources = []string{
+		"web/*", "web/src", "web/console", "web/worker", "web/public", bundle, "web/vite.config.ts",
+		"clients/js/src", "clients/react/src", "clients/server/node/src",
+	}
+)
+
+// A build is a target of the Makefile whose output suites read. It runs once, before them.
+type build struct {
+	outputs []string // a suite that names one of these needs the build
+	inputs  []string // see repository.add
+}
+
+var builds = map[string]build{
+	"build": {[]string{"bin/parley"}, []string{"./cmd/parley", "scripts/build.sh"}},
+	"js": {
+		[]string{"clients/js/dist", "clients/server/node/dist"},
+		[]string{"clients/js/build.mjs", "clients/js/*", "clients/js/src", "clients/server/node/*", "clients/server/node/src"},
+	},
+	"react": {
+		[]string{"clients/react/dist"},
+		[]string{"clients/react/build.mjs", "clients/react/*", "clients/react/src", "clients/react/test/slot-types.tsx", "clients/js/src"},
+	},
+	"react-native-actor": {nil, []string{"clients/react-native/test/hermes/build.mjs", "clients/react-native", "clients/mls"}},
+	"kotlin-actor":       {nil, []string{"clients/kotlin/build.sh", "clients/kotlin", "clients/mls", baselines}},
+	"released-server":    {[]string{"bin/released"}, []string{"scripts/released-server.sh"}},
+}
+
+// buildOf returns the build that writes a path, or "".
+func buildOf(name string) string {
+	for target, b := range builds {
+		for _, output := range b.outputs {
+			if isBelow(name, output) {
+				return target
+			}
+		}
+	}
+	return ""
+}
+
+// unnamedInputs are what the tests of a Go package read without naming it, such as by walking the repository.
+var unnamedInputs = map[string][]string{
+	".":                         {everything},
+	"internal/test/suites":      {everything},
+	"internal/test/compat":      {product, "tools/apicheck", "tools/go.*", "bin/released"},
+	"internal/test/reactions":   {"*_test.go"},
+	"internal/benchrecord":      {"*.md", "*.tmpl"},
+	"internal/mls":              {"mls"},
+	"cmd/parley":                {product},
+	"node":                      {product, "tools/js/check-webhooks.mjs"},
+	"internal/test/deploytest":  {bundle},
+	"internal/test/charttest":   {"deploy", "LICENSE"},
+	"internal/test/publishtest": {".github/workflows"},
+	clusterTests:                {"bin/released"},
+}
+
+// bundleTests are the tests that read the bundle in packages that take too long to run whole after each change to the
+// messenger. They also run as a suite of their own, "bundle:" and the package, and only that has the bundle as an input.
+var bundleTests = map[string]string{"node": "TestPage.*|TestMessenger.*"}
+
+// strictSuites check that no message is lost, duplicated or reordered. Such a fault may show only once in many runs, so
+// they get no second try. A package stands for its run with the race detector too.
+var strictSuites = []string{
+	"wal", "engine", "logs", "tiering/...", "chat", "verify", "backup", "link", "client", "bench", "node",
+	"internal/importer/...", "internal/migrate/...", "internal/cluster/replica", "internal/cluster/merge",
+	"internal/test/sim", "internal/test/clustersim", "internal/test/model", crashTests, clusterTests, e2eeTests,
+	"internal/test/gatewaytest", "internal/test/compat", "mutants-short",
+	"js-scenarios", "go-scenarios", "react-native-test", "kotlin-test",
+	"js-test/outbox", "js-test/receive", "js-test/resend", "js-test/timeline", "js-test/tabs", "js-test/offline", "js-test/server",
+}
 
 // racePackages are the message path, whose tests also run with -race and -short.
 var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/cluster/route", "gateway", "link"}
@@ -76,99 +145,11 @@ var defaultGCPackages = []string{
 	"cmd/parley", "bench/...", "internal/test/crashtest", "internal/test/deploytest", "internal/test/wsconform",
 }
 
-// slowest lists the suites that start first, so that none of them is left running alone at the end.
+// slowest lists the suites and targets that start first, so that none of them is left running alone at the end.
 // Suites that keep a CPU busy alternate with suites that mostly wait, so that the CPUs are neither idle nor overloaded.
 var slowest = []string{
-	"js-test", "node", "presence", "react-test", "web-test", "js-scenarios", "internal/test/e2eetest", "rest-check",
-	"internal/test/crashtest", "kotlin-test", "cmd/parley", "react-native-test", "bench", "internal/test/compat",
-	"internal/events/notify", "race:engine", "cluster", "internal/test/clustertest", "bench/sockets", "rest", "race:wal",
-	"internal/test/wsconform", "tiering/object", "internal/test/apitest", "internal/events/kafka",
-}
-
-// A suite is a command that passes or fails as a whole.
-type suite struct {
-	name   string
-	lane   lane
-	needs  []string
-	inputs inputs
-
-	// For the tests of a Go package.
-	dir       string
-	race      bool
-	namesakes int // how many earlier packages have the same last element in their path
-}
-
-// selectedBy reports whether a name on the command line means this suite. "go" and "race" each mean a group.
-func (s suite) selectedBy(name string) bool {
-	switch name {
-	case "go":
-		return s.dir != "" && !s.race
-	case "race":
-		return s.race
-	}
-	return s.name == name
-}
-
-// allSuites returns the suites in the order in which they start.
-func allSuites() ([]suite, error) {
-	packages, err := listPackages()
-	if err != nil {
-		return nil, err
-	}
-	server := packages.sources("cmd/parley")
-	var suites []suite
-	for _, t := range targets {
-		s := suite{name: t.name, lane: t.lane, needs: t.needs, inputs: inputs{paths: slices.Concat(t.inputs, sharedInputs)}}
-		if slices.Contains(t.needs, "build") {
-			s.inputs.sources = server
-		}
-		suites = append(suites, s)
-	}
-	seen := map[string]int{}
-	for _, dir := range packages.withTests() {
-		base := path.Base(path.Join(module, dir))
-		s := suite{name: dir, dir: dir, namesakes: seen[base], needs: []string{"build", "js"}}
-		seen[base]++
-		if dir == clusterTests || dir == "internal/test/compat" {
-			s.needs = append(s.needs, "released-server")
-		}
-		s.inputs, err = packages.testInputs(dir)
-		if err != nil {
-			return nil, err
-		}
-		s.inputs.paths = append(s.inputs.paths, sharedInputs...)
-		if slices.Contains(treeCheckers, dir) {
-			s.inputs.paths = []string{everything}
-		}
-		if matches(computePackages, dir) {
-			s.lane = compute
-		}
-		suites = append(suites, s)
-		if matches(racePackages, dir) {
-			s.name, s.race = "race:"+dir, true
-			suites = append(suites, s)
-		}
-	}
-	for _, pattern := range slices.Concat(racePackages, computePackages, defaultGCPackages, slowest) {
-		if !slices.ContainsFunc(suites, func(s suite) bool { return matches([]string{pattern}, s.name) }) {
-			return nil, fmt.Errorf("internal/test/suites/table.go names %q, which is no suite", pattern)
-		}
-	}
-	slices.SortStableFunc(suites, func(a, b suite) int { return cmp.Compare(position(a), position(b)) })
-	return suites, nil
-}
-
-func position(s suite) int {
-	if i := slices.Index(slowest, s.name); i >= 0 {
-		return i
-	}
-	return len(slowest)
-}
-
-// matches reports whether a package is in a list, where "dir/..." also stands for the packages below dir.
-func matches(patterns []string, dir string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		parent, isTree := strings.CutSuffix(pattern, "/...")
-		return dir == parent || (isTree && strings.HasPrefix(dir, parent+"/"))
-	})
+	"node", e2eeTests, "web-test", clusterTests, "kotlin-test", "presence", "internal/test/compat", crashTests, "race:engine",
+	"rest-check", "react-native-test", "cmd/parley", "internal/test/apitest", "bench", "js-scenarios", "client/e2ee", "react-test",
+	"go-scenarios", "server-sdks-test", "internal/events/notify", "internal/events/kafka", "cluster", "race:cluster", "gateway",
+	"race:gateway", "bench/sockets", "rest", "race:wal", "internal/test/wsconform", "tiering/object", "js-test",
 }

@@ -1,0 +1,30 @@
+// Runs the test files that are named, or all, in one process and one Chromium. Each file has its own server.
+// Loading Playwright and starting a browser once per file would take a third of the CPU time.
+//
+//   node web/test/run.mjs [FILE...]
+import { readdirSync } from "node:fs";
+import { basename } from "node:path";
+import { after, before, describe } from "node:test";
+import { long, shareBrowser } from "./browser.mjs";
+import { load } from "./suite.mjs";
+
+const all = readdirSync(import.meta.dirname).filter((name) => name.endsWith(".test.mjs"));
+// By default, these run only in the long form. scroll.test.mjs measures movement per frame, which depends on the machine's speed.
+const longFiles = ["busy-group", "many-chats", "rooms", "scroll"].map((name) => `${name}.test.mjs`);
+const byDefault = all.filter((name) => long || !longFiles.includes(name));
+const named = process.argv.slice(2).map((file) => basename(file));
+
+const suites = new Map();
+for (const file of named.length > 0 ? named : byDefault) {
+  if (!all.includes(file)) throw new Error(`web/test has no test file named ${file}`);
+  suites.set(file, await load(new URL(file, import.meta.url)));
+}
+
+describe("messenger", { timeout: 3_600_000 }, () => {
+  let browser;
+  before(async () => {
+    browser = await shareBrowser();
+  });
+  after(() => browser?.close());
+  for (const [file, register] of suites) describe(file, register);
+});
