@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
@@ -20,8 +19,7 @@ import (
 
 // page serves the embedded files to who reads them.
 type page struct {
-	files   map[string]*file
-	modules map[string]func() (*file, error) // WebAssembly, loaded at the first request
+	files map[string]*file
 
 	providerOrigins func() []string // nil without OpenID Connect
 	mediaOrigin     string          // of LiveKit; empty without calls
@@ -29,10 +27,13 @@ type page struct {
 
 // file is a file of the page.
 type file struct {
-	plain, packed encoded // packed is what stands beside it as NAME.gz, if anything
-	kind          string  // its Content-Type
+	plain, packed loader // packed is what stands beside it as NAME.gz, if anything
+	kind          string // its Content-Type
 	forever       bool
 }
+
+// loader returns one form of a file. It is safe for concurrent use.
+type loader func() (encoded, error)
 
 // encoded is one form of a file.
 type encoded struct {
@@ -64,24 +65,13 @@ func kindOf(name string) string {
 	return "application/octet-stream"
 }
 
-// newPage reads the files once: they are few, and in memory anyhow. Where there is a
-// login, index.html names it.
+// newPage lists the files. Each is read once, at its first request, because opening
+// a NAME.gz compresses it. Where there is a login, index.html names it.
 func newPage(from fs.FS, login string) *page {
-	p := &page{files: make(map[string]*file), modules: make(map[string]func() (*file, error))}
+	p := &page{files: make(map[string]*file)}
 	err := fs.WalkDir(from, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
-		}
-		if path.Ext(name) == ".wasm" {
-			p.modules[name] = sync.OnceValues(func() (*file, error) { return loadModule(from, name) })
-			return nil
-		}
-		b, err := fs.ReadFile(from, name)
-		if err != nil {
-			return err
-		}
-		if name == "index.html" && login != "" {
-			b = bytes.Replace(b, []byte("</head>"), []byte(`<meta name="parley-login" content="`+html.EscapeString(login)+`"></head>`), 1)
 		}
 		original, packed := strings.CutSuffix(name, ".gz")
 		f := p.files[original]
@@ -89,7 +79,10 @@ func newPage(from fs.FS, login string) *page {
 			f = &file{kind: kindOf(original), forever: hashed.MatchString(original)}
 			p.files[original] = f
 		}
-		form := tagged(b)
+		form := sync.OnceValues(func() (encoded, error) {
+			b, err := fs.ReadFile(from, name)
+			return tagged(b), err
+		})
 		if packed {
 			f.packed = form
 		} else {
@@ -101,34 +94,30 @@ func newPage(from fs.FS, login string) *page {
 		panic(fmt.Errorf("node: load embedded web client: %w", err)) // it was whole when it was built
 	}
 	for name, f := range p.files {
-		if f.plain.body == nil { // nothing but an archive
+		if f.plain == nil { // nothing but an archive
 			delete(p.files, name)
 		}
 	}
+	if login != "" {
+		meta := `<meta name="parley-login" content="` + html.EscapeString(login) + `">`
+		p.put("index.html", bytes.Replace(p.body("index.html"), []byte("</head>"), []byte(meta+"</head>"), 1))
+	}
 	return p
+}
+
+// body returns a file that the bundle is known to have.
+func (p *page) body(name string) []byte {
+	form, err := p.files[name].plain()
+	if err != nil {
+		panic(fmt.Errorf("node: load embedded web client: %w", err))
+	}
+	return form.body
 }
 
 // tagged returns body with its ETag.
 func tagged(body []byte) encoded {
 	sum := sha256.Sum256(body)
 	return encoded{body, `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`}
-}
-
-// loadModule reads and compresses a WebAssembly module. It is too large to load at every start.
-func loadModule(from fs.FS, name string) (*file, error) {
-	plain, err := fs.ReadFile(from, name)
-	if err != nil {
-		return nil, err
-	}
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-	if _, err := w.Write(plain); err != nil {
-		return nil, err
-	}
-	if err := w.Close(); err != nil {
-		return nil, err
-	}
-	return &file{plain: tagged(plain), packed: tagged(packed.Bytes()), kind: kindOf(name), forever: hashed.MatchString(name)}, nil
 }
 
 // ServeHTTP answers with a file. Browsers ask again for every one before they use
@@ -145,15 +134,18 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		name = "index.html"
 	}
 	f := p.files[name]
-	if load := p.modules[name]; load != nil {
-		var err error
-		if f, err = load(); err != nil {
-			http.Error(w, "cannot load "+name+": "+err.Error(), http.StatusInternalServerError)
-			return
-		}
-	}
 	if f == nil {
 		http.NotFound(w, r)
+		return
+	}
+	compressed := f.packed != nil && acceptsGzip(r)
+	load := f.plain
+	if compressed {
+		load = f.packed
+	}
+	form, err := load()
+	if err != nil {
+		http.Error(w, "cannot load "+name+": "+err.Error(), http.StatusInternalServerError)
 		return
 	}
 	h := w.Header()
@@ -167,11 +159,9 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if f.forever {
 		h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
-	form := f.plain
-	if f.packed.body != nil {
+	if f.packed != nil {
 		h.Set("Vary", "Accept-Encoding")
-		if acceptsGzip(r) {
-			form = f.packed
+		if compressed {
 			h.Set("Content-Encoding", "gzip")
 			h.Set("Content-Length", strconv.Itoa(len(form.body)))
 			r.Header.Del("Range") // a part of an archive is of no use

@@ -70,14 +70,14 @@ func (c *Config) messenger(providerOrigins func() []string) *page {
 	}
 	if c.Moderators.enabled() {
 		tag := pageSettings{OIDC: c.pageOIDC(c.Moderators.ClientID)}.tag()
-		p.put(consoleIndex, []byte(strings.Replace(string(p.files[consoleIndex].plain.body), "</head>", tag+"</head>", 1)))
+		p.put(consoleIndex, []byte(strings.Replace(string(p.body(consoleIndex)), "</head>", tag+"</head>", 1)))
 		p.providerOrigins = providerOrigins
 	}
 	if s == (pageSettings{}) {
 		return p
 	}
-	p.put("index.html", brandedIndex(string(p.files["index.html"].plain.body), s))
-	p.put("manifest.webmanifest", brandedManifest(p.files["manifest.webmanifest"].plain.body, c.Brand, c.logo))
+	p.put("index.html", brandedIndex(string(p.body("index.html")), s))
+	p.put("manifest.webmanifest", brandedManifest(p.body("manifest.webmanifest"), c.Brand, c.logo))
 	if s.Logo != "" {
 		p.put(s.Logo, c.logo.body)
 	}
@@ -86,7 +86,8 @@ func (c *Config) messenger(providerOrigins func() []string) *page {
 
 // put adds or replaces a file.
 func (p *page) put(name string, body []byte) {
-	p.files[name] = &file{plain: tagged(body), kind: kindOf(name), forever: hashed.MatchString(name)}
+	form := tagged(body)
+	p.files[name] = &file{plain: func() (encoded, error) { return form, nil }, kind: kindOf(name), forever: hashed.MatchString(name)}
 }
 
 func brandedIndex(index string, s pageSettings) []byte {

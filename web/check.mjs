@@ -1,11 +1,10 @@
 // Builds the bundle into a folder of its own, and fails when it is not the one that
-// is committed. Archives are compared by what is in them: zlib differs with Node.
+// is committed.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { gunzipSync } from "node:zlib";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 const fresh = mkdtempSync(join(tmpdir(), "parley-web-"));
@@ -29,7 +28,6 @@ function contents(folder) {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((e) => e.isFile());
   return new Map(files.map((e) => {
     const name = join(e.parentPath, e.name);
-    const bytes = readFileSync(name);
-    return [name.slice(folder.length), name.endsWith(".gz") ? gunzipSync(bytes) : bytes];
+    return [name.slice(folder.length), readFileSync(name)];
   }));
 }

@@ -8,16 +8,24 @@ package web
 import (
 	"embed"
 	"io/fs"
+	"sync"
 )
 
 //go:embed all:dist
 var files embed.FS
 
-// Files are those of the messenger. A NAME.gz beside a file is the same, packed.
-func Files() fs.FS {
+// Files are those of the messenger. A NAME.gz beside a file is the same, compressed with gzip.
+// It is made when it is first opened or its size is asked for, and then stays in memory.
+func Files() fs.FS { return bundle() }
+
+var bundle = sync.OnceValue(func() fs.FS {
 	sub, err := fs.Sub(files, "dist")
 	if err != nil {
 		panic(err) // the folder is embedded
 	}
-	return sub
-}
+	g, err := newGzipFS(sub)
+	if err != nil {
+		panic(err)
+	}
+	return g
+})

@@ -4,7 +4,6 @@ import { defineConfig, type Plugin } from "vite";
 import { notices as licenses } from "../clients/js/notices.mjs";
 import { scopeCss } from "../clients/react/scope-css.mjs";
 import { bundleWorker } from "./bundle-worker.ts";
-import { pack } from "./pack.ts";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const outDir = process.env.WEB_OUT ?? here("dist");
@@ -56,7 +55,7 @@ export default defineConfig({
     dedupe: ["preact"], // clients/react finds it here
   },
   css: { postcss: { plugins: [scopeCss({ applies: (file: string) => [here("src"), here("../clients/react/src")].some((directory) => file.startsWith(directory)) })] } },
-  plugins: [bundleWorker(), pack(), notices],
+  plugins: [bundleWorker(), notices],
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {
     target: "es2022",

@@ -1,6 +1,5 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vite";
-import { pack } from "../pack.ts";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -10,7 +9,6 @@ export default defineConfig({
   root: here("."),
   base: "./",
   resolve: { alias: { "@parleychat/react": here("../../clients/react") } },
-  plugins: [pack()],
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {
     target: "es2022",
