@@ -188,8 +188,8 @@ var libraries = map[string]struct {
 		why: "one package decides what a collector learns about messages",
 	},
 	"github.com/klauspost/compress": {
-		in:  []string{"gateway", "tiering/segment", "internal/test/e2eetest", "bench/sockets"},
-		why: "only segments and sockets are compressed",
+		in:  []string{"gateway", "tiering/segment", "web", "internal/test/e2eetest", "bench/sockets"},
+		why: "only segments, sockets and the web bundle are compressed",
 	},
 	fileSystem: {
 		in: []string{

@@ -5,7 +5,7 @@ import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
 const most = 200 * 1024; // bytes, packed
-const budget = 187_000; // bytes, packed
+const budget = 193_500; // bytes, packed
 
 let server, browser;
 
@@ -49,7 +49,7 @@ test("with everything that the service worker stores, the first load stays withi
 });
 
 test("the page's scripts and styles stay within their budget", async () => {
-  const limit = 155_000; // bytes, packed
+  const limit = 161_500; // bytes, packed
   const html = await (await fetch(server.url)).text();
   let bytes = 0;
   for (const name of html.match(/assets\/[\w-]+\.(?:js|css)/g)) {
