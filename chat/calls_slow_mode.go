@@ -5,6 +5,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/callstate"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -15,14 +16,18 @@ const (
 	callCiphertextMax = 1024
 )
 
-func init() {
-	callstate.Of = func(service any) *callstate.State { return &service.(*Service).slow.calls }
-	callstate.LastSend = func(service any, m callstate.Member) time.Time {
-		x := &service.(*Service).slow
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		return x.last(slowSender{conversation: m.Conversation, user: m.User}).at
-	}
+// CallState returns what the leader's calls share with slow mode and notifications. It is not part of the public API.
+func (s *Service) CallState(key private.Key) *callstate.State {
+	key.Check()
+	return &s.slow.calls
+}
+
+// LastSlowSend returns when slow mode last counted a member's message, or the zero time. It is not part of the public API.
+func (s *Service) LastSlowSend(key private.Key, m callstate.Member) time.Time {
+	key.Check()
+	s.slow.mu.Lock()
+	defer s.slow.mu.Unlock()
+	return s.slow.last(slowSender{conversation: m.Conversation, user: m.User}).at
 }
 
 // continuesCall reports whether a send is the one card with which a member may continue a call that has moved.

@@ -57,7 +57,7 @@ type Batch struct {
 	// Options.RowsMax is reached.
 	Grows bool
 
-	conversations []parley.ConversationID // of each command, or nil; see enginehook.SetConversations
+	conversations []parley.ConversationID // of each command, or nil; see SetConversations
 	mayWait       bool                    // the caller of Append may wait for the disk, unlike a poller
 
 	ids     [WideCompanionsMax]parley.ConversationID // for Append

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -90,7 +91,7 @@ func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure
 		return nil, nil, err
 	}
 	if l.role == young {
-		useShortBlocks(out.Writer, r.segments.cache, readersOf(from))
+		out.UseShortBlocks(private.NewKey(), r.segments.cache, readersOf(from))
 	}
 	purges := r.catalogue.hasForeign(o)
 	erased, rows, err := r.merger.mergeSegments(r.pacer(), out.Writer, []*segment.Reader{in}, nil)

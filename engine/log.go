@@ -5,7 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/enginehook"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -30,7 +30,7 @@ func openLocalLog(fs vfs.FS, dir string, opts Options) OpenLog {
 			Progress: opts.progress("log"),
 		}
 		if opts.embedded {
-			enginehook.EmbedLog.(func(*wal.Options))(&o)
+			o.SetEmbedded(private.NewKey())
 		}
 		w, err := wal.Open(fs, dir, o)
 		if err != nil {

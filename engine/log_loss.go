@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/enginehook"
 	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -71,8 +71,16 @@ func suspectCatalogue(err error, cut wal.LSN, unlisted []string) error {
 
 func isAside(path string) bool { return strings.HasSuffix(path, asideSuffix) }
 
-// readCut returns the checkpoint of a closed standalone store. It changes nothing.
-func readCut(fs vfs.FS, dir string) (none enginehook.Cut, err error) {
+// storedCut is the checkpoint of a closed store.
+type storedCut struct {
+	Record   uint64
+	Time     int64    // in microseconds
+	Unlisted []string // segments that the catalogue does not have
+}
+
+// ReadCut returns the checkpoint of a closed standalone store with any machine. It changes nothing, and is not part of the public API.
+func ReadCut(key private.Key, fs vfs.FS, dir string) (none storedCut, err error) {
+	key.Check()
 	if err := CheckCatalogue(fs, dir); err != nil {
 		return none, err
 	}
@@ -97,5 +105,5 @@ func readCut(fs vfs.FS, dir string) (none enginehook.Cut, err error) {
 		return none, err
 	}
 	unlisted, err := (&Engine{fs: fs, dir: dir}).unnamed(slices.Concat(named, pages))
-	return enginehook.Cut{Record: uint64(at.lsn), Time: at.time(), Unlisted: slices.DeleteFunc(unlisted, isAside)}, err
+	return storedCut{Record: uint64(at.lsn), Time: at.time(), Unlisted: slices.DeleteFunc(unlisted, isAside)}, err
 }

@@ -186,7 +186,7 @@ type Options struct {
 	// Logger receives events a human should see. Default slog.Default().
 	Logger *slog.Logger
 
-	embedded bool // see enginehook.Embed
+	embedded bool // see SetEmbedded
 }
 
 const (

@@ -1,6 +1,11 @@
 package engine
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/parleychat/parley/internal/private"
+	"github.com/parleychat/parley/tiering/segment"
+)
 
 // preload reads the newest segments into the page cache, up to the size of the engine's caches. They were written
 // past it, and a program that has just opened its store would otherwise fetch them one block at a time.
@@ -9,5 +14,5 @@ func (e *Engine) preload() {
 	defer e.segments.release(set)
 	readers := readersOf(set.all)
 	slices.Reverse(readers)
-	preloadSegments(e.upkeep.ctx, readers, int64(e.opts.RowMemory+e.opts.BlockCache))
+	segment.Preload(private.NewKey(), e.upkeep.ctx, readers, int64(e.opts.RowMemory+e.opts.BlockCache))
 }

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/segmenthook"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -39,7 +39,7 @@ type seeker struct {
 
 var seekers = sync.Pool{New: func() any {
 	s := new(seeker)
-	s.blockSeeker = segmenthook.NewSeeker.(func(func()) any)(s.prefetchOlder).(blockSeeker)
+	s.blockSeeker = segment.NewSeeker(private.NewKey(), s.prefetchOlder)
 	return s
 }}
 

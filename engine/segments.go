@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -140,7 +141,7 @@ func (s *segments) openOne(l listed) (*openSegment, error) {
 	}
 	o.reader = r
 	if l.role == young {
-		chargeIndex(r)
+		r.ChargeIndex(private.NewKey())
 	}
 	if l.role == pages {
 		if o.directory, err = s.openDirectory(r, files[1]); err != nil {

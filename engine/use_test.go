@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/private"
 )
 
 // use calls a method of an Engine. late is what it answers after Close: nil where it tells only what it knows without
@@ -51,6 +52,10 @@ var uses = []use{
 	}},
 	{"Err", ErrClosed, func(_ context.Context, e *Engine) error { return e.Err() }},
 	{"Floor", nil, func(_ context.Context, e *Engine) error { e.Floor(); return nil }},
+	{"FreeRowMemory", nil, func(_ context.Context, e *Engine) error {
+		e.FreeRowMemory(private.NewKey())
+		return nil
+	}},
 	{"Hash", ErrClosed, func(_ context.Context, e *Engine) error { _, err := e.Hash(); return err }},
 	{"Health", nil, func(_ context.Context, e *Engine) error { e.Health(); return nil }},
 	{"Incarnation", nil, func(_ context.Context, e *Engine) error { e.Incarnation(); return nil }},

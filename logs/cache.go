@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/enginehook"
 	"github.com/parleychat/parley/internal/offheap"
 )
 
@@ -18,8 +16,6 @@ const (
 	cachedRecordsMin = 8   // fewer are cheap to read again
 	cachedBytesMin   = 512 // a page takes at least this much, which limits the size of the index
 )
-
-var freeRowMemory = enginehook.FreeRowMemory.(func(*engine.Engine) int64)
 
 // recordCache keeps the pages that cursors have loaded, in the part of CacheSize that the engine does not use.
 // They form a stream of bytes outside the Go heap, whose oldest chunk is reused first.

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -66,7 +67,8 @@ func Open(dir string, options *Options) (*Store, error) {
 func open(fs vfs.FS, dir string, o engine.Options) (*Store, error) {
 	s := &Store{fs: fs, dir: dir, cold: o.Archive, backingUp: make(chan struct{}, 1)}
 	s.machine.id = hashName
-	s.cache.pages, s.cache.limit = make(map[pageKey]cachedPage), func() int64 { return freeRowMemory(s.engine) }
+	s.cache.pages = make(map[pageKey]cachedPage)
+	s.cache.limit = func() int64 { return s.engine.FreeRowMemory(private.NewKey()) }
 	s.writers.New = func() any { return newWriter() }
 	s.running, s.stop = context.WithCancelCause(context.Background())
 	o.Failed = func(err error) { s.stop(translate(err)) }

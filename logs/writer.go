@@ -9,7 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/enginehook"
+	"github.com/parleychat/parley/internal/private"
 )
 
 const (
@@ -21,8 +21,6 @@ const (
 	pooledBytesMax = 64 << 10
 	retryPauseMax  = 16 * time.Millisecond
 )
-
-var setConversations = enginehook.SetConversations.(func(*engine.Batch, []parley.ConversationID))
 
 // writer passes one caller's commands to the engine. Writers are pooled, so that an append does not allocate.
 type writer struct {
@@ -95,7 +93,7 @@ func (s *Store) commit(ctx context.Context, w *writer, commands []command, resul
 		if err := cmp.Or(context.Cause(s.running), ctx.Err()); err != nil {
 			return err
 		}
-		setConversations(&w.batch, w.ids)
+		w.batch.SetConversations(private.NewKey(), w.ids)
 		if err := s.engine.Append(&w.batch); errors.Is(err, parley.Overloaded) {
 			continue
 		} else if err != nil {

@@ -3,10 +3,14 @@ package wal
 import (
 	"runtime"
 
-	"github.com/parleychat/parley/internal/enginehook"
+	"github.com/parleychat/parley/internal/private"
 )
 
-func init() { enginehook.EmbedLog = func(o *Options) { o.embedded = true } }
+// SetEmbedded marks the log of a store that is part of a program which may run only briefly. It is not part of the public API.
+func (o *Options) SetEmbedded(key private.Key) {
+	key.Check()
+	o.embedded = true
+}
 
 // removeSpares removes the files of a closed log that hold no needed record. The next Open must write
 // new ones, so a log that has not filled a file keeps them. The file that the end mark names always stays.

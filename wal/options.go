@@ -86,7 +86,7 @@ type Options struct {
 	// Logger receives events a human should see. Default slog.Default().
 	Logger *slog.Logger
 
-	embedded bool // see enginehook.EmbedLog
+	embedded bool // see SetEmbedded
 }
 
 const (

@@ -7,14 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-)
-
-// Package chat sets these. Their first argument is a *chat.Service.
-var (
-	// Of returns a service's state.
-	Of func(service any) *State
-	// LastSend returns when slow mode last counted a member's message, or the zero time.
-	LastSend func(service any, m Member) time.Time
+	"github.com/parleychat/parley/internal/expiring"
 )
 
 // PassTime is how long after a move its participants can get a pass, and how long that is valid.
@@ -29,10 +22,10 @@ type Member struct {
 // State is safe for concurrent use. The zero value is ready.
 type State struct {
 	// Unrung has the call for which a member's devices must not ring.
-	Unrung Expiring[Member, parley.Seq]
+	Unrung expiring.Map[Member, parley.Seq]
 
 	mu     sync.Mutex // orders the changes to passes
-	passes Expiring[Member, pass]
+	passes expiring.Map[Member, pass]
 }
 
 // pass exempts one send from slow mode.

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/enginehook"
+	"github.com/parleychat/parley/internal/private"
 )
 
 // Options returns the engine's options for the sizes in logs.Options. Zero selects the default.
@@ -23,6 +23,6 @@ func Options(writeBufferSize, cacheSize int) engine.Options {
 		// records of a batch, and let later ones of the same log pass them.
 		WaitingMax: math.MaxInt32,
 	}
-	enginehook.Embed.(func(*engine.Options))(&o)
+	o.SetEmbedded(private.NewKey())
 	return o
 }

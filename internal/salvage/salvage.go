@@ -15,11 +15,9 @@ import (
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/enginehook"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
-
-var readCut = enginehook.ReadCut.(func(vfs.FS, string) (enginehook.Cut, error))
 
 // ErrIntact says that there is no loss to accept.
 var ErrIntact = errors.New("the write-ahead log is intact, so there is no loss to accept")
@@ -43,7 +41,7 @@ func Log(fs vfs.FS, data string, confirm bool) (r Report, err error) {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	at, err := readCut(fs, data)
+	at, err := engine.ReadCut(private.NewKey(), fs, data)
 	if err != nil {
 		return r, err
 	}

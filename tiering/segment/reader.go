@@ -32,7 +32,7 @@ type Reader struct {
 
 	// cached is the same file through the page cache, or nil. Scans, merges and verification never use it.
 	cached *direct.Reader
-	// rowsStarted estimates the reads that cachedRow has started and no Finder has finished. A direct read would repeat them.
+	// rowsStarted estimates the reads that CachedRow has started and no Finder has finished. A direct read would repeat them.
 	rowsStarted atomic.Int64
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/private"
 )
 
 const (
@@ -35,6 +36,12 @@ type seeker struct {
 	from, to int // the messages of current that are still wanted
 	message  Message
 	body     []byte
+}
+
+// NewSeeker returns a seeker that calls missed before a read that may wait for the disk. It is not part of the public API.
+func NewSeeker(key private.Key, missed func()) *seeker {
+	key.Check()
+	return &seeker{missed: missed}
 }
 
 type heldBlock struct {

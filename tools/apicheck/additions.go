@@ -71,11 +71,29 @@ func isTypeName(object types.Object) bool {
 	return ok
 }
 
+// privateKey is the type that only this module has valid values of.
+const privateKey = module + "/internal/private.Key"
+
+// isPrivate reports whether an object is a function or a concrete method whose first parameter is a private.Key. No release
+// promises it, and apistub leaves it out. Variables, fields and interfaces do not count: another module could supply the function.
+func isPrivate(object types.Object) bool {
+	f, ok := object.(*types.Func)
+	if !ok {
+		return false
+	}
+	s := f.Signature()
+	if s.Recv() != nil && types.IsInterface(s.Recv().Type()) {
+		return false
+	}
+	return s.Params().Len() > 0 && s.Params().At(0).Type().String() == privateKey
+}
+
 // exportsOf returns a package's exported objects, and the exported fields and methods of its types, by their full names.
+// It leaves out private functions.
 func exportsOf(p *types.Package) map[string]types.Object {
 	exports := make(map[string]types.Object)
 	add := func(owner string, object types.Object) {
-		if object.Exported() {
+		if object.Exported() && !isPrivate(object) {
 			exports[owner+"."+object.Name()] = object
 		}
 	}

@@ -2,7 +2,8 @@
 // prints the changes that can break a program in another module, and exits with
 // status 1 if there are any. It does the same for a new export that takes a whole
 // Service or Engine, that names an internal type, or that the file ADDITIONS does not
-// list with its user.
+// list with its user. A function whose first parameter is a private.Key is exempt,
+// because other modules cannot call it.
 //
 //	go run -C tools ./apicheck DIR ADDITIONS BASELINE...
 //
@@ -65,7 +66,8 @@ func check(dir, additions string, files []string) error {
 		broken = fmt.Errorf("incompatible with the released Go API\n%s", strings.Join(report, "\n"))
 	}
 	if problems := checkAdditions(baselines, current); len(problems) > 0 {
-		leaked = fmt.Errorf("new exports expose plumbing; move them under internal/, or narrow their types\n%s", strings.Join(problems, "\n"))
+		leaked = fmt.Errorf("new exports expose plumbing; move them under internal/, narrow their types, or have them take a "+
+			"private.Key\n%s", strings.Join(problems, "\n"))
 	}
 	if problems := checkListed(baselines, current, string(list)); len(problems) > 0 {
 		unlisted = fmt.Errorf("each new export needs a line \"NAME: USER\" in %s; if only this module uses it, move it under internal/\n%s",

@@ -1,5 +1,6 @@
 // Apistub writes the baseline for apicheck: the Go declarations of a release,
 // without comments, function bodies and unexported functions, as a txtar archive.
+// It also leaves out the functions that take a private.Key, which no release promises.
 // It includes internal packages, because exported declarations may use their types.
 //
 // It reads a tar archive of the sources from standard input; see scripts/release.sh.
@@ -14,6 +15,7 @@ import (
 	"go/format"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io"
 	"log"
 	"os"
@@ -66,6 +68,15 @@ func isBuilt(name string, source []byte) bool {
 	return match && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go")
 }
 
+// isPrivate reports whether a function's first parameter is a private.Key. Package private is never imported under another name.
+func isPrivate(file *ast.File, f *ast.FuncDecl) bool {
+	imported := slices.ContainsFunc(file.Imports, func(spec *ast.ImportSpec) bool {
+		return spec.Path.Value == `"github.com/parleychat/parley/internal/private"`
+	})
+	parameters := f.Type.Params.List
+	return imported && len(parameters) > 0 && types.ExprString(parameters[0].Type) == "private.Key"
+}
+
 // declarations returns nil for a file of a command.
 func declarations(name string, source []byte) ([]byte, error) {
 	file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.SkipObjectResolution)
@@ -78,7 +89,7 @@ func declarations(name string, source []byte) ([]byte, error) {
 			d.Body = nil
 			// An unexported method without a signature may mark the members of a sealed interface.
 			marker := d.Recv != nil && d.Type.Params.NumFields()+d.Type.Results.NumFields() == 0
-			return !d.Name.IsExported() && !marker
+			return (!d.Name.IsExported() && !marker) || isPrivate(file, d)
 		case *ast.GenDecl:
 			d.Specs = slices.DeleteFunc(d.Specs, func(spec ast.Spec) bool {
 				return d.Tok == token.VAR && !slices.ContainsFunc(spec.(*ast.ValueSpec).Names, (*ast.Ident).IsExported)

@@ -18,7 +18,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/callstate"
+	"github.com/parleychat/parley/internal/expiring"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/livekit"
 	"github.com/parleychat/parley/wire"
@@ -54,7 +54,7 @@ type Switchboard struct {
 	task    *work.Task
 	adopted bool // the rooms of earlier leaders are known; only the task uses it
 
-	moving callstate.Expiring[parley.ConversationID, bool] // a successor is expected
+	moving expiring.Map[parley.ConversationID, bool] // a successor is expected
 
 	started, answered, failures atomic.Uint64
 	logged                      atomic.Int64 // when a failure was last logged, in Unix minutes

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/callstate"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -74,7 +75,7 @@ func (r *request) moveToJoin(ctx context.Context, c *call) error {
 	if err := r.conclude(ctx, c, final, row); err != nil {
 		return err
 	}
-	callstate.Of(r.opts.Service).DenyPass(c.id.member(r.who.User), c.id.seq, r.opts.Now())
+	r.opts.Service.CallState(private.NewKey()).DenyPass(c.id.member(r.who.User), c.id.seq, r.opts.Now())
 	return errMoving
 }
 
@@ -83,6 +84,6 @@ func (r *request) moveToJoin(ctx context.Context, c *call) error {
 func (r *request) grantPass(c *call) {
 	now, row := r.opts.Now(), r.member.Row
 	if c.Moved && c.Joined && row.SlowMode() != 0 && now.Sub(time.UnixMicro(c.Ended)) < callstate.PassTime {
-		callstate.Of(r.opts.Service).GrantPass(c.id.member(r.who.User), c.id.seq, now)
+		r.opts.Service.CallState(private.NewKey()).GrantPass(c.id.member(r.who.User), c.id.seq, now)
 	}
 }

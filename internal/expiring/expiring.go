@@ -1,16 +1,17 @@
-package callstate
+// Package expiring has a map of limited size whose entries have a lifetime.
+package expiring
 
 import (
 	"sync"
 	"time"
 )
 
-// generationMax limits each half of an Expiring.
+// generationMax limits each half of a Map.
 const generationMax = 1 << 15
 
-// Expiring is a map whose entries have a lifetime. When it is full, it forgets the older half.
+// Map is a map whose entries have a lifetime. When it is full, it forgets the older half.
 // It is safe for concurrent use, and the zero value is ready.
-type Expiring[K comparable, V any] struct {
+type Map[K comparable, V any] struct {
 	mu         sync.Mutex // guards below
 	young, old map[K]entry[V]
 }
@@ -21,7 +22,7 @@ type entry[V any] struct {
 }
 
 // Get returns a value unless it has expired.
-func (x *Expiring[K, V]) Get(key K, now time.Time) (value V, ok bool) {
+func (x *Map[K, V]) Get(key K, now time.Time) (value V, ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	e, ok := x.young[key]
@@ -35,7 +36,7 @@ func (x *Expiring[K, V]) Get(key K, now time.Time) (value V, ok bool) {
 }
 
 // Set stores a value.
-func (x *Expiring[K, V]) Set(key K, value V, now time.Time, lifetime time.Duration) {
+func (x *Map[K, V]) Set(key K, value V, now time.Time, lifetime time.Duration) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.young == nil || len(x.young) >= generationMax {
@@ -45,7 +46,7 @@ func (x *Expiring[K, V]) Set(key K, value V, now time.Time, lifetime time.Durati
 }
 
 // Delete removes a value.
-func (x *Expiring[K, V]) Delete(key K) {
+func (x *Map[K, V]) Delete(key K) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	delete(x.young, key)

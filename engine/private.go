@@ -1,0 +1,36 @@
+package engine
+
+import (
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/private"
+)
+
+// SetEmbedded marks a store as part of a program that may run only briefly: Open and Close finish merges, and few of
+// them wait during a peak. It is not part of the public API.
+func (o *Options) SetEmbedded(key private.Key) {
+	key.Check()
+	o.embedded = true
+}
+
+// FreeRowMemory returns the unused bytes of Options.RowMemory, which can be negative. It is not part of the public API.
+func (e *Engine) FreeRowMemory(key private.Key) int64 {
+	key.Check()
+	return e.rowLimit.Load() - e.rowBytes.Load()
+}
+
+// SetConversations gives a batch the ID that Machine.Conversation would return for each of its commands, so that Append
+// need not ask. The IDs apply until they are set again. Append then also loads rows from the page cache itself, so its
+// caller must be free to wait for the disk. It is not part of the public API.
+func (b *Batch) SetConversations(key private.Key, ids []parley.ConversationID) {
+	key.Check()
+	b.conversations = ids
+	b.mayWait = true
+}
+
+// conversationOf returns the conversation of a batch's command. It asks the machine unless the batch has the IDs.
+func (e *Engine) conversationOf(b *Batch, i int) (parley.ConversationID, bool) {
+	if b.conversations != nil {
+		return b.conversations[i], true
+	}
+	return e.machine.Conversation(&b.Commands[i])
+}
