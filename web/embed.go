@@ -19,13 +19,13 @@ var files embed.FS
 func Files() fs.FS { return bundle() }
 
 var bundle = sync.OnceValue(func() fs.FS {
-	sub, err := fs.Sub(files, "dist")
+	g, err := newGzipFS(files)
 	if err != nil {
 		panic(err) // the folder is embedded
 	}
-	g, err := newGzipFS(sub)
+	sub, err := fs.Sub(g, "dist") // which also has ReadFile, ReadDir, Glob and Sub
 	if err != nil {
 		panic(err)
 	}
-	return g
+	return sub
 })
