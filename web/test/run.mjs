@@ -7,6 +7,7 @@ import { basename } from "node:path";
 import { after, before, describe } from "node:test";
 import { long, shareBrowser } from "./browser.mjs";
 import { load } from "./suite.mjs";
+import { timeout } from "./wait.mjs";
 
 const all = readdirSync(import.meta.dirname).filter((name) => name.endsWith(".test.mjs"));
 // By default, these run only in the long form. scroll.test.mjs measures movement per frame, which depends on the machine's speed.
@@ -20,7 +21,13 @@ for (const file of named.length > 0 ? named : byDefault) {
   suites.set(file, await load(new URL(file, import.meta.url)));
 }
 
-describe("messenger", { timeout: 3_600_000 }, () => {
+// The time-out of a test would not end a process that a server or a socket keeps alive.
+setTimeout(() => {
+  console.error("the browser tests have not ended within their time limit");
+  process.exit(1);
+}, timeout(3_600_000)).unref();
+
+describe("messenger", () => {
   let browser;
   before(async () => {
     browser = await shareBrowser();

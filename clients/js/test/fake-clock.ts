@@ -36,7 +36,7 @@ function replaceClock(t: TestContext): Clock {
 
   // As in Node.js, a timer takes at least 1 ms. Otherwise a loop that waits for a fraction of that would never end.
   const start = setTimeout;
-  Object.assign(globalThis, { setTimeout: (call: () => void, ms = 0) => start(call, Math.max(ms, 1)) });
+  Object.assign(globalThis, { setTimeout: (call: () => void, ms = 0, ...args: []) => start(call, Math.max(ms, 1), ...args) });
 
   // The SDK hashes a file before an upload, which Node.js does in another thread.
   const digest = crypto.subtle.digest.bind(crypto.subtle);

@@ -82,7 +82,8 @@ func (p *Process) Cleanup(t testing.TB) {
 	})
 }
 
-var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)`)
+// crash also matches the stack that a server logs when it recovers from a panic.
+var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE|.*goroutine \d+ \[running)`)
 
 // excerpt returns the end of a log, and the first panic or data race before that, which may be of an earlier run.
 func excerpt(log string) string {

@@ -39,8 +39,10 @@ func TestClusterRestarts(t *testing.T) {
 
 func TestExcerptKeepsAnEarlierPanic(t *testing.T) {
 	lines := strings.Repeat("an ordinary line\n", 1000)
-	got := excerpt(lines + "panic: the cause\n" + lines + "the end\n")
-	if !strings.HasPrefix(got, "panic: the cause\n") || !strings.HasSuffix(got, "the end\n") || len(got) > len(lines) {
-		t.Errorf("got %d bytes: %.40q ... %q", len(got), got, got[max(len(got)-40, 0):])
+	for _, cause := range []string{"panic: the cause\n", `ERROR recovered stack="goroutine 7 [running]:"` + "\n"} {
+		got := excerpt(lines + cause + lines + "the end\n")
+		if !strings.HasPrefix(got, cause) || !strings.HasSuffix(got, "the end\n") || len(got) > len(lines) {
+			t.Errorf("got %d bytes: %.40q ... %q", len(got), got, got[max(len(got)-40, 0):])
+		}
 	}
 }
