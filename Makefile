@@ -107,7 +107,7 @@ test: ## test the message path, and kill a server under load; takes minutes and 
 	@scripts/test.sh
 
 test-all: ## run the suites that have not passed with their present inputs; ALL=1 runs all, as CI does; installs its tools
-	@$(RUN_SUITES)
+	@$(RUN_SUITES) $(SUITES)
 
 SINCE ?= HEAD
 test-changed: ## the suites of test-all whose inputs differ from the commit SINCE (HEAD); LIST=1 prints their names instead

@@ -25,7 +25,7 @@ var versionCommands = []string{
 // variables change what a suite runs, as do those whose names begin with PARLEY.
 var variables = []string{
 	"BROWSERS", "CHROMIUM", "CHROMIUM_FULL", "GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GORACE", "KILLS", "LIVEKIT", "LONG",
-	"MLS_CC", "MLS_OPTIMIZE", "NODE_OPTIONS", "PATIENCE_MS", "PREVIEWS", "RELEASES", "SCALE", "SEED", "TZ",
+	"MLS_CC", "MLS_OPTIMIZE", "NODE_OPTIONS", "PART", "PARTS", "PATIENCE_MS", "PREVIEWS", "RELEASES", "SCALE", "SEED", "TZ",
 }
 
 // overriddenVariables are set by this command, whatever the caller's values are.

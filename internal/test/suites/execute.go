@@ -32,9 +32,9 @@ type result struct {
 	err       error
 	wall, cpu time.Duration // cpu covers the child processes that were waited for
 
-	seed   string // the first seed of a row that takes one
-	flaky  bool   // it passed at the second try
-	remark string // about the second try of a failure
+	seed      string // the first seed of a row that takes one
+	failedLog string // of the try before, if that failed and this one passed
+	remark    string // about the second try of a failure
 }
 
 func (r result) logFile() string {

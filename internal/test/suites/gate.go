@@ -1,8 +1,6 @@
 package main
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -88,8 +86,13 @@ func choose(since string, names []string) (suites []suite, err error) {
 	return suites, nil
 }
 
+// due returns the suites to run. If too many are flaky, they are among them, or the gate could never pass again.
 func (g *gate) due(suites []suite) []suite {
-	return slices.DeleteFunc(slices.Clone(suites), func(s suite) bool { return !g.all && !g.isDue(s.check()) })
+	flaky := g.flakyNames(suites)
+	return slices.DeleteFunc(slices.Clone(suites), func(s suite) bool {
+		again := len(flaky) > flakyMax && slices.Contains(flaky, s.name)
+		return !g.all && !again && !g.isDue(s.check())
+	})
 }
 
 // run prepares and runs the due suites, and prints the report.
@@ -112,19 +115,30 @@ func (g *gate) run(suites []suite, start time.Time) error {
 	}
 	flaky := g.flakyNames(suites)
 	err := conclude(g.out, results, skipped, time.Since(start), g.describeFlaky(flaky))
-	if len(flaky) > flakyMax {
-		err = errors.Join(err, fmt.Errorf("%d suites are flaky, and at most %d may be; fix them, and run: go run ./internal/test/suites %s",
-			len(flaky), flakyMax, strings.Join(flaky, " ")))
+	switch {
+	case err != nil:
+		return err
+	case len(flaky) > flakyMax:
+		return fmt.Errorf("%d suites are flaky, and at most %d may be: %s", len(flaky), flakyMax, strings.Join(flaky, " "))
 	}
-	return err
+	return g.checkAllCount(due)
+}
+
+// checkAllCount fails if a pass has not been recorded; see memory.doubt.
+func (g *gate) checkAllCount(passed []suite) error {
+	var names []string
+	for _, s := range passed {
+		if g.isDue(s.check()) {
+			names = append(names, s.name)
+		}
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("still due, because their inputs changed during the run: %s", strings.Join(names, " "))
+	}
+	return nil
 }
 
 func (g *gate) firstTry(s suite, background bool) result {
 	_ = os.Remove(result{name: s.name}.firstLogFile()) // of an earlier run, if there is one
 	return g.record(s, g.execute(s, background))
-}
-
-func (g *gate) record(s suite, outcome result) result {
-	outcome.err = cmp.Or(outcome.err, g.remember(s.check(), outcome))
-	return outcome.announce()
 }

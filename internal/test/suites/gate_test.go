@@ -199,7 +199,9 @@ func TestClonesShareTheirPasses(t *testing.T) {
 func TestPassDoesNotCountAfterAnEdit(t *testing.T) {
 	w := newWorkplace(t)
 	w.scripts = map[string][]string{"low": {"echo >>low/testdata/golden && git checkout -q low && touch -t 203001010000 low/testdata/golden"}}
-	w.expect("an edit that is undone during the run", allSmallSuites)
+	if _, _, err := w.gate(); err == nil || !strings.HasSuffix(err.Error(), "during the run: low") {
+		t.Errorf("after an edit that is undone during the run: %v", err)
+	}
 	w.expect("the next run", "low")
 }
 
@@ -212,7 +214,22 @@ func TestFailureCancelsAnEarlierPass(t *testing.T) {
 		t.Errorf("a suite that failed twice: %v\n%s", err, report)
 	}
 	w.all = false
-	w.expect("the next run", "low")
+	if report := w.expect("the next run", "low"); !strings.Contains(report, "FLAKY  low\n") || !strings.Contains(report, "cause two") {
+		t.Errorf("a pass after a failure with the same inputs is not named:\n%s", report)
+	}
+}
+
+func TestRepairedSuiteIsNotFlaky(t *testing.T) {
+	w := newWorkplace(t)
+	w.strict = "low"
+	w.scripts = map[string][]string{"low": {"exit 1"}}
+	if _, _, err := w.gate(); err == nil {
+		t.Error("the gate passed")
+	}
+	w.shell("echo >>low/low_test.go")
+	if report := w.expect("after the repair", "low"); strings.Contains(report, "FLAKY") {
+		t.Errorf("the suite is flaky:\n%s", report)
+	}
 }
 
 func TestSuiteThatFailsOnceIsFlaky(t *testing.T) {
@@ -247,24 +264,25 @@ func TestFourFlakySuitesFailTheGate(t *testing.T) {
 	if tries, _, err := w.gate(); tries != allSmallSuites || err == nil {
 		t.Errorf("four failures in one run: ran %q; %v", tries, err)
 	}
+	w.shell("echo >>scripts/tools.sh")
 	w.scripts = map[string][]string{"check": once, "high": once, "low": once}
-	w.expect("three flaky suites", "check check high high high/sub low low")
+	w.expect("three flaky suites", "browser/a browser/b check check high high high/sub low low")
 	w.shell("echo >>ui/b.test.mjs")
 	w.scripts["browser/b"] = once
-	for _, want := range []string{"browser/b browser/b", ""} {
-		if tries, _, err := w.gate(); tries != want || err == nil || !strings.Contains(err.Error(), "4 suites are flaky") {
-			t.Errorf("a fourth flaky suite: ran %q, want %q; %v", tries, want, err)
-		}
+	if tries, _, err := w.gate(); tries != "browser/b browser/b" || err == nil || !strings.Contains(err.Error(), "4 suites are flaky") {
+		t.Errorf("a fourth flaky suite: ran %q; %v", tries, err)
 	}
+	w.expect("the next run", "browser/b check high low")
 }
 
 func TestSomeFailuresGetNoSecondTry(t *testing.T) {
 	for name, c := range map[string]struct{ output, strict, reason string }{
-		"data race":      {output: "==========\nWARNING: DATA RACE\n", reason: "a data race or a panic"},
-		"panic":          {output: "=== RUN   TestA\npanic: nil map\n", reason: "a data race or a panic"},
-		"fatal error":    {output: "fatal error: concurrent map writes\n", reason: "a data race or a panic"},
-		"server's panic": {output: "    process.go:1: end of the log of server :\n        panic: nil map\n", reason: "a data race or a panic"},
-		"lost message":   {output: "message 7 is missing\n", strict: "low", reason: "lost, duplicated or reordered"},
+		"data race":       {output: "==========\nWARNING: DATA RACE\n", reason: "a data race or a panic"},
+		"panic":           {output: "=== RUN   TestA\npanic: nil map\n", reason: "a data race or a panic"},
+		"fatal error":     {output: "fatal error: concurrent map writes\n", reason: "a data race or a panic"},
+		"server's panic":  {output: "    process.go:1: end of the log of server :\n        panic: nil map\n", reason: "a data race or a panic"},
+		"recovered panic": {output: `ERROR closed a connection stack="goroutine 7 [running]:"`, reason: "a data race or a panic"},
+		"lost message":    {output: "message 7 is missing\n", strict: "low", reason: "lost, duplicated or reordered"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorkplace(t)

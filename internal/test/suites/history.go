@@ -18,12 +18,12 @@ type record struct {
 	Commit string // see currentCommit
 	Time   time.Time
 	Wall   time.Duration
-	Flaky  bool // it was a second try
+	Flaky  bool // the run before it had failed with the same digest
 
 	// The last run, whatever its outcome.
-	Ended  time.Time
-	Failed bool
-	Seed   string // the first seed, if the row takes one
+	Ended   time.Time
+	Failure string // its digest, if it failed
+	Seed    string // the first seed, if the row takes one
 }
 
 // history is a directory that all clones share. It has a file for each suite and row, and the logs of the flaky suites.

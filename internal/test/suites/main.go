@@ -39,6 +39,10 @@ func main() {
 	flag.StringVar(&o.limit, "for", "", "with --rows, start only the rows that fit into this time, such as 30m")
 	flag.StringVar(&o.jobs, "jobs", "", "with --rows, run so many rows at once (default 2 for release-check, and otherwise 1)")
 	flag.Parse()
+	// With the flags of `make -i` or `make -n`, a target would pass without passing. Variables still arrive in the environment.
+	for _, name := range []string{"MAKEFLAGS", "GNUMAKEFLAGS", "MFLAGS"} {
+		_ = os.Unsetenv(name) // it fails only for an invalid name
+	}
 	var err error
 	switch {
 	case *rows:

@@ -48,7 +48,7 @@ func (m *memory) digest(c check) string {
 // isDue reports whether a check has yet to pass with its present inputs. A seed that has failed must pass in any case.
 func (m *memory) isDue(c check) bool {
 	last := m.history.read(c.name)
-	seedFailed := last.Failed && last.Seed != ""
+	seedFailed := last.Failure != "" && last.Seed != ""
 	return seedFailed || !slices.Contains(last.Passes, m.digest(c))
 }
 
@@ -59,15 +59,16 @@ func (m *memory) remember(c check, outcome result) error {
 	last := m.history.read(c.name)
 	last.Passes = slices.DeleteFunc(last.Passes, func(pass string) bool { return pass == digest })
 	last.Ended = time.Now()
-	last.Failed = outcome.err != nil
 	last.Seed = outcome.seed
-	if last.Failed {
+	if outcome.err != nil {
+		last.Failure = digest
 		return m.history.write(c.name, last)
 	}
 	last.Commit = m.commit
 	last.Time = last.Ended
 	last.Wall = outcome.wall
-	last.Flaky = outcome.flaky
+	last.Flaky = last.Failure == digest
+	last.Failure = ""
 	if doubt == "" {
 		last.Passes = slices.Insert(last.Passes[:min(len(last.Passes), passesMax-1)], 0, digest)
 	} else {

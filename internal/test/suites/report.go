@@ -15,7 +15,7 @@ func (r result) verdict() string {
 	switch {
 	case r.err != nil:
 		return "FAIL"
-	case r.flaky:
+	case r.failedLog != "":
 		return "FLAKY"
 	}
 	return "ok"
@@ -92,8 +92,8 @@ func printTimes(w io.Writer, results []result, wall time.Duration) {
 // printFailures writes the output of every try that failed.
 func printFailures(w io.Writer, results []result) {
 	for _, r := range results {
-		if r.flaky {
-			_, _ = fmt.Fprintf(w, "\n--- %s failed at the first try; the output is in %s\n%s", r.name, r.firstLogFile(), failureIn(r.firstLogFile()))
+		if r.failedLog != "" {
+			_, _ = fmt.Fprintf(w, "\n--- %s failed at the first try; the output is in %s\n%s", r.name, r.failedLog, failureIn(r.failedLog))
 		}
 	}
 	for _, r := range results {

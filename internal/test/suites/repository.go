@@ -185,7 +185,7 @@ func (r *repository) hasPackages(dir string) bool {
 	return false
 }
 
-// isBelow reports whether a path is a directory, or lies in it.
+// isBelow reports whether a path is a directory or is below it.
 func isBelow(name, dir string) bool { return name == dir || strings.HasPrefix(name, dir+"/") }
 
 func (r *repository) addBuild(in *inputs, name string) {

@@ -69,7 +69,7 @@ func (run *rowRunner) list(rows []row) {
 		if last.Commit != "" {
 			state = fmt.Sprintf("passed at %s on %s, in %v", last.Commit, last.Time.Format(time.DateOnly), last.Wall.Round(time.Second))
 		}
-		if last.Failed {
+		if last.Failure != "" {
 			state += "; the last run FAILED"
 		}
 		due := ""
@@ -132,7 +132,7 @@ func (run *rowRunner) one(r row) result {
 
 // firstSeed returns a new seed, but repeats one that has failed, so that luck cannot hide the fault.
 func (run *rowRunner) firstSeed(last record) string {
-	if last.Failed && last.Seed != "" {
+	if last.Failure != "" && last.Seed != "" {
 		return cmp.Or(run.seed, last.Seed)
 	}
 	return cmp.Or(run.seed, fmt.Sprint(1+rand.IntN(1_000_000_000)))

@@ -146,8 +146,10 @@ func (r *repository) longBrowserFiles() ([]string, error) {
 	return long, nil
 }
 
+var longFiles = regexp.MustCompile(`const longFiles = \[[^\]]*`)
+
 // isLongOnly reports whether a test file is one of the messenger's that its runner lists for the long form only.
 func isLongOnly(file string) bool {
 	runner, _ := os.ReadFile("web/test/run.mjs") // without it, the messenger's suites fail
-	return matchesFile(browserTests, file) && strings.Contains(string(runner), `"`+testName(file)+`"`)
+	return matchesFile(browserTests, file) && strings.Contains(longFiles.FindString(string(runner)), `"`+testName(file)+`"`)
 }

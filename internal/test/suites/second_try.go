@@ -13,7 +13,7 @@ import (
 const flakyMax = 3
 
 // crash matches the report of a data race or a panic, of a test or of a process whose log the test shows.
-var crash = regexp.MustCompile(`(?m)WARNING: DATA RACE|(^|\s)(panic|fatal error): |panic serving |goroutine \d+ .*\[running`)
+var crash = regexp.MustCompile(`(?m)WARNING: DATA RACE|(^|\s)(panic|fatal error): |goroutine \d+ .*\[running`)
 
 // secondTries runs the failed suites that may pass as flaky once more, one at a time. It returns the final results.
 func (g *gate) secondTries(suites []suite, results []result) []result {
@@ -56,13 +56,24 @@ func (g *gate) secondTry(s suite, first result) result {
 	second := g.execute(s, false)
 	if second.err != nil {
 		second.remark = "It failed twice. The output of the first try is in " + first.firstLogFile() + ".\n"
-		return g.record(s, second)
 	}
-	// The next run in this clone may replace the logs, and other clones name the suite too.
-	firstCopy, secondCopy := g.history.flakyLogs(s.name)
-	second.err = errors.Join(copyFile(first.firstLogFile(), firstCopy), copyFile(second.logFile(), secondCopy))
-	second.flaky = true
 	return g.record(s, second)
+}
+
+// record remembers an outcome. It keeps the log of a failure, and of a pass that follows one with the same inputs, in this
+// run or a later one. The next run in this clone replaces its logs, and other clones name the suite too.
+func (g *gate) record(s suite, outcome result) result {
+	first, second := g.history.flakyLogs(s.name)
+	err := g.remember(s.check(), outcome)
+	switch {
+	case outcome.err != nil:
+		err = errors.Join(err, copyFile(outcome.logFile(), first))
+	case g.history.read(s.name).Flaky:
+		outcome.failedLog = first
+		err = errors.Join(err, copyFile(outcome.logFile(), second))
+	}
+	outcome.err = errors.Join(outcome.err, err)
+	return outcome.announce()
 }
 
 func copyFile(from, to string) error {
@@ -77,11 +88,11 @@ func (h history) flakyLogs(name string) (first, second string) {
 	return h.file(name, ".first-try.log"), h.file(name, ".second-try.log")
 }
 
-// flakyNames returns the suites whose last pass was a second try, in this run or an earlier one.
+// flakyNames returns the suites whose last pass followed a failure with the same inputs.
 func (g *gate) flakyNames(suites []suite) []string {
 	var names []string
 	for _, s := range suites {
-		if g.history.read(s.name).Flaky {
+		if last := g.history.read(s.name); last.Flaky && last.Failure == "" {
 			names = append(names, s.name)
 		}
 	}

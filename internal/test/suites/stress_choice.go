@@ -139,7 +139,7 @@ func (c *choice) addChanged(since string) error {
 		}
 	}
 	for _, s := range c.suites {
-		if len(declarations[s.dir]) == 0 || s.name != s.dir {
+		if len(declarations[s.dir]) == 0 || len(s.tests) > 0 {
 			continue
 		}
 		graph, err := c.repo.packages.scanTests(s.dir)

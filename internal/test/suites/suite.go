@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -101,7 +102,11 @@ func (r *repository) targetSuites(t target) []suite {
 		return []suite{r.targetSuite(t, t.name)}
 	}
 	var suites []suite
-	groups := groupFiles(t.name, slices.DeleteFunc(r.glob(t.files), isLongOnly), t.parts)
+	files := r.glob(t.files)
+	if os.Getenv("LONG") == "" {
+		files = slices.DeleteFunc(files, isLongOnly)
+	}
+	groups := groupFiles(t.name, files, t.parts)
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		suites = append(suites, r.targetSuite(t, name, groups[name]...))
 	}

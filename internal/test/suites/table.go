@@ -102,7 +102,7 @@ func buildOf(name string) string {
 var unnamedInputs = map[string][]string{
 	".":                         {everything},
 	"internal/test/suites":      {everything},
-	"internal/test/compat":      {product, "tools/apicheck", "tools/go.*", "bin/released"},
+	"internal/test/compat":      {product, "tools/apicheck/*", "tools/apistub/*", "tools/go.*", "bin/released"},
 	"internal/test/reactions":   {"*_test.go"},
 	"internal/benchrecord":      {"*.md", "*.tmpl"},
 	"internal/mls":              {"mls"},
@@ -121,12 +121,14 @@ var bundleTests = map[string]string{"node": "TestPage.*|TestMessenger.*"}
 // strictSuites check that no message is lost, duplicated or reordered. Such a fault may show only once in many runs, so
 // they get no second try. A package stands for its run with the race detector too.
 var strictSuites = []string{
-	"wal", "engine", "logs", "tiering/...", "chat", "verify", "backup", "link", "client", "bench", "node",
-	"internal/importer/...", "internal/migrate/...", "internal/cluster/replica", "internal/cluster/merge",
+	"wal", "engine", "logs", "tiering/...", "chat", "verify", "backup", "gateway", "link", "cluster", "client/...", "bench", "node",
+	"internal/importer/...", "internal/migrate/...", "internal/events/...", "internal/cluster/...",
 	"internal/test/sim", "internal/test/clustersim", "internal/test/model", crashTests, clusterTests, e2eeTests,
 	"internal/test/gatewaytest", "internal/test/compat", "mutants-short",
 	"js-scenarios", "go-scenarios", "react-native-test", "kotlin-test",
-	"js-test/outbox", "js-test/receive", "js-test/resend", "js-test/timeline", "js-test/tabs", "js-test/offline", "js-test/server",
+	"js-test/amend", "js-test/browser", "js-test/cancel-server", "js-test/connection", "js-test/encryption", "js-test/offline",
+	"js-test/outbox", "js-test/pause", "js-test/receive", "js-test/resend", "js-test/server", "js-test/sqlite-server", "js-test/tabs",
+	"js-test/timeline",
 }
 
 // racePackages are the message path, whose tests also run with -race and -short.
