@@ -140,9 +140,9 @@ tools: ## install the programs and packages that test-all needs
 
 npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
 
-##@ Benchmarks (reports go to bin/results/)
-.PHONY: bench bench-target bench-short bench-compare
-bench: bench-short
+##@ Benchmarks
+.PHONY: bench bench-target bench-compare
+bench: bench-target
 
 bench-target: ## does it do 700,000 messages a second? About six minutes; DATA=DIR measures another disk
 	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
@@ -153,11 +153,9 @@ bench-target: ## does it do 700,000 messages a second? About six minutes; DATA=D
 bench-regions: build ## delivery times between three regions with an 80 ms round trip, in under a minute
 	PARLEY_LONG=1 PARLEY_TEST_BINARY=$(CURDIR)/bin/parley $(GO) test ./internal/test/clustertest -count=1 -v -run TestLayoutLatency
 
-bench-short: ## the main benchmarks in five minutes, into bin/bench
-	$(GO) run ./internal/benchwatch $(if $(ROUNDS),--rounds $(ROUNDS))
-
 THRESHOLD ?= 5
 bench-compare: ## compare with commit REF; fails on a regression above THRESHOLD (5) percent
-	$(GO) run ./internal/benchwatch --ref $(or $(REF),$(error set REF to the commit to compare with)) --threshold $(THRESHOLD) $(if $(ROUNDS),--rounds $(ROUNDS))
+	$(GO) run ./internal/benchrecord --compare $(or $(REF),$(error set REF to the commit to compare with)) --threshold $(THRESHOLD) \
+		$(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(ONLY),--only $(ONLY))
 
 include scripts/suites.mk scripts/bench.mk

@@ -67,7 +67,7 @@ var layers = [][]string{
 	// Programs.
 	{"bench/picture", "bench/sockets"},
 	{"bench", "bench/*", "demo", "examples/*"},
-	{"cmd/*", "clients/js/generate", "internal/benchrecord", "internal/benchwatch", "internal/requests/generate", "internal/stylecheck"},
+	{"cmd/*", "clients/js/generate", "internal/benchrecord", "internal/requests/generate", "internal/stylecheck"},
 }
 
 // A separation keeps some packages away from others, whatever their ranks.

@@ -1,6 +1,5 @@
 ##@ More benchmarks
-.PHONY: bench-run bench-engine bench-gateway bench-50k bench-lists bench-moving bench-events bench-peers
-.PHONY: bench-cluster count-links bench-encryption
+.PHONY: bench-peers bench-cluster count-links bench-encryption
 .PHONY: cluster-availability years capacity build-peers
 
 .PHONY: bench-record bench-pages bench-programs
@@ -14,9 +13,6 @@ bench-programs: build build-peers build-logbench js react livekit kotlin-actor #
 	$(GO) build -o bin/ ./internal/benchrecord ./internal/test/sdkbench
 	scripts/tools.sh strace haproxy ip chromium chromium-headless-shell python-packages
 	scripts/peers.sh
-
-bench-run: ## run the load scenarios
-	scripts/bench-run.sh
 
 .PHONY: bench-phones
 bench-phones: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
@@ -33,27 +29,9 @@ bench-replies: build $(SERVER_JS) ## a streamed reply of 500 parts with 40 ms of
 bench-mls: kotlin-actor ## the MLS module in C and through JNI, beside Node
 	node clients/mls/test/bench.mjs
 
-bench-engine: build-peers ## the storage engine alone
-	scripts/bench-engine.sh
-
-bench-gateway: build-peers ## the gateway, compared with a bare relay
-	scripts/bench-gateway.sh
-
-bench-50k: ## 50,000 connections and 5,000 messages/s for LONG (5m)
-	ONLY=50k scripts/bench-gateway.sh
-
-bench-lists: ## long conversation lists and fan-out
-	scripts/bench-lists.sh
-
-bench-moving: ## the cost of sealing and archiving under load
-	scripts/bench-moving.sh
-
-bench-events: build ## the cost of events, with sinks up and down
-	scripts/tools.sh kafka
-	$(GO) run ./internal/test/eventbench
-
-bench-peers: ## compare with other servers, including crashes
-	scripts/bench-peers.sh
+bench-peers: build build-peers ## compare with other servers, or with PEERS=parley,nats; also kills them and cuts their power
+	scripts/peers.sh
+	bin/parley-peers talk $(if $(PEERS),--peers $(PEERS))
 
 bench-cluster: build ## three replicas, paired with a standalone server
 	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape pipelined --duration 8s

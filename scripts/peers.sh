@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs servers that `make bench-peers` compares Parley with: peers.sh redis-server
-# nats-server. Without a name, all that come as packages. Debian starts the services that
+# Installs servers that Parley is compared with, such as: peers.sh redis-server
+# nats-server. Without a name, it installs all. Debian starts the services that
 # it installs; stop them before you measure.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -52,7 +52,7 @@ func TestMessagesNameRealFlags(t *testing.T) {
 		return text == ""
 	}
 	otherPrograms := []string{
-		"bench", "benchrecord", "benchwatch", "bin", "clients", "examples", "node_modules", "stylecheck", "testdata", "tools", ".git",
+		"bench", "benchrecord", "bin", "clients", "examples", "node_modules", "stylecheck", "testdata", "tools", ".git",
 	}
 	err = filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		switch {

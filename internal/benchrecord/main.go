@@ -1,4 +1,5 @@
 // Command benchrecord records every published benchmark result at one commit, and generates the pages that show them.
+// With --compare, it compares the working tree with a commit instead.
 // It runs in the root of the source tree, on Linux. See docs/internals/recording.md.
 package main
 
@@ -16,17 +17,26 @@ import (
 
 func main() {
 	smoke := flag.Bool("smoke", false, "run each measurement once at a tiny size, and write results and pages only to "+smokeDir)
-	only := flag.String("only", "", "comma-separated measurements to record; their earlier runs are discarded")
+	only := flag.String("only", "", "comma-separated measurements to record, whose earlier runs are discarded, or benchmarks for --compare")
 	pages := flag.Bool("pages", false, "measure nothing, and generate the pages from the result files")
+	var c comparison
+	flag.StringVar(&c.ref, "compare", "", "record nothing, and compare the working tree with this commit in five short benchmarks")
+	flag.IntVar(&c.rounds, "rounds", 6, "number of interleaved rounds of --compare")
+	flag.Float64Var(&c.threshold, "threshold", 5, "percentage above which a significant regression fails --compare")
 	flag.Parse()
+	names := strings.Fields(strings.ReplaceAll(*only, ",", " "))
 	log.SetFlags(log.Ltime)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	r := recorder{table: measurements, smoke: *smoke, watch: watchMachine, pause: time.Minute}
 	var err error
-	if *pages {
+	switch {
+	case c.ref != "":
+		c.only = names
+		err = c.run(ctx)
+	case *pages:
 		err = r.writePages()
-	} else {
-		err = r.recordAndPublish(ctx, strings.Fields(strings.ReplaceAll(*only, ",", " ")))
+	default:
+		err = r.recordAndPublish(ctx, names)
 	}
 	stop()
 	if err != nil {

@@ -33,14 +33,12 @@ type Row struct {
 	Promise  Promise `json:"acknowledged"`
 	Lacks    string  `json:"lacks,omitempty"`
 	// Figures have `ratio`, the median of Parley's messages a second and core divided
-	// by theirs in the same round. Clusters are compared with Parley's cluster.
+	// by theirs in the same round.
 	Figures Figures `json:"figures"`
 	// Killed and PowerCut say what was missing afterwards, of what had been
 	// acknowledged. They are empty where it was not tried.
 	Killed   string `json:"killed,omitempty"`
 	PowerCut string `json:"power_cut,omitempty"`
-	// Failover replaces both for a cluster: what was missing after kills of its leader, and the gaps.
-	Failover string `json:"failover,omitempty"`
 }
 
 // Compare runs the rivals, one after the other in every round. Where none are named, it
@@ -63,15 +61,11 @@ func Compare(ctx context.Context, o Options) (*Report, error) {
 	}
 	for i := range all {
 		var ours []Figures // of Parley, if it is among them
-		if j := slices.IndexFunc(all, func(r Rival) bool {
-			return r.Name == parley.Name && !all[i].cluster || r.Name == parleyCluster.Name && all[i].cluster
-		}); j >= 0 {
+		if j := slices.IndexFunc(all, func(r Rival) bool { return r.Name == parley.Name }); j >= 0 {
 			ours = rounds[j]
 		}
 		row := all[i].row(&o, rounds[i], ours)
-		if o.Crashes && all[i].cluster {
-			row.Failover = all[i].failovers(ctx, &o)
-		} else if o.Crashes {
+		if o.Crashes {
 			row.Killed, row.PowerCut = all[i].crashes(ctx, &o)
 		}
 		r.Rows = append(r.Rows, row)

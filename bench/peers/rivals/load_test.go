@@ -161,7 +161,7 @@ func TestReport(t *testing.T) {
 		{Name: "parley", Promise: Synced, Figures: Figures{"msgs_per_core_s": 1000, "ratio": 1}, Killed: "0 of 7 missing"},
 		{Name: "stone", Promise: Held, Figures: Figures{"msgs_per_core_s": 10, "ratio": 100, "missing": 3}, PowerCut: "7 of 7 missing"},
 	}}
-	for name, write := range map[string]func(io.Writer) error{"text": r.WriteText, "page": r.WritePage, "json": r.WriteJSON, "svg": r.WriteSVG} {
+	for name, write := range map[string]func(io.Writer) error{"text": r.WriteText, "json": r.WriteJSON} {
 		var b strings.Builder
 		if err := write(&b); err != nil {
 			t.Fatal(name, err)
@@ -172,7 +172,7 @@ func TestReport(t *testing.T) {
 			}
 		}
 	}
-	for name, write := range map[string]func(io.Writer) error{"text": r.WriteText, "page": r.WritePage} {
+	for name, write := range map[string]func(io.Writer) error{"text": r.WriteText} {
 		for _, busy := range []bool{true, false} {
 			r.ForeignCPU = map[bool]float64{true: 50}[busy]
 			var b strings.Builder

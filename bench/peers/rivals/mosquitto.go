@@ -109,6 +109,10 @@ func (s *mosquittoServer) dial(ctx context.Context, user int) (*mqttConnection, 
 	return c, nil
 }
 
+func appendShort(b []byte, s string) []byte {
+	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
+}
+
 func appendMQTT(b []byte, kind byte, body []byte) []byte {
 	return append(binary.AppendUvarint(append(b, kind), uint64(len(body))), body...)
 }

@@ -43,63 +43,40 @@ const natsStreams = 8
 type natsServer struct {
 	place
 	processes
-	nodes // with the addresses of WebSockets
-	sync  string
+	address string // of WebSockets
+	sync    string
 }
 
 func (s *natsServer) family() *processes { return &s.processes }
 
 func (s *natsServer) start(ctx context.Context) error {
-	n := max(1, s.size)
-	addresses, err := freeAddresses(3 * n)
+	addresses, err := freeAddresses(2)
 	if err != nil {
 		return err
 	}
-	s.addresses = addresses[:n]
-	routes := addresses[2*n:]
-	for node := range n {
-		dir, err := s.nodeDir(node)
-		if err != nil {
-			return err
-		}
-		file := filepath.Join(dir, "nats.conf")
-		config := fmt.Sprintf("listen: %q\nwebsocket { listen: %q, no_tls: true }\njetstream { store_dir: %q, sync_interval: %q }\n",
-			addresses[n+node], s.address(node), dir, s.sync)
-		if n > 1 {
-			config += fmt.Sprintf("server_name: \"%d\"\ncluster { name: chat, listen: %q, routes: [\"nats://%s\"] }\n",
-				node, routes[node], strings.Join(routes, `", "nats://`))
-		}
-		if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
-			return err
-		}
-		if err := s.run(ctx, command{program: s.program, dir: dir, arguments: []string{"-c", file}}, addresses[n+node], s.address(node)); err != nil {
-			return err
-		}
+	s.address = addresses[0]
+	file := filepath.Join(s.dir, "nats.conf")
+	config := fmt.Sprintf("listen: %q\nwebsocket { listen: %q, no_tls: true }\njetstream { store_dir: %q, sync_interval: %q }\n",
+		addresses[1], s.address, s.dir, s.sync)
+	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
+		return err
 	}
-	return nil
+	return s.run(ctx, command{program: s.program, dir: s.dir, arguments: []string{"-c", file}}, addresses...)
 }
 
 func (s *natsServer) prepare(ctx context.Context, users int) error {
+	c, err := s.dial(ctx, s.address, "_maker")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.close() }()
 	for n := range min(natsStreams, (users+1)/2) {
-		config := fmt.Sprintf(`{"name":"chat%d","subjects":["chat.%[1]d.*"],"storage":"file","retention":"limits","max_bytes":-1,"max_msgs":-1,"num_replicas":%d}`, n, max(1, s.size))
-		if err := attempts(ctx, func(ctx context.Context) error { // a new cluster first elects a leader
-			_, err := s.request(ctx, fmt.Sprintf("$JS.API.STREAM.CREATE.chat%d", n), config)
-			return err
-		}); err != nil {
+		config := fmt.Sprintf(`{"name":"chat%d","subjects":["chat.%[1]d.*"],"storage":"file","retention":"limits","max_bytes":-1,"max_msgs":-1,"num_replicas":1}`, n)
+		if _, err := c.ask(fmt.Sprintf("$JS.API.STREAM.CREATE.chat%d", n), config); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// request calls the JetStream API on a connection of its own.
-func (s *natsServer) request(ctx context.Context, subject, body string) (natsAnswer, error) {
-	c, err := s.dial(ctx, s.address(0), "_maker")
-	if err != nil {
-		return natsAnswer{}, err
-	}
-	defer func() { _ = c.close() }()
-	return c.ask(subject, body)
 }
 
 // subject is where a user's messages are published. A pair is in one stream.
@@ -147,7 +124,7 @@ func (s *natsServer) connect(ctx context.Context, user int) (connection, error) 
 
 // consume has a user get his messages, and says how many there are already.
 func (s *natsServer) consume(ctx context.Context, user int, from string) (*natsConnection, int, error) {
-	c, err := s.dial(ctx, s.address(user), strconv.Itoa(user))
+	c, err := s.dial(ctx, s.address, strconv.Itoa(user))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -166,7 +143,6 @@ func (s *natsServer) consume(ctx context.Context, user int, from string) (*natsC
 type natsAnswer struct {
 	Error   *struct{ Description string }
 	Pending int `json:"num_pending"`
-	Cluster struct{ Leader string }
 }
 
 func (c *natsConnection) ask(subject, body string) (a natsAnswer, err error) {

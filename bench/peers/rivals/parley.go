@@ -3,12 +3,10 @@ package rivals
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/parleychat/parley/wire"
 )
@@ -30,46 +28,22 @@ var parleyReceipts = Rival{
 type parleyServer struct {
 	place
 	processes
-	nodes
+	address       string
 	receipts      bool
-	secure        bool
-	tls           *tls.Config // for clients; set by start if secure
-	admins        []string    // addresses, by node
-	conversations [][]byte    // of each pair
+	conversations [][]byte // of each pair
 }
 
 func (s *parleyServer) family() *processes { return &s.processes }
 
 func (s *parleyServer) start(ctx context.Context) error {
-	n := max(1, s.size)
-	addresses, err := freeAddresses(3 * n)
+	addresses, err := freeAddresses(2)
 	if err != nil {
 		return err
 	}
-	s.addresses, s.admins = addresses[:n], addresses[n:2*n]
-	peers := addresses[2*n:]
-	tlsFlags, err := s.setUpTLS(ctx)
-	if err != nil {
+	s.address = addresses[0]
+	arguments := []string{"serve", "--dev", "--listen", s.address, "--admin-listen", addresses[1], "--data", s.dir + "/data"}
+	if err := s.run(ctx, command{program: s.program, dir: s.dir, arguments: arguments}, s.address); err != nil {
 		return err
-	}
-	for node := range n {
-		dir, err := s.nodeDir(node)
-		if err != nil {
-			return err
-		}
-		arguments := []string{"serve", "--dev", "--listen", s.address(node), "--admin-listen", s.admins[node], "--data", dir + "/data"}
-		if n > 1 {
-			arguments = append(arguments, "--peers", strings.Join(peers, ","), "--cluster-listen", peers[node])
-		}
-		if err := s.run(ctx, command{program: s.program, dir: dir, arguments: append(arguments, tlsFlags...)}); err != nil {
-			return err
-		}
-	}
-	if err := s.listening(ctx, s.addresses); err != nil {
-		return err
-	}
-	if n > 1 {
-		return s.formed(ctx)
 	}
 	// It listens before it has read its log.
 	return until(ctx, func() error { _, err := s.token(ctx, 0); return err })
@@ -130,14 +104,7 @@ func (s *parleyServer) dial(ctx context.Context, user int) (*parleyConnection, e
 	if err != nil {
 		return nil, err
 	}
-	conn, err := dialTCP(ctx, s.address(user))
-	if err != nil {
-		return nil, err
-	}
-	if s.secure {
-		conn = tls.Client(conn, s.tls)
-	}
-	socket, err := upgrade(conn, s.address(user), "/ws", wire.Binary.String(), "Authorization: Bearer "+token)
+	socket, err := dialSocket(ctx, s.address, "/ws", wire.Binary.String(), "Authorization: Bearer "+token)
 	if err != nil {
 		return nil, err
 	}
@@ -153,12 +120,12 @@ func (s *parleyServer) dial(ctx context.Context, user int) (*parleyConnection, e
 
 func (s *parleyServer) token(ctx context.Context, user int) (string, error) {
 	body := fmt.Appendf(nil, `{"user":%q}`, parleyUser(user))
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url("http", user, "/v1/dev/token"), bytes.NewReader(body))
+	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.address+"/v1/dev/token", bytes.NewReader(body))
 	if err != nil {
 		return "", err
 	}
 	q.Header.Set("Content-Type", "application/json")
-	answer, err := s.do(q)
+	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(q)
 	if err != nil {
 		return "", err
 	}

@@ -57,18 +57,6 @@ func (p *processes) run(ctx context.Context, c command, addresses ...string) err
 	return nil
 }
 
-// listening waits until each process listens at the address with its index.
-func (p *processes) listening(ctx context.Context, addresses []string) error {
-	ctx, cancel := context.WithTimeout(ctx, startMax)
-	defer cancel()
-	for i, started := range p.started {
-		if err := started.listens(ctx, addresses[i]); err != nil {
-			return fmt.Errorf("%s: %w: %s", filepath.Base(started.Path), err, started.lastWords())
-		}
-	}
-	return nil
-}
-
 func (c *command) start() (*process, error) {
 	p := &process{Cmd: exec.Command(c.program, c.arguments...), ended: make(chan struct{})}
 	p.log = filepath.Join(c.dir, filepath.Base(c.program)+".log")

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-
-	"github.com/parleychat/parley/bench/picture"
 )
 
 // Failed reports whether Parley lost, doubled or disordered a message. Of the others
@@ -17,7 +15,7 @@ import (
 func (r *Report) Failed() bool {
 	return slices.ContainsFunc(r.Rows, func(w Row) bool {
 		whole := func(s string) bool { return s == "" || strings.HasPrefix(s, "0 of ") && !strings.Contains(s, ",") }
-		return w.ours() && (w.Figures.flaws() > 0 || !whole(w.Killed) || !whole(w.PowerCut) || !whole(w.Failover))
+		return w.ours() && (w.Figures.flaws() > 0 || !whole(w.Killed) || !whole(w.PowerCut))
 	})
 }
 
@@ -29,7 +27,7 @@ const busyAt = 10
 func (r *Report) Busy() bool { return r.ForeignCPU > busyAt }
 
 func (w *Row) ours() bool {
-	return w.Name == parley.Name || w.Name == parleyReceipts.Name || w.Name == parleyCluster.Name || w.Name == parleyClusterTLS.Name
+	return w.Name == parley.Name || w.Name == parleyReceipts.Name
 }
 
 func (r *Rival) ours() bool { return r.Program == parley.Program }
@@ -82,9 +80,6 @@ func (r *Report) WriteText(w io.Writer) error {
 		if row.Lacks != "" {
 			fmt.Fprintf(w, "  lacks: %s\n", row.Lacks)
 		}
-		if row.Failover != "" {
-			fmt.Fprintf(w, "  leader killed: %s\n", row.Failover)
-		}
 		if f := row.Figures; f.flaws() > 0 {
 			fmt.Fprintf(w, "  under load: %.0f messages missing, %.0f early, %.0f duplicated or late\n", f["missing"], f["gaps"], f["repeats"])
 		}
@@ -105,38 +100,4 @@ func writtenWords(f Figures) string {
 		return "–"
 	}
 	return fmt.Sprintf("%.0f", written)
-}
-
-// chartNames replace the names that a reader of the chart alone would not know.
-var chartNames = map[string]string{
-	"parley": "Parley", "parley-receipts": "Parley with receipts", "postgresql": "PostgreSQL",
-	"redis": "Redis Streams", "redis-always": "Redis Streams", "nats": "NATS JetStream", "nats-always": "NATS JetStream",
-}
-
-// WriteSVG draws the messages a second and core, the most above.
-func (r *Report) WriteSVG(w io.Writer) error {
-	rows := slices.Clone(r.Rows)
-	slices.SortStableFunc(rows, func(a, b Row) int {
-		return int(b.Figures["msgs_per_core_s"]) - int(a.Figures["msgs_per_core_s"])
-	})
-	var words []string
-	for _, row := range rows {
-		words = append(words, fmt.Sprintf("%s %.0f", row.Name, row.Figures["msgs_per_core_s"]))
-	}
-	title := "Messages per second per server core"
-	height := picture.Top + len(rows)*(picture.BarHeight+picture.Gap) + picture.Foot
-	var b strings.Builder
-	picture.Begin(&b, height, title, fmt.Sprintf("%d cores, %s; labels show where a message is when it is acknowledged", r.Machine.Cores, r.Machine.CPU),
-		title+": "+strings.Join(words, "; "))
-	for i, row := range rows {
-		f := row.Figures
-		picture.Bar(&b, picture.Top+i*(picture.BarHeight+picture.Gap), picture.Line{
-			Name: cmp.Or(chartNames[row.Name], row.Name), Share: f["msgs_per_core_s"] / rows[0].Figures["msgs_per_core_s"],
-			Figure: fmt.Sprintf("%.1f k/s, %s", f["msgs_per_core_s"]/1000, row.Promise), Ours: row.ours(),
-		})
-	}
-	picture.End(&b, height, fmt.Sprintf("make bench-peers: %v users in pairs, each with %v messages of %v bytes in flight",
-		r.Params["users"], r.Params["in_flight"], r.Params["bytes"]))
-	_, err := io.WriteString(w, b.String())
-	return err
 }

@@ -20,8 +20,7 @@ type Rival struct {
 	// Lacks is what Parley does besides, in words.
 	Lacks string
 
-	cluster bool // its server has three nodes, and implements cluster
-	open    func(place) server
+	open func(place) server
 }
 
 // Promise is where a message is when its sender is told that it was taken.
@@ -36,8 +35,8 @@ const (
 
 // Rivals are all that there are, Parley first.
 var Rivals = []Rival{
-	parley, parleyReceipts, wukong, tinode, ejabberd, natsAlways, natsDefault, centrifugoMemory, centrifugoRedis, mosquitto,
-	redisAlways, redisEverySecond, postgres, parleyCluster, parleyClusterTLS, natsClusterAlways, natsCluster,
+	parley, parleyReceipts, ejabberd, natsAlways, natsDefault, centrifugoMemory, centrifugoRedis, mosquitto,
+	redisAlways, redisEverySecond, postgres,
 }
 
 // named finds rivals by name; without names it is all of them.

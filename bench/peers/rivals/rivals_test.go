@@ -53,9 +53,6 @@ func TestRivals(t *testing.T) {
 			if f.flaws() > 0 || f["cpu_us_per_msg"] <= 0 {
 				t.Errorf("figures: %v", f)
 			}
-			if r.cluster { // see TestFailover
-				return
-			}
 			found, err := r.crash(t.Context(), &o, false)
 			if err != nil {
 				t.Fatal(err)
@@ -65,22 +62,6 @@ func TestRivals(t *testing.T) {
 			}
 			t.Logf("%.0f messages/s, %.1f µs CPU each; killed: %v", f["msgs_per_s"], f["cpu_us_per_msg"], found)
 		})
-	}
-}
-
-// TestFailover kills the leader of a cluster. NATS is installed only for make test-long.
-func TestFailover(t *testing.T) {
-	t.Parallel() // with TestRivals, which takes longer
-	o := Options{Programs: programs(t)}
-	for _, r := range []Rival{parleyClusterTLS, parleyCluster, natsClusterAlways}[:testenv.Size(1, 1, 3)] {
-		var found loss
-		gap, err := r.failover(t.Context(), o, &found)
-		if err != nil {
-			t.Fatal(r.Name, err)
-		}
-		if gap <= 0 || found.acknowledged < 4*failoverAcks || found != (loss{acknowledged: found.acknowledged}) {
-			t.Errorf("%s: gap %v, %v", r.Name, gap, found)
-		}
 	}
 }
 

@@ -45,11 +45,6 @@ func dialSocket(ctx context.Context, address, path, protocol string, fields ...s
 	if err != nil {
 		return nil, err
 	}
-	return upgrade(tcp, address, path, protocol, fields...)
-}
-
-// upgrade makes the WebSocket handshake on a connection, and closes it after an error.
-func upgrade(tcp net.Conn, address, path, protocol string, fields ...string) (*socket, error) {
 	s := &socket{tcp: tcp, in: bufio.NewReaderSize(tcp, socketBuffer)}
 	head := []string{
 		"GET " + path + " HTTP/1.1", "Host: " + address, "Upgrade: websocket", "Connection: Upgrade",
