@@ -25,7 +25,7 @@ func programs(t *testing.T) []string {
 	return []string{dir, "../../../bin/peers"}
 }
 
-// cheap are the servers that start at once. PARLEY_PEERS=all tests the others, too.
+// cheap are the servers that start at once. PARLEY_TEST_PEERS=all tests the others, too.
 // NATS and PostgreSQL are installed only for make test-long.
 var cheap = []string{"parley", "redis-always", "nats-always", "postgresql"}
 
@@ -36,7 +36,7 @@ func TestRivals(t *testing.T) {
 	cheap := cheap[:testenv.Size(1, 2, len(cheap))]
 	o := Options{Programs: programs(t), Users: 10, InFlight: 4, Warmup: 100 * time.Millisecond, Duration: 3 * time.Second}
 	for _, r := range Rivals {
-		if os.Getenv("PARLEY_PEERS") != "all" && !slices.Contains(cheap, r.Name) {
+		if os.Getenv("PARLEY_TEST_PEERS") != "all" && !slices.Contains(cheap, r.Name) {
 			continue
 		}
 		t.Run(r.Name, func(t *testing.T) {
