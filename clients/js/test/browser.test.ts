@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer, type Server } from "node:http";
+import { createServer, type Server, type ServerResponse } from "node:http";
 import { tmpdir } from "node:os";
 import { after, before, test } from "node:test";
 import { chromium, type BrowserContext, type Page } from "playwright-core";
@@ -23,11 +23,14 @@ let context: BrowserContext;
 let dir: string;
 let server: Server;
 let origin: string;
+/** Gets the response to a request for /freeze, which stays open until the test ends it. */
+let onFreeze: (r: ServerResponse) => void;
 
 before(async () => {
   const module = readFileSync(process.env.PARLEY_JS + "dist/index.js");
   server = createServer((q, r) => {
     if (q.url === "/client.js") r.setHeader("Content-Type", "text/javascript").end(module);
+    else if (q.url === "/freeze") onFreeze(r);
     else r.setHeader("Content-Type", "text/html").end('<!doctype html><title>t</title><script type="module">window.parley = await import("/client.js")</script>');
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -233,19 +236,23 @@ test("a tab that is frozen loses the lead, and does no harm when it wakes", inTa
   await open(a, fake);
   const s = await welcome(fake);
   await open(b, fake);
-  const freezing = a.waitForEvent("console", (m) => m.text() === "freezing");
+  await eventually(() => status(a), "online"); // a tab that freezes in a transaction blocks the database for a minute
+  const freezing = new Promise<ServerResponse>((resolve) => (onFreeze = resolve));
   const frozen = a.evaluate(() => {
     const w = window as unknown as Window;
     void w.c.send("0".repeat(31) + "1", "from the frozen");
-    console.log("freezing");
-    for (const end = performance.now() + 14_000; performance.now() < end; );
+    // A synchronous request stops the page, and takes no CPU.
+    const request = new XMLHttpRequest();
+    request.open("GET", "/freeze", false);
+    request.send();
   });
-  await freezing;
+  const freeze = await freezing;
   await send(b, "one"); // taken over from, after a while in which the leader says nothing
   assert.equal(await leads(b), true);
   const s2 = await welcome(fake);
   assert.deepEqual(textsOf(await s2.sends(1)), ["1 one"]);
   s2.say({ message: message(1) });
+  freeze.end();
   await frozen;
   await eventually(() => leads(a), false, "stepped down");
   await eventually(async () => (await drafts(a)).sort().join(), "from the frozen queued,one queued", "follows");
