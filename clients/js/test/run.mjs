@@ -33,18 +33,32 @@ mkdirSync(cache, { recursive: true });
 const out = mkdtempSync(cache + "parley-tests-") + "/";
 process.on("exit", () => rmSync(out, { recursive: true, force: true }));
 
-// Making and checking 100 key packages for each new device takes a third of the time of a test with encryption.
-// The long form, and all suites that use the built package, keep the real numbers.
-const fewKeyPackages = {
-  name: "few-key-packages",
-  setup: (b) => b.onLoad({ filter: /src[\\/]encryption[\\/]keys\.ts$/ }, ({ path }) => ({
-    contents: readFileSync(path, "utf8").replace(/(?<=^const packages(Max|Min) = )\d+/gm, (n) => String(Math.ceil(n / 8))),
-    loader: "ts",
-  })),
+// The long form, and all suites that use the built package, keep the real values of these constants.
+const reduced = {
+  // Making and checking 100 key packages for each new device takes a third of the time of a test with encryption.
+  "keys.ts": { names: ["packagesMax", "packagesMin"], divisor: 8 },
+  // A device answers another's requests for resends only every 10 seconds. Tests with the real server cannot skip that time.
+  "resender.ts": { names: ["passEvery"], divisor: 5 },
+};
+
+function withReducedConstants(path) {
+  const { names, divisor } = reduced[basename(path)];
+  let source = readFileSync(path, "utf8");
+  for (const name of names) {
+    const value = new RegExp(`(?<=const ${name} = )[\\d_]+(?=;)`);
+    if (!value.test(source)) throw new Error(`${path} has no constant ${name}; update test/run.mjs`);
+    source = source.replace(value, (n) => String(Math.ceil(n.replaceAll("_", "") / divisor)));
+  }
+  return { contents: source, loader: "ts" };
+}
+
+const shortForm = {
+  name: "short-form",
+  setup: (b) => b.onLoad({ filter: /src[\\/]encryption[\\/](keys|resender)\.ts$/ }, ({ path }) => withReducedConstants(path)),
 };
 
 await build({
-  plugins: process.env.LONG ? [] : [fewKeyPackages],
+  plugins: process.env.LONG ? [] : [shortForm],
   entryPoints: names.map((n) => here + n),
   outdir: out,
   outExtension: { ".js": ".mjs" },
