@@ -61,7 +61,7 @@ func prepare(suites []suite) []result {
 		needs = append(needs, s.inputs.needs...)
 	}
 	slices.Sort(needs)
-	fmt.Printf("Preparing %d suites. With empty caches this takes many minutes; the output is in %s.\n", len(suites), logDir)
+	fmt.Printf("Suites to run: %d. The output is in %s. With empty caches, compiling takes many minutes.\n", len(suites), logDir)
 	var results []result
 	for _, step := range []struct {
 		name     string
@@ -206,11 +206,12 @@ func runLogged(name string, commands ...*exec.Cmd) result {
 			out = io.MultiWriter(log, cmd.Stdout)
 		}
 		cmd.Stdout, cmd.Stderr = out, out
-		r.err = cmd.Run()
+		r.err = runChild(cmd)
 		if cmd.ProcessState != nil {
 			r.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 		}
 		if r.err != nil {
+			_, _ = fmt.Fprintln(log, "suites:", r.err) // all that a killed process leaves
 			break
 		}
 	}

@@ -24,11 +24,11 @@ var smallRepository = map[string]string{
 	"low/low_test.go":      "package low\n",
 	"low/testdata/golden":  "",
 	"high/high.go":         "package high\nimport _ \"" + module + "/low\"\n",
-	"high/high_test.go":    "package high\nvar page = filepath.Join(\"..\", \"docs\", \"read.md\")\n",
+	"high/high_test.go":    "package high\nvar page = filepath.Join(\"..\", \"manual\", \"read.md\")\n",
 	"high/sub/sub.go":      "package sub\n",
 	"high/sub/sub_test.go": "package sub\n",
-	"docs/read.md":         "",
-	"docs/unread.md":       "",
+	"manual/read.md":       "",
+	"manual/unread.md":     "",
 	"ui/a.test.mjs":        `import "./helper.mjs";`,
 	"ui/b.test.mjs":        "",
 	"ui/helper.mjs":        "readFileSync(`${root}ui/fixture.json`)",
@@ -157,8 +157,8 @@ func TestChangedInputMakesItsSuitesRunAgain(t *testing.T) {
 		{"a test", "echo >>low/low_test.go", "low"},
 		{"a package in a subdirectory", "echo >>high/sub/sub.go", "high/sub"},
 		{"a fixture", "echo >>low/testdata/golden", "low"},
-		{"a page that a test reads", "echo >>docs/read.md", "high"},
-		{"another page", "echo >>docs/unread.md", ""},
+		{"a page that a test reads", "echo >>manual/read.md", "high"},
+		{"another page", "echo >>manual/unread.md", ""},
 		{"a script", "echo >>scripts/check.sh", "check"},
 		{"a script that it runs", "echo >>scripts/library.sh", "check"},
 		{"its permissions", "chmod -x scripts/library.sh", "check"},
@@ -243,7 +243,7 @@ func TestSuiteThatFailsOnceIsFlaky(t *testing.T) {
 	must(t, os.MkdirAll(logDir, 0o755))
 	for _, report := range []string{report, w.expect("no change", "")} {
 		_, notes, _ := strings.Cut(report, "FLAKY  high\n")
-		for label, want := range map[string]string{"first try:": "the failing try\n", "second try:": "the passing try\n"} {
+		for label, want := range map[string]string{"first try:": "the failing try\nsuites: exit status 1\n", "second try:": "the passing try\n"} {
 			_, rest, _ := strings.Cut(notes, label)
 			file, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
 			if log, err := os.ReadFile(file); string(log) != want {

@@ -43,6 +43,7 @@ func main() {
 	for _, name := range []string{"MAKEFLAGS", "GNUMAKEFLAGS", "MFLAGS"} {
 		_ = os.Unsetenv(name) // it fails only for an invalid name
 	}
+	go exitWithParent(os.Getppid())
 	var err error
 	switch {
 	case *rows:

@@ -108,7 +108,13 @@ func conclude(w io.Writer, results []result, skipped int, wall time.Duration, no
 	printTimes(w, results, wall)
 	printFailures(w, results)
 	failed := failures(results)
-	_, _ = fmt.Fprintf(w, "%s\n%d passed, %d failed, %d skipped\n", notes, len(results)-len(failed), len(failed), skipped)
+	passed := 0
+	for _, r := range results {
+		if r.err == nil && !strings.HasPrefix(r.name, "(") { // a step of the preparation
+			passed++
+		}
+	}
+	_, _ = fmt.Fprintf(w, "%s\n%d passed, %d failed, %d skipped\n", notes, passed, len(failed), skipped)
 	if len(failed) > 0 {
 		return fmt.Errorf("failed: %s", strings.Join(failed, " "))
 	}

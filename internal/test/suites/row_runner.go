@@ -17,9 +17,6 @@ import (
 // rowMax is how long a row should take at most. A slower one is reported and does not fail, since machines differ.
 const rowMax = 20 * time.Minute
 
-// parent is `go run`, which ends on SIGTERM without passing it on. No row starts after that.
-var parent = os.Getppid()
-
 // timeoutVariables do not make a row due, so that one slow row can get more time without costing the others' hours.
 var timeoutVariables = []string{"PARLEY_TIMEOUT_FACTOR", "PARLEY_PATIENCE"}
 
@@ -99,8 +96,7 @@ func (run *rowRunner) all(rows []row, jobs int) []result {
 		}
 		r := waiting[next]
 		waiting = slices.Delete(waiting, next, next+1)
-		fits := run.deadline.IsZero() || time.Until(run.deadline) > run.history.read(r.name).Wall
-		if fits && os.Getppid() == parent {
+		if run.deadline.IsZero() || time.Until(run.deadline) > run.history.read(r.name).Wall {
 			running = append(running, r)
 			go func() { done <- run.one(r) }()
 		}

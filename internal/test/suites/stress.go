@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -62,8 +63,12 @@ func repeat(s suite, count int, execute func(suite, bool) result) result {
 		total.cpu += last.cpu
 		if last.err != nil {
 			total.err = fmt.Errorf("%w in run %d of %d", last.err, i+1, count)
-			break
+			return total
 		}
+	}
+	// The race detector's suites leave out the slow tests, which the plain suite runs.
+	if log, _ := os.ReadFile(total.logFile()); s.dir != "" && !s.race && !strings.Contains(string(log), "--- PASS: ") {
+		total.err = errors.New("every test was skipped")
 	}
 	return total
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"os/exec"
 	"strings"
 	"testing"
 )
@@ -79,6 +80,16 @@ func TestStressStopsAtAFailure(t *testing.T) {
 		})
 		if runs != want || (got.err != nil) != (failing > 0) {
 			t.Errorf("with a failure in run %d: %d runs; %v", failing, runs, got.err)
+		}
+	}
+}
+
+func TestStressFailsIfEveryTestIsSkipped(t *testing.T) {
+	newWorkplace(t)
+	for output, passes := range map[string]bool{"--- SKIP: TestA": false, "--- SKIP: TestA\n--- PASS: TestB": true} {
+		echo := func(s suite, _ bool) result { return runLogged(s.name, exec.Command("echo", output)) }
+		if got := repeat(suite{name: "low", dir: "low"}, 2, echo); (got.err == nil) != passes {
+			t.Errorf("%q: %v", output, got.err)
 		}
 	}
 }

@@ -152,6 +152,7 @@ var defaultGCPackages = []string{
 var slowest = []string{
 	"node", e2eeTests, "web-test", clusterTests, "kotlin-test", "presence", "internal/test/compat", crashTests, "race:engine",
 	"rest-check", "react-native-test", "cmd/parley", "internal/test/apitest", "bench", "js-scenarios", "client/e2ee", "react-test",
+	"js-test/lost-phone", "js-test/resend", "js-test/encryption", "js-test/backup", "js-test/devices", "js-test/browser",
 	"go-scenarios", "server-sdks-test", "internal/events/notify", "internal/events/kafka", "cluster", "race:cluster", "gateway",
 	"race:gateway", "bench/sockets", "rest", "race:wal", "internal/test/wsconform", "tiering/object", "js-test",
 }
