@@ -56,6 +56,7 @@ func decodeSettingsRow(b []byte) (Settings, error) {
 type accountRow struct {
 	partition parley.PartitionID
 	pushes    int // devices with a push address
+	revoked   int // up to 32, and from rules version 8 up to 255
 	devices   map[[16]byte]bool
 	metadata  bool
 	service   bool
@@ -101,7 +102,7 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	for range shut {
 		f.next(16 + 16 + 8)
 	}
-	if privacy > 2 || len(name) > 400 || len(picture) > 512 || named > 16 || shut > 32 {
+	if privacy > 2 || len(name) > 400 || len(picture) > 512 || named > 16 {
 		return accountRow{}, fmt.Errorf("account exceeds a limit (privacy %d, %d-byte name, %d-byte picture, %d devices, %d revoked)", privacy, len(name), len(picture), named, shut)
 	}
 	f.next(8) // when a device that is forgotten was there last
@@ -114,7 +115,7 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	if err != nil {
 		return accountRow{}, err
 	}
-	return accountRow{pushes: pushes, devices: ids, metadata: metadata, service: service, dated: dated}, f.end(b, v)
+	return accountRow{pushes: pushes, revoked: int(shut), devices: ids, metadata: metadata, service: service, dated: dated}, f.end(b, v)
 }
 
 // decodeBeatsRow holds the epochs of server processes to their order.

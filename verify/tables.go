@@ -107,6 +107,9 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		if version := f.report.Model.recorded; a.dated && version < rules7 {
 			return fmt.Errorf("has the time of its name's token under rules version %d", version)
 		}
+		if version := f.report.Model.recorded; a.revoked > 32 && version < rules8 {
+			return fmt.Errorf("has %d revoked devices under rules version %d", a.revoked, version)
+		}
 		a.partition = p
 		f.accounts[id] = a
 	case 6:
