@@ -80,11 +80,11 @@ record_fixtures() {
 # record_with_tests runs the commit's guards, which write their baselines if PARLEY_RECORD is set.
 record_with_tests() {
 	local guards
-	# The guards of 0.5.0 neither list the features of its rules, nor decrypt a shipped log.
-	[ "$version" != 0.5.0 ] || cp $compat/{features,logs}_test.go "$tree/$compat/"
+	# The guards of 0.6.0 list only two features of its rules.
+	[ "$version" != 0.6.0 ] || cp $compat/features_test.go "$tree/$compat/"
 	mapfile -t guards < <(git grep -l 'compat\.Check' "$commit" -- '*_test.go' | sed -E 's#^[^:]*:(.*)/.*#./\1#' | sort -u)
 	PARLEY_RECORD=$recorded PARLEY_TEST_BINARY=$tree/bin/parley go test -C "$tree" -trimpath -vet=off -count=1 -short -timeout 30m \
-		-run '^TestReleased' -skip '^TestReleased(Data|GoAPI|LogStore|Certificates)|^TestReleasedCluster$/./backup' ./$compat "${guards[@]}"
+		-run '^TestReleased' -skip '^TestReleased(Data|GoAPI|LogStore|Certificates|EndMark|Migration)|^TestReleasedCluster$/./backup' ./$compat "${guards[@]}"
 	for earlier in "$compat/testdata/$(tail -n1 <<<"$releases")"/*; do
 		[ -s "$recorded/${earlier##*/}" ] || refuse "nothing has recorded ${earlier##*/}, which the previous release has"
 	done
@@ -143,6 +143,7 @@ step "recording the Go API, the REST API and the SDKs"
 record_interfaces
 step "recording the data fixtures"
 node $compat/record-certificates.mjs "$tree" "$recorded/certificates.tar.gz"
+node $compat/record-migration.mjs "$tree" "$recorded/migration.tar.gz"
 record_log_store
 record_fixtures
 step "recording flags, metrics, events, the protocol, calls and rules"

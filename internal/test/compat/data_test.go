@@ -42,6 +42,8 @@ type expected struct {
 	BackupKey   string   // the file with the key of the backup location
 	PlainBackup string   // the ID of a backup from before that key
 
+	Limits []limits // since 0.6.0
+
 	Logs, BackedUpLogs map[string]logContents             // only in logs.tar.gz
 	ACME               struct{ Domain, Directory string } // only in certificates.tar.gz
 
@@ -184,6 +186,7 @@ func checkData(t *testing.T, want *expected, servers server.Group) {
 		}
 	}
 	checkRooms(t, want.Rooms, s)
+	checkLimits(t, want, s)
 	checkOpenCalls(t, want, s)
 	checkEncryptedBackup(t, want.Backups, s)
 }

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -81,7 +82,25 @@ var features = map[uint32]map[string]feature{
 	},
 	rules.Version8: {
 		"max_length":           controlEndingWith(rules.ControlChange{}.WithMaxLength(300)),
+		"joined_before":        bodyOf(rules.KindControl, setsJoinedBefore),
 		"end of joined_before": controlEndingWith(rules.ControlChange{}.WithJoinedBefore(rules.TimeOf(0))),
+		"creation with a limit": bodyOf(rules.KindCreate, func(b []byte) bool {
+			return createsWithControls(b) && bytes.HasSuffix(b, rules.ControlChange{}.WithMaxLength(40))
+		}),
+
+		"withdrawn permission":          channelPermission(byUser, parley.MayAttach, parley.RoleAdmin),
+		"returned permission":           channelPermission(byUser, parley.MayEdit, parley.RoleMember),
+		"withdrawal ended by a backend": channelPermission(byBackend, parley.MayDelete, parley.RoleAdmin),
+		"erased owner of a room":        bodyOf(rules.KindRemove, func(b []byte) bool { return len(b) == 3*idSize+1 && byBackend(b) }),
+	},
+}
+
+// histories lists what a rules version adds that no single command shows. The commands of a log are in no order.
+var histories = map[uint32]map[string]func(log []engine.Command) bool{
+	rules.Version8: {
+		"silence of a former member":   silencesFormer(false),
+		"silence of a former follower": silencesFormer(true),
+		"user with 257 revocations":    func(log []engine.Command) bool { return mostRevocations(log) >= 257 },
 	},
 }
 
@@ -94,6 +113,7 @@ const (
 	permanentBanSize = 2*idSize + 1
 
 	blockedCountsSize = 2 * 4
+	timeSize          = 8
 )
 
 func bodyOf(kind uint8, matches func(body []byte) bool) feature {
@@ -154,6 +174,54 @@ func permission(p parley.Permission, least parley.Role) feature {
 	})
 }
 
+// byBackend reports whether a command that begins with a conversation and an actor has no actor.
+func byBackend(body []byte) bool { return parley.UserID(body[idSize:]).IsZero() }
+
+func byUser(body []byte) bool { return !byBackend(body) }
+
+func channelPermission(by func(body []byte) bool, p parley.Permission, least parley.Role) feature {
+	return func(c engine.Command) bool {
+		return permission(p, least)(c) && parley.ConversationID(c.Body).IsChannel() && by(c.Body)
+	}
+}
+
+func setsJoinedBefore(body []byte) bool {
+	micros := int64(binary.LittleEndian.Uint64(body[len(body)-timeSize:]))
+	return micros > 0 && bytes.HasSuffix(body, rules.ControlChange{}.WithJoinedBefore(rules.TimeOf(micros)))
+}
+
+// silencesFormer finds the silence of a user whom an earlier command has taken out of a group or a channel.
+func silencesFormer(inChannel bool) func(log []engine.Command) bool {
+	return func(log []engine.Command) bool {
+		return slices.ContainsFunc(log, func(silence engine.Command) bool {
+			if silence.Kind != rules.KindSilence || parley.ConversationID(silence.Body).IsChannel() != inChannel {
+				return false
+			}
+			conversation, user := silence.Body[:idSize], silence.Body[2*idSize:3*idSize]
+			return slices.ContainsFunc(log, func(c engine.Command) bool {
+				removes := c.Kind == rules.KindRemove && bytes.HasPrefix(c.Body[2*idSize:], user)
+				bans := c.Kind == rules.KindBan && bytes.HasPrefix(c.Body[idSize:], user)
+				return (removes || bans) && bytes.HasPrefix(c.Body, conversation) && c.Time < silence.Time
+			})
+		})
+	}
+}
+
+// mostRevocations returns the highest number of devices that one user has revoked.
+func mostRevocations(log []engine.Command) (most int) {
+	seen, counts := make(map[string]bool), make(map[parley.UserID]int)
+	for _, c := range log {
+		if c.Kind != rules.KindRevoke || seen[string(c.Body)] {
+			continue
+		}
+		user := parley.UserID(c.Body)
+		seen[string(c.Body)] = true
+		counts[user]++
+		most = max(most, counts[user])
+	}
+	return most
+}
+
 func staffBan(matches func(rules.Ban) bool) feature {
 	return bodyOf(rules.KindBan, func(body []byte) bool {
 		x, ok := rules.BanOf(body)
@@ -175,7 +243,7 @@ func featureSamples(log []engine.Command, version uint32) (samples []engine.Comm
 	return samples
 }
 
-// checkUsesAll requires a log to have a command of each kind, each feature of a version, and a rewind.
+// checkUsesAll requires a log to have a command of each kind, each feature and history of a version, and a rewind.
 func checkUsesAll(t *testing.T, fixture string, log []engine.Command, kinds []uint8, version uint32) {
 	wanted := map[string]feature{"rewind": func(c engine.Command) bool { _, ok := engine.Rewinds(&c); return ok }}
 	maps.Copy(wanted, features[version])
@@ -184,6 +252,11 @@ func checkUsesAll(t *testing.T, fixture string, log []engine.Command, kinds []ui
 	}
 	for name, uses := range wanted {
 		if !slices.ContainsFunc(log, uses) {
+			t.Errorf("%s has no %s; extend record-data.mjs", fixture, name)
+		}
+	}
+	for name, isIn := range histories[version] {
+		if !isIn(log) {
 			t.Errorf("%s has no %s; extend record-data.mjs", fixture, name)
 		}
 	}

@@ -99,7 +99,8 @@ func (s *api) call(t *testing.T, bearer, method, path, body string, answer any) 
 	must(t, json.Unmarshal(got, answer))
 }
 
-// request reports every success as status 200. It repeats a GET that an election makes unavailable.
+// request reports every success as status 200. It repeats a GET that an election makes unavailable,
+// and any request above the user's rate limit: a fixture has more reads than one burst allows.
 func request(t *testing.T, bearer, method, url, body string) (status int, response []byte) {
 	t.Helper()
 	var page strings.Builder
@@ -107,7 +108,10 @@ func request(t *testing.T, bearer, method, url, body string) (status int, respon
 	_ = testenv.Poll(testenv.Patience, func() error { // err has the last answer
 		page.Reset()
 		err = server.Request(t.Context(), server.Web, method, url, bearer, body, &page)
-		if e, ok := errors.AsType[*server.StatusError](err); ok && e.Code == http.StatusServiceUnavailable && method == http.MethodGet {
+		e, ok := errors.AsType[*server.StatusError](err)
+		unavailable := ok && e.Code == http.StatusServiceUnavailable && method == http.MethodGet
+		limited := ok && e.Code == http.StatusTooManyRequests && strings.Contains(e.Body, `"overloaded"`)
+		if unavailable || limited {
 			return err
 		}
 		return nil

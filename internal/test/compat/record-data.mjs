@@ -17,6 +17,7 @@ import { mockLiveKit, useCalls } from "./record-calls.mjs";
 import { useControls } from "./record-controls.mjs";
 import { recordDevices } from "./record-devices.mjs";
 import { admin, distantFuture, mockFcm, seq, useFeatures } from "./record-features.mjs";
+import { useLimits } from "./record-limits.mjs";
 import { mockProvider } from "./record-moderator.mjs";
 import { useModeration, useRooms } from "./record-rooms.mjs";
 
@@ -29,7 +30,7 @@ if (existsSync(fixture)) throw new Error(`${fixture} exists; a fixture is never 
 const cwd = mkdtempSync(join(tmpdir(), "parley-"));
 const run = (args, input) => execFileSync(binary, args, { cwd, input, encoding: "utf8" }).trim();
 const users = ["ann", "bob", "cat", "dan"];
-const expected = { key: "", reads: [], attachments: [], rooms: [], openCalls: [], backupKey: "backup.key" };
+const expected = { key: "", reads: [], attachments: [], rooms: [], openCalls: [], limits: [], backupKey: "backup.key" };
 const tokens = {};
 // The addresses are stored in the raft logs, so the ports are below those that the system or other tests choose.
 const peers = isCluster ? [0, 1, 2].map((i) => `127.0.0.1:${Number(process.argv[4]) + i}`) : undefined;
@@ -78,9 +79,14 @@ function stop(signal) {
   return Promise.all(servers.map((server) => once(server, "exit")));
 }
 
+/** Gives the user a new token that is valid for `ttl` seconds, or for the server's default. */
+async function renewToken(user, ttl) {
+  tokens[user] = (await call("", "POST /v1/dev/token", { user, ttl })).token;
+}
+
 async function signIn(...names) {
   for (const user of names) {
-    tokens[user] = (await call("", "POST /v1/dev/token", { user })).token;
+    await renewToken(user);
     await call(user, "GET /v1/profile"); // the first request creates the user
   }
 }
@@ -151,7 +157,7 @@ function connectNamed(user, name) {
   return socketRequest(user, { sync: {} }, `${signed}.${signature}`);
 }
 
-const api = { call, create, send, signIn, attach, socketRequest, connectNamed };
+const api = { request, call, create, send, signIn, renewToken, attach, socketRequest, connectNamed };
 
 /** Uses every kind of write. The name marks the texts, and so shows where a lost one was stored. */
 async function converse(name, { direct, group, channel }) {
@@ -310,12 +316,13 @@ async function write() {
   const others = ["ann", "eve", "max"];
   const reads = [];
   async function features(name) {
-    for (const use of [useFeatures, useControls, useAnnotations, useRooms, useModeration, useCalls]) {
+    for (const use of [useFeatures, useControls, useAnnotations, useRooms, useModeration, useLimits, useCalls]) {
       const used = await use(name, api);
       for (const [title, path] of Object.entries(used.chats)) chats[`${title} ${name}`] = path;
       others.push(...used.users);
       reads.push(...used.reads);
       if (used.room) expected.rooms.push(used.room);
+      if (used.limits) expected.limits.push(used.limits);
       if (used.openCall) expected.openCalls.push(used.openCall);
     }
   }

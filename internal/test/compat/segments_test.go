@@ -18,11 +18,14 @@ import (
 )
 
 // The nodes of a cluster exchange segments during an upgrade. The command decodes every block, and compares it with the index.
-func TestNewestReleaseReadsSegments(t *testing.T) {
+// The short form asks only the newest release. The long one begins with the last release that wrote no short blocks itself.
+func TestReleasesReadSegments(t *testing.T) {
 	testenv.SkipSlow(t)
 	t.Parallel()
-	released, err := server.Output(exec.Command(root+"/scripts/released-server.sh", Releases()[len(Releases())-1]))
-	must(t, err)
+	releases := releasesFrom("0.5.0")
+	if !testenv.Long() {
+		releases = releases[len(releases)-1:]
+	}
 	files := writeSegments(t)
 	for i, path := range files {
 		r, err := segment.Open(vfs.Default, path)
@@ -32,8 +35,14 @@ func TestNewestReleaseReadsSegments(t *testing.T) {
 		if compressed := info.Packed < info.Raw; compressed != (i == 0) || info.Raw/uint64(info.Blocks) > 8<<10 {
 			t.Errorf("%s: want short blocks, compressed only after a merge, got %+v", path, info)
 		}
-		_, err = server.Output(exec.Command(released, "segment", "verify", path))
+	}
+	for _, release := range releases {
+		released, err := server.Output(exec.Command(root+"/scripts/released-server.sh", release))
 		must(t, err)
+		for _, path := range files {
+			_, err = server.Output(exec.Command(released, "segment", "verify", path))
+			must(t, err)
+		}
 	}
 }
 

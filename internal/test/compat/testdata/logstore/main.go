@@ -40,6 +40,7 @@ func main() {
 	must(s.Backup(ctx, "backup"))
 	expected := map[string]any{"backedUpLogs": read(s)}
 	flushed := segmentsIn("store")
+	time.Sleep(2 * time.Second) // the next write then advances wal/END beyond the checkpoint
 	round(s, "tail")
 	expected["logs"] = read(s)
 	check(os.WriteFile("expected.json", must(json.Marshal(expected)), 0o600))
