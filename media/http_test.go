@@ -139,7 +139,8 @@ func TestUploadsThatAreRefused(t *testing.T) {
 	}{
 		"too short":       {png, bytes.NewReader(b[1:]), 400},
 		"too long":        {png, bytes.NewReader(append(b[:len(b):len(b)], 0)), 400},
-		"length unknown":  {png, io.MultiReader(bytes.NewReader(b)), 400},
+		"too few chunks":  {png, io.MultiReader(bytes.NewReader(b[:len(b)-1])), 400},
+		"too many chunks": {png, io.MultiReader(bytes.NewReader(b), bytes.NewReader(b)), 400},
 		"other bytes":     {png, bytes.NewReader(other), 422},
 		"another type":    {ticket("image/jpeg"), bytes.NewReader(b), 415},
 		"another ticket":  {strings.Replace(png, "/media/", "/media/c", 1), bytes.NewReader(b), 403},

@@ -15,7 +15,7 @@ import (
 
 // put takes a file. One that is there already is not read again.
 func (f *Folder) put(w http.ResponseWriter, r *http.Request, g *grant) *problem {
-	if r.ContentLength != g.file.Size {
+	if declaresOtherSize(r, &g.file) {
 		f.counters.refusedBytes.Add(1)
 		return f.wrongLength(r.ContentLength, &g.file)
 	}
@@ -47,6 +47,11 @@ func (f *Folder) put(w http.ResponseWriter, r *http.Request, g *grant) *problem 
 		return p
 	}
 	return f.acknowledge(w, r, g, http.StatusCreated)
+}
+
+// declaresOtherSize reports whether Content-Length rules the file out. A chunked body has none.
+func declaresOtherSize(r *http.Request, file *File) bool {
+	return r.ContentLength >= 0 && r.ContentLength != file.Size
 }
 
 // acknowledge completes an upload whose file and record are stored.
@@ -82,13 +87,18 @@ func (f *Folder) receive(path string, body io.Reader, g *grant) *problem {
 	switch {
 	case err != nil:
 		return f.problem(err)
-	case read != nil:
+	case read != nil || !atEnd(body):
 		return problemLength
 	case [32]byte(digest.Sum(nil)) != g.file.SHA256:
 		f.counters.refusedBytes.Add(1)
 		return problemDigest
 	}
 	return nil
+}
+
+func atEnd(body io.Reader) bool {
+	_, err := io.ReadFull(body, make([]byte, 1))
+	return errors.Is(err, io.EOF)
 }
 
 // disk remembers that a write failed: else it could be the client who did.

@@ -307,7 +307,7 @@ func (g *Gateway) routes() http.Handler {
 	mux.Handle("/v1/", g.proxy(g.api))
 	mux.Handle(rest.SpecPath, g.proxy(g.pages))
 	mux.Handle("/", g.proxy(g.pages))
-	routes := http.Handler(mux)
+	routes := blameBrokenBodies(mux)
 	if g.cluster != nil { // else the store counts them
 		routes = g.ports.rest.counting(routes)
 	}

@@ -13,15 +13,16 @@ import (
 
 // answerUnavailable answers 503, to a REST request in the API's error format.
 func answerUnavailable(w http.ResponseWriter, r *http.Request, detail string) {
-	const status = http.StatusServiceUnavailable
 	w.Header().Set("Retry-After", "1")
+	answerProblem(w, r, http.StatusServiceUnavailable, parley.Unavailable, detail)
+}
+
+func answerProblem(w http.ResponseWriter, r *http.Request, status int, code parley.Code, detail string) {
 	if !isREST(r.URL.Path) {
 		http.Error(w, detail, status)
 		return
 	}
-	p := &rest.Problem{
-		Title: http.StatusText(status), Status: status, Detail: detail, Code: uint16(parley.Unavailable), Name: parley.Unavailable.String(),
-	}
+	p := &rest.Problem{Title: http.StatusText(status), Status: status, Detail: detail, Code: uint16(code), Name: code.String()}
 	w.Header().Set("Content-Type", p.ContentType(""))
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(p) // the client may have left

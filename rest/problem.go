@@ -83,6 +83,10 @@ func init() {
 
 // unreadable is a request that the library refuses, or the problem that it is given.
 func unreadable(status int, message string, errs []error) *Problem {
+	if message == "cannot read request body" { // the library takes that for a fault of the server
+		status = http.StatusBadRequest
+		message = "the request body ends early or is malformed"
+	}
 	p := problem(parley.BadRequest, message)
 	switch {
 	case status == http.StatusRequestEntityTooLarge:
