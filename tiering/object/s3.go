@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -31,7 +32,8 @@ type S3 struct {
 	sse       encrypt.ServerSide
 
 	credentials *credentials.Credentials
-	version     string // that Get reads; empty except for an OldVersion
+	useMD5      *atomic.Bool // the server has refused a CRC32C checksum
+	version     string       // that Get reads; empty except for an OldVersion
 }
 
 const (
@@ -66,7 +68,7 @@ func newS3(o s3Options) (*S3, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &S3{core: *core, transport: transport, bucket: o.bucket, prefix: o.prefix, sse: o.sse, credentials: keys}, nil
+	return &S3{core: *core, transport: transport, bucket: o.bucket, prefix: o.prefix, sse: o.sse, credentials: keys, useMD5: new(atomic.Bool)}, nil
 }
 
 // Get implements Store.
@@ -182,13 +184,18 @@ func (s *S3) Put(ctx context.Context, name string, r io.ReaderAt, size int64, o 
 	if err := checkName(name); err != nil {
 		return Info{}, err
 	}
-	sums, err := sumUp(ctx, r, size)
+	withMD5 := s.useMD5.Load()
+	sums, err := sumUp(ctx, r, size, withMD5)
 	if err != nil {
 		return Info{}, fmt.Errorf("put %s: %w", name, err)
 	}
 	o.put = cmp.Or(o.put, rand.Text())
 	u := &upload{S3: s, name: name, r: r, size: size, sums: sums, o: o}
 	if err := u.send(ctx); err != nil {
+		if !withMD5 && refusesCRC(err) {
+			s.useMD5.Store(true)
+			return s.Put(ctx, name, r, size, o)
+		}
 		err = s.failed(ctx, "put", name, err)
 		if errors.Is(err, ErrExists) {
 			return s.ours(ctx, name, o.put, err)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 
@@ -22,6 +23,14 @@ func (s *S3) failed(ctx context.Context, call, name string, err error) error {
 		return fmt.Errorf("%s %s in bucket %s: %w", call, name, s.bucket, err)
 	}
 	return fmt.Errorf("%w: %s %s in bucket %s: %w", kind, call, name, s.bucket, err)
+}
+
+// refusesCRC reports whether a server does not take a CRC32C checksum with a request, as Cloudflare R2 may.
+func refusesCRC(err error) bool {
+	answer := minio.ToErrorResponse(err)
+	message := strings.ToLower(answer.Message)
+	isMismatch := kindOf(err) != nil
+	return !isMismatch && (strings.Contains(message, "checksum") || strings.Contains(message, "crc32c"))
 }
 
 // kindOf is the error of the package that says the same; nil if somebody has to look at it.

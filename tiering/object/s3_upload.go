@@ -2,6 +2,7 @@ package object
 
 import (
 	"context"
+	"crypto/md5"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
@@ -30,21 +31,46 @@ type sums struct {
 	partSize int64
 	parts    []uint32
 	whole    uint32
+	md5s     []string // of the parts, as Content-MD5 has them; if set, they are sent in place of parts
 }
 
-func sumUp(ctx context.Context, r io.ReaderAt, size int64) (sums, error) {
+func sumUp(ctx context.Context, r io.ReaderAt, size int64, withMD5 bool) (sums, error) {
 	s := sums{partSize: max(partSizeMin, (size+partsMax-1)/partsMax)}
 	whole := crc32.New(castagnoli)
 	for at := int64(0); at < size || at == 0; at += s.partSize {
 		part := min(s.partSize, size-at)
-		sum, err := copyBody(ctx, whole, io.NewSectionReader(r, at, part), part)
+		digest := md5.New()
+		to := io.Writer(whole)
+		if withMD5 {
+			to = io.MultiWriter(whole, digest)
+		}
+		sum, err := copyBody(ctx, to, io.NewSectionReader(r, at, part), part)
 		if err != nil {
 			return sums{}, err
 		}
 		s.parts = append(s.parts, sum)
+		if withMD5 {
+			s.md5s = append(s.md5s, base64.StdEncoding.EncodeToString(digest.Sum(nil)))
+		}
 	}
 	s.whole = whole.Sum32()
 	return s, ctx.Err()
+}
+
+// of returns the checksum that goes with a part. One of the two results is empty.
+func (s sums) of(part int) (crc, contentMD5 string) {
+	if s.md5s != nil {
+		return "", s.md5s[part]
+	}
+	return encodeSum(s.parts[part]), ""
+}
+
+// crcHeaders returns one header, or none if MD5 is in use.
+func (s sums) crcHeaders(name, value string) map[string]string {
+	if s.md5s != nil {
+		return map[string]string{}
+	}
+	return map[string]string{name: value}
 }
 
 func encodeSum(sum uint32) string {
@@ -80,15 +106,16 @@ func (u *upload) send(ctx context.Context) error {
 	if len(u.sums.parts) > 1 {
 		return u.sendParts(ctx)
 	}
-	o := u.options(true, true, map[string]string{crcHeader: encodeSum(u.sums.whole)})
-	_, err := u.core.PutObject(ctx, u.bucket, u.prefix+u.name, io.NewSectionReader(u.r, 0, u.size), u.size, "", "", o)
+	crc, contentMD5 := u.sums.of(0)
+	o := u.options(true, true, u.sums.crcHeaders(crcHeader, crc))
+	_, err := u.core.PutObject(ctx, u.bucket, u.prefix+u.name, io.NewSectionReader(u.r, 0, u.size), u.size, contentMD5, "", o)
 	return err
 }
 
 // sendParts sends several parts at once, and then has the server make one object of them.
 func (u *upload) sendParts(ctx context.Context) error {
 	key := u.prefix + u.name
-	id, err := u.core.NewMultipartUpload(ctx, u.bucket, key, u.options(true, false, map[string]string{algorithmHeader: "CRC32C"}))
+	id, err := u.core.NewMultipartUpload(ctx, u.bucket, key, u.options(true, false, u.sums.crcHeaders(algorithmHeader, "CRC32C")))
 	if err != nil {
 		return err
 	}
@@ -127,9 +154,13 @@ func (u *upload) eachPart(ctx context.Context, id string) ([]minio.CompletePart,
 }
 
 func (u *upload) sendPart(ctx context.Context, id string, i int) (minio.CompletePart, error) {
-	at, sum := int64(i)*u.sums.partSize, encodeSum(u.sums.parts[i])
+	at := int64(i) * u.sums.partSize
+	crc, contentMD5 := u.sums.of(i)
+	o := minio.PutObjectPartOptions{Md5Base64: contentMD5}
+	if crc != "" {
+		o.CustomHeader = http.Header{crcHeader: {crc}}
+	}
 	size := min(u.sums.partSize, u.size-at)
-	part, err := u.core.PutObjectPart(ctx, u.bucket, u.prefix+u.name, id, i+1, io.NewSectionReader(u.r, at, size), size,
-		minio.PutObjectPartOptions{CustomHeader: http.Header{crcHeader: {sum}}})
-	return minio.CompletePart{PartNumber: i + 1, ETag: part.ETag, ChecksumCRC32C: sum}, err
+	part, err := u.core.PutObjectPart(ctx, u.bucket, u.prefix+u.name, id, i+1, io.NewSectionReader(u.r, at, size), size, o)
+	return minio.CompletePart{PartNumber: i + 1, ETag: part.ETag, ChecksumCRC32C: crc}, err
 }
