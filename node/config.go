@@ -306,6 +306,7 @@ type Stats struct {
 	Misconfigured int // the reasons with the code "misconfigured" in /readyz
 
 	certificateFailing bool
+	rulesVersion       int
 
 	TimestampsAhead time.Duration // of the clock; 0 unless a store needs RepairClock
 
@@ -333,6 +334,7 @@ func (n *Node) Stats() Stats {
 	s.Schedule = ScheduleStats(n.backups.Stats(&s.Backups))
 	s.Misconfigured = len(n.breaches())
 	s.certificateFailing = n.ports.certificateFailing()
+	s.rulesVersion = rulesVersionOf(n.service)
 	n.addStats(&s)
 	return s
 }

@@ -289,6 +289,8 @@ var exported = []metric[Stats]{
 	counter("parley_media_refused_uploads_total", "Uploads rejected because too many are in progress.", func(s *Stats) uint64 { return s.Media.RefusedUploads }),
 	counter("parley_media_refused_bytes_total", "Uploads rejected because the content does not match what was declared.", func(s *Stats) uint64 { return s.Media.RefusedBytes }),
 
+	level("parley_rules_version", "Rules version in force; on a cluster node, the lowest of its replicas, or 0 without any.", func(s *Stats) int { return s.rulesVersion }),
+	level("parley_rules_version_max", "Newest rules version that this release supports.", func(*Stats) int { return NewestRules }),
 	level("parley_config_breaches", "Configuration checks that fail; /readyz names them.", func(s *Stats) int { return s.Misconfigured }),
 	level("parley_tls_certificate_failing", "1 while the certificate is not for --domain, or requests to its authority keep failing.",
 		func(s *Stats) int { return truth(s.certificateFailing) }),

@@ -76,6 +76,7 @@ var metricSections = []struct{ title, prefix string }{
 	{"Archive", "archive"},
 	{"Backups", "backup"},
 	{"Configuration", "config"},
+	{"Rules version", "rules"},
 	{"Automatic HTTPS", "tls"},
 	{"Clocks", "clock"},
 	{"Attachments", "media"},

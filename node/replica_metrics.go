@@ -37,6 +37,7 @@ func (r *Replica) nodeStats() Stats {
 	}
 	s.Schedule = ScheduleStats(r.backups.keeper.Stats(&s.Backups))
 	s.Misconfigured = len(r.breaches())
+	s.rulesVersion = r.rulesVersion()
 	s.Clock, s.TimestampsAhead = r.clockStats(), r.timestampsAhead()
 	if keys := r.keys.Load(); keys != nil {
 		s.Auth = keys.verifier.Stats()
@@ -60,7 +61,7 @@ func (r *Replica) metrics() *prometheus.Registry { return newRegistry(totals.Col
 func ofNode(name string) bool {
 	return slices.ContainsFunc([]string{
 		"parley_auth_", "parley_backup_", "parley_clock_", "parley_spans_", "parley_archive_failing", "parley_media_store_failing",
-		"parley_config_breaches", "parley_tls_certificate_failing",
+		"parley_config_breaches", "parley_tls_certificate_failing", "parley_rules_",
 	}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 

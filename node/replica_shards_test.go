@@ -63,7 +63,8 @@ func TestNodesHostSeveralShards(t *testing.T) {
 	w.awaitShards(2)
 	wantMetrics(t, w.nodes[0], `parley_replica_voters{shard="0"} 3`,
 		`parley_replica_voters{shard="4"} 3`, "parley_replica_shards 2", "parley_auth_entries ")
-	wantMetrics(t, w.nodes[3], "parley_replica_shards 0", "parley_gateway_sessions{")
+	wantMetrics(t, w.nodes[1], fmt.Sprintln("parley_rules_version", NewestRules))
+	wantMetrics(t, w.nodes[3], "parley_rules_version 0", "parley_replica_shards 0", "parley_gateway_sessions{")
 	var caches int64
 	for _, s := range w.nodes[0].replicas.All() {
 		caches += s.Engine().Stats().BlockMax
