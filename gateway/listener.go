@@ -56,6 +56,14 @@ type ListenerOptions struct {
 	// answer. Default 10 s.
 	HeaderTimeout time.Duration
 
+	// IdleTimeout is how long a connection that is no session stays open between two requests. It should exceed that of
+	// a proxy in front, or a request can cross the close and fail. Idle connections make room for new ones at WaitingMax
+	// and AddressMax. Default: that of the http.Server.
+	IdleTimeout time.Duration
+
+	// HSTSMaxAge, if positive, is sent as Strict-Transport-Security with every response over TLS.
+	HSTSMaxAge time.Duration
+
 	// Logger receives events a human should see. Default slog.Default().
 	Logger *slog.Logger
 }
@@ -159,7 +167,11 @@ func (l *Listener) Serve(s *http.Server) error {
 	if next == nil {
 		next = http.DefaultServeMux
 	}
+	hsts := fmt.Sprintf("max-age=%d", l.options.HSTSMaxAge/time.Second)
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if l.tls != nil && l.options.HSTSMaxAge > 0 {
+			w.Header().Set("Strict-Transport-Security", hsts)
+		}
 		if r.ContentLength != 0 {
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(l.options.HeaderTimeout)) // an error says that it is closed
 		}
@@ -173,6 +185,7 @@ func (l *Listener) Serve(s *http.Server) error {
 		next.ServeHTTP(w, r)
 	})
 	s.ReadHeaderTimeout = l.options.HeaderTimeout
+	s.IdleTimeout = cmp.Or(l.options.IdleTimeout, s.IdleTimeout)
 	s.WriteTimeout = answerTimes * l.options.HeaderTimeout
 	s.MaxHeaderBytes = headerBytesMax - httpSlop
 	s.ConnState = func(c net.Conn, state http.ConnState) { l.guests.changed(acceptedIn(c), state) }
@@ -385,7 +398,15 @@ func descriptorOf(conn *net.TCPConn) (n int) {
 
 // bound counts a connection for its client, and refuses it past AddressMax.
 func (l *Listener) bound(c *accepted) {
-	if l.options.AddressMax >= 0 && !l.guests.belong(c, l.options.AddressMax) {
+	if l.options.AddressMax < 0 {
+		return
+	}
+	counted, idle := l.guests.belong(c, l.options.AddressMax)
+	if idle != nil {
+		l.counters.silent.Add(1)
+		_ = idle.Close() // its client may have closed it
+	}
+	if !counted {
 		l.counters.address.Add(1)
 		c.refusal = again(http.StatusTooManyRequests, "too many connections from this address")
 	}

@@ -36,10 +36,18 @@ func openCertificates(certFile, keyFile string, logger *slog.Logger) (*certifica
 	return c, nil
 }
 
+// aeadSuites are Go's default suites for TLS 1.2 without those in CBC mode. TLS 1.3 has no others.
+var aeadSuites = []uint16{
+	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+	tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+	tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+}
+
 // config offers HTTP/1.1 alone: a WebSocket needs it, and the page is small.
 func (c *certificates) config() *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,
+		CipherSuites:       aeadSuites,
 		NextProtos:         []string{"http/1.1"},
 		GetCertificate:     func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.get(), nil },
 		GetConfigForClient: c.challenge,
@@ -60,7 +68,9 @@ func (c *certificates) challenge(hello *tls.ClientHelloInfo) (*tls.Config, error
 	if err != nil {
 		return nil, fmt.Errorf("no ACME challenge is pending: %w", err)
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: hello.SupportedProtos, Certificates: []tls.Certificate{answer}}, nil
+	return &tls.Config{
+		MinVersion: tls.VersionTLS12, CipherSuites: aeadSuites, NextProtos: hello.SupportedProtos, Certificates: []tls.Certificate{answer},
+	}, nil
 }
 
 // get is the newest certificate that could be used.

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	linked "container/list"
+	"io"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -82,23 +83,43 @@ func (g *guests) changed(c *accepted, s http.ConnState) {
 }
 
 // belong counts a connection for the address of its client, if there are fewer
-// than most of it.
-func (g *guests) belong(c *accepted, most int) bool {
+// than most of it. An idle connection of that address makes room, and the caller closes it.
+func (g *guests) belong(c *accepted, most int) (counted bool, idle io.Closer) {
 	address, ok := bounded(c.client.AddrPort().Addr())
 	if !ok {
-		return true
+		return true, nil
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if c.place.stage == left {
-		return true
+		return true, nil
 	}
 	if g.addresses[address] >= most {
-		return false
+		oldest := g.oldestIdleLocked(address)
+		if oldest == nil {
+			return false, nil
+		}
+		g.leaveLocked(oldest)
+		idle = oldest.TCPConn // as in crowded
 	}
 	g.addresses[address]++
 	c.place.address = address
-	return true
+	return true, idle
+}
+
+// oldestIdleLocked returns a connection of an address that has asked for nothing for silentMax, or nil.
+func (g *guests) oldestIdleLocked(address netip.Addr) *accepted {
+	due := time.Now().Add(-silentMax)
+	for e := g.silent.Front(); e != nil; e = e.Next() {
+		c := e.Value.(*accepted)
+		if c.place.since.After(due) {
+			break
+		}
+		if c.place.address == address && !c.asks() {
+			return c
+		}
+	}
+	return nil
 }
 
 // sharedAddresses (RFC 6598) are not routed on the internet. Kubernetes clusters, cloud

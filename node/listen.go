@@ -1,12 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -18,10 +20,14 @@ import (
 // Sessions have heartbeats, and each probe wakes a phone.
 const noProbes = -1
 
+// publicIdleTimeout exceeds the 15 minutes for which some proxies keep an idle connection.
+const publicIdleTimeout = 20 * time.Minute
+
 // newFront makes a public port of an open listener, which it closes if it fails.
 // Every process that clients connect to does it here.
 func newFront(open net.Listener, o gateway.ListenerOptions, logger *slog.Logger) (*gateway.Listener, error) {
 	o.Logger = logger
+	o.IdleTimeout = cmp.Or(o.IdleTimeout, publicIdleTimeout)
 	tcp, ok := open.(*net.TCPListener)
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("node: the public listener must be TCP, not %v", open.Addr().Network()), open.Close())

@@ -65,7 +65,8 @@ func (h *httpsFlags) check(f *pflag.FlagSet) error {
 // certificateDir is hidden, because a data directory with only hidden entries counts as empty for a restore.
 func certificateDir(data string) string { return filepath.Join(data, ".tls") }
 
-// prepare points --tls-cert and --tls-key at the managed file, so that gateway processes get them too.
+// prepare points --tls-cert and --tls-key at the managed file, and sets the default of --hsts-max-age.
+// They are flags so that gateway processes get them too.
 func (h *httpsFlags) prepare(f *pflag.FlagSet, data string) error {
 	if !h.enabled() {
 		return autotls.SetFailing(data, false)
@@ -73,6 +74,11 @@ func (h *httpsFlags) prepare(f *pflag.FlagSet, data string) error {
 	h.manager.Dir, h.manager.Logger = certificateDir(data), slog.Default()
 	if err := h.manager.Prepare(); err != nil {
 		return fmt.Errorf("--domain: %w", err)
+	}
+	if !f.Changed("hsts-max-age") {
+		if err := f.Set("hsts-max-age", "8760h"); err != nil {
+			return err
+		}
 	}
 	return cmp.Or(f.Set("tls-cert", h.manager.File()), f.Set("tls-key", h.manager.File()))
 }

@@ -238,3 +238,31 @@ func TestRedirectToHTTPS(t *testing.T) {
 	m.must(err)
 	m.must(p.Stop())
 }
+
+func TestStrictTransportSecurity(t *testing.T) {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	for flags, want := range map[string]string{
+		"DOMAIN":                               "max-age=31536000",
+		"DOMAIN --gateways 1":                  "max-age=31536000",
+		"DOMAIN --gateways 1 --hsts-max-age 0": "",
+		"--dev=false --keys keys.json --hsts-max-age 1h": "", // without TLS
+	} {
+		m, other := newMachine(t), t.TempDir()
+		m.must(peer.Create(other))
+		pair, err := server.Output(exec.Command("cat", other+"/tls.key", other+"/tls.crt"))
+		m.must(err)
+		m.shell("mkdir -p data/.tls; echo '" + pair + "' >data/.tls/certificate.pem")
+		p := m.serve(flags)
+		p.Cleanup(t)
+		m.must(p.Launch())
+		line, err := p.FirstLine()
+		m.must(err)
+		response, err := client.Get(strings.TrimPrefix(line, "listening on ") + "/")
+		m.must(err)
+		m.must(response.Body.Close())
+		if got := strings.Join(response.Header.Values("Strict-Transport-Security"), ","); got != want {
+			t.Errorf("%s: got %q, want %q", flags, got, want)
+		}
+		m.must(p.Stop())
+	}
+}
