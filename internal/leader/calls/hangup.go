@@ -40,7 +40,7 @@ func (r *request) leave(ctx context.Context, c *call) error {
 	}
 	room, direct := r.watch(c.id), c.id.conversation.IsDirect()
 	listed := r.relist(ctx, room) == nil
-	if _, known := room.guests[r.from]; known {
+	if room.otherDevices(r.from) < guestsMax { // a new leader may not know the device
 		room.guests[r.from] = guest{left: true}
 	}
 	if !listed && !direct && c.Phase == rules.PhaseActive {

@@ -103,6 +103,9 @@ func (x *Switchboard) poll(ctx context.Context, r *room, surveyed bool) error {
 		}
 		return nil
 	}
+	if surveyed && c.Phase == rules.PhaseActive && r.deserted() { // they left while LiveKit could not be asked
+		return x.conclude(ctx, c, x.finished(c), row)
+	}
 	r.settled = c.Phase == rules.PhaseActive && r.hasCompany(x.opts.Now())
 	if !surveyed || r.settled || (c.Phase == rules.PhaseRinging && len(r.present) > 0) {
 		r.occupied = x.opts.Now()

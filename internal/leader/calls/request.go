@@ -103,14 +103,19 @@ func (r *request) authorize() error {
 	return r.opts.Service.Admits(r.who, r.from.device) // its session can outlast a revocation by seconds
 }
 
-// verifyRoom ends an open call whose room is missing.
+// verifyRoom ends an open call whose room is missing, or that all have left.
 func (r *request) verifyRoom(ctx context.Context, c *call) error {
 	if !c.Open() {
 		return nil
 	}
-	found, err := r.opts.LiveKit.Rooms(ctx, r.watch(c.id).name)
-	if err != nil || len(found) > 0 {
+	room := r.watch(c.id)
+	found, err := r.opts.LiveKit.Rooms(ctx, room.name)
+	if err != nil {
 		return r.mediaError(err)
+	}
+	deserted := room.deserted() && r.relist(ctx, room) == nil && room.deserted() // the list can add devices
+	if len(found) > 0 && !deserted {
+		return nil
 	}
 	return r.end(ctx, c, r.finished(c))
 }

@@ -90,17 +90,31 @@ type guest struct {
 
 // admit records that a device gets a token.
 func (r *room) admit(p participant, now time.Time) error {
-	others := 0
-	for g := range r.guests {
-		if g.user == p.user && g != p {
-			others++
-		}
-	}
-	if others >= guestsMax {
+	if r.otherDevices(p) >= guestsMax {
 		return fmt.Errorf("%w: a user can join a call from at most %d devices", parley.NotAllowed, guestsMax)
 	}
 	r.guests[p], r.occupied = guest{admitted: now}, now
 	return nil
+}
+
+// otherDevices counts the guests that are other devices of the same user.
+func (r *room) otherDevices(p participant) (n int) {
+	for g := range r.guests {
+		if g.user == p.user && g != p {
+			n++
+		}
+	}
+	return n
+}
+
+// deserted reports whether every known device has hung up, whatever LiveKit lists. A new leader knows them all only after a list.
+func (r *room) deserted() bool {
+	for _, g := range r.guests {
+		if !g.left {
+			return false
+		}
+	}
+	return len(r.guests) > 0
 }
 
 // remaining returns the devices that are present or still connecting, and have not hung up.
