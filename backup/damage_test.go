@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -115,14 +116,41 @@ func (l *filledLocation) wantSound(t *testing.T) {
 	}
 }
 
-func TestSmallSampleReadsSomething(t *testing.T) {
-	forEachLocation(t, func(t *testing.T, l *filledLocation) {
-		for sample, want := range map[float64]int{0: 0, 1e-9: 1} {
-			if r, err := Verify(t.Context(), l.store, VerifyOptions{Sample: sample}); err != nil || r.Read != want {
-				t.Errorf("a sample of %v: %+v, %v; want %d objects read", sample, r, err, want)
+// recordingGets notes which objects are read.
+func recordingGets(s object.Store) (_ object.Store, count func(prefix string) int) {
+	var read sync.Map
+	recording := &object.Faulty{Store: s, Fault: func(call, name string) object.Fault {
+		if call == "get" {
+			read.Store(name, true)
+		}
+		return object.None
+	}}
+	return recording, func(prefix string) (n int) {
+		for name := range read.Range {
+			if strings.HasPrefix(name.(string), prefix) {
+				n++
 			}
 		}
-	})
+		return n
+	}
+}
+
+func TestSampleIsRoundedUpForEachKindOfObject(t *testing.T) {
+	standalone, cluster := object.NewMemory(time.Now), object.NewMemory(time.Now)
+	fillStandalone(t, standalone)
+	fillCluster(t, cluster)
+	for share, want := range map[float64]struct{ each, shardPieces int }{0: {0, 0}, 1e-9: {1, 1}, 0.25: {1, 2}, 0.26: {2, 3}} {
+		place, count := recordingGets(standalone) // it has four pieces and four attachments
+		_, err := Verify(t.Context(), place, VerifyOptions{Sample: share})
+		noError(t, err)
+		if count(logs) != want.each || count(files) != want.each || (count(data) > 0) != (share > 0) {
+			t.Errorf("a sample of %v read %d pieces, %d shipped attachments and %d files", share, count(logs), count(files), count(data))
+		}
+		r, err := Verify(t.Context(), cluster, VerifyOptions{Sample: share}) // it has eight pieces and two files
+		if err != nil || r.Read != want.shardPieces+min(want.each, 1) {
+			t.Errorf("a sample of %v of a cluster: %+v, %v; want %d pieces read", share, r, err, want.shardPieces)
+		}
+	}
 }
 
 // paths returns either the directories or the files.

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
-	"math/rand/v2"
 	"slices"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/sample"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -127,10 +126,7 @@ func (v *verification) flaw(name string, err error) {
 }
 
 func (v *verification) read(ctx context.Context, o VerifyOptions) error {
-	drawn := slices.Collect(maps.Keys(v.needed))
-	rand.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
-	count := int(math.Ceil(o.Sample * float64(len(drawn)))) // so that a small backup is read too
-	drawn = drawn[:min(max(count, 0), len(drawn))]
+	drawn := sample.Draw(slices.Collect(maps.Keys(v.needed)), o.Sample)
 	slices.Sort(drawn)
 	p := progress{tell: o.Progress}
 	for _, name := range drawn {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"math/rand/v2"
 	"path"
 	"slices"
 	"time"
@@ -14,19 +13,21 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/sample"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wal"
 )
 
 // checkLog checks what a restore reads besides the backups and a cluster's log.
-func (v *verification) checkLog(ctx context.Context, sample float64) error {
+func (v *verification) checkLog(ctx context.Context, share float64) error {
 	if v.latest == nil {
 		return nil
 	}
 	var corrupt map[string]bool
-	shipped, err := v.listShipped(ctx)
+	log, attachments, err := v.listShipped(ctx)
 	if err == nil {
-		corrupt, err = v.readShipped(ctx, shipped, sample)
+		v.report.Objects += len(log) + len(attachments)
+		corrupt, err = v.readShipped(ctx, slices.Concat(sample.Draw(log, share), sample.Draw(attachments, share)))
 	}
 	if err == nil && !v.latest.shipsLog() {
 		err = v.checkGap(ctx, v.latest, corrupt)
@@ -42,28 +43,26 @@ func (v *verification) checkLog(ctx context.Context, sample float64) error {
 }
 
 // listShipped returns the pieces that follow any backup, and the attachments that were shipped as pieces without records.
-func (v *verification) listShipped(ctx context.Context) (shipped []piece, err error) {
+func (v *verification) listShipped(ctx context.Context) (log, attachments []piece, err error) {
 	for incarnation, record := range v.oldest {
 		all, err := pieces(ctx, v.store, incarnation)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		shipped = append(shipped, slices.DeleteFunc(valid(all), func(p piece) bool { return uint64(p.end()) <= record+1 })...)
+		log = append(log, slices.DeleteFunc(valid(all), func(p piece) bool { return uint64(p.end()) <= record+1 })...)
 	}
 	for info, err := range v.store.List(ctx, files) {
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if path.Ext(info.Name) == "" || isRecord(info.Name) { // others are stray files
-			shipped = append(shipped, piece{name: info.Name, size: info.Size})
+			attachments = append(attachments, piece{name: info.Name, size: info.Size})
 		}
 	}
-	return shipped, nil
+	return log, attachments, nil
 }
 
-func (v *verification) readShipped(ctx context.Context, shipped []piece, sample float64) (corrupt map[string]bool, err error) {
-	v.report.Objects += len(shipped)
-	shipped = slices.DeleteFunc(shipped, func(piece) bool { return rand.Float64() >= sample })
+func (v *verification) readShipped(ctx context.Context, shipped []piece) (corrupt map[string]bool, err error) {
 	faults := make([]error, len(shipped))
 	err = each(ctx, len(shipped), func(ctx context.Context, i int) error {
 		if err := v.decode(ctx, &shipped[i]); isDamaged(err) || errors.Is(err, encrypted.ErrKey) {

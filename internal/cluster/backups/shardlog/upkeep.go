@@ -3,11 +3,11 @@ package shardlog
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/sample"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -31,9 +31,13 @@ type Checked struct {
 	Faults        []error
 }
 
-// Check decodes a random fraction of the pieces.
-func (l Log) Check(ctx context.Context, sample float64) (c Checked, err error) {
-	var drawn []piece
+// Check decodes a random share of the pieces, rounded up.
+func (l Log) Check(ctx context.Context, share float64) (c Checked, err error) {
+	type stored struct {
+		piece
+		bytes int64
+	}
+	var all []stored
 	for info, err := range l.Store.List(ctx, l.prefix()) {
 		if err != nil {
 			return c, err
@@ -44,13 +48,18 @@ func (l Log) Check(ctx context.Context, sample float64) (c Checked, err error) {
 		c.Objects++
 		if p, err := l.parse(info.Name); err != nil {
 			c.Faults = append(c.Faults, err)
-		} else if rand.Float64() < sample { //nolint:gosec // a sample
-			drawn, c.Read, c.Bytes = append(drawn, p), c.Read+1, c.Bytes+info.Size
+		} else {
+			all = append(all, stored{p, info.Size})
 		}
+	}
+	drawn := sample.Draw(all, share)
+	c.Read = len(drawn)
+	for i := range drawn {
+		c.Bytes += drawn[i].bytes
 	}
 	faults := make([]error, len(drawn))
 	err = each(len(drawn), func(i int) error {
-		entries, err := l.read(ctx, &drawn[i])
+		entries, err := l.read(ctx, &drawn[i].piece)
 		for k := 0; k < len(entries) && err == nil; k++ {
 			err = eachCommand(&entries[k], func(*engine.Command) {})
 		}
