@@ -3,11 +3,8 @@ package backup
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"sync"
@@ -38,11 +35,12 @@ type CreateOptions struct {
 type run struct {
 	store    object.Store
 	fs       vfs.FS
-	scratch  string // a directory for temporary files
+	data     string // the data directory, which also takes temporary files
 	now      func() time.Time
 	pace     pace
 	progress progress
 	known    known
+	earlier  func() (map[string][]File, error) // earlierCopies, read once
 
 	begun atomic.Bool    // see beginShardLog
 	saves sync.WaitGroup // lists that are being written beside the files
@@ -60,23 +58,28 @@ const saveEvery = 5 * time.Minute
 // Create makes a backup. What an earlier one has, or a run that did not end, is not sent
 // again. When Create returns nil the backup is there and whole. After an error there is none,
 // unless all that is missing is the answer of the object store; the next run goes on.
+//
+// Each file that is read is checked against its own checksums. A corrupt one is taken from an earlier backup if possible.
+// Otherwise Create fails for a file of the catalogue. For any other it makes the backup, so that new data is protected,
+// and returns it together with an ErrDamaged. See File.Recovered and File.Damaged.
 func Create(ctx context.Context, s object.Store, from Source, o CreateOptions) (*Backup, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
 	at := o.Now().UTC()
-	r := &run{store: s, fs: from.FS, scratch: from.Data, now: o.Now, pace: pace{rate: o.Rate}, backup: Backup{
+	r := &run{store: s, fs: from.FS, data: from.Data, now: o.Now, pace: pace{rate: o.Rate}, backup: Backup{
 		Format: format, Time: at, Member: from.Member,
 		Incarnation: from.Snapshot.Incarnation, Record: uint64(from.Snapshot.Record), Newest: from.Snapshot.Newest,
 	}}
 	if c := from.Cluster; c != nil {
 		r.backup.Format, r.backup.Shards, r.backup.Partitions = shardsFormat, c.describe(), c.Partitions
 	}
+	r.earlier = sync.OnceValues(func() (map[string][]File, error) { return r.earlierCopies(ctx) })
 	if err := r.create(ctx, from, o.Progress); err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	_ = writeNote(from.FS, from.FS.PathJoin(from.Data, notesFile), at) // else the server tells of an old one
-	return &r.backup, nil
+	return &r.backup, r.backup.damage()
 }
 
 func (r *run) create(ctx context.Context, from Source, tell func(done, total int64)) error {
@@ -172,18 +175,24 @@ func (r *run) take(ctx context.Context, i *item) error {
 }
 
 func (r *run) send(ctx context.Context, h vfs.File, f *File) error {
-	body := noted{paced{h, ctx, &r.pace}, r}
-	sum := sha256.New()
-	if n, err := io.Copy(sum, io.NewSectionReader(body, 0, f.Size)); err != nil || n != f.Size {
-		return cmp.Or(err, io.ErrUnexpectedEOF)
+	found, err := r.read(ctx, h, f)
+	if err != nil {
+		return err
 	}
-	f.SHA256 = hex.EncodeToString(sum.Sum(nil))
+	if found.damage != nil {
+		return r.sendDamaged(ctx, h, f, found.damage)
+	}
+	return r.put(ctx, h, f)
+}
+
+// put uploads a file that has been read, unless an earlier run has uploaded the same bytes.
+func (r *run) put(ctx context.Context, h vfs.File, f *File) error {
 	if by, ok := r.known.run(f); ok && r.now().Sub(r.backup.Time) < partialLife/2 {
 		f.Run = by
 		return nil
 	}
 	f.Run = r.backup.ID
-	_, err := r.store.Put(ctx, f.object(), body, f.Size, object.PutOptions{})
+	_, err := r.store.Put(ctx, f.object(), noted{paced{h, ctx, &r.pace}, r}, f.Size, object.PutOptions{})
 	return err
 }
 

@@ -35,6 +35,8 @@
 //     honours for a week, or is younger than the day for which Prune leaves every object.
 //     PruneOptions.Reclaim shortens that only for runs that have ended.
 //
+// Whatever reads a file for a backup also checks it against its own checksums; see Create.
+//
 // Between two backups SendLog sends the log, from which Restore can go to any moment.
 //
 // One run at a time may make backups of a data folder, and each data folder needs a place

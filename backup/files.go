@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -49,6 +50,13 @@ func (f *sending) sendFile(ctx context.Context, name string) error {
 		if err == nil && there || err != nil && !errors.Is(err, object.ErrNotFound) {
 			return err
 		}
+	}
+	found, err := inspect(name, io.NewSectionReader(h, 0, info.Size()), info.Size())
+	if err == nil && isAttachment(name) {
+		err = compareSums(found.sum, recordedSum(f.fs, f.dir, name))
+	}
+	if err := cmp.Or(err, found.damage); err != nil {
+		return err
 	}
 	_, err = f.store.Put(ctx, files+name, h, info.Size(), object.PutOptions{})
 	return err

@@ -19,6 +19,8 @@ type known struct {
 	sizes  map[string]int64 // of the objects that are there
 	files  map[knownFile]File
 	runs   map[string]string // which run has sent a digest
+
+	attachments map[string]string // their digests, by path
 }
 
 // knownFile is a file that has not changed. Files of a store are never written again under
@@ -40,6 +42,7 @@ const partialLife = 7 * 24 * time.Hour
 func (k *known) recall(ctx context.Context, s object.Store, now time.Time) (err error) {
 	k.store = encrypted.Of(s)
 	k.files, k.runs = make(map[knownFile]File), make(map[string]string)
+	k.attachments = make(map[string]string)
 	if k.sizes, err = sizesOf(ctx, s); err != nil {
 		return err
 	}
@@ -86,8 +89,14 @@ func (k *known) add(b *Backup, err error) error {
 		if size, ok := k.sizes[f.object()]; !ok || size != k.store.StoredSize(b.Key, f.Size) {
 			continue
 		}
-		k.files[knownFile{b.Incarnation, b.memberOf(f.Path), f.Path, f.Size, f.Modified}] = f
 		k.runs[f.SHA256] = f.Run
+		if f.Damaged { // it is read again, because it may have been repaired or misread
+			continue
+		}
+		k.files[knownFile{b.Incarnation, b.memberOf(f.Path), f.Path, f.Size, f.Modified}] = f
+		if isAttachment(f.Path) {
+			k.attachments[f.Path] = f.SHA256
+		}
 	}
 	return nil
 }

@@ -46,6 +46,11 @@ type File struct {
 	Modified int64  `json:"modified"` // nanoseconds since 1970
 	SHA256   string `json:"sha256"`
 	Run      string `json:"run"` // which has sent it
+
+	// Recovered and Damaged say that the file in the data directory was corrupt. A recovered one is an intact copy from an
+	// earlier backup. A damaged one had none, and was stored as it was.
+	Recovered bool `json:"recovered,omitempty"`
+	Damaged   bool `json:"damaged,omitempty"`
 }
 
 const (

@@ -114,6 +114,10 @@ func (p *pruning) prune(ctx context.Context, k Keep) error {
 	if p.done.Backups, err = p.spareFormerSeries(ctx, ids, p.done.Backups); err != nil {
 		return err
 	}
+	p.done.Backups, err = p.spareLastIntact(ctx, ids, p.done.Backups)
+	if err != nil {
+		return err
+	}
 	if len(ids) > 1 {
 		if err := p.checkComplete(ctx, ids); err != nil {
 			return fmt.Errorf("nothing was deleted: %w", err)

@@ -33,15 +33,32 @@ func (p *pruning) spareFormerSeries(ctx context.Context, ids, chosen []string) (
 	return doomed, nil
 }
 
+// spareLastIntact returns the chosen backups without the newest one that has no damaged file. If all later ones have one,
+// it may have the only good copy of that data, even in other files.
+func (p *pruning) spareLastIntact(ctx context.Context, ids, chosen []string) ([]string, error) {
+	if len(chosen) == 0 {
+		return chosen, nil
+	}
+	for _, id := range slices.Backward(ids) {
+		b, err := readIfUsable(ctx, p.store, id)
+		if err != nil {
+			return nil, err
+		}
+		if b != nil && b.damage() == nil {
+			return slices.DeleteFunc(chosen, func(other string) bool { return other == id }), nil
+		}
+	}
+	return chosen, nil
+}
+
 // checkOnlyBackup reads what the latest backup does not share with the oldest, before all others are deleted.
 func (p *pruning) checkOnlyBackup(ctx context.Context, latest *Backup, oldest string) error {
-	v := verification{store: p.store}
 	return each(ctx, len(latest.Files), func(ctx context.Context, i int) error {
 		f := &latest.Files[i]
-		if f.Run <= oldest {
+		if f.Run <= oldest || f.Damaged { // see spareLastIntact
 			return nil
 		}
-		err := v.readOne(ctx, f)
+		err := latest.checkObject(ctx, p.store, f)
 		if isGone(err) {
 			return fmt.Errorf("%w: %s of the latest backup is corrupt; delete the object %s, and make a new backup", ErrDamaged, f.Path, f.object())
 		}

@@ -373,7 +373,7 @@ func copyChecked(w io.Writer, body io.Reader, f *File) error {
 	sum := sha256.New()
 	n, err := io.Copy(io.MultiWriter(sum, w), body) // a vfs.File may change what it has written
 	if errors.Is(err, object.ErrCorrupt) || err == nil && (n != f.Size || hex.EncodeToString(sum.Sum(nil)) != f.SHA256) {
-		return errors.Join(fmt.Errorf("%w: %s does not match its recorded size or checksum (object %s)", ErrDamaged, f.Path, f.object()), err)
+		return errors.Join(f.mismatch(), err)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.Path, err)

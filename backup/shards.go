@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -147,19 +146,14 @@ func (b *Backup) memberOf(path string) string {
 // takeOfShard is take for a file of a shard. That is read several times, so it is fetched into a
 // temporary file first.
 func (r *run) takeOfShard(ctx context.Context, i *item) error {
-	name, f := r.fs.PathJoin(r.scratch, "backup-"+rand.Text()+".tmp"), i.File
-	h, err := r.fs.Create(name, vfs.WriteCategoryUnspecified)
+	f := i.File
+	err := r.withScratchFile(func(h vfs.File) error {
+		if err := r.fetch(ctx, h, i); err != nil {
+			return err
+		}
+		return r.send(ctx, h, &f)
+	})
 	if err != nil {
-		return err
-	}
-	err = r.fs.Remove(name)
-	if err == nil { // so that a crash leaves nothing
-		err = r.fetch(ctx, h, i)
-	}
-	if err == nil {
-		err = r.send(ctx, h, &f)
-	}
-	if err := errors.Join(err, h.Close()); err != nil {
 		return fmt.Errorf("%s: %w", f.Path, err)
 	}
 	r.progress.add(f.Size)

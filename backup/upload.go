@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +19,7 @@ type Upload struct {
 	Run    string // the ID of the backup
 	Rate   int64  // CreateOptions.Rate, which applies to each machine
 	SHA256 string // upload the file under this checksum; if it is empty, only compute the checksum
+	Path   string // of the file in its snapshot, which says how it is checked
 }
 
 // Uploader does the uploads of one machine. Its methods may be called from any goroutine.
@@ -37,7 +37,8 @@ func NewUploader(s object.Store) *Uploader {
 	return &Uploader{store: s, slots: make(chan struct{}, workers)}
 }
 
-// Do returns the checksum of a file. Its error matches errors.ErrUnsupported if the backup goes to another store.
+// Do returns the checksum of a file. Its error matches errors.ErrUnsupported if the backup goes to another store,
+// and engine.ErrCorrupt if the file fails its own checksums.
 func (u *Uploader) Do(ctx context.Context, file io.ReaderAt, size int64, q Upload) (string, error) {
 	p, err := u.join(ctx, q)
 	if err != nil {
@@ -54,11 +55,11 @@ func (u *Uploader) Do(ctx context.Context, file io.ReaderAt, size int64, q Uploa
 		_, err := u.store.Put(ctx, (&File{Run: q.Run, SHA256: q.SHA256}).object(), body, size, object.PutOptions{})
 		return q.SHA256, err
 	}
-	sum := sha256.New()
-	if n, err := io.Copy(sum, io.NewSectionReader(body, 0, size)); err != nil || n != size {
-		return "", cmp.Or(err, io.ErrUnexpectedEOF)
+	found, err := inspect(q.Path, io.NewSectionReader(body, 0, size), size)
+	if err := cmp.Or(err, found.damage); err != nil {
+		return "", err
 	}
-	return hex.EncodeToString(sum.Sum(nil)), nil
+	return found.sum, nil
 }
 
 // join looks for the run's partial list. Comparing URLs would not do: one path can be a different
@@ -115,7 +116,7 @@ func (r *run) takeDirectly(ctx context.Context, all []item) (rest []item, err er
 }
 
 func (r *run) upload(ctx context.Context, i *item) (err error) {
-	f, q := i.File, Upload{Run: r.backup.ID, Rate: r.pace.rate}
+	f, q := i.File, Upload{Run: r.backup.ID, Rate: r.pace.rate, Path: i.at}
 	f.SHA256, err = i.shard.Upload(ctx, i.at, q)
 	if err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 
@@ -40,7 +39,7 @@ type Report struct {
 // Verify holds all backups to what is there. An error says that it could not be found out.
 func Verify(ctx context.Context, s object.Store, o VerifyOptions) (*Report, error) {
 	v := &verification{
-		store: encrypted.Of(s), needed: make(map[string]*File), by: make(map[string]string), stored: make(map[string]int64),
+		store: encrypted.Of(s), needed: make(map[string]*File), by: make(map[string]*Backup), stored: make(map[string]int64),
 		oldest: make(map[parley.Incarnation]uint64),
 	}
 	if err := v.readLists(ctx); err != nil {
@@ -65,10 +64,10 @@ func Verify(ctx context.Context, s object.Store, o VerifyOptions) (*Report, erro
 // verification is a Verify on its way.
 type verification struct {
 	store   object.Store
-	needed  map[string]*File  // by object
-	by      map[string]string // the newest backup that needs it
-	stored  map[string]int64  // its size at the location
-	shipped []*Backup         // the newest backup of each cluster that ships its log
+	needed  map[string]*File   // by object
+	by      map[string]*Backup // the newest backup that needs it
+	stored  map[string]int64   // its size at the location
+	shipped []*Backup          // the newest backup of each cluster that ships its log
 	report  Report
 
 	latest *Backup
@@ -96,7 +95,7 @@ func (v *verification) readLists(ctx context.Context) error {
 		v.noteShipped(b)
 		for i := range b.Files {
 			f := &b.Files[i]
-			v.needed[f.object()], v.by[f.object()] = f, id
+			v.needed[f.object()], v.by[f.object()] = f, b
 			v.stored[f.object()] = encrypted.Of(v.store).StoredSize(b.Key, f.Size)
 		}
 	}
@@ -115,13 +114,15 @@ func (v *verification) checkSizes(ctx context.Context) error {
 			v.flaw(name, errors.New("missing"))
 		} else if size != want {
 			v.flaw(name, fmt.Errorf("size is %d bytes, expected %d", size, want))
+		} else if v.needed[name].Damaged {
+			v.flaw(name, errCopiedDamage)
 		}
 	}
 	return nil
 }
 
 func (v *verification) flaw(name string, err error) {
-	v.report.Flaws = append(v.report.Flaws, fmt.Sprintf("%s of backup %s: object %s: %v", v.needed[name].Path, v.by[name], name, err))
+	v.report.Flaws = append(v.report.Flaws, fmt.Sprintf("%s of backup %s: object %s: %v", v.needed[name].Path, v.by[name].ID, name, err))
 	delete(v.needed, name)
 }
 
@@ -136,7 +137,7 @@ func (v *verification) read(ctx context.Context, o VerifyOptions) error {
 	damaged := make([]error, len(drawn))
 	err := each(ctx, len(drawn), func(ctx context.Context, i int) error {
 		f := v.needed[drawn[i]]
-		err := v.readOne(ctx, f)
+		err := v.by[drawn[i]].checkObject(ctx, v.store, f)
 		if isGone(err) {
 			damaged[i], err = err, nil
 		}
@@ -149,12 +150,4 @@ func (v *verification) read(ctx context.Context, o VerifyOptions) error {
 		}
 	}
 	return err
-}
-
-func (v *verification) readOne(ctx context.Context, f *File) error {
-	body, err := v.store.Get(ctx, f.object(), 0, -1)
-	if err != nil {
-		return err
-	}
-	return errors.Join(copyChecked(io.Discard, body, f), body.Close())
 }

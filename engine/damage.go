@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
+	"io"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -42,36 +44,64 @@ func (r *Replica) Damage() error {
 		}
 	}
 	for file := range r.e.catalogue.damaged.Range {
-		return fmt.Errorf("%w: catalogue file %v is damaged", ErrCorrupt, file)
+		return fmt.Errorf("%w: file %v is damaged", ErrCorrupt, file)
 	}
 	return nil
 }
 
-// CheckFile verifies all checksums of a segment in a snapshot of this replica, so that damage
-// which nobody has met yet is not copied. The name is relative to the snapshot, with slashes.
-// Other files pass unread. Damage reports what it finds, unless the segment was replaced since.
+// CheckFile verifies all checksums of a file in a snapshot of this replica, so that damage which
+// nobody has met yet is not copied. The name is relative to the snapshot, with slashes.
+// Damage reports what it finds, unless the file was replaced since.
 func (r *Replica) CheckFile(ctx context.Context, snapshot, name string) error {
-	if _, _, ok := segment.ParseFileName(path.Base(name)); !ok {
-		return nil
-	}
 	e := r.e
-	file, err := segment.Open(e.fs, e.fs.PathJoin(snapshot, name))
-	if err == nil {
-		v := file.Verification(nil)
-		for more := true; more && v.Err() == nil && ctx.Err() == nil; {
-			_, more = v.Next()
-		}
-		err = errors.Join(v.Err(), ctx.Err(), file.Close())
-	}
-	if !IsDamage(err) {
+	file, err := e.fs.Open(e.fs.PathJoin(snapshot, name))
+	if err != nil {
 		return err
 	}
+	defer func() { _ = file.Close() }() // it was only read
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	err = CheckSnapshotFile(private.NewKey(), name, cancellable{ctx, file}, info.Size())
+	if err == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	e.noteDamage(e.fs.PathJoin(e.dir, name), err)
+	if !errors.Is(err, ErrCorrupt) { // it is unreadable
+		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
+
+// cancellable reads until a context ends.
+type cancellable struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+// Read implements io.Reader.
+func (c cancellable) Read(b []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return c.r.Read(b)
+}
+
+// noteDamage records that a file of a replica is corrupt, if the store still has it.
+func (e *Engine) noteDamage(file string, err error) {
 	for o := range e.segments.current.Load().each() {
-		if o.files[0] == e.fs.PathJoin(e.dir, name) {
+		if o.remote == nil && o.files[0] == file {
 			e.segments.onError(o, err)
+			return
 		}
 	}
-	return fmt.Errorf("%w: %s: %w", ErrCorrupt, name, err)
+	if _, gone := e.fs.Stat(file); gone != nil || strings.HasSuffix(file, ".seg") { // a merged one is deleted with its last reader
+		return
+	}
+	if _, known := e.catalogue.damaged.LoadOrStore(file, true); !known {
+		e.opts.Logger.Error("file is corrupt; this replica needs a snapshot from another member", "file", file, "err", err)
+	}
 }
 
 // markDamaged records that a read of a replica's segment has failed.

@@ -175,12 +175,11 @@ func (b *fileBlocks) read(i int) ([]byte, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	end := eventFrameSize + int(binary.LittleEndian.Uint32(b.buffer[4:])>>8)
-	if end > n || end < eventFrameSize+eventBaseSize || b.buffer[4] != eventsFormat ||
-		binary.LittleEndian.Uint32(b.buffer[:]) != crc32.Checksum(b.buffer[4:end], castagnoli) {
+	data, ok := parseEventBlock(b.buffer[:n])
+	if !ok {
 		return nil, fmt.Errorf("%w: %s has a damaged block at offset %d", ErrCorrupt, b.path, at)
 	}
-	return b.buffer[eventFrameSize:end], nil
+	return data, nil
 }
 
 // firstFrom returns the first position of the first readable block from i on, or the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/pebblecheck"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -56,7 +57,10 @@ func (e *Engine) snapshot(to string) (s Snapshot, err error) {
 	if err := errors.Join(e.linkSegments(to), e.outbox.link(to)); err != nil {
 		return s, err
 	}
-	if err := e.catalogue.db.Checkpoint(e.fs.PathJoin(to, catalogueDir)); err != nil {
+	if err := e.catalogue.db.Checkpoint(e.fs.PathJoin(to, catalogueDir)); pebblecheck.IsUnreadableRecord(err) {
+		e.catalogue.noteCorruption(e.catalogue.dir, err)
+		return s, fmt.Errorf("%w: the manifest in %s: %w", ErrCorrupt, e.catalogue.dir, err)
+	} else if err != nil {
 		return s, err
 	}
 	at, err := e.catalogue.cut(len(e.partitions))

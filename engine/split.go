@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -73,6 +74,9 @@ func (r *Replica) WriteChild(dir string) error {
 	e.naming.Lock()
 	_, err := e.snapshot(dir)
 	e.naming.Unlock()
+	if err == nil {
+		err = r.checkCopiedFiles(dir)
+	}
 	if err != nil {
 		return err
 	}
@@ -89,6 +93,18 @@ func (r *Replica) WriteChild(dir string) error {
 	}
 	_, err = c.narrow(r.Cut(), upper, r.feeder.time)
 	return errors.Join(err, c.close())
+}
+
+// checkCopiedFiles checks the files of a child that are not hard links. Pebble would drop a corrupt record of its log
+// with all later ones, and leave no trace. A linked file keeps its checksums, and the child checks them as its parent does.
+func (r *Replica) checkCopiedFiles(child string) error {
+	names, err := r.e.fs.List(r.e.fs.PathJoin(child, catalogueDir))
+	for _, name := range names {
+		if err == nil && !strings.HasSuffix(name, ".sst") {
+			err = r.CheckFile(context.Background(), child, catalogueDir+"/"+name)
+		}
+	}
+	return err
 }
 
 // FinishSplit narrows the range to the lower half of the pending split. From then on the store

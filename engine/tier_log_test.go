@@ -392,7 +392,7 @@ func TestReplicaDamage(t *testing.T) {
 		},
 		"snapshot": func(c *tierCluster, n *tierNode) {
 			_, err := n.e.Snapshot(c.Context(), "offered")
-			c.must(errors.Join(err, ReplicaOf(n.e).CheckFile(c.Context(), "offered", "catalogue/000001.log")))
+			c.must(errors.Join(err, ReplicaOf(n.e).CheckFile(c.Context(), "offered", "wal/000000000001.wal")))
 			if err := ReplicaOf(n.e).CheckFile(c.Context(), "offered", "segments/"+segment.FileName(1, 1)); !IsDamage(err) {
 				c.Errorf("check: %v", err)
 			}

@@ -2,8 +2,10 @@ package media
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"strings"
 	"sync"
@@ -163,7 +165,14 @@ func (c *Conversion) copy(ctx context.Context, r *Record) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.opts.Store.Put(ctx, r.nameOf(), file, r.Size, object.PutOptions{})
+	sum := sha256.New()
+	_, err = io.Copy(sum, file)
+	if err == nil && [sha256.Size]byte(sum.Sum(nil)) != r.SHA256 {
+		err = errors.New("it does not match the SHA-256 in its .json record; restore both files from a backup, or delete them")
+	}
+	if err == nil {
+		_, err = f.opts.Store.Put(ctx, r.nameOf(), file, r.Size, object.PutOptions{})
+	}
 	return errors.Join(err, file.Close())
 }
 

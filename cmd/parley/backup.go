@@ -104,7 +104,10 @@ logs. Otherwise this node fetches the files, and uploads later erasures and revo
 
 Unless you pass --new, the command fails in two cases: the location is empty although
 this data directory has been backed up before (its disk may not be mounted), or the
-latest backup there belongs to another store.`,
+latest backup there belongs to another store.
+
+A corrupt file is taken from an earlier backup. If none has it intact, the exit status
+is 1, but the backup is still made unless the file belongs to the catalogue.`,
 		Example: `  parley backup create s3://backups/parley --data /var/lib/parley --rate 50MiB`,
 		Args:    exactly(1, "a backup location"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -117,15 +120,15 @@ latest backup there belongs to another store.`,
 						return err
 					}
 				}
-				b, err := unattended.Create(ctx, s, unattended.CreateOptions{
+				b, failed := unattended.Create(ctx, s, unattended.CreateOptions{
 					CreateOptions: backup.CreateOptions{Rate: int64(rate), Progress: tellBytes("creating backup")},
 					Data:          from, Location: args[0], Logger: slog.Default(), New: fresh, UploadRevocations: uploadRevocations,
 				})
-				if err != nil {
-					return err
+				if b == nil {
+					return failed
 				}
 				files, bytes := b.Sent()
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "backup   %s\nholds    %d files, %s\nsent     %d files, %s\nnewest   %s\n",
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "backup   %s\nholds    %d files, %s\nsent     %d files, %s\nnewest   %s\n",
 					b.ID, len(b.Files), inUnits(b.Size()), files, inUnits(bytes), b.Newest.Format(time.RFC3339))
 				if len(b.Shards) > 0 && err == nil {
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "shards   %d\n", len(b.Shards))
@@ -136,7 +139,7 @@ latest backup there belongs to another store.`,
 				if n := unattended.Shipping(b); n > 0 && err == nil {
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "log      shipped for %d of %d shards\n", n, len(b.Shards))
 				}
-				return err
+				return errors.Join(failed, err)
 			})
 		},
 	}

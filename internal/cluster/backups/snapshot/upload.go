@@ -9,10 +9,13 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
@@ -29,6 +32,7 @@ type uploaded struct {
 	SHA256    string `json:",omitempty"`
 	Error     string `json:",omitempty"`
 	Elsewhere bool   `json:",omitempty"` // the leader's location is not that of the backup
+	Corrupt   bool   `json:",omitempty"` // the file fails its own checksums
 }
 
 func (l Leader) serveUpload(w http.ResponseWriter, r *http.Request) {
@@ -42,12 +46,17 @@ func (l Leader) serveUpload(w http.ResponseWriter, r *http.Request) {
 	var answer uploaded
 	q := r.URL.Query()
 	rate, _ := strconv.ParseInt(q.Get("rate"), 10, 64) // otherwise there is no limit
+	snapshot, name, _ := strings.Cut(r.PathValue("path"), "/")
 	info, err := f.Stat()
 	if err == nil {
-		answer.SHA256, err = l.Uploader.Do(r.Context(), f, info.Size(), backup.Upload{Run: q.Get("run"), Rate: rate, SHA256: q.Get("sha256")})
+		u := backup.Upload{Run: q.Get("run"), Rate: rate, SHA256: q.Get("sha256"), Path: name}
+		answer.SHA256, err = l.Uploader.Do(r.Context(), f, info.Size(), u)
 	}
 	if err != nil {
-		answer = uploaded{Error: err.Error(), Elsewhere: errors.Is(err, errors.ErrUnsupported)}
+		answer = uploaded{Error: err.Error(), Elsewhere: errors.Is(err, errors.ErrUnsupported), Corrupt: errors.Is(err, engine.ErrCorrupt)}
+	}
+	if answer.Corrupt { // the replica must find that itself, to hand over and be repaired
+		_ = engine.ReplicaOf(l.Engine).CheckFile(r.Context(), filepath.Join(l.outgoing(), snapshot), name)
 	}
 	_ = json.NewEncoder(w).Encode(answer) // the caller may have gone
 }
@@ -66,6 +75,8 @@ func uploadOnLeader(data string, id shard.ID, name string) func(context.Context,
 			return "", lostLeader(id, err)
 		case answer.Elsewhere:
 			return "", errors.ErrUnsupported
+		case answer.Corrupt: // the next leader has other files
+			return "", lostLeader(id, errors.New(answer.Error))
 		case answer.Error != "":
 			return "", fmt.Errorf("the leader of shard %d cannot upload to its --backup-location: %s", id, answer.Error)
 		}

@@ -39,20 +39,32 @@ type CreateOptions struct {
 	scheduled bool // see awaitForkCheck
 }
 
-// Create backs up a standalone server, or the cluster of a node.
+// Create backs up a standalone server, or the cluster of a node. Like backup.Create, it returns a backup that has a damaged
+// file together with an error.
 func Create(ctx context.Context, s object.Store, o CreateOptions) (*backup.Backup, error) {
 	b, err := o.createOnce(ctx, s)
 	for tries := 1; tries < createTries && errors.Is(err, parley.Unavailable) && ctx.Err() == nil; tries++ {
 		o.Logger.Warn("starting again with new snapshots; what was uploaded is kept", "err", err)
 		b, err = o.createOnce(ctx, s)
 	}
-	if err != nil {
+	if b == nil {
 		return nil, err
 	}
+	o.logCorruptFiles(b)
 	if err := o.recordLocation(b); err != nil {
 		o.Logger.Warn("cannot record the location for the upload of later erasures and revocations", "err", err)
 	}
-	return b, nil
+	return b, err
+}
+
+func (o *CreateOptions) logCorruptFiles(b *backup.Backup) {
+	for _, f := range b.Files {
+		if f.Recovered {
+			o.Logger.Error("a file in the data directory is corrupt; the backup has an earlier, intact copy", "file", f.Path, "id", b.ID)
+		} else if f.Damaged {
+			o.Logger.Error("a file in the data directory is corrupt, and so is its copy in the backup", "file", f.Path, "id", b.ID)
+		}
+	}
 }
 
 func (o *CreateOptions) createOnce(ctx context.Context, s object.Store) (b *backup.Backup, err error) {

@@ -58,6 +58,8 @@ func (k *Keeper) Lapse() string {
 		return `the shipped log has a gap, so nothing after it can be restored; set --backup-every, or run "parley backup create"`
 	case k.Every > 0 && min(running, time.Since(time.UnixMicro(newest))) > k.Every+k.Every/2+lateAfter:
 		return "the scheduled backup is overdue; see the log, in a cluster that of the leader of shard 0"
+	case k.filesCorrupt.Load():
+		return "the latest backup has found a corrupt file in the data directory; see the log"
 	case k.pruneFailing.Load():
 		return "pruning is failing; see the log"
 	}

@@ -90,3 +90,22 @@ func TestFailedOrStalledShippingIsReported(t *testing.T) {
 		must(t, s.ShipEnd())
 	})
 }
+
+func TestACorruptFileIsReportedAndKeepsTheSchedule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, data := object.NewMemory(time.Now), t.TempDir()
+		keys := filepath.Join(data, "api-keys.json")
+		must(t, os.WriteFile(keys, []byte("[}"), 0o600))
+		n := startNode(t, s, Config{Location: "s3://b", Every: 10 * time.Minute}, data, true)
+		after(15 * time.Minute)
+		wantBackups(t, s, "with a corrupt file", 2)
+		if !strings.Contains(n.Lapse(), "corrupt file") || n.Failure() != "" {
+			t.Errorf("health reports %q and %q", n.Lapse(), n.Failure())
+		}
+		must(t, os.WriteFile(keys, []byte("[]"), 0o600))
+		after(10 * time.Minute)
+		if n.Lapse() != "" {
+			t.Errorf("after the repair, health reports %q", n.Lapse())
+		}
+	})
+}

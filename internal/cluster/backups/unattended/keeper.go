@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -107,6 +108,7 @@ type Keeper struct {
 	record       atomic.Uint64 // the last one in that backup
 	failures     atomic.Uint64
 	pruneFailing atomic.Bool
+	filesCorrupt atomic.Bool // the last backup that this server has made found some
 	foreign      atomic.Bool
 	keyPending   atomic.Bool
 	gapStays     atomic.Bool           // a gap follows the latest backup, and no schedule closes it
@@ -175,6 +177,7 @@ func (k *Keeper) step(ctx context.Context) {
 		k.foreign.Store(false)
 		k.keyPending.Store(false)
 		k.pruneFailing.Store(false)
+		k.filesCorrupt.Store(false)
 	}
 	if gaps := k.Gaps(); gaps != k.gaps {
 		k.gaps, k.gap, k.gapToPublish = gaps, time.Now(), k.Every > 0
@@ -240,6 +243,10 @@ func (k *Keeper) keep(ctx context.Context) error {
 	}
 	gap, began, early := k.gap, time.Now(), !k.old()
 	b, err := k.create(ctx)
+	if b != nil { // another attempt would not repair a damaged file
+		k.filesCorrupt.Store(slices.ContainsFunc(b.Files, func(f backup.File) bool { return f.Recovered || f.Damaged }))
+		err = nil
+	}
 	k.createFailed = isLocationFault(err) && !errors.Is(err, object.ErrUnavailable) // another node may have done the upload
 	if err != nil {
 		return err

@@ -163,7 +163,10 @@ func (s *Server) ensureBackup() error {
 			err = errNoBackup
 		default:
 			k.Logger.Info("making a backup before stopping")
-			_, err = k.create(ctx)
+			b, err = k.create(ctx)
+			if b != nil { // the log continues it, even if it has a damaged file
+				err = nil
+			}
 		}
 		done <- err
 	}()
