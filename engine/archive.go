@@ -119,7 +119,10 @@ func (a *archive) catchUp(ctx context.Context) {
 }
 
 // step does one thing of each kind that is due, and reports false where nothing was.
-func (a *archive) step() (more bool, err error) {
+func (a *archive) step() (more bool, err error) { return a.stepWith(a.steps...) }
+
+// stepWith is step for some kinds.
+func (a *archive) stepWith(steps ...func() (bool, error)) (more bool, err error) {
 	select {
 	case a.moving <- struct{}{}:
 	case <-a.ctx.Done():
@@ -137,7 +140,7 @@ func (a *archive) step() (more bool, err error) {
 	if err := a.space.roomForCatalogue(); err != nil { // each of the others writes to it
 		return false, fmt.Errorf("archive: %w", err)
 	}
-	for _, do := range a.steps {
+	for _, do := range steps {
 		done, failed := do()
 		more, err = more || done, errors.Join(err, failed)
 	}

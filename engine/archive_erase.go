@@ -191,16 +191,21 @@ func (a *archive) noteLeft() (bool, error) {
 	return true, nil
 }
 
-// deleteNext deletes one object whose time is over.
-func (a *archive) deleteNext() (bool, error) {
-	due, waiting := "", int64(0)
+// dueObject returns an object whose time is over, or "", and how many are to leave.
+func (a *archive) dueObject() (due string, waiting int64, err error) {
 	before := a.opts.safeNow().Add(-a.opts.ArchiveKeep).UnixMicro()
-	err := a.catalogue.eachObject(func(name string, since int64) {
+	err = a.catalogue.eachObject(func(name string, since int64) {
 		waiting++
 		if due == "" && since <= before && a.mayDelete(name) && !a.needs(name) {
 			due = name
 		}
 	})
+	return due, waiting, err
+}
+
+// deleteNext deletes one object whose time is over.
+func (a *archive) deleteNext() (bool, error) {
+	due, waiting, err := a.dueObject()
 	a.leaving.Store(waiting)
 	if err != nil || due == "" {
 		return false, err

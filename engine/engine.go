@@ -56,6 +56,7 @@ type Engine struct {
 	applier   sync.WaitGroup
 	flusher   sync.WaitGroup
 	loader    sync.WaitGroup
+	erased    sync.Once // finishErasure
 
 	rowCount  atomic.Int64 // of other tables than the conversations'
 	rowBytes  atomic.Int64 // memory of conversations
@@ -228,6 +229,9 @@ func (e *Engine) fail(err error) {
 // Close finishes what was taken, flushes, and releases the folder. It returns
 // the error that ended the engine, if one did. A second Close returns nil.
 func (e *Engine) Close() error {
+	if e.opts.embedded && !e.opts.Manual {
+		e.erased.Do(e.finishErasure)
+	}
 	e.intake.Lock()
 	if e.closing {
 		e.intake.Unlock()

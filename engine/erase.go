@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,7 +124,8 @@ type rewrites struct {
 
 	mu     sync.Mutex // guards below; never held while the disk is asked
 	looked time.Time
-	again  *time.Timer // has it look when nothing else does
+	again  *time.Timer   // has it look when nothing else does
+	soon   time.Duration // replaces each; see followRenewal
 	due    []*openSegment
 	writes bool // one of them is being written: no other is begun
 }
@@ -151,6 +153,11 @@ func (r *rewrites) look() {
 		return
 	}
 	defer func() { <-r.looking }()
+	r.find(now)
+}
+
+// find is a look at any time. The caller has looking.
+func (r *rewrites) find(now time.Time) {
 	r.segments.undeleted.retry(r.segments.has)
 	before := now.Add(-r.opts.eraseAfter())
 	foreign, since := r.purge(r.ctx)
@@ -173,9 +180,22 @@ func (r *rewrites) look() {
 	if at := r.unflushed(); at != 0 && r.opts.erasureDue(at, before.UnixMicro()) {
 		r.closeHead()
 	}
+	renewing := r.catalogue.renewing()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.due = due
+	r.followRenewal(renewing)
+}
+
+// followRenewal brings the next look forward while the log is renewed. That takes three looks, and the process may not run
+// for as long. The pause doubles, because a renewal can be stuck. The lock is held.
+func (r *rewrites) followRenewal(renewing bool) {
+	if !renewing || r.again == nil || r.opts.Restoring { // a restore needs the log's next position for its own records
+		r.soon = 0
+		return
+	}
+	r.soon = min(max(2*r.soon, time.Second), r.each())
+	r.again.Reset(r.soon)
 }
 
 // await returns when nobody looks any more, so that what is due is known.
@@ -208,7 +228,7 @@ func (e *Engine) unflushed() (oldest int64) {
 func (r *rewrites) begin(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if since := now.Sub(r.looked); since >= 0 && since < r.each() || isClosed(r.failed) {
+	if since := now.Sub(r.looked); since >= 0 && since < cmp.Or(r.soon, r.each()) || isClosed(r.failed) {
 		return false
 	}
 	select {

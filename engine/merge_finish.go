@@ -20,15 +20,20 @@ func (e *Engine) finishMerges() error {
 	m.merger.throttle.settling.Add(1)
 	defer m.merger.throttle.settling.Add(-1)
 	defer time.AfterFunc(closeWait, m.end).Stop()
-	m.mu.Lock()
-	for m.look(); !m.ended && slices.Contains(m.working[:], true); {
-		m.news.Wait()
-	}
-	m.mu.Unlock()
+	m.awaitIdle()
 	if err := e.failure(); !errors.Is(err, ErrClosed) {
 		return err
 	}
 	return nil
+}
+
+// awaitIdle returns when the workers have found nothing more that they can do.
+func (m *merges) awaitIdle() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for m.look(); !m.ended && slices.Contains(m.working[:], true); {
+		m.news.Wait()
+	}
 }
 
 // finishOverdue runs the oldest merge of each level at which a second one is due. The workers have not started.

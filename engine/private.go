@@ -5,8 +5,8 @@ import (
 	"github.com/parleychat/parley/internal/private"
 )
 
-// SetEmbedded marks a store as part of a program that may run only briefly: Open and Close finish merges, and few of
-// them wait during a peak. It is not part of the public API.
+// SetEmbedded marks a store as part of a program that may run only briefly: Open and Close finish merges, few of
+// them wait during a peak, and Close finishes erasures. It is not part of the public API.
 func (o *Options) SetEmbedded(key private.Key) {
 	key.Check()
 	o.embedded = true

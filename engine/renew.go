@@ -121,6 +121,12 @@ func (c *catalogue) loggedSince() int64 {
 	return older(c.log.since, c.log.later.since)
 }
 
+func (c *catalogue) renewing() bool {
+	c.erasures.Lock()
+	defer c.erasures.Unlock()
+	return c.log.under
+}
+
 // beginRenewal reports whether something was erased before a time, and a renewal is to be
 // begun for it. under says that one is under way.
 func (c *catalogue) beginRenewal(o *Options, before time.Time) (begun, under bool) {

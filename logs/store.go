@@ -113,7 +113,8 @@ func checkDirectory(fs vfs.FS, dir string) error {
 // Close finishes the writes that the store has accepted, and releases the directory. Followers, backups and all
 // later calls end with [ErrClosed]. Closing again does nothing.
 //
-// If a compaction is due, Close waits for it for up to two seconds.
+// If a compaction is due, Close waits for it for up to two seconds. It also erases the data that is due for that, and
+// once [Options.EraseWithin] is over it waits until that is done.
 func (s *Store) Close() (err error) {
 	s.closing.Do(func() {
 		s.stop(ErrClosed)
