@@ -43,7 +43,7 @@ func (r *restore) revokeAgain(ctx context.Context, done *Restored, rules Revocat
 		if !ok {
 			done.NotKept = append(done.NotKept, name+": this release cannot read the entry")
 		}
-		return !ok || e.At < since.UnixMicro() || erased[e.Of] || erased[e.Target]
+		return !ok || e.At < since.UnixMicro() || e.Obsolete(erased)
 	})
 	if len(names) == 0 {
 		return nil

@@ -22,7 +22,8 @@ import (
 
 // revocationList adds to the list that backups upload, and drops its expired entries; see package revocation.
 type revocationList struct {
-	order revocationOrder
+	order  revocationOrder
+	paused bool // nothing is added; only Open changes it
 
 	mu     sync.Mutex // guards below, and writes to the file
 	synced bool       // the file's directory entry is durable
@@ -42,7 +43,7 @@ const (
 // first, because only apply checks permissions. A repeat adds them again unless this service knows
 // that they are there, because the first attempt may have ended in between.
 func (s *Service) listRevocations(ctx context.Context, p parley.PartitionID, turn revocationTurn, entries []revocation.Entry) (err error) {
-	if s.opts.Engine.Restoring {
+	if s.opts.Engine.Restoring || s.revocations.paused {
 		return nil
 	}
 	l := &s.revocations

@@ -200,6 +200,9 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 	} else if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	if err := s.repeatAfterLoss(context.Background()); err != nil {
+		return nil, errors.Join(fmt.Errorf("chat: repeat erasures and revocations after an accepted loss: %w", err), s.Close())
+	}
 	s.shards.serve()
 	return s, nil
 }

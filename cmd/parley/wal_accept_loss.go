@@ -16,9 +16,13 @@ func walAcceptLossCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "accept-loss DIR",
 		Short: "Let a standalone server start without lost log records",
-		Long: `Keep the records before the first missing or corrupt one, and give up the rest: messages,
-and also deletions, bans and revocations. If the log was shipped to a backup location,
-restore from there instead. Stop the server first, and run this as the server's user.
+		Long: `Keep the records before the first missing or corrupt one, and give up the rest. If the
+log was shipped to a backup location, restore from there instead. Stop the server first,
+and run this as the server's user.
+
+The next start repeats the later erasures, revocations, bans, blocks and removals before it
+serves anyone. It logs each one that it cannot repeat on a line that starts with "undone".
+Messages that their own authors edited or deleted in the lost time come back as they were.
 
 The old files move to DIR/wal.damaged. The server then starts a new incarnation, so that
 clients compare their messages with its own. Without --confirm, nothing is changed.`,
@@ -35,7 +39,8 @@ clients compare their messages with its own. Without --confirm, nothing is chang
 			}
 			next := "nothing was changed; pass --confirm to give up all later records"
 			if confirm {
-				next = "start the server, and repeat the later erasures, revocations and bans\nthen delete " + r.Aside + ", which erasures do not reach"
+				next = "start the server; it repeats the later erasures, revocations and bans, and logs \"undone\" for any that it cannot\n" +
+					"then delete " + r.Aside + ", which erasures do not reach"
 			}
 			damage, _, _ := strings.Cut(r.Damage.Error(), "; do not modify")
 			kept := "nothing"

@@ -13,8 +13,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/logend"
 	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
@@ -31,6 +34,7 @@ type Report struct {
 }
 
 // Log replaces the log of a stopped store by one with the records before the damage, and makes the store start a new incarnation.
+// The next start of a chat server repeats the lost erasures and revocations.
 // Without confirm, it only reports. If it is interrupted, the store stays refused until it is run again.
 func Log(fs vfs.FS, data string, confirm bool) (r Report, err error) {
 	if _, err := fs.Stat(fs.PathJoin(data, "catalogue")); err != nil {
@@ -74,6 +78,9 @@ func Log(fs vfs.FS, data string, confirm bool) (r Report, err error) {
 			return r, errors.Join(err, fs.RemoveAll(fresh))
 		}
 	}
+	if err := noteLoss(fs, data, r.Time); err != nil {
+		return r, err
+	}
 	if err := errors.Join(fs.RemoveAll(fs.PathJoin(data, "INCARNATION")), durable.SyncDir(fs, data)); err != nil {
 		return r, err
 	}
@@ -83,6 +90,19 @@ func Log(fs vfs.FS, data string, confirm bool) (r Report, err error) {
 		}
 	}
 	return r, move(fs, fresh, dir)
+}
+
+// noteLoss makes the next start repeat the erasures and revocations from a time on, if the store has any on record.
+func noteLoss(fs vfs.FS, data string, since int64) error {
+	_, err := fs.Stat(fs.PathJoin(data, revocation.File))
+	if errors.Is(err, os.ErrNotExist) && isEmpty(fs, fs.PathJoin(data, parley.ErasuresFolder)) {
+		return nil
+	}
+	earlier, pending, err := logend.ReadLoss(fs, data)
+	if err != nil || (pending && earlier <= since) { // no start has finished since an earlier loss
+		return err
+	}
+	return durable.Replace(fs, fs.PathJoin(data, logend.LossFile), ".new", durable.Bytes(fmt.Appendln(nil, since)))
 }
 
 // isElsewhere reports whether a directory is a symbolic link, or on another file system than its parent.

@@ -126,6 +126,11 @@ func Expired(text string, before int64) bool {
 	return ok && (e.OfSetting() || e.Kind == Rejoin || e.Kind == Role || e.Kind == Followers || (e.Kind == Removal && e.Value == Left))
 }
 
+// Obsolete reports whether the erasure of some users leaves nothing of the entry to repeat.
+func (e *Entry) Obsolete(erased map[[16]byte]bool) bool {
+	return erased[e.Of] || erased[e.Target]
+}
+
 // OfUser reports whether Of is a user, and not a conversation.
 func (e *Entry) OfUser() bool {
 	return slices.Contains([]Kind{Device, Logout, Block, Unblock, Suspension, Reinstatement, Privacy}, e.Kind)

@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shared"
+	"github.com/parleychat/parley/internal/logend"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -83,6 +84,9 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	}
 	if replica.Installing(vfs.Default, c.Data) {
 		return nil, fmt.Errorf("%s already belongs to a cluster, and was stopped while it installed a snapshot", c.Data)
+	}
+	if _, pending, err := logend.ReadLoss(vfs.Default, c.Data); err != nil || pending {
+		return nil, fmt.Errorf("%s: %w", c.Data, cmp.Or(err, logend.ErrLossPending))
 	}
 	c.Progress("opening the store", 0, 0)
 	e, err := c.open(c.Data, false)

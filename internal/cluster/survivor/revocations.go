@@ -33,9 +33,11 @@ func (s Leader) repeatRevocations(ctx context.Context, r recovery.Repeat) (notRe
 	slices.Sort(all)
 	all = slices.Compact(all)
 	erased := erasuresIn(all)
-	entries := slices.DeleteFunc(revocationsIn(all), func(e revocation.Entry) bool {
-		return slices.ContainsFunc(erased, func(x parley.Erasure) bool { return x.User == e.Of || x.User == e.Target })
-	})
+	isErased := make(map[[16]byte]bool, len(erased))
+	for _, x := range erased {
+		isErased[x.User] = true
+	}
+	entries := slices.DeleteFunc(revocationsIn(all), func(e revocation.Entry) bool { return e.Obsolete(isErased) })
 	if unfinished != nil {
 		lacking := slices.DeleteFunc(slices.Clone(entries), func(e revocation.Entry) bool {
 			_, has := slices.BinarySearch(own.Names, revocation.Prefix+e.String())

@@ -108,7 +108,7 @@ func (r *clusterRestore) revokeAgain(ctx context.Context, c *restoredCluster, d 
 	for _, name := range d.Revocations {
 		if e, ok := revocation.Parse(name); !ok {
 			notKept = append(notKept, name+": this release cannot read the entry")
-		} else if !erased[e.Of] && !erased[e.Target] {
+		} else if !e.Obsolete(erased) {
 			entries = append(entries, e)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/logend"
 )
 
 var errInstalling = errors.New("this node was stopped while it installed a snapshot from its cluster; start it once to complete that")
@@ -48,7 +50,17 @@ func takeOffline(ctx context.Context, data, to string, logger *slog.Logger) (s I
 	if err == nil {
 		s.Snapshot, err = e.Snapshot(ctx, to)
 	}
-	return s, errors.Join(err, e.Close())
+	return s, errors.Join(err, checkLoss(data, s.Newest), e.Close())
+}
+
+// checkLoss refuses a store whose first start after an accepted loss was interrupted. A restore would take the
+// entries before that start for repeated.
+func checkLoss(data string, newest time.Time) error {
+	since, pending, err := logend.ReadLoss(vfs.Default, data)
+	if pending && newest.UnixMicro() > since {
+		return logend.ErrLossPending
+	}
+	return err
 }
 
 // EachStopped makes a snapshot of each replica of a stopped node, with its raft log, and calls f with

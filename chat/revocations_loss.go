@@ -1,0 +1,89 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/logend"
+)
+
+// repeatAfterLoss repeats the erasures and revocations that an accepted loss of log records has undone. Open calls it,
+// so nobody is served before. Every step can be done twice, and logend.LossFile stays until all of them are durable.
+func (s *Service) repeatAfterLoss(ctx context.Context) error {
+	since, pending, err := logend.ReadLoss(s.fs, s.dir)
+	if err != nil || !pending {
+		return err
+	}
+	// The list has these entries already. With new timestamps, the first half of an interrupted run would override the second.
+	s.revocations.paused = true
+	defer func() { s.revocations.paused = false }()
+
+	var users []parley.Erasure
+	erased := make(map[[16]byte]bool)
+	err = s.eachErasure(func(e parley.Erasure) error {
+		users = append(users, e)
+		erased[e.User] = true
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	entries, undone, err := s.listedSince(since)
+	if err != nil {
+		return err
+	}
+	if err := s.EraseAgain(ctx, users, nil); err != nil {
+		return err
+	}
+	entries = slices.DeleteFunc(entries, func(e revocation.Entry) bool { return e.Obsolete(erased) })
+	n, lost, err := RevokeAgain(ctx, s, entries, time.UnixMicro(since))
+	for _, what := range append(undone, lost...) {
+		// The decision is in the message, because the log limits how often one message is repeated.
+		s.logger().Warn(fmt.Sprint("undone by the accepted loss: ", what))
+	}
+	if err != nil {
+		return err
+	}
+	// Another loss must not take the repeats: it would look only for entries that are newer than this start.
+	if err := s.engine.Checkpoint(ctx); err != nil {
+		return err
+	}
+	s.logger().Info("repeated the erasures and revocations after an accepted loss", "revocations_repeated", n)
+	if err := s.fs.Remove(s.fs.PathJoin(s.dir, logend.LossFile)); err != nil {
+		return err
+	}
+	return durable.SyncDir(s.fs, s.dir)
+}
+
+// listedSince returns the entries of a standalone store from a time on, in order, and describes the lines that are no entries.
+func (s *Service) listedSince(since int64) (entries []revocation.Entry, unreadable []string, err error) {
+	f, err := s.fs.Open(s.fs.PathJoin(s.dir, revocation.File))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil, nil
+	} else if err != nil {
+		return nil, nil, err
+	}
+	text, err := io.ReadAll(f)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return nil, nil, err
+	}
+	lines := slices.DeleteFunc(strings.Fields(string(text)), func(line string) bool { return revocation.Before(line, since) })
+	slices.Sort(lines)
+	for _, line := range lines {
+		if e, ok := revocation.Parse(line); ok {
+			entries = append(entries, e)
+		} else {
+			unreadable = append(unreadable, fmt.Sprintf("%.200q: this release cannot read the entry", line))
+		}
+	}
+	return entries, unreadable, nil
+}
