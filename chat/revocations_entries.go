@@ -2,6 +2,7 @@ package chat
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"time"
 
@@ -46,6 +47,14 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 		e.Kind, e.Value = revocation.Timer, int64(d.U32())
 	case rules.KindEncrypt:
 		e.Kind = revocation.Encryption
+	case rules.KindDelete:
+		d := rules.Decoder{Rest: b}
+		t := d.Target()
+		if (t.Actor == t.Author && !t.Actor.IsZero()) || rules.HoldsCopies(t.Conversation) { // authors delete too often for a list
+			return e, false
+		}
+		e.Kind, e.Value = revocation.Message, t.At
+		binary.LittleEndian.PutUint64(e.Target[:], uint64(t.Seq))
 	default:
 		return e, false
 	}

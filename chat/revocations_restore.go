@@ -45,6 +45,14 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		}
 	}
 	r, closed := &repetition{s: s}, s.closings(ctx, own)
+	for _, e := range own { // while the members who have set these still have their roles
+		if !setByMember(e) || e != settings[entrySubject(*e)] || last[subject{e.Tenant, e.Of, revocation.Deletion}] != nil {
+			continue
+		}
+		if err := r.try(ctx, e, func() error { return s.tightenControl(ctx, e) }); err != nil {
+			return 0, r.lost, err
+		}
+	}
 	for _, e := range own { // before the bans, whose removals would choose other owners
 		all := members[subject{tenant: e.Tenant, of: e.Of}]
 		if len(all) == 0 || all[0] != e || last[subject{e.Tenant, e.Of, revocation.Deletion}] != nil {
@@ -62,7 +70,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		switch {
 		case e.Kind == revocation.Followers:
 			continue
-		case e.OfMembership():
+		case e.OfMembership(), setByMember(e):
 		case !e.OfSetting():
 			err = r.try(ctx, e, func() error { return s.revokeAgain(ctx, e, returned[[2][16]byte{e.Of, e.Target}] > e.At) })
 		case e == settings[entrySubject(*e)]:
@@ -99,7 +107,7 @@ func (r *repetition) try(ctx context.Context, e *revocation.Entry, repeat func()
 	case err != nil && (!refused || code.Retry() || code == parley.DiskFull):
 		return fmt.Errorf("repeat the %s: %w", e.Describe(), err)
 	case err == nil || e.Kind == revocation.Unban || e.Kind == revocation.Unblock || e.Kind == revocation.Reinstatement:
-	case code != parley.UnknownUser && code != parley.NotMember, e.Kind == revocation.Silence:
+	case code != parley.UnknownUser && code != parley.NotMember, e.Kind == revocation.Silence, setByMember(e):
 		r.lost = append(r.lost, fmt.Sprintf("%s: %v", e.Describe(), err))
 	case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block || e.Kind == revocation.Suspension:
 		// The other kinds have nothing to undo.
@@ -148,11 +156,30 @@ func (s *Service) revokeAgain(ctx context.Context, e *revocation.Entry, returned
 		return admin.banAgain(ctx, e, returned)
 	case revocation.Cleanup:
 		return s.deleteRecentAgain(ctx, e)
+	case revocation.Message:
+		return s.deleteAgain(ctx, e)
 	case revocation.Unban:
 		return admin.setBan(ctx, e.Of, e.Target, false)
 	default:
 		return s.Uninvite(ctx, admin.Identity(), codeOf(e.Of, e.Target))
 	}
+}
+
+// deleteAgain is revokeAgain for a message. Its timestamp tells it from one that has the same sequence in another history.
+func (s *Service) deleteAgain(ctx context.Context, e *revocation.Entry) error {
+	backend := parley.Identity{Tenant: e.Tenant}
+	sees, err := s.operatorSight(ctx, e.Tenant, e.Of)
+	if err != nil {
+		return err
+	}
+	f, err := s.targetIn(ctx, backend, e.Of, &sees, e.Seq())
+	if err == nil && f.target(backend.User).At == e.Value {
+		err = s.deleteFound(ctx, backend, &f)
+	}
+	if errors.Is(err, parley.BadRequest) || errors.Is(err, parley.TooLate) { // it is newer than the restored data, or has expired
+		return nil
+	}
+	return err
 }
 
 // banAgain is revokeAgain for a ban, which keeps its end. That of staff becomes the backend's if the restored roles do not allow it.

@@ -100,8 +100,8 @@ func TestRestoreRepeatsTimedBansAndFreezes(t *testing.T) {
 		t.Errorf("the controls are %+v, want %+v", group.Controls, want)
 	}
 	for _, m := range group.Members {
-		if m.SilencedUntil.Equal(end) != (m.User == timed) {
-			t.Errorf("%v is silenced until %v; want only %v silenced", m.User, m.SilencedUntil, timed)
+		if m.SilencedUntil.Equal(end) != (m.User == timed || m.User == extended) {
+			t.Errorf("%v is silenced until %v; want only %v and %v silenced", m.User, m.SilencedUntil, timed, extended)
 		}
 	}
 }

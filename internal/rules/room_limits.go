@@ -73,6 +73,19 @@ func (c Conversation) isNewcomer(f *Follower) bool {
 	return !before.IsZero() && f.Follows() && f.joined >= before.UnixMicro()
 }
 
+// LimitChangeOf returns the limits that an accepted control command sets. The others are nil.
+func LimitChangeOf(body []byte) (maxLength *int, joinedBefore *time.Time) {
+	d := Decoder{Rest: body[16+16:]}
+	f := d.fields(validControlChange)
+	if b := f.get(changeMaxLength); b != nil {
+		maxLength = new(int(binary.LittleEndian.Uint16(b)))
+	}
+	if b := f.get(changeJoinedBefore); b != nil {
+		joinedBefore = new(timeIn(b))
+	}
+	return maxLength, joinedBefore
+}
+
 // WithMaxLength adds a parley.Controls.MaxLength of at most MaxLengthMax to a change.
 func (x ControlChange) WithMaxLength(n int) ControlChange {
 	return ControlChange(fields(x).with(changeMaxLength, AppendU16(nil, uint16(n))))

@@ -5,6 +5,7 @@
 package revocation
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strconv"
@@ -45,13 +46,16 @@ const (
 	Timer      Kind = "timer"      // conversation, zero; Value is in seconds
 	Encryption Kind = "encryption" // conversation, zero
 	Privacy    Kind = "privacy"    // user, zero; Value is a PrivacyValue
-	Freeze     Kind = "freeze"     // conversation, zero; by the backend; Value is 0 if it was lifted
-	Silence    Kind = "silence"    // conversation, user; by the backend; Value is its end, or 0 if it was lifted
-	Permission Kind = "permission" // conversation, the permission (1) and zeros; by the backend; Value is the least role, or 0
-	SlowMode   Kind = "slowmode"   // conversation, zero; by the backend; Value is in seconds
+	Freeze     Kind = "freeze"     // conversation, zero; Value is 0 if it was lifted
+	Silence    Kind = "silence"    // conversation, user; Value is its end, or 0 if it was lifted
+	Permission Kind = "permission" // conversation, the permission (1) and zeros; Value is the least role, or 0
+	SlowMode   Kind = "slowmode"   // conversation, zero; Value is in seconds
 	Lock       Kind = "lock"       // conversation, zero; Value is 0 if it was lifted
 	Public     Kind = "public"     // conversation, zero; Value is 0 if it was turned off
+	MaxLength  Kind = "maxlength"  // conversation, zero; Value is in characters, or 0
+	Newcomers  Kind = "newcomers"  // conversation, zero; Value is the time before which writers must have joined, or 0
 
+	Message   Kind = "message"   // conversation, the sequence (8) of a message that a moderator deleted, and zeros; Value is its time
 	Cleanup   Kind = "cleanup"   // conversation, the user whose messages were deleted; Value is the time from which on
 	Followers Kind = "followers" // conversation; Target and Token have hashes of four who stayed when it became private; Value counts all
 )
@@ -59,6 +63,7 @@ const (
 var kinds = []Kind{
 	Device, Logout, Block, Unblock, Ban, Unban, Removal, Invitation, Suspension, Reinstatement, Deletion,
 	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze, Silence, Permission, SlowMode, Lock, Public, Cleanup, Followers,
+	MaxLength, Newcomers, Message,
 }
 
 // Left is the Value of a Removal by the member themselves. Release 0.3.0 repeats it like any other.
@@ -74,7 +79,7 @@ type Entry struct {
 	Kind       Kind
 	Of, Target [16]byte
 
-	// Token and TokenExpires describe the last token of a revoked Device. Token is also the member who has set a Ban.
+	// Token and TokenExpires describe the last token of a revoked Device. Token is also the member who has set a Ban or a control.
 	Token        [16]byte
 	TokenExpires int64
 
@@ -105,9 +110,9 @@ func (e *Entry) OfSetting() bool {
 	return e.Kind == Policy || e.Kind == Timer || e.Kind == Encryption || e.Kind == Privacy || e.OfControl()
 }
 
-// OfControl reports whether the entry has a control that the backend has set in a conversation.
+// OfControl reports whether the entry has a control of a conversation.
 func (e *Entry) OfControl() bool {
-	return slices.Contains([]Kind{Freeze, Silence, Permission, SlowMode, Lock, Public}, e.Kind)
+	return slices.Contains([]Kind{Freeze, Silence, Permission, SlowMode, Lock, Public, MaxLength, Newcomers}, e.Kind)
 }
 
 // Before reports whether the stored form of an entry starts with a time before the given one.
@@ -123,13 +128,17 @@ func Expired(text string, before int64) bool {
 		return false
 	}
 	e, ok := Parse(text)
-	return ok && (e.OfSetting() || e.Kind == Rejoin || e.Kind == Role || e.Kind == Followers || (e.Kind == Removal && e.Value == Left))
+	frequent := slices.Contains([]Kind{Rejoin, Role, Followers, Message}, e.Kind)
+	return ok && (e.OfSetting() || frequent || (e.Kind == Removal && e.Value == Left))
 }
 
 // Obsolete reports whether the erasure of some users leaves nothing of the entry to repeat.
 func (e *Entry) Obsolete(erased map[[16]byte]bool) bool {
-	return erased[e.Of] || erased[e.Target]
+	return e.Kind != Cleanup && (erased[e.Of] || erased[e.Target]) // a user can be erased without their messages
 }
+
+// Seq returns the sequence of a Message.
+func (e *Entry) Seq() parley.Seq { return parley.Seq(binary.LittleEndian.Uint64(e.Target[:])) }
 
 // OfUser reports whether Of is a user, and not a conversation.
 func (e *Entry) OfUser() bool {
@@ -187,6 +196,12 @@ func (e *Entry) Describe() string {
 		what = fmt.Sprintf("change of the %s of conversation %v", e.Kind, conversation)
 	case Public:
 		what = fmt.Sprintf("change of the public access to conversation %v", conversation)
+	case MaxLength:
+		what = fmt.Sprintf("change of max_length of conversation %v", conversation)
+	case Newcomers:
+		what = fmt.Sprintf("change of joined_before of conversation %v", conversation)
+	case Message:
+		what = fmt.Sprintf("deletion of message %d in conversation %v", e.Seq(), conversation)
 	case Cleanup:
 		what = fmt.Sprintf("deletion of the recent messages of user %v in conversation %v", target, conversation)
 	case Followers:
