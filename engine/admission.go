@@ -83,6 +83,8 @@ func (e *Engine) refuse(b *Batch) error {
 	}
 	switch {
 	case b.urgent:
+	case e.logGone.Load():
+		return errLogGone
 	case e.diskLow.Load():
 		e.stats.refusedDisk.Add(1)
 		return parley.DiskFull

@@ -67,6 +67,7 @@ type Engine struct {
 	waiting   atomic.Int64 // commands whose conversation is being loaded
 	floor     atomic.Int64 // stamp of the newest command applied
 	shrunk    atomic.Int64 // when memoryFull evicted last: milliseconds since 1970
+	logGone   atomic.Bool  // see watchLog
 	diskLow   atomic.Bool
 	diskFree  atomic.Uint64 // by the last look at the room
 	lacked    atomic.Uint64 // room on the disk that a merge has not found since roomToMake was asked; 0: none did

@@ -18,8 +18,8 @@ type upkeep struct {
 	running sync.WaitGroup
 	ticking sync.WaitGroup
 
-	ticks                          int
-	scrub, archive, copies, memory atomic.Bool // the chore is running
+	ticks                               int
+	scrub, archive, copies, memory, log atomic.Bool // the chore is running
 }
 
 // In ticks.
@@ -70,6 +70,7 @@ func (e *Engine) startChores() {
 	if isClosed(e.ended) {
 		return
 	}
+	u.start(&u.log, e.watchLog)
 	if (u.ticks+1)%lookTicks(o.SealAfter, mergeLookTicks) == 0 {
 		e.merges.wake()
 	}

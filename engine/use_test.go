@@ -61,6 +61,7 @@ var uses = []use{
 	{"Incarnation", nil, func(_ context.Context, e *Engine) error { e.Incarnation(); return nil }},
 	{"KeepSummary", nil, func(_ context.Context, e *Engine) error { e.KeepSummary(parley.UserID{2}, []byte("two")); return nil }},
 	{"Leaving", ErrClosed, func(_ context.Context, e *Engine) error { _, err := e.Leaving(); return err }},
+	{"LogGone", nil, func(_ context.Context, e *Engine) error { e.LogGone(private.NewKey()); return nil }},
 	{"Look", ErrClosed, func(ctx context.Context, e *Engine) error {
 		return e.Look(ctx, e.Partition(0, room(0)), room(0), func(*View, *Conversation) {})
 	}},

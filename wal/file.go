@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -18,6 +19,8 @@ type file struct {
 	epoch  uint64
 	size   int // on disk
 	limit  int // where frames must end
+
+	identity os.FileInfo // see Log.CheckFiles; set before the file is in use
 
 	handle vfs.File
 	buffer []byte
@@ -57,6 +60,9 @@ func (l *Log) begin(f *file, path string) error {
 		return fmt.Errorf("open log file: %w", err)
 	}
 	f.handle = h
+	if err := l.identify(f); err != nil {
+		return fmt.Errorf("open log file: %w", err)
+	}
 	if f.epoch, err = newEpoch(l.opts.Random); err != nil {
 		return err
 	}

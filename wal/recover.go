@@ -92,6 +92,11 @@ func (l *Log) recover() error {
 		return err
 	}
 	l.sortOut(s.end)
+	for _, f := range l.full {
+		if err := l.identify(f); err != nil {
+			return err
+		}
+	}
 	if s.next < l.opts.From {
 		return fmt.Errorf("%w: next record is %d, expected at least %d; the log directory was lost or replaced by an older copy", ErrShort, s.next, l.opts.From)
 	}

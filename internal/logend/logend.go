@@ -16,6 +16,9 @@ import (
 // Name is the file's name in the log's directory.
 const Name = "END"
 
+// ErrGone reports that an open log has lost one of its files.
+var ErrGone = errors.New("a file of the write-ahead log was deleted or replaced while it was in use")
+
 const (
 	magic = "PARLYEN1"
 	size  = len(magic) + 8 + 8 + 4

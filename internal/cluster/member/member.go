@@ -18,6 +18,8 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/timing"
 )
 
@@ -38,6 +40,7 @@ type Member struct {
 	bound   atomic.Uint32           // see end
 	version atomic.Uint64           // of a membership that listed it
 	ledIn   atomic.Uint64           // the incarnation at the start of its last term as the leader
+	logGone atomic.Bool             // it has stopped for that reason; see LogGone
 	check   chan struct{}           // it may have been removed, or its store damaged
 
 	mu    sync.Mutex // guards below
@@ -128,13 +131,16 @@ func (m *Member) keepOpen(store Store, err error) error {
 // that is to stop the whole node.
 func (m *Member) retire(cause error) error {
 	h := m.host
+	m.logGone.Store(errors.Is(cause, logend.ErrGone))
 	switch {
 	case errors.Is(cause, replica.ErrForked):
 		if err := m.holdDiverged(cause); err != nil {
 			return err
 		}
 	case errors.Is(cause, replica.ErrReleased):
-	case m.alone(), errors.Is(cause, peer.ErrDuplicateID), errors.Is(cause, peer.ErrOtherCluster), errors.Is(cause, engine.ErrLocked):
+	case m.alone() && !m.LogGone():
+		return cause
+	case errors.Is(cause, peer.ErrDuplicateID), errors.Is(cause, peer.ErrOtherCluster), errors.Is(cause, engine.ErrLocked):
 		return cause
 	case !errors.Is(cause, replica.ErrNotMember):
 		m.logger.Error("a replica has stopped; the node's other replicas go on", "err", cause)
@@ -159,6 +165,13 @@ func (m *Member) retire(cause error) error {
 			return h.ctx.Err()
 		}
 	}
+}
+
+// LogGone reports whether files of the replica's raft log were deleted or replaced while it ran. If that stops the replica,
+// its node keeps running, to say so.
+func (m *Member) LogGone() bool {
+	s := m.Store()
+	return m.logGone.Load() || (s != nil && s.Engine().LogGone(private.NewKey()))
 }
 
 // alone reports whether the member is all that its node has, in a cluster of one shard.

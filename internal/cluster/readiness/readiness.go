@@ -24,6 +24,9 @@ type Reason struct {
 func (w *Watcher) Reasons(m *member.Member, placed bool) (state, faults []Reason) {
 	s := m.Status()
 	state = replicaReasons(s, w.observed(m))
+	if m.LogGone() {
+		state = []Reason{{"wal_missing", "files of the replica's log were deleted or replaced: it takes no more writes", true}}
+	}
 	if s.Node(s.Self).State == peer.StateRunning {
 		faults = shardReasons(s.OwnHealth())
 	}

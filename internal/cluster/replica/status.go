@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -42,6 +44,15 @@ func (g *Group) Status() *Status { return g.status.Load() }
 
 // LogStats returns the current statistics of the log.
 func (g *Group) LogStats() wal.Stats { return g.storage.log.Stats() }
+
+// CheckLog lets the engine notice that files of the raft log are gone.
+func (c consensus) CheckLog() error { return c.storage.log.CheckFiles(private.NewKey()) }
+
+// HasOtherVoters reports whether the shard could go on without this member.
+func (c consensus) HasOtherVoters() bool {
+	s := c.Status()
+	return s == nil || slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return !m.Learner && m.ID != s.Self })
+}
 
 // LeaderAddress returns "" if no leader is known.
 func (s *Status) LeaderAddress() string {
