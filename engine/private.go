@@ -27,6 +27,31 @@ func (b *Batch) SetConversations(key private.Key, ids []parley.ConversationID) {
 	b.mayWait = true
 }
 
+// KeepRows starts to load rows of a partition, and keeps them in memory until release is called. Once Look has shown them, a
+// command that needs no other row never waits, so it reaches the log in the order of its batch. It is not part of the public API.
+func (e *Engine) KeepRows(key private.Key, at parley.PartitionID, ids []parley.ConversationID) (release func()) {
+	key.Check()
+	p, kept := e.partitions[at], make([]*Conversation, 0, len(ids))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := 0; i < len(ids) && !p.closed && !p.foreign; i++ {
+		if c := e.place(p, &ids[i]); c != nil {
+			c.pins++
+			kept = append(kept, c)
+		}
+	}
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.closed { // the rows' memory may be freed
+			return
+		}
+		for _, c := range kept {
+			p.unpin(c)
+		}
+	}
+}
+
 // conversationOf returns the conversation of a batch's command. It asks the machine unless the batch has the IDs.
 func (e *Engine) conversationOf(b *Batch, i int) (parley.ConversationID, bool) {
 	if b.conversations != nil {

@@ -65,7 +65,7 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 			}
 		}
 		l.from, l.draft, l.err = a.importedDraft(tenant, c, &in.Body.Messages[i], in.Body.Quiet, in.Body.After != nil)
-		if (l.err != nil && !in.Body.Partial) || errors.Is(l.err, parley.Unavailable) {
+		if (l.err != nil && !in.Body.Partial) || isTemporary(l.err) {
 			unknown = cmp.Or(unknown, fmt.Errorf("message %d: %w", i+1, l.err))
 			if in.Body.After != nil || !errors.Is(l.err, parley.UnknownUser) {
 				return nil, unknown
@@ -83,9 +83,11 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 	turn.mu.Lock()
 	defer turn.mu.Unlock()
 
-	if err := a.refuseAnswersToNothing(ctx, tenant, c, all); err != nil {
+	release, err := keepRows(ctx, a.service.Engine(), tenant, c, all)
+	if err != nil {
 		return nil, err
 	}
+	defer release()
 	if in.Body.After != nil {
 		if err := a.checkNoImportAfter(ctx, tenant, c, *in.Body.After); err != nil {
 			return nil, err
@@ -104,25 +106,6 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 		}
 	}
 	return out, nil
-}
-
-var errEarlierFailed = fmt.Errorf("%w: an earlier message of the import failed temporarily; retry from that message", parley.Unavailable)
-
-// isTemporary reports whether a message's outcome asks for a retry. An error without a code is reported as parley.Unavailable.
-func isTemporary(err error) bool {
-	code, ok := errors.AsType[parley.Code](err)
-	return err != nil && (!ok || code.Retry())
-}
-
-// stopImport fails the unsent messages after one that the caller must retry, because they would overtake it.
-func stopImport(round []*letter) {
-	stopped := false
-	for _, l := range round {
-		if stopped && l.again {
-			l.err, l.again = errEarlierFailed, false
-		}
-		stopped = stopped || (l.imported && !l.again && isTemporary(l.err))
-	}
 }
 
 // removeUnknownMentions returns the names that it has removed.
@@ -180,25 +163,4 @@ func (a *API) checkNoImportAfter(ctx context.Context, tenant parley.TenantID, c 
 		}
 		after = page.To
 	}
-}
-
-// refuseAnswersToNothing refuses those that answer a message which is not there before them. The
-// log would, too, but then the next ones of the same author come behind everybody else's.
-func (a *API) refuseAnswersToNothing(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, all []letter) error {
-	at, err := a.service.Inspect(ctx, tenant, c)
-	if err != nil && !errors.Is(err, parley.NotMember) {
-		return err
-	}
-	last := at.Last
-	for i := range all {
-		if all[i].err != nil {
-			continue
-		}
-		if to := all[i].draft.ReplyTo; to > last {
-			all[i].err = fmt.Errorf("%w: reply_to is %d, but the last message is %d", parley.BadRequest, to, last)
-			continue
-		}
-		last++
-	}
-	return nil
 }

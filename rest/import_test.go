@@ -119,9 +119,6 @@ func TestImportOrderWithForgottenStream(t *testing.T) {
 		s.ask(ann, "POST /conversations/"+group+"/messages", fmt.Sprintf(`{"text":"x","stream":"%d","number":1}`, birth<<32+i)).into(nil)
 	}
 	s.until("a new stream is younger than the forgotten one", func() bool { return time.Now().Unix() >= birth })
-	for _, b := range s.api.outboxes.open {
-		b.used = time.Time{}
-	}
 	s.ask(s.operator, post, importBody(`"after":2,`, "ann:a", "bob:b", "ann:c")).into(nil)
 	if got := texts(s.history(ann, group, "?after=10")); !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("stored %q", got)

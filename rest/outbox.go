@@ -46,11 +46,7 @@ type outbox struct {
 	mu     sync.Mutex // held while a message is on its way
 	stream parley.StreamID
 	next   parley.Number
-	used   time.Time // when a message was last numbered
 }
-
-// streamTrusted is how long after its last use a stream is assumed to be known to the log.
-const streamTrusted = 10 * time.Second
 
 // outboxesMax bounds the outboxes. One that nobody uses makes room for another, whose
 // author begins a new stream when he comes again.
@@ -134,6 +130,9 @@ func (o *outboxes) sendAll(ctx context.Context, all []letter) error {
 	boxes := o.lock(all)
 	defer o.unlock(boxes)
 	if err := o.keys.find(all, o.now()); err != nil {
+		return err
+	}
+	if err := newForecast(o.service, o.now()).refuseGaps(ctx, all); err != nil {
 		return err
 	}
 	var todo []*letter
@@ -229,6 +228,7 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 	batch := o.service.NewBatch(func(*chat.Batch) { close(arrived) })
 	var sent []*letter
 	full, now := false, o.now()
+	ahead := newForecast(o.service, now)
 	for _, l := range todo {
 		if l.again = full; full {
 			l.err = parley.Overloaded // until the next round
@@ -238,26 +238,21 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 		b := boxes[l.place()]
 		if !l.known {
 			if b.stream == 0 {
-				b.stream, b.next, b.used = o.service.NewStream(), 1, now
+				b.stream, b.next = o.service.NewStream(), 1
 				if l.imported {
 					b.stream = b.stream&^importMask | importMark
 				}
 			}
 			l.draft.Stream, l.draft.Number = b.stream, b.next
 		}
-		if l.err = o.sessions.Claim(ctx, l.from, &l.draft); l.err == nil {
-			_, l.err = batch.Send(l.from, &l.draft)
-		}
+		l.err = o.add(ctx, batch, ahead, l)
 		switch {
 		case l.err == nil:
 			sent = append(sent, l)
 			if !l.known {
 				b.next++
-				// If the log has forgotten the stream, the message is sent again in the next
-				// round. The rest of an import waits for that, to stay in order.
-				full, b.used = l.imported && now.Sub(b.used) > streamTrusted, now
 			}
-		case errors.Is(l.err, parley.Overloaded): // so many bytes do not go at once
+		case errors.Is(l.err, parley.Overloaded): // so many bytes do not go at once, or it would overtake another
 			full, l.again = true, true
 		case l.imported && isTemporary(l.err): // see stopImport
 			full = true
@@ -275,8 +270,8 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 	if err := batch.Err(); err != nil {
 		return err
 	}
-	var refused []*letter
-	var found parley.Receipt // the last one
+	var refused, unstored []*letter // unstored are those since the last stored one
+	var found parley.Receipt        // the last one
 	for i, l := range sent {
 		if found.Conversation != l.draft.Conversation {
 			found.Seq = 0
@@ -284,37 +279,38 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 		if o.settle(ctx, l, batch.Outcome(i), found.Seq) {
 			if l.err == nil {
 				found = l.receipt
+				refuseOvertaken(unstored, boxes)
+				unstored = nil
 			}
 			continue
 		}
+		unstored = append(unstored, l)
 		if !l.known { // else the number is its own for ever
 			boxes[l.place()].refused(l)
 			refused = append(refused, l)
 		}
 		l.known = l.known && !l.again
 	}
-	refuseBehind(sent)
+	refused = slices.DeleteFunc(refused, func(l *letter) bool { return errors.Is(l.err, errOvertaken) })
 	return o.keys.forget(refused, now)
 }
 
-// needsOnlySend reports whether no other permission than that to send can refuse the message.
-func (l *letter) needsOnlySend() bool {
-	d := &l.draft
-	return d.Kind == parley.KindText && len(d.Media) == 0 && !d.MentionsEveryone && d.Thread == 0 && d.Card == ""
-}
-
-// refuseBehind has what an author sent behind a message that he may not send there refused like
-// it: the log has stored none of it, and would say the same of each in a round of its own.
-func refuseBehind(sent []*letter) {
-	barred := make(map[place]error)
-	for _, l := range sent {
-		switch why := barred[l.place()]; {
-		case errors.Is(l.err, parley.NotAllowed) && l.needsOnlySend(), errors.Is(l.err, parley.Blocked):
-			barred[l.place()] = l.err
-		case why != nil && errors.Is(l.err, parley.RetryInOrder):
-			l.err, l.again = why, false
-		}
+// add claims the files of a numbered message and adds it to a batch, unless the forecast of its import keeps it out.
+func (o *outboxes) add(ctx context.Context, batch *chat.Batch, ahead *forecast, l *letter) (err error) {
+	stores := false
+	if l.imported {
+		stores, err = ahead.admit(ctx, l)
 	}
+	if err == nil {
+		err = o.sessions.Claim(ctx, l.from, &l.draft)
+	}
+	if err == nil {
+		_, err = batch.Send(l.from, &l.draft)
+	}
+	if err == nil && stores {
+		ahead.add(l)
+	}
+	return err
 }
 
 // refused has the next message take the number of the first that was refused, or begin

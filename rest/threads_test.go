@@ -122,13 +122,3 @@ func TestControlsOfThreadsAndPolls(t *testing.T) {
 	}
 	x.do("cem", "POST GROUP/messages", `{"text":"quote","reply_to":2,"card":{"type":"shop.poll"}}`)
 }
-
-func TestRefusedReplyOrPollLetsLaterTextsOfABatchPass(t *testing.T) {
-	for _, x := range []parley.Extras{{Thread: 2}, {Card: `{"type":"poll"}`}} {
-		text := &letter{err: parley.RetryInOrder, again: true}
-		refuseBehind([]*letter{{draft: parley.Draft{Kind: parley.KindText, Extras: x}, err: parley.NotAllowed}, text})
-		if !text.again {
-			t.Errorf("a text after %+v is refused with %v", x, text.err)
-		}
-	}
-}
