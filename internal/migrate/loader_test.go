@@ -54,6 +54,7 @@ func TestLoader(t *testing.T) {
 			"overtaking": testOvertaking, "marked": testMarked, "tombstones": testTombstones, "deleted channel": testDeletedChannel,
 			"invalid": testInvalid, "renamed": testRenamed, "failed file": testFailedFile, "exposed": testExposed, "exposed pair": testExposedPair,
 			"pair": testPair, "mismatches": testMismatches, "late reply": testLateReply, "converted marks": testConvertedMarks,
+			"lost refusal": testLostRefusal,
 		} {
 			t.Run(name, func(t *testing.T) { test(t, to) })
 		}

@@ -253,6 +253,9 @@ func (c *conversation) findStored(ctx context.Context, open []*pending) error {
 			if i < 0 {
 				return errOtherImport
 			}
+			for _, skipped := range open[:i] { // sending it again could store it out of order
+				skipped.refusal = "the response with the reason was lost"
+			}
 			open[i].seq, c.After, result = r.Seq, r.Seq, nil
 			open = open[i+1:]
 		}
