@@ -50,8 +50,7 @@ func (s *Service) connect(ctx context.Context, by parley.Identity, d *Device) er
 	if err := checkText("platform", d.Platform, rules.PlatformNameMax); err != nil {
 		return err
 	}
-	stored := rules.AccountDevice{ID: d.ID, Name: d.Name, Platform: d.Platform, Token: d.Token, Expires: rules.Micros(d.TokenExpires), Epoch: s.epoch}
-	err := s.appendAccount(ctx, by, rules.KindConnect, rules.AppendConnect(nil, by.User, &stored))
+	err := s.storeDevice(ctx, by, d)
 	if errors.Is(err, parley.DiskFull) {
 		return s.admit(by, d)
 	}

@@ -143,6 +143,9 @@ func (s *Service) follow(ctx context.Context, by parley.Identity, c parley.Conve
 // Remove ends a membership. An admin may remove members of a lower role;
 // everybody may remove himself.
 func (s *Service) Remove(ctx context.Context, by parley.Identity, c parley.ConversationID, who parley.UserID) error {
+	if err := s.checkReaderLeaves(ctx, by, c); err != nil {
+		return err
+	}
 	return s.appendTo(ctx, by, c, rules.KindRemove, rules.AppendRemove(nil, c, by.User, who))
 }
 

@@ -88,9 +88,7 @@ func (p *PushAddresses) Any() bool {
 // has never connected. Of the device it uses the ID, and the token if there is one.
 func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a parley.PushAddress) error {
 	s := p.service
-	body := rules.AppendU64(append(rules.AppendDevice(nil, by.User, d.ID), d.Token[:]...), uint64(rules.Micros(d.TokenExpires)))
 	check := rules.Decoder{Rest: rules.AppendPushAddress(nil, &a)}
-	body = append(body, check.Rest...)
 	switch check.PushAddress(); {
 	case a.Provider == 0 && a.Address == "" && (d.ID.IsZero() || !s.has(rules.Version3)):
 		return nil // there can be no address to remove
@@ -106,9 +104,12 @@ func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a
 	case a.DataOnly && !s.has(rules.Version5):
 		return s.require(rules.Version5, "a data-only push address")
 	case a.Provider == 0:
-		return s.appendAccount(ctx, by, rules.KindSetPush, body)
+		return s.storePush(ctx, by, &d, &a)
 	}
 	if err := s.admit(by, &d); err != nil {
+		return err
+	}
+	if err := s.checkReaderPush(ctx, by, d.ID, &a); err != nil { // before the address is taken from anyone
 		return err
 	}
 	digest := rules.PushDigest(&a)
@@ -126,7 +127,7 @@ func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a
 	}
 	p.holders.Add(by.User)
 	defer p.own(digest, by.User) // also after an error, whose outcome may be unknown
-	return s.appendAccount(context.WithoutCancel(ctx), by, rules.KindSetPush, body)
+	return s.storePush(context.WithoutCancel(ctx), by, &d, &a)
 }
 
 func (p *PushAddresses) owner(digest [16]byte) parley.UserID {

@@ -138,6 +138,7 @@ type Service struct {
 	fence             fence
 	creating, copying idLocks
 	revoking          idLocks // by user
+	deviceLocks       deviceLocks
 	names             nameIndex
 	revocations       revocationList
 

@@ -23,7 +23,6 @@ type (
 	identityKey struct{} // a parley.Identity
 	tenantKey   struct{} // a parley.TenantID
 	tokenKey    struct{} // a chat.Device with only the user's token
-	userJWTKey  struct{} // the text of the user's token
 	apiKeyKey   struct{} // the text of the API key, or a moderator's token
 )
 
@@ -56,11 +55,14 @@ func (a *API) asUser(ctx huma.Context, next func(huma.Context)) {
 		a.refuse(ctx, err)
 		return
 	}
-	if !forReaders(ctx, subject) && readonly.Token(token) {
-		a.refuse(ctx, readonly.ErrRefused)
-		return
+	if readonly.Token(token) {
+		if !forReaders(ctx, subject) {
+			a.refuse(ctx, readonly.ErrRefused)
+			return
+		}
+		ctx = huma.WithContext(ctx, readonly.With(ctx.Context()))
 	}
-	ctx = huma.WithValue(huma.WithValue(ctx, tokenKey{}, device), userJWTKey{}, token)
+	ctx = huma.WithValue(ctx, tokenKey{}, device)
 	a.admit(huma.WithValue(ctx, identityKey{}, who), a.users, who.User, next)
 }
 
@@ -132,6 +134,10 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 		}
 		if err := key.authorize(ctx.Operation().OperationID, scope); err != nil {
 			a.refuse(ctx, err)
+			return
+		}
+		if key.subject != "" && !onlyReads(ctx) && readonly.Token(text) {
+			a.refuse(ctx, readonly.ErrRefused)
 			return
 		}
 		caller := keyCaller(key.ID)

@@ -22,6 +22,7 @@ func withControlRequests(all map[string]*Request) map[string]*Request {
 		"control_limits": {Id: 140, Control: &Control{Conversation: conversation, MaxLength: new(uint32(300)), JoinedBefore: new(int64(0))}},
 		"control_public": {Id: 120, Control: &Control{Conversation: conversation, Public: new(true)}},
 		"join_room":      {Id: 121, Join: &Join{ExternalId: "match-17"}},
+		"of_reader":      {Id: 141, Push: &GetPush{}, ReadOnly: true},
 		"ban": {Id: 122, ChangeMembers: &ChangeMembers{
 			Conversation: conversation, Ban: []string{"bob"}, Unban: []string{"cem"}, BanUntil: at, DeleteMessages: true,
 		}},

@@ -886,6 +886,7 @@ type Request struct {
 	Call            *Call                  `protobuf:"bytes,70,opt,name=call,proto3" json:"call,omitempty"`
 	ReadBatch       *ReadBatch             `protobuf:"bytes,71,opt,name=read_batch,json=readBatch,proto3" json:"read_batch,omitempty"`
 	SearchMembers   *SearchMembers         `protobuf:"bytes,72,opt,name=search_members,json=searchMembers,proto3" json:"search_members,omitempty"`
+	ReadOnly        bool                   `protobuf:"varint,73,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`                       // not for clients: the gateway sets it in the requests of a session with Welcome.read_only
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1422,6 +1423,13 @@ func (x *Request) GetSearchMembers() *SearchMembers {
 		return x.SearchMembers
 	}
 	return nil
+}
+
+func (x *Request) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
 }
 
 // Send sends a message. The reply is Sent.
@@ -13379,7 +13387,7 @@ var File_wire_parley_proto protoreflect.FileDescriptor
 
 const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
-	"\x11wire/parley.proto\x12\tparley.v1\"\xdd\x1c\n" +
+	"\x11wire/parley.proto\x12\tparley.v1\"\xfa\x1c\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12#\n" +
 	"\x04send\x18\x02 \x01(\v2\x0f.parley.v1.SendR\x04send\x128\n" +
@@ -13460,7 +13468,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04call\x18F \x01(\v2\x0f.parley.v1.CallR\x04call\x123\n" +
 	"\n" +
 	"read_batch\x18G \x01(\v2\x14.parley.v1.ReadBatchR\treadBatch\x12?\n" +
-	"\x0esearch_members\x18H \x01(\v2\x18.parley.v1.SearchMembersR\rsearchMembers\"\xe2\x03\n" +
+	"\x0esearch_members\x18H \x01(\v2\x18.parley.v1.SearchMembersR\rsearchMembers\x12\x1b\n" +
+	"\tread_only\x18I \x01(\bR\breadOnly\"\xe2\x03\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +

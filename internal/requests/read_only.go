@@ -15,7 +15,7 @@ func ForReaders(q *wire.Request, user string) bool {
 		History: q.History, FindSent: q.FindSent, Amendments: q.Amendments, Edits: q.Edits, GetText: q.GetText, Download: q.Download,
 		PinnedMessages: q.PinnedMessages, Voters: q.Voters, Thread: q.Thread, Threads: q.Threads, SearchMessages: q.SearchMessages,
 		Presence: q.Presence, Watch: q.Watch, Profiles: q.Profiles, SearchUsers: q.SearchUsers, Devices: q.Devices, Push: q.Push,
-		Invites: q.Invites, ReadBatch: q.ReadBatch, SearchMembers: q.SearchMembers,
+		ReadBatch: q.ReadBatch, SearchMembers: q.SearchMembers,
 
 		Acknowledge: q.Acknowledge, Prefer: q.Prefer, FollowThread: q.FollowThread, SetPush: q.SetPush, Block: q.Block, Report: q.Report,
 	}

@@ -195,7 +195,8 @@ export function conversationData(v: Conv, user: string, readOnly = false): Conve
       ...((direct || r.membersKnown) && { members: members.filter((m) => m.role !== "none") }),
     };
   }
-  const forReaders = 1 << wire.PERMISSION_READ | (r.kind === wire.CONVERSATION_CHANNEL ? 1 << wire.PERMISSION_LEAVE : 0);
+  const follows = r.kind === wire.CONVERSATION_CHANNEL && r.role < wire.ROLE_ADMIN;
+  const forReaders = 1 << wire.PERMISSION_READ | (follows ? 1 << wire.PERMISSION_LEAVE : 0);
   const may = r.left ? 0 : (r.may ?? 0) & (readOnly ? forReaders : -1);
   if (v.mayView?.of !== may) v.mayView = { of: may, view: permissionsOf(may) };
   const { preview, waiting } = v;

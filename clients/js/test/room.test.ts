@@ -190,3 +190,15 @@ test("a read-only token reduces the permissions of stored conversations, until a
   again.welcome(welcome);
   await eventually(() => c.conversation(room())!.may, ["read", "send"]);
 });
+
+test("with a read-only token, only a follower may leave", async (t) => {
+  const may = (1 << wire.PERMISSION_READ) | (1 << wire.PERMISSION_LEAVE);
+  const { fake } = frozen(t);
+  const { c, s } = await fake.online([crowd(0, { may, role: wire.ROLE_OWNER })], {}, { ...welcome, readOnly: true });
+  assert.deepEqual(c.conversation(room())!.may, ["read"]);
+  s.cut();
+  const again = await fake.accept();
+  again.states = [crowd(1, { may, role: wire.ROLE_MEMBER })];
+  again.welcome({ ...welcome, readOnly: true });
+  await eventually(() => c.conversation(room())!.may, ["read", "leave"]);
+});

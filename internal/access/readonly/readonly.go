@@ -3,6 +3,7 @@ package readonly
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -16,6 +17,14 @@ const Claim = "parley_read_only"
 
 // ErrRefused is the reply to a request that such a token does not allow.
 var ErrRefused = fmt.Errorf("%w: the token is for reading only (%s); sign in with another token", parley.NotAllowed, Claim)
+
+type contextKey struct{}
+
+// With marks the context of a request that came with such a token.
+func With(ctx context.Context) context.Context { return context.WithValue(ctx, contextKey{}, true) }
+
+// In reports whether a context is from With.
+func In(ctx context.Context) bool { return ctx.Value(contextKey{}) != nil }
 
 // Token reports whether a verified token is for reading only.
 func Token(token string) bool {

@@ -22,7 +22,7 @@ func TestEveryRequestHasATarget(t *testing.T) {
 	fields := new(wire.Request).ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
 		field, q := fields.Get(i), new(wire.Request)
-		if field.Name() == "id" {
+		if field.Message() == nil {
 			continue
 		}
 		body, names := q.ProtoReflect().Mutable(field).Message(), true

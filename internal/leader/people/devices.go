@@ -9,9 +9,11 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/access/readonly"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -144,17 +146,24 @@ func (d *Devices) HandleSetPush(ctx context.Context, j *work.Job) (*wire.ServerM
 }
 
 // HandlePush is the work.Handler of a request for the device's push settings.
-func (d *Devices) HandlePush(_ context.Context, j *work.Job) (*wire.ServerMessage, error) {
+func (d *Devices) HandlePush(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	out := &wire.PushSettings{}
 	if r := d.Push; r != nil {
 		out.Web, out.Apns, out.Fcm, out.WebKey = r.Offers(parley.WebPush), r.Offers(parley.APNs), r.Offers(parley.FCM), r.WebKey()
 		device, _ := d.Sockets.Device(j.Session)
 		for _, t := range r.Of(j.Who.User) {
-			if t.Device == device {
+			if t.Device == device && d.showsAddress(ctx, j.Who.User, device) {
 				out.Provider, out.Address, out.HidePreview = wire.PushProvider(t.Provider), t.Address, t.HidePreview
 				out.DataOnly = t.DataOnly
 			}
 		}
 	}
 	return &wire.ServerMessage{PushSettings: out}, nil
+}
+
+// showsAddress reports whether a request may see a device's push address. Any account can take an address that it knows,
+// so a read-only token sees only those of its own kind.
+func (d *Devices) showsAddress(ctx context.Context, u parley.UserID, id parley.DeviceID) bool {
+	ofReader := func(x rules.AccountDevice) bool { return x.ID == id && x.Holder() == rules.HeldByReader }
+	return !readonly.In(ctx) || slices.ContainsFunc(rules.DevicesOf(d.Service.Engine(), u), ofReader)
 }

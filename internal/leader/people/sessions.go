@@ -65,6 +65,9 @@ func (s *Sessions) Authenticate(
 	if readOnly && !d.ChecksReadOnly {
 		return who, nil, time.Time{}, errOldGateway
 	}
+	if readOnly {
+		ctx = readonly.With(ctx)
+	}
 	if peers := chat.PeersOf(s.Service); peers != nil {
 		if home := chat.DirectoryOf(s.Service).HomeOf(tenant, subject); !peers.Owns(home) {
 			return who, nil, time.Time{}, elsewhereError{home}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/access/readonly"
 	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/badge"
 	"github.com/parleychat/parley/internal/leader/calls"
@@ -120,6 +121,9 @@ func (d *Dispatcher) Handle(ctx context.Context, j *work.Job) (_ *wire.ServerMes
 		if err != nil {
 			return nil, err
 		}
+	}
+	if j.Request.ReadOnly {
+		ctx = readonly.With(ctx)
 	}
 	return d.handlers.call(ctx, j)
 }

@@ -201,6 +201,8 @@ export interface Request {
   call?: Call | undefined;
   readBatch?: ReadBatch | undefined;
   searchMembers?: SearchMembers | undefined;
+  /** not for clients: the gateway sets it in the requests of a session with Welcome.read_only */
+  readOnly: boolean;
 }
 
 /**
@@ -2163,7 +2165,7 @@ export const WITHHELDREASON = 11;
 
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
-  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132,annotate ?m135,pinnedMessages ?m139,voters ?m141,thread ?m145,threads ?m147,followThread ?m148,call ?m149,readBatch ?m153,searchMembers ?m157", // 0 Request
+  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132,annotate ?m135,pinnedMessages ?m139,voters ?m141,thread ?m145,threads ?m147,followThread ?m148,call ?m149,readBatch ?m153,searchMembers ?m157,readOnly b", // 0 Request
   "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b,card s,mentionsEveryone b,markdown b,thread l,threadOnly b", // 1 Send
   "conversation y,seq l,text s,data y,card ?s", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
