@@ -47,15 +47,15 @@ var storedFiles = []storedFile{
 	{"segment", "segments/*.seg", "", flagged, replaced, flagged, refused, absent, absent, refused, flagged},
 	{"rest", "rest/*.seg", "", flagged, replaced, flagged, refused, absent, absent, refused, flagged},
 	{"pages", "pages/*.seg", "", flagged, replaced, flagged, refused, absent, refused, refused, flagged},
-	{"index of pages", "pages/*.seg.dir", "", flagged, replaced, flagged, refused, absent, replaced, refused, flagged},
-	{"events", "events/*.events", "", flagged, replaced, flagged, refused, absent, absent, refused, flagged},
+	{"index of pages", "pages/*.seg.dir", "", flagged, replaced, flagged, flagged, absent, replaced, flagged, flagged},
+	{"events", "events/*.events", "", flagged, replaced, flagged, flagged, absent, absent, flagged, flagged},
 	{"catalogue table", "catalogue/*.sst", "\x00", refused, replaced, flagged, refused, absent, absent, refused, refused},
 	{"catalogue log", "catalogue/*.log", "", refused, refused, flagged, refused, absent, absent, refused, refused},
 	{"catalogue manifest", "catalogue/MANIFEST-*", "", refused, refused, flagged, refused, absent, absent, refused, refused},
 	{"catalogue options", "catalogue/OPTIONS-*", "comparer=", refused, replaced, flagged, refused, absent, absent, refused, refused},
 	{"attachment", attachment, "", flagged, replaced, flagged, absent, refused, absent, absent, absent},
-	{"attachment record", record, `"sha256"`, flagged, replaced, flagged, absent, refused, absent, absent, absent},
-	{"checksum in a record", record, `"sha256":"`, flagged, replaced, flagged, absent, refused, absent, absent, absent},
+	{"attachment record", record, `"sha256"`, flagged, flagged, flagged, absent, refused, absent, absent, absent},
+	{"checksum in a record", record, `"sha256":"`, flagged, flagged, flagged, absent, refused, absent, absent, absent},
 	{"API keys", keysFile, "[", flagged, flagged, flagged, absent, absent, absent, absent, absent},
 }
 
@@ -337,6 +337,16 @@ func (o *original) inSnapshot(check func() error) outcome {
 	if err := check(); err != nil {
 		return o.refusal(err)
 	}
+	return o.inCopy("snapshot")
+}
+
+// inCopy checks the changed file in another directory, as Verify would.
+func (o *original) inCopy(dir string) outcome {
+	b, err := readAll(o.disk, dir+"/"+o.path)
+	noError(o.t, err)
+	if found, err := inspect(o.path, bytes.NewReader(b), int64(len(b))); err == nil && found.damage != nil {
+		return flagged
+	}
 	return unnoticed
 }
 
@@ -356,8 +366,8 @@ func (o *original) leaderUpload() outcome {
 func (o *original) replicaSnapshot() outcome {
 	r := o.lead()
 	got := o.inSnapshot(func() error { return r.CheckFile(o.t.Context(), "snapshot", o.path) })
-	if got == refused && r.Damage() == nil {
-		o.t.Error("the replica does not ask for its repair")
+	if asks := r.Damage() != nil; asks != (got == refused) {
+		o.t.Errorf("the file is %s, and the replica asks for its repair: %t", got, asks)
 	}
 	return got
 }
@@ -416,10 +426,7 @@ func (o *original) split() outcome {
 		return o.refusal(err)
 	}
 	defer func() { noError(o.t, child.Close()) }()
-	if engine.IsDamage(engine.ReplicaOf(child).CheckFile(o.t.Context(), "child", o.path)) { // it is a hard link
-		return flagged
-	}
-	return unnoticed
+	return o.inCopy("child") // it is a hard link
 }
 
 // The advice of verify leads back to the good copy, also past a backup with the damage.

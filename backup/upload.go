@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -56,7 +58,10 @@ func (u *Uploader) Do(ctx context.Context, file io.ReaderAt, size int64, q Uploa
 		return q.SHA256, err
 	}
 	found, err := inspect(q.Path, io.NewSectionReader(body, 0, size), size)
-	if err := cmp.Or(err, found.damage); err != nil {
+	if err == nil && !engine.IsExpendable(private.NewKey(), q.Path) { // Verify reports the damage of such a file
+		err = found.damage
+	}
+	if err != nil {
 		return "", err
 	}
 	return found.sum, nil

@@ -51,6 +51,8 @@ type archive struct {
 
 	renewed uint64 // the last head of the segment that eraseFirst wrote last; likewise
 
+	closing atomic.Bool // only finishErasure takes steps, so that it does not queue behind uploads
+
 	sent, sentBytes, sendsFailed  atomic.Uint64
 	reads, readBytes, readsFailed atomic.Uint64
 	leaving                       atomic.Int64
@@ -119,7 +121,12 @@ func (a *archive) catchUp(ctx context.Context) {
 }
 
 // step does one thing of each kind that is due, and reports false where nothing was.
-func (a *archive) step() (more bool, err error) { return a.stepWith(a.steps...) }
+func (a *archive) step() (more bool, err error) {
+	if a.closing.Load() {
+		return false, nil
+	}
+	return a.stepWith(a.steps...)
+}
 
 // stepWith is step for some kinds.
 func (a *archive) stepWith(steps ...func() (bool, error)) (more bool, err error) {

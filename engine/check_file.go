@@ -38,6 +38,14 @@ func CheckSnapshotFile(key private.Key, name string, r io.Reader, size int64) er
 	return err
 }
 
+// IsExpendable reports whether a file of a snapshot is an events file or an index. A store works with a corrupt one, and its
+// checksums still show the damage in a copy. Every replica may have the same damage, so refusing such a file could leave a shard
+// without snapshots and backups. It is not part of the public API.
+func IsExpendable(key private.Key, name string) bool {
+	key.Check()
+	return strings.HasSuffix(name, eventsSuffix) || strings.HasSuffix(name, directorySuffix)
+}
+
 // checkSegment checks a segment or its index.
 func checkSegment(name string, r io.Reader, size int64) error {
 	of, isIndex := strings.CutSuffix(name, directorySuffix)

@@ -67,6 +67,10 @@ func (r *Replica) CheckFile(ctx context.Context, snapshot, name string) error {
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
+	if errors.Is(err, ErrCorrupt) && IsExpendable(private.NewKey(), name) {
+		e.opts.Logger.Error("file is corrupt; copying it as it is", "file", e.fs.PathJoin(e.dir, name), "err", err)
+		return nil
+	}
 	e.noteDamage(e.fs.PathJoin(e.dir, name), err)
 	if !errors.Is(err, ErrCorrupt) { // it is unreadable
 		err = fmt.Errorf("%w: %w", ErrCorrupt, err)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -11,12 +12,16 @@ import (
 // renewWait limits the wait for new log files, which only a failing disk makes long.
 const renewWait = 30 * time.Second
 
+// deleteWait limits the time for deleting objects of the archive, with the wait for an upload that is in flight.
+const deleteWait = 10 * time.Second
+
 // finishErasure is the part of Close that erases what is due. It comes first, because it appends to the log. Once
 // Options.EraseWithin is over, it waits for rewrites of any length. What fails is left to the next Open.
 func (e *Engine) finishErasure() {
 	if e.failure() != nil {
 		return
 	}
+	e.archive.closing.Store(true)
 	r := &e.rewrites
 	r.look()
 	r.looking <- struct{}{} // the list of due segments then only shrinks, so each wait ends
@@ -34,10 +39,14 @@ func (e *Engine) finishErasure() {
 			e.finishRewrites(now)
 		}
 	}
+	if e.failure() != nil {
+		return
+	}
 	if err := e.removeAside(); err != nil { // they may be the input of an erasure that a crash has interrupted
 		e.opts.Logger.Warn("cannot delete unused segments; the next start tries again", "dir", e.dir, "err", err)
 	}
 	if name, _, _ := e.archive.dueObject(); name != "" { // Options.ArchiveKeep is over
+		defer time.AfterFunc(deleteWait, e.archive.end).Stop()
 		e.archive.finish(e.archive.deleteNext)
 	}
 }
@@ -77,7 +86,15 @@ func (e *Engine) finishRewrites(now time.Time) {
 	e.merges.awaitIdle()
 	e.rewrites.find(now) // a merge that began before the erasure was flushed has kept its data
 	e.merges.awaitIdle()
-	e.archive.finish(e.archive.eraseNext)
+	if e.rewrites.dueInArchive() {
+		e.archive.finish(e.archive.eraseNext)
+	}
+}
+
+func (r *rewrites) dueInArchive() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.due, func(o *openSegment) bool { return o.remote != nil })
 }
 
 // finish repeats one kind of step until none is due, or one fails.

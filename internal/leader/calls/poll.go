@@ -103,7 +103,7 @@ func (x *Switchboard) poll(ctx context.Context, r *room, surveyed bool) error {
 		}
 		return nil
 	}
-	if surveyed && c.Phase == rules.PhaseActive && r.deserted() { // they left while LiveKit could not be asked
+	if surveyed && c.Phase == rules.PhaseActive && len(r.present) > 0 && r.deserted() { // they left while LiveKit could not be asked
 		return x.conclude(ctx, c, x.finished(c), row)
 	}
 	r.settled = c.Phase == rules.PhaseActive && r.hasCompany(x.opts.Now())
