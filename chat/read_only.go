@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/readonly"
 	"github.com/parleychat/parley/internal/rules"
 )
@@ -61,7 +62,7 @@ func (s *Service) storeDevice(ctx context.Context, by parley.Identity, d *Device
 	if err := s.admit(by, d); err != nil {
 		return err
 	}
-	devices := rules.DevicesOf(s.engine, by.User)
+	devices := s.storedDevices(by.User)
 	stored.Expires = rules.HeldByReader.Expiry(d.TokenExpires)
 	switch known := findDevice(devices, d.ID); {
 	case known == nil:
@@ -75,6 +76,16 @@ func (s *Service) storeDevice(ctx context.Context, by parley.Identity, d *Device
 		stored.Name, stored.Platform, stored.Expires = known.Name, known.Platform, rules.HeldByBoth.Expiry(d.TokenExpires)
 	}
 	return s.appendAccount(ctx, by, rules.KindConnect, rules.AppendConnect(nil, by.User, &stored))
+}
+
+// storedDevices returns a copy of a user's devices, also the withdrawn ones.
+func (s *Service) storedDevices(u parley.UserID) (devices []rules.AccountDevice) {
+	s.engine.View(s.place(u), func(v *engine.View) {
+		if a := rules.AccountOf(v, u); a != nil {
+			devices = slices.Clone(a.Devices)
+		}
+	})
+	return devices
 }
 
 func findDevice(devices []rules.AccountDevice, id parley.DeviceID) *rules.AccountDevice {
@@ -136,7 +147,7 @@ func (s *Service) storePush(ctx context.Context, by parley.Identity, d *Device, 
 	if err := s.checkReaderPush(ctx, by, d.ID, a); err != nil {
 		return err
 	}
-	devices := rules.DevicesOf(s.engine, by.User)
+	devices := s.storedDevices(by.User)
 	switch known := findDevice(devices, d.ID); {
 	case known != nil && known.Holder() != rules.HeldByReader:
 		return store([16]byte{}, rules.HeldInFull) // without a token, the command only renews the address
@@ -157,7 +168,7 @@ func (s *Service) checkReaderPush(ctx context.Context, by parley.Identity, id pa
 	if !readonly.In(ctx) {
 		return nil
 	}
-	for _, known := range rules.DevicesOf(s.engine, by.User) {
+	for _, known := range s.storedDevices(by.User) {
 		var stored parley.PushAddress
 		if known.Push != nil {
 			stored = known.Push.PushAddress

@@ -1,11 +1,6 @@
 package rules
 
-import (
-	"time"
-
-	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/engine"
-)
+import "time"
 
 // Holder says which kinds of token have used a device. The proposer stores it as the microseconds within the second of the
 // token's expiry, which it moves by about a second at most. Apply treats that as any other time.
@@ -18,7 +13,7 @@ const (
 	HeldByBoth   Holder = 2 // a full token has used the device, and the stored one is read-only
 )
 
-const secondMicros = int64(time.Second / time.Microsecond)
+const secondMicros = 1_000_000
 
 // Expiry returns what a device with this holder stores as its token's expiry. That is never earlier.
 func (h Holder) Expiry(expires time.Time) int64 {
@@ -41,13 +36,3 @@ func holderIn(expiry int64) Holder {
 
 // Holder returns which kinds of token have used the device.
 func (d *AccountDevice) Holder() Holder { return holderIn(d.Expires) }
-
-// DevicesOf returns a copy of the devices of a user whose home is in the engine, also the withdrawn ones.
-func DevicesOf(e *engine.Engine, u parley.UserID) (devices []AccountDevice) {
-	e.View(e.Partition(parley.DefaultTenant, u), func(v *engine.View) {
-		if a := AccountOf(v, u); a != nil {
-			devices = append(devices, a.Devices...)
-		}
-	})
-	return devices
-}

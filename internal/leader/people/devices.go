@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/readonly"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/lastseen"
@@ -163,7 +164,15 @@ func (d *Devices) HandlePush(ctx context.Context, j *work.Job) (*wire.ServerMess
 
 // showsAddress reports whether a request may see a device's push address. Any account can take an address that it knows,
 // so a read-only token sees only those of its own kind.
-func (d *Devices) showsAddress(ctx context.Context, u parley.UserID, id parley.DeviceID) bool {
+func (d *Devices) showsAddress(ctx context.Context, u parley.UserID, id parley.DeviceID) (shows bool) {
+	if !readonly.In(ctx) {
+		return true
+	}
 	ofReader := func(x rules.AccountDevice) bool { return x.ID == id && x.Holder() == rules.HeldByReader }
-	return !readonly.In(ctx) || slices.ContainsFunc(rules.DevicesOf(d.Service.Engine(), u), ofReader)
+	e := d.Service.Engine()
+	e.View(e.Partition(parley.DefaultTenant, u), func(v *engine.View) {
+		a := rules.AccountOf(v, u)
+		shows = a != nil && slices.ContainsFunc(a.Devices, ofReader)
+	})
+	return shows
 }
