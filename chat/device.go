@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/logend"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -51,7 +52,7 @@ func (s *Service) connect(ctx context.Context, by parley.Identity, d *Device) er
 		return err
 	}
 	err := s.storeDevice(ctx, by, d)
-	if errors.Is(err, parley.DiskFull) {
+	if errors.Is(err, parley.DiskFull) || errors.Is(err, logend.ErrGone) {
 		return s.admit(by, d)
 	}
 	return err

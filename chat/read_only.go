@@ -58,6 +58,9 @@ func (s *Service) storeDevice(ctx context.Context, by parley.Identity, d *Device
 	}
 	lock.Lock()
 	defer lock.Unlock()
+	if err := ctx.Err(); err != nil { // it may have waited for long
+		return err
+	}
 	ctx = context.WithoutCancel(ctx) // the lock must last until apply
 	if err := s.admit(by, d); err != nil {
 		return err
@@ -143,6 +146,9 @@ func (s *Service) storePush(ctx context.Context, by parley.Identity, d *Device, 
 	}
 	lock.Lock()
 	defer lock.Unlock()
+	if err := ctx.Err(); err != nil { // it may have waited for long
+		return err
+	}
 	ctx = context.WithoutCancel(ctx) // the lock must last until apply
 	if err := s.checkReaderPush(ctx, by, d.ID, a); err != nil {
 		return err

@@ -57,9 +57,6 @@ func controlEntries(c *engine.Command) (entries []revocation.Entry) {
 	return entries
 }
 
-// setByMember reports whether an entry has a control that a member has set, and not the backend.
-func setByMember(e *revocation.Entry) bool { return e.OfControl() && e.Token != [16]byte{} }
-
 // tightenControl is tighten for an entry of controlEntries.
 func (s *Service) tightenControl(ctx context.Context, e *revocation.Entry) error {
 	var change ControlChange
@@ -91,7 +88,7 @@ func (s *Service) tightenControl(ctx context.Context, e *revocation.Entry) error
 		default:
 			change.Frozen, same = new(true), has.Frozen
 		}
-		if same && setByMember(e) { // the backend's is still stricter, because no admin can lift it
+		if same && e.SetByMember() { // the backend's is still stricter, because no admin can lift it
 			stricter = false
 		}
 	})

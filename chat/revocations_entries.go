@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/readonly"
 	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/rules"
 )
@@ -94,8 +95,10 @@ func (s *Service) watchRevocations(ctx context.Context, c *engine.Command) (list
 	if err != nil && !errors.Is(err, parley.NotMember) { // apply says so
 		return nil, err
 	}
+	// A read-only token withdraws a device only to make room, which each login can do. That restricts nobody.
+	makesRoom := c.Kind == rules.KindWithdraw && readonly.In(ctx)
 	return func(turn revocationTurn) error {
-		if e, ok := revocationOf(c); ok && !viewerLeaves {
+		if e, ok := revocationOf(c); ok && !viewerLeaves && !makesRoom {
 			more = append(more, e)
 		}
 		more = append(more, controlEntries(c)...)

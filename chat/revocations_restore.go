@@ -46,7 +46,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 	}
 	r, closed := &repetition{s: s}, s.closings(ctx, own)
 	for _, e := range own { // while the members who have set these still have their roles
-		if !setByMember(e) || e != settings[entrySubject(*e)] || last[subject{e.Tenant, e.Of, revocation.Deletion}] != nil {
+		if !e.SetByMember() || e != settings[entrySubject(*e)] || last[subject{e.Tenant, e.Of, revocation.Deletion}] != nil {
 			continue
 		}
 		if err := r.try(ctx, e, func() error { return s.tightenControl(ctx, e) }); err != nil {
@@ -70,7 +70,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		switch {
 		case e.Kind == revocation.Followers:
 			continue
-		case e.OfMembership(), setByMember(e):
+		case e.OfMembership(), e.SetByMember():
 		case !e.OfSetting():
 			err = r.try(ctx, e, func() error { return s.revokeAgain(ctx, e, returned[[2][16]byte{e.Of, e.Target}] > e.At) })
 		case e == settings[entrySubject(*e)]:
@@ -107,7 +107,7 @@ func (r *repetition) try(ctx context.Context, e *revocation.Entry, repeat func()
 	case err != nil && (!refused || code.Retry() || code == parley.DiskFull):
 		return fmt.Errorf("repeat the %s: %w", e.Describe(), err)
 	case err == nil || e.Kind == revocation.Unban || e.Kind == revocation.Unblock || e.Kind == revocation.Reinstatement:
-	case code != parley.UnknownUser && code != parley.NotMember, e.Kind == revocation.Silence, setByMember(e):
+	case code != parley.UnknownUser && code != parley.NotMember, e.Kind == revocation.Silence, e.SetByMember():
 		r.lost = append(r.lost, fmt.Sprintf("%s: %v", e.Describe(), err))
 	case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block || e.Kind == revocation.Suspension:
 		// The other kinds have nothing to undo.

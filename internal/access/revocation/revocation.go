@@ -150,15 +150,27 @@ func (e *Entry) TargetsUser() bool {
 	return e.Kind == Block || e.Kind == Unblock || e.Kind == Ban || e.Kind == Unban || e.Kind == Silence || e.OfMembership()
 }
 
+// SetByMember reports whether the entry has a control that a member has set, and not the backend.
+func (e *Entry) SetByMember() bool { return e.OfControl() && e.Token != [16]byte{} }
+
+// byMember ends the stored kind of a member's control. Releases up to 0.6.0 report such an entry as unreadable. Under the
+// plain kind they would repeat it as the backend's, which no admin could lift.
+const byMember = "bymember"
+
 // String returns the stored form, which sorts by time.
 func (e *Entry) String() string {
-	return fmt.Sprintf("%016d-%d-%x-%x-%x-%d-%s", e.At, e.Tenant, e.Of, e.Target, e.Token, e.TokenExpires|e.Value, e.Kind)
+	kind := e.Kind
+	if e.SetByMember() {
+		kind += byMember
+	}
+	return fmt.Sprintf("%016d-%d-%x-%x-%x-%d-%s", e.At, e.Tenant, e.Of, e.Target, e.Token, e.TokenExpires|e.Value, kind)
 }
 
 // Parse reads what String wrote, and returns false for anything else.
 func Parse(text string) (e Entry, ok bool) {
 	var of, target, token []byte
 	_, err := fmt.Sscanf(text, "%d-%d-%x-%x-%x-%d-%s", &e.At, &e.Tenant, &of, &target, &token, &e.TokenExpires, &e.Kind)
+	e.Kind = Kind(strings.TrimSuffix(string(e.Kind), byMember))
 	copy(e.Of[:], of)
 	copy(e.Target[:], target)
 	copy(e.Token[:], token)
