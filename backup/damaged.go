@@ -71,7 +71,8 @@ func inCatalogue(name string) bool { return path.Base(path.Dir(name)) == "catalo
 func (r *run) recover(ctx context.Context, f *File) error {
 	// An older version of a file that changes would not fit the others. Each snapshot that a member of a cluster
 	// installs brings other files with the same names.
-	changes := f.Path == keysFile || isAttachmentRecord(f.Path) || path.Ext(f.Path) == ".log" || strings.HasPrefix(path.Base(f.Path), "MANIFEST-")
+	grows := path.Ext(f.Path) == ".log" || strings.HasPrefix(path.Base(f.Path), "MANIFEST-")
+	changes := grows || f.Path == keysFile || isAttachmentRecord(f.Path)
 	if changes || r.backup.Member != "" {
 		return nil
 	}

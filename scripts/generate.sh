@@ -42,6 +42,7 @@ protoc --plugin=bin/protoc-gen-parley-ts --parley-ts_out="$out/clients/js/src/wi
 
 # The declarations of requests are for the server, not for the SDKs' documentation.
 sed -i -e 's| *// shard=.*||' -e '/\/\*\* shard=/d' "$out/wire/parley.pb.go" "$out/clients/js/src/wire/schema.ts"
+gofmt -w "$out/wire/parley.pb.go" # the comments that remain were aligned with those
 
 if [ "$out" != . ]; then
 	for file in $(cd "$out" && find . -type f); do

@@ -886,7 +886,7 @@ type Request struct {
 	Call            *Call                  `protobuf:"bytes,70,opt,name=call,proto3" json:"call,omitempty"`
 	ReadBatch       *ReadBatch             `protobuf:"bytes,71,opt,name=read_batch,json=readBatch,proto3" json:"read_batch,omitempty"`
 	SearchMembers   *SearchMembers         `protobuf:"bytes,72,opt,name=search_members,json=searchMembers,proto3" json:"search_members,omitempty"`
-	ReadOnly        bool                   `protobuf:"varint,73,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`                       // not for clients: the gateway sets it in the requests of a session with Welcome.read_only
+	ReadOnly        bool                   `protobuf:"varint,73,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"` // not for clients: the gateway sets it in the requests of a session with Welcome.read_only
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
