@@ -17,6 +17,7 @@ const (
 //
 // The real-clock lane runs one suite more than there are CPUs. Beside it, the compute lane runs one suite for every two
 // CPUs, at a lower priority. Once the real-clock lane is done, the compute lane gets all CPUs at the normal priority.
+// Once the compute lane is done, the real-clock lane runs one more suite for each CPU, because its suites wait half of the time.
 func runLanes(suites []suite, cpus int, run func(s suite, background bool) result) []result {
 	type completion struct {
 		lane   lane
@@ -30,7 +31,13 @@ func runLanes(suites []suite, cpus int, run func(s suite, background bool) resul
 	)
 	for len(results) < len(suites) {
 		limit := [2]int{realClock: cpus + 1, compute: cpus}
-		shared := running[realClock] > 0 || slices.ContainsFunc(waiting, func(s suite) bool { return s.lane == realClock })
+		hasWork := func(l lane) bool {
+			return running[l] > 0 || slices.ContainsFunc(waiting, func(s suite) bool { return s.lane == l })
+		}
+		if !hasWork(compute) {
+			limit[realClock] += cpus
+		}
+		shared := hasWork(realClock)
 		if shared {
 			limit[compute] = max(1, cpus/2)
 		}

@@ -163,6 +163,19 @@ func TestLanes(t *testing.T) {
 	})
 }
 
+func TestRealClockLaneTakesOverIdleCPUs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		runLanes(make([]suite, 10), 2, func(suite, bool) result {
+			time.Sleep(time.Second)
+			return result{}
+		})
+		if took := time.Since(start); took != 2*time.Second {
+			t.Errorf("ten suites of a second took %v, want five at a time", took)
+		}
+	})
+}
+
 func TestFailureIsReported(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.MkdirAll(logDir, 0o755); err != nil {

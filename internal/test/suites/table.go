@@ -29,7 +29,7 @@ var targets = []target{
 	{name: "vet", lane: compute, inputs: []string{"*.go", "*go.mod"}},
 	{name: "lint-go", lane: compute, inputs: []string{"*.go", "*go.mod", ".golangci.yml"}},
 	{name: "lint-js", lane: compute, inputs: []string{"*.ts", "*.tsx", "*.js", "*.jsx", "*.mjs", "*.editorconfig"}},
-	{name: "js-types", lane: compute, inputs: []string{"clients/js", "clients/js/test/*", "web/test/*.d.mts"}},
+	{name: "js-types", lane: compute, inputs: []string{"clients/js", "clients/js/test/*", "web/test/*.d.mts", "tsconfig*.json"}},
 	{name: "js-layering", lane: compute, inputs: []string{"*.ts", "*.tsx", "clients/kotlin/sample", "clients/swift/Sample"}},
 	{name: "css-compat", lane: compute, needs: []string{"react"}, inputs: []string{"docs", baselines}},
 	{name: "server-sdks-check", lane: compute, inputs: []string{"clients/server", "ruff.toml", "*.py"}},
