@@ -60,6 +60,10 @@ var uses = []use{
 	{"Health", nil, func(_ context.Context, e *Engine) error { e.Health(); return nil }},
 	{"Incarnation", nil, func(_ context.Context, e *Engine) error { e.Incarnation(); return nil }},
 	{"KeepSummary", nil, func(_ context.Context, e *Engine) error { e.KeepSummary(parley.UserID{2}, []byte("two")); return nil }},
+	{"KeepRows", nil, func(_ context.Context, e *Engine) error {
+		e.KeepRows(private.NewKey(), e.Partition(0, room(0)), []parley.ConversationID{room(0)})()
+		return nil
+	}},
 	{"Leaving", ErrClosed, func(_ context.Context, e *Engine) error { _, err := e.Leaving(); return err }},
 	{"LogGone", nil, func(_ context.Context, e *Engine) error { e.LogGone(private.NewKey()); return nil }},
 	{"Look", ErrClosed, func(ctx context.Context, e *Engine) error {

@@ -146,5 +146,12 @@ func (a *pacedAnswer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 // would be reset, and the answer lost. The server does so by itself only for who would keep the
 // connection; this tells it that the body is over a limit.
 func closeSlowly(w http.ResponseWriter) {
+	for { // only the server's own writer takes the hint
+		wrapper, ok := w.(interface{ Unwrap() http.ResponseWriter })
+		if !ok {
+			break
+		}
+		w = wrapper.Unwrap()
+	}
 	_, _ = http.MaxBytesReader(w, io.NopCloser(strings.NewReader("?")), 0).Read(make([]byte, 1))
 }

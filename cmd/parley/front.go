@@ -19,7 +19,7 @@ func addFrontFlags(f *pflag.FlagSet, c *node.GatewayConfig) {
 	f.Var((*networks)(&o.ProxyFrom), "proxy-from", "addresses or CIDR ranges of load balancers, which must then send a PROXY protocol v2 header")
 	f.IntVar(&o.AddressMax, "address-connections", 1000, "maximum connections per client IP address and process; private addresses are exempt, and -1 means no limit")
 	f.DurationVar(&o.IdleTimeout, "http-idle-timeout", 20*time.Minute,
-		"how long an HTTP connection stays open between requests; keep it above the idle timeout of a proxy in front")
+		"how long an HTTP connection stays open between requests; keep it above a proxy's idle timeout; 0 means the default")
 	f.DurationVar(&o.HSTSMaxAge, "hsts-max-age", 0,
 		"how long browsers may use only HTTPS for this host, sent as Strict-Transport-Security over TLS; 0 sends none, "+
 			"and --domain changes the default to a year")
@@ -29,8 +29,8 @@ func checkFrontFlags(c *node.GatewayConfig) error {
 	if (c.Front.CertFile == "") != (c.Front.KeyFile == "") {
 		return usagef("--tls-cert and --tls-key must be set together")
 	}
-	if c.Front.IdleTimeout <= 0 {
-		return usagef("--http-idle-timeout (%v) must be positive", c.Front.IdleTimeout)
+	if c.Front.IdleTimeout < 0 {
+		return usagef("--http-idle-timeout (%v) must not be negative", c.Front.IdleTimeout)
 	}
 	if c.Front.HSTSMaxAge < 0 {
 		return usagef("--hsts-max-age (%v) must not be negative; 0 sends no header", c.Front.HSTSMaxAge)

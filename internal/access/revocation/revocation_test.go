@@ -13,6 +13,9 @@ func TestStoredForm(t *testing.T) {
 			e.TokenExpires, e.Value = 9, 0
 		}
 		text := "1767225600000000-7-01" + zeros + "-02" + zeros + "-03" + zeros + "-9-" + string(kind)
+		if e.OfControl() { // Token is a member
+			text += "bymember"
+		}
 		if got, ok := Parse(text); !ok || got != e {
 			t.Errorf("%s parses as %+v, %v", text, got, ok)
 		}
