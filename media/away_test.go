@@ -346,7 +346,9 @@ func TestDirect(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	h = open(t, h.fs, h.time, Options{Store: store, Relay: true})
-	if id := h.upload(b, "image/png"); !h.there(id) || h.Stats().ServedBytes != uint64(len(b)) {
+	if id := h.upload(b, "image/png"); !h.there(id) {
 		t.Errorf("passed on: %+v", h.Stats())
 	}
+	// The server counts the bytes after it has sent them.
+	testenv.Eventually(t, "the count of the served bytes", func() bool { return h.Stats().ServedBytes == uint64(len(b)) })
 }
