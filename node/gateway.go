@@ -350,7 +350,7 @@ func (g *Gateway) healthWith(o overload) health {
 		}
 		return because(reason{"store_away", "the store is unreachable: " + err.Error(), true})
 	}
-	if g.cluster != nil && g.cluster.CutOff(g.config.leads) {
+	if g.cluster != nil && g.cluster.Loss(g.config.leads) >= peer.Closed {
 		return because(reason{"no_leader", "the gateway is cut off: it reaches neither a leader nor a majority of any shard", true})
 	}
 	reasons := append(g.registryReasons(), g.clusterReasons()...)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/rotation"
 )
 
@@ -34,13 +35,15 @@ func (g *Gateway) evacuateWhenCutOff(ctx context.Context) (stop func()) {
 }
 
 func (g *Gateway) reach() rotation.Reach {
-	switch {
+	switch loss := g.cluster.Loss(g.config.leads); {
 	case g.stopping.Load():
 		return rotation.Connected // the drain sends the clients away
-	case g.cluster.CutOff(g.config.leads):
+	case loss == peer.Silent:
 		return rotation.Silent
-	case g.uplink.Ready() != nil && g.cluster.InMinority(g.config.leads):
-		return rotation.Refused
+	case loss == peer.Closed:
+		return rotation.Closed
+	case loss == peer.Stopped && g.uplink.Ready() != nil:
+		return rotation.Stopped
 	}
 	return rotation.Connected
 }

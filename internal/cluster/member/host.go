@@ -272,6 +272,7 @@ func (h *Host) Failed() <-chan error { return h.failed }
 // Leave prepares a planned stop. It returns once other nodes lead the shards that they can.
 func (h *Host) Leave(ctx context.Context) error {
 	h.leaving.Store(true)
+	h.server.AnnounceStop()
 	members := h.Members()
 	failures := make([]error, len(members))
 	var leaving sync.WaitGroup

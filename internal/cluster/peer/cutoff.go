@@ -1,33 +1,56 @@
 package peer
 
 import (
+	"errors"
+	"os"
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-// cutOffGrace gives a connection that has timed out the chance to be replaced, as after a pause of this process.
+// Loss says how a client has lost nodes. A higher value is a stronger sign that the fault is in the client's own network.
+type Loss int
+
+const (
+	// NoLoss means that the client reaches the leader or a majority of some shard, as it does during an election.
+	NoLoss Loss = iota
+	// Stopped means that the nodes have announced their shutdown, or that it is too early to say more.
+	Stopped
+	// Closed means that connections have ended without notice: a firewall rejects them, or the nodes have crashed.
+	Closed
+	// Silent means that nodes have stopped answering.
+	Silent
+)
+
+func lossOf(err error, announced bool) Loss {
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return Silent
+	case announced:
+		return Stopped
+	}
+	return Closed
+}
+
+// cutOffGrace gives a lost connection the chance to be replaced, as after a pause of this process or a change of route.
 const cutOffGrace = 500 * time.Millisecond
 
-// CutOff reports whether nodes have fallen silent, and this client reaches neither the leader nor a majority
-// of any shard. An election does not cause that. local names the shards that this process leads: it may not
-// know yet that it has lost them.
-func (c *Client) CutOff(local func(shard.ID) bool) bool {
+// Loss reports why this client reaches neither the leader nor a majority of any shard. local names the shards
+// that this process leads: it may not know yet that it has lost them.
+func (c *Client) Loss(local func(shard.ID) bool) Loss {
 	t := &c.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	silent := false
-	for _, w := range t.watches {
-		silent = silent || (!w.silent.IsZero() && time.Since(w.silent) >= cutOffGrace)
+	if !t.inMinority(local) {
+		return NoLoss
 	}
-	return silent && t.inMinority(local)
-}
-
-// InMinority is CutOff whether the missing nodes are silent or refuse connections.
-func (c *Client) InMinority(local func(shard.ID) bool) bool {
-	c.tracker.mu.Lock()
-	defer c.tracker.mu.Unlock()
-	return c.tracker.inMinority(local)
+	loss := Stopped
+	for _, w := range t.watches {
+		if !w.lost.IsZero() && time.Since(w.lost) >= cutOffGrace {
+			loss = max(loss, w.loss)
+		}
+	}
+	return loss
 }
 
 func (t *tracker) inMinority(local func(shard.ID) bool) bool {

@@ -2,12 +2,12 @@ package peer
 
 import (
 	"errors"
+	"io"
 	"log/slog"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -72,19 +72,22 @@ func TestHealth(t *testing.T) {
 }
 
 func TestCutOff(t *testing.T) {
-	silent, refused := os.ErrDeadlineExceeded, syscall.ECONNREFUSED
+	silent, closed, stopped := os.ErrDeadlineExceeded, syscall.ECONNRESET, io.EOF
 	for _, c := range []struct {
 		name  string
 		lost  map[string]error
 		local bool // the process leads shard 0
-		want  bool
+		want  Loss
 	}{
-		{"an election", map[string]error{"a": silent, "d": silent}, false, false},
-		{"only the leader is heard", map[string]error{"b": silent, "c": silent, "d": silent}, false, false},
-		{"one shard is down", map[string]error{"a": silent, "b": silent}, false, false},
-		{"a follower is alone", map[string]error{"a": silent, "c": silent, "d": silent}, false, true},
-		{"a leader is alone", map[string]error{"b": silent, "c": silent, "d": silent}, true, true},
-		{"all restart", map[string]error{"a": refused, "b": refused, "c": refused, "d": refused}, false, false},
+		{"an election", map[string]error{"a": silent, "d": silent}, false, NoLoss},
+		{"only the leader is heard", map[string]error{"b": silent, "c": silent, "d": silent}, false, NoLoss},
+		{"one shard is down", map[string]error{"a": silent, "b": silent}, false, NoLoss},
+		{"a follower is alone", map[string]error{"a": silent, "c": silent, "d": silent}, false, Silent},
+		{"a leader is alone", map[string]error{"b": silent, "c": silent, "d": silent}, true, Silent},
+		{"all restart", map[string]error{"a": stopped, "b": stopped, "c": stopped, "d": stopped}, false, Stopped},
+		{"a firewall rejects", map[string]error{"a": closed, "b": closed, "c": closed, "d": closed}, false, Closed},
+		{"a leader is rejected", map[string]error{"b": closed, "c": closed, "d": closed}, true, Closed},
+		{"a leader has crashed", map[string]error{"a": closed, "d": closed}, false, NoLoss},
 	} {
 		client := NewClient(nil, nil)
 		client.Logger = slog.New(slog.DiscardHandler)
@@ -97,16 +100,16 @@ func TestCutOff(t *testing.T) {
 		for address, v := range views {
 			tracker.watches[address] = &watch{address: address, shards: make(map[shard.ID]struct{}), cancel: func() {}}
 			tracker.name([]string{address}, 1)
-			tracker.update(tracker.watches[address], view{Cluster: 1, Partitions: 2, Shards: []shardView{v}}, nil)
+			stopping := errors.Is(c.lost[address], stopped)
+			tracker.update(tracker.watches[address], view{Cluster: 1, Partitions: 2, Shards: []shardView{v}, Stopping: stopping}, nil)
 		}
 		for address, err := range c.lost {
 			w := tracker.watches[address]
-			if tracker.update(w, view{}, err); !w.silent.IsZero() {
-				w.silent = time.Now().Add(-cutOffGrace)
-			}
+			tracker.update(w, view{}, err)
+			w.lost = w.lost.Add(-cutOffGrace)
 		}
-		if got := client.CutOff(func(id shard.ID) bool { return c.local && id == 0 }); got != c.want {
-			t.Errorf("%s: cut off is %v", c.name, got)
+		if got := client.Loss(func(id shard.ID) bool { return c.local && id == 0 }); got != c.want {
+			t.Errorf("%s: the loss is %v, want %v", c.name, got, c.want)
 		}
 		client.Close()
 	}

@@ -53,7 +53,8 @@ type watch struct {
 	address   string
 	connected bool
 	began     time.Time
-	silent    time.Time // when its connection timed out; zero while it has one
+	lost      time.Time // when its connection ended; zero while it has one
+	loss      Loss      // how it ended
 	err       error     // why there is no connection
 	route     route
 	cancel    context.CancelFunc

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
@@ -38,9 +37,9 @@ func (t *tracker) update(w *watch, v view, err error) bool {
 		signal(t.client.stale)
 	}
 	if err == nil {
-		w.silent = time.Time{}
-	} else if relinked && errors.Is(err, os.ErrDeadlineExceeded) {
-		w.silent = time.Now()
+		w.lost = time.Time{}
+	} else if relinked {
+		w.lost, w.loss = time.Now(), lossOf(err, w.view.Stopping)
 	}
 	w.err, w.connected = err, err == nil
 	followed := t.cluster

@@ -22,6 +22,7 @@ type view struct {
 	Nodes      []string    `json:"nodes,omitempty"`   // that watch this one
 	Reaches    []string    `json:"reaches,omitempty"` // the nodes to which it relays
 	Streams    bool        `json:"streams,omitempty"` // it accepts forStreams
+	Stopping   bool        `json:"stopping,omitempty"`
 
 	// Delta says that Shards has only what has changed since the last view, and Gone what no longer runs.
 	Delta bool       `json:"delta,omitempty"`
@@ -124,6 +125,18 @@ func (s *Server) publishNode() {
 		return
 	}
 	v.Cluster, v.Nodes, v.Reaches = cluster, nodes, reaches
+	for w := range vs.watchers {
+		signal(w.some)
+	}
+}
+
+// AnnounceStop notifies the clients that the node is shutting down, so that they do not take the end of their connections
+// for a fault of their own network.
+func (s *Server) AnnounceStop() {
+	vs := &s.views
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	vs.node.Stopping = true
 	for w := range vs.watchers {
 		signal(w.some)
 	}

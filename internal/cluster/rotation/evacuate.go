@@ -14,22 +14,24 @@ const (
 	Connected Reach = iota
 	// Silent means neither, and that nodes have stopped answering: the process is probably cut off.
 	Silent
-	// Refused means neither, and that nodes refuse connections. They are probably down, but a firewall can do the same.
-	Refused
+	// Closed means neither, and that connections have ended without notice: a firewall rejects them, or the nodes have crashed.
+	Closed
+	// Stopped means neither, and that the nodes were shut down.
+	Stopped
 )
 
 const (
 	lookEvery = 250 * time.Millisecond
 	// perLook makes 1,000 sessions a second, the rate of reconnects after a graceful shutdown.
 	perLook = 250
-	// silentWait lets the balancer remove the process first, so that its clients do not come back.
-	silentWait = 3 * time.Second
-	// refusedWait also lets the nodes restart.
-	refusedWait = 6 * time.Second
+	// cutOffWait lets the balancer remove the process first, so that its clients do not come back.
+	cutOffWait = 3 * time.Second
+	// restartWait also lets the nodes restart.
+	restartWait = 6 * time.Second
 )
 
 // Evacuate sends sessions away while the process is not Connected, until ctx ends. sendAway ends up to the given
-// number, and returns how many it has ended. While the process is Refused and has no balancer, they stay.
+// number, and returns how many it has ended. Without a balancer, they leave only a Silent process.
 func (b *Balancer) Evacuate(ctx context.Context, reach func() Reach, sendAway func(int) int, logger *slog.Logger) {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -47,7 +49,11 @@ func (b *Balancer) Evacuate(ctx context.Context, reach func() Reach, sendAway fu
 			continue
 		}
 		lost += lookEvery
-		due := (now == Silent && lost > silentWait) || (balanced && lost > refusedWait)
+		wait := cutOffWait
+		if now == Stopped {
+			wait = restartWait
+		}
+		due := lost > wait && (balanced || now == Silent)
 		if due && sendAway(perLook) > 0 && !logged {
 			logged = true
 			logger.Warn("cannot reach a leader or a majority of any shard; asking clients to reconnect elsewhere")

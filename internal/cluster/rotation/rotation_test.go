@@ -82,9 +82,11 @@ func TestEvacuate(t *testing.T) {
 		"a short cut":                {Silent, 3, 3, 0},
 		"cut off":                    {Silent, 3, 5, 2000},
 		"cut off without a balancer": {Silent, 0, 5, 2000},
-		"the nodes restart":          {Refused, 3, 6, 0},
-		"refused":                    {Refused, 3, 9, 3000},
-		"refused without a balancer": {Refused, 0, 60, 0},
+		"closed":                     {Closed, 3, 5, 2000},
+		"closed without a balancer":  {Closed, 0, 60, 0},
+		"the nodes restart":          {Stopped, 3, 6, 0},
+		"stopped":                    {Stopped, 3, 9, 3000},
+		"stopped without a balancer": {Stopped, 0, 60, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var b Balancer

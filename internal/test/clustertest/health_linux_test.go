@@ -184,3 +184,23 @@ func TestReadinessWhenCutOff(t *testing.T) {
 		c.flowing(l, l.rooms)
 	}
 }
+
+// A gateway holds its clients' requests through a restart of all nodes, and does not take it for a fault of its own network.
+func TestReadinessWhenNodesStop(t *testing.T) {
+	testenv.LongOnly(t)
+	c := newUnwatchedCluster(t)
+	c.start(c.addNodes(3, "")...)
+	c.settle()
+	gateway := c.startGateway("")
+	for _, n := range c.nodes {
+		c.terminate(n)
+	}
+	var refusal error
+	c.await("the gateway to fail /readyz", func() bool {
+		refusal = gateway.Ready()
+		return refusal != nil
+	})
+	if !strings.Contains(refusal.Error(), "no link to any leader") {
+		t.Errorf("the first refusal is %v", refusal)
+	}
+}

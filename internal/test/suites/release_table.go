@@ -60,7 +60,7 @@ var clusterRows = []row{
 	{name: "cluster-restore", dir: clusterTests, tests: "TestRestore.*|TestStandaloneRestoresAtStart|TestScheduleFollowsTheLeader"},
 	{name: "cluster-disks", dir: clusterTests, tests: "TestEveryLossOfDisks|TestRolledBackDisk"},
 	{name: "cluster-repair", dir: clusterTests, tests: "TestSelfRepair.*"},
-	{name: "cluster-health", dir: clusterTests, tests: "TestHealth.*|TestReadinessWhenCutOff"},
+	{name: "cluster-health", dir: clusterTests, tests: "TestHealth.*|TestReadinessWhen.*"},
 	{name: "cluster-shards/grow", dir: clusterTests, tests: "TestGrowWithKills"},
 	{name: "cluster-shards/layouts", dir: clusterTests, tests: "TestLayout(Of|Is|Under|With).*"},
 	{name: "cluster-shards/outages", dir: clusterTests, tests: "TestShardDown|TestRegions"},
