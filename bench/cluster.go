@@ -31,6 +31,9 @@ func startNodes(ctx context.Context, o ServerOptions, size int) (started nodes, 
 			peers = append(peers, address)
 		}
 	}
+	if o.roundTrip > 0 {
+		return startDistantNodes(ctx, o, peers)
+	}
 	common, list := o.Arguments, strings.Join(peers, ",")
 	for _, address := range peers {
 		o.Arguments = append(slices.Clone(common), "--peers", list, "--cluster-listen", address)
@@ -114,12 +117,7 @@ func (n nodes) peakMemory() (bytes uint64) {
 
 // metrics returns the sum of each metric over all nodes.
 func (n nodes) metrics(ctx context.Context) map[string]float64 {
-	sum := map[string]float64{}
-	for _, s := range n {
-		for name, value := range s.metrics(ctx) {
-			sum[name] += value
-		}
-	}
+	sum, _ := n.read(ctx)
 	return sum
 }
 
@@ -127,6 +125,7 @@ func (n nodes) stop() error {
 	var err error
 	for _, s := range n {
 		err = errors.Join(err, s.Stop())
+		s.closeLink()
 	}
 	return err
 }
@@ -140,6 +139,7 @@ func (n nodes) kill() (err error) {
 		}
 		<-s.exited
 		err = errors.Join(err, s.removeData())
+		s.closeLink()
 	}
 	return err
 }

@@ -191,8 +191,8 @@ func (r *fleetRun) run(ctx context.Context) (err error) {
 
 // secure makes cluster credentials. Their certificate also serves the clients.
 func (r *fleetRun) secure(ctx context.Context, dir string) error {
-	if out, err := exec.CommandContext(ctx, r.program, "cluster", "credentials", dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("create credentials: %w: %s", err, out)
+	if err := createCredentials(ctx, r.program, dir); err != nil {
+		return err
 	}
 	ca, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
 	r.credentials, r.clientTLS = dir, &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "parley-cluster", MinVersion: tls.VersionTLS13}
@@ -251,7 +251,7 @@ func (r *fleetRun) measure(ctx context.Context) error {
 // load starts operations at a rate, and returns their costs under the names of a message's.
 func (r *fleetRun) load(ctx context.Context, rate float64, operation fleetOperation) (map[string]float64, error) {
 	roles := r.roles(ctx, r.servers)
-	l := startOpenLoop(ctx, rate, r.Warmup, operation)
+	l := startOpenLoop(ctx, rate, openLoopMax, r.Warmup, operation)
 	read := func() (each []usage, redis time.Duration, done int64) {
 		for _, s := range r.servers {
 			u, _ := s.used() // a node that has exited fails the run at its end

@@ -14,7 +14,7 @@ import (
 func TestOpenLoopCountsFromTheSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stalled := time.Now().Add(10 * time.Second)
-		l := startOpenLoop(t.Context(), openLoopMax, 5*time.Second, func(_ context.Context, _ int, delivered func(time.Time)) error {
+		l := startOpenLoop(t.Context(), openLoopMax, openLoopMax, 5*time.Second, func(_ context.Context, _ int, delivered func(time.Time)) error {
 			time.Sleep(time.Until(stalled))
 			delivered(time.Now())
 			return nil

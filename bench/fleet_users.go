@@ -2,12 +2,9 @@ package bench
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,9 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/HdrHistogram/hdrhistogram-go"
-
-	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/bench/sockets"
 	"github.com/parleychat/parley/client"
@@ -26,6 +20,7 @@ import (
 
 const (
 	fleetBodySize = 200
+	fleetAtOnce   = 128 // users who are set up at once
 	// returnStay is how long a returning user stays connected. It covers the work that follows a login.
 	returnStay = time.Second
 	// fleetPatience is how long one operation may take, with its retries.
@@ -75,7 +70,7 @@ func newFleetUsers(ctx context.Context, r *fleetRun) (*fleetUsers, error) {
 		return nil
 	}
 	return u, u.online(ctx, func() error {
-		return u.each(ctx, create, func(ctx context.Context, i int) (err error) {
+		return eachUser(ctx, len(u.all), fleetAtOnce, create, func(ctx context.Context, i int) (err error) {
 			_, u.all[i].cursor, err = u.all[i].session.sync(ctx, nil)
 			return err
 		}, func(ctx context.Context, i int) error {
@@ -85,30 +80,9 @@ func newFleetUsers(ctx context.Context, r *fleetRun) (*fleetUsers, error) {
 	})
 }
 
-// each takes all users through one step after the other, some users at a time.
-func (u *fleetUsers) each(ctx context.Context, steps ...func(ctx context.Context, i int) error) error {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	for _, step := range steps {
-		var next atomic.Int64
-		var workers sync.WaitGroup
-		for range 128 {
-			workers.Go(func() {
-				for i := int(next.Add(1)) - 1; i < len(u.all) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
-					if err := step(ctx, i); err != nil {
-						fail(fmt.Errorf("%s: %w", sockets.UserName(i), err))
-					}
-				}
-			})
-		}
-		workers.Wait()
-	}
-	return context.Cause(ctx)
-}
-
 // online connects all users while f runs.
 func (u *fleetUsers) online(ctx context.Context, f func() error) error {
-	err := u.each(ctx, func(ctx context.Context, i int) (err error) {
+	err := eachUser(ctx, len(u.all), fleetAtOnce, func(ctx context.Context, i int) (err error) {
 		// The pairs start at different points between two confirmations, so that they do not all confirm at once.
 		ahead := i / 2 % confirmEvery
 		u.all[i].number, u.all[i].receipts = 0, ahead
@@ -144,18 +118,7 @@ func (u *fleetUsers) login(ctx context.Context, i int) (*fleetSession, error) {
 	if u.TLS {
 		url = "wss" + strings.TrimPrefix(url, "ws")
 	}
-	ctx, cancel := context.WithTimeout(ctx, fleetPatience)
-	defer cancel()
-	for {
-		conn, err := client.Dial(ctx, url, o)
-		if err == nil {
-			s := &fleetSession{conn: conn, replies: make(chan *wire.ServerMessage, 1), messages: make(chan fleetPush, 1), ended: make(chan struct{})}
-			go s.read()
-			return s, nil
-		} else if sleep(ctx, 200*time.Millisecond) != nil {
-			return nil, err
-		}
-	}
+	return dialSession(ctx, url, o)
 }
 
 // comeBack logs a user in, and syncs two changed conversations.
@@ -240,136 +203,4 @@ func (u *fleetUser) send(ctx context.Context) (seq uint64, err error) {
 		Conversation: u.next, Stream: u.session.conn.Welcome().Stream, Number: u.number, Kind: wire.Kind_KIND_TEXT, Text: fleetBody,
 	}})
 	return m.GetSent().GetSeq(), err
-}
-
-// fleetPush is a message that a session has received.
-type fleetPush struct {
-	seq uint64
-	at  time.Time
-}
-
-// fleetSession is a connection with one request in flight.
-type fleetSession struct {
-	conn     *client.Conn
-	replies  chan *wire.ServerMessage
-	messages chan fleetPush // further ones are dropped while it is full
-	ended    chan struct{}
-	err      error // set when ended is closed
-}
-
-func (s *fleetSession) read() {
-	defer close(s.ended)
-	for s.err == nil {
-		var batch []*wire.ServerMessage
-		batch, s.err = s.conn.Read()
-		for _, m := range batch {
-			if m.Message != nil && len(s.messages) == 0 {
-				s.messages <- fleetPush{m.Message.Seq, time.Now()}
-			} else if m.ReplyTo != 0 && len(s.replies) == 0 {
-				own := new(wire.ServerMessage)
-				b, err := m.MarshalVT()
-				s.err = cmp.Or(err, own.UnmarshalVT(b))
-				s.replies <- own
-			}
-		}
-	}
-}
-
-func (s *fleetSession) close() {
-	_ = s.conn.Close() // nothing is in flight
-	<-s.ended
-}
-
-// call repeats a request after an error that allows it.
-func (s *fleetSession) call(ctx context.Context, q *wire.Request) (*wire.ServerMessage, error) {
-	ctx, cancel := context.WithTimeout(ctx, fleetPatience)
-	defer cancel()
-	for q.Id = 1; ; {
-		if err := s.conn.Write(q); err != nil {
-			return nil, err
-		}
-		select {
-		case m := <-s.replies:
-			if m.Error == nil {
-				return m, nil
-			} else if code := parley.Code(m.Error.Code); !code.Retry() ||
-				sleep(ctx, time.Duration(max(m.Error.RetryAfterMs, 50))*time.Millisecond) != nil {
-				return nil, fmt.Errorf("%w: %s", code, m.Error.Message)
-			}
-		case <-s.ended:
-			return nil, s.err
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-}
-
-// sync reads pages until a listing that every shard has answered ends.
-func (s *fleetSession) sync(ctx context.Context, cursor []byte) (states []*wire.State, next []byte, err error) {
-	for range 100 {
-		m, err := s.call(ctx, &wire.Request{Sync: &wire.Sync{Cursor: cursor}})
-		if err != nil {
-			return nil, nil, err
-		}
-		p := m.GetSyncPage()
-		states, cursor = append(states, p.GetStates()...), p.GetCursor()
-		if !p.GetMore() && !p.GetUnavailable() {
-			return states, cursor, nil
-		}
-	}
-	return nil, nil, errors.New("a sync is incomplete after 100 pages")
-}
-
-// openLoop starts operations at random moments, however long each takes.
-type openLoop struct {
-	ctx      context.Context // ends with the first error
-	fail     context.CancelCauseFunc
-	stopping atomic.Bool
-	running  sync.WaitGroup
-	done     atomic.Int64
-
-	mu      sync.Mutex
-	latency *hdrhistogram.Histogram // from the scheduled start to the delivery
-}
-
-// fleetOperation is the n-th of an open loop. If it delivers a message, it reports when.
-type fleetOperation func(ctx context.Context, n int, delivered func(time.Time)) error
-
-// openLoopMax limits the operations in progress. Beyond it the rate falls, which the report shows.
-const openLoopMax = 1000
-
-// startOpenLoop records the latency of the operations that are scheduled after the warm-up.
-func startOpenLoop(ctx context.Context, rate float64, warmup time.Duration, operation fleetOperation) *openLoop {
-	l, slots, measured := &openLoop{latency: newHistogram()}, make(chan struct{}, openLoopMax), time.Now().Add(warmup)
-	l.ctx, l.fail = context.WithCancelCause(ctx)
-	l.running.Go(func() {
-		for n, at := 0, time.Now(); sleep(l.ctx, time.Until(at)) == nil && !l.stopping.Load(); n++ {
-			scheduled := at
-			delivered := func(now time.Time) {
-				l.mu.Lock()
-				defer l.mu.Unlock()
-				if !scheduled.Before(measured) {
-					recordLatency(l.latency, now.Sub(scheduled))
-				}
-			}
-			at = at.Add(time.Duration(rand.ExpFloat64() / rate * float64(time.Second)))
-			slots <- struct{}{}
-			l.running.Go(func() {
-				if err := operation(l.ctx, n, delivered); err != nil {
-					l.fail(err)
-				}
-				l.done.Add(1)
-				<-slots
-			})
-		}
-	})
-	return l
-}
-
-// stop waits for the operations in progress, and returns the first error.
-func (l *openLoop) stop() error {
-	defer l.fail(nil)
-	l.stopping.Store(true)
-	l.running.Wait()
-	return context.Cause(l.ctx)
 }

@@ -110,6 +110,7 @@ func addRatios(m map[string]float64, ours, theirs []*Report) {
 	}
 	add("ratio", "msgs_per_s", divide)
 	add("cpu_ratio", "cpu_us_per_msg", divide)
+	addLeaderRatio(m, ours, theirs)
 	add("cpu_more_us", "cpu_us_per_msg", func(our, their float64) float64 { return our - their })
 	add("ack_p50_ratio", "ack_ms_p50", divide)
 	add("p50_ratio", "deliver_ms_p50", divide)
@@ -145,6 +146,13 @@ func (o *GatewayOptions) params() map[string]any {
 	}
 	if o.TLS {
 		p["tls"] = true
+	}
+	for name, value := range map[string]float64{
+		"reactions": o.Reactions, "edits": o.Edits, "joins": o.Joins, "round_trip_s": o.RoundTrip.Seconds(), "log_delay_s": o.LogDelay.Seconds(),
+	} {
+		if value > 0 {
+			p[name] = value
+		}
 	}
 	if o.Members > 0 {
 		p["members"] = o.Members

@@ -72,6 +72,12 @@ type GatewayOptions struct {
 	Members     int  // of each group of ShapeFanout; 0 is 500
 	RareReaders int  // members of each group who read only when many messages wait, which leaves the CPU to the server
 
+	// Requests a second beside the messages of ShapeSpread, by as many more users. They come with reads of history at the leader.
+	Reactions, Edits, Joins float64
+
+	RoundTrip time.Duration // between the nodes of a cluster
+	LogDelay  time.Duration // added to each log write of a standalone server; needs strace
+
 	// Of the crowd and steps shapes, which always use TLS. Duration is a crowd's time limit, and a cluster loses a node first.
 	CPU         float64       // cores of each server while it is measured; 0 is no limit
 	Certificate string        // "p256" or "rsa"; empty is "p256"
@@ -140,6 +146,7 @@ func (o *GatewayOptions) silent() bool { return o.Shape == ShapeIdle || o.Shape 
 func (o GatewayOptions) Check() error {
 	o = o.withDefaults()
 	serverOnly := o.Backend == BackendServer && !o.silent() && len(o.Baselines) == 0
+	relays := o.Backend != BackendServer || slices.ContainsFunc(o.Baselines, func(name string) bool { return name != baselineSingle })
 	switch {
 	case !slices.Contains(Shapes, o.Shape):
 		return fmt.Errorf("%w: unknown --shape %q; see --help for the shapes", ErrOptions, o.Shape)
@@ -161,8 +168,8 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --baseline single requires --replicas", ErrOptions)
 	case o.Deaf > 0 && (o.Shape != ShapeFanout || o.Backend != BackendServer):
 		return fmt.Errorf("%w: --deaf requires --shape fanout and --backend server", ErrOptions)
-	case o.TLS && !o.overloads() && (o.Backend != BackendServer || len(o.Baselines) > 0 || o.Replicas > 0):
-		return fmt.Errorf("%w: --tls requires --backend server, and cannot be combined with --baseline or --replicas", ErrOptions)
+	case o.TLS && !o.overloads() && relays:
+		return fmt.Errorf("%w: --tls requires --backend server, and cannot be combined with a --baseline other than single", ErrOptions)
 	case o.Members != 0 && (o.Shape != ShapeFanout || o.Members < 3 || o.Members > sockets.GroupMax || o.Users%o.Members != 0):
 		return fmt.Errorf("%w: --members (%d) must be between 3 and %d and divide --users (%d), and requires --shape fanout",
 			ErrOptions, o.Members, sockets.GroupMax, o.Users)
@@ -179,9 +186,9 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --trouble %s requires --shape room", ErrOptions, o.Trouble)
 	case o.Trouble == TroubleKill && o.Gateways > 0:
 		return fmt.Errorf("%w: --trouble kill cannot be combined with --gateways; use --trouble store", ErrOptions)
-	case o.Messages != 0 && (o.Messages < o.Clients || !serverOnly || o.Replicas > 0 || o.Deaf > 0 || o.Rate > 0 || o.Share > 0 || o.Trouble != ""):
+	case o.Messages != 0 && (o.Messages < o.Clients || relays || o.silent() || o.Deaf > 0 || o.Rate > 0 || o.Share > 0 || o.Trouble != ""):
 		return fmt.Errorf("%w: --messages must be at least --clients, requires a shape that sends to --backend server, "+
-			"and cannot be combined with --baseline, --replicas, --deaf, --rate, --share or --trouble", ErrOptions)
+			"and cannot be combined with --deaf, --rate, --share, --trouble or a --baseline other than single", ErrOptions)
 	case o.Singles != 0 && (o.Singles < 0 || o.Singles > sockets.UsersMax/2 || !serverOnly || (o.Shape != ShapePipelined && o.Shape != ShapeRoom) || o.Users%2 != 0 || o.Messages > 0 || (o.Trouble != "" && !o.trolled())):
 		return fmt.Errorf("%w: --singles must be between 1 and %d, requires --shape pipelined or room, even --users and --backend server, "+
 			"and cannot be combined with --baseline, --messages or a --trouble other than ban and paste", ErrOptions, sockets.UsersMax/2)
@@ -191,7 +198,7 @@ func (o GatewayOptions) Check() error {
 	case o.Clients < 1 || o.Clients > 200:
 		return fmt.Errorf("%w: --clients (%d) must be between 1 and 200", ErrOptions, o.Clients)
 	}
-	if err := o.checkOverload(); err != nil {
+	if err := cmp.Or(o.checkOverload(), o.checkChanges(), o.checkDelays()); err != nil {
 		return err
 	}
 	if _, err := o.layouts(); err != nil {

@@ -2,8 +2,6 @@ package bench
 
 import (
 	"context"
-	"fmt"
-	"os/exec"
 	"time"
 )
 
@@ -19,9 +17,8 @@ func (r *gatewayRun) loadPaid(ctx context.Context) error {
 	}
 	loaded := time.Now()
 	r.say("  %d messages sent; waiting for flushes and compactions", all.Sent)
-	settle := exec.CommandContext(ctx, r.server.command.Path, "tier", "run", "--data", r.server.Data())
-	if output, err := settle.CombinedOutput(); err != nil {
-		return fmt.Errorf("wait for compactions: %w: %s", err, output)
+	if err := r.nodes.settle(ctx); err != nil {
+		return err
 	}
 	after := r.read(ctx)
 	r.addLoad(all, &before, &after)
@@ -31,5 +28,5 @@ func (r *gatewayRun) loadPaid(ctx context.Context) error {
 	if all.Lost > 0 {
 		r.flaw(int(all.Lost), "disconnected: %d connections were lost", all.Lost)
 	}
-	return nil
+	return r.addLogDelay(&before, &after)
 }

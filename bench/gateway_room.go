@@ -41,7 +41,7 @@ type roomBackend struct {
 }
 
 func createRoom(ctx context.Context, s *Server) (*roomBackend, error) {
-	create := exec.CommandContext(ctx, s.command.Path, "key", "create", "bench", "--scope", "conversations,messages", "--data", s.data)
+	create := exec.CommandContext(ctx, s.program, "key", "create", "bench", "--scope", "conversations,messages", "--data", s.data)
 	var said tail
 	create.Stderr = &said
 	key, err := create.Output()

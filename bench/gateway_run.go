@@ -25,6 +25,8 @@ type gatewayRun struct {
 	crews   crews
 	singles crews        // empty without Singles
 	room    *roomBackend // of ShapeRoom
+	changes *changers    // nil without reactions, edits and joins
+	secrets string       // directory of the cluster's TLS credentials
 	metrics map[string]float64
 	flaws   []string // seen from here
 	count   int      // of them
@@ -59,10 +61,11 @@ func (o *GatewayOptions) run(ctx context.Context, target string) (*Report, error
 		err = r.load(ctx)
 	}
 	stop := r.nodes.stop
-	if o.layout.nodes > 0 || o.Trouble == TroubleFailover {
+	if o.layout.nodes > 0 || o.Trouble == TroubleFailover || o.RoundTrip > 0 {
 		stop = r.nodes.kill
 	}
-	err = errors.Join(err, r.crews.end(), r.singles.end(), stop())
+	r.changes.close()
+	err = errors.Join(err, r.crews.end(), r.singles.end(), stop(), os.RemoveAll(r.secrets))
 	if err != nil {
 		return nil, err
 	}
@@ -84,16 +87,14 @@ func (o *GatewayOptions) dataParent() string {
 func (r *gatewayRun) start(ctx context.Context) (err error) {
 	members, program := strconv.Itoa(r.members()), cmp.Or(r.Server, r.Executable)
 	switch {
-	case r.layout.nodes > 0:
-		r.nodes, err = r.layout.start(ctx, ServerOptions{Executable: program, Parent: r.Data, Arguments: r.Serve}, r.Replicas)
 	case r.target == BackendServer && r.Replicas > 0 && !r.single:
-		r.nodes, err = startCluster(ctx, ServerOptions{Executable: program, Parent: r.Data, Arguments: r.Serve}, r.Replicas)
+		err = r.startReplicas(ctx, program)
 	case r.target == BackendServer:
 		arguments := r.Serve
 		if r.Gateways > 0 {
 			arguments = append(slices.Clone(arguments), "--gateways", strconv.Itoa(r.Gateways))
 		}
-		r.server, err = StartServer(ctx, ServerOptions{Executable: program, Parent: r.Data, Arguments: arguments, TLS: r.TLS})
+		r.server, err = StartServer(ctx, ServerOptions{Executable: program, Parent: r.Data, Arguments: arguments, TLS: r.TLS, logDelay: r.LogDelay})
 	case r.target == BackendEcho:
 		r.server, err = startProgram(ctx, program, "bench", "echo", "--members", members)
 	case slices.Contains(gatewayPeers, r.target):
@@ -125,13 +126,15 @@ func (r *gatewayRun) start(ctx context.Context) (err error) {
 	for i := range options {
 		options[i].Address, options[i].Away = r.nodes[i%len(r.nodes)].address, r.away
 		if r.target == BackendServer {
-			a := r.server.access()
-			options[i].Keys, options[i].Certificate = a.KeyFile, string(a.Certificate)
+			options[i].Keys, options[i].Certificate = r.server.access().KeyFile, string(r.nodes.certificates())
 		}
 	}
 	r.crews, err = startCrews(ctx, r.Executable, options)
 	if err == nil && r.Singles > 0 {
 		err = r.startSingles(ctx, options[0])
+	}
+	if err == nil && r.changing() {
+		err = r.startChangers(ctx)
 	}
 	return err
 }
@@ -142,18 +145,19 @@ type glance struct {
 	gateways        footprint // the part of the server's that only holds sockets, where it has processes of its own
 	machine         time.Duration
 	kernel          uint64
-	nodes           []usage // only with a layout
+	nodes           []usage        // only with a layout
+	replicas        []replicaUsage // of a cluster without a layout
 	told            map[string]float64
 }
 
 func (r *gatewayRun) read(ctx context.Context) glance {
 	machine, _ := machineCPU()
 	g := glance{
-		server: footprintOf(r.nodes.pids()), clients: footprintOf(append(r.crews.pids(), r.singles.pids()...)),
+		server: footprintOf(r.nodes.pids()), clients: footprintOf(r.harness()),
 		gateways: footprintOf(r.processes("gateway")), machine: machine, kernel: kernelMemory(),
 	}
 	if r.layout.nodes == 0 {
-		g.told = r.nodes.metrics(ctx)
+		g.told, g.replicas = r.nodes.read(ctx)
 		return g
 	}
 	for _, s := range r.nodes { // without metrics, whose cost grows with the shards
@@ -161,6 +165,15 @@ func (r *gatewayRun) read(ctx context.Context) glance {
 		g.nodes = append(g.nodes, u)
 	}
 	return g
+}
+
+// harness returns the processes of the load generator. This one is among them if it makes requests or delays the nodes.
+func (r *gatewayRun) harness() []int {
+	pids := append(r.crews.pids(), r.singles.pids()...)
+	if r.changing() || r.RoundTrip > 0 {
+		pids = append(pids, os.Getpid())
+	}
+	return pids
 }
 
 // foreignSince is the share of the machine that neither side took.
@@ -196,6 +209,7 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	if _, err := r.ask("load"); err != nil {
 		return err
 	}
+	r.changes.start(ctx, r.GatewayOptions)
 	if err := errors.Join(sleep(ctx, r.Warmup), r.spam(ctx, spamShown, "recent spam", time.Second/4)); err != nil {
 		return err
 	}
@@ -227,7 +241,7 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	}
 	after := r.read(ctx)
 	r.addLoad(h, &loaded, &after)
-	if err := errors.Join(addStages(), awaitTrolls(), r.stopSingles()); err != nil {
+	if err := errors.Join(addStages(), awaitTrolls(), r.stopSingles(), r.stopChangers(ctx), r.addLogDelay(&loaded, &after)); err != nil {
 		return err
 	}
 	if !slices.Equal(roles, r.layout.roles(ctx, r.nodes)) {
@@ -420,6 +434,7 @@ func (r *gatewayRun) addLoad(h *heard, before, after *glance) {
 	if n > 0 {
 		m["cpu_us_per_msg"], m["harness_cpu_us_per_msg"] = float64(server.Microseconds())/n, float64(clients.Microseconds())/n
 	}
+	addReplicaCosts(m, n, before.replicas, after.replicas)
 	if n > 0 && r.Gateways > 0 && r.target == BackendServer {
 		m["gateway_cpu_us_per_msg"] = float64((after.gateways.cpu - before.gateways.cpu).Microseconds()) / n
 	}

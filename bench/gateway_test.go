@@ -133,7 +133,7 @@ func TestGatewayOptions(t *testing.T) {
 		"gateways": func(o *GatewayOptions) { o.Backend, o.Gateways = BackendEcho, 2 },
 		"members":  func(o *GatewayOptions) { o.Shape, o.Members, o.Users = ShapeFanout, 49, 100 },
 		"rare":     func(o *GatewayOptions) { o.Shape, o.RareReaders = ShapeFanout, 499 },
-		"tls":      func(o *GatewayOptions) { o.TLS, o.Replicas = true, 3 },
+		"tls":      func(o *GatewayOptions) { o.TLS, o.Baselines = true, []string{"relay"} },
 		"duration": func(o *GatewayOptions) { o.Duration = 0 },
 	} {
 		o := good

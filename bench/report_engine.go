@@ -57,6 +57,7 @@ var comparisons = []column{
 	{"CPU ratio", "cpu_ratio", "%.2f"},
 	{"min", "cpu_ratio_min", "%.2f"},
 	{"max", "cpu_ratio_max", "%.2f"},
+	{"leader ratio", "leader_cpu_ratio", "%.2f"},
 	{"extra µs", "cpu_more_us", "%.2f"},
 	{"CPU ratio", "return_cpu_ratio", "%.2f"},
 	{"ack p50 ratio", "ack_p50_ratio", "%.2f"},

@@ -21,6 +21,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	ports "github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/slowlink"
 )
 
 // ServerOptions say which server to start.
@@ -31,7 +32,9 @@ type ServerOptions struct {
 	Arguments  []string // of serve, besides those that Chat needs
 	TLS        bool     // serve with a self-signed certificate
 
-	key string // of that certificate: keyRSA, or else P-256
+	key       string        // of that certificate: keyRSA, or else P-256
+	logDelay  time.Duration // added to each write of the log
+	roundTrip time.Duration // between the nodes of a cluster
 }
 
 // Server is a server in a process of its own, a child of this one.
@@ -46,7 +49,9 @@ type Server struct {
 	past      usage         // of the processes before it
 	peak      uint64        // the most bytes that one of those had resident
 
-	certificate []byte // PEM; nil without TLS
+	certificate []byte         // PEM; nil without TLS
+	program     string         // of parley, which command may run under another program
+	link        *slowlink.Link // through which the other nodes reach this one; nil without a delay
 }
 
 // startMax is how long a server may take until it listens: it may have a log to
@@ -56,7 +61,7 @@ const startMax = 2 * time.Minute
 // StartServer starts `parley serve --dev` on free ports of 127.0.0.1 and waits
 // until it listens.
 func StartServer(ctx context.Context, o ServerOptions) (*Server, error) {
-	s := &Server{data: o.Data, errors: &tail{}, exited: make(chan struct{})}
+	s := &Server{data: o.Data, program: o.Executable, errors: &tail{}, exited: make(chan struct{})}
 	var err error
 	if s.data == "" {
 		if s.data, err = os.MkdirTemp(o.Parent, "parley-bench-"); err != nil {
@@ -76,6 +81,9 @@ func StartServer(ctx context.Context, o ServerOptions) (*Server, error) {
 			return nil, errors.Join(fmt.Errorf("create a TLS certificate: %w", err), s.removeData())
 		}
 		arguments = append(arguments, flags...)
+	}
+	if o.logDelay > 0 {
+		return s.start(ctx, "strace", slowLogArguments(o.logDelay, o.Executable, arguments))
 	}
 	return s.start(ctx, o.Executable, arguments)
 }

@@ -46,6 +46,7 @@ in order, or if a connection was lost unexpectedly.`,
 		Example: `  parley bench gateway --shape idle --users 15000
   parley bench gateway --shape spread --baseline relay-ack --pairs 5
   parley bench gateway --shape pipelined --replicas 3 --baseline single --pairs 5
+  parley bench gateway --shape spread --rate 200 --reactions 200 --log-delay 80ms
   parley bench gateway --shape spread --rate 1000 --replicas 3 --layouts 3x1,6x2
   parley bench gateway --shape spread --gateways 3 --rate 5000 --trouble store`,
 		Args: exactly(0, "no arguments"),
@@ -64,12 +65,17 @@ in order, or if a connection was lost unexpectedly.`,
 	flags.IntVar(&o.Messages, "messages", 0, "send this many messages, and include all their flushes and compactions; replaces --duration and --warmup")
 	flags.IntVar(&o.Singles, "singles", 0, "add this many senders of one message at a time beside the pipelined or room load, and report their latency")
 	flags.BoolVar(&o.Stages, "stages", false, "profile the server and report each stage's CPU per message; needs a --duration of 1s or more")
+	flags.Float64Var(&o.Reactions, "reactions", 0, "offer this many reactions per second beside the spread shape, and read history")
+	flags.Float64Var(&o.Edits, "edits", 0, "offer this many edits per second beside the spread shape, and read history")
+	flags.Float64Var(&o.Joins, "joins", 0, "join and leave a group this many times per second beside the spread shape, and read history")
+	flags.DurationVar(&o.RoundTrip, "round-trip", 0, "add this round-trip time between the nodes of --replicas")
+	flags.DurationVar(&o.LogDelay, "log-delay", 0, "add this time to each log write of a standalone server (needs strace)")
 	flags.IntVar(&o.Size, "size", 200, "message body size in bytes")
 	flags.BoolVar(&o.Together, "together", false, "batch requests into one WebSocket message, as the SDKs do")
 	flags.IntVar(&o.Deaf, "deaf", 0, "slow consumers per group, who read nothing until the load ends; adds a run without them for comparison")
 	flags.IntVar(&o.RareReaders, "rare-readers", 0, "members per group who read only when 16 kB are waiting, which leaves the CPU to the server")
 	flags.IntVar(&o.Members, "members", 0, "members per group of the fanout shape (default 500)")
-	flags.BoolVar(&o.TLS, "tls", false, "connect with TLS; the server gets a self-signed certificate")
+	flags.BoolVar(&o.TLS, "tls", false, "connect with TLS; each server gets a self-signed certificate, and the nodes of a cluster use TLS too")
 	flags.Float64Var(&o.CPU, "cpu", 0, "limit each server of the crowd or steps shape to this many cores, such as 0.3 (needs cgroups)")
 	flags.StringVar(&o.Certificate, "certificate", "", "key of the certificate in the crowd and steps shapes: p256 (the default) or rsa")
 	flags.DurationVar(&o.Within, "within", 0, "time in which the crowd arrives (default: paced, with 64 logins in flight and no timeouts)")

@@ -13,13 +13,14 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/slowlink"
 )
 
 // Regions is two servers and the link between them.
 type Regions struct {
 	URLs [2]string // for the clients in each region
 
-	links [2]*link
+	links [2]*slowlink.Link
 	stops []func()
 }
 
@@ -42,11 +43,11 @@ func Start(dir string, roundTrip time.Duration, settings ...string) (_ *Regions,
 		gateway, err2 := child.FreePort()
 		clients[i], gateways[i] = fmt.Sprint("127.0.0.1:", client), fmt.Sprint("127.0.0.1:", gateway)
 		r.URLs[i] = "nats://" + clients[i]
-		r.links[i], err = openLink(gateways[i], roundTrip/2)
+		r.links[i], err = slowlink.Open(gateways[i], roundTrip)
 		if err != nil {
 			return nil, err
 		}
-		r.stops = append(r.stops, r.links[i].close)
+		r.stops = append(r.stops, r.links[i].Close)
 		if err1 != nil || err2 != nil {
 			return nil, errors.Join(err1, err2)
 		}
@@ -54,7 +55,7 @@ func Start(dir string, roundTrip time.Duration, settings ...string) (_ *Regions,
 	for i := range 2 {
 		file := filepath.Join(dir, fmt.Sprint("nats-", i, ".conf"))
 		config := fmt.Sprintf("listen: %q\ngateway {\nname: r%d\nlisten: %q\nadvertise: %q\ngateways: [{name: r%d, url: \"nats://%s\"}]\n}\n",
-			clients[i], i, gateways[i], r.links[i].address(), 1-i, r.links[1-i].address())
+			clients[i], i, gateways[i], r.links[i].Address(), 1-i, r.links[1-i].Address())
 		if i < len(settings) {
 			config += settings[i]
 		}
@@ -93,7 +94,7 @@ func await(address string, ended <-chan struct{}) error {
 // Cut breaks the link and drops what is on it, or restores the link.
 func (r *Regions) Cut(cut bool) {
 	for _, l := range r.links {
-		l.set(cut)
+		l.Cut(cut)
 	}
 }
 
@@ -102,4 +103,13 @@ func (r *Regions) Close() {
 	for _, stop := range r.stops {
 		stop()
 	}
+}
+
+// Delay returns the address of a proxy that adds a round trip to the connections to another address, and a function that stops it.
+func Delay(to string, roundTrip time.Duration) (address string, stop func(), err error) {
+	l, err := slowlink.Open(to, roundTrip)
+	if err != nil {
+		return "", nil, err
+	}
+	return l.Address(), l.Close, nil
 }

@@ -1,4 +1,5 @@
-package natstest
+// Package slowlink puts a delay on loopback connections, so that tests and benchmarks can run distant nodes on one machine.
+package slowlink
 
 import (
 	"context"
@@ -7,8 +8,8 @@ import (
 	"time"
 )
 
-// link is a TCP proxy that delays both directions.
-type link struct {
+// Link is a TCP proxy that delays both directions.
+type Link struct {
 	listener net.Listener
 	running  sync.WaitGroup
 
@@ -17,12 +18,13 @@ type link struct {
 	cancel context.CancelFunc
 }
 
-func openLink(to string, delay time.Duration) (*link, error) {
+// Open starts a proxy on a free port of 127.0.0.1. It adds a round trip to the connections that it forwards to an address.
+func Open(to string, roundTrip time.Duration) (*Link, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	l := &link{listener: listener}
+	l := &Link{listener: listener}
 	l.up, l.cancel = context.WithCancel(context.Background())
 	l.running.Go(func() {
 		for {
@@ -40,14 +42,14 @@ func openLink(to string, delay time.Duration) (*link, error) {
 				continue
 			}
 			context.AfterFunc(ctx, func() { _ = out.Close() })
-			l.copy(ctx, out, in, delay, cancel)
-			l.copy(ctx, in, out, delay, cancel)
+			l.copy(ctx, out, in, roundTrip/2, cancel)
+			l.copy(ctx, in, out, roundTrip/2, cancel)
 		}
 	})
 	return l, nil
 }
 
-func (l *link) copy(ctx context.Context, to, from net.Conn, delay time.Duration, done func()) {
+func (l *Link) copy(ctx context.Context, to, from net.Conn, delay time.Duration, done func()) {
 	type chunk struct {
 		due  time.Time
 		data []byte
@@ -77,9 +79,11 @@ func (l *link) copy(ctx context.Context, to, from net.Conn, delay time.Duration,
 	})
 }
 
-func (l *link) address() string { return l.listener.Addr().String() }
+// Address returns the address that the proxy listens on.
+func (l *Link) Address() string { return l.listener.Addr().String() }
 
-func (l *link) set(cut bool) {
+// Cut breaks the link and drops what is on it, or restores the link.
+func (l *Link) Cut(cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if cut {
@@ -89,17 +93,9 @@ func (l *link) set(cut bool) {
 	}
 }
 
-func (l *link) close() {
-	l.set(true)
+// Close ends all connections, and waits for the proxy's goroutines.
+func (l *Link) Close() {
+	l.Cut(true)
 	_ = l.listener.Close() // it is closed once
 	l.running.Wait()
-}
-
-// Delay returns the address of a proxy that adds a round trip to the connections to another address, and a function that stops it.
-func Delay(to string, roundTrip time.Duration) (address string, stop func(), err error) {
-	l, err := openLink(to, roundTrip/2)
-	if err != nil {
-		return "", nil, err
-	}
-	return l.address(), l.close, nil
 }
