@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -31,6 +32,10 @@ type FleetOptions struct {
 	Warmup, Duration     time.Duration // of each of the two loads
 	Settle, Idle         time.Duration // the pause after the loads, and the idle time that is measured; 0 omits it
 
+	// A high rate adds a fixed and a marginal cost, and their error at the check rate, whose default is halfway.
+	HighRate, CheckRate             float64
+	HighReturnRate, CheckReturnRate float64
+
 	Serve      []string  // more arguments of the servers
 	Executable string    // of parley, for the layouts that name no program
 	Data       string    // parent of the servers' directories; default: that of temporary files
@@ -51,6 +56,7 @@ type fleetLayout struct {
 
 // Check refuses, as ErrOptions, a run that makes no sense.
 func (o FleetOptions) Check() error {
+	returnRate := max(o.ReturnRate, o.HighReturnRate, o.CheckReturnRate)
 	switch {
 	case len(o.Layouts) == 0 || o.Rounds < 1:
 		return fmt.Errorf("%w: --layouts must not be empty, and --pairs must be at least 1", ErrOptions)
@@ -59,12 +65,12 @@ func (o FleetOptions) Check() error {
 			ErrOptions, o.Conversations, o.Users)
 	case o.Duration <= 0 || min(o.Warmup, o.Settle, o.Idle) < 0 || min(o.Rate, o.ReturnRate) < 0:
 		return fmt.Errorf("%w: --duration must be positive, and no other time or rate may be negative", ErrOptions)
-	case o.ReturnRate*returnStay.Seconds()*1.5 > float64(o.Users):
-		return fmt.Errorf("%w: at a --return-rate of %g, %d --users would return while they are still connected",
-			ErrOptions, o.ReturnRate, o.Users)
+	case returnRate*returnStay.Seconds()*1.5 > float64(o.Users):
+		return fmt.Errorf("%w: at a return rate of %g, %d --users would return while they are still connected",
+			ErrOptions, returnRate, o.Users)
 	}
 	_, err := o.layouts()
-	return err
+	return cmp.Or(err, o.messageRates().validate(), o.returnRates().validate())
 }
 
 func (o *FleetOptions) layouts() (all []fleetLayout, err error) {
@@ -108,6 +114,8 @@ func Fleet(ctx context.Context, o FleetOptions) (*Report, error) {
 			"settle_s": o.Settle.Seconds(), "idle_s": o.Idle.Seconds(),
 		},
 	}
+	o.messageRates().addParams(report.Params)
+	o.returnRates().addParams(report.Params)
 	rounds := make([][]*Report, len(layouts))
 	for round := range o.Rounds {
 		for i, l := range layouts {
@@ -221,12 +229,18 @@ func (r *fleetRun) measure(ctx context.Context) error {
 		r.metrics["returns_per_s"], r.metrics["return_server_cores"] = m["msgs_per_s"], m["server_cores"]
 		r.metrics["states_per_return"] = float64(users.listed.Load()) / float64(users.syncs.Load())
 		r.say("  returning user: %.0f µs, %.1f conversations listed", m["cpu_us_per_msg"], r.metrics["states_per_return"])
+		if err := r.fit(ctx, r.returnRates(), m, users.comeBack); err != nil {
+			return fmt.Errorf("returning users: %w", err)
+		}
 	}
 	if r.Rate > 0 {
 		var m map[string]float64
 		if err := users.online(ctx, func() (err error) {
 			m, err = r.load(ctx, r.Rate, users.message)
-			return err
+			if err != nil {
+				return err
+			}
+			return r.fit(ctx, r.messageRates(), m, users.message)
 		}); err != nil {
 			return fmt.Errorf("messages: %w", err)
 		}

@@ -194,6 +194,7 @@ func (r *Report) WriteText(w io.Writer) error {
 	r.writeCaps(&b)
 	r.writeWay(&b)
 	r.writeRows(&b)
+	r.writeFits(&b)
 	r.writeBaselines(&b)
 	r.writeWorkloads(&b)
 	for _, v := range r.Violations {

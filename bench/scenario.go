@@ -17,7 +17,7 @@ import (
 // ErrOptions reports options that make no sense.
 var ErrOptions = errors.New("bench: invalid options")
 
-// Scenario is a load on a server, as its file says it. docs/internals/load-testing.md
+// Scenario is a load on a server, as its file says it. docs/internals/load-scenarios.md
 // explains the keys.
 type Scenario struct {
 	Users         int             `yaml:"users"`

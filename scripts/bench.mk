@@ -53,8 +53,7 @@ MESSAGES ?= 50000000
 years: ## three years of history with MESSAGES (50,000,000) messages and an S3 archive
 	scripts/years.sh $(MESSAGES)
 
-capacity: build ## regenerate docs/internals/capacity.md from the recorded results
-	bin/parley bench model --page docs/internals/capacity.md --svg docs/internals/capacity.svg
+capacity: bench-pages ## regenerate docs/internals/capacity.md and the model's built-in inputs from the recorded results
 
 .PHONY: bench-logs build-logbench
 bench-logs: build-logbench ## package logs beside SQLite, bbolt and Pebble, and its memory; DATA=DIR measures another disk

@@ -1,7 +1,7 @@
 // Package fleet computes what a fleet of Parley would take: how many machines, how
 // much disk, memory, network and money, for so many users and messages.
 //
-//	measured, err := fleet.ReadMeasurements("docs/bench")
+//	measured, err := fleet.Recorded() // or fleet.ReadMeasurements("docs/bench")
 //	plan, err := fleet.New(measured, map[string]float64{"peak": 1e6})
 //	err = plan.WritePage(os.Stdout)
 //

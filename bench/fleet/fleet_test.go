@@ -21,7 +21,7 @@ func measurements(t *testing.T) Measurements {
 
 func plan(t *testing.T, changed map[string]float64) *Plan {
 	t.Helper()
-	p, err := New(measurements(t), changed)
+	p, err := computePlan(measurements(t), changed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestByHand(t *testing.T) {
 		"rough_gateways": 4, "rough_stores": 5, "session": 2, "tls_session": 2,
 		"copies": 2, "spare": 2, "busy": 50, "full": 50, "young": 50, "local": 100,
 		"gateway_cores": 10, "store_cores": 10, "store_disk": 10, "store_memory": 1000,
-		"shard_disk": 3, "renewal": 1, "logged": 0,
+		"shard_disk": 3, "renewal": 1, "logged": 0, "gateway_waking": 0, "store_waking": 0,
 	})
 	for name, want := range map[string]float64{
 		"recipients":        1,
@@ -106,7 +106,7 @@ func TestWarningAboutTheRateOfAShard(t *testing.T) {
 		t.Errorf("docs/bench/fleet.json does not fit the model: %s", warning)
 	}
 	for measured, want := range map[float64]string{9: "too high", 300: "too high", 400: "", 1300: "", 1500: "too low"} {
-		got := plan(t, map[string]float64{"peak": 700e3, "shards": 1024, "measured_rate": measured}).Warning()
+		got := plan(t, map[string]float64{"peak": 700e3, "shards": 1024, "measured_rate": measured, "measured_span": 1}).Warning()
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("measured at %v messages/s: got %q, want %q", measured, got, want)
 		}

@@ -16,6 +16,7 @@ var errUnits = errors.New("units do not match")
 
 // formula is an expression in Go's syntax: numbers, names of lines, measurements as
 // file.field, + - * /, min, max, ceil and power2, which rounds up to a power of two.
+// first(a, b) is b where the results lack a measurement of a.
 type formula struct {
 	tree         ast.Expr
 	names        []string // of lines
@@ -58,6 +59,8 @@ func path(e ast.Expr) string {
 }
 
 var functions = map[string]func(a, b float64) float64{
+	"first": nil, // see computeCall
+
 	"min":  math.Min,
 	"max":  math.Max,
 	"ceil": func(a, _ float64) float64 { return math.Ceil(a - 1e-9) }, // 3.0000000001 machines are three
@@ -116,7 +119,10 @@ func computeCall(e *ast.CallExpr, look func(string) (quantity, error)) (quantity
 		return quantity{}, fmt.Errorf("unsupported function %s()", path(e.Fun))
 	}
 	result, err := compute(e.Args[0], look)
-	if err != nil {
+	if apply == nil && errors.Is(err, errMissing) && len(e.Args) == 2 {
+		return compute(e.Args[1], look)
+	}
+	if apply == nil || err != nil {
 		return result, err
 	}
 	if len(e.Args) == 1 {

@@ -21,7 +21,7 @@ type Limit struct {
 func (l Limit) Whole() float64 { return math.Ceil(l.Machines) }
 
 // Limits are the resources of a kind of machine, the one that runs out first in front.
-// Kinds are gateways, stores, redis and shards.
+// Kinds are gateways, stores, redis, shards and servers.
 func (p *Plan) Limits(kind string) []Limit {
 	var list []Limit
 	for _, name := range find(kind).names {
@@ -98,7 +98,7 @@ func (p *Plan) with(lines map[string]float64) (*Plan, error) {
 	changed := map[string]float64{}
 	maps.Copy(changed, p.changed)
 	maps.Copy(changed, lines)
-	return New(p.measured, changed)
+	return computePlan(p.measured, changed)
 }
 
 // low is the low end of the estimate, of which p is the high end. A busy gateway shares each wake-up among more messages.

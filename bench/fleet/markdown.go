@@ -21,7 +21,7 @@ func (p *Plan) WritePage(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	text := os.Expand(pageText, func(key string) string {
+	text := os.Expand(p.pageTemplate(), func(key string) string {
 		if path, ok := strings.CutPrefix(key, "measured "); ok {
 			v, missing := p.measured.value(path)
 			err = errors.Join(err, missing)
@@ -38,6 +38,21 @@ func (p *Plan) WritePage(w io.Writer) error {
 	}
 	_, err = io.WriteString(w, text)
 	return err
+}
+
+// pageTemplate returns pageText without the lines that are marked for the other kind of results.
+func (p *Plan) pageTemplate() string {
+	own, other := "[one rate]", "[two rates]"
+	if p.fitted() {
+		own, other = other, own
+	}
+	var text strings.Builder
+	for line := range strings.Lines(pageText) {
+		if !strings.HasPrefix(line, other) {
+			text.WriteString(strings.TrimPrefix(line, own))
+		}
+	}
+	return text.String()
 }
 
 // pageValues returns the text of each placeholder.
@@ -96,21 +111,20 @@ func sensitivityRows(changes []Change) string {
 }
 
 func variantRows(variants []Row) string {
-	const shardsMax = 4096
 	var rows strings.Builder
 	footnote := ""
 	for _, v := range variants {
 		cells := []string{v.What}
-		if v.Warning() != "" {
+		if v.rateWarning() != "" {
 			cells[0] += " †"
-			footnote = "\n† Its shards have less than half or more than twice the measured rate, " +
+			footnote = "\n† Its shards have less than half or more than twice any measured rate, " +
 				"so its CPU is underestimated or overestimated, respectively.\n"
 		}
 		for _, name := range []string{"machines", "gateways", "stores", "redis", "shards", "cost"} {
 			cells = append(cells, round(v.Figure(name)))
 		}
-		if v.Figure("shards") > shardsMax {
-			cells[len(cells)-1] += " (above the limit of " + round(shardsMax) + " shards)"
+		if exceeded := v.exceeded(); exceeded != "" {
+			cells[len(cells)-1] += " (" + exceeded + ")"
 		}
 		rows.WriteString(tableRow(cells...))
 	}
@@ -146,9 +160,16 @@ func (p *Plan) WriteFormulas(w io.Writer) error {
 	var text strings.Builder
 	text.WriteString("# Inputs and formulas\n\n" +
 		"Each formula uses the names above it, and units are converted and checked. `gateway_50k.users` is the field `users` in\n" +
-		"the result file `gateway-50k.json`.\n")
+		"the result file `gateway-50k.json`. `first(a, b)` is `b` if the results lack `a`.\n")
+	if !p.fitted() {
+		text.WriteString("\n**The results have only one rate,** so a cluster's marginal costs are averages, and its CPU is too high.\n")
+	}
 	for _, s := range p.Sections() {
-		fmt.Fprintf(&text, "\n## %s\n\n| Name | Value | Source | Meaning |\n|---|---|---|---|\n", s.Title)
+		fmt.Fprintf(&text, "\n## %s\n\n", s.Title)
+		if s.Title == serverSection {
+			text.WriteString(p.serverVerdict() + "\n\n")
+		}
+		text.WriteString("| Name | Value | Source | Meaning |\n|---|---|---|---|\n")
 		for _, l := range s.Lines {
 			text.WriteString(tableRow("`"+l.Name+"`", l.Figure, l.How, l.What))
 		}

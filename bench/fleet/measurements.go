@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -66,14 +67,20 @@ func ReadMeasurements(dir string) (Measurements, error) {
 		if err != nil {
 			return nil, err
 		}
-		r, err := parseReport(filepath.Base(file), b)
-		if err != nil {
+		if err := m.add(filepath.Base(file), b); err != nil {
 			return nil, fmt.Errorf("fleet: %s: %w", file, err)
 		}
-		m[identifier(strings.TrimSuffix(r.File, ".json"))] = r
 	}
 	return m, nil
 }
+
+func (m Measurements) add(file string, text []byte) error {
+	r, err := parseReport(file, text)
+	m[identifier(strings.TrimSuffix(file, ".json"))] = r
+	return err
+}
+
+var errMissing = errors.New("missing from the benchmark results")
 
 // identifier is a name as formulas can say it.
 func identifier(name string) string { return strings.ReplaceAll(name, "-", "_") }
@@ -103,5 +110,5 @@ func (m Measurements) value(path string) (float64, error) {
 			}
 		}
 	}
-	return 0, fmt.Errorf("%s is missing from the benchmark results", path)
+	return 0, fmt.Errorf("%s is %w", path, errMissing)
 }

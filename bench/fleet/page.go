@@ -48,6 +48,9 @@ func round(v float64) string {
 	if math.IsInf(v, 0) || math.IsNaN(v) {
 		return "unbounded"
 	}
+	if v < 0 {
+		return "-" + round(-v)
+	}
 	if v != math.Trunc(v) || v >= 1e6 {
 		v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'e', 2, 64), 64)
 	}

@@ -20,7 +20,10 @@ func (p *Plan) WriteSVG(w io.Writer) error {
 		words = append(words, fmt.Sprintf("%s %s, limited by %s", round(k.Machines), k.Name, k.Limits[0].Resource))
 	}
 	height := picture.Top + len(kinds)*heading + rows*(picture.BarHeight+picture.Gap) + picture.Foot
-	title := fmt.Sprintf("%s machines for %s, at the high end", round(p.Figure("machines")), p.say("peak"))
+	title := fmt.Sprintf("%s machines for %s", round(p.Figure("machines")), p.say("peak"))
+	if !p.fitted() {
+		title += ", with costs from one rate"
+	}
 	where := fmt.Sprintf("machines needed for each resource, with %s", p.say("connections"))
 	var b strings.Builder
 	picture.Begin(&b, height, title, where, title+": "+strings.Join(words, "; "))

@@ -6,9 +6,8 @@ import (
 	"sync"
 )
 
-// ErrInput is wrapped by errors of those who change what is no line, or to less than
-// nothing.
-var ErrInput = errors.New("fleet: unknown name or negative value")
+// ErrInput is wrapped by the error for an unknown name or an impossible value.
+var ErrInput = errors.New("fleet: invalid input")
 
 // Plan is a fleet, computed.
 type Plan struct {
@@ -51,14 +50,24 @@ func parse(sheet []section) (list []parsed, err error) {
 // New computes a fleet. What is changed replaces lines of the model by their names, in
 // their units.
 func New(measured Measurements, changed map[string]float64) (*Plan, error) {
-	all, err := lines()
+	if err := checkChanged(changed); err != nil {
+		return nil, err
+	}
+	p, err := computePlan(measured, changed)
 	if err != nil {
 		return nil, err
 	}
-	for name, v := range changed {
-		if find(name) == nil || !(v >= 0) {
-			return nil, fmt.Errorf("%w: %s=%v", ErrInput, name, v)
-		}
+	if err := p.checkFigures(); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// computePlan is New without its checks. The variants of a plan change one line at a time, and may contradict the others.
+func computePlan(measured Measurements, changed map[string]float64) (*Plan, error) {
+	all, err := lines()
+	if err != nil {
+		return nil, err
 	}
 	p := &Plan{measured: measured, changed: changed, figures: make(map[string]quantity, len(all))}
 	for i := range all {

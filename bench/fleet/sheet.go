@@ -15,6 +15,22 @@ type section struct {
 	lines []line
 }
 
+// oneShard is the row of fleet.json whose costs are known by role.
+const oneShard = "fleet.nodes4_shards1_redis."
+
+// marginal is the formula for a role's CPU for one more "msg" or "return". Results of one rate have only the average, which is higher.
+// Noise can put a small cost below zero.
+func marginal(role, unit string) string {
+	return "max(0, first(" + oneShard + role + "_marginal_cpu_us_per_" + unit + ", " + oneShard + role + "_cpu_us_per_" + unit + "))"
+}
+
+// fixed is the formula for the cores that a role uses under that load, whatever its rate.
+func fixed(role, unit string) string {
+	return "max(0, first(" + oneShard + role + "_fixed_cores_" + unit + ", 0))"
+}
+
+const serverSection = "One standalone server"
+
 // sheet is the model: each line may use those above it.
 var sheet = []section{
 	{"Requirements", true, []line{
@@ -38,13 +54,17 @@ var sheet = []section{
 		{"pages", "pages/connection", "5", "History pages of 50 messages read from disk"},
 	}},
 	{"Unit costs", false, []line{
-		{"gateway", "µs/message", "fleet.nodes4_shards1_redis.gateway_cpu_us_per_msg", "Gateways' CPU for a direct message and its receipt"},
-		{"gateway_busy", "µs/message", "gateway_50k.gateway_cpu_us_per_msg", "The same on busy gateways without TLS; it gives the low end of the range"},
-		{"leader", "µs/message", "fleet.nodes4_shards1_redis.leader_cpu_us_per_msg", "The leader's CPU for them"},
-		{"follower", "µs/message", "fleet.nodes4_shards1_redis.follower_cpu_us_per_msg", "Each follower's CPU for them"},
+		{"gateway", "µs/message", marginal("gateway", "msg"), "Gateways' CPU for one more direct message and its receipt"},
+		{"gateway_busy", "µs/message", "gateway_50k.gateway_cpu_us_per_msg", "The same on busy gateways without TLS; with results of one rate, it gives the low end of a range"},
+		{"leader", "µs/message", marginal("leader", "msg"), "The leader's CPU for them"},
+		{"follower", "µs/message", marginal("follower", "msg"), "Each follower's CPU for them"},
+		{"gateway_fixed", "cores", fixed("gateway", "msg"), "What a gateway process uses while messages flow, whatever their rate"},
+		{"leader_fixed", "cores", fixed("leader", "msg"), "The same for the leader of a shard"},
+		{"follower_fixed", "cores", fixed("follower", "msg"), "The same for each follower"},
 		{"measured_busy", "%", "100 * (fleet.nodes4_shards1_redis.server_cores + fleet.nodes4_shards1_redis.harness_cores) / fleet.machine_cores", "Use of the cores when those were measured"},
 		{"measured_rate", "messages/s", "fleet.nodes4_shards1_redis.msgs_per_s", "The rate of their one shard; it should be near `shard_rate`"},
-		{"sharding", "", "1", "Factor for those three costs, if the shards are quieter or busier than that one"},
+		{"measured_span", "", "first(" + oneShard + "high_msgs_per_s / " + oneShard + "msgs_per_s, 1)", "The second rate, relative to that one"},
+		{"sharding", "", "1", "Factor for `gateway`, `leader` and `follower`, if the shards are quieter or busier than that one"},
 		{"direct", "µs/message", "(gateway + max(leader, follower) - follower) * sharding", "CPU that is spent once, not on every replica"},
 		{"front", "%", "gateway / (gateway + max(leader, follower) - follower)", "Share of `direct` spent in gateways"},
 		{"agree", "µs/message", "follower * sharding", "CPU per replica to replicate, log and apply"},
@@ -58,10 +78,15 @@ var sheet = []section{
 		{"page", "µs", "engine_reads.read_us_merged_p50", "Cold page read, all counted as CPU"},
 		{"idle", "cores/connection", "gateway_idle.idle_cores / gateway_idle.users", "Heartbeat CPU"},
 		{"login", "µs/connection", "gateway_connect.cpu_us_per_return", "A standalone server's CPU for a reconnect, without TLS"},
-		{"return_gateway", "µs/connection", "fleet.nodes4_shards1_redis.gateway_cpu_us_per_return", "A gateway's CPU for a returning user: TLS handshake, login and sync"},
-		{"return_leader", "µs/connection", "fleet.nodes4_shards1_redis.leader_cpu_us_per_return", "The leader's CPU for that user"},
-		{"return_follower", "µs/connection", "fleet.nodes4_shards1_redis.follower_cpu_us_per_return", "Each follower's CPU for that user"},
-		{"return_sharding", "", "max(1, fleet.nodes3_shards64_redis.cpu_us_per_return / fleet.nodes4_shards1_redis.cpu_us_per_return)", "CPU for that user with 64 shards, relative to one"},
+		{"return_gateway", "µs/connection", marginal("gateway", "return"), "A gateway's CPU for one more returning user: TLS handshake, login and sync"},
+		{"return_leader", "µs/connection", marginal("leader", "return"), "The leader's CPU for that user"},
+		{"return_follower", "µs/connection", marginal("follower", "return"), "Each follower's CPU for that user"},
+		{"return_gateway_fixed", "cores", fixed("gateway", "return"), "What a gateway process uses while users return, whatever their rate"},
+		{"return_leader_fixed", "cores", fixed("leader", "return"), "The same for the leader of a shard"},
+		{"return_follower_fixed", "cores", fixed("follower", "return"), "The same for each follower"},
+		{"measured_logins", "connections/s", oneShard + "returns_per_s", "The rate of returning users in that measurement, or the lower of two"},
+		{"return_sharding", "", "max(1, first(fleet.nodes3_shards64_redis.marginal_cpu_us_per_return / " + oneShard + "marginal_cpu_us_per_return, " +
+			"fleet.nodes3_shards64_redis.cpu_us_per_return / " + oneShard + "cpu_us_per_return))", "CPU for that user with 64 shards, relative to one"},
 		{"renewal", "%", "100 * fleet.nodes4_shards1_redis.idle_cores / (4 * 3)", "Share of a core that a process spends on each peer: pings, liveness and leases"},
 		{"replica", "MiB", "fleet.nodes3_shards64_redis.idle_rss_mb / 64 / fleet.replicas", "Memory of a resting replica"},
 		{"session", "KiB/connection", "gateway_50k.gateway_kib_per_connection + gateway_50k.kernel_kib_per_connection", "Gateway and kernel memory, without TLS"},
@@ -110,15 +135,16 @@ var sheet = []section{
 	}},
 	{"Reconnects and background traffic", false, []line{
 		{"copy", "µs/message", "keep + agree + (recipients - 1) * marks * mark", "CPU per replica"},
-		{"rough_gateways", "machines", "max(2, peak * at_gateway / gateway_cores / busy * spare)", "Gateways for the messages alone"},
-		{"rough_stores", "machines", "max(copies, peak * (at_store + copies * copy) / store_cores / busy * spare)", "Stores for the messages alone"},
 		{"gateway_return", "µs/connection", "return_gateway * return_sharding", "A returning user in this fleet"},
 		{"store_return", "µs/connection", "(return_leader + (copies - 1) * return_follower) * return_sharding", ""},
+		{"rough_gateways", "machines", "max(2, (peak * at_gateway + logins * gateway_return) / gateway_cores / busy * spare)", "Gateways for the messages and returning users alone"},
+		{"rough_stores", "machines", "max(copies, (peak * (at_store + copies * copy) + logins * store_return) / store_cores / busy * spare)", "Stores for the messages and returning users alone"},
+		{"gateway_waking", "cores", "rough_gateways * (gateway_fixed + return_gateway_fixed)", "The fixed costs of all gateways"},
 		{"gateway_background", "cores", "rough_gateways * rough_stores * renewal", "Each gateway talks to each node"},
 		{"store_background", "cores", "rough_stores * (rough_gateways + rough_stores - 1) * renewal", "Each node talks to every other process"},
 	}},
 	{"Gateways", false, []line{
-		{"gateway_work", "cores", "peak * at_gateway + connections * idle + logins * gateway_return + gateway_background", "Messages, heartbeats, reconnects and background traffic"},
+		{"gateway_work", "cores", "peak * at_gateway + connections * idle + logins * gateway_return + gateway_waking + gateway_background", "Messages, heartbeats, reconnects, fixed costs and background traffic"},
 		{"gateway_held", "GB", "connections * (session + tls_session)", "Memory for all connections"},
 		{"gateway_traffic", "Gbit/s", "peak * (2 + further) * (size + headers) * 2", "Traffic with clients and stores"},
 		{"gateways_by_cpu", "machines", "gateway_work / gateway_cores / busy * spare", ""},
@@ -140,7 +166,12 @@ var sheet = []section{
 		{"shard_rate", "messages/s", "peak / shards", "The peak of each shard"},
 		{"shard_peak", "messages/s", "shard_cores * busy / (at_store + copy)", "One shard carries at least this, without reconnects"},
 		{"partitions", "partitions", "max(256, shards)", "`--partitions`, at most 4,096"},
-		{"store_work", "cores", "peak * (at_store + copies * copy) + logins * (store_return + pages * page) + store_background", "Messages, replication, reconnects, history reads and background traffic"},
+		{"shard_fixed", "cores", "(leader_fixed + (copies - 1) * follower_fixed) * min(1, shard_rate / measured_rate)",
+			"A shard's fixed cost for messages; below the measured rate, it falls in proportion"},
+		{"shard_return_fixed", "cores", "(return_leader_fixed + (copies - 1) * return_follower_fixed) * min(1, logins / shards / measured_logins)",
+			"The same for returning users"},
+		{"store_waking", "cores", "shards * (shard_fixed + shard_return_fixed)", "Each shard has its own log and Raft group"},
+		{"store_work", "cores", "peak * (at_store + copies * copy) + logins * (store_return + pages * page) + store_waking + store_background", "Messages, replication, reconnects, history reads, fixed costs and background traffic"},
 		{"store_kept", "TB", "on_disk * copies", "All replicas"},
 		{"store_held", "GB", "daily * min(local, history) * index * copies + users * account * copies + shards * copies * replica", "Memory that grows with the data and the shards"},
 		{"store_written", "GB/s", "peak * (written * size / sample + logged) * copies", ""},
@@ -168,7 +199,7 @@ var sheet = []section{
 		{"objects", "TB", "on_disk + daily * (history - min(local, history)) * archived_bytes", "A backup of the local data, plus the archive"},
 		{"pictures", "TB", "daily * history * picture", "Attachments; not included in the cost"},
 	}},
-	{"One standalone server", false, []line{
+	{serverSection, false, []line{
 		{"run_users", "users", "one_server.users", "Users in the run of `parley bench run one-server`"},
 		{"run_connections", "connections", "one_server.users * one_server.connected", ""},
 		{"run_rate", "messages/s", "one_server.msgs_per_s", ""},
@@ -190,6 +221,15 @@ var sheet = []section{
 		{"server_held", "GiB", "server_engine + server_cache + server_indexes + gateway_held + users * account", "Peak memory"},
 		{"server_memory", "GiB", "power2(server_held / full)", ""},
 		{"server_disk", "GB", "on_disk / full", "Without attachments"},
+		{"run_apply", "µs/message", "first(one_server.cpu_us_per_msg_apply, 0)", "The applier's CPU in that run; a busier server spends less"},
+		{"server_apply", "µs/message", "run_apply * (1 + further) / (1 + run_further)", ""},
+		{"servers_by_applier", "machines", "peak * server_apply / busy", "The applier is one goroutine, whatever the number of cores"},
+		{"servers_by_users", "machines", "users / shard_users", "A server has the limits of one shard"},
+		{"servers_by_disk", "machines", "on_disk / shard_disk", ""},
+		{"servers_by_cpu", "machines", "server_work / store_cores / busy", "It is at most as large as a store machine"},
+		{"servers_by_memory", "machines", "server_held / store_memory / full", ""},
+		{"servers", "machines", "ceil(max(1, servers_by_applier, servers_by_users, servers_by_disk, servers_by_cpu, servers_by_memory))",
+			"Above 1, the load needs a cluster with shards"},
 	}},
 	{"Cost", false, []line{
 		{"gateway_price", "USD/month", "400", ""},

@@ -29,9 +29,14 @@ A layout is NODESxSHARDS. With +redis it gets a redis-server for the connection
 registry, and with @PROGRAM it runs another parley program, such as a release.
 Ratios compare each layout with the first.
 
+With --high-rate or --high-return-rate, that load also runs at the high rate and at
+a third one. The first two give a fixed and a marginal cost, which "parley bench
+model" uses. The report shows how far they miss the CPU at the third.
+
 Fails if a sync omits a change or a message is not pushed.`,
 		Example: `  parley bench fleet --layouts 3x1,3x64+redis --pairs 3 --idle 0
   parley bench fleet --layouts 3x1@/opt/parley-0.2.0,3x256 --return-rate 0
+  parley bench fleet --layouts 4x1 --rate 700 --high-rate 3000 --idle 0
   parley bench fleet --tls --layouts 3x1 --rate 600 --return-rate 0 --idle 0`,
 		Args: exactly(0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -52,6 +57,12 @@ Fails if a sync omits a change or a message is not pushed.`,
 	flags.IntVar(&o.Conversations, "conversations", 30, "direct conversations of each user")
 	flags.Float64Var(&o.ReturnRate, "return-rate", 100, "returning users per second; 0 omits that measurement")
 	flags.Float64Var(&o.Rate, "rate", 1000, "messages per second; 0 omits that measurement")
+	flags.Float64Var(&o.HighRate, "high-rate", 0, "a second rate of messages, at least twice --rate, for a fixed and a marginal cost")
+	flags.Float64Var(&o.HighReturnRate, "high-return-rate", 0,
+		"a second rate of returning users, at least twice --return-rate, for a fixed and a marginal cost")
+	flags.Float64Var(&o.CheckRate, "check-rate", 0, "the rate at which the costs from --rate and --high-rate are checked (default: halfway)")
+	flags.Float64Var(&o.CheckReturnRate, "check-return-rate", 0,
+		"the rate at which the costs from --return-rate and --high-return-rate are checked (default: halfway)")
 	flags.DurationVar(&o.Warmup, "warmup", 3*time.Second, "warm-up time of the returning users, and of the messages")
 	flags.DurationVar(&o.Duration, "duration", 5*time.Second, "measurement time of the returning users, and of the messages")
 	flags.DurationVar(&o.Settle, "settle", 25*time.Second, "pause before the idle measurement")

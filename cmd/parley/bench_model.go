@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -14,7 +16,7 @@ import (
 // modelFlags say what is computed, and where it goes.
 type modelFlags struct {
 	measurements, page, svg, json string
-	formulas                      bool
+	formulas, builtIn             bool
 	set                           map[string]string
 }
 
@@ -27,12 +29,16 @@ func benchModelCommand() *cobra.Command {
 recorded benchmark results and stated assumptions. This command runs no benchmark.
 
 The output is a Markdown page. --formulas lists every input and formula instead.
-Override any of them by name with --set. Run it in the source tree, or set
---measurements.`,
+Override any of them by name with --set; impossible values are refused. Outside the
+source tree, and without --measurements, it uses the results built into this program.`,
 		Example: `  parley bench model --set peak=1e6 --set local=90
   parley bench model --json -`,
 		Args: exactly(0, "no arguments"),
-		RunE: func(cmd *cobra.Command, _ []string) error { return benchModel(cmd.OutOrStdout(), cmd.ErrOrStderr(), f) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			_, err := os.Stat(filepath.Join(f.measurements, "fleet.json"))
+			f.builtIn = err != nil && !cmd.Flags().Changed("measurements")
+			return benchModel(cmd.OutOrStdout(), cmd.ErrOrStderr(), f)
+		},
 	}
 	flags := c.Flags()
 	flags.StringVar(&f.measurements, "measurements", "docs/bench", "directory with the JSON benchmark results")
@@ -53,7 +59,11 @@ func benchModel(out, warnings io.Writer, f modelFlags) error {
 		}
 		changed[name] = v
 	}
-	measured, err := fleet.ReadMeasurements(f.measurements)
+	read := fleet.Recorded
+	if !f.builtIn {
+		read = func() (fleet.Measurements, error) { return fleet.ReadMeasurements(f.measurements) }
+	}
+	measured, err := read()
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func benchRunCommand() *cobra.Command {
 		Use:   "run SCENARIO",
 		Short: "Run a load test scenario against a server",
 		Long: fmt.Sprintf(`Simulate users over WebSockets and report throughput and latency. SCENARIO is a
-file ending in .yaml or .yml (see docs/internals/load-testing.md) or a built-in scenario:
+file ending in .yaml or .yml (see docs/internals/load-scenarios.md) or a built-in scenario:
 %s.
 
 Without --url, the command starts its own server process and also reports that

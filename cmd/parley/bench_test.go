@@ -44,6 +44,7 @@ func TestBenchUsage(t *testing.T) {
 		{"bench", "gateway", "--shape", "steps", "--steps", "4000"},
 		{"bench", "model", "--set", "peak=high"},
 		{"bench", "model", "--set", "speed=1", "--measurements", "../../docs/bench"},
+		{"bench", "model", "--set", "encrypted=150"},
 		{"bench", "model", "more"},
 		{"bench", "target", "--scale", "2"},
 		{"bench", "engine", "--receipt-every", "6", "--no-receipts"},
@@ -55,6 +56,16 @@ func TestBenchUsage(t *testing.T) {
 	}
 	if code := run([]string{"bench", "run", "peak", "--url", "ws://127.0.0.1:1/ws"}); code != 1 {
 		t.Errorf("a server that is not there: %d", code)
+	}
+}
+
+func TestModelRunsOutsideTheSourceTree(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if code := run([]string{"bench", "model", "--page", "page.md"}); code != 0 {
+		t.Errorf("with the built-in results: exit code %d", code)
+	}
+	if code := run([]string{"bench", "model", "--measurements", "docs/bench"}); code != 1 {
+		t.Errorf("with a directory that does not exist: exit code %d", code)
 	}
 }
 

@@ -27,9 +27,9 @@ var (
 	errOtherOrigin = errors.New("all results must be from one commit and one machine")
 )
 
-// currentOrigin refuses a dirty tree, except for a smoke run. The manual, into which a recording writes, does not count.
+// currentOrigin refuses a dirty tree, except for a smoke run. The files that a recording writes do not count.
 func currentOrigin(smoke bool) (origin, error) {
-	changes, statusErr := git("status", "--porcelain", "--untracked-files=normal", "--", ":!docs", ":!*.md")
+	changes, statusErr := git("status", "--porcelain", "--untracked-files=normal", "--", ":!docs", ":!*.md", ":!"+modelInputsFile)
 	commit, commitErr := git("rev-parse", "HEAD")
 	files, filesErr := git(append([]string{"ls-files", "--stage", "--"}, notProduct...)...)
 	o := origin{commit, fmt.Sprintf("%.8x", sha256.Sum256([]byte(files))), bench.ThisOrigin(os.TempDir()).Machine, smoke}

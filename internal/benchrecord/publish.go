@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
@@ -19,6 +21,7 @@ const (
 	peersChartFile    = "docs/internals/peers.svg"
 	capacityFile      = "docs/internals/capacity.md"
 	capacityChartFile = "docs/internals/capacity.svg"
+	modelInputsFile   = "bench/fleet/recorded.json"
 )
 
 // target returns where a file of the source tree is written.
@@ -95,8 +98,26 @@ func capacityPages(dir string) (map[string]string, error) {
 		return nil, err
 	}
 	var page, chart strings.Builder
-	err = errors.Join(plan.WritePage(&page), plan.WriteSVG(&chart))
-	return map[string]string{capacityFile: page.String(), capacityChartFile: chart.String()}, err
+	inputs, err := modelInputs(dir, plan.Sources())
+	err = errors.Join(err, plan.WritePage(&page), plan.WriteSVG(&chart))
+	return map[string]string{capacityFile: page.String(), capacityChartFile: chart.String(), modelInputsFile: inputs}, err
+}
+
+// modelInputs returns one JSON object with a line for each result file of the model. The program embeds it.
+func modelInputs(dir string, sources []fleet.Source) (string, error) {
+	var lines []string
+	for _, s := range sources {
+		var line bytes.Buffer
+		text, err := os.ReadFile(filepath.Join(dir, s.File))
+		if err == nil {
+			err = json.Compact(&line, text)
+		}
+		if err != nil {
+			return "", err
+		}
+		lines = append(lines, fmt.Sprintf("%q:%s", s.File, &line))
+	}
+	return "{\n" + strings.Join(lines, ",\n") + "\n}\n", nil
 }
 
 // cutResults splits the README around the text of its section "Results".

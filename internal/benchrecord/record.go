@@ -115,7 +115,8 @@ func (r *recorder) checkOrigin() error {
 // missing lists the measurements that lack a run, or whose command has changed.
 func (r *recorder) missing(results map[string]result) (names []string) {
 	for _, m := range r.table {
-		if command, runs := m.form(r.smoke); results[m.name].Command != command || results[m.name].runs() != runs {
+		command, runs := m.form(r.smoke)
+		if got := results[m.name]; (got.Command != command && got.Command != superseded[m.name]) || got.runs() != runs {
 			names = append(names, m.name)
 		}
 	}

@@ -64,11 +64,12 @@ var measurements = []measurement{
 	{"room-overload", 1, gateway + "--shape room --users {30000|200} --gateways 2 --singles 10" + window, report},
 	{"room-failover", 1, room + " --replicas 3 --trouble failover --warmup {4s|200ms} --duration {5s|1s}", report},
 
-	// The inputs of the capacity model. The rate of fleet is that of each of the model's shards.
+	// The inputs of the capacity model. The low rate of fleet is that of each of the model's shards.
 	{"fleet", rateRuns, "bin/parley bench fleet --json - --tls --layouts 4x1+redis,3x64+redis --rate {683|100}" +
-		"{ --return-rate 50| --users 40 --conversations 4 --return-rate 20 --settle 0s} --idle {5s|1s} --warmup {4s|1s} --duration {20s|1s}",
-		// A load during which the leader changed has no costs by role.
-		reportWith("nodes4_shards1_redis.leader_cpu_us_per_msg", "nodes4_shards1_redis.leader_cpu_us_per_return")},
+		"{ --return-rate 50| --users 90 --conversations 4 --return-rate 15 --settle 0s} --idle {5s|1s} --warmup {4s|1s} --duration {20s|2s}" +
+		" --high-rate {3000|400} --high-return-rate {120|60}",
+		// A load during which the leader changed has no costs by role, and one that missed its high rate has no marginal cost.
+		reportWith("nodes4_shards1_redis.gateway_marginal_cpu_us_per_msg", "nodes4_shards1_redis.gateway_marginal_cpu_us_per_return")},
 	{"one-server", 1, run + "{one-server|" + tiny + "} --duration {1m|1s}", report},
 	{"gateway-50k", 1, gateway + "--shape spread --users {50000|5000} --clients 4 --gateways 4 --rate {5000|500}" +
 		" --warmup {10s|200ms} --duration {30s|1s}", report},
@@ -110,6 +111,12 @@ var measurements = []measurement{
 	{"replies", 1, "ROUNDS={5|1} node clients/server/test/replies.bench.mjs",
 		matching(`(?m)^(?P<row>.+?) +median (?P<median_ms>\d+) ms, slowest (?P<slowest_ms>\d+) ms`)},
 	{"mls", 1, "node clients/mls/test/bench.mjs --runs {7|1}", matching(`(?m)^\| (?P<row>[^|]+) \|.* (?P<cpu_ms>[\d.]+) \|$`)},
+}
+
+// superseded has the earlier commands whose results stay published until the next recording, by measurement.
+var superseded = map[string]string{
+	"fleet": "bin/parley bench fleet --json - --tls --layouts 4x1+redis,3x64+redis --rate 683 --return-rate 50" +
+		" --idle 5s --warmup 4s --duration 20s",
 }
 
 var choice = regexp.MustCompile(`\{([^{|}]*)\|([^{|}]*)\}`)

@@ -1,5 +1,5 @@
 // Runs `parley bench gateway --trouble ban` with a browser among the viewers, and reports when the spam has left its screen.
-// See "A browser in a room" in docs/internals/load-testing.md.
+// See "A browser in a room" in docs/internals/load-connections.md.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,5 +1,5 @@
 // Keeps a browser in a busy <Room> and types there. It reports the delay of keys, the heap and the store, and saves screenshots.
-// See "A browser in a room" in docs/internals/load-testing.md.
+// See "A browser in a room" in docs/internals/load-connections.md.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
