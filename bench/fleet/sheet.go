@@ -164,7 +164,7 @@ var sheet = []section{
 		{"shards_by_cpu", "shards", "(peak * (at_store + copy) + logins * (return_leader + pages * page)) / shard_cores / busy", ""},
 		{"shards", "shards", "power2(max(1, shards_by_disk, shards_by_users, shards_by_cpu))", "A power of two, so that all have the same size"},
 		{"shard_rate", "messages/s", "peak / shards", "The peak of each shard"},
-		{"shard_peak", "messages/s", "shard_cores * busy / (at_store + copy)", "One shard carries at least this, without reconnects"},
+		{"shard_peak", "messages/s", "shard_cores * busy / (at_store + copy)", "What one shard carries by these costs, without reconnects and fixed costs"},
 		{"partitions", "partitions", "max(256, shards)", "`--partitions`, at most 4,096"},
 		{"shard_fixed", "cores", "(leader_fixed + (copies - 1) * follower_fixed) * min(1, shard_rate / measured_rate)",
 			"A shard's fixed cost for messages; below the measured rate, it falls in proportion"},

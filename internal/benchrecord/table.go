@@ -67,7 +67,7 @@ var measurements = []measurement{
 	// The inputs of the capacity model. The low rate of fleet is that of each of the model's shards.
 	{"fleet", rateRuns, "bin/parley bench fleet --json - --tls --layouts 4x1+redis,3x64+redis --rate {683|100}" +
 		"{ --return-rate 50| --users 90 --conversations 4 --return-rate 15 --settle 0s} --idle {5s|1s} --warmup {4s|1s} --duration {20s|2s}" +
-		" --high-rate {3000|400} --high-return-rate {120|60}",
+		" --high-rate {3000|1000} --high-return-rate {120|60}",
 		// A load during which the leader changed has no costs by role, and one that missed its high rate has no marginal cost.
 		reportWith("nodes4_shards1_redis.gateway_marginal_cpu_us_per_msg", "nodes4_shards1_redis.gateway_marginal_cpu_us_per_return")},
 	{"one-server", 1, run + "{one-server|" + tiny + "} --duration {1m|1s}", report},
