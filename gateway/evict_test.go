@@ -154,9 +154,9 @@ func TestIncompleteTLSRecordsCount(t *testing.T) {
 func TestFailedTLSSessionCannotReadThePollersMemory(t *testing.T) {
 	var room tlsRoom
 	s, to := &secured{conn: tls.Server(nil, nil)}, new(session)
-	s.lend(&room, to)
+	lent := s.lend(&room, to)
 	plainField.of(s.conn).Reset(room.records[:100])
-	s.reclaim(to)
+	s.reclaim(lent, to)
 	if n := plainField.of(s.conn).Len(); n > 0 {
 		t.Errorf("the connection still refers to %d bytes that the next one will use", n)
 	}

@@ -78,8 +78,8 @@ func (s *secured) open(b []byte, room *tlsRoom, to *session) error {
 func (s *secured) decrypt(b []byte, room *tlsRoom, to *session) error {
 	s.incoming = b
 	defer func() { s.incoming = nil }()
-	s.lend(room, to)
-	defer s.reclaim(to)
+	lent := s.lend(room, to)
+	defer s.reclaim(lent, to)
 	for {
 		n, err := s.conn.Read(room.plain[:])
 		if n > 0 {

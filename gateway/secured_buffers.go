@@ -17,8 +17,8 @@ var (
 	handshakeField = tlsFieldOf[bytes.Buffer]("hand")     // an incomplete handshake message
 )
 
-// reviewedGo is the release in whose crypto/tls only plainField refers to the memory of recordsField. Another reference would let one
-// connection read another's bytes, so with any other release no field is touched. Sessions then take more memory, which a test reports.
+// reviewedGo is the release in whose crypto/tls only plainField refers to the memory of recordsField. With any other release no field is
+// touched. Sessions then take more memory, which a test reports.
 const reviewedGo = "go1.26"
 
 // tlsField is the offset of a T in a tls.Conn, or -1.
@@ -39,7 +39,8 @@ func (f tlsField[T]) of(conn *tls.Conn) *T {
 
 var reachesTLSBuffers = recordsField >= 0 && plainField >= 0 && handshakeField >= 0
 
-// tlsRoom is a poller's memory for decrypting, which it lends to one connection at a time.
+// tlsRoom is a poller's memory for decrypting, which it lends to one connection at a time. Between loans, records is all zeros and
+// no connection refers to it. Either rule alone keeps a connection from reading another's bytes.
 type tlsRoom struct {
 	records [2 * readBufferSize]byte // one read, with the start of a record before it and space for its end
 	plain   [recordMax]byte          // a whole record, so that no plain text stays in records after a read
@@ -48,10 +49,11 @@ type tlsRoom struct {
 // handshakeRestMax limits an incomplete message after the handshake. Only key updates are valid then, of 5 bytes.
 const handshakeRestMax = 64
 
-// lend has crypto/tls read its records in the poller's memory, starting with what the last read left.
-func (s *secured) lend(room *tlsRoom, to *session) {
+// lend has crypto/tls read its records in the poller's memory, starting with what the last read left. It returns the
+// part of that memory which those bytes and s.incoming can reach.
+func (s *secured) lend(room *tlsRoom, to *session) (lent []byte) {
 	if !reachesTLSBuffers {
-		return
+		return nil
 	}
 	records := recordsField.of(s.conn)
 	b := append(room.records[:0], records.Bytes()...) // net/http may have left some
@@ -60,10 +62,11 @@ func (s *secured) lend(room *tlsRoom, to *session) {
 		to.record = replaced(to.record, nil)
 	}
 	*records = *bytes.NewBuffer(b)
+	return room.records[:min(len(b)+len(s.incoming), len(room.records))]
 }
 
 // reclaim undoes lend. The session keeps an incomplete record, and counts it.
-func (s *secured) reclaim(to *session) {
+func (s *secured) reclaim(lent []byte, to *session) {
 	if !reachesTLSBuffers {
 		return
 	}
@@ -71,6 +74,7 @@ func (s *secured) reclaim(to *session) {
 	records := recordsField.of(s.conn)
 	to.record, s.midRecord = replaced(nil, records.Bytes()), records.Len() > 0
 	*records = bytes.Buffer{}
+	clear(lent)
 }
 
 // trimHandshake releases the buffer that held the client's hello.
