@@ -33,5 +33,6 @@
 //   - Of two sessions that use one client's outbox, in whichever gateways, the
 //     younger one stays, and nothing of the older one is taken behind it.
 //   - What waits for a process that does not read is bounded: pushes are dropped,
-//     and told as lost; then the link ends.
+//     and told as lost; then the link ends. The backend stops producing large
+//     replies well before that; see Hub.Fill.
 package link

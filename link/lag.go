@@ -1,6 +1,21 @@
 package link
 
-import "time"
+import (
+	"time"
+
+	"github.com/parleychat/parley/internal/private"
+	"github.com/parleychat/parley/wire"
+)
+
+// Fill returns what waits for a session's gateway, as a fraction of HubOptions.PushBytesMax.
+func (h *Hub) Fill(key private.Key, session wire.SessionID) float64 {
+	key.Check()
+	p := h.port(session)
+	if p == nil {
+		return 0
+	}
+	return float64(p.out.waiting()) / float64(h.options.PushBytesMax)
+}
 
 // Lag returns for how long the slowest gateway has been reading the current write to it. It is 0 if nothing waits.
 func (h *Hub) Lag() time.Duration {

@@ -148,8 +148,11 @@ func Start(o Options) *Leader {
 		QueueMax: o.Pool.QueueMax, UserQueueMax: o.Pool.UserQueueMax, Memory: o.Memory,
 	})
 	o.Pool.Memory = o.Memory
+	o.Pool.Links, _ = o.Sockets.(work.Links)
+	searchPool := request.SearchPool
+	searchPool.Links = o.Pool.Links
 	l.Pool = work.NewPool(l.Replies, o.Pool)
-	l.Searches = work.NewPool(l.Replies, request.SearchPool)
+	l.Searches = work.NewPool(l.Replies, searchPool)
 	search.Serve(l.Searches.Context(), s)
 	l.Seen = lastseen.NewTracker(s, o.LastSeenMax)
 	l.Seen.Start(l.Pool)

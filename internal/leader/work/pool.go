@@ -43,6 +43,8 @@ type Options struct {
 	UserWorkers int
 	// Memory is the server's, or 0 if that is unknown. It sets the limit on the bytes of large requests.
 	Memory int
+	// Links is nil if the sockets are in this process.
+	Links Links
 }
 
 // Pool is a limited number of workers with a bounded queue, which users share fairly. Workers start
@@ -222,6 +224,9 @@ func (p *Pool) run(j *Job) {
 }
 
 func (p *Pool) handle(j *Job) (*wire.ServerMessage, error) {
+	if p.congested(j) {
+		return nil, p.refuse()
+	}
 	if j.confirmed != nil {
 		select {
 		case err := <-j.confirmed:

@@ -1,0 +1,32 @@
+package work
+
+import (
+	"github.com/parleychat/parley/internal/private"
+	"github.com/parleychat/parley/wire"
+)
+
+// Links are the buffers to gateways in other processes; see link.Hub.Fill.
+type Links interface {
+	Fill(key private.Key, session wire.SessionID) float64
+}
+
+// Workers can produce pages faster than a gateway takes them. A full link drops the pushes of all its
+// sessions, and then ends, because a reply cannot be dropped. So requests are refused before they run.
+const (
+	busyUserFill = 0.25 // for a user with fewJobs or more in the queue
+	anyUserFill  = 0.5
+)
+
+// congested reports whether the link has no space for the reply to a job from Submit. The other jobs have small replies.
+func (p *Pool) congested(j *Job) bool {
+	if p.opts.Links == nil || j.size == 0 {
+		return false
+	}
+	fill := p.opts.Links.Fill(private.NewKey(), j.Session)
+	if fill < busyUserFill {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return fill >= anyUserFill || p.shares[j.Who.User].queued >= fewJobs
+}
