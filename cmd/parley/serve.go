@@ -156,7 +156,7 @@ func serveWith(cmd *cobra.Command, c node.Config, supervised bool, open opener) 
 	addProcessors()
 	collectSooner()
 	memory := memoryOf(cmd.Flags())
-	fitStoreMemory(&c, cmd.Flags(), memory.bytes, slog.Default())
+	fitStoreMemory(&c, cmd.Flags(), besideGateways(memory.bytes, supervisedGateways()), slog.Default())
 	chooseHeadGrowth(&c, cmd.Flags(), memory.bytes)
 	spare := fitDisk(&c, cmd.Flags(), volumesOf(c.Data), slog.Default())
 	if !c.Gateways {

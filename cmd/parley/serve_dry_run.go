@@ -23,7 +23,8 @@ func checkOnly(cmd *cobra.Command, c node.Config, cluster *clusterFlags) error {
 		raiseDescriptors()
 		resourcesOfProcess(0, 1, true, &c.Front).warnAboutSessions(c.Gateway.SessionsMax, slog.Default())
 	}
-	fitStoreMemory(&c, cmd.Flags(), memoryOf(cmd.Flags()).bytes, slog.Default())
+	gateways, _ := cmd.Flags().GetInt("gateways") // 0 for a command without the flag
+	fitStoreMemory(&c, cmd.Flags(), besideGateways(memoryOf(cmd.Flags()).bytes, gateways), slog.Default())
 	fitDisk(&c, cmd.Flags(), volumesOf(c.Data), slog.Default())
 	check := c.Check
 	if replica := cluster.config; len(replica.Peers) > 0 {

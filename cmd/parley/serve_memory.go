@@ -20,6 +20,10 @@ const (
 	// Heads grow by default only if growthSpare is left when all caches are full.
 	headGrowthMax = 4
 	growthSpare   = 1 << 30
+
+	// What --gateways adds to one process: a supervisor, and for each gateway a Go runtime and the buffers of its link.
+	supervisorMemory = 16 << 20
+	gatewayMemory    = 80 << 20
 )
 
 // serverMemory is the one figure from which all defaults that depend on memory derive.
@@ -35,13 +39,17 @@ func addMemoryFlag(f *pflag.FlagSet) {
 
 // memoryOf returns --memory, or else what the system allows.
 func memoryOf(flags *pflag.FlagSet) serverMemory {
-	given := 0
+	return chooseMemory(givenMemory(flags), int(cgroup.MemoryLimit(os.DirFS("/"))), machineMemory())
+}
+
+// givenMemory returns --memory, or 0.
+func givenMemory(flags *pflag.FlagSet) int {
 	if f := flags.Lookup("memory"); f != nil {
 		if s, ok := f.Value.(*size); ok {
-			given = int(*s)
+			return int(*s)
 		}
 	}
-	return chooseMemory(given, int(cgroup.MemoryLimit(os.DirFS("/"))), machineMemory())
+	return 0
 }
 
 // chooseMemory takes 0 for each size that is not known.
@@ -63,6 +71,27 @@ func checkMemoryFlag(flags *pflag.FlagSet) error {
 		return usagef("--memory (%v) must be at least %v", size(m.bytes), size(baseMemory))
 	}
 	return nil
+}
+
+// warnAboutMemoryFlag warns if --memory is more than the system allows.
+func warnAboutMemoryFlag(given int, allowed serverMemory, log *slog.Logger) {
+	if allowed.bytes > 0 && given > allowed.bytes {
+		log.Warn("--memory is more than is available, so the server can be killed under load; lower it or remove it",
+			"memory", mebibytes(given), "available", mebibytes(allowed.bytes), "from", allowed.source)
+	}
+}
+
+// systemMemory returns what the machine and the cgroup allow.
+func systemMemory() serverMemory {
+	return chooseMemory(0, int(cgroup.MemoryLimit(os.DirFS("/"))), machineMemory())
+}
+
+// besideGateways returns the memory that caches and buffers follow in a server with so many --gateways.
+func besideGateways(total, gateways int) int {
+	if gateways == 0 || total >= memory.Ample {
+		return total
+	}
+	return total - min(supervisorMemory+gateways*gatewayMemory, total/4)
 }
 
 // machineMemory returns the machine's memory in bytes, or 0 if it is unknown.

@@ -137,6 +137,32 @@ func TestGatewaysDivideOnlyScarceMemory(t *testing.T) {
 	}
 }
 
+func TestGatewaysTakeMemoryFromCachesAndBuffers(t *testing.T) {
+	for _, test := range []struct{ total, gateways, want int }{
+		{512, 0, 512}, {512, 1, 416}, {512, 4, 384}, {2048, 2, 1872}, {4096, 8, 4096}, {0, 1, 0},
+	} {
+		if got := besideGateways(test.total<<20, test.gateways) >> 20; got != test.want {
+			t.Errorf("%+v: got %d MiB", test, got)
+		}
+	}
+}
+
+func TestMemoryAboveTheMachinesIsReported(t *testing.T) {
+	machine := serverMemory{8 << 30, "machine"}
+	var log bytes.Buffer
+	logger := slog.New(slog.NewTextHandler(&log, nil))
+	warnAboutMemoryFlag(0, machine, logger)
+	warnAboutMemoryFlag(8<<30, machine, logger)
+	warnAboutMemoryFlag(8<<30, serverMemory{}, logger)
+	if log.Len() > 0 {
+		t.Errorf("a warning about memory that may be there: %s", &log)
+	}
+	warnAboutMemoryFlag(16<<30, machine, logger)
+	if !strings.Contains(log.String(), "memory=16GiB available=8GiB from=machine") {
+		t.Errorf("got %q", &log)
+	}
+}
+
 func TestSoftMemoryLimit(t *testing.T) {
 	for _, test := range []struct {
 		use   memoryUse

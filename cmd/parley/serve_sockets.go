@@ -100,9 +100,10 @@ func (r socketResources) sessions() (limit int, limitedBy string) {
 // fitSockets chooses the session limit and the number of pollers, unless the operator has set them, and sizes the buffers.
 func fitSockets(o *gateway.Options, front *gateway.ListenerOptions, flags *pflag.FlagSet, r socketResources, log *slog.Logger) {
 	o.Pollers = cmp.Or(o.Pollers, r.pollers())
-	fitSocketMemory(o, r.memory, r.processes)
+	buffers := besideGateways(r.memory, supervisedGateways())
+	fitSocketMemory(o, buffers, r.processes)
 	if r.memory < memory.Ample {
-		front.WaitingMax = memory.HTTPConnections(r.memory / r.processes)
+		front.WaitingMax = memory.HTTPConnections(buffers / r.processes)
 	}
 	limitedBy := "--sessions"
 	if !flags.Changed("sessions") {

@@ -86,6 +86,7 @@ func logStart(cmd *cobra.Command) {
 func warnAboutSettings(cmd *cobra.Command) {
 	warnAboutMediaEndpoint(cmd.Flags())
 	warnAboutIneffective(cmd.Flags())
+	warnAboutMemoryFlag(givenMemory(cmd.Flags()), systemMemory(), slog.Default())
 	for variable, nearest := range config.Unknown(configSchema(gatewayCommand())) {
 		if variable != keyVariable && variable != urlVariable {
 			slog.Warn("ignoring unknown environment variable", "variable", variable, "nearest", nearest)

@@ -127,6 +127,9 @@ func load(t *testing.T, s *target, inputs ...input) {
 	if peak+kernel >= memory {
 		t.Errorf("the server took %d MiB", (peak+kernel)>>20)
 	}
+	if strings.Contains(s.Log.String(), "gateway disconnected") {
+		t.Error("the store disconnected a gateway")
+	}
 }
 
 // peakResident adds up the peaks of a process and its children, without the program's pages, which they share.
@@ -142,6 +145,7 @@ func peakResident(t *testing.T, pid string) (peak, program int) {
 	}
 	program = field("RssFile")
 	peak = field("VmHWM") - program
+	t.Logf("process %s: peak RSS %d MiB, and %d MiB of the program", pid, peak>>20, program>>20)
 	lists, _ := filepath.Glob("/proc/" + pid + "/task/*/children") // the pattern is valid
 	for _, list := range lists {
 		children, _ := os.ReadFile(list) // the thread may have ended
