@@ -4,7 +4,6 @@ import (
 	"net"
 	"testing"
 
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -18,10 +17,10 @@ func TestFillIsThatOfTheSessionsGateway(t *testing.T) {
 	}
 	session := p.global(1 << 32)
 	h.Reply(session, &wire.ServerMessage{ReplyTo: 1, Message: &wire.Message{Text: string(make([]byte, 50_000))}})
-	if fill := h.Fill(private.NewKey(), session); fill < 0.5 || fill > 0.51 {
+	if fill := h.Fill(session); fill < 0.5 || fill > 0.51 {
 		t.Errorf("half of the buffer waits, and the fill is %v", fill)
 	}
-	if fill := h.Fill(private.NewKey(), 2<<portShift); fill != 0 {
+	if fill := h.Fill(2 << portShift); fill != 0 {
 		t.Errorf("the fill of a gateway without a link is %v", fill)
 	}
 }

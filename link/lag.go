@@ -3,13 +3,11 @@ package link
 import (
 	"time"
 
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wire"
 )
 
 // Fill returns what waits for a session's gateway, as a fraction of HubOptions.PushBytesMax.
-func (h *Hub) Fill(key private.Key, session wire.SessionID) float64 {
-	key.Check()
+func (h *Hub) Fill(session wire.SessionID) float64 {
 	p := h.port(session)
 	if p == nil {
 		return 0

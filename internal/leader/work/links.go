@@ -1,13 +1,10 @@
 package work
 
-import (
-	"github.com/parleychat/parley/internal/private"
-	"github.com/parleychat/parley/wire"
-)
+import "github.com/parleychat/parley/wire"
 
 // Links are the buffers to gateways in other processes; see link.Hub.Fill.
 type Links interface {
-	Fill(key private.Key, session wire.SessionID) float64
+	Fill(session wire.SessionID) float64
 }
 
 // Workers can produce pages faster than a gateway takes them. A full link drops the pushes of all its
@@ -22,7 +19,7 @@ func (p *Pool) congested(j *Job) bool {
 	if p.opts.Links == nil || j.size == 0 {
 		return false
 	}
-	fill := p.opts.Links.Fill(private.NewKey(), j.Session)
+	fill := p.opts.Links.Fill(j.Session)
 	if fill < busyUserFill {
 		return false
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/wire"
 )
@@ -19,7 +18,7 @@ type stalledLinks struct {
 	pages, refused map[wire.SessionID]int
 }
 
-func (l stalledLinks) Fill(_ private.Key, session wire.SessionID) float64 {
+func (l stalledLinks) Fill(session wire.SessionID) float64 {
 	return float64(l.pages[session]) / 16
 }
 
