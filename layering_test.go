@@ -22,7 +22,7 @@ var layers = [][]string{
 	// The shared vocabulary, and other packages that import nothing of this module.
 	{
 		".", "internal/invariant", "internal/mutant", "internal/handover", "internal/expiring", "internal/fair", "internal/private",
-		"clients/server/admin",
+		"internal/yield", "clients/server/admin",
 	},
 	// Utilities and plain data types.
 	{

@@ -88,7 +88,7 @@ func copyMessages(ctx context.Context, s *Service, tenant parley.TenantID, messa
 func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messages []*parley.Message) ([]engine.Result, error) {
 	c := rules.CopiesOf(messages[0].From)
 	keeper := parley.UserID(c)
-	defer s.copying.lock(c)()
+	defer s.copying.lock(ctx, c)()
 	var cmds []engine.Command
 	add := func(kind uint8, body []byte) {
 		cmds = append(cmds, engine.Command{

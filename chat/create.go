@@ -192,7 +192,7 @@ func (n *Creation) createOnce(
 		return callCreateOnce.Call(ctx, s.peers, p, createRequest{by, group, *n, 0})
 	}
 	// A group and a channel with the same key have different IDs, so apply cannot exclude one.
-	defer s.creating.lock(group)()
+	defer s.creating.lock(ctx, group)()
 	found, err := findDerived(ctx, s, by.Tenant, group)
 	id := withKind(found, n.Kind)
 	switch {

@@ -139,7 +139,7 @@ func (x *shards) forget(ctx context.Context, who parley.Identity) error {
 		err = eraseEverywhere(ctx, s, callForget, who.User, nil)
 	}
 	if err == nil {
-		err = x.dropPartitions(who.User)
+		err = x.dropPartitions(ctx, who.User)
 	}
 	if err != nil {
 		return err

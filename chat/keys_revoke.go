@@ -37,7 +37,7 @@ func (x KeyDirectory) finishRevocationsOf(ctx context.Context, u parley.UserID) 
 	if len(x.pending(u)) == 0 || mutant.On(mutant.RevocationNotAwaited) {
 		return nil
 	}
-	defer x.s.revoking.lock(parley.ConversationID(u))()
+	defer x.s.revoking.lock(ctx, u)()
 	var err error
 	for _, r := range x.pending(u) {
 		err = cmp.Or(err, x.finish(ctx, r))

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/values"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/yield"
 )
 
 // A user's home records in which partitions they may have conversations. The set only grows,
@@ -52,15 +53,15 @@ func PartitionsOf(s *Service, who parley.Identity) shard.Set {
 }
 
 // startPartitions must precede the creation of a user, so that no partition goes unrecorded.
-func (x *shards) startPartitions(u parley.UserID) error {
+func (x *shards) startPartitions(ctx context.Context, u parley.UserID) error {
 	s := x.service
+	defer yield.Park(ctx, yield.Commit).Resume()
 	return x.values.Set(values.Value{Key: s.userValueKey(partitionsPrefix, u), Value: shard.SetOf(s.place(u))})
 }
 
-func (x *shards) dropPartitions(u parley.UserID) error {
-	mu := &x.enrolling[u[15]]
-	mu.Lock()
-	defer mu.Unlock()
+func (x *shards) dropPartitions(ctx context.Context, u parley.UserID) error {
+	defer x.enrolling.lock(ctx, u)()
+	defer yield.Park(ctx, yield.Commit).Resume()
 	return x.values.Set(values.Value{Key: x.service.userValueKey(partitionsPrefix, u)})
 }
 
@@ -82,27 +83,26 @@ func (x *shards) enrol(ctx context.Context, list []enrolment) error {
 }
 
 // record is enrol at the home.
-func (x *shards) record(list []enrolment) error {
+func (x *shards) record(ctx context.Context, list []enrolment) error {
 	for _, e := range list {
 		if _, known := x.service.Subject(e.User); !known || x.service.isRetired(e.User) {
 			return errErased
 		}
 	}
-	slices.SortFunc(list, func(a, b enrolment) int { return int(a.User[15]) - int(b.User[15]) }) // the order of the locks
+	slices.SortFunc(list, func(a, b enrolment) int { return slices.Compare(a.User[:], b.User[:]) }) // the order of the locks
 	for some := range slices.Chunk(list, enrolTogether) {
-		if err := x.recordSome(some); err != nil {
+		if err := x.recordSome(ctx, some); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x *shards) recordSome(list []enrolment) error {
+func (x *shards) recordSome(ctx context.Context, list []enrolment) error {
 	grown := map[string]shard.Set{}
 	for i, e := range list {
-		if i == 0 || e.User[15] != list[i-1].User[15] {
-			x.enrolling[e.User[15]].Lock()
-			defer x.enrolling[e.User[15]].Unlock()
+		if i == 0 || e.User != list[i-1].User {
+			defer x.enrolling.lock(ctx, e.User)()
 		}
 		key := x.service.userValueKey(partitionsPrefix, e.User)
 		set := grown[key]
@@ -125,6 +125,7 @@ func (x *shards) recordSome(list []enrolment) error {
 	if len(changes) == 0 || mutant.On(mutant.ShardPartitionNotRecorded) {
 		return nil
 	}
+	defer yield.Park(ctx, yield.Commit).Resume()
 	return x.values.Set(changes...)
 }
 

@@ -119,7 +119,7 @@ func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a
 		}
 		defer func() { _ = p.take(ctx, by.User, digest) }() // again, for a user who registered it at the same time
 	}
-	defer p.setting.lock(digest)()
+	defer p.setting.lock(ctx, digest)()
 	if former := p.owner(digest); !former.IsZero() && former != by.User {
 		if err := p.drop(ctx, former, digest, math.MaxInt64); err != nil {
 			return err

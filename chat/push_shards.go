@@ -35,7 +35,7 @@ func (p *PushAddresses) ServeShards() {
 		return true, p.drop(ctx, r.User, r.Digest, r.Before)
 	})
 	callTakePush.Handle(peers, func(ctx context.Context, r pushRemoval) (bool, error) {
-		defer p.setting.lock(r.Digest)()
+		defer p.setting.lock(ctx, r.Digest)()
 		if former := p.owner(r.Digest); !former.IsZero() && former != r.User {
 			return true, p.drop(ctx, former, r.Digest, math.MaxInt64)
 		}

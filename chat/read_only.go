@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -21,12 +20,6 @@ var (
 	errFullDevice   = fmt.Errorf("%w; it cannot change the push address of a device that a full token has used", readonly.ErrRefused)
 	errNoDeviceRoom = fmt.Errorf("%w; it cannot add this device to the user's %d", readonly.ErrRefused, rules.DevicesMax)
 )
-
-// deviceLocks keep a user's devices as they are between the check of a read-only token's command and its apply.
-// The commands of full tokens share their lock, unless they add a device beside those of read-only tokens.
-type deviceLocks [256]sync.RWMutex
-
-func (l *deviceLocks) of(u parley.UserID) *sync.RWMutex { return &l[u[15]] }
 
 // checkReaderLeaves lets a read-only token end only a membership without a role.
 func (s *Service) checkReaderLeaves(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
@@ -53,9 +46,7 @@ func (s *Service) storeDevice(ctx context.Context, by parley.Identity, d *Device
 	if !readonly.In(ctx) {
 		return s.appendForFullToken(ctx, by, d, rules.KindConnect, rules.AppendConnect(nil, by.User, &stored))
 	}
-	lock := s.deviceLocks.of(by.User)
-	lock.Lock()
-	defer lock.Unlock()
+	defer s.deviceLocks.lock(ctx, by.User)()
 	if err := ctx.Err(); err != nil { // it may have waited for long
 		return err
 	}
@@ -82,15 +73,13 @@ func (s *Service) storeDevice(ctx context.Context, by parley.Identity, d *Device
 // appendForFullToken appends a command that can add a full token's device. Apply would evict by push address and age, so at
 // the limit it first withdraws a device of read-only tokens.
 func (s *Service) appendForFullToken(ctx context.Context, by parley.Identity, d *Device, kind uint8, body []byte) error {
-	lock := s.deviceLocks.of(by.User)
-	lock.RLock()
+	unlock := s.deviceLocks.share(ctx, by.User)
 	if !s.isNewBesideReaders(by.User, d.ID) {
-		defer lock.RUnlock()
+		defer unlock()
 		return s.appendAccount(ctx, by, kind, body)
 	}
-	lock.RUnlock()
-	lock.Lock()
-	defer lock.Unlock()
+	unlock()
+	defer s.deviceLocks.lock(ctx, by.User)()
 	if err := cmp.Or(ctx.Err(), s.admit(by, d)); err != nil { // it may have waited for long
 		return err
 	}
@@ -174,14 +163,11 @@ func (s *Service) storePush(ctx context.Context, by parley.Identity, d *Device, 
 	if !readonly.In(ctx) && a.Provider != 0 {
 		return s.appendForFullToken(ctx, by, d, rules.KindSetPush, command(d.Token, rules.HeldInFull))
 	}
-	lock := s.deviceLocks.of(by.User)
 	if !readonly.In(ctx) { // a removal adds no device
-		lock.RLock()
-		defer lock.RUnlock()
+		defer s.deviceLocks.share(ctx, by.User)()
 		return store(d.Token, rules.HeldInFull)
 	}
-	lock.Lock()
-	defer lock.Unlock()
+	defer s.deviceLocks.lock(ctx, by.User)()
 	if err := ctx.Err(); err != nil { // it may have waited for long
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/yield"
 )
 
 // revocationList adds to the list that backups upload, and drops its expired entries; see package revocation.
@@ -63,6 +64,7 @@ func (s *Service) listRevocations(ctx context.Context, p parley.PartitionID, tur
 	if len(lines) == 0 {
 		return nil
 	}
+	defer yield.Park(ctx, yield.Commit).Resume()
 	if engine.ReplicaOf(s.engine) != nil {
 		err = l.set(ctx, engine.ValuesOf(s.engine), lines, turn.time)
 	} else if err := l.write(s.fs, s.dir, lines, turn.time); err != nil {

@@ -138,9 +138,11 @@ type Service struct {
 	fence             fence
 	creating, copying idLocks
 	revoking          idLocks // by user
-	deviceLocks       deviceLocks
-	names             nameIndex
-	revocations       revocationList
+	// deviceLocks keep a user's devices as they are between the check of a read-only token's command and its apply.
+	// The commands of full tokens share their lock, unless they add a device beside those of read-only tokens.
+	deviceLocks idLocks
+	names       nameIndex
+	revocations revocationList
 
 	reports *ratelimit.PerUser // nil if there is no limit
 

@@ -158,7 +158,7 @@ func (x *shards) serveUsers() {
 	handle(x, callIdentify, func(ctx context.Context, q subjectRequest) (parley.Identity, error) {
 		return s.identify(ctx, q.Tenant, q.Subject)
 	})
-	perform(x, callEnrol, func(_ context.Context, list []enrolment) error { return x.record(list) })
+	perform(x, callEnrol, x.record)
 	handle(x, callPartitions, DirectoryOf(s).Partitions)
 	perform(x, callRevoke, func(ctx context.Context, q deviceRequest) error { return s.Revoke(ctx, q.By, q.Device) })
 	perform(x, callConceal, s.concealReads)

@@ -33,8 +33,8 @@ type shards struct {
 	onChange atomic.Pointer[func(u parley.UserID, before, now Profile)]
 	onErase  atomic.Pointer[func(ctx context.Context, who parley.Identity, files ...parley.MediaID) error]
 
-	enrolling [256]sync.Mutex // by the last byte of a user's ID; orders the writes of their partition set
-	erasing   sync.Map        // parley.UserID to the time.Time at which an Eraser last worked
+	enrolling idLocks  // by user; orders the writes of their partition set
+	erasing   sync.Map // parley.UserID to the time.Time at which an Eraser last worked
 	carried   carried
 	unshown   unshownReads
 }

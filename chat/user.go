@@ -88,7 +88,7 @@ func (s *Service) identify(ctx context.Context, tenant parley.TenantID, subject 
 	if !ok {
 		fresh := s.drawUser(p)
 		if s.shards != nil {
-			if err := s.shards.startPartitions(fresh); err != nil {
+			if err := s.shards.startPartitions(ctx, fresh); err != nil {
 				return parley.Identity{}, err
 			}
 		}
@@ -99,7 +99,7 @@ func (s *Service) identify(ctx context.Context, tenant parley.TenantID, subject 
 			return parley.Identity{}, parley.Unavailable
 		}
 		if s.shards != nil && id != fresh { // another login was first
-			_ = s.shards.dropPartitions(fresh) // otherwise it only takes space
+			_ = s.shards.dropPartitions(ctx, fresh) // otherwise it only takes space
 		}
 	}
 	return parley.Identity{Tenant: tenant, User: id}, nil

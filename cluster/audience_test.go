@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -168,7 +169,9 @@ func TestLostStateIsCounted(t *testing.T) {
 	}
 	pool, running, release := h.router.leader.Pool, make(chan struct{}), make(chan struct{})
 	defer close(release)
-	eventually(t, "a worker", func() bool { return pool.Go(parley.Identity{}, func() { close(running); <-release }) == nil })
+	eventually(t, "a worker", func() bool {
+		return pool.Go(parley.Identity{}, func(context.Context) { close(running); <-release }) == nil
+	})
 	<-running
 	pin(true, 0) // the state waits in the queue, which is then full for bob
 	pin(false, 1)

@@ -166,6 +166,11 @@ func verifyName(token string) (parley.TenantID, string, time.Time, error) {
 
 func open(t testing.TB, opts Options, chatOpts chat.Options, names ...string) *house {
 	t.Helper()
+	return openOnDisk(t, vfs.NewMem(), opts, chatOpts, names...)
+}
+
+func openOnDisk(t testing.TB, fs vfs.FS, opts Options, chatOpts chat.Options, names ...string) *house {
+	t.Helper()
 	h := &house{t: t, sockets: newSockets()}
 	opts.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 	h.router = New(h.sockets, verifyName, opts)
@@ -176,7 +181,7 @@ func open(t testing.TB, opts Options, chatOpts chat.Options, names ...string) *h
 	chatOpts.Deliverer = rules.WholeRuns{Deliverer: h.router}
 	chatOpts.PresenceToMembers = true // internal/test/apitest and internal/test/model test the default
 	var err error
-	if h.service, err = chat.Open(vfs.NewMem(), "data", chatOpts); err != nil {
+	if h.service, err = chat.Open(fs, "data", chatOpts); err != nil {
 		t.Fatal(err)
 	}
 	h.registry = presence.NewMemory(presence.Options{Changed: h.router.Changed, Logger: opts.Logger})

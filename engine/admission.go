@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -449,6 +450,7 @@ func (e *Engine) AppendWait(ctx context.Context, cmds ...Command) ([]Result, err
 	if err := e.stepUntil(func() bool { return len(c.done) > 0 }); err != nil {
 		return nil, err // and the batch stays the engine's
 	}
+	defer yield.Park(ctx, yield.Commit).Resume()
 	select {
 	case <-c.done:
 	case <-ctx.Done():
@@ -492,6 +494,7 @@ func (e *Engine) Wait(ctx context.Context, done <-chan struct{}) error {
 	if err := e.stepUntil(func() bool { return isClosed(done) }); err != nil {
 		return err
 	}
+	defer yield.Park(ctx, yield.Commit).Resume()
 	select {
 	case <-done:
 		return nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/redisdial"
+	"github.com/parleychat/parley/internal/yield"
 )
 
 const (
@@ -93,6 +94,7 @@ type Redis struct {
 	degradedSince atomic.Int64                   // ns since 1970, 0 while all is well
 	leasesChanged atomic.Bool                    // some lease of others was written
 	trouble       chan struct{}                  // holds one: beat soon
+	lookups       chan struct{}                  // one element for each call of Online that is at Redis
 	polling       atomic.Bool                    // Redis reports no changes
 	superseded    atomic.Bool
 	counters      counters
@@ -127,6 +129,7 @@ func OpenRedis(ctx context.Context, options RedisOptions) (*Redis, error) {
 		queue:   newQueue(options.QueueMax),
 		voids:   newVoids(),
 		trouble: make(chan struct{}, 1),
+		lookups: make(chan struct{}, lookupsMax),
 	}
 	r.epochs.Store(&[]epoch{newEpoch()})
 	r.ctx, r.cancel = context.WithCancel(context.Background())
@@ -275,10 +278,20 @@ func (r *Redis) Online(ctx context.Context, users []parley.UserID, into []bool) 
 	return err
 }
 
+// lookupsMax keeps a crowd of callers from waiting for the client's connections, which would count towards Timeout.
+const lookupsMax = 16
+
 // onlineElsewhere completes what is known here.
 func (r *Redis) onlineElsewhere(ctx context.Context, elsewhere, users []parley.UserID, into []bool) error {
 	if len(elsewhere) == 0 {
 		return nil
+	}
+	defer yield.Park(ctx, yield.Call).Resume()
+	select {
+	case r.lookups <- struct{}{}:
+		defer func() { <-r.lookups }()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 	if r.isDegraded() {
 		r.counters.degraded.Add(1)

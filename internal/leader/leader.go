@@ -25,6 +25,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/events/hook"
 	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/badge"
@@ -147,7 +148,7 @@ func Start(o Options) *Leader {
 		Peers: chat.PeersOf(s), Partitions: s.Engine().Partitions(), Sessions: sessions, Replies: l.Replies,
 		QueueMax: o.Pool.QueueMax, UserQueueMax: o.Pool.UserQueueMax, Memory: o.Memory,
 	})
-	o.Pool.Memory = o.Memory
+	o.Pool.Memory, o.Pool.Parking = o.Memory, parking(chat.PeersOf(s), o.Memory)
 	o.Pool.Links, _ = o.Sockets.(work.Links)
 	searchPool := request.SearchPool
 	searchPool.Links = o.Pool.Links
@@ -194,7 +195,7 @@ func Start(o Options) *Leader {
 	})
 	l.Streaming.Start()
 	callPool := calls.Pool
-	callPool.Memory = o.Memory
+	callPool.Memory, callPool.Parking = o.Memory, o.Pool.Parking
 	l.callPool = work.NewPool(l.Replies, callPool)
 	l.Calls = calls.New(calls.Options{
 		Service: s, LiveKit: o.LiveKit, Pool: l.callPool, Device: sockets.Device, Confirm: l.Replies.Confirm, Now: time.Now, Logger: o.Logger,
@@ -233,6 +234,14 @@ func Start(o Options) *Leader {
 	(&purge.Purger{Service: s, Files: l.Files, Logger: o.Logger}).Start(l.Pool, o.ExpireEvery)
 	l.forwarder.Serve(l.Sends.Dispatch)
 	return l
+}
+
+// parking returns the limit on parked jobs, which the leaders of a node share.
+func parking(peers *shard.Peers, memory int) *work.Parking {
+	if peers == nil {
+		return work.NewParking(memory)
+	}
+	return shard.Shared(peers.Node(), func() *work.Parking { return work.NewParking(memory) })
 }
 
 // Deliver passes applied changes to the parts that follow them. Only the applier calls it.

@@ -20,6 +20,7 @@ var (
 	RequestBodies   = Share{divisor: 64, least: 4, usual: 512} // of the REST API, for users and for API keys each
 	WaitingSends    = Share{divisor: 64, least: 4, usual: 512} // for the moderation hook or for attachments
 	QueuedRequests  = Share{divisor: 64, least: 4, usual: 128} // that wait for a worker
+	ParkedRequests  = Share{divisor: 32, least: 8, usual: 128} // that have given up their worker to wait
 	StreamedText    = Share{divisor: 32, least: 8, usual: 128}
 	LinkPushes      = Share{divisor: 32, least: 16, usual: 64}
 	LinkReplies     = Share{divisor: 8, least: 32, usual: 256}

@@ -3,6 +3,8 @@
 // Go has no priorities, so each step of a message would wait behind hundreds of runnable downloads. Those call Turn before each
 // piece of work. It parks them until the other goroutines and threads have run, and wakes them one by one. Nothing is held between
 // calls, so a caller that then waits for a client or a disk delays no other.
+//
+// Park lets a request give way in another sense: it lends its worker to other requests while it waits for a commit.
 package yield
 
 import (

@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/yield"
 )
 
 // Home serves the users of one shard for one term.
@@ -80,6 +81,7 @@ func (h *Home[E]) Settle(ctx context.Context) error {
 	h.mu.Lock()
 	end, before := h.log.end(), maps.Clone(h.holders) // later leases come with the changes
 	h.mu.Unlock()
+	defer yield.Park(ctx, yield.Commit).Resume()
 	for {
 		until := h.inherited
 		h.mu.Lock()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/yield"
 )
 
 // Path is the prefix of the calls' URLs.
@@ -99,7 +100,7 @@ func (m procedure) each(ctx context.Context, p *Peers, want Set, ask func(Range)
 		failed  error
 		retried Set // the partitions to which an earlier attempt may have been sent
 		running sync.WaitGroup
-		cover   func(Range)
+		cover   func(within Range, first bool) (own, others bool)
 	)
 	giveUp := time.Now().Add(hold)
 	one := func(r Range) {
@@ -115,7 +116,7 @@ func (m procedure) each(ctx context.Context, p *Peers, want Set, ask func(Range)
 			}
 			mu.Unlock()
 			time.Sleep(retryPause)
-			cover(r)
+			cover(r, false)
 			return
 		}
 		mu.Lock()
@@ -128,18 +129,29 @@ func (m procedure) each(ctx context.Context, p *Peers, want Set, ask func(Range)
 			got(r, out)
 		}
 	}
-	cover = func(within Range) {
+	// The caller itself serves its own shard's part of the first attempt, and gives up its worker only after that.
+	cover = func(within Range, first bool) (own, others bool) {
 		for _, r := range p.Map().With(within) {
 			switch {
 			case !within.Has(r.From) || !want.Meets(r):
 			case p.node.simulation != nil:
 				one(r)
+			case first && r == p.own:
+				own = true
 			default:
+				others = true
 				running.Go(func() { one(r) })
 			}
 		}
+		return own, others
 	}
-	cover(Range{To: parley.PartitionID(p.Map().Partitions())})
+	own, others := cover(Range{To: parley.PartitionID(p.Map().Partitions())}, true)
+	if own {
+		one(p.own)
+	}
+	if others {
+		defer yield.Park(ctx, yield.Call).Resume()
+	}
 	running.Wait()
 	return failed
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/media"
 )
 
@@ -71,6 +72,7 @@ func (f *Files) Upload(ctx context.Context, who parley.Identity, file *media.Fil
 			return t, err
 		}
 	}
+	defer yield.Park(ctx, yield.Call).Resume()
 	return f.store.Upload(file)
 }
 
@@ -89,7 +91,7 @@ func (f *Files) Claim(ctx context.Context, who parley.Identity, d *parley.Draft)
 	}
 	for _, id := range d.Media {
 		c := media.Claim{Tenant: who.Tenant, Conversation: d.Conversation, By: who.User, Stream: d.Stream, Number: d.Number}
-		if err := f.store.Claim(id, c); err != nil {
+		if err := f.claim(ctx, id, c); err != nil {
 			return err
 		}
 	}
@@ -97,11 +99,18 @@ func (f *Files) Claim(ctx context.Context, who parley.Identity, d *parley.Draft)
 }
 
 // ClaimForHandshake durably keeps a file for the MLS handshake with the given count.
-func (f *Files) ClaimForHandshake(who parley.Identity, c parley.ConversationID, id parley.MediaID, count uint64) error {
+func (f *Files) ClaimForHandshake(
+	ctx context.Context, who parley.Identity, c parley.ConversationID, id parley.MediaID, count uint64,
+) error {
 	if f.store == nil {
 		return ErrDisabled
 	}
-	return f.store.Claim(id, media.Claim{Tenant: who.Tenant, Conversation: c, By: who.User, Number: parley.Number(count)})
+	return f.claim(ctx, id, media.Claim{Tenant: who.Tenant, Conversation: c, By: who.User, Number: parley.Number(count)})
+}
+
+func (f *Files) claim(ctx context.Context, id parley.MediaID, c media.Claim) error {
+	defer yield.Park(ctx, yield.Call).Resume()
+	return f.store.Claim(id, c)
 }
 
 // handshakeOf returns the count of the handshake that made a claim, or false for a message's
@@ -173,11 +182,12 @@ func (f *Files) claimant(ctx context.Context, r *media.Record, claim int, wait b
 	defer f.pool.EndSearch()
 	m, err := f.service.Sent(ctx, parley.Identity{Tenant: c.Tenant, User: c.By}, c.Conversation, c.Stream, c.Number)
 	if errors.Is(err, parley.ResendUnknown) {
+		defer yield.Park(ctx, yield.Call).Resume()
 		return 0, f.store.Unclaim(r.Media, c)
 	}
 	if err != nil {
 		return 0, err
 	}
 	c.Seq = m.Seq
-	return m.Seq, f.store.Claim(r.Media, c)
+	return m.Seq, f.claim(ctx, r.Media, c)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/media"
 )
 
@@ -101,6 +102,14 @@ func (f *Files) Release(files []parley.MediaID) {
 	}
 }
 
+// ReleaseIn is Release for a request, which gives up its worker meanwhile.
+func (f *Files) ReleaseIn(ctx context.Context, files []parley.MediaID) {
+	if len(files) > 0 {
+		defer yield.Park(ctx, yield.Call).Resume()
+		f.Release(files)
+	}
+}
+
 // DeleteMessage calls remove, which deletes a message for everyone, and then releases its
 // files. A retry releases them even if an earlier attempt has deleted the message.
 func (f *Files) DeleteMessage(ctx context.Context, t parley.TenantID, c parley.ConversationID, s parley.Seq, remove func() error) error {
@@ -114,7 +123,7 @@ func (f *Files) DeleteMessage(ctx context.Context, t parley.TenantID, c parley.C
 	if err := remove(); err != nil {
 		return err
 	}
-	f.Release(files)
+	f.ReleaseIn(ctx, files)
 	return nil
 }
 

@@ -43,19 +43,19 @@ func (f *Files) ReplaceGroupPicture(
 	if err != nil {
 		return err
 	}
-	if err := f.claimGroupPicture(who, c, reference); err != nil {
+	if err := f.claimGroupPicture(ctx, who, c, reference); err != nil {
 		return err
 	}
 	err = change() // it may fail after it has changed the picture
 	if id, ok := groupPictureID(c, before); ok && before != reference {
-		f.Release([]parley.MediaID{id})
+		f.ReleaseIn(ctx, []parley.MediaID{id})
 	}
 	return err
 }
 
 // claimGroupPicture claims only the user's own upload. Otherwise a member could reveal an
 // attachment that they cannot read. Any other reference is opaque to the server.
-func (f *Files) claimGroupPicture(who parley.Identity, c parley.ConversationID, reference string) error {
+func (f *Files) claimGroupPicture(ctx context.Context, who parley.Identity, c parley.ConversationID, reference string) error {
 	id, ok := groupPictureID(c, reference)
 	if !ok {
 		return nil
@@ -71,7 +71,7 @@ func (f *Files) claimGroupPicture(who parley.Identity, c parley.ConversationID, 
 	case r.Size > media.PictureSizeMax:
 		return fmt.Errorf("%w: picture is %d bytes, the limit is %d", parley.TooLarge, r.Size, media.PictureSizeMax)
 	}
-	return f.store.Claim(id, media.Claim{Tenant: who.Tenant, Conversation: c, By: who.User, Number: pictureClaim})
+	return f.claim(ctx, id, media.Claim{Tenant: who.Tenant, Conversation: c, By: who.User, Number: pictureClaim})
 }
 
 // groupPicture returns a conversation's picture, or "" if the conversation does not exist.

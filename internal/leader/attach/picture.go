@@ -48,17 +48,17 @@ func (f *Files) uploaded(who parley.Identity, reference string) (parley.MediaID,
 }
 
 // ClaimPicture keeps the file of a new picture. It must precede the change of the profile.
-func (f *Files) ClaimPicture(who parley.Identity, reference string) error {
+func (f *Files) ClaimPicture(ctx context.Context, who parley.Identity, reference string) error {
 	if id, ok := f.uploaded(who, reference); ok {
-		return f.store.Claim(id, media.Claim{Tenant: who.Tenant, By: who.User})
+		return f.claim(ctx, id, media.Claim{Tenant: who.Tenant, By: who.User})
 	}
 	return nil
 }
 
 // ReleasePicture deletes the file of a previous picture, unless the profile still refers to it.
-func (f *Files) ReleasePicture(who parley.Identity, reference string) {
+func (f *Files) ReleasePicture(ctx context.Context, who parley.Identity, reference string) {
 	if id, ok := f.uploaded(who, reference); ok {
-		f.Release([]parley.MediaID{id})
+		f.ReleaseIn(ctx, []parley.MediaID{id})
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/userfile"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/wire"
 )
@@ -38,7 +39,7 @@ func (f *Files) DirectNotes() userfile.Notes {
 }
 
 // HandlePutUserFile is the work.Handler of a request for a user file's upload URL.
-func (f *Files) HandlePutUserFile(_ context.Context, j *work.Job) (*wire.ServerMessage, error) {
+func (f *Files) HandlePutUserFile(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.PutUserFile
 	store, err := f.userFiles(j.Who.User)
 	if err != nil {
@@ -47,6 +48,7 @@ func (f *Files) HandlePutUserFile(_ context.Context, j *work.Job) (*wire.ServerM
 	if len(q.Sha256) != sha256.Size {
 		return nil, fmt.Errorf("%w: sha256 is %d bytes, must be 32", parley.BadRequest, len(q.Sha256))
 	}
+	defer yield.Park(ctx, yield.Call).Resume()
 	t, err := store.Put(j.Who, userfile.File{Name: q.Name, Size: int64(min(q.Size, 1<<62)), SHA256: [sha256.Size]byte(q.Sha256)})
 	return ticket(media.Ticket(t), err)
 }
@@ -84,5 +86,6 @@ func (f *Files) HandleDeleteUserFiles(ctx context.Context, j *work.Job) (*wire.S
 	if err != nil {
 		return nil, err
 	}
+	defer yield.Park(ctx, yield.Call).Resume()
 	return work.Done(store.Delete(ctx, j.Who.User, j.Request.DeleteUserFiles.Name))
 }

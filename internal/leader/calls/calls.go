@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/internal/expiring"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/livekit"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -87,9 +88,12 @@ func (x *Switchboard) Stats() Stats {
 }
 
 // lock orders the changes to a conversation's calls, and guards their rooms.
-func (x *Switchboard) lock(c parley.ConversationID) (unlock func()) {
+func (x *Switchboard) lock(ctx context.Context, c parley.ConversationID) (unlock func()) {
 	turn := &x.turns[maphash.Comparable(x.seed, c)%uint64(len(x.turns))]
-	turn.Lock()
+	if !turn.TryLock() {
+		defer yield.Park(ctx, yield.Commit).Resume()
+		turn.Lock()
+	}
 	return turn.Unlock
 }
 

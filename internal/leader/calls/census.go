@@ -45,7 +45,7 @@ func (r *room) record(present []participant, asked time.Time) {
 // It takes the conversation's lock, but does not hold it during a request.
 func (x *Switchboard) survey(ctx context.Context, r *room, counts map[string]int) bool {
 	count, found := counts[r.name]
-	unlock, now := x.lock(r.id.conversation), x.opts.Now()
+	unlock, now := x.lock(ctx, r.id.conversation), x.opts.Now()
 	if found {
 		r.found = now
 	}
@@ -63,7 +63,7 @@ func (x *Switchboard) survey(ctx context.Context, r *room, counts map[string]int
 	if err != nil {
 		return false
 	}
-	defer x.lock(r.id.conversation)()
+	defer x.lock(ctx, r.id.conversation)()
 	r.count = count
 	r.record(present, now)
 	return true

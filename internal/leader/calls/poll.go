@@ -82,7 +82,7 @@ func (x *Switchboard) adopt(ctx context.Context) bool {
 
 // poll ends a room's call if that is due, and deletes the room of a call that is not open.
 func (x *Switchboard) poll(ctx context.Context, r *room, surveyed bool) error {
-	defer x.lock(r.id.conversation)()
+	defer x.lock(ctx, r.id.conversation)()
 	row, err := x.row(ctx, r.id)
 	if errors.Is(err, parley.NotMember) || (err == nil && row.OpenCall() != r.id.seq) {
 		err = x.opts.Confirm(ctx) // a deposed leader does not know the calls of its successor

@@ -46,7 +46,7 @@ func (x *Switchboard) HandleCall(ctx context.Context, j *work.Job) (*wire.Server
 	case j.Conversation.IsChannel():
 		return nil, fmt.Errorf("%w: a channel has no calls", parley.NotAllowed)
 	}
-	defer x.lock(j.Conversation)()
+	defer x.lock(ctx, j.Conversation)()
 	id := callID{j.Who.Tenant, j.Conversation, parley.Seq(q.Seq)}
 	row, err := x.row(ctx, id)
 	switch {

@@ -1,6 +1,7 @@
 package deliver
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -290,8 +291,7 @@ func (p *pusher) pushState(s *pendingState) {
 // available or the read fails, the push is lost.
 func (p *pusher) pushStateLater(s pendingState) {
 	who, to := parley.Identity{Tenant: s.tenant, User: s.user}, []parley.UserID{s.user}
-	err := p.Pool.Go(who, func() {
-		ctx := p.Pool.Context()
+	err := p.Pool.Go(who, func(ctx context.Context) {
 		var w *wire.State
 		st, err := p.Service.State(ctx, who, s.conversation)
 		if err == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/userfile"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -40,7 +41,7 @@ func (r *Relay) HandleDirectNotes(ctx context.Context, j *work.Job) (*wire.Serve
 	for _, n := range stored {
 		read := n.Answers == device && slices.Contains(q.Delete, convert.Micros(n.At))
 		if read || r.isAbandoned(me, n) {
-			if err := r.store.Delete(me, n); err != nil {
+			if err := r.delete(ctx, me, n); err != nil {
 				return nil, err
 			}
 		} else if isFor(n, device) && convert.Micros(n.At) > q.After {
@@ -49,6 +50,11 @@ func (r *Relay) HandleDirectNotes(ctx context.Context, j *work.Job) (*wire.Serve
 	}
 	page, err := r.page(ctx, j.Who, notes)
 	return &wire.ServerMessage{DirectNotes: page}, err
+}
+
+func (r *Relay) delete(ctx context.Context, to parley.UserID, n userfile.Note) error {
+	defer yield.Park(ctx, yield.Call).Resume()
+	return r.store.Delete(to, n)
 }
 
 // page returns the first of some notes, and deletes those that it finds to be obsolete.
@@ -79,7 +85,7 @@ func (r *Relay) page(ctx context.Context, me parley.Identity, notes []userfile.N
 			return nil, err
 		}
 		if len(shown.Data) == 0 { // it was deleted meanwhile, or not written completely
-			if err := r.store.Delete(me.User, n); err != nil {
+			if err := r.delete(ctx, me.User, n); err != nil {
 				return nil, err
 			}
 		} else if shown.From != "" { // unless its sender was erased

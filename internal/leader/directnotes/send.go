@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/userfile"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -81,10 +82,11 @@ func (r *Relay) wasAsked(_ context.Context, answer delivery) (bool, error) {
 }
 
 // deliver stores a note, and notifies the devices that can read it.
-func (r *Relay) deliver(_ context.Context, d delivery) (bool, error) {
+func (r *Relay) deliver(ctx context.Context, d delivery) (bool, error) {
 	if err := r.checkStore(d.To); err != nil {
 		return false, err
 	}
+	defer yield.Park(ctx, yield.Call).Resume()
 	changed, err := r.store.Put(d.To, d.Note, d.Data)
 	if err != nil || !changed || len(d.Data) == 0 {
 		return changed, err

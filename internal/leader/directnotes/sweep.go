@@ -29,7 +29,7 @@ func (r *Relay) keep(ctx context.Context, to parley.UserID, n userfile.Note) (bo
 			return ok, err
 		}
 	}
-	return false, r.store.Delete(to, n)
+	return false, r.delete(ctx, to, n)
 }
 
 // isAbandoned reports whether a note answers a device that has no keys any more, and so only takes the place of other notes.

@@ -30,8 +30,8 @@ const (
 
 // Files keeps the parts of handshakes that are too large for the log.
 type Files interface {
-	ClaimForHandshake(who parley.Identity, c parley.ConversationID, id parley.MediaID, count uint64) error
-	Release(files []parley.MediaID)
+	ClaimForHandshake(ctx context.Context, who parley.Identity, c parley.ConversationID, id parley.MediaID, count uint64) error
+	ReleaseIn(ctx context.Context, files []parley.MediaID)
 }
 
 // Groups handles the requests about the MLS groups of encrypted conversations.
@@ -135,10 +135,12 @@ func (g *Groups) commit(ctx context.Context, j *work.Job) error {
 	if !g.commits.Take(who.User, 1, time.Now()) {
 		return fmt.Errorf("%w: the user's rate limit of %d commits a second is reached", parley.Overloaded, time.Second/commitEach)
 	}
-	q.Keep = func(file parley.MediaID, count uint64) error { return g.files.ClaimForHandshake(who, c, file, count) }
+	q.Keep = func(file parley.MediaID, count uint64) error {
+		return g.files.ClaimForHandshake(ctx, who, c, file, count)
+	}
 	dropped, err := g.groups.Commit(ctx, who, device, c, q)
 	if len(dropped) > 0 {
-		j.Then = func() { g.files.Release(dropped) }
+		j.Then = func() { g.files.ReleaseIn(ctx, dropped) }
 	}
 	return err
 }

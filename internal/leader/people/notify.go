@@ -1,6 +1,7 @@
 package people
 
 import (
+	"context"
 	"slices"
 
 	"github.com/parleychat/parley"
@@ -22,16 +23,18 @@ func (p *Presence) OnlineChanged(u parley.UserID, online bool) {
 
 // StatusChanged implements status.Listener.
 func (p *Presence) StatusChanged(u parley.UserID, s status.Status) {
-	p.refreshViewers(u)
+	p.refreshViewers(p.Pool.Context(), u)
 	p.order.Lock()
 	defer p.order.Unlock()
 	p.notify(u, p.Watches.Viewers(u), s, false, false)
 }
 
 // BlockChanged implements status.Listener. It shows two users how they now appear to each other.
-func (p *Presence) BlockChanged(a, b parley.UserID) {
+func (p *Presence) BlockChanged(a, b parley.UserID) { p.blockChanged(p.Pool.Context(), a, b) }
+
+func (p *Presence) blockChanged(ctx context.Context, a, b parley.UserID) {
 	for _, pair := range [][2]parley.UserID{{a, b}, {b, a}} {
-		p.resend(pair[0], true, func(v watch.Viewer) bool { return v.Who.User == pair[1] })
+		p.resend(ctx, pair[0], true, func(v watch.Viewer) bool { return v.Who.User == pair[1] })
 	}
 }
 
@@ -39,29 +42,29 @@ func (p *Presence) BlockChanged(a, b parley.UserID) {
 // there has made it visible. It does not wait, and drops the hint if no worker is available.
 func (p *Presence) FirstMessage(who parley.Identity, c parley.ConversationID) {
 	if p.Watches.IsWatched(watch.Key{Tenant: who.Tenant, Conversation: c}) {
-		_ = p.Pool.Go(who, func() {
-			p.resend(who.User, false, func(v watch.Viewer) bool { return v.Conversation == c && v.Who.User != who.User })
+		_ = p.Pool.Go(who, func(ctx context.Context) {
+			p.resend(ctx, who.User, false, func(v watch.Viewer) bool { return v.Conversation == c && v.Who.User != who.User })
 		})
 	}
 }
 
-func (p *Presence) refreshViewers(u parley.UserID) {
+func (p *Presence) refreshViewers(ctx context.Context, u parley.UserID) {
 	if chat.PeersOf(p.Service) == nil {
 		return
 	}
 	if viewers := p.Watches.Viewers(u); len(viewers) > 0 {
-		p.refresh(usersOf(u, viewers)...)
+		p.refresh(ctx, usersOf(u, viewers)...)
 	}
 }
 
 // resend sends a user's current presence to the selected viewers, after their permission changed.
-func (p *Presence) resend(u parley.UserID, hide bool, selected func(watch.Viewer) bool) {
+func (p *Presence) resend(ctx context.Context, u parley.UserID, hide bool, selected func(watch.Viewer) bool) {
 	if !slices.ContainsFunc(p.Watches.Viewers(u), selected) {
 		return
 	}
-	p.refreshViewers(u)
-	p.Status.Await(p.Pool.Context(), []parley.UserID{u})
-	p.order.Lock()
+	p.refreshViewers(ctx, u)
+	p.Status.Await(ctx, []parley.UserID{u})
+	p.lockOrder(ctx)
 	defer p.order.Unlock()
 	p.notifyCurrent(u, slices.DeleteFunc(p.Watches.Viewers(u), func(v watch.Viewer) bool { return !selected(v) }), hide)
 }
@@ -124,7 +127,7 @@ func (p *Presence) ProfileChanged(u parley.UserID, before, now chat.Profile) {
 	if now == before {
 		return
 	}
-	p.refreshViewers(u)
+	p.refreshViewers(p.Pool.Context(), u)
 	p.order.Lock()
 	defer p.order.Unlock()
 	if chat.DirectoryOf(p.Service).Cached(u) {

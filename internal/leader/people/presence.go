@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/status"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -58,12 +59,13 @@ func (o *Options) isMember(ctx context.Context, who parley.Identity, c parley.Co
 const refreshTimeout = time.Second
 
 // refresh fetches the privacy settings of users, and reports whether it has them all. Checks that
-// involve the others fail closed.
-func (o *Options) refresh(users ...parley.UserID) bool {
+// involve the others fail closed. The end of ctx does not stop it, because hints to others depend on it.
+func (o *Options) refresh(ctx context.Context, users ...parley.UserID) bool {
 	d := chat.DirectoryOf(o.Service)
 	if d.Current(users...) {
 		return true
 	}
+	defer yield.Park(ctx, yield.Call).Resume()
 	ctx, cancel := context.WithTimeout(o.Pool.Context(), refreshTimeout)
 	defer cancel()
 	return d.Load(ctx, users...) == nil && d.Current(users...)
@@ -104,9 +106,20 @@ type Presence struct {
 func NewPresence(opts Options) *Presence { return &Presence{Options: opts} }
 
 // holdHints delays all notifications until after a job's reply.
-func (p *Presence) holdHints(j *work.Job) {
-	p.order.RLock()
+func (p *Presence) holdHints(ctx context.Context, j *work.Job) {
+	if !p.order.TryRLock() { // a notification may be waiting for Redis
+		defer yield.Park(ctx, yield.Call).Resume()
+		p.order.RLock()
+	}
 	j.Then = p.order.RUnlock
+}
+
+// lockOrder takes the lock for a notification.
+func (p *Presence) lockOrder(ctx context.Context) {
+	if !p.order.TryLock() {
+		defer yield.Park(ctx, yield.Commit).Resume()
+		p.order.Lock()
+	}
 }
 
 // visible reports whether a viewer may see a user's presence. It calls shared, which reports
@@ -184,7 +197,7 @@ func (p *Presence) HandlePresence(ctx context.Context, j *work.Job) (*wire.Serve
 		}
 	}
 	fetched := p.Status.Fetch(ctx, visibleUsers(subjects))
-	p.holdHints(j)
+	p.holdHints(ctx, j)
 	for i := range subjects { // settings may have changed meanwhile
 		if s := &subjects[i]; s.visible {
 			s.visible, _ = p.visible(s.user, j.Who, func() (bool, error) { return shared[s.user], nil })
@@ -211,5 +224,5 @@ func (p *Presence) find(ctx context.Context, who parley.Identity, names []string
 			users = append(users, s.user)
 		}
 	}
-	return subjects, !p.refresh(users...) || err != nil
+	return subjects, !p.refresh(ctx, users...) || err != nil
 }

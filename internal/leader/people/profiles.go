@@ -15,8 +15,8 @@ import (
 
 // Pictures keeps the files of profile pictures.
 type Pictures interface {
-	ClaimPicture(who parley.Identity, reference string) error
-	ReleasePicture(who parley.Identity, reference string)
+	ClaimPicture(ctx context.Context, who parley.Identity, reference string) error
+	ReleasePicture(ctx context.Context, who parley.Identity, reference string)
 }
 
 // Profiles reads and changes profiles and blocks, and notifies the sessions concerned.
@@ -57,7 +57,7 @@ func (p *Profiles) HandleProfiles(ctx context.Context, j *work.Job) (*wire.Serve
 	if err != nil {
 		return nil, err
 	}
-	p.presence.holdHints(j)
+	p.presence.holdHints(ctx, j)
 	return convert.Build(ctx, p.Service, func(e *convert.Encoder) *wire.ServerMessage {
 		out := make([]*wire.Profile, len(users))
 		for i, u := range users {
@@ -125,7 +125,7 @@ func (p *Profiles) set(ctx context.Context, j *work.Job, change chat.ProfileChan
 	who := j.Who
 	before, _ := p.Service.Profile(who.User)
 	if change.Picture != nil {
-		if err := p.pictures.ClaimPicture(who, *change.Picture); err != nil {
+		if err := p.pictures.ClaimPicture(ctx, who, *change.Picture); err != nil {
 			return "", now, err
 		}
 	}
@@ -133,10 +133,10 @@ func (p *Profiles) set(ctx context.Context, j *work.Job, change chat.ProfileChan
 		return "", now, err
 	}
 	if change.Picture != nil {
-		p.pictures.ReleasePicture(who, before.Picture)
+		p.pictures.ReleasePicture(ctx, who, before.Picture)
 	}
-	p.presence.refreshViewers(who.User)
-	p.presence.order.Lock()
+	p.presence.refreshViewers(ctx, who.User)
+	p.presence.lockOrder(ctx)
 	j.Then = p.presence.order.Unlock
 	name, now = p.Service.Person(who.User) // read under the lock, so that the last hint has all concurrent changes
 	if now != before {
@@ -157,6 +157,6 @@ func (p *Profiles) Block(ctx context.Context, who parley.Identity, other parley.
 		return err
 	}
 	p.Status.PublishBlock(who.User, other)
-	p.presence.BlockChanged(who.User, other)
+	p.presence.blockChanged(context.WithoutCancel(ctx), who.User, other)
 	return nil
 }

@@ -64,8 +64,8 @@ func (t *Typing) pass(session wire.SessionID, who parley.Identity, c parley.Conv
 		t.notify(who, c, active, to)
 		return
 	}
-	err := t.Pool.Go(who, func() {
-		t.refresh(users...)
+	err := t.Pool.Go(who, func(ctx context.Context) {
+		t.refresh(ctx, users...)
 		t.notify(who, c, active, to)
 	})
 	if err != nil {
@@ -95,7 +95,7 @@ func (t *Typing) Show(ctx context.Context, who parley.Identity, c parley.Convers
 	}
 	to := t.Watches.Watchers(watch.Key{Tenant: who.Tenant, Conversation: c})
 	to = slices.DeleteFunc(to, func(v watch.Viewer) bool { return v.Who.User == who.User })
-	t.refresh(usersOf(who.User, to)...)
+	t.refresh(ctx, usersOf(who.User, to)...)
 	t.notify(who, c, active, to)
 	t.Replies.Flush()
 	return nil

@@ -40,10 +40,10 @@ func (p *Presence) watch(ctx context.Context, j *work.Job, turn uint32) (*wire.S
 		}
 	}
 	users := slices.Concat(members...)
-	degraded := len(users) > 0 && !p.refresh(users...)
+	degraded := len(users) > 0 && !p.refresh(ctx, users...)
 	p.Status.Await(ctx, users)
 
-	p.holdHints(j)
+	p.holdHints(ctx, j)
 	var subjects []subject
 	index := make(map[parley.UserID]int) // in subjects
 	for i, k := range keys {

@@ -1,6 +1,7 @@
 package send
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 
@@ -100,7 +101,7 @@ func (h *heldSends) start(session wire.SessionID, who parley.Identity) bool {
 }
 
 func (h *heldSends) schedule(session wire.SessionID, who parley.Identity) bool {
-	err := h.path.opts.Pool.Go(who, func() { h.run(session, who) })
+	err := h.path.opts.Pool.Go(who, func(ctx context.Context) { h.run(ctx, session, who) })
 	if err == nil {
 		return true
 	}
@@ -110,7 +111,7 @@ func (h *heldSends) schedule(session wire.SessionID, who parley.Identity) bool {
 	return false
 }
 
-func (h *heldSends) run(session wire.SessionID, who parley.Identity) {
+func (h *heldSends) run(ctx context.Context, session wire.SessionID, who parley.Identity) {
 	for range heldSlice {
 		q := h.next(session)
 		if q == nil {
@@ -119,15 +120,15 @@ func (h *heldSends) run(session wire.SessionID, who parley.Identity) {
 		var d parley.Draft
 		err := convert.Draft(&d, q.Send)
 		if err == nil {
-			d.Mentions, err = h.path.mentions(who.Tenant, q.Send.Mentions)
+			d.Mentions, err = h.path.mentions(ctx, who.Tenant, q.Send.Mentions)
 		}
 		if err == nil {
-			err = h.send(session, who, q.Id, &d)
+			err = h.send(ctx, session, who, q.Id, &d)
 		}
 		if err == nil {
 			continue
 		}
-		if first, err := h.path.firstAnswer(h.path.opts.Pool.Context(), who, &d, err); err != nil {
+		if first, err := h.path.firstAnswer(ctx, who, &d, err); err != nil {
 			h.path.opts.Replies.Refuse(session, q.Id, err)
 		} else {
 			h.path.opts.Replies.ReplyUnlogged(session, q.Id, first)
@@ -137,14 +138,14 @@ func (h *heldSends) run(session wire.SessionID, who parley.Identity) {
 }
 
 // send appends a draft. It waits for a reply in a thread, which the next send could overtake while the thread's row is loaded.
-func (h *heldSends) send(session wire.SessionID, who parley.Identity, id uint32, d *parley.Draft) error {
+func (h *heldSends) send(ctx context.Context, session wire.SessionID, who parley.Identity, id uint32, d *parley.Draft) error {
 	if d.Thread == 0 {
-		return h.path.sendOne(session, who, id, d, nil)
+		return h.path.sendOne(ctx, session, who, id, d, nil)
 	}
 	done := make(chan struct{})
-	if err := h.path.sendOne(session, who, id, d, done); err != nil {
+	if err := h.path.sendOne(ctx, session, who, id, d, done); err != nil {
 		return err
 	}
-	_ = h.path.opts.Service.Engine().Wait(h.path.opts.Pool.Context(), done) // the batch replies in any case
+	_ = h.path.opts.Service.Engine().Wait(ctx, done) // the batch replies in any case
 	return nil
 }

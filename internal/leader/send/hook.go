@@ -39,7 +39,7 @@ func (m moderated) send(q *wire.Send) error {
 		mentions[i] = strings.Clone(subject)
 	}
 	return m.queue(d.Conversation, func(ctx context.Context, t *hook.Turn) (_ *wire.ServerMessage, err error) {
-		d.Mentions, err = m.path.mentions(m.who.Tenant, mentions)
+		d.Mentions, err = m.path.mentions(ctx, m.who.Tenant, mentions)
 		if err != nil {
 			return m.path.firstAnswer(ctx, m.who, &d, err)
 		}
@@ -52,7 +52,7 @@ func (m moderated) send(q *wire.Send) error {
 			return convert.Sent(first.Seq, first.At), nil
 		}
 		done := make(chan struct{})
-		if err := m.path.sendOne(m.session, m.who, m.id, &d, done); err != nil {
+		if err := m.path.sendOne(ctx, m.session, m.who, m.id, &d, done); err != nil {
 			return nil, err
 		}
 		select { // the turn lasts until the message is applied

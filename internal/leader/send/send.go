@@ -186,7 +186,7 @@ func (p *Path) Dispatch(session wire.SessionID, who parley.Identity, q *wire.Req
 func (p *Path) mentionsNow(tenant parley.TenantID, subjects []string) (users []parley.UserID, cached bool, err error) {
 	switch s := p.opts.Service; {
 	case chat.PeersOf(s) == nil:
-		users, err = p.mentions(tenant, subjects)
+		users, err = p.mentions(p.opts.Pool.Context(), tenant, subjects)
 		return users, true, err
 	case len(subjects) > parley.MentionsMax:
 		return nil, true, chat.CheckExtras(len(subjects), 0)
@@ -198,11 +198,11 @@ func (p *Path) mentionsNow(tenant parley.TenantID, subjects []string) (users []p
 
 // mentions finds the mentioned users. It may wait for other shards. With parley.UnknownUser it
 // also returns the users, as chat.Directory.Mentioned does.
-func (p *Path) mentions(tenant parley.TenantID, subjects []string) ([]parley.UserID, error) {
+func (p *Path) mentions(ctx context.Context, tenant parley.TenantID, subjects []string) ([]parley.UserID, error) {
 	if err := chat.CheckExtras(len(subjects), 0); err != nil || len(subjects) == 0 {
 		return nil, err
 	}
-	return chat.DirectoryOf(p.opts.Service).Mentioned(p.opts.Pool.Context(), tenant, subjects)
+	return chat.DirectoryOf(p.opts.Service).Mentioned(ctx, tenant, subjects)
 }
 
 // firstAnswer returns the reply to a refused send: the first receipt if it is a repeat, or else the refusal.
@@ -235,8 +235,10 @@ func (p *Path) begin(session wire.SessionID, who parley.Identity) *submission {
 
 // sendOne claims a draft's attachments and appends it in a batch of its own. Unless it returns an
 // error, the batch replies, and then closes done, which may be nil.
-func (p *Path) sendOne(session wire.SessionID, who parley.Identity, id uint32, d *parley.Draft, done chan struct{}) error {
-	if err := p.opts.Claim(p.opts.Pool.Context(), who, d); err != nil {
+func (p *Path) sendOne(
+	ctx context.Context, session wire.SessionID, who parley.Identity, id uint32, d *parley.Draft, done chan struct{},
+) error {
+	if err := p.opts.Claim(ctx, who, d); err != nil {
 		return err
 	}
 	if !p.marks.release() {

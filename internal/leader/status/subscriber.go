@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/yield"
 )
 
 // retryPause separates two attempts to subscribe.
@@ -136,11 +137,16 @@ func (s *subscriber) await(ctx context.Context, users []parley.UserID) {
 		if !pending {
 			return
 		}
+		parked := yield.Park(ctx, yield.Call)
 		select {
 		case <-progress:
 		case <-timeout:
-			return
+			pending = false
 		case <-ctx.Done():
+			pending = false
+		}
+		parked.Resume()
+		if !pending {
 			return
 		}
 	}

@@ -25,5 +25,5 @@ func (p *Pool) congested(j *Job) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return fill >= anyUserFill || p.shares[j.Who.User].queued >= fewJobs
+	return fill >= anyUserFill || j.share.queued >= fewJobs
 }

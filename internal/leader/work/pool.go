@@ -3,7 +3,6 @@
 package work
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/memory"
 	"github.com/parleychat/parley/internal/shed"
 	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -32,8 +32,10 @@ type Job struct {
 	// Conversation is the parsed ID in a request that is declared with shard=conversation. The dispatcher sets it.
 	Conversation parley.ConversationID
 
-	confirmed chan error // in a cluster, receives the result of Leadership.Confirm
-	size      int        // of the request, as taken from Pool.large
+	task  func(context.Context) // see Pool.Go
+	share *share
+	err   error // in a cluster, the result of Leadership.Confirm
+	size  int   // of the request, as taken from Pool.large
 }
 
 // Options are the limits of a pool. cluster.Options describes them.
@@ -45,10 +47,12 @@ type Options struct {
 	Memory int
 	// Links is nil if the sockets are in this process.
 	Links Links
+	// Parking lets jobs give up their workers while they wait; see yield.Park. If it is nil, they keep them.
+	Parking *Parking
 }
 
 // Pool is a limited number of workers with a bounded queue, which users share fairly. Workers start
-// on demand, and an idle pool has none.
+// on demand, and an idle pool has none. A job that waits for a commit or another shard does not count as one.
 type Pool struct {
 	// Overloaded counts the requests rejected at QueueMax, and OverloadedUsers those
 	// rejected at UserQueueMax.
@@ -72,36 +76,30 @@ type Pool struct {
 	queue   queue
 	tasks   []*Task
 	ended   bool // closed is closed
-	shares  map[parley.UserID]share
+	shares  map[parley.UserID]*share
 	closing bool
-}
-
-// share is one user's part of the queue and of the workers.
-type share struct {
-	queued  int
-	running int
-	held    []Job // the queued jobs that wait for one of the user's running ones
 }
 
 // NewPool returns an idle pool.
 func NewPool(replies *Replier, opts Options) *Pool {
 	p := &Pool{
-		opts: opts, replies: replies, shares: make(map[parley.UserID]share), closed: make(chan struct{}),
+		opts: opts, replies: replies, shares: make(map[parley.UserID]*share), closed: make(chan struct{}),
 		searches: make(chan struct{}, max(opts.Workers/4, 1)), large: memory.NewBudget(memory.QueuedRequests.Of(opts.Memory)),
 	}
 	p.ctx, p.cancel = context.WithCancel(chat.WithExplanations(context.Background()))
 	p.queue.arrived.L = &p.mu
+	p.queue.asideMax = min(4*opts.QueueMax, memory.ParkedRequests.Of(opts.Memory)/int(yield.Commit))
 	return p
 }
 
-// Context returns the context of all jobs. Close cancels it.
+// Context returns the context of background work, and the parent of each job's. Close cancels it.
 func (p *Pool) Context() context.Context { return p.ctx }
 
 // Len returns the number of queued jobs.
 func (p *Pool) Len() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return max(p.backlog(), 0)
+	return max(p.load(), 0)
 }
 
 // Submit queues a copy of a request, whose memory belongs to the caller.
@@ -124,12 +122,9 @@ func (p *Pool) Submit(session wire.SessionID, who parley.Identity, q *wire.Reque
 }
 
 // Go queues a task that has no reply. It counts against the user's share.
-func (p *Pool) Go(who parley.Identity, task func()) error {
-	return p.Enqueue(Job{Who: who, Then: task})
+func (p *Pool) Go(who parley.Identity, task func(context.Context)) error {
+	return p.Enqueue(Job{Who: who, task: task})
 }
-
-// fewJobs is what opening an app or a chat needs. Users who have fewer in the queue may exceed QueueMax by a third.
-const fewJobs = 4
 
 func (p *Pool) queueMax() int { return p.opts.QueueMax + p.opts.QueueMax/3 }
 
@@ -141,76 +136,79 @@ func (p *Pool) refuse() error {
 
 // Enqueue queues a job, and keeps its request. It never waits.
 func (p *Pool) Enqueue(j Job) error {
+	unconfirmed := p.replies.Replicated() && j.Handle != nil
+	if err := p.add(&j, unconfirmed); err != nil || !unconfirmed {
+		return err
+	}
+	p.replies.leadership.Confirm(func(err error) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.confirm(&j, err)
+	})
+	return nil
+}
+
+func (p *Pool) add(j *Job, unconfirmed bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.Stopping() {
 		return parley.Stopping
 	}
-	s := p.shares[j.Who.User]
-	if s.queued >= p.opts.UserQueueMax {
+	s, queued := p.shares[j.Who.User], 0
+	if s != nil {
+		queued = s.queued
+	}
+	if queued >= p.opts.UserQueueMax {
 		p.OverloadedUsers.Add(1)
 		return parley.Overloaded
 	}
-	if backlog := p.backlog(); backlog >= p.queueMax() || (s.queued >= fewJobs && backlog >= p.opts.QueueMax) {
+	if load := p.load(); load >= p.queueMax() || (queued >= fewJobs && load >= p.opts.QueueMax) {
 		return p.refuse()
 	}
-	// Asking while the job is queued lets all queued jobs share one round trip.
-	if l := p.replies.leadership; l != nil && j.Handle != nil {
-		confirmed := make(chan error, 1)
-		j.confirmed = confirmed
-		l.Confirm(func(err error) { confirmed <- err })
+	if s == nil {
+		s = &share{user: j.Who.User}
+		p.shares[s.user] = s
 	}
 	s.queued++
-	p.shares[j.Who.User] = s
-	p.push(&j)
+	j.share = s
+	if !unconfirmed {
+		p.push(j)
+		return nil
+	}
+	if p.queue.unconfirmed == nil {
+		p.queue.unconfirmed = make(map[*Job]struct{})
+	}
+	p.queue.unconfirmed[j] = struct{}{}
 	return nil
 }
 
+// confirm queues a job whose wait for a majority has ended, unless Close has done so. The caller holds the lock.
+func (p *Pool) confirm(j *Job, err error) {
+	if _, waits := p.queue.unconfirmed[j]; waits {
+		delete(p.queue.unconfirmed, j)
+		j.err = err
+		p.push(j)
+	}
+}
+
 func (p *Pool) work() {
-	for j, ok := p.take(false); ok; j, ok = p.take(true) {
-		for runs := p.mayRun(&j); runs; j, runs = p.next(j.Who.User) {
-			p.run(&j)
-		}
+	for j := p.take(nil); j != nil; {
+		r := &running{Context: p.ctx, pool: p, share: j.share, confirmed: j.Handle != nil}
+		p.run(r, j)
+		j = p.take(r)
 	}
 }
 
-// mayRun reports whether a job may run now, and holds it otherwise. One user occupies at most
-// Options.UserWorkers workers.
-func (p *Pool) mayRun(j *Job) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := p.shares[j.Who.User]
-	may := s.running < cmp.Or(p.opts.UserWorkers, max(p.opts.Workers/4, 1))
-	if may {
-		s.queued, s.running = s.queued-1, s.running+1
-	} else {
-		s.held = append(s.held, *j)
-	}
-	p.shares[j.Who.User] = s
-	return may
-}
-
-// next records the end of a user's job, and returns a job that was held for it, if there is one.
-func (p *Pool) next(u parley.UserID) (j Job, ok bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := p.shares[u]
-	ok = len(s.held) > 0
-	if ok {
-		j, s.held, s.queued = s.held[0], s.held[1:], s.queued-1
-	} else {
-		s.running--
-	}
-	p.shares[u] = s
-	if s.queued == 0 && s.running == 0 {
-		delete(p.shares, u)
-	}
-	return j, ok
-}
-
-func (p *Pool) run(j *Job) {
-	if j.Handle != nil {
-		if m, err := p.handle(j); err != nil {
+func (p *Pool) run(ctx context.Context, j *Job) {
+	switch {
+	case j.task != nil:
+		j.task(ctx)
+	case j.err != nil:
+		p.replies.Refuse(j.Session, j.Request.Id, j.err)
+	case p.congested(j):
+		p.replies.Refuse(j.Session, j.Request.Id, p.refuse())
+	case j.Handle != nil:
+		if m, err := j.Handle(ctx, j); err != nil {
 			p.replies.Refuse(j.Session, j.Request.Id, err)
 		} else {
 			p.replies.Reply(j.Session, j.Request.Id, m)
@@ -221,23 +219,6 @@ func (p *Pool) run(j *Job) {
 	}
 	p.large.Release(j.Who.User, j.size)
 	p.replies.Flush()
-}
-
-func (p *Pool) handle(j *Job) (*wire.ServerMessage, error) {
-	if p.congested(j) {
-		return nil, p.refuse()
-	}
-	if j.confirmed != nil {
-		select {
-		case err := <-j.confirmed:
-			if err != nil {
-				return nil, err
-			}
-		case <-p.ctx.Done():
-			return nil, p.ctx.Err()
-		}
-	}
-	return j.Handle(p.ctx, j)
 }
 
 // BeginSearch reserves one of the slots for work that may read a whole conversation. There are
@@ -290,6 +271,9 @@ func (p *Pool) Close(drain func()) {
 	p.replies.stopping.Store(true)
 	again := p.closing
 	p.closing = true
+	for j := range p.queue.unconfirmed {
+		p.confirm(j, context.Canceled)
+	}
 	p.mu.Unlock()
 	p.retire()
 	defer p.cancel()

@@ -25,11 +25,11 @@ func TestWorkersAreShared(t *testing.T) {
 	var done atomic.Int64
 	const slow = 20
 	for range slow {
-		if err := p.Go(parley.Identity{User: parley.UserID{1}}, func() { <-release; done.Add(1) }); err != nil {
+		if err := p.Go(parley.Identity{User: parley.UserID{1}}, func(context.Context) { <-release; done.Add(1) }); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := p.Go(parley.Identity{User: parley.UserID{2}}, func() { close(release) }); err != nil {
+	if err := p.Go(parley.Identity{User: parley.UserID{2}}, func(context.Context) { close(release) }); err != nil {
 		t.Fatal(err)
 	}
 	p.Close(func() {})
@@ -42,7 +42,7 @@ func TestWorkersAreShared(t *testing.T) {
 func blockedPool(t *testing.T, queueMax int) (p *Pool, release func()) {
 	p = NewPool(NewReplier(discard{}, nil, slog.Default()), Options{Workers: 1, QueueMax: queueMax, UserQueueMax: 32, Memory: 256 << 20})
 	started, released := make(chan struct{}), make(chan struct{})
-	if err := p.Go(parley.Identity{}, func() { close(started); <-released }); err != nil {
+	if err := p.Go(parley.Identity{}, func(context.Context) { close(started); <-released }); err != nil {
 		t.Fatal(err)
 	}
 	<-started
@@ -55,14 +55,14 @@ func TestFewUsersCannotFillTheQueue(t *testing.T) {
 	p, _ := blockedPool(t, 64)
 	for u := range byte(3) {
 		for range 32 {
-			_ = p.Go(parley.Identity{User: parley.UserID{1, u}}, func() {})
+			_ = p.Go(parley.Identity{User: parley.UserID{1, u}}, func(context.Context) {})
 		}
 	}
 	if !p.Overload.Raised() {
 		t.Error("the overload does not show")
 	}
 	for range fewJobs {
-		if err := p.Go(parley.Identity{User: parley.UserID{2}}, func() {}); err != nil {
+		if err := p.Go(parley.Identity{User: parley.UserID{2}}, func(context.Context) {}); err != nil {
 			t.Fatalf("a quiet user got %v", err)
 		}
 	}
@@ -78,7 +78,7 @@ func TestLoginsWaitForALongQueue(t *testing.T) {
 	var done atomic.Int64
 	const queued = 20
 	for u := range byte(queued) {
-		_ = p.Go(parley.Identity{User: parley.UserID{1, u}}, func() { done.Add(1) })
+		_ = p.Go(parley.Identity{User: parley.UserID{1, u}}, func(context.Context) { done.Add(1) })
 	}
 	if err := p.AwaitTurn(ended); err == nil {
 		t.Fatal("a login passed a long queue")

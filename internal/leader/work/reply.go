@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -52,8 +53,10 @@ func Done(err error) (*wire.ServerMessage, error) {
 func (r *Replier) Replicated() bool { return r.leadership != nil }
 
 // Confirm waits until the state is known to include everything acknowledged before the call.
+// In a job's context that means before its request arrived, which the pool has established.
 func (r *Replier) Confirm(ctx context.Context) error {
-	if r.leadership == nil {
+	job, _ := ctx.Value(yield.ParkerKey{}).(*running)
+	if r.leadership == nil || (job != nil && job.confirmed && job.pool.replies == r) {
 		return nil
 	}
 	return r.leadership.Wait(ctx)

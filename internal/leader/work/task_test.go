@@ -1,6 +1,7 @@
 package work
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -44,7 +45,7 @@ func TestIdlePoolHasNoWorkers(t *testing.T) {
 		for range 3 {
 			var ran atomic.Int32
 			release, accepted := make(chan struct{}), 0
-			for p.Go(parley.Identity{User: parley.UserID{byte(accepted)}}, func() { ran.Add(1); <-release }) == nil {
+			for p.Go(parley.Identity{User: parley.UserID{byte(accepted)}}, func(context.Context) { ran.Add(1); <-release }) == nil {
 				accepted++
 			}
 			if synctest.Wait(); accepted != 14 || ran.Load() != 4 || p.Len() != 10 { // with the reserve
@@ -52,7 +53,7 @@ func TestIdlePoolHasNoWorkers(t *testing.T) {
 			}
 			close(release)
 			time.Sleep(2 * lingerTime)
-			if synctest.Wait(); ran.Load() != 14 || p.queue.workers != 0 || p.queue.jobs != nil {
+			if synctest.Wait(); ran.Load() != 14 || p.queue.workers != 0 || p.queue.jobs.jobs != nil {
 				t.Fatalf("%d jobs have run, and %d workers are left", ran.Load(), p.queue.workers)
 			}
 		}
