@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/yield"
@@ -260,6 +261,28 @@ func TestCloseEndsParkedAndHeldJobs(t *testing.T) {
 			r.t.Fatalf("%d changes have ended, or another was accepted", r.done.Load())
 		}
 	})
+}
+
+func TestQueueTakesWhatTheWorkersHaveJustShownThatTheyCanDo(t *testing.T) {
+	for _, c := range []struct {
+		done int
+		ago  time.Duration
+		want int
+	}{{0, 0, 170}, {500, time.Second, 500}, {500, 2 * time.Second, 170}, {2000, 0, 1024}} {
+		withRig(t, false, func(r *rig) {
+			for range c.done {
+				r.reads(1)
+			}
+			time.Sleep(c.ago)
+			defer r.commit()
+			for u := 0; u < 2000 && r.Go(user(u), func(context.Context) { <-r.committed }) == nil; u++ {
+				synctest.Wait()
+			}
+			if r.Len() != c.want {
+				r.t.Errorf("%v after %d jobs, the queue took %d, want %d", c.ago, c.done, r.Len(), c.want)
+			}
+		})
+	}
 }
 
 // submitReads submits reads until one is refused, or n are accepted.

@@ -88,6 +88,7 @@ func NewPool(replies *Replier, opts Options) *Pool {
 	}
 	p.ctx, p.cancel = context.WithCancel(chat.WithExplanations(context.Background()))
 	p.queue.arrived.L = &p.mu
+	p.queue.burstMax = min(32*opts.QueueMax, memory.QueuedRequests.Of(opts.Memory)/memory.Small)
 	p.queue.asideMax = min(4*opts.QueueMax, memory.ParkedRequests.Of(opts.Memory)/int(yield.Commit))
 	return p
 }
@@ -126,7 +127,14 @@ func (p *Pool) Go(who parley.Identity, task func(context.Context)) error {
 	return p.Enqueue(Job{Who: who, task: task})
 }
 
-func (p *Pool) queueMax() int { return p.opts.QueueMax + p.opts.QueueMax/3 }
+// queueMax returns the limit for users who have few jobs. Workers that are quick can take a longer queue.
+// Rejecting a burst that they would finish in a second or two only sends its clients into a longer backoff.
+func (p *Pool) queueMax() int {
+	return max(p.opts.QueueMax+p.opts.QueueMax/3, min(p.queue.ended.recent(), p.queue.burstMax))
+}
+
+// isFull reports whether a number of jobs has reached queueMax. It seldom reads the clock.
+func (p *Pool) isFull(jobs int) bool { return jobs >= p.opts.QueueMax && jobs >= p.queueMax() }
 
 func (p *Pool) refuse() error {
 	p.Overloaded.Add(1)
@@ -162,7 +170,7 @@ func (p *Pool) add(j *Job, unconfirmed bool) error {
 		p.OverloadedUsers.Add(1)
 		return parley.Overloaded
 	}
-	if load := p.load(); load >= p.queueMax() || (queued >= fewJobs && load >= p.opts.QueueMax) {
+	if load := p.load(); p.isFull(load) || (queued >= fewJobs && load >= p.opts.QueueMax) {
 		return p.refuse()
 	}
 	if s == nil {

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // queue holds the jobs of a Pool, and counts its workers. Pool.mu guards it.
@@ -18,6 +20,9 @@ type queue struct {
 	unconfirmed map[*Job]struct{}
 	held        int // in all shares
 	asideMax    int // more of them count towards Options.QueueMax
+
+	ended    tally // of jobs
+	burstMax int   // see Pool.queueMax
 
 	turn      chan struct{} // see AwaitTurn; nil while nobody waits
 	turnAfter int           // jobs that must start before it is closed
@@ -58,6 +63,32 @@ func (f *fifo) pop() *Job {
 	f.jobs[f.first] = nil
 	f.first++
 	return j
+}
+
+// tally counts the events of the current second and of the previous one.
+type tally struct {
+	second            time.Duration
+	current, previous int
+}
+
+func (t *tally) add() {
+	t.advance()
+	t.current++
+}
+
+func (t *tally) recent() int {
+	t.advance()
+	return t.current + t.previous
+}
+
+func (t *tally) advance() {
+	switch now := timing.Now().Truncate(time.Second); now {
+	case t.second:
+	case t.second + time.Second:
+		*t = tally{second: now, previous: t.current}
+	default:
+		*t = tally{second: now}
+	}
 }
 
 // backlog returns how many jobs must wait for a busy worker. It is negative if workers are free.
@@ -107,7 +138,7 @@ func (p *Pool) push(j *Job) {
 // wake finds one more worker for the queued jobs, unless enough are at work or on their way.
 func (p *Pool) wake() {
 	q := &p.queue
-	q.full.Store(p.backlog() >= p.queueMax())
+	q.full.Store(p.isFull(p.backlog()))
 	switch active := q.workers - q.waiting - q.parked; {
 	case active >= p.opts.Workers || active-q.busy >= q.jobs.len()+q.due.len():
 	case q.waiting > 0:
@@ -126,6 +157,7 @@ func (p *Pool) take(last *running) *Job {
 	q := &p.queue
 	if last != nil {
 		last.end()
+		q.ended.add()
 	}
 	for retired := q.retired; ; q.arrived.Wait() {
 		if j := p.next(); j != nil {
@@ -133,7 +165,7 @@ func (p *Pool) take(last *running) *Job {
 			p.wake()
 			return j
 		}
-		q.full.Store(p.backlog() >= p.queueMax())
+		q.full.Store(p.isFull(p.backlog()))
 		if p.closing || q.retired != retired || q.waiting >= lingeringMax {
 			q.workers--
 			if q.workers == 0 {

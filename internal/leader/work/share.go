@@ -16,7 +16,7 @@ type share struct {
 }
 
 const (
-	// fewJobs is what opening an app or a chat needs. Users who have fewer in the queue may exceed QueueMax by a third,
+	// fewJobs is what opening an app or a chat needs. Users who have fewer in the queue may exceed QueueMax,
 	// and those who have started fewer may use the second half of the Parking.
 	fewJobs = 4
 	// userStartedMax limits one user's running and parked jobs.
