@@ -36,6 +36,7 @@ func Lead(ctx context.Context, s *Service, o Options) (*Service, error) {
 			return nil, err
 		}
 	}
+	led.slow.elected = led.now()
 	led.readLog()
 	led.epoch = led.newEpoch()
 	led.warnIfRulesExceed(raiseTo)

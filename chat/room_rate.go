@@ -20,6 +20,10 @@ const (
 	// slowedLevelMax keeps a room open for about two messages a second, however slow a gateway is.
 	slowedLevelMax = roomBurst * 3 / 2
 
+	// What was written during an election arrives at once. For catchUpFor, a new leader's rooms therefore
+	// take the messages of electionCredit more.
+	electionCredit, catchUpFor = 3 * time.Second, 5 * time.Second
+
 	// The wait in a full room. The next free turn is much sooner, but thousands may be waiting for it.
 	roomWaitMin, roomWaitMax = time.Second, 3 * time.Second
 )
@@ -72,10 +76,13 @@ func (x *slowMode) takeRoomTurn(t roomTurn, now time.Time) {
 
 func (x *slowMode) roomLevel(key slowSender, now time.Time) time.Duration {
 	level := x.last(key).at.Sub(now)
-	if level < 0 || level > 2*roomBurst { // the latter if the clock was set back
+	switch {
+	case level > 2*roomBurst: // the clock was set back
 		return 0
+	case level < 0 && !x.elected.IsZero() && now.Sub(x.elected).Abs() < catchUpFor:
+		return max(level, -electionCredit)
 	}
-	return level
+	return max(level, 0)
 }
 
 // SlowRoom uses up the messages that Options.RoomRate allows a room in the given time.

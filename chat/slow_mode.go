@@ -25,7 +25,8 @@ func (e *SlowModeError) Unwrap() error { return parley.SlowMode }
 // slowMode remembers each member's last send to a conversation with slow mode, or to a room. It is only in the
 // leader's memory, so a flood causes no writes, and a failover allows each member one early message.
 type slowMode struct {
-	calls callstate.State
+	calls   callstate.State
+	elected time.Time // when this node began to lead; zero on a standalone server
 
 	mu sync.Mutex // guards below
 	// current becomes previous when it is full, or older than the longest interval.
