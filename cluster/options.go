@@ -15,11 +15,13 @@ type Options struct {
 	// Workers is how many requests that may wait are carried out at once: reads
 	// of history, lists, changes of members. More of them read more at once, and
 	// take more from the traffic. A fourth of them, one at least, is what one user may
-	// have at once, and what may search for sends of before. Default 8.
+	// have at once, and what may search for sends of before. A request that waits for a commit
+	// or for another shard does not count. Default 8.
 	Workers int
 
 	// QueueMax bounds the requests that wait for a worker. Past it they are
-	// refused with parley.Overloaded. Users who have few waiting may exceed it by a third. Default 1024.
+	// refused with parley.Overloaded. Users who have few waiting may exceed it by a third, or
+	// up to what the workers have finished in the last two seconds. Default 1024.
 	QueueMax int
 
 	// UserQueueMax bounds how many of those are one user's, so that nobody fills
