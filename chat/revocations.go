@@ -64,7 +64,7 @@ func (s *Service) listRevocations(ctx context.Context, p parley.PartitionID, tur
 	if len(lines) == 0 {
 		return nil
 	}
-	defer yield.Park(ctx, yield.Commit).Resume()
+	defer yield.Park(ctx, yield.Call).Resume() // the file's sync holds a thread
 	if engine.ReplicaOf(s.engine) != nil {
 		err = l.set(ctx, engine.ValuesOf(s.engine), lines, turn.time)
 	} else if err := l.write(s.fs, s.dir, lines, turn.time); err != nil {

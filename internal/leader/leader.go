@@ -144,11 +144,11 @@ func Start(o Options) *Leader {
 		o.Runs = runs.Decoded{Reply: o.Sockets.Reply, Push: o.Sockets.Push}
 	}
 	l := &Leader{hook: o.Hook, Replies: work.NewReplier(sockets, o.Leadership, o.Logger)}
+	o.Pool.Memory, o.Pool.Parking = o.Memory, parking(chat.PeersOf(s), o.Memory)
 	l.forwarder = forward.New(forward.Options{
 		Peers: chat.PeersOf(s), Partitions: s.Engine().Partitions(), Sessions: sessions, Replies: l.Replies,
-		QueueMax: o.Pool.QueueMax, UserQueueMax: o.Pool.UserQueueMax, Memory: o.Memory,
+		QueueMax: o.Pool.QueueMax, UserQueueMax: o.Pool.UserQueueMax, Memory: o.Memory, Parking: o.Pool.Parking,
 	})
-	o.Pool.Memory, o.Pool.Parking = o.Memory, parking(chat.PeersOf(s), o.Memory)
 	o.Pool.Links, _ = o.Sockets.(work.Links)
 	searchPool := request.SearchPool
 	searchPool.Links = o.Pool.Links

@@ -188,7 +188,9 @@ func (r *request) start(ctx context.Context, c *call, video bool, follows parley
 	}
 	room, now := r.watch(c.id), r.opts.Now()
 	room.found = now
-	r.limits.all.Take(r.who.User, 1, now)
+	if !r.limits.all.Take(r.who.User, 1, now) { // the user's other starts have passed checkLimits at the same time
+		return nil, mustWait("too many calls", max(r.limits.all.Wait(r.who.User, now), time.Second))
+	}
 	value := rules.Call{Phase: rules.PhaseRinging, Video: video, Started: now.UnixMicro(), Follows: follows}
 	if follows != 0 {
 		value.Phase, value.Answered = rules.PhaseActive, value.Started

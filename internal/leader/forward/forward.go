@@ -39,6 +39,7 @@ type Options struct {
 	Partitions int
 	Sessions   *Sessions
 	Replies    *work.Replier
+	Parking    *work.Parking
 
 	QueueMax, UserQueueMax, Memory int
 }
@@ -51,7 +52,9 @@ type Forwarder struct {
 
 // New returns an idle forwarder.
 func New(o Options) *Forwarder {
-	limits := work.Options{Workers: workers, UserWorkers: userWorkers, QueueMax: o.QueueMax, UserQueueMax: o.UserQueueMax, Memory: o.Memory}
+	limits := work.Options{
+		Workers: workers, UserWorkers: userWorkers, QueueMax: o.QueueMax, UserQueueMax: o.UserQueueMax, Memory: o.Memory, Parking: o.Parking,
+	}
 	return &Forwarder{o, work.NewPool(o.Replies, limits)}
 }
 

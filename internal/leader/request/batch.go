@@ -44,12 +44,8 @@ func (h batches) HandleReadBatch(ctx context.Context, j *work.Job) (*wire.Server
 	if err != nil {
 		return nil, err
 	}
-	out, size := &wire.ReadResults{}, 0
-	for i, encoded := range h.scatter(ctx, j.Who, reads) {
-		size += len(encoded)
-		if i > 0 && size > pageBytesMax {
-			break
-		}
+	out := &wire.ReadResults{}
+	for _, encoded := range h.scatter(ctx, j.Who, reads) {
 		result := &wire.ReadResult{}
 		if err := result.UnmarshalVT(encoded); err != nil {
 			return nil, err
@@ -99,7 +95,7 @@ func (h batches) target(r *wire.Read) (handle work.Handler, c parley.Conversatio
 	return handle, c, err
 }
 
-// scatter returns the results before the first read that did not fit into its shard's reply.
+// scatter returns the results before the first read that did not fit into the reply, or into its shard's.
 func (h batches) scatter(ctx context.Context, who parley.Identity, reads []placedRead) [][]byte {
 	ctx, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
@@ -122,8 +118,24 @@ func (h batches) scatter(ctx context.Context, who parley.Identity, reads []place
 				end = min(end, i)
 			}
 		}
+		end = trimToPage(results, end)
 	})
 	return results[:end]
+}
+
+// trimToPage drops the results from end on, and those that cannot fit into the reply. It returns the new end. So a
+// request that waits for a slow shard holds one page, and not one from each of the others.
+func trimToPage(results [][]byte, end int) int {
+	size := 0
+	for i, encoded := range results[:end] {
+		size += len(encoded)
+		if i > 0 && size > pageBytesMax {
+			end = i
+			break
+		}
+	}
+	clear(results[end:])
+	return end
 }
 
 // readHere makes reads on this shard until a reply is full.

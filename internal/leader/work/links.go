@@ -14,9 +14,9 @@ const (
 	anyUserFill  = 0.5
 )
 
-// congested reports whether the link has no space for the reply to a job from Submit. The other jobs have small replies.
+// congested reports whether the link has no space for the reply to a job from Submit. Calls and the other jobs have small replies.
 func (p *Pool) congested(j *Job) bool {
-	if p.opts.Links == nil || j.size == 0 {
+	if p.opts.Links == nil || j.size == 0 || j.Request.Call != nil {
 		return false
 	}
 	fill := p.opts.Links.Fill(j.Session)

@@ -268,7 +268,7 @@ func TestQueueTakesWhatTheWorkersHaveJustShownThatTheyCanDo(t *testing.T) {
 		done int
 		ago  time.Duration
 		want int
-	}{{0, 0, 170}, {500, time.Second, 500}, {500, 2 * time.Second, 170}, {2000, 0, 1024}} {
+	}{{0, 0, 170}, {500, time.Second, 500}, {500, tallyWindow * 3 / 2, 250}, {500, 2 * tallyWindow, 170}, {2000, 0, 1024}} {
 		withRig(t, false, func(r *rig) {
 			for range c.done {
 				r.reads(1)

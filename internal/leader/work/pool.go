@@ -88,7 +88,7 @@ func NewPool(replies *Replier, opts Options) *Pool {
 	}
 	p.ctx, p.cancel = context.WithCancel(chat.WithExplanations(context.Background()))
 	p.queue.arrived.L = &p.mu
-	p.queue.burstMax = min(32*opts.QueueMax, memory.QueuedRequests.Of(opts.Memory)/memory.Small)
+	p.queue.burstMax = min(16*opts.QueueMax, memory.QueuedRequests.Of(opts.Memory)/memory.Small)
 	p.queue.asideMax = min(4*opts.QueueMax, memory.ParkedRequests.Of(opts.Memory)/int(yield.Commit))
 	return p
 }

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // queue holds the jobs of a Pool, and counts its workers. Pool.mu guards it.
@@ -63,32 +61,6 @@ func (f *fifo) pop() *Job {
 	f.jobs[f.first] = nil
 	f.first++
 	return j
-}
-
-// tally counts the events of the current second and of the previous one.
-type tally struct {
-	second            time.Duration
-	current, previous int
-}
-
-func (t *tally) add() {
-	t.advance()
-	t.current++
-}
-
-func (t *tally) recent() int {
-	t.advance()
-	return t.current + t.previous
-}
-
-func (t *tally) advance() {
-	switch now := timing.Now().Truncate(time.Second); now {
-	case t.second:
-	case t.second + time.Second:
-		*t = tally{second: now, previous: t.current}
-	default:
-		*t = tally{second: now}
-	}
 }
 
 // backlog returns how many jobs must wait for a busy worker. It is negative if workers are free.
