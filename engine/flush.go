@@ -337,6 +337,7 @@ func (e *Engine) retire(h *head) {
 	h.entries.release()
 	h.changes.release()
 	h.sorted.release()
+	e.releaseBuffer(h)
 	for i := range h.slots {
 		s := h.slots[i].slot
 		p := e.partitions[h.slots[i].partition]

@@ -107,17 +107,22 @@ func (s *slabs) discard() {
 	free := s.free
 	s.free = nil
 	s.mu.Unlock()
-	for size, list := range free {
+	for _, list := range free {
 		for _, b := range list {
-			offheap.Discard(b)
+			s.releaseBare(b)
 		}
-		s.mu.Lock()
-		if s.bare == nil {
-			s.bare = make(map[int][][]byte)
-		}
-		s.bare[size] = append(s.bare[size], list...)
-		s.mu.Unlock()
 	}
+}
+
+// releaseBare is release for a block whose memory returns to the system at once.
+func (s *slabs) releaseBare(b []byte) {
+	offheap.Discard(b)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.bare == nil {
+		s.bare = make(map[int][][]byte)
+	}
+	s.bare[len(b)] = append(s.bare[len(b)], b)
 }
 
 // images are copies of rows, one behind the other, so that to write many walks

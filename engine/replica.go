@@ -139,7 +139,7 @@ func (r replicaLog) Propose(cmds []Command) error {
 	}
 	first := len(r.proposals) == 0
 	if first || len(r.proposals[len(r.proposals)-1])+size > min(limit, entryTarget) {
-		r.proposals = append(r.proposals, append(make([]byte, 0, entryHeaderSize+size), entryVersion, 0, 0, 0, 0))
+		r.proposals = append(r.proposals, newEntry(size))
 	}
 	entry := r.proposals[len(r.proposals)-1]
 	for i := range cmds {

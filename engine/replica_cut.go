@@ -125,6 +125,7 @@ func (e *Engine) loadReplica() error {
 		return err
 	}
 	r := &Replica{e: e, stopped: make(chan struct{}), feeder: feeder{at: *at, lsn: e.replay.cut.lsn, time: e.replay.cut.time()}}
+	r.feeder.slabs = &e.slabs
 	r.flushed.Store(at)
 	e.replica, e.opts.HeadSize = r, at.HeadSize
 	e.opts.OpenLog = func(_ wal.LSN, sink Sink) (Log, error) {

@@ -27,6 +27,7 @@ type feeder struct {
 	indexes []uint64 // the last of each partition
 	time    int64    // the newest timestamp
 
+	slabs  *slabs
 	file   uint64
 	buffer []byte // of the open head; nil while that is empty
 	weight int
@@ -109,28 +110,6 @@ func (f *feeder) cut() *ReplicaCut {
 	at := f.at
 	f.buffer, f.weight, f.used = nil, 0, len(f.buffer)
 	return &at
-}
-
-// headBufferMin is the first size of an idle replica's head.
-const headBufferMin = 4 << 10
-
-// grow makes room for n more bytes. Earlier groups keep the buffer that they have; see Engine.followBuffer.
-func (f *feeder) grow(n int) {
-	if need := len(f.buffer) + n; need > cap(f.buffer) {
-		f.buffer = append(make([]byte, 0, min(max(2*need, 2*f.used, headBufferMin), f.at.HeadSize)), f.buffer...)
-	}
-}
-
-// followBuffer gives the open head of a replica the buffer that has replaced its own. Its readers
-// have a partition locked.
-func (e *Engine) followBuffer(g wal.Group) {
-	for _, p := range e.partitions {
-		p.mu.Lock()
-	}
-	e.head.begin(g)
-	for _, p := range e.partitions {
-		p.mu.Unlock()
-	}
 }
 
 // copy adds the records of an entry to the head, with their positions and timestamps, and

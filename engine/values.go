@@ -109,8 +109,8 @@ func eachValue(b []byte, f func(key, value []byte)) bool {
 
 func validValues(b []byte) bool { return eachValue(b, func(_, _ []byte) {}) }
 
-// headValues are the values that changed in a head. They point into its buffer, which the
-// garbage collector owns.
+// headValues are the values that changed in a head. They are copies, because a reader may
+// still have the head when its buffer is released.
 type headValues struct {
 	mu      sync.Mutex
 	changed map[string][]byte
@@ -123,7 +123,9 @@ func (h *headValues) apply(changes []byte) (deleted bool) {
 	if h.changed == nil {
 		h.changed = make(map[string][]byte)
 	}
-	eachValue(changes, func(key, value []byte) { h.changed[string(key)], deleted = value, deleted || value == nil })
+	eachValue(changes, func(key, value []byte) {
+		h.changed[string(key)], deleted = slices.Clone(value), deleted || value == nil
+	})
 	return deleted
 }
 
