@@ -52,6 +52,7 @@ type outlet struct {
 	wrote time.Time // when a write began last
 
 	draining bool          // a quiet link's drain runs
+	bulk     bool          // it has needed large buffers since its last beat
 	soon     oneshot.Timer // see flushSoon
 
 	// Owned by who writes directly.

@@ -8,7 +8,7 @@ import (
 // A link on a mux.Stream is quiet: the stream's connection finds out whether the other process
 // lives, so the link has no beats, no timer and no writing goroutine of its own.
 
-// quietKeptMax is the largest buffer that a quiet link keeps.
+// quietKeptMax is the largest buffer that an idle quiet link keeps.
 const quietKeptMax = 16 << 10
 
 // flushQuiet is flush. It starts a goroutine only for what the stream does not take at once.
@@ -19,26 +19,33 @@ func (o *outlet) flushQuiet() {
 	if o.ended != nil || o.draining || len(o.queue) == 0 {
 		return
 	}
+	o.bulk = o.bulk || len(o.queue) > quietKeptMax
 	n := o.stream.TryWrite(o.queue)
 	if n == len(o.queue) {
 		o.queue = o.queue[:0]
 		return
 	}
-	o.rest = o.takeLocked(time.Now())[n:]
-	o.busy, o.draining = len(o.rest), true
-	o.writers.Go(o.drain)
+	b := o.takeLocked(time.Now())
+	o.busy, o.draining = len(b)-n, true
+	o.writers.Go(func() { o.drain(b, n) })
 }
 
-func (o *outlet) drain() {
-	for more := true; more; {
-		if err := o.writeAll(); err != nil {
+// drain writes a buffer from an offset on, and then what has been queued meanwhile.
+func (o *outlet) drain(b []byte, from int) {
+	for ; b != nil; from = 0 {
+		if err := o.write(b[from:]); err != nil {
 			o.finish(err)
 			return
 		}
 		o.mu.Lock()
-		more = len(o.queue) > 0
-		o.draining, o.spare = more, nil
+		o.wroteLocked(b)
+		b, o.draining = nil, len(o.queue) > 0
+		if o.draining {
+			b = o.takeLocked(time.Now())
+		}
+		o.bulk = true
 		o.mu.Unlock()
+		o.beatLater()
 	}
 }
 
@@ -74,10 +81,23 @@ func beatUsed() {
 			o.onBeat()
 		}
 		o.flushQuiet()
-		o.mu.Lock()
-		if len(o.queue) == 0 && cap(o.queue) > quietKeptMax {
-			o.queue = nil
+		if o.shrink() {
+			o.beatLater()
 		}
-		o.mu.Unlock()
 	}
+}
+
+// shrink frees the large buffers, unless they were needed since the last beat. It reports whether they were.
+func (o *outlet) shrink() (needed bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	needed, o.bulk = o.bulk, false
+	if needed {
+		return true
+	}
+	o.spare = nil
+	if len(o.queue) == 0 && cap(o.queue) > quietKeptMax {
+		o.queue = nil
+	}
+	return false
 }

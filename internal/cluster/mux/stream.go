@@ -19,6 +19,8 @@ const (
 	windowMax   = 2 << 20
 	// bufferedMax is how much a session's streams may hold before their windows shrink to windowFirst.
 	bufferedMax = 32 << 20
+	// pooledMax is the largest buffer that is reused. A link under bulk load receives this much between two reads.
+	pooledMax = 1 << 20
 )
 
 // buffers holds those of the streams that have nothing to read.
@@ -163,7 +165,7 @@ func (s *Stream) take(b []byte) int {
 func (s *Stream) dropBuffer() {
 	s.account(-s.in.Len())
 	s.in.Reset()
-	if s.in.Cap() <= 2*windowFirst {
+	if s.in.Cap() <= pooledMax {
 		buffers.Put(s.in)
 	}
 	s.in = nil
