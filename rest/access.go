@@ -69,7 +69,7 @@ func (a *API) asUser(ctx huma.Context, next func(huma.Context)) {
 func (a *API) verify(token string) (tenant parley.TenantID, subject string, expires time.Time, err error) {
 	tenant, subject, expires, err = a.opts.Verify(token)
 	if errors.Is(err, parley.Unavailable) { // the token may be valid, but its key could not be fetched
-		err = parley.Unavailable
+		err = errTokenKeys
 	} else if err != nil {
 		err = parley.BadToken // the reason is for the log alone
 	}
@@ -109,7 +109,7 @@ func (a *API) enterHere(ctx context.Context, e entry) (parley.Identity, error) {
 func (a *API) count(r *rates, caller [16]byte) error {
 	if !r.allow(caller, time.Now()) {
 		a.counters.overloaded.Add(1)
-		return parley.Overloaded
+		return r.errRate
 	}
 	return nil
 }
@@ -161,14 +161,14 @@ func (a *API) keyOf(ctx context.Context) (operator, error) {
 func (a *API) admit(ctx huma.Context, r *rates, caller [16]byte, next func(huma.Context)) {
 	if !r.begin(caller) {
 		a.counters.overloaded.Add(1)
-		a.refuse(ctx, parley.Overloaded)
+		a.refuse(ctx, r.errRunning)
 		return
 	}
 	defer r.end(caller)
 	// The request has its place already, but that was counted for its token, and a user can have many.
 	if l := a.laneOf(ctx.Context()); l.running.Used() > l.limit.For(r.inProgress(caller)) {
 		a.counters.overloaded.Add(1)
-		a.refuse(ctx, parley.Overloaded)
+		a.refuse(ctx, l.errFull)
 		return
 	}
 	a.withinBodyBudget(ctx, caller, func(ctx huma.Context) { inTurn(ctx, caller, next) })
@@ -187,6 +187,8 @@ type rates struct {
 	burst time.Duration // that may be used up at once
 	most  int           // that may be carried out at once
 
+	errRate, errRunning error // see named
+
 	mu      sync.Mutex             // guards below
 	used    map[[16]byte]time.Time // until when each caller has used up his rate
 	swept   time.Time              // when those were forgotten who have used up nothing
@@ -199,7 +201,12 @@ const callersMax = 1 << 16
 
 func newRates(perSecond, burst, most int) *rates {
 	each := time.Second / time.Duration(perSecond)
-	return &rates{each: each, burst: each * time.Duration(burst), most: most, used: make(map[[16]byte]time.Time), running: make(map[[16]byte]int)}
+	r := &rates{
+		each: each, burst: each * time.Duration(burst), most: most,
+		used: make(map[[16]byte]time.Time), running: make(map[[16]byte]int),
+	}
+	r.errRate, r.errRunning = parley.Overloaded, parley.Overloaded
+	return r
 }
 
 // begin counts a request that is to be carried out, and end one that was.

@@ -197,7 +197,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	keys, apiKeys, err := openState(o.Data, o.Shared)
+	keys, apiKeys, err := openState(o.Data, o.Shared, func() bool { return s.Engine().Health().ReadOnly })
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.opened = time.Now().UTC()
 	a.ordinary, a.appends = ordinary, appends
 	a.closing, a.stop = context.WithCancel(context.Background())
-	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1))
+	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1)).named("requests", "user", "")
 	a.changes = requests.NewRate(o.ConversationRate)
 	a.polls = newLongPolls(a.closing, o.RequestsMax)
 	a.previews = newPreviewLimits()
@@ -339,7 +339,7 @@ func (a *API) run(r *http.Request, f func(context.Context) error) error {
 	l, caller := a.laneOf(r.Context()), fair.CredentialOf(r)
 	if !l.running.Take(caller, l.limit) {
 		a.counters.overloaded.Add(1)
-		return parley.Overloaded
+		return l.errFull
 	}
 	defer l.running.Release(caller)
 	ctx, cancel := context.WithCancel(r.Context())

@@ -86,7 +86,7 @@ func (c call[In, Out]) serve(a *API) {
 			defer func() { <-a.calls }()
 		default:
 			a.counters.overloaded.Add(1)
-			return out, parley.Overloaded
+			return out, errLimit(cap(a.calls), "concurrent calls from other shards")
 		}
 		ctx, cancel := context.WithTimeout(chat.WithExplanations(ctx), timeout)
 		defer cancel()

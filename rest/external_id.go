@@ -76,7 +76,7 @@ func (a *API) resolvePath(r *http.Request, pattern string) error {
 	}
 	if !c.limits.begin(c.id) {
 		a.counters.overloaded.Add(1)
-		return parley.Overloaded
+		return c.limits.errRunning
 	}
 	defer c.limits.end(c.id)
 	if err := a.run(r, func(ctx context.Context) (err error) {

@@ -379,7 +379,7 @@ func importWithFaults(t *testing.T, seed uint64) {
 		faults.demote = x.demoteCem
 	}
 	lines, allowed := randomHistory(faults.random)
-	shared, _, err := openState("", shardtest.NewTable())
+	shared, _, err := openState("", shardtest.NewTable(), func() bool { return false })
 	s.check(err)
 	lead := func() {
 		if clustered {

@@ -29,10 +29,10 @@ type keyStore interface {
 }
 
 // openState opens the idempotency keys and API keys of a cluster, or with a nil table those
-// of a data directory.
-func openState(dir string, t replicated.Table) (keyStore, *auth.APIKeys, error) {
+// of a data directory. diskFull reports whether the log refuses sends.
+func openState(dir string, t replicated.Table, diskFull func() bool) (keyStore, *auth.APIKeys, error) {
 	if t != nil {
-		return &sharedKeys{replicated.Daily{Table: t, Prefix: keysPrefix}}, auth.NewSharedAPIKeys(t).Checker(), nil
+		return &sharedKeys{replicated.Daily{Table: t, Prefix: keysPrefix}, diskFull}, auth.NewSharedAPIKeys(t).Checker(), nil
 	}
 	k, err := openKeys(dir)
 	return k, auth.OpenAPIKeys(dir), err
@@ -44,7 +44,10 @@ const keysPrefix = "idempotency/"
 // so every leader that has the message has the key. If only the key was committed, a retry
 // sends the message under the recorded number, which is still free: each term starts new
 // streams, and so does every send with an unknown outcome.
-type sharedKeys struct{ days replicated.Daily }
+type sharedKeys struct {
+	days     replicated.Daily
+	diskFull func() bool
+}
 
 func (k *sharedKeys) find(all []letter, now time.Time) error {
 	for i := range all {
@@ -129,6 +132,9 @@ const addresseesAtOnce = 150
 func (k *sharedKeys) set(changes []replicated.Value, now time.Time) error {
 	if len(changes) == 0 {
 		return nil
+	}
+	if k.diskFull() { // the keys of refused sends would use up the space that deletions need
+		return parley.DiskFull
 	}
 	return k.days.Set(dayOf(now), changes...)
 }

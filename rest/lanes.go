@@ -36,10 +36,15 @@ type lane struct {
 	keys     *rates                       // of API keys and moderators
 	running  fair.Places[fair.Credential] // requests that this shard serves
 	forwards fair.Places[[16]byte]        // requests that are being passed on to another shard
+	errFull  error                        // at limit
 }
 
-func newLane(requestsMax, keyRate, keyBurst int) *lane {
-	return &lane{limit: fair.WithReserve(requestsMax, fewRequests), keys: newRates(keyRate, keyBurst, max(requestsMax/2, 1))}
+func newLane(what string, requestsMax, keyRate, keyBurst int) *lane {
+	return &lane{
+		limit:   fair.WithReserve(requestsMax, fewRequests),
+		keys:    newRates(keyRate, keyBurst, max(requestsMax/2, 1)).named(what, "API key or moderator", " (--key-rate)"),
+		errFull: errLimit(requestsMax, "concurrent "+what+" of all callers"),
+	}
 }
 
 // newLanes takes options in which only RequestsMax has its default.
@@ -49,9 +54,9 @@ func newLanes(o Options) (ordinary, appends *lane) {
 	if o.KeyRate == 0 && o.Rate != 0 {
 		rate, burst = 10*o.Rate, 10*o.Burst
 	}
-	ordinary = newLane(o.RequestsMax, rate, burst)
+	ordinary = newLane("requests", o.RequestsMax, rate, burst)
 	rate = max(rate, appendRate)
-	return ordinary, newLane(appendsPerRequest*o.RequestsMax, rate, burstSeconds*rate)
+	return ordinary, newLane("appends", appendsPerRequest*o.RequestsMax, rate, burstSeconds*rate)
 }
 
 func isShort(r *http.Request) bool { return r.ContentLength >= 0 && r.ContentLength <= appendBytesMax }

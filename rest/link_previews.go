@@ -30,6 +30,7 @@ func newPreviewLimits() previewLimits {
 func perMinute(requests, concurrent int) *rates {
 	r := newRates(1, 1, concurrent)
 	r.each, r.burst = time.Minute/time.Duration(requests), time.Minute
+	r.errRate = errLimit(requests, "link previews a minute for one caller")
 	return r
 }
 

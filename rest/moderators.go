@@ -65,7 +65,7 @@ func (a *API) identifyOperator(credential string) (operator, error) {
 	who, scopes, err := a.opts.Moderators.VerifyModerator(credential)
 	switch {
 	case errors.Is(err, parley.Unavailable):
-		return operator{}, parley.Unavailable
+		return operator{}, errTokenKeys
 	case err != nil:
 		return operator{}, parley.BadToken // the reason is only logged
 	case len(scopes) == 0:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -59,6 +60,8 @@ var statuses = map[parley.Code]int{
 var explanations = map[parley.Code]string{
 	parley.Frozen:     "the conversation is read-only; the backend can still send a notice",
 	parley.DiskFull:   "the server's free disk space is below --disk-reserve; retry once space is freed",
+	parley.Overloaded: "the limit on changes that wait for the disk or the log is reached; retry later",
+	parley.Stopping:   "the server is shutting down; retry later",
 	parley.Silenced:   "the member is silenced in this conversation",
 	parley.Suspended:  "the user is suspended; the same token works again once they are reinstated",
 	parley.Encrypted:  "the conversation is end-to-end encrypted and accepts no plaintext or metadata; use an SDK with encryption",
@@ -114,6 +117,8 @@ func problem(c parley.Code, detail string) *Problem {
 	}
 	if detail == c.String() {
 		detail = explanations[c]
+	} else if why := explanations[c]; why != "" && c.Retry() && strings.HasSuffix(detail, ": "+c.String()) {
+		detail += ": " + why
 	}
 	return &Problem{Title: http.StatusText(status), Status: status, Detail: detail, Code: uint16(c), Name: c.String()}
 }

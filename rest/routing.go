@@ -123,13 +123,13 @@ func (a *API) partitionOf(to destination, r *http.Request, c caller) (p parley.P
 func (a *API) forward(w http.ResponseWriter, r *http.Request, c caller, p parley.PartitionID) error {
 	if !c.limits.begin(c.id) {
 		a.counters.overloaded.Add(1)
-		return parley.Overloaded
+		return c.limits.errRunning
 	}
 	defer c.limits.end(c.id)
 	l := a.laneOf(r.Context())
 	if !l.forwards.Take(c.id, l.limit) {
 		a.counters.overloaded.Add(1)
-		return parley.Overloaded
+		return l.errFull
 	}
 	defer l.forwards.Release(c.id)
 	ctx, cancel := context.WithTimeout(r.Context(), timeout+timeout/4)
