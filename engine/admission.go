@@ -86,7 +86,7 @@ func (e *Engine) refuse(b *Batch) error {
 	case b.urgent:
 	case e.logGone.Load():
 		return errLogGone
-	case e.diskLow.Load():
+	case e.diskLow.Load() && !e.fitsReserve(b):
 		e.stats.refusedDisk.Add(1)
 		return parley.DiskFull
 	case b.Grows && e.rowCount.Load() >= int64(e.opts.RowsMax):

@@ -51,7 +51,7 @@ func (m *member) Usage() budget.Usage {
 func (m *member) Tend(g budget.Grant) {
 	e, u := m.e, m.Usage()
 	if g.DiskKnown {
-		e.noteRoom(g.DiskFree)
+		e.noteRoom(g.DiskFree, g.DiskSize)
 	}
 	m.refuses.Store(g.Refuse)
 	m.rowSlack.Store(g.RowSlack)

@@ -18,7 +18,7 @@ func (e *Engine) lookAtRoom() {
 		e.shrink()
 	}
 	if usage, err := e.fs.GetDiskUsage(e.dir); err == nil {
-		e.noteRoom(usage.AvailBytes)
+		e.noteRoom(usage.AvailBytes, usage.TotalBytes)
 	}
 }
 
@@ -102,7 +102,8 @@ func (e *Engine) awaitRoom() {
 	}
 }
 
-func (e *Engine) noteRoom(available uint64) {
+func (e *Engine) noteRoom(available, size uint64) {
+	e.diskSize.Store(size)
 	e.diskFree.Store(available)
 	low := available < e.opts.ReserveBytes
 	if low == e.diskLow.Load() {

@@ -70,6 +70,7 @@ type Engine struct {
 	logGone   atomic.Bool  // see watchLog
 	diskLow   atomic.Bool
 	diskFree  atomic.Uint64 // by the last look at the room
+	diskSize  atomic.Uint64 // likewise
 	lacked    atomic.Uint64 // room on the disk that a merge has not found since roomToMake was asked; 0: none did
 	refusals  refusals
 	stats     counters

@@ -81,7 +81,8 @@ func (r *rewrites) rewriteFrom(o *openSegment, in *segment.Reader) (done bool, e
 // write writes the files of a segment's next edition. It returns nil if nothing in it was to be erased or purged.
 func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure, error) {
 	from := []*openSegment{o}
-	if err := r.space.roomToMerge(from); err != nil {
+	pace, err := r.spaceFor(o)
+	if err != nil {
 		return nil, nil, err
 	}
 	l := o.listed
@@ -95,7 +96,7 @@ func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure
 		out.UseShortBlocks(private.NewKey(), r.segments.cache, readersOf(from))
 	}
 	purges := r.catalogue.hasForeign(o)
-	erased, rows, err := r.merger.mergeSegments(r.pacer(), out.Writer, []*segment.Reader{in}, nil)
+	erased, rows, err := r.merger.mergeSegments(pace, out.Writer, []*segment.Reader{in}, nil)
 	if err != nil || len(erased) == 0 && !rows && !purges {
 		return nil, nil, errors.Join(err, out.abort())
 	}
@@ -118,9 +119,12 @@ type rewrites struct {
 	closeHead func()
 
 	oldest  atomic.Int64  // stamp of the oldest erasure that was not done when it looked last; 0: all were
+	fullAt  atomic.Int64  // when the disk was last low; 0: never
 	looking chan struct{} // taken by who looks, and for good by stop
 	ctx     context.Context
 	end     context.CancelFunc // has who looks give up
+
+	reclaimed uint64 // the store's changes at the last look for a full disk; owned by Engine.reclaim
 
 	mu     sync.Mutex // guards below; never held while the disk is asked
 	looked time.Time
@@ -177,7 +181,7 @@ func (r *rewrites) find(now time.Time) {
 		return
 	}
 	r.oldest.Store(older(older(oldest, since), r.catalogue.loggedSince()))
-	if at := r.unflushed(); at != 0 && r.opts.erasureDue(at, before.UnixMicro()) {
+	if at := r.unflushed(); r.reclaims(at) || (at != 0 && r.opts.erasureDue(at, before.UnixMicro())) {
 		r.closeHead()
 	}
 	renewing := r.catalogue.renewing()
@@ -260,8 +264,9 @@ func (r *rewrites) stop() {
 // dueRewrites lists the segments with messages that were erased before a time, and returns the
 // stamp of the oldest erasure.
 func (r *rewrites) dueRewrites(before time.Time) (due []*openSegment, oldest int64, err error) {
-	oldest, err = r.eachDue(before.UnixMicro(), func(_ *erasure, o *openSegment) {
-		if !slices.Contains(due, o) {
+	oldest, err = r.eachDue(max(before.UnixMicro(), r.fullAt.Load()), func(x *erasure, o *openSegment) {
+		waits := o.remote != nil && !r.opts.erasureDue(x.since, before.UnixMicro()) // its rewrite would free no disk space
+		if !waits && !slices.Contains(due, o) {
 			due = append(due, o)
 		}
 	})

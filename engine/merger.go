@@ -196,7 +196,8 @@ func (m *merger) inBusyPeriod(o *openSegment) bool {
 type pacer struct {
 	m     *merger
 	quiet bool
-	input int64 // bytes in the segments that it reads
+	input int64  // bytes in the segments that it reads
+	keep  uint64 // the disk space that it leaves free; 0: it ends when the disk is low
 
 	since time.Time // when it went on last
 	sent  uint64    // messages applied, for which it had done all that they allow
@@ -234,7 +235,7 @@ func (p *pacer) pace(n int) error {
 		if p.m.stopping.Load() || (p.input > shortMergeBytes && p.m.closing.Load()) {
 			return errMergeEnds
 		}
-		if p.m.space.low.Load() { // a flush may be waiting for what this takes
+		if p.lacksSpace() {
 			return errNoRoom
 		}
 		before := p.seen

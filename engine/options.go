@@ -107,7 +107,8 @@ type Options struct {
 
 	// ReserveBytes is the room on the disk below which Append refuses with
 	// parley.DiskFull, so that what was accepted can still be flushed. Default
-	// 512 MiB; a file system that does not tell its room is not watched.
+	// 512 MiB; a file system that does not tell its room is not watched. Package chat's deletions
+	// and revocations may use up to half of it.
 	ReserveBytes uint64
 
 	// CommitInterval is how long a busy store, with about 200 commands a second from independent

@@ -73,7 +73,7 @@ type Stats struct {
 	BlockHits, BlockMisses uint64
 	BlockBytes, BlockMax   int64
 	DiskLow                bool
-	DiskFree               uint64
+	DiskFree, DiskSize     uint64
 
 	Stages Stages // how long messages spent on their way
 
@@ -101,7 +101,7 @@ func (e *Engine) Stats() Stats {
 		Waiting: e.waiting.Load(), WaitingMax: int64(e.opts.WaitingMax),
 		HeadsWaiting: int(e.stats.headsWaiting.Load()), HeadsMax: e.opts.HeadsMax,
 		Merges: e.stats.merges.Load(), MergedBytes: e.stats.mergedBytes.Load(),
-		DiskLow: e.diskLow.Load(), DiskFree: e.diskFree.Load(), Log: e.logStats(),
+		DiskLow: e.diskLow.Load(), DiskFree: e.diskFree.Load(), DiskSize: e.diskSize.Load(), Log: e.logStats(),
 	}
 	s.Erasing, s.EraseWithin = e.catalogue.erasing.Load(), e.opts.EraseWithin
 	s.EraseOldest, s.ErasedBytes = timeOf(older(older(e.rewrites.oldest.Load(), e.unflushed()), e.segments.undeleted.oldest.Load())), e.stats.erasedBytes.Load()

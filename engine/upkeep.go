@@ -18,8 +18,8 @@ type upkeep struct {
 	running sync.WaitGroup
 	ticking sync.WaitGroup
 
-	ticks                               int
-	scrub, archive, copies, memory, log atomic.Bool // the chore is running
+	ticks                                        int
+	scrub, archive, copies, memory, log, reclaim atomic.Bool // the chore is running
 }
 
 // In ticks.
@@ -73,6 +73,9 @@ func (e *Engine) startChores() {
 	u.start(&u.log, e.watchLog)
 	if (u.ticks+1)%lookTicks(o.SealAfter, mergeLookTicks) == 0 {
 		e.merges.wake()
+	}
+	if u.ticks%reclaimTicks == 0 && (e.diskLow.Load() || e.rewrites.fullAt.Load() != 0) {
+		u.start(&u.reclaim, e.reclaim)
 	}
 	scrubTicks := 1
 	if o.Budget != nil {

@@ -50,6 +50,7 @@ type Grant struct {
 	Part float64
 
 	DiskFree  uint64
+	DiskSize  uint64
 	DiskKnown bool
 }
 
@@ -137,7 +138,7 @@ func (n *Node) run(stop <-chan struct{}) {
 
 func (n *Node) readDisk() Grant {
 	usage, err := n.fs.GetDiskUsage(n.dir)
-	return Grant{DiskFree: usage.AvailBytes, DiskKnown: err == nil}
+	return Grant{DiskFree: usage.AvailBytes, DiskSize: usage.TotalBytes, DiskKnown: err == nil}
 }
 
 // Tend does the work of one tick.

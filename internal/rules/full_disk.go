@@ -1,0 +1,24 @@
+package rules
+
+import "github.com/parleychat/parley/engine"
+
+// UsesReserve tells the engine which commands it still accepts when the disk is nearly full. It does not affect apply.
+func (*Machine) UsesReserve(c *engine.Command) bool {
+	switch c.Kind {
+	case KindDelete, KindExpire, KindTimer, KindExpireAudit,
+		KindDeleteConversation, KindPurgeMessages, KindPurgeFollower, KindPurgeThread, KindEndPurge:
+		return true // they free space
+	case KindRetire, KindEvict, KindUnreact, KindUnannotate, KindRetract, KindErase, KindEraseKeys, KindEraseNotes, KindEraseDeviceLists:
+		return true // they erase a user
+	case KindProfile: // so does one that sets no text
+		d := Decoder{Rest: c.Body}
+		_, what, _, name, picture := d.User(), d.U8(), d.U8(), d.Text(), d.LongText()
+		return what&ChangeMetadata == 0 && name == "" && picture == ""
+	case KindRevoke, KindWithdraw, KindKeyRemoved, KindEndRevocation,
+		KindRemove, KindRole, KindUninvite, KindBan, KindBlock, KindSuspend, KindSilence, KindFreeze:
+		return true // they take access away
+	case KindSettings, KindRules, KindOutbox, KindEpoch, KindAudit:
+		return true // the others must follow them in the log
+	}
+	return false
+}
