@@ -244,6 +244,7 @@ var exported = []metric[Stats]{
 	level("parley_engine_block_bytes", "Size of the block cache, in bytes.", func(s *Stats) int64 { return s.Engine.BlockBytes }),
 	level("parley_engine_block_bytes_max", "Limit on the size of the block cache, in bytes (--block-cache).", func(s *Stats) int64 { return s.Engine.BlockMax }),
 	level("parley_engine_disk_free_bytes", "Free space on the data directory's disk, in bytes.", func(s *Stats) uint64 { return s.Engine.DiskFree }),
+	level("parley_engine_disk_size_bytes", "Size of the data directory's disk, in bytes.", func(s *Stats) uint64 { return s.Engine.DiskSize }),
 	level("parley_engine_disk_low", "1 while sends are rejected because the disk is nearly full.", func(s *Stats) int { return truth(s.Engine.DiskLow) }),
 
 	counter("parley_wal_frames_total", "Synced writes to the write-ahead log.", func(s *Stats) uint64 { return s.Engine.Log.Frames }),

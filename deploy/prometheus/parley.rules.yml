@@ -39,12 +39,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full and sends are rejected."
-          description: Reads continue. Free up disk space outside the data directory; sends resume without a restart.
+          description: Reads and deletions continue. Enlarge the disk or delete conversations; sends resume without a restart.
           runbook: docs/reference/alerts.md#disk-alerts
           runbook_url: https://github.com/parleychat/parley/blob/main/docs/reference/alerts.md#parleyreadonly
 
       - alert: ParleyDiskFills
-        expr: parley_engine_disk_free_bytes < 10 * 1024 * 1024 * 1024
+        expr: parley_engine_disk_free_bytes < 10 * 1024 * 1024 * 1024 unless parley_engine_disk_free_bytes >= 0.4 * parley_engine_disk_size_bytes
         for: 10m
         labels: {severity: ticket}
         annotations:

@@ -64,7 +64,7 @@ func combinerOf(name string) func(a, b float64) float64 {
 		}
 	case "engine_block_bytes_max", "archive_local_bytes_max", "media_bytes_max":
 	case "engine_rows", "engine_waiting", "engine_heads_waiting",
-		"engine_merges_due", "engine_flush_debt_bytes", "engine_checkpoint_debt_bytes",
+		"engine_merges_due", "engine_flush_debt_bytes", "engine_checkpoint_debt_bytes", "engine_disk_size_bytes",
 		"engine_io_uring", "engine_disk_free_bytes", "engine_disk_low", "wal_files", "archive_reading", "media_uploads", "rest_running",
 		"cluster_submissions", "cluster_queue", "cluster_watches", "cluster_watched", "cluster_followers", "cluster_badges", "cluster_farewells",
 		"presence_queue", "presence_away", "presence_superseded", "hook_queue", "events_bytes", "events_consumer_backlog_bytes",
