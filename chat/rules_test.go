@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/fair"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -676,8 +677,10 @@ func TestFarRepeatsAreFew(t *testing.T) {
 		}
 	}
 	for range searchesMax {
-		w.searches <- struct{}{}
+		w.searches.Take(u[1].User, fair.OneMore(searchesMax))
 	}
+	again(parley.OK) // one user cannot take all places
+	w.searches.Take(parley.UserID{1}, fair.OneMore(searchesMax))
 	again(parley.Overloaded)
 	waits := make(chan error, 1)
 	go func() {
@@ -689,7 +692,7 @@ func TestFarRepeatsAreFew(t *testing.T) {
 		t.Errorf("it did not wait: %v", err)
 	case <-time.After(50 * time.Millisecond):
 	}
-	<-w.searches
+	w.searches.Release(u[1].User)
 	if err := <-waits; err != nil {
 		t.Error(err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/fair"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -86,7 +87,7 @@ func (s *Service) Send(ctx context.Context, from parley.Identity, d parley.Draft
 // be sent again. It looks first behind near, where the one stands that was sent just before it;
 // 0 is none.
 func (s *Service) Repeated(ctx context.Context, from parley.Identity, d *parley.Draft, wait bool, near parley.Seq) (parley.Receipt, error) {
-	first, err := s.sent(ctx, &search{places: s.searches, wait: wait, near: near}, from, d.Conversation, d.Stream, d.Number)
+	first, err := s.sent(ctx, &search{places: &s.searches, wait: wait, near: near}, from, d.Conversation, d.Stream, d.Number)
 	if err != nil {
 		return parley.Receipt{}, err
 	}
@@ -163,9 +164,9 @@ type search struct {
 	near         parley.Seq // where the one stands that was sent just before it, or 0
 	floor        parley.Seq // see rules.Deletion
 
-	places chan struct{} // of which it takes one to go on past pagesFree; may be nil
-	wait   bool          // for a place
-	pages  int           // that it has read
+	places *fair.Places[parley.UserID] // of which it takes one to go on past pagesFree; may be nil
+	wait   bool                        // for a place
+	pages  int                         // that it has read
 	placed bool
 }
 
@@ -181,28 +182,22 @@ func (q *search) goOn(ctx context.Context) error {
 	if q.pages++; q.placed || q.places == nil || q.pages <= pagesFree {
 		return nil
 	}
-	select {
-	case q.places <- struct{}{}:
-		q.placed = true
-		return nil
-	default:
+	switch limit := fair.OneMore(searchesMax); {
+	case q.wait:
+		if !q.places.Await(ctx, q.from, limit) {
+			return ctx.Err()
+		}
+	case !q.places.Take(q.from, limit):
+		return fmt.Errorf("%w: limit of %d concurrent searches reached; retry later", parley.Overloaded, searchesMax)
 	}
-	if !q.wait {
-		return fmt.Errorf("%w: limit of %d concurrent searches reached; retry later", parley.Overloaded, cap(q.places))
-	}
-	select {
-	case q.places <- struct{}{}:
-		q.placed = true
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	q.placed = true
+	return nil
 }
 
 // end gives the place back.
 func (q *search) end() {
 	if q.placed {
-		<-q.places
+		q.places.Release(q.from)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/internal/access/ratelimit"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/fair"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -151,7 +152,7 @@ type Service struct {
 
 	listings listings
 	slow     slowMode
-	searches chan struct{} // a place for each repeat that reads much of a conversation
+	searches fair.Places[parley.UserID] // a place for each repeat that reads much of a conversation
 
 	// Of Expire.
 	lost map[engine.Due]int64 // what it leaves out until a time
@@ -215,7 +216,6 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 
 func newService(life context.Context, fs vfs.FS, dir string, m *Machine, opts Options) *Service {
 	s := &Service{life: life, fs: fs, dir: dir, machine: m, opts: opts, random: opts.Engine.Random, lost: make(map[engine.Due]int64)}
-	s.searches = make(chan struct{}, searchesMax)
 	if rate := cmp.Or(opts.ReportRate, DefaultReportRate); rate > 0 {
 		s.reports = ratelimit.New(rate, time.Hour/time.Duration(rate))
 	}

@@ -213,12 +213,16 @@ func TestSearchesAreFew(t *testing.T) {
 	find := func() *wire.ServerMessage {
 		return h.ask(0, &wire.Request{FindSent: &wire.FindSent{Conversation: c, Stream: 5, Number: 1}})
 	}
-	pool := h.router.leader.Pool
+	scans, bob := h.router.leader.Scans, h.users[1].User
 	for err := error(nil); err == nil; {
-		err = pool.BeginSearch(t.Context(), false)
+		err = scans.Begin(t.Context(), bob, false)
+	}
+	wantError(t, find(), parley.ResendUnknown) // one user cannot take all places
+	if err := scans.Begin(t.Context(), parley.UserID{1}, false); err != nil {
+		t.Fatal(err)
 	}
 	wantError(t, find(), parley.Overloaded)
-	pool.EndSearch()
+	scans.End(bob)
 	wantError(t, find(), parley.ResendUnknown)
 	wantError(t, find(), parley.ResendUnknown) // the place was given back
 }

@@ -46,7 +46,8 @@ type Folder struct {
 	damaged map[parley.MediaID]bool
 	coming  map[parley.MediaID]bool
 	comers  map[parley.UserID]int // how many of coming are his
-	promise int64                 // bytes of coming
+	backend backendUploads
+	promise int64 // bytes of coming
 
 	counters      counters
 	releaseFailed atomic.Int64 // when the store last failed to delete a file, in seconds since 1970

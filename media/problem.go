@@ -25,7 +25,7 @@ var (
 	problemGone   = refuse(http.StatusNotFound, parley.NoMedia, "attachment was deleted")
 	problemLength = refuse(http.StatusBadRequest, parley.BadRequest, "content length does not match the size in the ticket")
 	problemComing = refuse(http.StatusConflict, parley.Overloaded, "this attachment is already being uploaded")
-	problemBusy   = refuse(http.StatusServiceUnavailable, parley.Overloaded, "too many concurrent uploads; retry later")
+	problemBusy   = refuse(http.StatusServiceUnavailable, parley.Overloaded, "too many concurrent uploads (--media-uploads); retry later")
 	problemDigest = refuse(http.StatusUnprocessableEntity, parley.BadRequest, "SHA-256 of the content does not match the ticket")
 	problemFull   = refuse(http.StatusInsufficientStorage, parley.DiskFull, "not enough storage space for attachments")
 	problemStore  = refuse(http.StatusServiceUnavailable, parley.Unavailable, "attachment store is unavailable; retry later")

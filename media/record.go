@@ -178,6 +178,11 @@ func (f *Folder) admit(g *grant, metered bool) (Ticket, error) {
 		}
 	}
 	g.verb, g.media, g.expires = toPut, f.shards.name(f.newID(), &g.file), f.opts.Now().Add(putTime).Unix()
+	if !metered {
+		f.mu.Lock()
+		f.backend.granted(g.media)
+		f.mu.Unlock()
+	}
 	return f.key.ticket(g), nil
 }
 

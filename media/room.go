@@ -72,12 +72,14 @@ func (f *Folder) begin(g *grant) *problem {
 	switch mine := f.comers[g.file.By]; {
 	case f.coming[g.media]:
 		return problemComing
-	case len(f.coming) >= fair.WithReserve(f.opts.UploadsMax, 1).For(mine+1) || mine >= max(f.opts.UploadsMax/16, 2):
+	case len(f.coming) >= fair.WithReserve(f.opts.UploadsMax, 1).For(max(mine, f.backend.beside(g))+1),
+		mine >= max(f.opts.UploadsMax/16, 2):
 		f.counters.refusedUploads.Add(1)
 		return problemBusy
 	}
 	f.coming[g.media] = true
 	f.comers[g.file.By]++
+	f.backend.begin(g)
 	f.promise += g.file.Size
 	return nil
 }
@@ -89,6 +91,7 @@ func (f *Folder) end(g *grant) {
 	if f.comers[g.file.By]--; f.comers[g.file.By] == 0 {
 		delete(f.comers, g.file.By)
 	}
+	f.backend.end(g)
 	f.promise -= g.file.Size
 }
 

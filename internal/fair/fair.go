@@ -21,6 +21,9 @@ func WithReserve(amount, little int) Limit {
 	return Limit{Max: amount, Reserve: amount / 4, Little: little}
 }
 
+// OneMore returns a limit of a few places, with one more for a caller who has none.
+func OneMore(places int) Limit { return Limit{Max: places, Reserve: 1, Little: 1} }
+
 // For returns how much all callers together may hold, if it is to be granted that one of them holds own.
 func (l Limit) For(own int) int {
 	if own > l.Little {

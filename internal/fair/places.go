@@ -1,6 +1,9 @@
 package fair
 
-import "sync"
+import (
+	"context"
+	"sync"
+)
 
 // Places counts what each caller has in progress. The zero value is ready, and it is safe for concurrent use.
 type Places[K comparable] struct {
@@ -8,6 +11,7 @@ type Places[K comparable] struct {
 	used    int
 	held    map[K]int
 	closed  bool
+	freed   chan struct{}  // closed by the next release; nil if nobody waits
 	emptied sync.WaitGroup // counts the calls of TakeN that are not undone
 }
 
@@ -18,6 +22,31 @@ func (p *Places[K]) Take(caller K, l Limit) bool { return p.TakeN(caller, 1, l) 
 func (p *Places[K]) TakeN(caller K, n int, l Limit) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.take(caller, n, l)
+}
+
+// Await is Take for a caller who waits for a place. It reports false if ctx ends first.
+func (p *Places[K]) Await(ctx context.Context, caller K, l Limit) bool {
+	for {
+		p.mu.Lock()
+		if p.take(caller, 1, l) {
+			p.mu.Unlock()
+			return true
+		}
+		if p.freed == nil {
+			p.freed = make(chan struct{})
+		}
+		freed := p.freed
+		p.mu.Unlock()
+		select {
+		case <-freed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+func (p *Places[K]) take(caller K, n int, l Limit) bool {
 	own := p.held[caller] + n
 	if p.closed || p.used+n > l.For(own) {
 		return false
@@ -42,6 +71,10 @@ func (p *Places[K]) ReleaseN(caller K, n int) {
 	p.held[caller] -= n
 	if p.held[caller] == 0 {
 		delete(p.held, caller)
+	}
+	if p.freed != nil {
+		close(p.freed)
+		p.freed = nil
 	}
 	p.emptied.Done()
 }

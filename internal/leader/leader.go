@@ -43,6 +43,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/send"
 	"github.com/parleychat/parley/internal/leader/status"
 	"github.com/parleychat/parley/internal/leader/streaming"
+	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/livekit"
@@ -111,6 +112,7 @@ type Leader struct {
 	Audience    *deliver.Audience
 	Badges      *badge.Cache
 	Files       *attach.Files
+	Scans       *usecase.Scans
 	Expirer     *expiry.Expirer
 	Keys        *encryption.Keys
 	Groups      *encryption.Groups
@@ -164,7 +166,8 @@ func Start(o Options) *Leader {
 	l.Watches = watch.NewTable(l.Status, o.WatchesMax, o.WatchedMax)
 	l.Audience = deliver.NewAudience(o.Sockets.Online, o.FollowersMax)
 	l.Badges = badge.NewCache(s, o.Sockets, o.BadgesMax)
-	l.Files = attach.Start(o.Media, s, l.Pool, o.Logger)
+	l.Scans = usecase.NewScans(o.Pool.Workers)
+	l.Files = attach.Start(o.Media, s, l.Pool, l.Scans, o.Logger)
 	l.Expirer = &expiry.Expirer{Service: s, Pool: l.Pool, Release: l.Files.Release, Every: o.ExpireEvery, Logger: o.Logger}
 	l.Keys = encryption.StartKeys(s, sockets, l.Pool, o.Logger)
 	l.Groups = encryption.NewGroups(s, sockets, l.Files)
@@ -187,7 +190,7 @@ func Start(o Options) *Leader {
 	l.Sessions.Revocations, l.Devices.Revocations = revocations, revocations
 	l.Suspensions = people.StartSuspensions(l.Devices, l.Pool, o.Logger)
 	l.Presence = people.NewPresence(common)
-	l.Profiles = people.NewProfiles(l.Presence, l.Files)
+	l.Profiles = people.NewProfiles(l.Presence, l.Files, l.Scans)
 	l.Typing = &people.Typing{Options: common}
 	l.Streaming = streaming.New(streaming.Options{
 		Service: s, Sockets: o.Sockets, Pool: l.Pool, Watches: l.Watches, Hook: o.Hook, Hints: &l.Hints, Logger: o.Logger,
@@ -209,7 +212,7 @@ func Start(o Options) *Leader {
 	})
 	l.Requests = request.NewDispatcher(request.Options{
 		Replies: l.Replies, Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
-		Searches: l.Searches, DirectNotes: directnotes.Start(s, l.Files.DirectNotes(), sockets, l.Pool, o.Logger),
+		Searches: l.Searches, Scans: l.Scans, DirectNotes: directnotes.Start(s, l.Files.DirectNotes(), sockets, l.Pool, o.Logger),
 		Presence: l.Presence, Typing: l.Typing, Profiles: l.Profiles, Devices: l.Devices, Streams: l.Streaming, Calls: l.Calls,
 	})
 	l.Sends = send.NewPath(send.Options{

@@ -9,10 +9,11 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync/atomic"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/fair"
+	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/media"
@@ -38,15 +39,16 @@ type Files struct {
 	service *chat.Service
 	groups  chat.Groups
 	pool    *work.Pool
+	scans   *usecase.Scans
 	logger  *slog.Logger
 
-	forwards atomic.Int32 // workers that are copying a file
+	forwards fair.Places[parley.UserID] // workers that are copying a file
 	lookups  lookups
 }
 
 // Start returns the files of a store, which may be nil, and sweeps it until the pool closes.
-func Start(store Store, s *chat.Service, pool *work.Pool, logger *slog.Logger) *Files {
-	f := &Files{store: store, service: s, groups: chat.Groups{Service: s}, pool: pool, logger: logger}
+func Start(store Store, s *chat.Service, pool *work.Pool, scans *usecase.Scans, logger *slog.Logger) *Files {
+	f := &Files{store: store, service: s, groups: chat.Groups{Service: s}, pool: pool, scans: scans, logger: logger}
 	if store == nil {
 		return f
 	}
@@ -160,7 +162,9 @@ func (f *Files) canRead(ctx context.Context, who parley.Identity, r *media.Recor
 	}
 	seq, err := r.Claims[claim].Seq, error(nil)
 	if seq == 0 {
-		seq, err = f.lookups.share(lookupKey{r.Media, r.Claims[claim]}, func() (parley.Seq, error) { return f.claimant(ctx, r, claim, false) })
+		seq, err = f.lookups.share(lookupKey{r.Media, r.Claims[claim]}, func() (parley.Seq, error) {
+			return f.claimant(ctx, who.User, r, claim, false)
+		})
 	}
 	if seq == 0 || err != nil {
 		return false, err
@@ -171,15 +175,15 @@ func (f *Files) canRead(ctx context.Context, who parley.Identity, r *media.Recor
 
 // claimant returns the sequence number of the message that made a claim, or 0 if it was never
 // stored. It records the result, because the search may read the whole conversation.
-func (f *Files) claimant(ctx context.Context, r *media.Record, claim int, wait bool) (parley.Seq, error) {
+func (f *Files) claimant(ctx context.Context, caller parley.UserID, r *media.Record, claim int, wait bool) (parley.Seq, error) {
 	c := r.Claims[claim]
 	if c.Seq != 0 {
 		return c.Seq, nil
 	}
-	if err := f.pool.BeginSearch(ctx, wait); err != nil {
+	if err := f.scans.Begin(ctx, caller, wait); err != nil {
 		return 0, err
 	}
-	defer f.pool.EndSearch()
+	defer f.scans.End(caller)
 	m, err := f.service.Sent(ctx, parley.Identity{Tenant: c.Tenant, User: c.By}, c.Conversation, c.Stream, c.Number)
 	if errors.Is(err, parley.ResendUnknown) {
 		defer yield.Park(ctx, yield.Call).Resume()

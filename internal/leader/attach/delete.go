@@ -44,7 +44,7 @@ func (f *Files) Referenced(ctx context.Context, r *media.Record) (bool, error) {
 			}
 			continue
 		}
-		seq, err := f.claimant(ctx, r, i, true)
+		seq, err := f.claimant(ctx, parley.UserID{}, r, i, true)
 		if err != nil {
 			return false, err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/fair"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/media"
@@ -91,10 +92,10 @@ func (f *Files) HandleForwardFile(ctx context.Context, j *work.Job) (*wire.Serve
 	if err != nil {
 		return nil, err
 	}
-	defer f.forwards.Add(-1)
-	if f.forwards.Add(1) > forwardsMax {
+	if !f.forwards.Take(j.Who.User, fair.OneMore(forwardsMax)) {
 		return nil, fmt.Errorf("%w: limit of %d concurrent file copies reached; retry later", parley.Overloaded, forwardsMax)
 	}
+	defer f.forwards.Release(j.Who.User)
 	return ticket(f.Forward(ctx, j.Who, j.Conversation, source, id))
 }
 

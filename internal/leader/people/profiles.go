@@ -24,11 +24,12 @@ type Profiles struct {
 	Options
 	presence *Presence
 	pictures Pictures
+	scans    *usecase.Scans
 }
 
 // NewProfiles returns the profile handlers.
-func NewProfiles(presence *Presence, pictures Pictures) *Profiles {
-	return &Profiles{presence.Options, presence, pictures}
+func NewProfiles(presence *Presence, pictures Pictures, scans *usecase.Scans) *Profiles {
+	return &Profiles{presence.Options, presence, pictures, scans}
 }
 
 func profiles(list ...*wire.Profile) *wire.ServerMessage {
@@ -70,10 +71,10 @@ func (p *Profiles) HandleProfiles(ctx context.Context, j *work.Job) (*wire.Serve
 
 // HandleSearchUsers is the work.Handler of a user search.
 func (p *Profiles) HandleSearchUsers(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
-	if err := p.Pool.BeginSearch(ctx, false); err != nil {
+	if err := p.scans.Begin(ctx, j.Who.User, false); err != nil {
 		return nil, err
 	}
-	defer p.Pool.EndSearch()
+	defer p.scans.End(j.Who.User)
 	q := j.Request.SearchUsers
 	users, err := chat.SearchUsers(ctx, p.Service, j.Who, q.Query, int(q.Limit))
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/encryption"
 	"github.com/parleychat/parley/internal/leader/people"
 	"github.com/parleychat/parley/internal/leader/streaming"
+	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/requests"
 	"github.com/parleychat/parley/wire"
@@ -29,6 +30,7 @@ type Options struct {
 	Replies  *work.Replier
 	Pool     *work.Pool
 	Searches *work.Pool // see SearchPool
+	Scans    *usecase.Scans
 	Audience *deliver.Audience
 	Badges   *badge.Cache
 	Files    *attach.Files
@@ -76,7 +78,7 @@ var errUnknown = fmt.Errorf("%w: request is empty or of an unknown type; the ser
 // NewDispatcher returns a dispatcher, and registers the calls that it serves for other shards.
 func NewDispatcher(o Options) *Dispatcher {
 	c := conversations{o.Service, o.Profiles, o.Files}
-	m := messages{o.Service, o.Pool, o.Files}
+	m := messages{o.Service, o.Scans, o.Files}
 	b, members := batches{c, m}, memberSearch{o.Service}
 	if peers := chat.PeersOf(o.Service); peers != nil {
 		stateCall.Handle(peers, c.serveState)

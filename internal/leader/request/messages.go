@@ -16,7 +16,7 @@ import (
 // messages handles the requests that read or change stored messages.
 type messages struct {
 	service *chat.Service
-	pool    *work.Pool
+	scans   *usecase.Scans
 	files   *attach.Files
 }
 
@@ -79,10 +79,10 @@ func covered(it *chat.Item) parley.SeqRange {
 // HandleFindSent may read a whole conversation, as often as the client likes, so it counts as a search.
 func (h messages) HandleFindSent(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.FindSent
-	if err := h.pool.BeginSearch(ctx, false); err != nil {
+	if err := h.scans.Begin(ctx, j.Who.User, false); err != nil {
 		return nil, err
 	}
-	defer h.pool.EndSearch()
+	defer h.scans.End(j.Who.User)
 	m, err := h.service.Sent(ctx, j.Who, j.Conversation, parley.StreamID(q.Stream), parley.Number(q.Number))
 	return convert.Sent(m.Seq, m.At), err
 }

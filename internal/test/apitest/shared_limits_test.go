@@ -49,6 +49,7 @@ func TestFewCallersCannotUseUpASharedLimit(t *testing.T) {
 		{name: "requests for events, by 2 keys", flags: []string{"--events"}, exhaust: (*shortage).longPolls},
 		{name: "link previews, by 2 keys", flags: []string{"--link-previews", "--link-proxy", site.URL}, exhaust: site.previews},
 		{name: "uploads, by 16 users", exhaust: (*shortage).uploads},
+		{name: "uploads, by 1 key", exhaust: (*shortage).uploadsOfKey},
 		{name: "watched members, by 21 users", exhaust: (*shortage).watches},
 		{name: "streamed text, by 1 key", flags: []string{"--stream-timeout", "1h"}, exhaust: (*shortage).streamedText},
 	} {
@@ -303,6 +304,29 @@ func (x *shortage) uploads() {
 	}
 	if !x.hold(x.quiet.caller, own, file) {
 		x.t.Error("the quiet user's upload was refused")
+	}
+}
+
+func (x *shortage) uploadsOfKey() {
+	const file = png + "file"
+	ticket := func(b backend, author string) string {
+		c := b.must("POST /admin/conversations", object{"as": author, "kind": "group"}).conversation()
+		upload := describeFile(file)
+		upload["from"] = author
+		return "PUT " + b.must("POST "+c.admin("media"), upload).text("url")
+	}
+	var routes []string
+	for i := range 81 { // each author has one upload, as a quiet user has
+		routes = append(routes, ticket(x.greedy, fmt.Sprint("author", i)))
+	}
+	others := []string{"PUT " + x.quiet.must("POST "+x.chat.path("media"), describeFile(file)).text("url"), ticket(x.other, "ann")}
+	for _, route := range routes {
+		x.hold(x.greedy.caller, route, file)
+	}
+	for i, route := range others {
+		if !x.hold(x.quiet.caller, route, file) {
+			x.t.Errorf("upload %d of the others was refused", i)
+		}
 	}
 }
 
