@@ -127,7 +127,7 @@ func preflight(f *pflag.FlagSet) error {
 	for _, name := range []string{"keys", "tls-cert", "tls-key"} {
 		_, variable := textfile.Variable(value(name))
 		if _, err := os.Stat(value(name)); value(name) != "" && !variable && err != nil {
-			return fmt.Errorf("--%s: %w", name, err)
+			return fmt.Errorf("--%s: %w", name, textfile.HideSecret(err))
 		}
 	}
 	for _, name := range []string{"issuer", "audience", "subject-claim"} {

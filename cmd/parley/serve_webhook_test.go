@@ -114,7 +114,7 @@ func TestWebhookSettingErrors(t *testing.T) {
 
 		strings.Replace(entry, "name: a", "name: a/b", 1):   `FILE:2: invalid value for name: "a/b" must be`,
 		strings.Replace(entry, "https://", "u:hunter2@", 1): "FILE:3: invalid value for url: expected an http",
-		strings.Replace(entry, "SECRET", "missing", 1): `secret-file of "a": open missing: ` +
+		strings.Replace(entry, "SECRET", "./missing", 1): `secret-file of "a": open ./missing: ` +
 			`no such file or directory (webhooks is set by FILE:1)`,
 
 		"webhook-url: https://example.com":  "--webhook-url requires --webhook-secret-file",

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -13,6 +14,9 @@ var (
 
 	// secretName is narrower than a shell's rule, so that a secret in a name's place is unlikely to match and be quoted.
 	secretName = regexp.MustCompile(`^[A-Z_][A-Z0-9_]*$`)
+
+	// lowerVariable is more likely part of a password than a variable.
+	lowerVariable = regexp.MustCompile(`\$\w*[a-z]`)
 
 	errContent = SecretError("expected a path, not the content of a file; put that into an environment variable, and write env:NAME here")
 )
@@ -34,6 +38,10 @@ func expandFile(text string) (string, error) {
 	switch {
 	case content.MatchString(text) || content.MatchString(path):
 		return "", errContent
+	case errors.Is(err, errUnset) && lowerVariable.MatchString(text):
+		return "", SecretError("a variable in the path is not set; for a secret in an environment variable, write env:NAME")
+	case err != nil && !errors.Is(err, errUnset):
+		return "", SecretError(err.Error())
 	case err != nil || !variable:
 		return path, err
 	case !secretName.MatchString(name):

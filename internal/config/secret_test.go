@@ -20,6 +20,7 @@ func TestFileFromVariable(t *testing.T) {
 	for text, want := range map[string]string{
 		"env:UNSET_KEY":  "UNSET_KEY is not set",
 		"env:whsec_hush": "not by its value",
+		"$hush":          "write env:NAME",
 		"env:":           "not by its value",
 		"env:${KEY}":     "not by its value",
 		"${KEY}":         "write env:NAME",

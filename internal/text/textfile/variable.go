@@ -22,7 +22,11 @@ func Variable(path string) (name string, ok bool) {
 func Open(path string) (io.ReadCloser, error) {
 	name, ok := Variable(path)
 	if !ok {
-		return os.Open(path)
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, HideSecret(err)
+		}
+		return f, nil
 	}
 	value := os.Getenv(name)
 	if value == "" {
