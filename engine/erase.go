@@ -124,7 +124,7 @@ type rewrites struct {
 	ctx     context.Context
 	end     context.CancelFunc // has who looks give up
 
-	reclaimed uint64 // the store's changes at the last look for a full disk; owned by Engine.reclaim
+	reclaiming reclaiming
 
 	mu     sync.Mutex // guards below; never held while the disk is asked
 	looked time.Time

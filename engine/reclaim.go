@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -10,11 +11,38 @@ import (
 // still accepted there, and segments are rewritten without the erased bodies at once, instead of within
 // Options.EraseWithin. Neither goes below Options.diskFloor.
 
-// reserveUser is implemented by a Machine that has commands which free disk space or revoke access.
-type reserveUser interface{ UsesReserve(*Command) bool }
+// reserveUser is implemented by a Machine that has commands which free disk space or revoke access. scarce says that
+// half of the space for them is used up.
+type reserveUser interface {
+	UsesReserve(c *Command, scarce bool) bool
+}
 
-// reclaimTicks is how often a full store looks for erased data. Each look can cost a flush.
-const reclaimTicks = 10
+// A full store looks for erased data every reclaimTicks. Each look can cost a small segment and a rewrite that does not fit,
+// so the pause grows to an eighth of the time for which the disk has been low, up to reclaimPauseMax.
+const (
+	reclaimTicks    = 10
+	reclaimPauseMax = 2 * time.Minute
+)
+
+// reclaiming is the state of Engine.reclaim.
+type reclaiming struct {
+	lowSince, looked time.Time
+	state            reclaimState // at the last look
+}
+
+// reclaimState changes when another look can free space.
+type reclaimState struct {
+	unflushed       int64
+	flushes, merges uint64
+}
+
+func (x *reclaiming) due(now time.Time, state reclaimState) bool {
+	var pause time.Duration
+	if !x.lowSince.IsZero() {
+		pause = min(now.Sub(x.lowSince)/8, reclaimPauseMax)
+	}
+	return x.looked.IsZero() || (state != x.state && now.Sub(x.looked) >= pause)
+}
 
 // diskFloor is the part of the reserve that only flushes may use: half of it, and at least a segment and its catalogue update.
 func (o *Options) diskFloor() uint64 {
@@ -27,32 +55,38 @@ func (o *Options) diskFloor() uint64 {
 func (e *Engine) fitsReserve(b *Batch) bool {
 	machine, ok := e.machine.(reserveUser)
 	// With more than the reserve, the last look is outdated: a flush has failed since.
-	if free := e.diskFree.Load(); !ok || free <= e.opts.diskFloor() || free >= e.opts.ReserveBytes {
+	free, floor := e.diskFree.Load(), e.opts.diskFloor()
+	if !ok || free <= floor || free >= e.opts.ReserveBytes {
 		return false
 	}
+	scarce := free-floor < e.opts.ReserveBytes-free
 	return !slices.ContainsFunc(b.Commands, func(c Command) bool {
 		setsValues := isControl(&c) && c.Body[0] == controlSetValues
-		return !setsValues && !machine.UsesReserve(&c)
+		return !setsValues && !machine.UsesReserve(&c, scarce)
 	})
 }
 
 // reclaim is the chore that makes erasures due while the disk is low. It has the rewrites look only if the store has
 // changed, because one that has run out of space would do so again.
 func (e *Engine) reclaim(context.Context) {
-	r, now := &e.rewrites, e.opts.Now().UnixMicro()
+	r, now := &e.rewrites, e.opts.Now()
+	x := &r.reclaiming
 	if e.diskLow.Load() {
-		r.fullAt.Store(now)
+		r.fullAt.Store(now.UnixMicro())
+		x.lowSince = cmp.Or(x.lowSince, now)
+	} else {
+		x.lowSince = time.Time{}
 	}
 	// The flush of the last erasures may end after the disk has space again.
-	if fullAt := r.fullAt.Load(); fullAt == 0 || now-fullAt > time.Minute.Microseconds() {
-		r.reclaimed = 0
+	if fullAt := r.fullAt.Load(); fullAt == 0 || now.UnixMicro()-fullAt > time.Minute.Microseconds() {
+		*x = reclaiming{}
 		return
 	}
-	changes := 1 + e.stats.applied.Load() + e.stats.flushes.Load() + e.stats.merges.Load()
-	if changes == r.reclaimed {
+	state := reclaimState{e.unflushed(), e.stats.flushes.Load(), e.stats.merges.Load()}
+	if !x.due(now, state) {
 		return
 	}
-	r.reclaimed = changes
+	x.looked, x.state = now, state
 	r.mu.Lock()
 	r.looked = time.Time{}
 	r.mu.Unlock()

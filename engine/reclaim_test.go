@@ -15,7 +15,7 @@ import (
 
 type erasingInReserve struct{ erasing }
 
-func (erasingInReserve) UsesReserve(c *Command) bool { return c.Kind == eraseKind }
+func (erasingInReserve) UsesReserve(c *Command, _ bool) bool { return c.Kind == eraseKind }
 
 // segmentDisk is a disk on which only segments take space. It records the least that was seen free.
 type segmentDisk struct {
@@ -119,6 +119,22 @@ func TestDeletionsOnAFullDiskGiveSpaceBack(t *testing.T) {
 		all, err := readAll(t, e, room(1), 1)
 		if err != nil || len(all) != reclaimMessages+1 || len(PlainBody(all[reclaimMessages-1])) != 10_000 {
 			t.Errorf("%d messages are left: %v", len(all), err)
+		}
+	})
+}
+
+func TestSteadyDeletionsOnAFullDiskMakeFewSegments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, d := openWithSegment(t)
+		defer closeEngine(t, e)
+		d.leave(reclaimFloor + 2<<20)
+		before := e.Stats().Flushes
+		for seq := range parley.Seq(180) {
+			erase(t, e, room(1), seq+1, seq+1)
+			time.Sleep(reclaimTicks * time.Second)
+		}
+		if flushes := e.Stats().Flushes - before; flushes < 15 || flushes > 45 {
+			t.Errorf("%d flushes in half an hour, want about 35", flushes)
 		}
 	})
 }

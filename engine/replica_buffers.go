@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"runtime"
 	"sync"
 
 	"github.com/parleychat/parley/internal/private"
@@ -23,6 +24,8 @@ const (
 
 	// A head's buffer leaves the Go heap once it needs more than 1/headHeapPart of HeadSize.
 	headHeapPart = 16
+	// Elsewhere package offheap cannot give memory back, so heads stay with the collector.
+	headsLeaveHeap = runtime.GOOS == "linux"
 )
 
 // grow makes room for n more bytes. Earlier groups keep the buffer that they have; see Engine.followBuffer.
@@ -32,8 +35,8 @@ func (f *feeder) grow(n int) {
 	if need <= cap(f.buffer) {
 		return
 	}
-	if size := max(2*need, 2*f.used, headBufferMin); size <= full/headHeapPart {
-		f.buffer = append(make([]byte, 0, size), f.buffer...)
+	if size := max(2*need, 2*f.used, headBufferMin); size <= full/headHeapPart || !headsLeaveHeap {
+		f.buffer = append(make([]byte, 0, min(size, full)), f.buffer...)
 	} else {
 		f.buffer = append(f.slabs.take(full)[:0:full], f.buffer...)
 	}
@@ -53,7 +56,7 @@ func (e *Engine) followBuffer(g wal.Group) {
 
 // releaseBuffer returns the memory of a retired head of a replica to the system.
 func (e *Engine) releaseBuffer(h *head) {
-	if h.replica != nil && len(h.buffers[0]) == h.replica.HeadSize {
+	if headsLeaveHeap && h.replica != nil && len(h.buffers[0]) == h.replica.HeadSize {
 		e.slabs.releaseBare(h.buffers[0])
 	}
 }

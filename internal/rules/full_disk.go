@@ -3,9 +3,10 @@ package rules
 import "github.com/parleychat/parley/engine"
 
 // UsesReserve tells the engine which commands it still accepts when the disk is nearly full. It does not affect apply.
-func (*Machine) UsesReserve(c *engine.Command) bool {
+// Once that space is scarce, it refuses the changes that a user can undo and repeat, so that nobody can crowd out deletions.
+func (*Machine) UsesReserve(c *engine.Command, scarce bool) bool {
 	switch c.Kind {
-	case KindDelete, KindExpire, KindTimer, KindExpireAudit,
+	case KindDelete, KindExpire, KindExpireAudit,
 		KindDeleteConversation, KindPurgeMessages, KindPurgeFollower, KindPurgeThread, KindEndPurge:
 		return true // they free space
 	case KindRetire, KindEvict, KindUnreact, KindUnannotate, KindRetract, KindErase, KindEraseKeys, KindEraseNotes, KindEraseDeviceLists:
@@ -14,9 +15,10 @@ func (*Machine) UsesReserve(c *engine.Command) bool {
 		d := Decoder{Rest: c.Body}
 		_, what, _, name, picture := d.User(), d.U8(), d.U8(), d.Text(), d.LongText()
 		return what&ChangeMetadata == 0 && name == "" && picture == ""
-	case KindRevoke, KindWithdraw, KindKeyRemoved, KindEndRevocation,
-		KindRemove, KindRole, KindUninvite, KindBan, KindBlock, KindSuspend, KindSilence, KindFreeze:
+	case KindRevoke, KindWithdraw, KindKeyRemoved, KindEndRevocation, KindRemove, KindUninvite, KindSuspend:
 		return true // they take access away
+	case KindTimer, KindRole, KindBan, KindBlock, KindSilence, KindFreeze:
+		return !scarce
 	case KindSettings, KindRules, KindOutbox, KindEpoch, KindAudit:
 		return true // the others must follow them in the log
 	}

@@ -35,6 +35,9 @@ func lossOf(err error, announced bool) Loss {
 // cutOffGrace gives a lost connection the chance to be replaced, as after a pause of this process or a change of route.
 const cutOffGrace = 500 * time.Millisecond
 
+// sameFault is how far apart the losses of one fault can be. An earlier loss says nothing about the present one.
+const sameFault = 2 * silenceMax
+
 // Loss reports why this client reaches neither the leader nor a majority of any shard. local names the shards
 // that this process leads: it may not know yet that it has lost them.
 func (c *Client) Loss(local func(shard.ID) bool) Loss {
@@ -44,9 +47,15 @@ func (c *Client) Loss(local func(shard.ID) bool) Loss {
 	if !t.inMinority(local) {
 		return NoLoss
 	}
+	var newest time.Time
+	for _, w := range t.watches {
+		if w.lost.After(newest) {
+			newest = w.lost
+		}
+	}
 	loss := Stopped
 	for _, w := range t.watches {
-		if !w.lost.IsZero() && time.Since(w.lost) >= cutOffGrace {
+		if !w.lost.IsZero() && time.Since(w.lost) >= cutOffGrace && newest.Sub(w.lost) <= sameFault {
 			loss = max(loss, w.loss)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -73,6 +74,7 @@ func TestHealth(t *testing.T) {
 
 func TestCutOff(t *testing.T) {
 	silent, closed, stopped := os.ErrDeadlineExceeded, syscall.ECONNRESET, io.EOF
+	crashed := errors.New("closed an hour ago")
 	for _, c := range []struct {
 		name  string
 		lost  map[string]error
@@ -85,6 +87,7 @@ func TestCutOff(t *testing.T) {
 		{"a follower is alone", map[string]error{"a": silent, "c": silent, "d": silent}, false, Silent},
 		{"a leader is alone", map[string]error{"b": silent, "c": silent, "d": silent}, true, Silent},
 		{"all restart", map[string]error{"a": stopped, "b": stopped, "c": stopped, "d": stopped}, false, Stopped},
+		{"a restart long after a crash", map[string]error{"a": stopped, "b": stopped, "c": stopped, "d": crashed}, false, Stopped},
 		{"a firewall rejects", map[string]error{"a": closed, "b": closed, "c": closed, "d": closed}, false, Closed},
 		{"a leader is rejected", map[string]error{"b": closed, "c": closed, "d": closed}, true, Closed},
 		{"a leader has crashed", map[string]error{"a": closed, "d": closed}, false, NoLoss},
@@ -107,6 +110,9 @@ func TestCutOff(t *testing.T) {
 			w := tracker.watches[address]
 			tracker.update(w, view{}, err)
 			w.lost = w.lost.Add(-cutOffGrace)
+			if errors.Is(err, crashed) {
+				w.lost = w.lost.Add(-time.Hour)
+			}
 		}
 		if got := client.Loss(func(id shard.ID) bool { return c.local && id == 0 }); got != c.want {
 			t.Errorf("%s: the loss is %v, want %v", c.name, got, c.want)

@@ -34,7 +34,7 @@ func TestPagesDoNotFillALink(t *testing.T) {
 	links := stalledLinks{pages: map[wire.SessionID]int{}, refused: map[wire.SessionID]int{}}
 	p := NewPool(NewReplier(links, nil, slog.Default()), Options{Workers: 1, QueueMax: 128, UserQueueMax: 64, Links: links})
 	queued, done := make(chan struct{}), make(chan struct{})
-	if err := p.Go(parley.Identity{}, func() { <-queued }); err != nil {
+	if err := p.Go(parley.Identity{}, func(context.Context) { <-queued }); err != nil {
 		t.Fatal(err)
 	}
 	ran := map[byte]int{}
@@ -53,7 +53,7 @@ func TestPagesDoNotFillALink(t *testing.T) {
 	ask(1, 'q', 1)
 	ask(1, 'a', 30)
 	ask(2, 'b', 2)
-	if err := p.Go(parley.Identity{}, func() { close(done) }); err != nil {
+	if err := p.Go(parley.Identity{}, func(context.Context) { close(done) }); err != nil {
 		t.Fatal(err)
 	}
 	close(queued)

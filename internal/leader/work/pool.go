@@ -66,8 +66,7 @@ type Pool struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 
-	searches  chan struct{} // one element for each running search
-	followers []*Task       // see Follow
+	followers []*Task // see Follow
 	workers   sync.WaitGroup
 	loops     sync.WaitGroup
 	closed    chan struct{} // closed when the workers have ended
@@ -84,7 +83,7 @@ type Pool struct {
 func NewPool(replies *Replier, opts Options) *Pool {
 	p := &Pool{
 		opts: opts, replies: replies, shares: make(map[parley.UserID]*share), closed: make(chan struct{}),
-		searches: make(chan struct{}, max(opts.Workers/4, 1)), large: memory.NewBudget(memory.QueuedRequests.Of(opts.Memory)),
+		large: memory.NewBudget(memory.QueuedRequests.Of(opts.Memory)),
 	}
 	p.ctx, p.cancel = context.WithCancel(chat.WithExplanations(context.Background()))
 	p.queue.arrived.L = &p.mu
@@ -228,29 +227,6 @@ func (p *Pool) run(ctx context.Context, j *Job) {
 	p.large.Release(j.Who.User, j.size)
 	p.replies.Flush()
 }
-
-// BeginSearch reserves one of the slots for work that may read a whole conversation. There are
-// few, so that such work leaves workers for other requests. If none is free, BeginSearch waits
-// or returns parley.Overloaded. Call EndSearch after a success.
-func (p *Pool) BeginSearch(ctx context.Context, wait bool) error {
-	select {
-	case p.searches <- struct{}{}:
-		return nil
-	default:
-	}
-	if !wait {
-		return fmt.Errorf("%w: limit of %d concurrent searches reached; retry later", parley.Overloaded, cap(p.searches))
-	}
-	select {
-	case p.searches <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// EndSearch frees the slot that BeginSearch reserved.
-func (p *Pool) EndSearch() { <-p.searches }
 
 // Loop runs a background job, which must return when Sleep returns false. Close waits for it.
 // Recurring work is a Task.
