@@ -65,6 +65,9 @@ func (r *fleetRun) fit(ctx context.Context, f fleetRates, low map[string]float64
 	return nil
 }
 
+// checkSpanMin is the least factor between the third rate and each of the two others.
+const checkSpanMin = 1.15
+
 // addFit takes the results of fleetRun.load at three rates. For all nodes together and for each role, it adds the line
 // cores = fixed + marginal × rate through the first two, and the line's error at the third. The rates are the completed ones.
 // It reports false, and adds only the measurements, if the first two rates are too close.
@@ -72,6 +75,8 @@ func addFit(m map[string]float64, unit string, nodes int, low, high, check map[s
 	lowRate, highRate, checkRate := low["msgs_per_s"], high["msgs_per_s"], check["msgs_per_s"]
 	m["high_"+unit+"s_per_s"], m["check_"+unit+"s_per_s"] = highRate, checkRate
 	fits := highRate >= fitSpanMin*lowRate
+	// On a saturated machine the check can complete the same rate as the high run, and would then prove nothing.
+	apart := func(rate float64) bool { return max(rate, checkRate) >= checkSpanMin*min(rate, checkRate) }
 	for _, role := range []string{"", "gateway_", "leader_", "follower_"} {
 		lowCost, hasLow := low[role+"cpu_us_per_msg"]
 		highCost, hasHigh := high[role+"cpu_us_per_msg"]
@@ -88,7 +93,7 @@ func addFit(m map[string]float64, unit string, nodes int, low, high, check map[s
 		if role == "gateway_" { // its cost is that of all nodes, and the fixed cost is given for one process
 			m[role+"fixed_cores_"+unit] /= float64(nodes)
 		}
-		if measured := check[role+"cpu_us_per_msg"]; measured > 0 {
+		if measured := check[role+"cpu_us_per_msg"]; measured > 0 && apart(lowRate) && apart(highRate) {
 			m["check_"+role+"cpu_us_per_"+unit] = measured
 			m[role+"model_error_pct_"+unit] = 100 * ((marginal+fixed/checkRate)/measured - 1)
 		}
@@ -105,9 +110,12 @@ func (r *Report) writeFits(b *strings.Builder) {
 			if !fits {
 				continue
 			}
-			fmt.Fprintf(b, "%-22s  %.3f cores + %.0f µs/%s, from %.0f and %.0f/s; the model's error at %.0f/s is %+.1f %%\n",
-				row.Name, m["fixed_cores_"+unit], marginal, kind[1],
-				m[unit+"s_per_s"], m["high_"+unit+"s_per_s"], m["check_"+unit+"s_per_s"], m["model_error_pct_"+unit])
+			check := "not checked, because the third rate was too close to those"
+			if pct, ok := m["model_error_pct_"+unit]; ok {
+				check = fmt.Sprintf("the model's error at %.0f/s is %+.1f %%", m["check_"+unit+"s_per_s"], pct)
+			}
+			fmt.Fprintf(b, "%-22s  %.3f cores + %.0f µs/%s, from %.0f and %.0f/s; %s\n",
+				row.Name, m["fixed_cores_"+unit], marginal, kind[1], m[unit+"s_per_s"], m["high_"+unit+"s_per_s"], check)
 		}
 	}
 }

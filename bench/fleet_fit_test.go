@@ -30,6 +30,12 @@ func TestFitByHand(t *testing.T) {
 	}
 
 	clear(m)
+	addFit(m, "msg", 4, load(1000, 300), load(2000, 200), load(1990, 200))
+	if _, ok := m["model_error_pct_msg"]; ok {
+		t.Errorf("the fit was checked at its own rate: %v", m)
+	}
+
+	clear(m)
 	fits := addFit(m, "msg", 4, load(1000, 300), load(1100, 290), load(1050, 295))
 	if _, ok := m["marginal_cpu_us_per_msg"]; ok || fits {
 		t.Errorf("a cluster that missed the high rate has a fit: %v", m)

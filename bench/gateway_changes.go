@@ -117,6 +117,7 @@ func (r *gatewayRun) stopChangers(ctx context.Context) error {
 		}
 		m[l.rate] = float64(l.completed.Load()) / r.Duration.Seconds()
 		m["changes_unfinished"] += float64(l.unfinished.Load())
+		m["changes_behind_s"] = max(m["changes_behind_s"], l.behind.Seconds())
 		addPercentiles(m, l.latencies, l.latency)
 	}
 	if m["reaction_ms_p50"] > 0 && m["ack_ms_p50"] > 0 {

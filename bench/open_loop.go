@@ -17,6 +17,7 @@ type openLoop struct {
 	stopping atomic.Bool
 	running  sync.WaitGroup
 	done     atomic.Int64
+	behind   time.Duration // how far the starts were behind the schedule at the end; set once stop has returned
 
 	mu      sync.Mutex
 	latency *hdrhistogram.Histogram // from the scheduled start to the delivery
@@ -33,7 +34,9 @@ func startOpenLoop(ctx context.Context, rate float64, inProgress int, warmup tim
 	l, slots, measured := &openLoop{latency: newHistogram()}, make(chan struct{}, inProgress), time.Now().Add(warmup)
 	l.ctx, l.fail = context.WithCancelCause(ctx)
 	l.running.Go(func() {
-		for n, at := 0, time.Now(); sleep(l.ctx, time.Until(at)) == nil && !l.stopping.Load(); n++ {
+		at := time.Now()
+		defer func() { l.behind = max(time.Since(at), 0) }()
+		for n := 0; sleep(l.ctx, time.Until(at)) == nil && !l.stopping.Load(); n++ {
 			scheduled := at
 			delivered := func(now time.Time) {
 				l.mu.Lock()

@@ -96,6 +96,7 @@ var rows = []struct {
 	{"joins", []string{"group_joins_per_s", "group_join_ms_p50", "group_join_ms_p99"}, "%.0f/s, p50 %.1f, p99 %.1f ms"},
 	{"history", []string{"history_per_s", "history_ms_p50", "history_ms_p99"}, "%.0f pages/s, p50 %.1f, p99 %.1f ms"},
 	{"", []string{"changes_refused", "changes_unfinished"}, "these users had %.0f requests rejected, and gave up on %.0f after the load"},
+	{"", []string{"changes_behind_s"}, "their requests were %.1f s behind the schedule at the end"},
 	{"log", []string{"log_write_ms"}, "%.1f ms for a write"},
 	{"ban", []string{"ban_ms", "repaired"}, "answered after %.0f ms; viewers lost %.0f pushes"},
 	{"pastes", []string{"paste_ms", "repaired"}, "all stored after %.0f ms; viewers lost %.0f pushes"},

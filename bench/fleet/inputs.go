@@ -22,8 +22,8 @@ func checkChanged(changed map[string]float64) error {
 			wrong = "a share must not be above 100 %"
 		case name == "spare" && v < 1:
 			wrong = "the factor for headroom must be at least 1"
-		case name == "copies" && (v < 1 || v > replicasMax || v != math.Trunc(v)):
-			wrong = fmt.Sprint("it must be a whole number from 1 to ", replicasMax)
+		case name == "copies" && (v < 1 || v > nodesMax || v != math.Trunc(v)):
+			wrong = fmt.Sprint("it must be a whole number from 1 to ", nodesMax)
 		default:
 			continue
 		}
@@ -39,9 +39,9 @@ func (p *Plan) checkFigures() error {
 	switch {
 	case groups > 100*rounding:
 		return fmt.Errorf("%w: groups_10, groups_50 and groups_500 add up to %s %% of the messages", ErrInput, round(groups))
-	case p.Figure("connections") > p.Figure("users")*rounding:
-		return fmt.Errorf("%w: connections (%s) must not exceed users (%s), because the model has one device for each user; set both",
-			ErrInput, round(p.Figure("connections")), round(p.Figure("users")))
+	case p.Figure("connections") > p.Figure("users")*devicesMax*rounding:
+		return fmt.Errorf("%w: connections (%s) must not exceed users (%s) times their limit of %d devices; set both",
+			ErrInput, round(p.Figure("connections")), round(p.Figure("users")), devicesMax)
 	case mean > p.Figure("peak")*rounding:
 		return fmt.Errorf("%w: peak (%s) must be at least the mean rate of daily, which is %s messages/s; set both",
 			ErrInput, p.say("peak"), round(mean))

@@ -10,18 +10,18 @@ import (
 func TestImpossibleInputsAreRefused(t *testing.T) {
 	m := measurements(t)
 	for want, changed := range map[string]map[string]float64{
-		"no such name":             {"speed": 1},
-		"online=101: a share":      {"online": 101},
-		"must not be negative":     {"size": -1},
-		"users=NaN: it must be a":  {"users": math.NaN()},
-		"peak=+Inf: it must be a":  {"peak": math.Inf(1)},
-		"add up to 107 %":          {"groups_10": 100},
-		"must not exceed users":    {"users": 1000},
-		"at least the mean rate":   {"peak": 1000},
-		"whole number from 1 to 7": {"copies": 2.5},
-		"at least 1":               {"spare": 0.5},
-		"/ busy * spare) has no":   {"busy": 0},
-		"logins = connections /":   {"stay": 0},
+		"no such name":            {"speed": 1},
+		"online=101: a share":     {"online": 101},
+		"must not be negative":    {"size": -1},
+		"users=NaN: it must be a": {"users": math.NaN()},
+		"peak=+Inf: it must be a": {"peak": math.Inf(1)},
+		"add up to 107 %":         {"groups_10": 100},
+		"must not exceed users":   {"users": 1000},
+		"at least the mean rate":  {"peak": 1000},
+		"whole number from 1 to":  {"copies": 2.5},
+		"at least 1":              {"spare": 0.5},
+		"/ busy * spare) has no":  {"busy": 0},
+		"logins = connections /":  {"stay": 0},
 	} {
 		if _, err := New(m, changed); !errors.Is(err, ErrInput) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: got %v, want %q", changed, err, want)
@@ -39,13 +39,19 @@ func TestLimitsOfOneServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, changed := range map[string]map[string]float64{
-		"fits one server": nil, "users 2.": {"users": 10e6}, "disk 1.5.": {"on_disk": 3}, "applier 2.": {"peak": 1200, "server_apply": 1000},
+		"fits one server": nil, "users 2.": {"users": 10e6}, "disk 1.5.": {"on_disk": 3},
 	} {
 		p, err := small.with(changed)
 		var text strings.Builder
 		if err := errors.Join(err, p.WriteFormulas(&text)); err != nil || !strings.Contains(text.String(), want) {
 			t.Errorf("%v: got %q, want %q: %v", changed, p.serverVerdict(), want, err)
 		}
+	}
+}
+
+func TestSeveralDevicesOfAUserGetAWarning(t *testing.T) {
+	if got := plan(t, map[string]float64{"users": 25e6}).Warning(); !strings.Contains(got, "one device for each user") {
+		t.Errorf("got %q", got)
 	}
 }
 

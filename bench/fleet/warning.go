@@ -10,7 +10,7 @@ const rateTolerance = 2
 
 // The limits of a cluster.
 const (
-	replicasMax = 7
+	devicesMax  = 17 // of a user, with the one that has no ID
 	nodesMax    = 256
 	shardsMax   = 4096
 	gatewaysMax = 8191 // with each node's own
@@ -21,6 +21,9 @@ func (p *Plan) Warning() string {
 	var warnings []string
 	if exceeded := p.exceeded(); exceeded != "" {
 		warnings = append(warnings, "one cluster cannot carry this load, which is "+exceeded)
+	}
+	if p.Figure("connections") > p.Figure("users") {
+		warnings = append(warnings, "the model delivers to one device for each user, so it understates the work for more connections than users")
 	}
 	if warning := p.rateWarning(); warning != "" {
 		warnings = append(warnings, warning)
@@ -77,8 +80,8 @@ func (p *Plan) serverVerdict() string {
 			over = append(over, l.Resource+" "+round(l.Machines))
 		}
 	}
-	return "**This load does not fit one server,** so the sizes below describe no possible machine; use a cluster with shards. " +
-		"As multiples of one server's limits, it needs: " + strings.Join(over, ", ") + "."
+	return "**This load is beyond what the model assumes for one server;** use a cluster with shards. " +
+		"As multiples of those assumptions, it needs: " + strings.Join(over, ", ") + "."
 }
 
 // fitted reports whether the results have a fixed and a marginal cost, for both messages and returning users.
