@@ -78,7 +78,7 @@ func (o *revocationOrder) begin(e revocation.Entry, repeat bool) bool {
 	case repeat && last.stored && last.Kind == e.Kind && last.Value == e.Value:
 		return false
 	case e.At < last.At: // either may be the last
-		delete(o.last, subject)
+		o.last[subject] = listedEntry{Entry: revocation.Entry{At: last.At}} // no repeat matches it, and no older entry replaces it
 		return true
 	case o.last == nil || len(o.last) >= lastEntriesMax:
 		o.last = make(map[revocation.Entry]listedEntry)

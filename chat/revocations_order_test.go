@@ -71,6 +71,17 @@ func TestRetryListsWhatTheLastEntryDoesNotSay(t *testing.T) {
 	w.wantLastEntry(revocation.Ban, bob, 0)
 }
 
+func TestLateEntryIsNotRememberedAsTheLast(t *testing.T) {
+	var o revocationOrder
+	for _, e := range []revocation.Entry{{Kind: revocation.Unban, At: 3}, {Kind: revocation.Unban, At: 1}, {Kind: revocation.Ban, At: 2}} {
+		o.begin(e, false)
+		o.stored([]revocation.Entry{e})
+	}
+	if !o.begin(revocation.Entry{Kind: revocation.Ban, At: 4}, true) {
+		t.Error("the retry of a ban is not listed, although the last entry is an unban")
+	}
+}
+
 func TestEntriesHaveTheOrderOfApply(t *testing.T) {
 	w := open(t, Options{})
 	bob := w.user("bob")

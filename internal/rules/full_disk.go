@@ -14,7 +14,8 @@ func (*Machine) UsesReserve(c *engine.Command, scarce bool) bool {
 	case KindProfile: // so does one that sets no text
 		d := Decoder{Rest: c.Body}
 		_, what, _, name, picture := d.User(), d.U8(), d.U8(), d.Text(), d.LongText()
-		return what&ChangeMetadata == 0 && name == "" && picture == ""
+		clearsText := what == ChangeName|ChangePicture
+		return (clearsText || !scarce) && what&ChangeMetadata == 0 && name == "" && picture == ""
 	case KindRevoke, KindWithdraw, KindKeyRemoved, KindEndRevocation, KindRemove, KindUninvite, KindSuspend:
 		return true // they take access away
 	case KindTimer, KindRole, KindBan, KindBlock, KindSilence, KindFreeze:

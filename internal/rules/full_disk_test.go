@@ -18,3 +18,12 @@ func TestRepeatableChangesLeaveSpaceForDeletions(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnErasureChangesAProfileWhenSpaceIsScarce(t *testing.T) {
+	for what, want := range map[uint8]bool{ChangeName | ChangePicture: true, ChangePrivacy: false} {
+		command := &engine.Command{Kind: KindProfile, Body: AppendProfile(nil, [16]byte{1}, what, &Account{})}
+		if got := new(Machine).UsesReserve(command, true); got != want {
+			t.Errorf("a change of the fields %b is accepted: %v", what, got)
+		}
+	}
+}
