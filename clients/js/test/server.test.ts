@@ -183,6 +183,8 @@ test("groups that govern themselves, codes that lead there, channels, and who is
   await cem.send(direct.id, "hello?");
   await until("sent", () => cem.conversation(direct.id)!.last === 1);
   assert.equal((await ann.block(cem.user, false)).unread, 0);
+  await Promise.all([ann.block(cem.user, true), ann.block(cem.user, false), ann.block(cem.user, true), ann.block(cem.user, false)]);
+  assert.equal(ann.conversation(direct.id)!.blocked, false, "the last of several calls at once counts");
 });
 
 test("presence, typing and profiles", async () => {

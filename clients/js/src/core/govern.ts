@@ -95,7 +95,9 @@ export function governCalls(core: Needs, asker: Asker) {
     },
 
     async block(user: string, blocked: boolean): Promise<string> {
-      return made(await asker.ask({ block: { user, off: !blocked } }, true));
+      let id = "";
+      await asker.inTurn("block " + user, async () => (id = await made(await asker.ask({ block: { user, off: !blocked } }, true))));
+      return id;
     },
 
     async rename(id: string, title: string): Promise<void> {
