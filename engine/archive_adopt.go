@@ -153,7 +153,8 @@ func messagesWithin(r *segment.Reader, own shard.Range) iter.Seq2[segment.Placed
 // message has, and with untilFirst stops there.
 func (s *sharedArchive) dropErasures(first uint64, in *segment.Reader, before int64, untilFirst bool) (left bool, err error) {
 	var wanted, covered []erasure
-	if _, err := s.rewrites.eachDue(before, func(x *erasure, o *openSegment) {
+	if _, err := s.rewrites.eachDue(before, func(x *erasure, h held) {
+		o := h.o
 		if o.role == pages && o.first == first && len(wanted) < erasedMax {
 			wanted = append(wanted, *x)
 		}

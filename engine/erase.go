@@ -119,7 +119,7 @@ type rewrites struct {
 	closeHead func()
 
 	oldest  atomic.Int64  // stamp of the oldest erasure that was not done when it looked last; 0: all were
-	fullAt  atomic.Int64  // when the disk was last low; 0: never
+	fullAt  atomic.Int64  // when the disk was last tight; 0: never
 	looking chan struct{} // taken by who looks, and for good by stop
 	ctx     context.Context
 	end     context.CancelFunc // has who looks give up
@@ -264,9 +264,11 @@ func (r *rewrites) stop() {
 // dueRewrites lists the segments with messages that were erased before a time, and returns the
 // stamp of the oldest erasure.
 func (r *rewrites) dueRewrites(before time.Time) (due []*openSegment, oldest int64, err error) {
-	oldest, err = r.eachDue(max(before.UnixMicro(), r.fullAt.Load()), func(x *erasure, o *openSegment) {
-		waits := o.remote != nil && !r.opts.erasureDue(x.since, before.UnixMicro()) // its rewrite would free no disk space
-		if !waits && !slices.Contains(due, o) {
+	erased, low := make(erasedCounts), r.space.low.Load()
+	oldest, err = r.eachDue(max(before.UnixMicro(), r.fullAt.Load()), func(x *erasure, h held) {
+		o, thinned := h.o, erased.add(h, x.messages)
+		early := o.remote == nil && (low || thinned) // the rewrite of an archived one would free no disk space
+		if (early || r.opts.erasureDue(x.since, before.UnixMicro())) && !slices.Contains(due, o) {
 			due = append(due, o)
 		}
 	})
@@ -275,7 +277,7 @@ func (r *rewrites) dueRewrites(before time.Time) (due []*openSegment, oldest int
 
 // eachDue calls f for each erasure up to a stamp, in order, with each segment that may have some of its
 // messages. It returns the stamp of the oldest erasure.
-func (r *rewrites) eachDue(before int64, f func(x *erasure, o *openSegment)) (oldest int64, err error) {
+func (r *rewrites) eachDue(before int64, f func(x *erasure, h held)) (oldest int64, err error) {
 	lines, err := r.catalogue.erasureLines()
 	if err != nil {
 		return 0, err
@@ -299,7 +301,7 @@ func (r *rewrites) eachDue(before int64, f func(x *erasure, o *openSegment)) (ol
 		}
 		for i := range runs {
 			if runs[i].has(x.messages) {
-				f(x, runs[i].o)
+				f(x, runs[i])
 			}
 		}
 		return nil

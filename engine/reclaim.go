@@ -5,11 +5,14 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/parleychat/parley"
 )
 
 // Below Options.ReserveBytes, the upper part of the reserve is for getting space back. Commands that delete are
 // still accepted there, and segments are rewritten without the erased bodies at once, instead of within
-// Options.EraseWithin. Neither goes below Options.diskFloor.
+// Options.EraseWithin. Neither goes below Options.diskFloor. The rewrites begin while the disk is only tight,
+// for the segments of which much is erased.
 
 // reserveUser is implemented by a Machine that has commands which free disk space or revoke access. scarce says that
 // half of the space for them is used up.
@@ -18,16 +21,36 @@ type reserveUser interface {
 }
 
 // A full store looks for erased data every reclaimTicks. Each look can cost a small segment and a rewrite that does not fit,
-// so the pause grows to an eighth of the time for which the disk has been low, up to reclaimPauseMax.
+// so the pause grows to an eighth of the time for which the disk has been tight, up to reclaimPauseMax.
 const (
 	reclaimTicks    = 10
 	reclaimPauseMax = 2 * time.Minute
 )
 
+const (
+	// The disk is tight below so many reserves, where a small volume refuses uploads.
+	tightReserves = 3
+	// A segment is thinned if 1/thinnedPart of its messages are erased.
+	thinnedPart = 8
+)
+
+// erasedCounts estimates how many messages of each segment are erased.
+type erasedCounts map[*openSegment]uint64
+
+// add counts an erasure, and reports whether the segment is thinned.
+func (c erasedCounts) add(h held, erased parley.SeqRange) bool {
+	c[h.o] += min(uint64(min(h.To, erased.To)-max(h.From, erased.From)), h.o.messages) + 1
+	if c[h.o]*thinnedPart >= h.o.messages {
+		h.o.thinned.Store(true)
+	}
+	return h.o.thinned.Load()
+}
+
 // reclaiming is the state of Engine.reclaim.
 type reclaiming struct {
-	lowSince, looked time.Time
-	state            reclaimState // at the last look
+	tightSince, looked time.Time
+	state              reclaimState // at the last look
+	free               uint64       // likewise
 }
 
 // reclaimState changes when another look can free space.
@@ -38,8 +61,8 @@ type reclaimState struct {
 
 func (x *reclaiming) due(now time.Time, state reclaimState) bool {
 	var pause time.Duration
-	if !x.lowSince.IsZero() {
-		pause = min(now.Sub(x.lowSince)/8, reclaimPauseMax)
+	if !x.tightSince.IsZero() {
+		pause = min(now.Sub(x.tightSince)/8, reclaimPauseMax)
 	}
 	return x.looked.IsZero() || (state != x.state && now.Sub(x.looked) >= pause)
 }
@@ -66,16 +89,20 @@ func (e *Engine) fitsReserve(b *Batch) bool {
 	})
 }
 
-// reclaim is the chore that makes erasures due while the disk is low. It has the rewrites look only if the store has
-// changed, because one that has run out of space would do so again.
+func (e *Engine) diskTight() bool {
+	return e.diskLow.Load() || (e.diskSize.Load() > 0 && e.diskFree.Load()/tightReserves < e.opts.ReserveBytes)
+}
+
+// reclaim is the chore that makes erasures due while the disk is tight. It has the rewrites look only if the store has
+// changed or space was freed, because one that has run out of space would do so again.
 func (e *Engine) reclaim(context.Context) {
 	r, now := &e.rewrites, e.opts.Now()
 	x := &r.reclaiming
-	if e.diskLow.Load() {
+	if e.diskTight() {
 		r.fullAt.Store(now.UnixMicro())
-		x.lowSince = cmp.Or(x.lowSince, now)
+		x.tightSince = cmp.Or(x.tightSince, now)
 	} else {
-		x.lowSince = time.Time{}
+		x.tightSince = time.Time{}
 	}
 	// The flush of the last erasures may end after the disk has space again.
 	if fullAt := r.fullAt.Load(); fullAt == 0 || now.UnixMicro()-fullAt > time.Minute.Microseconds() {
@@ -83,10 +110,11 @@ func (e *Engine) reclaim(context.Context) {
 		return
 	}
 	state := reclaimState{e.unflushed(), e.stats.flushes.Load(), e.stats.merges.Load()}
-	if !x.due(now, state) {
+	free := e.diskFree.Load()
+	if freed := free >= x.free+e.opts.ReserveBytes/4; !freed && !x.due(now, state) {
 		return
 	}
-	x.looked, x.state = now, state
+	x.looked, x.state, x.free = now, state, free
 	r.mu.Lock()
 	r.looked = time.Time{}
 	r.mu.Unlock()
@@ -94,20 +122,18 @@ func (e *Engine) reclaim(context.Context) {
 	r.wake()
 }
 
-// reclaims reports whether the disk has been low since an erasure.
+// reclaims reports whether the disk has been tight since an erasure.
 func (r *rewrites) reclaims(erased int64) bool { return erased != 0 && erased <= r.fullAt.Load() }
 
 // spaceFor returns the pacer of a rewrite, or an error if there is no space for it. Ordinarily all of the segment must fit
-// above the reserve. After a full disk it is tried anyway, because much may be erased, and ends if its output does not fit.
+// above the reserve. On a full disk, or if the segment is thinned, it is tried anyway, and ends if its output does not fit.
 func (r *rewrites) spaceFor(o *openSegment) (*pacer, error) {
 	p := r.pacer()
-	if o.remote != nil || !r.reclaims(r.oldest.Load()) {
-		return p, r.space.roomToMerge([]*openSegment{o})
+	err := r.space.roomToMerge([]*openSegment{o})
+	if err == nil || o.remote != nil || (!r.space.low.Load() && !o.thinned.Load()) {
+		return p, err
 	}
-	p.keep = r.opts.ReserveBytes
-	if r.space.low.Load() {
-		p.keep = r.opts.diskFloor()
-	}
+	p.keep = r.opts.diskFloor()
 	if r.space.lacks(p.keep) {
 		return nil, errNoRoom
 	}

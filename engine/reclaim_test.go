@@ -138,3 +138,43 @@ func TestSteadyDeletionsOnAFullDiskMakeFewSegments(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeDeletionsOnATightDiskGiveSpaceBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, d := openWithSegment(t)
+		defer closeEngine(t, e)
+		const wait = 6 * reclaimTicks * time.Second
+		d.leave(reclaimReserve + 1<<20)
+		before := d.used()
+		erase(t, e, room(1), 1, 1)
+		time.Sleep(wait)
+		if least := d.least.Load(); least < reclaimReserve || d.used() < before {
+			t.Errorf("one deletion has led to a rewrite, which left %d bytes", least)
+		}
+		erase(t, e, room(1), 2, reclaimMessages/2)
+		time.Sleep(wait)
+		if used := d.used(); used > before*6/10 {
+			t.Errorf("%d of %d bytes are still used", used, before)
+		}
+	})
+}
+
+func TestRewriteIsTriedAgainWhenSpaceIsFreed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, d := openWithSegment(t)
+		defer closeEngine(t, e)
+		const wait = 6 * reclaimTicks * time.Second
+		d.leave(reclaimFloor + 1<<20)
+		before := d.used()
+		erase(t, e, room(1), 1, reclaimMessages/4)
+		time.Sleep(wait)
+		if d.used() < before {
+			t.Fatal("a rewrite has gone below the floor")
+		}
+		d.leave(reclaimReserve + 1<<20)
+		time.Sleep(wait)
+		if used := d.used(); used > before*8/10 {
+			t.Errorf("%d of %d bytes are still used", used, before)
+		}
+	})
+}

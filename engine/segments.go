@@ -91,6 +91,7 @@ type openSegment struct {
 	within atomic.Pointer[shard.Range] // a range that is known to contain all its data
 
 	mended    atomic.Bool  // its directory was read whole since the start, and made anew if need be; of what is away
+	thinned   atomic.Bool  // enough of its messages are erased to rewrite it early; see reclaim.go
 	damaged   atomic.Bool  // a merge or the scrubber could not read it: no merge tries again
 	badBlocks atomic.Int64 // that the scrubber has found
 }

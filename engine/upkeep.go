@@ -74,7 +74,7 @@ func (e *Engine) startChores() {
 	if (u.ticks+1)%lookTicks(o.SealAfter, mergeLookTicks) == 0 {
 		e.merges.wake()
 	}
-	if u.ticks%reclaimTicks == 0 && (e.diskLow.Load() || e.rewrites.fullAt.Load() != 0) {
+	if u.ticks%reclaimTicks == 0 && (e.diskTight() || e.rewrites.fullAt.Load() != 0) {
 		u.start(&u.reclaim, e.reclaim)
 	}
 	scrubTicks := 1

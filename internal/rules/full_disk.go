@@ -18,7 +18,7 @@ func (*Machine) UsesReserve(c *engine.Command, scarce bool) bool {
 		return (clearsText || !scarce) && what&ChangeMetadata == 0 && name == "" && picture == ""
 	case KindRevoke, KindWithdraw, KindKeyRemoved, KindEndRevocation, KindRemove, KindUninvite, KindSuspend:
 		return true // they take access away
-	case KindTimer, KindRole, KindBan, KindBlock, KindSilence, KindFreeze:
+	case KindTimer, KindRole, KindBan, KindSilence, KindFreeze:
 		return !scarce
 	case KindSettings, KindRules, KindOutbox, KindEpoch, KindAudit:
 		return true // the others must follow them in the log

@@ -10,7 +10,7 @@ func TestRepeatableChangesLeaveSpaceForDeletions(t *testing.T) {
 	for _, c := range []struct {
 		kind          uint8
 		ample, scarce bool
-	}{{KindDelete, true, true}, {KindRevoke, true, true}, {KindFreeze, true, false}, {KindBlock, true, false}, {KindConnect, false, false}} {
+	}{{KindDelete, true, true}, {KindRevoke, true, true}, {KindFreeze, true, false}, {KindBan, true, false}, {KindConnect, false, false}} {
 		var m Machine
 		command := &engine.Command{Kind: c.kind}
 		if ample, scarce := m.UsesReserve(command, false), m.UsesReserve(command, true); ample != c.ample || scarce != c.scarce {
