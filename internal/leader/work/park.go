@@ -43,6 +43,7 @@ type running struct {
 	waits int        // in progress
 	cost  yield.Cost // taken from the Parking until the job ends, because it keeps its memory when it resumes
 	ended bool       // the context can outlive the job
+	first bool       // it has set share.amends, and has not parked since
 }
 
 func (r *running) Value(key any) any {
@@ -67,7 +68,7 @@ func (r *running) Park(cost yield.Cost) bool {
 		p.queue.parked++
 		r.share.running--
 		r.share.parked++
-		p.release(r.share)
+		r.release()
 		p.wake()
 	}
 	return true
@@ -91,6 +92,14 @@ func (r *running) resume() {
 	r.share.parked--
 }
 
+// release lets the user's next jobs start.
+func (r *running) release() {
+	if r.first {
+		r.first, r.share.amends = false, false
+	}
+	r.pool.release(r.share)
+}
+
 // end gives back all that the job has. The caller holds Pool.mu.
 func (r *running) end() {
 	p := r.pool
@@ -103,7 +112,7 @@ func (r *running) end() {
 	}
 	p.queue.busy--
 	r.share.running--
-	p.release(r.share)
+	r.release()
 	if s := r.share; s.queued+s.running+s.parked == 0 {
 		delete(p.shares, s.user)
 	}

@@ -331,3 +331,25 @@ func TestUnconfirmedReadsNeverRun(t *testing.T) {
 		})
 	}
 }
+
+func TestReactionsOfAUserReachTheLogInOrder(t *testing.T) {
+	withRig(t, false, func(r *rig) {
+		defer r.commit()
+		appended := make(chan struct{})
+		react := func(ctx context.Context, _ *Job) (*wire.ServerMessage, error) {
+			r.started.Add(1)
+			<-appended
+			r.awaitCommit(ctx)
+			return Done(nil)
+		}
+		for range 3 {
+			r.must(r.Submit(1, user(0), &wire.Request{Id: 1, React: &wire.React{}}, react))
+		}
+		for want := 1; want <= 3; want++ {
+			if synctest.Wait(); int(r.started.Load()) != want {
+				r.t.Errorf("%d reactions have started after %d appends", r.started.Load(), want-1)
+			}
+			appended <- struct{}{}
+		}
+	})
+}

@@ -200,7 +200,7 @@ func (p *Pool) confirm(j *Job, err error) {
 
 func (p *Pool) work() {
 	for j := p.take(nil); j != nil; {
-		r := &running{Context: p.ctx, pool: p, share: j.share, confirmed: j.Handle != nil}
+		r := &running{Context: p.ctx, pool: p, share: j.share, confirmed: j.Handle != nil, first: j.amends()}
 		p.run(r, j)
 		j = p.take(r)
 	}

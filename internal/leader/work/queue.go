@@ -56,6 +56,8 @@ func (f *fifo) push(j *Job) {
 	f.jobs = append(f.jobs, j)
 }
 
+func (f *fifo) peek() *Job { return f.jobs[f.first] }
+
 func (f *fifo) pop() *Job {
 	j := f.jobs[f.first]
 	f.jobs[f.first] = nil
