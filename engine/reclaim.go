@@ -46,7 +46,7 @@ func (c erasedCounts) add(h held, erased parley.SeqRange) bool {
 	return h.o.thinned.Load()
 }
 
-// reclaiming is the state of Engine.reclaim.
+// reclaiming is the state of Engine.reclaim. Its times are monotonic, because Options.Now can jump.
 type reclaiming struct {
 	tightSince, looked time.Time
 	state              reclaimState // at the last look
@@ -59,12 +59,12 @@ type reclaimState struct {
 	flushes, merges uint64
 }
 
-func (x *reclaiming) due(now time.Time, state reclaimState) bool {
+func (x *reclaiming) due(state reclaimState) bool {
 	var pause time.Duration
 	if !x.tightSince.IsZero() {
-		pause = min(now.Sub(x.tightSince)/8, reclaimPauseMax)
+		pause = min(time.Since(x.tightSince)/8, reclaimPauseMax)
 	}
-	return x.looked.IsZero() || (state != x.state && now.Sub(x.looked) >= pause)
+	return x.looked.IsZero() || (state != x.state && time.Since(x.looked) >= pause)
 }
 
 // diskFloor is the part of the reserve that only flushes may use: half of it, and at least a segment and its catalogue update.
@@ -100,7 +100,7 @@ func (e *Engine) reclaim(context.Context) {
 	x := &r.reclaiming
 	if e.diskTight() {
 		r.fullAt.Store(now.UnixMicro())
-		x.tightSince = cmp.Or(x.tightSince, now)
+		x.tightSince = cmp.Or(x.tightSince, time.Now())
 	} else {
 		x.tightSince = time.Time{}
 	}
@@ -111,10 +111,10 @@ func (e *Engine) reclaim(context.Context) {
 	}
 	state := reclaimState{e.unflushed(), e.stats.flushes.Load(), e.stats.merges.Load()}
 	free := e.diskFree.Load()
-	if freed := free >= x.free+e.opts.ReserveBytes/4; !freed && !x.due(now, state) {
+	if freed := free >= x.free+e.opts.ReserveBytes/4; !freed && !x.due(state) {
 		return
 	}
-	x.looked, x.state, x.free = now, state, free
+	x.looked, x.state, x.free = time.Now(), state, free
 	r.mu.Lock()
 	r.looked = time.Time{}
 	r.mu.Unlock()

@@ -19,7 +19,8 @@ func TestBatchHoldsOnePageWhileAShardIsSlow(t *testing.T) {
 		t.Errorf("%d results are kept, want 3", end)
 	}
 	results[0] = make([]byte, 2*pageBytesMax)
-	if end = trimToPage(results, end); end != 1 {
+	end = trimToPage(results, end)
+	if end != 1 {
 		t.Errorf("%d results are kept beside a large first one, want only that", end)
 	}
 }
