@@ -70,13 +70,13 @@ func TestRequestsAreExecutedAtMostOnce(t *testing.T) {
 	}
 }
 
-func TestFailedPollIsSentTwice(t *testing.T) {
+func TestFailedPollIsSentThreeTimes(t *testing.T) {
 	sent := 0
 	transport := Transport{Next: leader(func(w http.ResponseWriter, _ *http.Request) {
 		sent++
 		w.WriteHeader(http.StatusServiceUnavailable)
 	})}
-	if _, err := transport.RoundTrip(httptest.NewRequest(http.MethodGet, FeedPath, nil)); err != nil || sent != 2 {
+	if _, err := transport.RoundTrip(httptest.NewRequest(http.MethodGet, FeedPath, nil)); err != nil || sent != 3 {
 		t.Errorf("sent %d times: %v", sent, err)
 	}
 }

@@ -14,10 +14,13 @@ const (
 	keptMax = 64 << 20
 	// repeatAfter separates two attempts.
 	repeatAfter = 50 * time.Millisecond
+	// pollAttempts limits the attempts of a request for FeedPath.
+	pollAttempts = 3
 )
 
 // FeedPath is the route whose requests wait for events. A leader cannot wait for them, but they
-// only read, so one that fails is sent a second time.
+// only read, so one that fails is sent a second time. It is sent a third time if a leader has failed that too, because
+// a rolling restart can change the leader twice within one wait.
 const FeedPath = "/v1/admin/events"
 
 var errRefused = errors.New("the shard's leader is changing")
@@ -36,12 +39,8 @@ type Transport struct {
 // RoundTrip implements http.RoundTripper.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body == nil || r.Body == http.NoBody {
-		response, err := t.repeat(r, nil)
-		if r.URL.Path != FeedPath || (err == nil && response.StatusCode != http.StatusServiceUnavailable) {
-			return response, err
-		}
-		if err == nil {
-			_ = response.Body.Close() // the second response replaces it
+		if r.URL.Path == FeedPath {
+			return t.poll(r)
 		}
 		return t.repeat(r, nil)
 	}
@@ -104,4 +103,18 @@ func (t *Transport) once(r *http.Request) (*http.Response, error) {
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, 1<<10) // so that the connection is reused
 	return nil, errors.Join(errRefused, response.Body.Close())
+}
+
+// poll sends a request for FeedPath.
+func (t *Transport) poll(r *http.Request) (*http.Response, error) {
+	for attempt := 1; ; attempt++ {
+		response, err := t.repeat(r, nil)
+		switch {
+		case err != nil && attempt == 1:
+		case err == nil && response.StatusCode == http.StatusServiceUnavailable && attempt < pollAttempts:
+			_ = response.Body.Close() // the next response replaces it
+		default:
+			return response, err
+		}
+	}
 }
