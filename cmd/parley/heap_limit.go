@@ -65,9 +65,9 @@ func residentMemory() int {
 // heapSpace returns what a process's share leaves for Go. A fifth is for the kernel's sockets and page cache.
 func (u memoryUse) heapSpace(share int) int { return max(share-share/5-u.outside, 0) }
 
-// softLimit stays a quarter above what is needed. Below that the collector would take half of the CPU and free nothing.
+// softLimit stays an eighth above what is needed. Below that the collector would take half of the CPU and free nothing.
 func (u memoryUse) softLimit(share int) int {
-	return max(u.heapSpace(share), u.needed+u.needed/4+u.unused)
+	return max(u.heapSpace(share), u.needed+u.needed/8+u.unused)
 }
 
 func (u memoryUse) nears(limit int) bool { return u.needed > limit/5*4 }

@@ -170,8 +170,8 @@ func TestSoftMemoryLimit(t *testing.T) {
 		warns bool
 	}{
 		{memoryUse{needed: 40, outside: 110}, 300, false},
-		{memoryUse{needed: 260, outside: 110}, 325, true},
-		{memoryUse{needed: 40, outside: 600}, 50, true},
+		{memoryUse{needed: 280, outside: 110}, 315, true},
+		{memoryUse{needed: 40, outside: 600}, 45, true},
 	} {
 		if limit, warns := test.use.softLimit(512), test.use.nears(test.use.heapSpace(512)); limit != test.limit || warns != test.warns {
 			t.Errorf("%+v: got %d and %v", test, limit, warns)

@@ -40,7 +40,7 @@ func (s Share) Of(memory int) int {
 
 // HTTPConnections returns the limit on a process's connections that are not sessions. Each can hold about 128 KiB with the kernel's part.
 func HTTPConnections(memory int) int {
-	const each, least, usual = 512 << 10, 256, 2048
+	const each, least, usual = 1 << 20, 256, 2048
 	if memory <= 0 {
 		return usual
 	}
