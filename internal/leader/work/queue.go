@@ -109,7 +109,7 @@ func (p *Pool) push(j *Job) {
 	p.wake()
 }
 
-// wake finds one more worker for the queued jobs, unless enough are at work or on their way.
+// wake finds one more worker for the queued jobs, unless enough are running or starting.
 func (p *Pool) wake() {
 	q := &p.queue
 	q.full.Store(p.isFull(p.backlog()))

@@ -12,7 +12,7 @@ type share struct {
 	queued  int
 	running int // including those in queue.due
 	parked  int
-	amends  bool // an edit or a reaction is on its way to the log
+	amends  bool // an edit or a reaction has started, and has not parked yet
 	held    fifo // the queued jobs that wait for one of the user's started ones
 }
 
