@@ -12,7 +12,10 @@ import (
 func TestSocketsWithOneUnreadPageAreClosed(t *testing.T) {
 	s, b, addr := newServer(t, Options{OutboxBytesMax: 256 << 10})
 	answerWithPages(s, b)
-	for i := range 20 {
+	// A request is refused while earlier pages fill the send buffers, so no fixed number of clients is sure to be enough.
+	users := 0
+	eventually(t, "closed sessions", func() bool {
+		users++
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
@@ -20,9 +23,9 @@ func TestSocketsWithOneUnreadPageAreClosed(t *testing.T) {
 		if err := conn.(*net.TCPConn).SetReadBuffer(4 << 10); err != nil {
 			t.Fatal(err)
 		}
-		enter(t, conn, fmt.Sprint("user", i), wire.Binary).request(getState(1))
-	}
-	eventually(t, "closed sessions", func() bool { return s.Stats().Refused.Evicted > 0 })
+		enter(t, conn, fmt.Sprint("user", users), wire.Binary).request(getState(1))
+		return s.Stats().Refused.Evicted > 0
+	})
 	quiet := dial(t, addr, "quiet", wire.Binary)
 	quiet.request(send(1, 3))
 	if m := quiet.answer(1); m.Sent == nil {
