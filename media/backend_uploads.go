@@ -2,7 +2,7 @@ package media
 
 import "github.com/parleychat/parley"
 
-// backendTicketsMax limits the remembered tickets. Only unused ones accumulate.
+// backendTicketsMax limits the remembered tickets. Only those of unfinished uploads accumulate.
 const backendTicketsMax = 1 << 14
 
 // backendUploads makes a tenant's backend one caller for the limit on concurrent uploads, although it uploads in the names of
@@ -41,7 +41,8 @@ func (b *backendUploads) begin(g *grant) {
 		b.running = make(map[parley.MediaID]parley.TenantID)
 	}
 	b.running[g.media] = g.file.Tenant
-	delete(b.tickets, g.media)
 }
+
+func (b *backendUploads) stored(id parley.MediaID) { delete(b.tickets, id) }
 
 func (b *backendUploads) end(g *grant) { delete(b.running, g.media) }

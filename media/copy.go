@@ -21,10 +21,10 @@ func (f *Folder) Copy(ctx context.Context, from parley.MediaID, to *File) (Ticke
 	if err := f.checkSize(to.Size); err != nil {
 		return Ticket{}, err
 	}
-	if f.begin(g) != nil { // before the quota is charged, so that a retry costs nothing
+	if f.begin(g, to.Size) != nil { // before the quota is charged, so that a retry costs nothing
 		return Ticket{}, fmt.Errorf("%w: too many concurrent uploads; retry later", parley.Overloaded)
 	}
-	defer f.end(g)
+	defer f.end(g, to.Size)
 	if err := f.room(0); err != nil { // begin has counted the size
 		return Ticket{}, err
 	}
@@ -65,7 +65,7 @@ func (f *Folder) stage(ctx context.Context, from parley.MediaID, partial string,
 		return f.storeFailed(err)
 	}
 	defer func() { _ = content.Close() }() // it was only read
-	switch p := f.receive(partial, content, g); {
+	switch p := f.receive(&staged{path: partial}, content, &g.file, true); {
 	case p == nil:
 		return nil
 	case p == problemFailed, p.Status == problemFull.Status: // the local disk's, and already logged

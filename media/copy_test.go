@@ -82,7 +82,7 @@ func TestCopyRefusesADamagedObject(t *testing.T) {
 	if _, err := h.Copy(t.Context(), from, copyOf(picture(2), room)); !errors.Is(err, parley.Unavailable) {
 		t.Errorf("Copy: %v", err)
 	}
-	if left, _ := h.fs.List(h.path(partialDir)); len(left) > 0 || h.Stats().Files != 1 {
+	if left := h.leftovers(); len(left) > 0 || h.Stats().Files != 1 {
 		t.Errorf("left behind: %v, %+v", left, h.Stats())
 	}
 }

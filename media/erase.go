@@ -15,8 +15,10 @@ import (
 // grace periods of Release and Sweep. Call it once the user can no longer send, and after Release
 // for the files of their deleted messages and their profile picture. It reads the record of every
 // file that still awaits a sweep, normally those of the last two days. It returns the first error;
-// a later Sweep deletes what it could not. It also deletes their user files, and the direct notes from and to them.
+// a later Sweep deletes what it could not. It also deletes their unfinished uploads, their user files, and the direct
+// notes from and to them.
 func (f *Folder) Erase(ctx context.Context, tenant parley.TenantID, user parley.UserID, shown Shown) error {
+	unfinished := f.parts.delete(ctx, func(p *part) bool { return p.key.Tenant == tenant && p.key.User == user })
 	f.mu.Lock()
 	var days []uint32
 	for d, at := range f.days {
@@ -25,7 +27,7 @@ func (f *Folder) Erase(ctx context.Context, tenant parley.TenantID, user parley.
 		}
 	}
 	f.mu.Unlock()
-	first := cmp.Or(f.deleteUserFiles(ctx, user, ""), f.eraseNotes(user))
+	first := cmp.Or(unfinished, f.deleteUserFiles(ctx, user, ""), f.eraseNotes(user))
 	for _, d := range days {
 		names, err := f.meta.list(d)
 		first = cmp.Or(first, err)

@@ -23,7 +23,12 @@ func (f *Folder) EraseDeleted(
 ) (first error) {
 	search := files == nil
 	if search && len(in) > 0 {
+		unfinished := f.parts.delete(ctx, func(p *part) bool {
+			tenant, deleted := in[p.key.Conversation]
+			return deleted && tenant == p.key.Tenant
+		})
 		files, first = f.unswept()
+		first = cmp.Or(first, unfinished)
 	}
 	for _, id := range files {
 		if err := ctx.Err(); err != nil {

@@ -28,6 +28,7 @@ type Folder struct {
 	meta metadata
 
 	notes *directNotes
+	parts *parts
 
 	shards *shards // nil on a standalone server
 
@@ -47,7 +48,7 @@ type Folder struct {
 	coming  map[parley.MediaID]bool
 	comers  map[parley.UserID]int // how many of coming are his
 	backend backendUploads
-	promise int64 // bytes of coming
+	promise int64 // bytes that coming still lack
 
 	counters      counters
 	releaseFailed atomic.Int64 // when the store last failed to delete a file, in seconds since 1970
@@ -85,6 +86,7 @@ func New(fs vfs.FS, dir string, opts Options) *Folder {
 	}
 	f.shards = newShards(f)
 	f.notes = newDirectNotes(f)
+	f.parts = &parts{fs: fs, dir: f.path(partialDir, partsDir), now: f.now, byUser: make(map[parley.UserID][]*part)}
 	return f
 }
 
@@ -109,10 +111,17 @@ func (f *Folder) Open() error {
 }
 
 func (f *Folder) open() error {
-	if err := f.fs.RemoveAll(f.path(partialDir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	kept := partsDir
+	if f.opts.Shared != nil { // an earlier leader on this node may still write to its parts
+		kept = ""
+	}
+	if err := emptyDir(f.fs, f.path(partialDir), kept); err != nil {
 		return err
 	}
-	if err := f.fs.MkdirAll(f.path(partialDir), 0o700); err != nil {
+	if err := f.fs.MkdirAll(f.parts.dir, 0o700); err != nil {
+		return err
+	}
+	if err := f.parts.load(); err != nil {
 		return err
 	}
 	return f.meta.open()

@@ -12,16 +12,18 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// ServeHTTP puts and serves files, for whoever has a ticket. It sets no deadlines: TimeFor
-// is for who does.
+// ServeHTTP puts and serves files, for whoever has a ticket. It sets no deadlines, except to end an upload
+// that a newer request has replaced. A read of the body that times out is answered with 408.
 func (f *Folder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Access-Control-Allow-Origin", "*") // a ticket is all that counts; there are no cookies
 	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
-	h.Set("Access-Control-Expose-Headers", "Content-Disposition, Content-Range, Retry-After")
+	h.Set("Access-Control-Expose-Headers",
+		"Content-Disposition, Content-Range, Retry-After, Tus-Resumable, Tus-Version, Upload-Length, Upload-Offset")
 	if r.Method == http.MethodOptions {
-		h.Set("Access-Control-Allow-Methods", "GET, HEAD, PUT")
-		h.Set("Access-Control-Allow-Headers", "Content-Type, Range")
+		h.Set("Access-Control-Allow-Methods", "GET, HEAD, PATCH, PUT")
+		h.Set("Access-Control-Allow-Headers", "Content-Type, Range, Tus-Resumable, Upload-Offset")
+		announceTus(h)
 		h.Set("Access-Control-Max-Age", "86400")
 		w.WriteHeader(http.StatusNoContent)
 		return
@@ -31,17 +33,24 @@ func (f *Folder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+func announceTus(h http.Header) {
+	h.Set("Tus-Resumable", tusVersion)
+	h.Set("Tus-Version", tusVersion)
+}
+
 func (f *Folder) serve(w http.ResponseWriter, r *http.Request) *problem {
 	g, err := f.key.open(strings.TrimPrefix(r.URL.Path, Path), f.opts.Now())
 	if err != nil {
+		announceTus(w.Header())
 		return problemTicket
 	}
 	if foreign, p := f.shards.forward(w, r, &g); foreign {
 		return p
 	}
 	switch {
-	case g.verb == toPut && r.Method == http.MethodPut:
-		return f.put(w, r, &g)
+	case g.verb == toPut && (r.Method == http.MethodPut || r.Method == http.MethodPatch || r.Method == http.MethodHead):
+		announceTus(w.Header())
+		return f.upload(w, r, &g)
 	case g.verb == toFetch && (r.Method == http.MethodGet || r.Method == http.MethodHead):
 		return f.fetch(w, r, g.media, g.held)
 	}
@@ -133,14 +142,13 @@ func (f *Folder) problem(err error) *problem {
 	return problemFailed
 }
 
-// rateMin is how many bytes of a file must come or go in a second, and timeMax how long it may
-// take in any case: a file is there before its day is swept.
+// rateMin is the rate, in bytes a second, that TimeFor assumes, and timeMax its largest result.
 const (
 	rateMin = 16 << 10
 	timeMax = 12 * time.Hour
 )
 
-// TimeFor is how long so many bytes of a file may take to come or to go.
+// TimeFor is how long so many bytes of a file take at 16 KiB/s, and at most 12 hours. It suits a deadline for a whole transfer.
 func TimeFor(length int64) time.Duration {
 	return min(time.Duration(max(length, 0)/rateMin)*time.Second, timeMax)
 }

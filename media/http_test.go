@@ -158,8 +158,8 @@ func TestUploadsThatAreRefused(t *testing.T) {
 	if a, _ := h.do("GET", png, nil); a.StatusCode != 405 {
 		t.Errorf("GET with a ticket to upload: %v", a.Status)
 	}
-	if left, err := h.fs.List("data/media/partial"); err != nil || len(left) > 0 {
-		t.Errorf("left behind: %v, %v", left, err)
+	if left := h.leftovers(); len(left) > 0 {
+		t.Errorf("left behind: %v", left)
 	}
 	h.time.sleep(putTime)
 	if a, _ := h.do("PUT", png, bytes.NewReader(b)); a.StatusCode != 403 {

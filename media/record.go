@@ -169,15 +169,15 @@ func (f *Folder) checkSize(size int64) error {
 
 // admit completes and signs the grant for an upload, if disk space and the daily quota allow it.
 func (f *Folder) admit(g *grant, metered bool) (Ticket, error) {
-	if err := f.room(g.file.Size); err != nil {
+	if err := f.room(g.file.Size - f.parts.begun(g)); err != nil {
 		return Ticket{}, err
 	}
-	if metered {
+	g.verb, g.media, g.expires = toPut, f.shards.name(f.newID(), &g.file), f.opts.Now().Add(putTime).Unix()
+	if metered && !f.parts.renew(g) {
 		if err := f.charge(&g.file); err != nil {
 			return Ticket{}, err
 		}
 	}
-	g.verb, g.media, g.expires = toPut, f.shards.name(f.newID(), &g.file), f.opts.Now().Add(putTime).Unix()
 	if !metered {
 		f.mu.Lock()
 		f.backend.granted(g.media)

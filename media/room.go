@@ -44,7 +44,7 @@ func (f *Folder) room(size int64) error {
 	}
 	elsewhere := f.shards.elsewhere()
 	f.mu.Lock()
-	all, coming := size+f.promise+elsewhere, f.promise
+	all, coming := size+f.promise+f.parts.bytes.Load()+elsewhere, f.promise
 	for _, d := range f.days {
 		all += d.bytes
 	}
@@ -65,13 +65,11 @@ func (f *Folder) room(size int64) error {
 	return nil
 }
 
-// begin counts an upload, which end ends.
-func (f *Folder) begin(g *grant) *problem {
+// begin counts an upload that lacks so many bytes, which end ends.
+func (f *Folder) begin(g *grant, missing int64) *problem {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch mine := f.comers[g.file.By]; {
-	case f.coming[g.media]:
-		return problemComing
 	case len(f.coming) >= fair.WithReserve(f.opts.UploadsMax, 1).For(max(mine, f.backend.beside(g))+1),
 		mine >= max(f.opts.UploadsMax/16, 2):
 		f.counters.refusedUploads.Add(1)
@@ -80,11 +78,11 @@ func (f *Folder) begin(g *grant) *problem {
 	f.coming[g.media] = true
 	f.comers[g.file.By]++
 	f.backend.begin(g)
-	f.promise += g.file.Size
+	f.promise += missing
 	return nil
 }
 
-func (f *Folder) end(g *grant) {
+func (f *Folder) end(g *grant, missing int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.coming, g.media)
@@ -92,7 +90,7 @@ func (f *Folder) end(g *grant) {
 		delete(f.comers, g.file.By)
 	}
 	f.backend.end(g)
-	f.promise -= g.file.Size
+	f.promise -= missing
 }
 
 // openDay makes the folder of a day where it is missing.

@@ -143,7 +143,7 @@ func (s *shards) forward(w http.ResponseWriter, r *http.Request, g *grant) (bool
 	p, err := s.partition(&g.file), error(nil)
 	if g.verb == toFetch {
 		p, err = s.folder.Locate(r.Context(), g.media)
-	} else if declaresOtherSize(r, &g.file) { // put refuses it, without reading the body
+	} else if r.Method == http.MethodPut && declaresOtherSize(r, &g.file) { // upload refuses it, without reading the body
 		return false, nil
 	}
 	if err == nil && s.peers.Owns(p) {

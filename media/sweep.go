@@ -1,6 +1,7 @@
 package media
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -81,7 +82,7 @@ func (f *Folder) countAway(d *day, names []string, here map[string]bool) {
 
 // Sweep deletes the files that no message shows, once the day after theirs is over. Each day
 // is swept until all its files are shown, and then no more. What can not be decided keeps
-// nothing else: the first error is returned at the end.
+// nothing else: the first error is returned at the end. It also deletes expired unfinished uploads.
 func (f *Folder) Sweep(ctx context.Context, shown Shown) error {
 	f.mu.Lock()
 	var due []uint32
@@ -92,7 +93,7 @@ func (f *Folder) Sweep(ctx context.Context, shown Shown) error {
 	}
 	f.mu.Unlock()
 	slices.Sort(due)
-	first := f.sweepUserFiles(ctx, shown)
+	first := cmp.Or(f.parts.expire(ctx), f.sweepUserFiles(ctx, shown))
 	for _, d := range due {
 		if err := f.sweepDay(ctx, d, shown); err != nil && first == nil {
 			first = fmt.Errorf("media: clean up %s: %w", dayName(d), err)

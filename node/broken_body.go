@@ -5,9 +5,11 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"sync/atomic"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/media"
 )
 
 // blameBrokenBodies answers 400 or 408 where a gateway would answer 5xx because the client's body could not be read.
@@ -69,6 +71,10 @@ func (w *blamingWriter) WriteHeader(status int) {
 	w.replaced = true
 	w.Header().Del("Retry-After")
 	w.Header().Del("Content-Length")
+	if errors.Is(err, os.ErrDeadlineExceeded) && strings.HasPrefix(w.request.URL.Path, media.Path) {
+		answerStalledUpload(w.ResponseWriter)
+		return
+	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		answerProblem(w.ResponseWriter, w.request, http.StatusRequestTimeout, parley.BadRequest, "request body read timeout")
 		return

@@ -64,13 +64,13 @@ func TestAnswerTakesItsTime(t *testing.T) {
 	})
 }
 
-// TestSlowFiles has files move slowly, and not at all. Those would take an hour and more.
+// TestSlowFiles has files move slowly, and not at all. Only those that have stopped are ended.
 func TestSlowFiles(t *testing.T) {
-	const size, minute = 64 << 20, time.Minute
+	const size, minute = 4 << 20, time.Minute
 	for _, c := range []struct {
 		each int           // bytes that move in a second
 		most time.Duration // until it is given up; 0: it arrives
-	}{{0, minute}, {1 << 10, minute}, {32 << 10, 0}} {
+	}{{0, minute}, {1 << 10, 0}, {6250, 0}, {32 << 10, 0}} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			request(t, func(_ http.ResponseWriter, r *http.Request) {

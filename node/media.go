@@ -33,13 +33,15 @@ func (l *leader) dropForeignMedia(ctx context.Context) {
 	}
 }
 
-// paced gives files the time that they take to come and to go, in place of the deadlines
-// for pages. Who stops in the middle, or hardly moves, does not keep his place that long.
+// paced replaces the deadlines for pages by those for files, which end only a transfer that has stopped.
 // It calls turn before each piece of work, so that messages go first.
 func paced(turn func(), next http.Handler) http.Handler {
+	running := new(atomic.Int64)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		running.Add(1)
+		defer running.Add(-1)
 		turn()
-		a := &pacedAnswer{ResponseWriter: w, control: http.NewResponseController(w), turn: turn}
+		a := &pacedAnswer{ResponseWriter: w, control: http.NewResponseController(w), turn: turn, running: running}
 		if r.Body != http.NoBody {
 			a.body = &pacedBody{ReadCloser: r.Body, control: a.control, turn: turn, pace: pace{began: time.Now()}}
 			_ = a.control.SetReadDeadline(a.body.due()) // a connection that is gone needs none
@@ -49,14 +51,27 @@ func paced(turn func(), next http.Handler) http.Handler {
 	})
 }
 
-// pace is how far a file is on its way.
-type pace struct {
-	began time.Time
-	bytes int64
-}
+const (
+	// transferMax limits one request. A client resumes after it.
+	transferMax = 12 * time.Hour
+
+	// A write returns only when a good part of the socket's buffer has drained. So it gets the time
+	// that the bytes before it, up to drainMax, need at drainRate bytes a second.
+	drainMax  = 2 << 20
+	drainRate = 4 << 10
+
+	// crowdedAbove is the number of transfers above which downloads must keep the rate of media.TimeFor. Their
+	// tickets name no user, so no limit for each user keeps slow readers from taking all of a gateway's connections.
+	crowdedAbove = fileConnectionsMax / 2
+)
+
+// pace is the time of one transfer.
+type pace struct{ began time.Time }
 
 // due is when the next bytes must move.
-func (p *pace) due() time.Time { return p.began.Add(answerTimeout + media.TimeFor(p.bytes)) }
+func (p *pace) due() time.Time {
+	return time.Now().Add(min(answerTimeout, transferMax-time.Since(p.began)))
+}
 
 // await waits for a turn. That time is the server's, so it does not count against the client.
 func (p *pace) await(turn func()) {
@@ -77,7 +92,7 @@ type pacedBody struct {
 func (b *pacedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.await(b.turn) // after the wait for the client, and before the bytes are hashed and stored
-	switch b.bytes += int64(n); err {
+	switch err {
 	case nil:
 		_ = b.control.SetReadDeadline(b.due())
 	case io.EOF:
@@ -92,7 +107,17 @@ type pacedAnswer struct {
 	control *http.ResponseController
 	body    *pacedBody // nil if there is none
 	turn    func()
+	running *atomic.Int64 // transfers
+	bytes   int64
 	pace
+}
+
+// writeDue is when the next write must return.
+func (a *pacedAnswer) writeDue() time.Time {
+	if a.running.Load() > crowdedAbove {
+		return a.began.Add(answerTimeout + media.TimeFor(a.bytes))
+	}
+	return a.due().Add(time.Duration(min(a.bytes, drainMax)) * time.Second / drainRate)
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -111,10 +136,10 @@ func (a *pacedAnswer) Write(b []byte) (int, error) {
 		a.WriteHeader(http.StatusOK)
 	}
 	a.await(a.turn)
-	_ = a.control.SetWriteDeadline(a.due())
+	a.bytes += int64(len(b))
+	_ = a.control.SetWriteDeadline(a.writeDue())
 	n, err := a.ResponseWriter.Write(b)
-	a.bytes += int64(n)
-	_ = a.control.SetWriteDeadline(a.due())
+	_ = a.control.SetWriteDeadline(a.writeDue())
 	return n, err
 }
 
@@ -141,6 +166,14 @@ func (fileBuffers) Put(b []byte) { filePieces.Put((*[filePiece]byte)(b)) }
 
 // Unwrap is for http.ResponseController.
 func (a *pacedAnswer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+
+// answerStalledUpload is a gateway's answer to an upload that has stopped. It has the form of the store's.
+func answerStalledUpload(w http.ResponseWriter) {
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(http.StatusRequestTimeout)
+	_, _ = io.WriteString(w, `{"title":"upload timed out because no data arrived; resume it","status":408,"code":"unavailable"}`+"\n")
+}
 
 // closeSlowly lets a client who still sends read his answer: a connection that is closed at once
 // would be reset, and the answer lost. The server does so by itself only for who would keep the

@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/survivor"
 	"github.com/parleychat/parley/internal/cluster/term"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -153,4 +154,7 @@ func (l *layers) Drain() error {
 }
 
 // Close implements term.Layers.
-func (l *layers) Close() error { return errors.Join(l.rest.Close(), l.stop()) }
+func (l *layers) Close() error {
+	defer l.media.DropParts(private.NewKey())
+	return errors.Join(l.rest.Close(), l.stop())
+}

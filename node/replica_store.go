@@ -5,17 +5,20 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shared"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/media"
 )
 
@@ -67,6 +70,7 @@ func (r *Replica) openStore(id shard.ID, dir string) (member.Store, error) {
 	if err := r.secrets.Adopt(id, service.Engine()); err != nil {
 		return nil, errors.Join(err, service.Close())
 	}
+	media.New(vfs.Default, filepath.Join(dir, datadir.Media), c.Media).DropParts(private.NewKey()) // of a leader that was killed
 	return r.replicas.Add(id, service), nil
 }
 
