@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -28,6 +30,8 @@ type Client struct {
 	layer layer.Layer // nil without Options.Encryption
 	log   *slog.Logger
 	notes *notes
+
+	base atomic.Pointer[url.URL] // see findBase
 
 	stop     context.CancelFunc // ends connecting
 	stopping context.Context

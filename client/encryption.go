@@ -420,17 +420,9 @@ func (h host) Fail(err error) {
 }
 
 func (h host) Put(ctx context.Context, url string, data []byte) error {
-	to, err := h.s.c.fileURL(url)
-	if err != nil {
-		return err
-	}
-	return h.s.c.putFile(ctx, to, octetStream, int64(len(data)), bytes.NewReader(data))
+	return h.s.c.putFile(ctx, url, octetStream, int64(len(data)), bytes.NewReader(data), nil)
 }
 
 func (h host) Get(ctx context.Context, url string) (io.ReadCloser, error) {
-	from, err := h.s.c.fileURL(url)
-	if err != nil {
-		return nil, err
-	}
-	return h.s.c.getFile(ctx, from)
+	return h.s.c.getFile(ctx, url, nil)
 }

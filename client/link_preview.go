@@ -113,7 +113,7 @@ func (c *Client) PreviewLink(ctx context.Context, id parley.ConversationID, link
 }
 
 func (c *Client) fetchPreview(ctx context.Context, link string) (*card.Preview, error) {
-	route, err := c.fileURL("v1/link-previews")
+	route, err := c.fileURL(ctx, "v1/link-previews")
 	if err != nil {
 		return nil, err
 	}

@@ -81,11 +81,11 @@ func (s simulated) sync(ctx context.Context) error {
 }
 
 func (s simulated) upload(ctx context.Context) error {
-	return s.c.putFile(ctx, "http://parley.test/file", octetStream, int64(len(s.file)), strings.NewReader(s.file))
+	return s.c.putFile(ctx, "http://parley.test/file", octetStream, int64(len(s.file)), strings.NewReader(s.file), nil)
 }
 
 func (s simulated) download(ctx context.Context) error {
-	body, err := s.c.getFile(ctx, "http://parley.test/file")
+	body, err := s.c.getFile(ctx, "http://parley.test/file", nil)
 	if err != nil {
 		return err
 	}

@@ -7,13 +7,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"strings"
-	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -22,6 +18,7 @@ const octetStream = "application/octet-stream"
 // Upload puts a file where the members of a conversation can get it, and returns what names
 // it in Extras.Media. Its type is one like image/jpeg. The file is read twice from its start,
 // first for its digest. An upload does not go through the outbox: if it fails, call it again.
+// It continues after a broken connection, and a file above 1 MB also in a later call or process.
 //
 // With the zero conversation ID, the file is a profile picture; see PictureRef. An empty type
 // means application/octet-stream. For an encrypted conversation, the file is encrypted in memory.
@@ -49,18 +46,20 @@ func (c *Client) upload(ctx context.Context, id parley.ConversationID, mediaType
 	if err == nil {
 		size, err = io.Copy(digest, file)
 	}
-	if err == nil {
-		_, err = file.Seek(0, io.SeekStart)
-	}
 	if err != nil {
 		return parley.MediaID{}, fmt.Errorf("client: upload: %w", err)
 	}
 	q := &wire.Upload{Conversation: mediaScope(id), Size: uint64(size), Type: mediaType, Sha256: digest.Sum(nil)}
-	media, to, err := c.ticket(ctx, &wire.Request{Upload: q})
-	if err != nil {
-		return media, err
+	var media parley.MediaID
+	ask := func(ctx context.Context) (to string, err error) {
+		media, to, err = c.ticket(ctx, &wire.Request{Upload: q})
+		return to, err
 	}
-	return media, c.putFile(ctx, to, mediaType, size, file)
+	to, err := ask(ctx)
+	if err == nil {
+		err = c.putFile(ctx, to, mediaType, size, file, ask)
+	}
+	return media, err
 }
 
 // MediaURL asks where a file is that a message of the conversation shows. Whoever has the
@@ -71,7 +70,10 @@ func (c *Client) MediaURL(ctx context.Context, id parley.ConversationID, media p
 		return "", fmt.Errorf("client: a URL cannot decrypt the attachments of an encrypted conversation; use Download: %w", parley.Encrypted)
 	}
 	_, at, err := c.ticket(ctx, &wire.Request{Download: &wire.Download{Conversation: mediaScope(id), Media: media[:]}})
-	return at, err
+	if err != nil {
+		return "", err
+	}
+	return c.fileURL(ctx, at)
 }
 
 // mediaScope is the conversation of a ticket request: none for a profile picture.
@@ -89,84 +91,10 @@ func (c *Client) ticket(ctx context.Context, q *wire.Request) (media parley.Medi
 			at = strings.Clone(m.Ticket.Url)
 		}
 	})
-	if err != nil {
-		return media, "", err
+	if err == nil && at == "" {
+		err = fmt.Errorf("client: reply has no valid file URL: %w", parley.Unavailable)
 	}
-	at, err = c.fileURL(at)
 	return media, at, err
-}
-
-// fileURL resolves a ticket's URL.
-func (c *Client) fileURL(at string) (string, error) {
-	server, err := parseURL(c.o.URL)
-	if err != nil {
-		return "", err
-	}
-	server.Scheme = "http" + strings.TrimPrefix(server.Scheme, "ws")
-	u, err := url.Parse(at)
-	if err != nil || at == "" {
-		return "", fmt.Errorf("client: reply has no valid file URL: %w", parley.Unavailable)
-	}
-	return server.ResolveReference(u).String(), nil
-}
-
-// putFile restarts an upload that stalls. Only the context limits the second attempt.
-func (c *Client) putFile(ctx context.Context, to, mediaType string, size int64, file io.ReadSeeker) error {
-	guard, first := new(stallGuard), &lentReader{file: file}
-	err := c.putOnce(ctx, guard, to, mediaType, size, first)
-	if err == nil || !guard.stalled.Load() {
-		return err
-	}
-	timing.Sleep(ctx, restartPause) // putOnce reports the end of the context
-	first.revoke()
-	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return fmt.Errorf("client: upload: %w", err)
-	}
-	return c.putOnce(ctx, nil, to, mediaType, size, file)
-}
-
-// lentReader lends a file to a transport, which may still read after its request has failed.
-type lentReader struct {
-	mu   sync.Mutex
-	file io.Reader
-}
-
-func (r *lentReader) Read(b []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.file.Read(b)
-}
-
-func (r *lentReader) revoke() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.file = http.NoBody
-}
-
-func (c *Client) putOnce(ctx context.Context, guard *stallGuard, to, mediaType string, size int64, file io.Reader) error {
-	q, err := http.NewRequestWithContext(ctx, http.MethodPut, to, io.NopCloser(file)) // it is the caller's to close
-	if err != nil {
-		return fmt.Errorf("client: upload: %w", err)
-	}
-	q.ContentLength = size
-	q.Header.Set("Content-Type", mediaType)
-	answer, err := c.transport(guard).RoundTrip(q)
-	if err != nil {
-		return fmt.Errorf("client: upload: %w", err)
-	}
-	defer func() { _ = answer.Body.Close() }()
-	code := parley.BadRequest
-	switch {
-	case answer.StatusCode < 300:
-		return nil
-	case answer.StatusCode >= 500:
-		code = parley.Unavailable
-	case answer.StatusCode == http.StatusConflict: // the server still waits for the first attempt
-		code = parley.Overloaded
-	case answer.StatusCode == http.StatusRequestEntityTooLarge:
-		code = parley.TooLarge
-	}
-	return &Refusal{Code: code, Message: "upload failed with HTTP " + answer.Status}
 }
 
 // Report tells the operator of up to 20 messages, and why. After ErrInterrupted he may know.

@@ -35,6 +35,7 @@ type network struct {
 	dials      atomic.Int64
 	frozenTo   atomic.Int64 // the connections up to this number carry nothing
 	sent       atomic.Int64 // bytes from the client
+	stored     atomic.Int64 // bytes of the file
 	seq        atomic.Uint64
 }
 
@@ -90,10 +91,17 @@ func (n *network) serve(socket net.Conn) {
 		return
 	}
 	body, err := io.ReadAll(q.Body)
-	if err == nil && q.Method == http.MethodPut && string(body) != n.file {
-		n.t.Error("the uploaded file differs")
+	if err == nil && len(body) > 0 {
+		if string(body) != n.file {
+			n.t.Error("the uploaded file differs")
+		}
+		n.stored.Store(int64(len(body)))
 	}
 	time.Sleep(n.conditions.Load().reply)
+	if q.Method != http.MethodGet {
+		_, _ = fmt.Fprintf(socket, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\nUpload-Offset: %d\r\n\r\n", n.stored.Load())
+		return
+	}
 	_, _ = fmt.Fprintf(socket, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(n.file), n.file)
 }
 

@@ -6,32 +6,70 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
 const (
 	// stallMin is how long a new HTTP request may move no bytes. The limit grows by the time that
-	// the request has run, since a restart loses that work.
+	// the request has been sending, since a server may not resume it.
 	stallMin = 10 * time.Second
 	// It also grows by the time that written bytes, up to bufferedMax, need to leave the buffers at 50 kbit/s.
 	bufferedMax  = 256 << 10
 	slowByteTime = time.Second / 6250
-	// restartPause lets the server notice the end of an upload. Until then it refuses the ticket.
-	restartPause = time.Second
 )
 
-// stallGuard ends an HTTP request that has stopped moving, as one to a frozen server does.
-type stallGuard struct{ stalled atomic.Bool }
+// stallLimits replace stallMin after 0, 1 and more stalls in a row, because the server may be overloaded and not frozen.
+var stallLimits = [...]time.Duration{stallMin, time.Minute, 5 * time.Minute}
 
-// transport returns the transport for one request. guard may be nil.
+// stallGuard ends an HTTP request that has stopped moving, as one to a frozen server does. Its requests run one at a time.
+type stallGuard struct {
+	stalls  atomic.Int32
+	stalled atomic.Bool
+
+	mu      sync.Mutex // guards below
+	began   time.Time  // of the request's first write
+	sending time.Duration
+	written int64
+}
+
+// begin starts another request.
+func (g *stallGuard) begin() {
+	g.stalled.Store(false)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.sending, g.written = 0, 0
+}
+
+// failed notes that the request has failed.
+func (g *stallGuard) failed() {
+	if g.stalled.Swap(false) {
+		g.stalls.Add(1)
+	}
+}
+
+// limit counts the bytes of a write, and returns how long the next read or write may take.
+func (g *stallGuard) limit(writing int) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.written == 0 {
+		g.began = time.Now()
+	}
+	if writing > 0 {
+		g.written, g.sending = g.written+int64(writing), time.Since(g.began)
+	}
+	return stallLimits[min(int(g.stalls.Load()), len(stallLimits)-1)] + g.sending + time.Duration(min(g.written, bufferedMax))*slowByteTime
+}
+
+// transport returns the transport for the requests of one guard.
 func (c *Client) transport(guard *stallGuard) *http.Transport {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := c.o.dial(ctx, network, address)
-		if err != nil || guard == nil {
+		if err != nil {
 			return conn, err
 		}
-		return &guardedConn{Conn: conn, guard: guard, began: time.Now()}, nil
+		return &guardedConn{Conn: conn, guard: guard}, nil
 	}
 	return &http.Transport{DialContext: dial, TLSClientConfig: c.o.TLS.Clone(), DisableKeepAlives: true}
 }
@@ -39,20 +77,16 @@ func (c *Client) transport(guard *stallGuard) *http.Transport {
 // guardedConn moves the deadlines of both directions with each read and write.
 type guardedConn struct {
 	net.Conn
-	guard   *stallGuard
-	began   time.Time
-	written atomic.Int64
+	guard *stallGuard
 }
 
-func (c *guardedConn) Read(b []byte) (int, error) { return c.move(c.Conn.Read, b) }
+func (c *guardedConn) Read(b []byte) (int, error) { return c.move(c.Conn.Read, b, c.guard.limit(0)) }
 
 func (c *guardedConn) Write(b []byte) (int, error) {
-	c.written.Add(int64(len(b)))
-	return c.move(c.Conn.Write, b)
+	return c.move(c.Conn.Write, b, c.guard.limit(len(b)))
 }
 
-func (c *guardedConn) move(transfer func([]byte) (int, error), b []byte) (int, error) {
-	limit := stallMin + time.Since(c.began) + time.Duration(min(c.written.Load(), bufferedMax))*slowByteTime
+func (c *guardedConn) move(transfer func([]byte) (int, error), b []byte, limit time.Duration) (int, error) {
 	_ = c.SetDeadline(time.Now().Add(limit)) // transfer reports a closed connection
 	n, err := transfer(b)
 	if errors.Is(err, os.ErrDeadlineExceeded) {

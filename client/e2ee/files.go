@@ -13,18 +13,20 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/layer"
 	"github.com/parleychat/parley/wire"
 )
 
 const (
 	fileKeySize = 32
+	tagSize     = 16
 	fileMax     = 1 << 30 // bytes of an encrypted attachment, which is held in memory
 
 	// unsentMax is how long the key of an upload is kept. The server keeps the file for a day.
 	unsentMax = 7 * 24 * time.Hour
 )
 
-// fileCipher returns AES-256-GCM and its nonce, which can be zero because each key is used once.
+// fileCipher returns AES-256-GCM and its nonce, which can be zero because each key encrypts one plaintext.
 func fileCipher(key []byte) (cipher.AEAD, []byte, error) {
 	block, err := aes.NewCipher(key)
 	if err != nil {
@@ -51,15 +53,26 @@ func (h hook) Upload(
 	if len(mediaType) > typeMax || !utf8.ValidString(mediaType) {
 		return parley.MediaID{}, refuse(parley.BadRequest, "type %.120q must be valid UTF-8 of at most %d bytes", mediaType, typeMax)
 	}
+	data, err := readAll(r, fileMax-tagSize)
+	if err != nil {
+		return parley.MediaID{}, fmt.Errorf("e2ee: upload: %w", err)
+	}
 	f := file{Key: make([]byte, fileKeySize), Type: mediaType}
 	_, _ = rand.Read(f.Key) // it never fails
+
+	var unfinished []byte // the key of its record
+	if len(data)+tagSize > layer.Piece {
+		err = h.vault.write(id, func(t *txn) error {
+			f.Key, unfinished = t.uploadKey(sha256.Sum256(data), f.Key)
+			return nil
+		})
+		if err != nil {
+			return parley.MediaID{}, err
+		}
+	}
 	aead, nonce, err := fileCipher(f.Key)
 	if err != nil {
 		return parley.MediaID{}, err
-	}
-	data, err := readAll(r, fileMax-aead.Overhead())
-	if err != nil {
-		return parley.MediaID{}, fmt.Errorf("e2ee: upload: %w", err)
 	}
 	data = aead.Seal(data[:0], nonce, data, nil)
 	sum := sha256.Sum256(data)
@@ -69,9 +82,25 @@ func (h hook) Upload(
 		return media, err
 	}
 	return media, h.vault.write(id, func(t *txn) error {
+		if unfinished != nil {
+			t.remove(unfinished)
+		}
 		t.put(t.key(tableFile, media[:], seqField(0)), f)
 		return nil
 	})
+}
+
+// uploadKey returns the key of an unfinished upload of the same plaintext, whose ciphertext the server may have in part.
+// Otherwise it stores fresh as that key. The record has half of the plaintext's digest in the place of a media ID, and
+// expires like the key of an unsent file.
+func (t *txn) uploadKey(plaintext [sha256.Size]byte, fresh []byte) (key, record []byte) {
+	record = t.key(tableFile, plaintext[:len(parley.MediaID{})], seqField(0))
+	var f file
+	if t.get(record, &f) && bytes.Equal(f.Plaintext, plaintext[:]) {
+		return f.Key, record
+	}
+	t.put(record, file{Key: fresh, Plaintext: plaintext[:]})
+	return fresh, record
 }
 
 func (h hook) Download(id parley.ConversationID, seq parley.Seq, media parley.MediaID, r io.ReadCloser) (io.ReadCloser, error) {
@@ -110,8 +139,9 @@ func (h hook) Download(id parley.ConversationID, seq parley.Seq, media parley.Me
 func (t *txn) fileKey(media []byte) *wire.FileKey {
 	for _, value := range t.scan(t.key(tableFile, media)) {
 		var f file
-		t.decode(value, &f)
-		return &wire.FileKey{Media: media, Key: f.Key, Sha256: f.SHA256, Type: f.Type}
+		if t.decode(value, &f); f.Plaintext == nil {
+			return &wire.FileKey{Media: media, Key: f.Key, Sha256: f.SHA256, Type: f.Type}
+		}
 	}
 	return nil
 }

@@ -155,7 +155,8 @@ type slot struct {
 type file struct {
 	Key, SHA256 []byte
 	Type        string
-	Uploaded    int64 `json:",omitempty"` // by the server's clock, until it is sent
+	Uploaded    int64  `json:",omitempty"` // by the server's clock, until it is sent
+	Plaintext   []byte `json:",omitempty"` // its SHA-256, only while the upload is unfinished
 }
 
 // people is what an application shows about the members' devices.

@@ -152,3 +152,7 @@ type Host interface {
 	// Get downloads a file from a ticket's URL. A missing file is parley.NoMedia.
 	Get(ctx context.Context, url string) (io.ReadCloser, error)
 }
+
+// Piece is how many bytes of a file one request carries, which is below nginx's default limit. Only the upload of a
+// larger file is continued by a later call.
+const Piece = 1_000_000
