@@ -48,7 +48,8 @@ func (f *Folder) upload(w http.ResponseWriter, r *http.Request, g *grant) *probl
 		return problemGone
 	}
 	if p.size.Load() == 0 && r.Method != http.MethodPut {
-		if p, refusal = f.parts.adopt(r.Context(), p, h); refusal != nil {
+		p, refusal = f.parts.adopt(r.Context(), p, h)
+		if refusal != nil {
 			return refusal
 		}
 	}

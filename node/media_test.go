@@ -148,6 +148,14 @@ func TestFilesInS3(t *testing.T) {
 	if s := n.Stats().Media; s.Files != 1 || s.Directed != 1 || s.Served != 0 {
 		t.Errorf("%+v", s)
 	}
+	shared, err := object.Open(server.URL("cluster"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer shared.Close()
+	t.Run("two shards", func(t *testing.T) {
+		resumeOnEveryShard(t, startShards(t, 3, 2, func(_ int, c *ReplicaConfig) { c.Media.Store = shared }))
+	})
 }
 
 // showFile has ann send a file, and bob fetch it.

@@ -8,7 +8,7 @@ set -euo pipefail
 
 declare -A package=([strace]=strace [chromium]=chromium [chromium-headless-shell]=chromium-headless-shell [node]=nodejs [npm]=npm [protoc]=protobuf-compiler [redis-server]=redis-server [redis-cli]=redis-tools [cc]=build-essential [openssl]=openssl [python3]=python3 [pip3]=python3-pip [curl]=curl [jq]=jq [kcat]=kcat [haproxy]=haproxy [pebble]=pebble [nats-server]=nats-server [age]=age [gpg]=gnupg [ip]=iproute2)
 all=
-[ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy pebble nats-server age ip helm actionlint golangci-lint protoc jdk python-packages; }
+[ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy nginx pebble nats-server age ip helm actionlint golangci-lint protoc jdk python-packages; }
 
 digest() { git hash-object --stdin | cut -c1-12; }
 
@@ -132,6 +132,23 @@ unpack_promtool() {
 	dpkg-deb --extract "$dir"/*.deb "$dir"
 }
 
+# nginx is a proxy in the upload tests. Debian's package is only unpacked, because its installation would start a service.
+nginx_program() {
+	if [ -x bin/nginx ] || command -v nginx >/dev/null; then return; fi
+	cached nginx debian unpack_nginx
+	link nginx "$dir/usr/sbin/nginx"
+}
+unpack_nginx() {
+	local name
+	mkdir "$dir"
+	for name in nginx nginx-light; do # before Debian 12, the first has no program
+		(cd "$dir" && apt-get download -qq $name && dpkg-deb --extract "$name"_*.deb .) || true
+		[ ! -x "$dir/usr/sbin/nginx" ] || return 0
+	done
+	echo "the upload tests need nginx: put it on the PATH, or run apt-get update and try again" >&2
+	exit 1
+}
+
 # Three browser engines, with a screen, sound and codecs.
 browsers() {
 	local packages=(chromium-headless-shell firefox-esr webkit2gtk-driver xvfb openbox scrot dbus-daemon pulseaudio)
@@ -148,6 +165,7 @@ for tool in "$@"; do
 	[ -z "${go_package[$tool]-}" ] || { go_program "$tool"; continue; }
 	[ "$tool" != kubernetes ] || { kubernetes; continue; }
 	[ "$tool" != promtool ] || { prometheus_tool; continue; }
+	[ "$tool" != nginx ] || { nginx_program; continue; }
 	[ "$tool" != python-packages ] || { python_packages python scripts/python.txt; continue; }
 	[ "$tool" != browsers ] || { browsers; continue; }
 	[ "$tool" != jdk ] || { jdk; continue; }

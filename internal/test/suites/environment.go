@@ -19,7 +19,7 @@ var versionCommands = []string{
 	"node --version", "npm --version", "python3 --version", "java -version", "cc --version", "protoc --version",
 	"chromium --version", "chromium-headless-shell --version", "redis-server --version", "nats-server --version",
 	"haproxy -v", "kcat -V", "strace -V", "openssl version", "curl --version", "jq --version", "age --version", "ip -V",
-	"git --version", "make --version", "bash --version", "uname -sr",
+	"nginx -v", "git --version", "make --version", "bash --version", "uname -sr",
 }
 
 // variables change what a suite runs, as do those whose names begin with PARLEY.
