@@ -6,6 +6,9 @@ import { build, type Plugin, type ResolvedConfig, type Rolldown } from "vite";
 /** The chunks that are not in the first script, but that every user needs offline. */
 const offlineChunks = ["own-dialogs", "AttachDialog", "message-menus"];
 
+/** The browser fetches these when the user installs the app, and keeps its own copy. */
+const launcherIcons = ["icons/512.png", "icons/maskable.png"];
+
 /** Returns the files of offlineChunks and of all that they import. */
 function offlineFiles(bundle: Rolldown.OutputBundle): Set<string> {
   const files = new Set(Object.keys(bundle).filter((file) => offlineChunks.some((name) => file.startsWith(`assets/${name}-`))));
@@ -39,8 +42,8 @@ export function bundleWorker(): Plugin {
       const page = readFileSync(join(outDir, "index.html"), "utf8");
       const offline = offlineFiles(bundle);
       const lazy = files.filter((name) => /\.(js|css|wasm)$/.test(name) && !page.includes(name) && !offline.has(name));
-      const assets = files.filter((name) => name !== "index.html" && !lazy.includes(name));
-      const oidc = lazy.filter((name) => name.includes("oidc-requests"));
+      const assets = files.filter((name) => name !== "index.html" && !lazy.includes(name) && !launcherIcons.includes(name));
+      const oidc = lazy.filter((name) => name.startsWith("assets/oidc-"));
       const languages = readdirSync(join(config.root, "src/locales")).map((name) => name.replace(".ts", ""));
       const catalogs = lazy.filter((name) => languages.some((language) => name.startsWith(`assets/${language}-`)));
       const emoji = lazy.filter((name) => name.startsWith("assets/data-")); // Emojibase's data.json, which only the picker fetches

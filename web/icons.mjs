@@ -1,5 +1,5 @@
 // Renders public/icons from src/icon.svg. Run it after changing the logo: node icons.mjs
-// It needs pngquant, because every visitor's service worker stores the icons.
+// It needs pngquant, because every visitor's service worker stores the small icons.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { launch } from "./test/browser.mjs";

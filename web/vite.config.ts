@@ -56,7 +56,11 @@ export default defineConfig({
   },
   css: { postcss: { plugins: [scopeCss({ applies: (file: string) => [here("src"), here("../clients/react/src")].some((directory) => file.startsWith(directory)) })] } },
   plugins: [bundleWorker(), notices],
-  oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
+  // Calls of createElement are shorter than those of the automatic runtime, which name every element's children.
+  oxc: {
+    jsx: { runtime: "classic", pragma: "jsxElement", pragmaFrag: "JsxFragment" },
+    jsxInject: 'import { createElement as jsxElement, Fragment as JsxFragment } from "preact"',
+  },
   build: {
     target: "es2022",
     cssTarget: ["chrome120", "firefox121", "safari16.4"],
@@ -65,7 +69,10 @@ export default defineConfig({
     assetsInlineLimit: 0, // the server's Content-Security-Policy knows files only
     modulePreload: { polyfill: false },
     rolldownOptions: {
-      output: { codeSplitting: { groups: [{ name: "index", tags: ["$initial"] }] } }, // one script for the first load
+      output: {
+        codeSplitting: { groups: [{ name: "index", tags: ["$initial"] }] }, // one script for the first load
+        topLevelVar: false, // constants and classes minify better as they are written
+      },
       treeshake: { manualPureFunctions: ["unpackTlds"] }, // linkify-it's list of domains, which is not used
     },
     reportCompressedSize: false,

@@ -48,7 +48,8 @@ const firstLoad = [...readFileSync("src/styles/index.css", "utf8").matchAll(/@im
   ([, name]) => `src/styles/${name}`,
 );
 const onDemand = Object.keys(metafile.inputs).filter((name) => name.endsWith(".css"));
-const source = ["src/styles/reset.css", ...firstLoad, ...onDemand, "src/styles/embed.css"]
+// The other sheets that load on demand override dialogs.css.
+const source = [...new Set(["src/styles/reset.css", ...firstLoad, "src/styles/dialogs.css", ...onDemand, "src/styles/embed.css"])]
   .map((name) => readFileSync(name, "utf8"))
   .join("\n");
 const { css } = await postcss(readableCss, scopeCss({ embedded: true })).process(source, { from: undefined });

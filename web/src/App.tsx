@@ -12,10 +12,10 @@ import { t } from "@parleychat/react/src/base/i18n.ts";
 import { tabKept } from "@parleychat/react/src/base/kept.ts";
 import { appAt, demoUsers, forget, forgetAppUser, keyOf, LoggedOut, nameOf, offlineToken, remember, remembered, tokenOf, type Login } from "./login.ts";
 import { unreachable } from "./offline.ts";
-import { OidcScreen } from "./oidc/OidcScreen.tsx";
-import { adoptUserInfo, endSession } from "./oidc/session.ts";
+import { oidc } from "./oidc/load.ts";
 import { settings, subjectClaim } from "./settings.ts";
 import { signOutOfPush } from "./subscription.ts";
+import { notLoadedText } from "@parleychat/react/src/ui/on-demand.tsx";
 import { UploadStore } from "@parleychat/react/src/uploads/upload-store.ts";
 
 /** How long the start waits for a renewed token, in milliseconds. */
@@ -68,7 +68,7 @@ export function App() {
         void client.close();
       });
       if ("oidc" in login) current.tokenFailureText = t("Can’t reach the login provider. Your messages will be sent when it is back.");
-      if ("oidc" in login && login.info) adoptUserInfo(client, login.info).catch(() => undefined); // tried again at the next login
+      if ("oidc" in login && login.info) oidc!.adoptUserInfo(client, login.info).catch(() => undefined); // tried again at the next login
       setLive(current);
     }).catch((e: Failure) => { if (!over) setStopped(e); });
     return () => {
@@ -95,7 +95,7 @@ export function App() {
     if (login) forget(login, erase); // before other tabs hear of it, and may be loaded again
     // The next login makes another device. This precedes every wait, because the page may be reloaded during one.
     if (login && stopped?.code === "revoked") tabKept.set("shutOut", nameOf(login));
-    const ended = login && "oidc" in login && (erase || stopped?.code === "revoked") ? endSession() : undefined;
+    const ended = login && "oidc" in login && (erase || stopped?.code === "revoked") ? oidc!.endSession() : undefined;
     if (erase) live?.forget();
     if (login) await signOutOfPush(keyOf(login), live?.client);
     if (erase && login) {
@@ -123,7 +123,8 @@ export function App() {
     await leave(true);
   };
 
-  if (!login && settings.oidc) return <OidcScreen enter={enter} left={left} />;
+  if (!login && oidc) return <oidc.OidcScreen enter={enter} left={left} />;
+  if (!login && settings.oidc) return <main class="login"><p role="alert">{notLoadedText()}</p></main>;
   if (!login && appAt !== null) return <AppLogin enter={enter} left={left} />;
   if (!login) return <LoginScreen enter={enter} />;
   if (stopped) return <Stopped why={stopped} login={login} enter={enter} leave={leave} />;

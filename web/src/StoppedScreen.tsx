@@ -3,8 +3,7 @@ import type { Failure, FailureCode } from "@parleychat/client";
 import { Icon } from "@parleychat/react/src/ui/Icon.tsx";
 import { t } from "@parleychat/react/src/base/i18n.ts";
 import { nameOf, subjectOf, type Login } from "./login.ts";
-import { LoginButton } from "./oidc/LoginButton.tsx";
-import { startLogin } from "./oidc/session.ts";
+import { oidc } from "./oidc/load.ts";
 
 type Way = "login" | "reload" | "leave" | "erase";
 
@@ -57,7 +56,7 @@ function Again({ login, enter }: { login: Login; enter: (login: Login) => void }
   const [error, setError] = useState("");
   const user = nameOf(login);
   if ("demo" in login) return <button class="button primary wide" onClick={() => enter({ ...login })}>{t("Log in as {user}", { user })}</button>;
-  if ("oidc" in login) return <LoginButton logIn={startLogin} />;
+  if ("oidc" in login) return oidc ? <oidc.LoginButton logIn={oidc.startLogin} /> : null;
   if ("app" in login) return <button class="button primary wide" onClick={() => location.reload()}>{t("Log in")}</button>;
   function submit(e: Event) {
     e.preventDefault();

@@ -1,6 +1,7 @@
 import { kept, tabKept } from "@parleychat/react/src/base/kept.ts";
 import { unsignedToken } from "./offline.ts";
-import { currentToken, type OidcLogin } from "./oidc/session.ts";
+import { oidc } from "./oidc/load.ts";
+import type { OidcLogin } from "./oidc/session.ts";
 import { settings, subjectClaim } from "./settings.ts";
 
 /** Login is who uses this tab: a demo user, for whom a server that runs with --dev
@@ -162,7 +163,7 @@ const tokenIn = (login: Exclude<Login, { demo: string }>): string => ("app" in l
 export async function tokenOf(login: Login): Promise<string> {
   if ("demo" in login) return demoToken(login.demo);
   if ("token" in login) return login.token;
-  return nextToken(tokenIn(login), "app" in login ? appToken() : currentToken());
+  return nextToken(tokenIn(login), "app" in login ? appToken() : oidc!.currentToken());
 }
 
 export const nameOf = (login: Login): string => ("demo" in login ? login.demo : subjectOf(tokenIn(login)) ?? "");

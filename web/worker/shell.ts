@@ -5,7 +5,7 @@ declare const self: ServiceWorkerGlobalScope;
  * bundle-worker.ts defines them. */
 declare const ASSETS: readonly string[];
 declare const ENCRYPTION: readonly string[];
-/** The code that renews an OpenID Connect login. It is among ENCRYPTION, like the other code that is loaded on demand. */
+/** The code of an OpenID Connect login. It is among ENCRYPTION, like the other code that is loaded on demand. */
 declare const OIDC: readonly string[];
 /** The translations, each named after its language. */
 declare const CATALOGS: readonly string[];

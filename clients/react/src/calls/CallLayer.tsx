@@ -10,6 +10,7 @@ import { RejoinBar } from "./RejoinBar.tsx";
 import { RingingDialog } from "./RingingDialog.tsx";
 import { useSession } from "./session.ts";
 import { useTone } from "./use-tone.ts";
+import "../styles/dialogs.css";
 import "../styles/calls.css";
 
 /** CallLayer rings and shows the current call. While it is mounted, conversations have the parts of calls. */

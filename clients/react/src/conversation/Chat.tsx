@@ -17,7 +17,6 @@ import { MessageList } from "../messages/MessageList.tsx";
 import { usePrefetchDetails } from "./lazy-details.tsx";
 import { DateDialog, JumpToMessage, NewPollDialog, SenderDialog, VerifyDialog } from "../ui/on-demand.tsx";
 import { Part } from "../ui/parts.tsx";
-import { ResendNotice } from "../encryption/ResendNotice.tsx";
 import { copyMessages } from "../messages/copy.ts";
 import { attempt } from "../ui/Toasts.tsx";
 import { useEncryptionStatus } from "../state/use-encryption.ts";
@@ -71,7 +70,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
   const [files, attach] = useState<readonly File[] | null>(null);
   useAttachPreload();
-  useMenus(true);
+  const menus = useMenus(true);
   const [over, setOver] = useState(false); // files are held over the page
   const [polling, setPolling] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
@@ -251,8 +250,8 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
           </div>
         )}
       </div>
-      {only !== "composer" && !panel && conversation.encrypted && (
-        <ResendNotice conversation={conversation} unverified={encryption?.unverified ?? none} verify={verify} />
+      {only !== "composer" && !panel && conversation.encrypted && menus && (
+        <menus.ResendNotice conversation={conversation} unverified={encryption?.unverified ?? none} verify={verify} />
       )}
       {only !== "composer" && write && conversation.encrypted && (
         <WaitingNotice conversation={conversation} status={encryption} live={live} />

@@ -1,4 +1,5 @@
 // The chunk that lazy-menus.tsx fetches. Importing these files from anywhere else adds them to the first load.
 export { MessageDialog } from "./MessageDialog.tsx";
 export { MessageMenu } from "./MessageMenu.tsx";
+export { ResendNotice } from "../encryption/ResendNotice.tsx";
 export { SelectionBar } from "./SelectionBar.tsx";

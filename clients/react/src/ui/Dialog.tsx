@@ -1,6 +1,7 @@
 import { useEffect, useId, useRef, type ReactNode } from "react";
 import { t } from "../base/i18n.ts";
 import { Icon } from "./Icon.tsx";
+import "../styles/dialogs.css";
 
 interface Props {
   title: string;

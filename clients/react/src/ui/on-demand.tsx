@@ -7,9 +7,11 @@ import { toast } from "./Toasts.tsx";
 
 const useDialogs = chunk(() => import("../shell/lazy-dialogs.ts"));
 
+export const notLoadedText = (): string => t("This screen couldn’t be loaded. Check your connection and reload the page.");
+
 /** Closes a screen whose code could not be fetched. */
 export function giveUp(close: () => void): void {
-  toast(t("This screen couldn’t be loaded. Check your connection and reload the page."));
+  toast(notLoadedText());
   close();
 }
 
