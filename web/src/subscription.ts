@@ -1,5 +1,4 @@
 import type { Client, Failure } from "@parleychat/client";
-import { subscribeWebPush } from "@parleychat/client/web-push";
 import { t } from "@parleychat/react/src/base/i18n.ts";
 import { notificationsOn, previewsOn } from "./notifications.ts";
 import { workerTray } from "./service-worker.ts";
@@ -87,6 +86,7 @@ export class Subscription {
       if (!tray.registration.pushManager) return "no-browser-support";
       if (former?.account !== this.account) await cancel(tray); // voids the pushes in flight to another user
       if (this.client.connection.status !== "online") return "pending";
+      const { subscribeWebPush } = await import("@parleychat/client/web-push");
       await subscribeWebPush(this.client, tray.registration, { hidePreview: !previewsOn() });
       return "active";
     });

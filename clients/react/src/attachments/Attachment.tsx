@@ -11,7 +11,7 @@ import { kindTitle } from "../text/summary.ts";
 import { Text } from "../text/Text.tsx";
 import { usePrefetchViewer } from "./lazy-viewer.tsx";
 import { useFile } from "./usefile.ts";
-import { VoiceNote } from "./VoiceNote.tsx";
+import { VoiceNote } from "./lazy-voice.tsx";
 import { Card } from "../text/Card.tsx";
 import { Part } from "../ui/parts.tsx";
 

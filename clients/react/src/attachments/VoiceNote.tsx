@@ -4,6 +4,7 @@ import { durationOf } from "../base/format.ts";
 import { formatNumber, t } from "../base/i18n.ts";
 import { kept } from "../base/kept.ts";
 import { Icon } from "../ui/Icon.tsx";
+import "../styles/voice.css";
 
 const speeds = [1, 1.5, 2];
 const keptSpeed = () => speeds.find((speed) => String(speed) === kept.get("voice-speed")) ?? 1;

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState, type RefObject, type WheelEvent } from "react";
 import type { Message } from "@parleychat/client";
 import type { Act } from "../state/actions.ts";
+import { touch } from "../base/device.ts";
 import { language, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Place } from "../ui/Menu.tsx";
@@ -26,6 +27,8 @@ interface Beside {
   readonly side: number; // free pixels between the pane's edge and the message
 }
 
+let started = false;
+
 const menuWidth = 240;
 const room = { tools: 116, withThread: 146, quick: 276 }; // pixels that they need
 
@@ -50,8 +53,8 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
     // A message grows when its file can be fetched: they must not stand on the link.
     const grown = new ResizeObserver(([of]) => setAt((now) => (now && of!.target.isConnected ? beside(of!.target, now.seq) : now)));
     const hide = () => { grown.disconnect(); setAt(null); setQuick(false); };
-    const over = (e: PointerEvent) => {
-      const row = e.pointerType === "mouse" ? (e.target as Element).closest<HTMLElement>("li[data-seq]") : null;
+    const over = (e: PointerEvent) => show(e.pointerType === "mouse" ? (e.target as Element).closest<HTMLElement>("li[data-seq]") : null);
+    const show = (row: HTMLElement | null) => {
       const bubble = row?.querySelector(".bubble");
       if (!bubble) return hide();
       const seq = Number(row!.dataset.seq);
@@ -63,6 +66,8 @@ export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
       });
     };
     const left = (e: PointerEvent) => { if (!pane.contains(e.relatedTarget as Node | null)) hide(); };
+    if (!started && !touch()) show(b.querySelector("li[data-seq]:hover")); // the mouse can arrive before this code
+    started = true;
     b.addEventListener("pointerover", over);
     b.addEventListener("scroll", hide);
     pane.addEventListener("pointerleave", left);

@@ -16,6 +16,11 @@ export function MessageMenu(props: ComponentProps<typeof Menus.MessageMenu>) {
   return menus ? <menus.MessageMenu {...props} /> : null;
 }
 
+export function MessageTools(props: ComponentProps<typeof Menus.MessageTools>) {
+  const menus = useMenus(true);
+  return menus ? <menus.MessageTools {...props} /> : null;
+}
+
 export function SelectionBar(props: ComponentProps<typeof Menus.SelectionBar>) {
   const menus = useMenus(true, () => giveUp(props.done));
   return menus ? <menus.SelectionBar {...props} /> : null;
