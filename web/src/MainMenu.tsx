@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "@parleychat/react/src/base/i18n.ts";
 import type { Login } from "./login.ts";
@@ -7,7 +8,7 @@ import { setTheme, theme } from "./theme.ts";
 import { useMayCreate } from "@parleychat/react/src/state/use-may-create.ts";
 
 /** MainMenu is what concerns the user and not one conversation. */
-export function MainMenu({ show, login }: { show: (dialog: DialogName) => void; login: Login }) {
+export function MainMenu({ show, login, listActions }: { show: (dialog: DialogName) => void; login: Login; listActions: ComponentChildren }) {
   const [, redraw] = useState(0);
   const mayCreate = useMayCreate();
   const look = theme();
@@ -18,7 +19,8 @@ export function MainMenu({ show, login }: { show: (dialog: DialogName) => void; 
         <>
           {mayCreate && <MenuItem icon="people" act={() => { close(); show("group"); }}>{t("New group")}</MenuItem>}
           {mayCreate && <MenuItem icon="channel" act={() => { close(); show("channel"); }}>{t("New channel")}</MenuItem>}
-          {mayCreate && <hr />}
+          {listActions}
+          {(mayCreate || listActions) && <hr />}
           <MenuItem icon="person" act={() => { close(); show("profile"); }}>{t("Your profile")}</MenuItem>
           <MenuItem icon="devices" act={() => { close(); show("devices"); }}>{t("Your devices")}</MenuItem>
           <MenuItem icon="key" act={() => { close(); show("backup"); }}>{t("Encrypted backup")}</MenuItem>

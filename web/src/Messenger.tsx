@@ -34,7 +34,7 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
         <CloseOnBackContext.Provider value={closeOnBack}>
           <Panes
             route={route} wholePage logo={<img src={icon} alt="" />} notify={(...message) => void live.notifications.show(...message)}
-            menu={(show) => <MainMenu login={login} show={(name) => (name === "notifications" || name === "logout" ? setDialog(name) : show(name))} />}
+            menu={(show, listActions) => <MainMenu login={login} listActions={listActions} show={(name) => (name === "notifications" || name === "logout" ? setDialog(name) : show(name))} />}
           />
         </CloseOnBackContext.Provider>
       </FeaturesContext.Provider>

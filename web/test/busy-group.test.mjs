@@ -105,7 +105,7 @@ inGroup("marking all as read leaves only the later reply of a thread, with its m
   const counted = (n) => page.waitForFunction((start) => document.title.startsWith(start), `(${n})`);
   await Promise.all([reply(), reply()]);
   await counted(3);
-  await button("List actions").click();
+  await button("Menu").click();
   await page.getByRole("menuitem", { name: "Mark all as read" }).click();
   await page.getByRole("dialog").waitFor();
   await reply();

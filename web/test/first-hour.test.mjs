@@ -43,7 +43,7 @@ async function reach(locator) {
     const now = document.activeElement;
     if (now === target) return "";
     const back = now.compareDocumentPosition(target) & Node.DOCUMENT_POSITION_PRECEDING;
-    const arrows = target.closest(".menu, .rows, .messages")?.contains(now) && !target.closest("li")?.contains(now);
+    const arrows = target.closest(".menu, .rows > ul, .messages")?.contains(now) && !target.closest("li")?.contains(now);
     return arrows ? (back ? "ArrowUp" : "ArrowDown") : back ? "Shift+Tab" : "Tab";
   };
   for (let presses = 0; presses < 100; presses++) {

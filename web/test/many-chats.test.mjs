@@ -86,7 +86,11 @@ test("the query stays on a device that knows the members of all unencrypted grou
 test("the filter lists the chats with mentions, and @ goes to the message", async () => {
   await button("Mentions").click();
   assert.deepEqual(await listed(1), ["Support team"]);
+  await button("All").click();
+  await page.getByRole("searchbox").fill("Support team");
   await open(page, "Support team");
+  await button("Clear search").click();
+  await button("Mentions").click();
   await button("Jump to next mention").click();
   await bubble(page, "can you take this one?").waitFor();
   await stored([account.team], (c) => c.read >= account.mention);
@@ -106,7 +110,7 @@ test("the mouse selects chats to archive and to bring back", async () => {
   await button("Archive").click();
   await stored(ids, (c) => c.archived);
   await page.locator(".archive-line").click();
-  await button("List actions").click();
+  await button("Menu").click();
   await page.getByRole("menuitem", { name: "Select chats" }).click();
   await page.getByRole("checkbox", { name: "Select all" }).click();
   await button("Unarchive").click();
@@ -115,8 +119,8 @@ test("the mouse selects chats to archive and to bring back", async () => {
 
 test("the keyboard selects chats to mute, and cancels a selection", async () => {
   for (const cancel of [true, false]) {
-    await button("List actions").press("Enter");
-    await page.keyboard.press("Enter");
+    await button("Menu").press("Enter");
+    await page.getByRole("menuitem", { name: "Select chats" }).press("Enter");
     await hasFocus(page.locator(".conversation[role=checkbox]"));
     for (const key of ["Home", "Space", "ArrowDown", "Space"]) await page.keyboard.press(key);
     const ids = await checked(page);
@@ -133,7 +137,7 @@ for (const locale of ["en", "de", "es", "ar"]) {
     await d.page.locator(".list-filters button").nth(1).tap();
     await d.page.locator(".list .menu-holder > button").first().tap();
     await review(`phone-menu-${locale}`, d.page);
-    await d.page.getByRole("menuitem").first().tap();
+    await d.page.getByRole("menuitem").nth(2).tap();
     for (const n of [0, 1]) await d.page.locator(".conversation[role=checkbox]").nth(n).tap();
     await d.page.locator(".chat-selection").waitFor();
     await review(`phone-selection-${locale}`, d.page);
@@ -142,7 +146,7 @@ for (const locale of ["en", "de", "es", "ar"]) {
     await d.page.locator(".chat-selection").getByRole("button").first().tap();
     await stored(ids, (c) => !c.unread);
     await d.page.locator(".list .menu-holder > button").first().tap();
-    await d.page.getByRole("menuitem").first().tap();
+    await d.page.getByRole("menuitem").nth(2).tap();
     await d.page.waitForFunction(() => history.state?.viewer);
     await d.page.goBack();
     await d.page.locator(".conversation:not([role])").first().waitFor();
@@ -154,7 +158,7 @@ test("marking all as read leaves a message that arrives meanwhile unread", async
   await account.write([account.tickets[1]], { thread: 2, threadOnly: true });
   await page.locator(".thread-mark").waitFor();
   await button("Unread").click();
-  await button("List actions").click();
+  await button("Menu").click();
   await page.getByRole("menuitem", { name: "Mark all as read" }).click();
   await page.getByRole("dialog").waitFor();
   await review("mark-all");

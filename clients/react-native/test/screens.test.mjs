@@ -449,6 +449,15 @@ test("link previews, polls and pins", async () => {
   await button("Pinned messages").waitFor({ state: "detached" });
 });
 
+test("a leading name does not decide a message's direction", async () => {
+  await start();
+  await run(() => bob.send(id, "@cem ראית את Excel היום?"));
+  const row = page.getByText("ראית את Excel").first();
+  const direction = (text) => text.evaluate((e) => getComputedStyle(e).direction);
+  await row.click();
+  assert.equal(await direction(messages().getByText("ראית את Excel").last()), "rtl");
+});
+
 test("a row counts a thread's reply, and leads to it", async () => {
   await start(() => show({ strict: false }));
   await run(() => client.send(id, "Who brings what?"));

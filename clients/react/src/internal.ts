@@ -2,7 +2,7 @@
 // It is not for apps: the package declares no types for it, and it can change in any release. So that package pins this one's version.
 export { deviceLabel } from "./base/device-label.ts";
 export { clockTime, durationOf, fewEmoji, hueOf, initials, intervalText, listTime, sentAt, sizeOf } from "./base/format.ts";
-export { formatBadge, formatNumber, t, useLanguage } from "./base/i18n.ts";
+export { formatBadge, formatNumber, rightToLeftText, t, useLanguage } from "./base/i18n.ts";
 export { isAdmin, may } from "./base/may.ts";
 export { mutedNow } from "./base/mute.ts";
 export { inputKey, quotedBy, threadOf, tickOf, unreadIn, type ThreadTarget } from "./base/thread.ts";
@@ -38,6 +38,7 @@ export { useConversationId } from "./state/use-conversation-id.ts";
 export { useEncryptionStatus, useResendRequests } from "./state/use-encryption.ts";
 export { useKnown } from "./state/use-known.ts";
 export { useMessage } from "./state/use-message.ts";
+export { directionOfWords, markOf, withNamesMarked } from "./text/direction.ts";
 export { mentionedIn, mentionsFor } from "./text/everyone.ts";
 export { folded } from "./text/fold.ts";
 export { describePlace, locationOf } from "./text/place.ts";

@@ -61,7 +61,7 @@ test("a room, from the backend's call to the clean-up", async (t) => {
 
   await parley.setControls("external:match-17", { slow_mode: 3600 });
   await guest.page.getByRole("timer").waitFor();
-  await guest.page.getByText("The channel settings were changed").last().waitFor();
+  await guest.page.getByText("Slow mode was set to 1 hour.").last().waitFor();
   for (const text of ["One", "Two"]) await write(guest.page, text);
   await guest.page.getByText("Not sent: slow mode was on.").first().waitFor();
   await parley.setControls("external:match-17", { frozen: true });

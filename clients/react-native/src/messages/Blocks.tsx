@@ -1,6 +1,6 @@
 // Renders parsed text. Only links do anything, and nothing is fetched.
 import { taskOf, type Block, type Inline } from "@parleychat/client/text";
-import { attempt, formatNumber, t } from "@parleychat/react/internal";
+import { attempt, directionOfWords, formatNumber, markOf, rightToLeftText, t, withNamesMarked } from "@parleychat/react/internal";
 import { Linking, Platform, ScrollView, StyleSheet, Text, View } from "react-native";
 import { useColors } from "../ui/theme.ts";
 import { Label } from "../ui/Label.tsx";
@@ -19,11 +19,11 @@ function OneBlock({ block }: { block: Block }) {
   const colors = useColors();
   switch (block.type) {
     case "paragraph":
-      return <Label>{spans(block.children)}</Label>;
+      return <Label>{sentence(block.children)}</Label>;
     case "heading":
       return (
         <Label bold size={block.level <= 2 ? 18 : 16}>
-          {spans(block.children)}
+          {sentence(block.children)}
         </Label>
       );
     case "pre":
@@ -71,7 +71,7 @@ function Table({ table }: { table: Extract<Block, { type: "table" }> }) {
           <View key={row} style={[styles.row, row % 2 === 0 && { backgroundColor: quote }]}>
             {cells.map((cell, column) => (
               <Label key={column} size={14} bold={row === 0} style={[styles.cell, { textAlign: table.align[column] }]}>
-                {spans(cell)}
+                {sentence(cell)}
               </Label>
             ))}
           </View>
@@ -80,6 +80,19 @@ function Table({ table }: { table: Extract<Block, { type: "table" }> }) {
     </ScrollView>
   );
 }
+
+/** A leading name, link or piece of code does not decide the direction. Text without right-to-left letters needs no marks. */
+function sentence(all: readonly Inline[]) {
+  const direction = rightToLeftText.test(all.map(textOf).join("")) ? directionOfWords(all) : undefined;
+  const marked = (span: Inline): Inline => {
+    if (typeof span === "string") return withNamesMarked(span, direction);
+    return span.type === "mention" ? { ...span, text: withNamesMarked(span.text, direction) } : span;
+  };
+  return spans([markOf(direction), ...all.map(marked)]);
+}
+
+const textOf = (span: Inline): string =>
+  typeof span === "string" ? span : "text" in span ? span.text : span.children.map(textOf).join("");
 
 const spans = (all: readonly Inline[]) => all.map((span, i) => (typeof span === "string" ? span : <Span key={i} span={span} />));
 

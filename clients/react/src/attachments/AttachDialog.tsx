@@ -1,10 +1,12 @@
-import { useLayoutEffect, useRef, useState, type SyntheticEvent } from "react";
+import { useEffect, useLayoutEffect, useRef, useState, type SyntheticEvent } from "react";
 import type { Conversation, Failure } from "@parleychat/client";
 import { Dialog } from "../ui/Dialog.tsx";
 import { composing, touch } from "../base/device.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
+import { mentionable } from "../people/people.ts";
+import { inputDirection } from "../text/direction.ts";
 import { mentionsFor } from "../text/everyone.ts";
 import { positionWarning } from "../uploads/position.ts";
 import { ChosenFile } from "./ChosenFile.tsx";
@@ -55,6 +57,16 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
       current.current = null;
     };
   }, [files]);
+
+  // A reload loses the files. Their caption returns to the input.
+  useEffect(() => {
+    const keep = () => {
+      const rest = live.begun(input) === typed.current ? "" : live.begun(input);
+      if (!storing && caption) live.begin(input, [rest, caption].filter(Boolean).join("\n"));
+    };
+    addEventListener("pagehide", keep);
+    return () => removeEventListener("pagehide", keep);
+  }, [caption, storing]);
 
   const add = (more: Iterable<File> | null) => setChosen([...chosen, ...(more ?? [])]);
   function remove(index: number) {
@@ -162,7 +174,7 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
           rows={1}
           placeholder={t("Caption")}
           aria-label={t("Caption")}
-          dir="auto"
+          dir={inputDirection(caption, () => mentionable(c, c.members, live))}
           maxLength={captionMax}
           value={caption}
           onChange={(e) => setCaption(e.currentTarget.value)}

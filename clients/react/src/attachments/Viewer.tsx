@@ -9,6 +9,8 @@ import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
 import { plainText } from "@parleychat/client/text";
+import { directed, directionOf } from "../text/direction.ts";
+import { mentionedIn } from "../text/everyone.ts";
 import { useFile } from "./usefile.ts";
 import { may } from "../base/may.ts";
 import { inputKey } from "../base/thread.ts";
@@ -86,7 +88,7 @@ export function Viewer({ message, media, items, live, close, done = close }: Pro
       {all.map((seen, i) => Math.abs(i - at) <= 1 && <Large key={i} {...seen} live={live} shown={i === at} loaded={(slide) => slides.current!.fill(i, slide)} />)}
       {at > 0 && <button className="icon-button viewer-step before" aria-label={t("Previous")} onClick={() => go(-1)}><Icon name="back" /></button>}
       {at < all.length - 1 && <button className="icon-button viewer-step after" aria-label={t("Next")} onClick={() => go(1)}><Icon name="next" /></button>}
-      {caption && <p className="viewer-caption" dir="auto">{plainText(caption)}</p>}
+      {caption && <p className="viewer-caption" dir="auto">{directed(plainText(caption), directionOf(caption, () => mentionedIn(m, live)))}</p>}
       {forwarding && <ForwardDialog messages={[m]} live={live} close={() => setForwarding(false)} done={done} />}
     </dialog>
   );

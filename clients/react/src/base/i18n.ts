@@ -93,7 +93,7 @@ export function formatList(names: readonly string[], short = false): string {
 /** Converts a horizontal step or distance between "to the right" and "in reading direction". */
 export const mirror = (x: number): number => (current.dir === "rtl" ? -x : x);
 
-const rightToLeftText = /[\u0590-\u08ff\u200f\u202b\u202e\u2067\ufb1d-\ufdff\ufe70-\ufefc]/;
+export const rightToLeftText = /[\u0590-\u08ff\u200f\u202b\u202e\u2067\ufb1d-\ufdff\ufe70-\ufefc]/;
 
 /** Keeps a name from reordering the sentence around it, as `<bdi>` does. Text that is all left-to-right needs no marks. */
 const isolate = (text: string): string => (current.dir === "rtl" || rightToLeftText.test(text) ? `\u2068${text}\u2069` : text);

@@ -13,6 +13,7 @@ import { matching, mentionable, peopleIn } from "../people/people.ts";
 import { Quote } from "../text/Quote.tsx";
 import { useComposer } from "./use-composer.ts";
 import { may } from "../base/may.ts";
+import { inputDirection } from "../text/direction.ts";
 import { everyone } from "../text/everyone.ts";
 import { useFeatures } from "../state/features.ts";
 import { Part } from "../ui/parts.tsx";
@@ -152,7 +153,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, c
       {!recording && about}
       {link && <PendingLink link={link} focusInput={() => field.current!.focus()} />}
       <textarea
-        ref={field} className="field-text" rows={1} dir="auto" placeholder={thread ? t("Reply") : label} aria-label={editing ? t("Edit message") : label} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
+        ref={field} className="field-text" rows={1} dir={inputDirection(text, () => people)} placeholder={thread ? t("Reply") : label} aria-label={editing ? t("Edit message") : label} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
         aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
         onChange={(e) => { write(e.currentTarget.value); caret(); }}
         onSelect={() => { if (field.current!.selectionStart !== place) caret(); }}

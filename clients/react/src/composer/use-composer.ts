@@ -62,8 +62,9 @@ export function useComposer(conversation: string | null | undefined, options: Us
   const c = live?.client.conversation(id);
   const editing = live?.editing(input) ?? null;
   const replyTo = editing ? null : (live?.answers(input) ?? null);
-  const stored = useMemo(() => live?.begun(input), [live, input]); // read once, so that typing in another tab does not change it
-  const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : (live?.begun(input, stored) ?? ""));
+  useMemo(() => live?.texts.open(input), [live, input]);
+  const editedText = (m: Message) => (edited?.of === m ? edited.text : (live?.keptEdit(input)?.text ?? textOf(m)));
+  const current = () => (editing ? editedText(editing) : (live?.begun(input) ?? ""));
   const text = current();
   const setError = (text: string) => setFailure({ input, text });
   const { link, takeCard } = useLinkPreview(c, input, options.linkPreviews && !editing ? text : "");
@@ -75,11 +76,26 @@ export function useComposer(conversation: string | null | undefined, options: Us
     [live, id],
   );
 
+  // An edit that a reload has interrupted continues.
+  useEffect(() => {
+    const edit = live?.keptEdit(input);
+    if (!live || !edit || editing) return;
+    live.client.history(id, { after: edit.seq - 1, limit: 1 }).then(
+      ({ items: [m] }) => {
+        if (m?.type === "message" && m.seq === live.keptEdit(input)?.seq && !m.deleted) live.edit(input, m, true);
+      },
+      () => undefined,
+    );
+  }, [live, input]);
+
   function setText(value: string): void {
     setError("");
-    if (editing) return setEdited({ of: editing, text: value });
     if (!live || !id) return;
-    live.begin(input, value);
+    if (editing) {
+      live.keepEdit(input, editing.seq, value);
+      return setEdited({ of: editing, text: value });
+    }
+    live.begin(input, value, true);
     live.client.typing(id, value.trim() !== "");
     render((n) => n + 1); // now: a controlled input that is updated a frame later loses its caret
   }

@@ -75,7 +75,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   const [polling, setPolling] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
   const [date, chooseDate] = useState<number | null>(null);
-  const [jump, setJump] = useState<{ seq?: number } | null>(null);
+  const [jump, setJump] = useState<{ seq?: number | undefined; skip?: boolean } | null>(null);
   const encryption = useEncryptionStatus(conversation);
   const { selected, toggle, clear } = useSelection(id);
   const selecting = selected.length > 0;
@@ -290,7 +290,13 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
         />
       )}
       {jump && timeline && (
-        <JumpToMessage conversation={conversation} timeline={timeline} seq={jump.seq} show={show} close={() => setJump(null)} />
+        <JumpToMessage
+          conversation={conversation}
+          timeline={timeline}
+          seq={jump.seq}
+          show={(seq, message, skip) => show(seq, message, jump.skip ?? skip)}
+          close={() => setJump(null)}
+        />
       )}
       {asking?.what === "sender" && <SenderDialog conversation={conversation} user={asking.message.from} go={go} close={() => ask(null)} />}
       {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}

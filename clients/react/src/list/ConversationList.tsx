@@ -8,7 +8,7 @@ import { fold, hasWords } from "../base/fold.ts";
 import { formatNumber, rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
-import { Menu, MenuItem } from "../ui/Menu.tsx";
+import { ListActions } from "./ListActions.tsx";
 import { useLasting } from "../ui/offline.ts";
 import { ChatSelectionBar, MarkAllDialog, MyThreads, SearchResults } from "../ui/on-demand.tsx";
 import { RowMenus } from "./RowMenus.tsx";
@@ -39,7 +39,8 @@ interface Props {
   view: ListView;
   setView: (view: ListView) => void;
   show: (dialog: DialogName) => void;
-  menu: ReactNode;
+  /** Renders the menu, with the items that act on the list. */
+  menu: (listActions: ReactNode) => ReactNode;
 }
 
 /** How many matching chats are listed at first, and how many each "Show more" adds. */
@@ -106,6 +107,23 @@ export function ConversationList(props: Props) {
       e.currentTarget.closest("nav")!.querySelector<HTMLElement>(".conversation, .hit")?.focus();
     }
   };
+  const lead = !archived && !searching && (view === "all" || view === "unread") && (
+    <>
+      {offers("threads") && <UnreadThreadsLine filter={filter} except={thread} go={go} />}
+      {archive.length > 0 && view === "all" && (
+        <button className="archive-line" onClick={() => enterArchive(true)}>
+          <Icon name="archive" />
+          <span>{t("Archive#noun")}</span>
+          {waiting > 0 && (
+            <span className="badge quiet">
+              {formatNumber(waiting)}
+              <span className="hidden-text"> {t("with unread messages")}</span>
+            </span>
+          )}
+        </button>
+      )}
+    </>
+  );
   const listed = (conversations: readonly Conversation[]) => (
     <RowMenus select={bulk && !selected ? toggle : undefined}>
       <ConversationRows
@@ -116,6 +134,8 @@ export function ConversationList(props: Props) {
         selected={selected}
         live={live}
         height={rowHeight}
+        mentions={view === "mentions"}
+        lead={lead}
       />
     </RowMenus>
   );
@@ -134,32 +154,12 @@ export function ConversationList(props: Props) {
       )}
       <h1 className="grow one-line">{archived ? t("Archive#noun") : t("Chats")}</h1>
       <div className="actions">
-        {bulk && (
-          <Menu label={t("List actions")} icon="check">
-            {(close) => (
-              <>
-                <MenuItem icon="check" act={() => select([])}>
-                  {t("Select chats")}
-                </MenuItem>
-                <MenuItem
-                  icon="envelope"
-                  act={() => {
-                    close();
-                    markAll(true);
-                  }}
-                >
-                  {t("Mark all as read")}
-                </MenuItem>
-              </>
-            )}
-          </Menu>
-        )}
         {newConversation && (
           <button className="icon-button" aria-label={t("New conversation")} onClick={newConversation}>
             <Icon name="pencil" />
           </button>
         )}
-        {menu}
+        {menu(bulk && <ListActions shown={shown} select={() => select([])} markAll={() => markAll(true)} />)}
       </div>
     </div>
   );
@@ -221,19 +221,7 @@ export function ConversationList(props: Props) {
       )}
       {filters && <ListFilters view={view} setView={setView} />}
       <SetUpLine />
-      {offers("threads") && !archived && !searching && <UnreadThreadsLine filter={filter} except={thread} go={go} />}
-      {!archived && archive.length > 0 && !searching && view !== "threads" && (
-        <button className="archive-line" onClick={() => enterArchive(true)}>
-          <Icon name="archive" />
-          <span>{t("Archive#noun")}</span>
-          {waiting > 0 && (
-            <span className="badge quiet">
-              {formatNumber(waiting)}
-              <span className="hidden-text"> {t("with unread messages")}</span>
-            </span>
-          )}
-        </button>
-      )}
+      {shown.length === 0 && lead}
       {searching ? (
         <section className="hits" aria-label={t("Search results")} onKeyDownCapture={moveInResults}>
           {chats.length > 0 && (

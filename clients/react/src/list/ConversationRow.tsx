@@ -11,24 +11,28 @@ import { Mentioned } from "../ui/Mentioned.tsx";
 import { Part } from "../ui/parts.tsx";
 import { Ticks } from "../ui/Ticks.tsx";
 import { useResendRequests } from "../state/use-encryption.ts";
-import { openPreviewedThread, previewOf, reactionOf, type Preview } from "./preview.ts";
+import { mentionPreview, neededBy, openPreviewedThread, previewOf, reactionOf, type Preview } from "./preview.ts";
+import { useMention } from "./use-mention.ts";
 import { useUnread } from "./use-unread.ts";
 
 interface Props {
   conversation: Conversation;
   current: boolean;
   checked: boolean | undefined; // set while chats are being selected
+  mentions: boolean; // the row shows and opens the first unread mention
   stop: boolean; // Tab stops here
   go: (id: ConversationId) => void;
   focused: (id: ConversationId) => void;
 }
 
 /** ConversationRow is a conversation in the list. */
-export function ConversationRow({ conversation: c, current, checked, stop, go, focused }: Props) {
+export function ConversationRow({ conversation: c, current, checked, mentions, stop, go, focused }: Props) {
   const live = useLive("people", "presence");
   const face = live.face(c);
   const reaction = reactionOf(c, live);
-  const preview = previewOf(c, live, current, useMessage(c.id, reaction?.seq));
+  const mention = useMention(c, mentions);
+  const other = useMessage(c.id, mention ?? neededBy(c, live));
+  const preview = mention && other ? mentionPreview(other, live) : previewOf(c, live, current, other);
   const { count, threads } = useUnread(c);
   const unread = count > 0 || c.markedUnread;
   const muted = !!mutedNow(c);
@@ -106,7 +110,10 @@ export function ConversationRow({ conversation: c, current, checked, stop, go, f
       role={selecting ? "checkbox" : undefined}
       aria-checked={checked}
       onClick={() => {
-        if (!selecting) openPreviewedThread(c, live);
+        if (mentions && !selecting && (mention || c.mentions > 0)) {
+          live.requestedMessage = { conversation: c.id, seq: mention, skip: true };
+          live.changed(c.id);
+        } else if (!selecting) openPreviewedThread(c, live);
         go(c.id);
       }}
       onFocus={() => focused(c.id)}
@@ -119,7 +126,13 @@ export function ConversationRow({ conversation: c, current, checked, stop, go, f
   );
 }
 
-function PreviewLine({ text, state, mark, sender, kind }: Preview) {
+function PreviewLine({ text, state, mark, sender, kind, long }: Preview) {
+  if (long)
+    return (
+      <span className="preview long">
+        <bdi className="by">{sender}</bdi>: <bdi>{text}</bdi>
+      </span>
+    );
   if (state === "typing")
     return (
       <span className="preview typing">

@@ -1,4 +1,4 @@
-import { useEffect, useLayoutEffect, useRef, useState, type KeyboardEvent } from "react";
+import { useEffect, useLayoutEffect, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
 import type { Conversation, ConversationId } from "@parleychat/client";
 import { ConversationRow } from "./ConversationRow.tsx";
 import type { Live } from "../state/live.ts";
@@ -13,10 +13,12 @@ interface Props {
   selected: readonly ConversationId[] | undefined;
   live: Live;
   height: number; // of a row
+  mentions: boolean;
+  lead: ReactNode; // scrolls with the rows, above them
 }
 
 /** ConversationRows draws those in sight. Arrow keys move the focus, Enter opens. */
-export function ConversationRows({ rows, open, go, selected, live, height }: Props) {
+export function ConversationRows({ rows, open, go, selected, live, height, mentions, lead }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [top, setTop] = useState(0);
   const [room, setRoom] = useState(900);
@@ -74,17 +76,19 @@ export function ConversationRows({ rows, open, go, selected, live, height }: Pro
     const b = box.current!;
     const room = b.clientHeight;
     if (n < 0 || room === 0) return;
-    if (n * height < b.scrollTop) b.scrollTop = n * height;
-    else if ((n + 1) * height > b.scrollTop + room) b.scrollTop = (n + 1) * height - room;
+    const y = (b.lastElementChild as HTMLElement).offsetTop + n * height;
+    if (y < b.scrollTop) b.scrollTop = y;
+    else if (y + height > b.scrollTop + room) b.scrollTop = y + height - room;
     setTop(b.scrollTop);
   }
 
   return (
     <div className="rows" ref={box} onScroll={(e) => setTop(e.currentTarget.scrollTop)} onKeyDown={move}>
+      {lead}
       <ul className="space" style={{ height: `${rows.length * height}px` }} role="list">
         {visible.map((c, i) => (
           <li className="row-place" key={c.id} style={{ height: `${height}px`, transform: `translateY(${(from + i) * height}px)` }} aria-setsize={rows.length} aria-posinset={from + i + 1}>
-            <ConversationRow conversation={c} current={c.id === open} checked={selected?.includes(c.id)} stop={c.id === stop} go={go} focused={setHeld} />
+            <ConversationRow conversation={c} current={c.id === open} checked={selected?.includes(c.id)} mentions={mentions} stop={c.id === stop} go={go} focused={setHeld} />
           </li>
         ))}
       </ul>

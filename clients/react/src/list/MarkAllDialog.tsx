@@ -1,6 +1,6 @@
 import { useState } from "react";
 import type { Conversation } from "@parleychat/client";
-import { formatNumber, t } from "../base/i18n.ts";
+import { t } from "../base/i18n.ts";
 import { isUnread } from "../base/waiting.ts";
 import { useLive } from "../state/live.ts";
 import { Dialog } from "../ui/Dialog.tsx";
@@ -20,14 +20,14 @@ export function MarkAllDialog({ conversations, close }: { conversations: readonl
       <button className="button plain" onClick={close}>
         {t("Cancel")}
       </button>
-      <button className="button primary" data-first disabled={unread.length === 0} onClick={confirm}>
+      <button className="button primary" data-first onClick={confirm}>
         {t("Mark as read")}
       </button>
     </>
   );
   return (
-    <Dialog title={t("Mark all as read")} close={close} footer={footer}>
-      <p>{unread.length > 0 ? t("Unread chats in this list: {number}", { number: formatNumber(unread.length) }) : t("No unread chats")}</p>
+    <Dialog title={t("Mark {count} chat as read?|Mark {count} chats as read?", { count: unread.length })} close={close} footer={footer}>
+      <p className="lead">{t("This includes threads and mentions, and can’t be undone.")}</p>
     </Dialog>
   );
 }

@@ -10,6 +10,8 @@ import { useLive, type Live } from "../state/live.ts";
 import { WithLock } from "../ui/Lock.tsx";
 import { explain } from "../ui/Toasts.tsx";
 import { useSearch } from "../search/use-search.ts";
+import { directionOf, withNamesMarked } from "../text/direction.ts";
+import { mentionedIn } from "../text/everyone.ts";
 import { kindTitle } from "../text/summary.ts";
 import { Part } from "../ui/parts.tsx";
 import { PersonHit, useFoundPeople } from "./PersonHit.tsx";
@@ -36,8 +38,8 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
   const live = useLive("people", "list", "connection");
   const [deviceOnly, setDeviceOnly] = useState(kept.get(deviceOnlyKey) === "1");
   const [archive, setArchive] = useState(false);
-  const [filters, setFilters] = useState<Filters>();
-  const narrowed = optionsOf(filters ?? {}, !query.trim() && live.client.supports("sorted_search"));
+  const [filters, setFilters] = useState<Filters>({});
+  const narrowed = optionsOf(filters, !query.trim() && live.client.supports("sorted_search"));
   const filtered = Object.values(narrowed).some(Boolean);
   const { hits: all, skipped, loading: busy, error, loadMore: more } = useSearch(query, { ...narrowed, conversation, deviceOnly, archive });
   const hits = all.filter((hit) => {
@@ -126,6 +128,7 @@ function Hit({ found, query, live, jump }: { found: SearchHit; query: string; li
   const c = live.client.conversation(hit.conversation);
   if (!c) return null;
   const face = live.face(c);
+  const direction = directionOf(found.text, () => mentionedIn(found.message, live));
   return (
     <li>
       <button className="hit" onClick={() => jump(hit)}>
@@ -144,7 +147,7 @@ function Hit({ found, query, live, jump }: { found: SearchHit; query: string; li
                   <bdi>{live.name(hit.message.from)}</bdi>:{" "}
                 </>
               )}
-              <bdi>{hit.text ? excerpt(hit) : kindTitle(hit.message.kind)}</bdi>
+              <bdi dir={direction}>{hit.text ? excerpt(hit, (part) => withNamesMarked(part, direction)) : kindTitle(hit.message.kind)}</bdi>
             </span>
           </span>
         </Part>
@@ -163,20 +166,20 @@ function withoutMarkers(hit: SearchHit, query: string): SearchHit {
 }
 
 /** excerpt is the text from shortly before the first match, with the matches marked. */
-function excerpt({ text, ranges }: SearchHit) {
+function excerpt({ text, ranges }: SearchHit, marked: (part: string) => string) {
   const boundary = (i: number) => (/[\udc00-\udfff]/.test(text.charAt(i)) ? i + 1 : i);
   let at = boundary(Math.max(0, (ranges[0]?.[0] ?? 0) - lead));
   const end = boundary(at + shownMax);
   const parts: ReactNode[] = [at > 0 && "…"];
   for (const [from, to] of ranges) {
     if (from < at || from >= end) continue;
-    parts.push(text.slice(at, from), <mark key={from}>{text.slice(from, to)}</mark>);
+    parts.push(marked(text.slice(at, from)), <mark key={from}>{text.slice(from, to)}</mark>);
     at = to;
   }
   return (
     <>
       {parts}
-      {text.slice(at, end)}
+      {marked(text.slice(at, end))}
     </>
   );
 }

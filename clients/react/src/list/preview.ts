@@ -5,10 +5,17 @@ import { t } from "../base/i18n.ts";
 import { blockedUsers, totalUnread } from "../base/waiting.ts";
 import { nounOf } from "../base/noun.ts";
 import { typingText } from "../presence/typing-text.ts";
+import { mentionable } from "../people/people.ts";
+import { changesControls, withControlsExplained } from "../state/control-changes.ts";
 import type { Live } from "../state/live.ts";
+import { directed, directionOf } from "../text/direction.ts";
+import { everyone } from "../text/everyone.ts";
 import { summary } from "../text/summary.ts";
 import type { Mark } from "../ui/Ticks.tsx";
 import { tickOf } from "../base/thread.ts";
+
+/** How many characters a row shows before a mention. */
+const leadMax = 12;
 
 /** What a row of the list shows of a conversation's latest activity. */
 export interface Preview {
@@ -19,11 +26,32 @@ export interface Preview {
   mark?: Mark;
   sender?: string;
   kind?: Kind;
+  /** The text may take two lines. */
+  long?: boolean;
 }
 
 /** Returns the reaction that a row reports. */
 export const reactionOf = ({ lastReaction }: Conversation, live: Live): ReceivedReaction | undefined =>
   lastReaction && !blockedUsers(live.client).includes(lastReaction.user) ? lastReaction : undefined;
+
+/** Returns a conversation's last message, unless that is a change of settings that does not concern the user. */
+const shownLast = (c: Conversation, live: Live): Message | undefined =>
+  c.preview && withControlsExplained(live.client, c, [c.preview], c.last)[0];
+
+/** Returns the message that a preview needs besides the last one. */
+export const neededBy = (c: Conversation, live: Live): number | undefined =>
+  reactionOf(c, live)?.seq ?? (c.preview && !shownLast(c, live) ? c.last - 1 : undefined);
+
+/** Returns a preview of a message that mentions the user. A long text starts shortly before their name. */
+export function mentionPreview(m: Message, live: Live): Preview {
+  const { user, name } = live.person(live.client.user);
+  const text = m.text ?? "";
+  const places = [name, user, everyone.name].map((word) => text.toLowerCase().indexOf(`@${word.toLowerCase()}`));
+  const at = places.find((place) => place >= 0) ?? 0;
+  const from = at > leadMax ? text.indexOf(" ", at - leadMax) + 1 : 0;
+  const shown = from > 0 ? { ...m, text: `…${text.slice(Math.min(from, at))}` } : m;
+  return { at: sentAt(m), text: summary(shown, live), sender: live.name(m.from), long: true };
+}
 
 /** Opens the thread of a row's latest message if that is only there, because the timeline does not show it. */
 export function openPreviewedThread({ id, preview }: Conversation, live: Live): void {
@@ -33,17 +61,18 @@ export function openPreviewedThread({ id, preview }: Conversation, live: Live): 
 
 /**
  * Returns a conversation's preview. That of the open conversation leaves out what is in its input.
- * `reacted` is the message of its last reaction.
+ * `reacted` is the message that `neededBy` names.
  */
 export function previewOf(c: Conversation, live: Live, open: boolean, reacted: Message | null | undefined = c.preview): Preview {
   const drafts = live.client.drafts(c.id);
   const draft = drafts.at(-1);
-  const m = c.preview;
+  const m = shownLast(c, live) ?? (reacted?.seq === c.last - 1 && !changesControls(c, reacted) ? reacted : undefined);
   const at = draft ? draft.createdAt.getTime() : m ? sentAt(m) : c.active.getTime();
   const typing = live.typing(c.id);
   if (typing.length > 0) return { at, text: typingText(c, typing.slice(0, 1), live), state: "typing" };
   const unsent = open ? "" : live.begun(c.id);
-  if (unsent) return { at, text: unsent.slice(0, 120), state: "unsent" };
+  const direction = directionOf(unsent, () => mentionable(c, c.members, live));
+  if (unsent) return { at, text: directed(unsent.slice(0, 120), direction), state: "unsent" };
   if (draft) return { at, text: summary(draft, live), mark: drafts.some((d) => d.status === "failed") ? "failed" : draft.status };
   if (c.call && c.call === m?.seq) return { at, text: t("Call in progress") };
   const reaction = totalUnread(c) === 0 && reactionOf(c, live);

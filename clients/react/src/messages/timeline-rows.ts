@@ -3,6 +3,7 @@ import { dayTitle } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { nounOf } from "../base/noun.ts";
 import { historyText } from "../encryption/notice-texts.ts";
+import { withControlsExplained } from "../state/control-changes.ts";
 import type { Live } from "../state/live.ts";
 import type { Timeline } from "../state/timeline.ts";
 import { eventText } from "../text/event-text.ts";
@@ -22,7 +23,7 @@ export function timelineRows(
   if (view.thread) return loaded && !before ? threadRows(view.thread, items, drafts, unread) : rowsOf(items, drafts, unread, []);
   const shown = nounOf(c) === "chat" ? items.filter((i) => i.type !== "message" || i.event?.type !== "created") : items;
   const inRange = notices.filter((n) => loaded && (n.after >= from || !before) && (n.after <= to || !after));
-  return rowsOf(mergeCalls(shown), drafts, unread, inRange, client.user);
+  return rowsOf(mergeCalls(withControlsExplained(client, c, shown, to)), drafts, unread, inRange, client.user);
 }
 
 /** Returns the rows from the start of a thread: its root, a line, and the replies. */

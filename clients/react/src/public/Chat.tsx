@@ -1,4 +1,4 @@
-import { useState } from "react";
+import { useState, type ReactNode } from "react";
 import type { Conversation, ConversationId } from "@parleychat/client";
 import { useConversationId } from "../state/use-conversation-id.ts";
 import { t } from "../base/i18n.ts";
@@ -62,18 +62,18 @@ function Routed({ conversation, onConversationChange, listOnly, filter, rowHeigh
           filter={filter}
           rowHeight={rowHeight}
           logo={<Icon name="chat" />}
-          menu={(show) => <ListMenu show={show} />}
+          menu={(show, listActions) => <ListMenu show={show} listActions={listActions} />}
         />
       </WhenOpen>
     </Root>
   );
 }
 
-function ListMenu({ show }: { show: (dialog: DialogName) => void }) {
+function ListMenu({ show, listActions }: { show: (dialog: DialogName) => void; listActions: ReactNode }) {
   const { canEncrypt } = useLive("connection");
   const offers = useFeatures();
   const mayCreate = useMayCreate();
-  if (!mayCreate && !offers("profile") && !canEncrypt) return null;
+  if (!mayCreate && !offers("profile") && !canEncrypt && !listActions) return null;
   return (
     <Menu label={t("Menu")}>
       {(close) => {
@@ -91,6 +91,7 @@ function ListMenu({ show }: { show: (dialog: DialogName) => void }) {
         return (
           <>
             {mayCreate && item("group", "people", t("New group"))}
+            {listActions}
             {offers("profile") && item("profile", "person", t("Your profile"))}
             {canEncrypt && item("devices", "devices", t("Your devices"))}
             {canEncrypt && item("backup", "key", t("Encrypted backup"))}

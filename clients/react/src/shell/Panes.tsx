@@ -34,7 +34,7 @@ interface Props {
   /** The chat is the whole page, so it has the page's landmarks and keyboard shortcuts. */
   wholePage?: boolean;
   /** Renders the menu above the list. */
-  menu: (show: (dialog: DialogName) => void) => ReactNode;
+  menu: (show: (dialog: DialogName) => void, listActions: ReactNode) => ReactNode;
   /** Shown above the hint while no conversation is open. */
   logo: ReactNode;
   notify?: Notify;
@@ -169,7 +169,7 @@ export function Panes({ route: { open, go, ...side }, wholePage = false, menu, l
           rowHeight={rowHeight}
           jump={jump}
           show={setDialog}
-          menu={menu(setDialog)}
+          menu={(listActions) => menu(setDialog, listActions)}
         />
         {listOnly ? null : open && conversation ? (
           <Matches.Provider value={matches}>

@@ -16,9 +16,11 @@ import { isBlank } from "@parleychat/client/text";
 import { mayType } from "../base/may.ts";
 import { Files } from "../uploads/files.ts";
 import { t, useLanguage } from "../base/i18n.ts";
-import { kept } from "../base/kept.ts";
+import { kept, tabKept } from "../base/kept.ts";
 import { inputKey, type ThreadTarget } from "../base/thread.ts";
 import { blockedUsers } from "../base/waiting.ts";
+import { watchControls } from "./control-changes.ts";
+import { InputTexts } from "./input-texts.ts";
 import { Unfinished } from "./unfinished.ts";
 import type { UploadStore } from "../uploads/upload-store.ts";
 import { Uploads } from "../uploads/uploads.ts";
@@ -46,15 +48,12 @@ export interface CallParts {
   readonly covering: boolean;
 }
 
-/** Begun is what the user writes in a conversation, and what has left the field and is
- * not safe yet. */
+/** Begun is what an input has besides its text. */
 interface Begun {
-  text?: string; // is set once the user has typed in this tab
   answers?: Message | undefined; // is what the text will answer
   editing?: Message | null;
   alsoToChat?: boolean;
   removedLink?: string;
-  readonly leaving: string[];
 }
 
 /**
@@ -74,7 +73,8 @@ export class Live {
   /** What the banner says while no token can be fetched, if tokens do not come from the server. */
   tokenFailureText = "";
   requestedThread: ThreadTarget | undefined;
-  requestedMessage: Pick<Message, "conversation" | "seq"> | undefined;
+  /** Without `seq`, it is the first unread mention. `skip` lets the user read on from there, past the unread messages before it. */
+  requestedMessage: { readonly conversation: ConversationId; readonly seq?: number | undefined; readonly skip?: boolean } | undefined;
   /** Where the user has stopped reading, by `inputKey`: a message, and how far its end was below the top of the pane. */
   readonly places = new Map<string, { readonly seq: number; readonly bottom: number }>();
   /** The messages that each open room shows. */
@@ -84,6 +84,10 @@ export class Live {
   readonly files: Files;
   readonly uploads: Uploads;
   readonly unfinished: Unfinished;
+  readonly texts = new InputTexts(
+    () => this.begunKey(""),
+    (input) => this.changed("list", `text ${input}`),
+  );
   private readonly people = new Map<UserId, Person>();
   private readonly presences = new Map<UserId, Presence>();
   private readonly writing = new Map<ConversationId, Begun>();
@@ -158,6 +162,8 @@ export class Live {
     const draw = () => this.draw(); // a page that was hidden meanwhile gets no frame
     globalThis.document?.addEventListener("visibilitychange", draw);
     this.ends.push(() => globalThis.document?.removeEventListener("visibilitychange", draw));
+    globalThis.addEventListener?.("storage", this.texts.follow);
+    this.ends.push(watchControls(client), () => globalThis.removeEventListener?.("storage", this.texts.follow));
     const minute = setInterval(() => this.changed("list", "presence", "minute"), 60_000); // "today" and "3 min ago" get old
     this.ends.push(() => clearInterval(minute));
   }
@@ -349,18 +355,16 @@ export class Live {
     this.changed("news");
   }
 
-  /**
-   * begun is the text that the user began in a conversation and has not sent.
-   * Until they type in this tab, it is `stored`, or else what any tab has stored.
-   */
-  begun(id: ConversationId, stored?: string): string {
-    return this.writing.get(id)?.text ?? stored ?? kept.get(this.begunKey(id)) ?? "";
+  /** begun is the text that the user began in a conversation and has not sent. */
+  begun(id: ConversationId): string {
+    return this.texts.text(id);
   }
 
-  begin(id: ConversationId, text: string): void {
-    this.begunOf(id).text = text;
+  /** `typed` is set for the user's own changes. Without it, an empty text means that the text was sent. */
+  begin(id: ConversationId, text: string, typed = false): void {
+    this.texts.set(id, text, typed);
+    if (!text) this.setRemovedLink(id, "");
     this.changed(`text ${id}`);
-    this.keepBegun(id);
   }
 
   /** answers is the message that the user is answering in a conversation. */
@@ -378,10 +382,23 @@ export class Live {
     return this.writing.get(id)?.editing ?? null;
   }
 
-  edit(id: ConversationId, message: Message | null): void {
+  /** `resumed` continues with the text of `keptEdit`. */
+  edit(id: ConversationId, message: Message | null, resumed = false): void {
     this.begunOf(id).editing = message;
+    if (!resumed) tabKept.remove(this.begunKey(`${id}/edit`));
     this.changed(id);
     this.draw(); // now, so that the next key goes to the right input
+  }
+
+  /** Keeps the text of an edit in case this tab is reloaded. */
+  keepEdit(input: string, seq: number, text: string): void {
+    tabKept.set(this.begunKey(`${input}/edit`), `${seq} ${text}`);
+  }
+
+  /** Returns what `keepEdit` has kept. */
+  keptEdit(input: string): { seq: number; text: string } | undefined {
+    const [, seq, text = ""] = /^(\d+) (.*)/s.exec(tabKept.get(this.begunKey(`${input}/edit`)) ?? "") ?? [];
+    return seq ? { seq: Number(seq), text } : undefined;
   }
 
   /** Reports whether the replies from a thread's input are also shown in the timeline. */
@@ -423,36 +440,25 @@ export class Live {
    * begun, in case the page goes before that. */
   async leave(id: ConversationId, text: string, extras: SendOptions, late?: Promise<SendOptions>): Promise<void> {
     const input = inputKey(id, extras.thread);
-    const { leaving } = this.begunOf(input);
-    leaving.push(text);
-    this.begin(input, "");
+    this.changed(`text ${input}`);
     try {
-      await this.uploads.send(id, [], text, extras, late);
+      await this.texts.leave(input, text, () => this.uploads.send(id, [], text, extras, late));
     } finally {
-      leaving.splice(leaving.indexOf(text), 1);
-      this.keepBegun(input);
+      if (!this.begun(input)) this.setRemovedLink(input, "");
     }
   }
 
   private begunOf(id: ConversationId): Begun {
     let w = this.writing.get(id);
-    if (!w) this.writing.set(id, (w = { leaving: [] }));
+    if (!w) this.writing.set(id, (w = {}));
     return w;
-  }
-
-  private keepBegun(id: ConversationId): void {
-    const { text, leaving } = this.begunOf(id);
-    const all = [...leaving, text].filter(Boolean).join("\n");
-    if (all) return kept.set(this.begunKey(id), all);
-    kept.remove(this.begunKey(id));
-    this.setRemovedLink(id, "");
   }
 
   /** forget takes away what was begun, when the user logs out. */
   forget(): void {
     const own = this.begunKey("");
     this.unfinished.end();
-    for (const key of kept.keys()) if (key.startsWith(own) && /^.{32}(\/\d+)?(\/link)?$/.test(key.slice(own.length))) kept.remove(key);
+    for (const key of kept.keys()) if (key.startsWith(own) && /^.{32}(\/\d+)?(\/link|~\d)?$/.test(key.slice(own.length))) kept.remove(key);
   }
 
   private begunKey(id: ConversationId): string {

@@ -1,6 +1,7 @@
 // Renders a parsed text. markdown.tsx adds the blocks that only Markdown has.
 import { Fragment, type ReactNode } from "react";
 import { taskOf, type Block, type Inline, type Link } from "@parleychat/client/text";
+import { handle } from "./direction.ts";
 import { highlighted, highlighter, type Highlighter } from "./highlight.tsx";
 import { t } from "../base/i18n.ts";
 import { useFeatures } from "../state/features.ts";
@@ -71,7 +72,11 @@ function Mention({ user, text, children }: { user: string; text: string; childre
   const offers = useFeatures();
   const live = useProvided();
   const name = text === `@${user}` && !offers("userIds") ? live?.person(user).name : undefined;
-  return <b className="mention">{name && name.toLowerCase() !== user.toLowerCase() ? `@${name}` : children}</b>;
+  return (
+    <b className="mention" dir="auto">
+      {name && name.toLowerCase() !== user.toLowerCase() ? `@${name}` : children}
+    </b>
+  );
 }
 
 export function renderInlines(inlines: readonly Inline[], matches: readonly string[]): ReactNode {
@@ -88,12 +93,14 @@ function renderPieces(inlines: readonly Inline[], mark: Highlighter): ReactNode 
 }
 
 /** A phone number, whose groups would be in reverse order in right-to-left text. */
-const phoneNumber = /(\+\d[\d ()-]{5,18}\d\b|\b0\d{1,4}(?: \d{2,4}){2,4}\b)/;
+const phoneNumber = /\+\d[\d ()-]{5,18}\d\b|\b0\d{1,4}(?: \d{2,4}){2,4}\b/;
+/** These parts have a direction of their own, and do not decide that of the sentence. */
+const isolated = new RegExp(`(${phoneNumber.source}|${handle.source})`, "u");
 
 function renderWords(text: string, mark: Highlighter): ReactNode {
-  return text.split(phoneNumber).map((part, i) =>
+  return text.split(isolated).map((part, i) =>
     i % 2 ? (
-      <bdi key={i} dir="ltr">
+      <bdi key={i} dir={part[0] === "@" ? "auto" : "ltr"}>
         {mark(part)}
       </bdi>
     ) : (

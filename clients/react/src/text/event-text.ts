@@ -12,7 +12,7 @@ const namedMax = 8;
 export function eventText(from: UserId, e: SystemEvent | undefined, live: Live, of?: Noun): string {
   const me = live.client.user;
   const channel = of === "channel";
-  if (channel && e?.type === "policy") return t("The channel settings were changed"); // also reports slow mode
+  if (channel && e?.type === "policy") return e.title || t("The channel settings were changed"); // see state/control-changes.ts
   const users = e?.users ?? [];
   const onlyMe = users.length === 1 && users[0] === me;
   const list = (you: string) =>

@@ -1,5 +1,7 @@
 import type { Kind, Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";
+import { directed, directionOf } from "./direction.ts";
+import { mentionedIn } from "./everyone.ts";
 import { eventText } from "./event-text.ts";
 import { callTitle } from "../base/call-title.ts";
 import { t } from "../base/i18n.ts";
@@ -32,10 +34,15 @@ export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, li
   if (m.call) return callTitle(m.call, !!m.own);
   if (m.poll) return t("Poll: {question}", { question: inLine(m.poll.question) });
   if (m.kind === "audio" && !attachedOf(m).caption && attachedOf(m).files[0]?.waveform) return t("Voice message");
+  const line = (text: string, markdown?: boolean) =>
+    directed(
+      inLine(plain(text, markdown, live)),
+      directionOf(text, () => mentionedIn(m, live)),
+    );
   if (m.kind !== "text")
-    return inLine(plain(attachedOf(m).caption, false, live) || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
+    return line(attachedOf(m).caption) || inLine((m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
   if (m.failed || isFailedReply(m)) return t("The reply failed");
-  return inLine(plain(m.text ?? "", m.markdown, live)) || (m.streaming ? t("Writing…") : t("Empty message"));
+  return line(m.text ?? "", m.markdown) || (m.streaming ? t("Writing…") : t("Empty message"));
 }
 
 /** A streamed reply that has ended without text. A message that was sent empty has metadata or files to show. */
