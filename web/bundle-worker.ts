@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { build, type Plugin, type ResolvedConfig, type Rolldown } from "vite";
 
 /** The chunks that are not in the first script, but that every user needs offline. */
-const offlineChunks = ["own-dialogs", "AttachDialog", "message-menus", "VoiceNote"];
+const offlineChunks = ["own-dialogs", "AttachDialog", "message-menus", "VoiceNote", "upload-blob"];
 
 /** The browser fetches these when the user installs the app, and keeps its own copy. */
 const launcherIcons = ["icons/512.png", "icons/maskable.png"];

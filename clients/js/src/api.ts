@@ -581,6 +581,8 @@ export interface Draft extends Extras {
   readonly thread?: number;
   /** It is shown and unread only in its thread. */
   readonly threadOnly?: boolean;
+  /** It has waited 5 seconds for the upload of an earlier draft. Offer `sendFirst`. After 5 minutes it is sent first by itself. */
+  readonly behindUpload?: boolean;
 }
 
 /** What to send: a text, or bytes of another kind. */
@@ -952,6 +954,11 @@ export interface ClientApi {
    * may already have the message. The draft is then sent as usual.
    */
   discard(draft: Draft | string): Promise<void>;
+  /**
+   * Sends a draft without files ahead of the uploads that it waits for. Earlier drafts without files go too, and keep their order.
+   * It does nothing for any other draft.
+   */
+  sendFirst(draft: Draft | string): Promise<void>;
 
   /**
    * Returns what this device holds of a range, without asking the server. By default the range is the whole conversation. It covers at

@@ -73,6 +73,6 @@ export interface UploadProgress {
   readonly sent: number;
   /** Of all its files, in bytes. */
   readonly size: number;
-  /** How many attempts have failed. Another one follows. */
+  /** How many attempts have failed since the last progress. Another one follows. */
   readonly failures: number;
 }

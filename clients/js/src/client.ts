@@ -1,3 +1,4 @@
+import { addressOf } from "./address.js";
 import type {
   AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, StreamedReply,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
@@ -27,7 +28,7 @@ import { plainId, uuidOf } from "./ids.js";
 import { IndexedDBStore } from "./indexeddb-store.js";
 import type { LinkPreviewOptions } from "./link-api.js";
 import { hostOf } from "./link.js";
-import { put, sha256, Tickets, uploadBlob } from "./media.js";
+import { Tickets } from "./media.js";
 import { MemoryStore } from "./memory-store.js";
 import { encodeMetadata } from "./metadata.js";
 import { Mirror } from "./mirror.js";
@@ -101,7 +102,7 @@ export class Client implements ClientApi {
     const core = { ...coreOptions(options, token), hooks };
     const c = new Client();
     [c.#encryption, c.#store] = [options.encryption, options.store];
-    c.#base = core.url.replace(/^ws/, "http");
+    c.#base = core.url;
     c.#hooks = hooks;
     c.#fetchLink = options.fetchLink;
     const told = {
@@ -247,6 +248,10 @@ export class Client implements ClientApi {
 
   async resend(draft: Draft | string): Promise<Draft> {
     return this.#link.call("resend", idOf(draft), randomHex(16));
+  }
+
+  async sendFirst(draft: Draft | string): Promise<void> {
+    return this.#link.call("sendFirst", idOf(draft));
   }
 
   async discard(draft: Draft | string): Promise<void> {
@@ -401,19 +406,15 @@ export class Client implements ClientApi {
   /** Uploads the picture of a group or channel, and returns the `media:` reference to pass to `describe`.
    * Only members can download it. The server can read it, so in an encrypted conversation the call fails with `encrypted`. */
   async uploadGroupPicture(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions = {}): Promise<string> {
-    const blob = file instanceof Blob ? file : new Blob([file.slice()]);
     id = await this.#ids.resolve(id);
-    const type = options.type || blob.type || "application/octet-stream";
-    const ticket = await this.#link.call("upload", id, blob.size, type, await sha256(blob));
-    await put(this.#address(ticket.url), blob, type, options);
-    return `media:${uuidOf(id)}/${uuidOf(ticket.media)}`;
+    return `media:${uuidOf(id)}/${uuidOf(await this.#upload(id, file, options, true))}`;
   }
 
-  async #upload(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions): Promise<MediaId> {
-    return uploadBlob(file instanceof Blob ? file : new Blob([file.slice()]), options, {
+  async #upload(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions, picture = false): Promise<MediaId> {
+    return (await import("./upload-blob.js")).uploadBlob(file instanceof Blob ? file : new Blob([file.slice()]), options, {
       ticket: (...args) => this.#link.call("upload", id, ...args),
-      seal: this.#encryption && ((...args) => this.#layer("sealFile", id, ...args)),
-      resolve: (url) => this.#address(url),
+      seal: picture ? undefined : this.#encryption && ((...args) => this.#layer("sealFile", id, ...args)),
+      url: this.#base,
     });
   }
 
@@ -448,8 +449,8 @@ export class Client implements ClientApi {
   }
 
   /** The server may name where a file is without saying who it is itself. */
-  #address(url: string): string {
-    return this.#hooks?.resolve(url) ?? new URL(url, this.#base).href;
+  #address(url: string): Promise<string> {
+    return this.#hooks?.resolve(url) ?? addressOf(url, this.#base);
   }
 
   async markRead(id: ConversationId, seq = Infinity, options: MarkOptions = {}): Promise<void> {

@@ -11,7 +11,7 @@ export type * from "./thread-api.js";
 export type * from "./timeline-api.js";
 export type {
   AmendmentRecord, Changes, ConversationRecord, DraftRecord, ExtrasRecord, LaneRecord, MemberRecord, MessageRecord, MetaRecord, PolicyRecord, ReactionRecord, Saved, Span,
-  Store, TallyRecord, ChangeRecord, FileRecord, SideRecords, AnnotationRecord, Annotations, ReplyRecord, SummaryRecord,
+  Store, TallyRecord, ChangeRecord, FileRecord, UploadTicket, SideRecords, AnnotationRecord, Annotations, ReplyRecord, SummaryRecord,
 } from "./store.js";
 export { amend, byMessage } from "./amend.js";
 export { attachmentKindOf, readAttachments } from "./attachment.js";

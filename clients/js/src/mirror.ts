@@ -97,10 +97,11 @@ export class Mirror {
     for (const { order, draft } of p.drafts ?? []) {
       let lane = this.#lanes.get(draft.conversation);
       if (!lane) this.#lanes.set(draft.conversation, (lane = new Map()));
-      const was = lane.get(draft.id)?.draft;
+      const { draft: was, order: place } = lane.get(draft.id) ?? {};
       lane.set(draft.id, { order, draft });
       this.#draftLists.delete(draft.conversation);
-      if (!was || was.status !== draft.status || draft.status === "failed" || was.upload || draft.upload) {
+      const moved = place !== order || was?.behindUpload !== draft.behindUpload;
+      if (!was || was.status !== draft.status || draft.status === "failed" || was.upload || draft.upload || moved) {
         events.push({ type: "draft", id: draft.conversation, draft, discarded: false });
       }
     }

@@ -1,40 +1,64 @@
-import { now, pause } from "./core/clock.js";
+// When a transfer has stopped, and how often it is continued.
+import { backoff, now, pause } from "./core/clock.js";
+import { ParleyError } from "./errors.js";
 
-/** How long a new transfer may make no progress. The limit grows by the time that it has run, since a restart loses that work. */
-const stallMin = 10_000;
+/** How long a new request may make no progress. The limit grows by the time that it has run, up to `stallMax`. */
+export const stallMin = 10_000;
+export const stallMax = 120_000;
 /** 50 kbit/s, in bytes per millisecond. */
 const slowRate = 6.25;
-/** How much of what an upload reports as sent may still be in buffers. */
-export const bufferedMax = 262_144;
-/** Lets the server notice the end of an upload. Until then it refuses the ticket. */
-const restartPause = 1_000;
+/** How often a transfer that has progress to lose is continued without making more. That takes about half a minute. */
+export const retriesMax = 5;
 
 /** Reports progress. The next report may take as much longer as `buffered` bytes need on a slow link. */
 export type Moved = (buffered?: number) => void;
 
-/** Runs a transfer, and restarts it if it stalls, as one through a frozen server does. The second attempt has no limit. */
-export async function restartStalled<T>(
+/** Runs a request, and ends it with a temporary error once it has made no progress for `patience` milliseconds. */
+export async function watched<T>(
+  what: string,
+  patience: number,
   signal: AbortSignal | undefined,
-  run: (signal: AbortSignal | undefined, moved: Moved) => Promise<T>,
+  run: (signal: AbortSignal, moved: Moved) => Promise<T>,
 ): Promise<T> {
-  const [first, began] = [new AbortController(), now()];
-  const abort = () => first.abort();
+  const [request, began] = [new AbortController(), now()];
+  const abort = () => request.abort();
   let timer: ReturnType<typeof setTimeout> | undefined;
+  let over = false; // a refused upload can report progress later
   const moved: Moved = (buffered = 0) => {
     clearTimeout(timer);
-    timer = setTimeout(abort, stallMin + now() - began + buffered / slowRate);
+    if (!over) timer = setTimeout(abort, patience + Math.min(now() - began, stallMax) + buffered / slowRate);
   };
   if (signal?.aborted) abort();
   signal?.addEventListener("abort", abort);
   try {
     moved();
-    return await run(first.signal, moved);
+    return await run(request.signal, moved);
   } catch (e) {
-    if (first.signal.aborted && !signal?.aborted) await pause(restartPause);
-    if (!first.signal.aborted || signal?.aborted) throw e;
+    throw request.signal.aborted && !signal?.aborted ? new ParleyError("network", what + " timed out") : e;
   } finally {
+    over = true;
     clearTimeout(timer);
     signal?.removeEventListener("abort", abort);
   }
-  return run(signal, () => {});
+}
+
+/** The failures of a transfer since it last made progress, and how many of them are followed by another attempt. */
+export interface Tries {
+  failures: number;
+  retries: number;
+}
+
+/** Repeats an attempt that fails with `network`. The attempt resets `tries.failures` when it makes progress. */
+export async function persevere<T>(tries: Tries, signal: AbortSignal | undefined, attempt: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (e) {
+      if (signal?.aborted || (e as ParleyError).code !== "network" || tries.failures++ >= tries.retries) throw e;
+      let wake!: () => void;
+      await pause(backoff(tries.failures - 1), (over) => signal?.addEventListener("abort", (wake = over)));
+      signal?.removeEventListener("abort", wake);
+      if (signal?.aborted) throw e;
+    }
+  }
 }

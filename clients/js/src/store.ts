@@ -326,6 +326,17 @@ export interface FileRecord {
   readonly id: string;
   readonly type: string;
   readonly size: number;
+  /** With it, the upload continues after a restart. An older SDK ignores it. */
+  ticket?: UploadTicket | undefined;
+}
+
+/** Where a file is uploaded to. */
+export interface UploadTicket {
+  readonly media: string;
+  /** Empty once the server has refused it. */
+  readonly url: string;
+  /** It is for the file's ciphertext. The key is only in the key store, under the media ID. */
+  readonly sealed?: true;
 }
 
 /** A reaction if it has `emoji`, and otherwise an edit. */

@@ -79,7 +79,14 @@ export function failureOf(d: DraftRecord): Failure | undefined {
   return { code: (d.name || "refused") as FailureCode, message: d.reason };
 }
 
-export function draftView(d: DraftRecord, progress = { sent: 0, failures: 0 }): Draft {
+/** How far a draft's files are uploaded. A draft without files can instead be behind another's upload. */
+export interface Progress {
+  readonly sent: number;
+  readonly failures: number;
+  readonly behindUpload?: boolean;
+}
+
+export function draftView(d: DraftRecord, progress: Progress = { sent: 0, failures: 0 }): Draft {
   const error = failureOf(d);
   return {
     id: d.id, conversation: d.conversation, kind: kinds[d.kind] ?? "unknown", status: d.status, createdAt: new Date(d.createdAt),
@@ -91,6 +98,7 @@ export function draftView(d: DraftRecord, progress = { sent: 0, failures: 0 }): 
     ...(d.thread && { thread: d.thread }), ...(d.threadOnly && { threadOnly: true }),
     ...readAttachments(d.data, d.files?.map((file) => file.id) ?? d.media),
     ...(d.waiting && d.files && !d.media && { upload: { ...progress, size: d.files.reduce((sum, file) => sum + file.size, 0) } }),
+    ...(d.waiting && progress.behindUpload && { behindUpload: true }),
   };
 }
 

@@ -176,7 +176,7 @@ describe("files in the outbox", { concurrency: true }, () => {
     const file = photo();
     on.files.upload = async () => {
       on.files.upload = host.files.upload;
-      return 204;
+      return 201;
     };
     await Promise.all([ann.sendFile(id, file, { caption: "repeated" }), ann.send(id, "between")]);
     await shows(bob, id, ["repeated", "between"]);

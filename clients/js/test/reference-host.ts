@@ -40,6 +40,8 @@ interface Request extends SqlStatement {
   to: string;
   url: string;
   contentType: string;
+  method: "HEAD" | "PATCH";
+  headers: [string, string][];
   token: string;
   text?: string;
   protocols: string[];
@@ -180,7 +182,11 @@ export class ReferenceHost {
         await files.write(r.path, new Uint8Array(await response.arrayBuffer()));
         return response.status;
       }),
-      download: task((r, transfer) => files.download(r.url, r.path, transfer)),
+      download: task((r, transfer) => files.download(r.url, r.path, transfer, r.offset)),
+      resumes: () => true,
+      request: task(({ url, method, headers, path, offset, size }, transfer) =>
+        files.request!({ url, method, headers: Object.fromEntries(headers), path, offset, size }, transfer),
+      ),
       abort: (r) => this.#transfers.get(r.task)?.abort(),
 
       result: ({ id, value }) => end(id)?.resolve(value),

@@ -3,23 +3,32 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { download } from "../src/download.js";
 import { webHttp } from "../src/encryption/http.js";
-import type { ServerAddress } from "../src/host/addresses.js";
+import { ServerAddress } from "../src/host/addresses.js";
 import { Disk } from "../src/host/disk.js";
 import type { HostFiles, Transfer } from "../src/host/host.js";
-import { put } from "../src/media.js";
+import { uploadBlob } from "../src/upload-blob.js";
 import { fakeClock } from "./fake-clock.js";
 
 const url = "http://parley.test/file";
 /** One attempt at a transfer. It calls `moved` for each part. */
 type Attempt = (signal: AbortSignal | null | undefined, moved: () => void) => Promise<void>;
 
-function diskWith(attempt: Attempt): Disk {
-  const move = ({ signal, progress }: Transfer) => attempt(signal, () => progress(1, 1));
+const socket = "ws://parley.test/ws";
+const ticket = { media: "", url };
+/** What a server without resumable uploads answers to HEAD. */
+const onlyPut = { status: 405, type: "application/problem+json", offset: "" };
+
+const put = (file: Blob, signal: AbortSignal) => uploadBlob(file, { signal }, { url: socket, ticket: async () => ticket });
+
+function diskWith(attempt: Attempt, size = 1): Disk {
+  const move = ({ signal, progress }: Transfer) => attempt(signal, () => progress(size, size));
   const files: Partial<HostFiles> = {
     upload: (_url, _path, _type, transfer) => move(transfer).then(() => 201),
     download: (_url, _path, transfer) => move(transfer).then(() => ({ status: 200, type: "" })),
+    request: async () => onlyPut,
+    size: async () => 0,
   };
-  return new Disk(files as HostFiles, { resolve: () => url } as unknown as ServerAddress, { directory: "", cacheDirectory: "" });
+  return new Disk(files as HostFiles, new ServerAddress(socket), { directory: "", cacheDirectory: "" });
 }
 
 function serveDownloads(t: TestContext, attempt: Attempt): void {
@@ -30,23 +39,28 @@ function serveDownloads(t: TestContext, attempt: Attempt): void {
 }
 
 const transfers: Record<string, (t: TestContext, attempt: Attempt, signal: AbortSignal, size: number) => Promise<unknown>> = {
-  "a browser's upload"(t, attempt, signal) {
+  "a browser's upload"(t, attempt, signal, size) {
     class XMLHttpRequest extends AbortController {
       status = 201;
       upload!: { onprogress?: (e: object) => void };
       onload!: () => void;
       onabort!: () => void;
-      open = () => (this.upload = {});
+      open = (method: string) => ([this.upload, this.status] = [{}, method === "HEAD" ? 405 : 201]);
+      getAllResponseHeaders = () => "";
       setRequestHeader = () => {};
-      send = () => attempt(this.signal, () => this.upload.onprogress?.({ loaded: 1 })).then(this.onload, this.onabort);
+      send = (body: Blob | null) =>
+        body ? attempt(this.signal, () => this.upload.onprogress?.({ loaded: size })).then(this.onload, this.onabort) : this.onload();
     }
     Object.assign(globalThis, { XMLHttpRequest });
     t.after(() => Reflect.deleteProperty(globalThis, "XMLHttpRequest"));
-    return put(url, new Blob(["x"]), "text/plain", { signal });
+    return put(new Blob([new Uint8Array(size)]), signal);
   },
   "Node's upload"(t, attempt, signal, size) {
-    t.mock.method(globalThis, "fetch", (_: string, o: RequestInit) => attempt(o.signal, () => {}).then(() => ({ status: 201 })));
-    return put(url, new Blob([new Uint8Array(size)]), "text/plain", { signal });
+    t.mock.method(globalThis, "fetch", async (_: string, o: RequestInit) => {
+      if (o.body) await attempt(o.signal, () => {});
+      return new Response(null, { status: o.body ? 201 : 405 });
+    });
+    return put(new Blob([new Uint8Array(size)]), signal);
   },
   "a download"(t, attempt, signal) {
     serveDownloads(t, attempt);
@@ -54,9 +68,10 @@ const transfers: Record<string, (t: TestContext, attempt: Attempt, signal: Abort
   },
   "a download of the encryption layer"(t, attempt, signal) {
     serveDownloads(t, attempt);
-    return webHttp("ws://parley.test/ws").get(url, 100, signal);
+    return webHttp(socket).get(url, 100, signal);
   },
-  "a phone's upload": (_, attempt, signal) => diskWith(attempt).upload(url, "file", "text/plain", { signal }),
+  "a phone's upload": (_, attempt, signal, size) =>
+    diskWith(attempt, size).upload(async () => ({ ticket, path: "file", size, type: "" }), { signal }),
   "a phone's download": (_, attempt, signal) => diskWith(attempt).download(url, "file", 100, { signal }),
 };
 
@@ -90,7 +105,32 @@ for (const [what, transfer] of Object.entries(transfers)) {
   }
 }
 
+for (const what of ["a browser's upload", "Node's upload", "a phone's upload"]) {
+  test(`${what} of 400 kB at 50 kbit/s is not ended, although buffers take it all at once`, async (t) => {
+    const clock = fakeClock(t);
+    let count = 0;
+    const attempt: Attempt = (signal, moved) =>
+      new Promise((resolve, reject) => {
+        count++;
+        moved();
+        setTimeout(resolve, 66_000);
+        signal?.addEventListener("abort", () => reject(new Error("aborted")));
+      });
+    await clock.within(200_000, transfers[what]!(t, attempt, new AbortController().signal, 400_000));
+    assert.equal(count, 1);
+  });
+}
+
+for (const [what, transfer] of Object.entries(transfers)) {
+  test(`${what} that never moves ends with a time-out`, async (t) => {
+    const clock = fakeClock(t);
+    const attempt: Attempt = (signal) => new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("aborted"))));
+    const done = transfer(t, attempt, new AbortController().signal, 1);
+    await clock.within(140_000, assert.rejects(done, { code: "network", message: /load timed out/ }));
+  });
+}
+
 test("an upload that the server still waits for fails with a temporary error", async (t) => {
-  t.mock.method(globalThis, "fetch", () => Promise.resolve({ status: 409 }));
-  await assert.rejects(put(url, new Blob(["x"]), "text/plain", {}), { code: "overloaded" });
+  t.mock.method(globalThis, "fetch", () => Promise.resolve(new Response(null, { status: 409 })));
+  await assert.rejects(put(new Blob(["x"]), new AbortController().signal), { code: "overloaded" });
 });

@@ -70,6 +70,14 @@ export function draftCalls(core: Core) {
       return files.inOrder(outbox.drafts.get(old)?.r.conversation ?? "", () => entered(outbox.drafts.again(old, id)));
     },
 
+    async sendFirst(id: string): Promise<void> {
+      core.usable();
+      const d = core.outbox.drafts.get(id);
+      if (d) core.uploads.sendFirst(d);
+      core.outbox.pump();
+      await core.committed();
+    },
+
     async discard(id: string): Promise<void> {
       core.outbox.drafts.discard(id);
       await core.committed();

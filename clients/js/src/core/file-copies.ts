@@ -2,8 +2,9 @@
 import type { MediaId, UploadOptions } from "../api.js";
 import type { FileContent } from "../attachment-api.js";
 import { ParleyError, reasonOf } from "../errors.js";
-import { uploadBlob } from "../media.js";
 import type { FileRecord, SideRecords, Store } from "../store.js";
+import type { Destination } from "../upload-blob.js";
+import type { Upload } from "../upload.js";
 import type { Core } from "./core.js";
 import type { LayerCalls } from "./layer.js";
 
@@ -13,7 +14,7 @@ export interface FileCopies {
   sweep(needed: readonly FileRecord[]): Promise<void>;
   /** Makes a durable copy, and resolves with its size. `admit` throws for a size that is not allowed. A photo loses its position. */
   add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void, photo: boolean): Promise<number>;
-  upload(conversation: string, file: FileRecord, options: UploadOptions): Promise<MediaId>;
+  upload(conversation: string, file: FileRecord, options: UploadOptions, upload: Upload): Promise<MediaId>;
   /** Gives up a copy. With `sent`, a host moves it to its download cache. */
   release(file: FileRecord, sent?: SentFile): Promise<void>;
 }
@@ -75,13 +76,14 @@ export class StoredCopies implements FileCopies {
     return new Blob([bytes as Uint8Array<ArrayBuffer>], { type });
   }
 
-  async upload(conversation: string, { id, type }: FileRecord, options: UploadOptions): Promise<MediaId> {
+  async upload(conversation: string, { id, type }: FileRecord, options: UploadOptions, upload: Upload): Promise<MediaId> {
     const { calls, o } = this.#core;
-    return uploadBlob(await this.read(id, type), options, {
+    const to: Destination = {
+      url: o.url,
       ticket: (...args) => calls.upload(conversation, ...args),
       seal: o.encryption && ((...args) => calls.encryption("sealFile", conversation, ...args) as ReturnType<LayerCalls["sealFile"]>),
-      resolve: (url) => new URL(url, o.url.replace(/^ws/, "http")).href,
-    });
+    };
+    return (await import("../upload-blob.js")).uploadBlob(await this.read(id, type), options, to, upload);
   }
 
   async release({ id }: FileRecord): Promise<void> {

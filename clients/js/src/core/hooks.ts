@@ -10,7 +10,7 @@ export interface Hooks {
   /** Returns the server's URL with these query parameters. */
   socketUrl(query: readonly (readonly [string, string])[]): string;
   /** Makes an address from the server absolute. */
-  resolve(url: string): string;
+  resolve(url: string): Promise<string>;
   /** Copies an attachment of a forwarded message. */
   readonly copyFile: (c: ClientApi, link: Link, from: ConversationId, media: MediaId, to: ConversationId) => Promise<MediaId>;
   readonly fileCopies: FileCopies;

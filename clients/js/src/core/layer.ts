@@ -47,8 +47,11 @@ export interface Layer {
 
 /** What any tab can ask of the layer. Arguments and results can be posted. */
 export interface LayerCalls extends EncryptionApi, Pick<DevicesApi, "resendRequests" | "approveResend" | "lacking" | "excluded"> {
-  /** Encrypts a file, stores its key, and returns the ciphertext and where to upload it. */
-  sealFile(id: string, file: Blob, type: string): Promise<Ticket & { readonly blob: Blob }>;
+  /**
+   * Encrypts a file, stores its key, and returns the ciphertext and where to upload it. If the file is that of an `earlier` ticket,
+   * the ciphertext is the same, and so is the ticket unless its URL is empty.
+   */
+  sealFile(id: string, file: Blob, type: string, earlier?: Ticket): Promise<Ticket & { readonly blob: Blob }>;
   /** Downloads and decrypts a file. Resolves with undefined if it is from before encryption began. */
   openFile(id: string, media: string): Promise<Blob | undefined>;
   /** For a host, which encrypts files itself: stores the key of a ciphertext, and returns where to upload it. */

@@ -1,4 +1,5 @@
 // The server's fetcher of link previews.
+import { addressOf } from "../address.js";
 import type { LinkDetails } from "../link-api.js";
 import type { Core } from "./core.js";
 
@@ -11,7 +12,7 @@ export type Post = (url: string, token: string, json: string, signal: AbortSigna
 
 const postByFetch: Post = async (url, token, body, signal) => {
   const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
-  const response = await fetch(url, { method: "POST", headers, body, signal });
+  const response = await fetch(url, { method: "POST", headers, body, signal, redirect: "error" });
   const text = await response.text();
   return response.status === 200 ? text : undefined;
 };
@@ -19,7 +20,7 @@ const postByFetch: Post = async (url, token, body, signal) => {
 /** Has the server fetch a page, if it is connected and offers that. */
 export async function fetchLink({ session, o }: Core, url: string): Promise<LinkDetails | undefined> {
   if (!session?.welcome.features.includes("link_previews")) return undefined;
-  const address = o.hooks?.resolve(ROUTE) ?? new URL(ROUTE, o.url.replace(/^ws/, "http")).href;
+  const address = await (o.hooks?.resolve(ROUTE) ?? addressOf(ROUTE, o.url));
   const abort = new AbortController();
   const timer = setTimeout(() => abort.abort(), answerWait);
   try {

@@ -1,5 +1,6 @@
 import type { AnyEvent } from "../api.js";
 import { isEmpty, noChanges, type Changes, type DraftRecord, type LaneRecord } from "../store.js";
+import type { Progress } from "../views.js";
 import type * as wire from "../wire/schema.js";
 import type { Conv } from "./conversation.js";
 
@@ -20,7 +21,9 @@ export interface Entry {
   /** The failed draft whose place it takes, as long as it may be taken back. */
   instead?: Entry;
   /** How far its files are uploaded. */
-  progress?: { readonly sent: number; readonly failures: number };
+  progress?: Progress;
+  /** For how many milliseconds with a connection it has waited for an earlier draft's upload. */
+  waited?: number;
 }
 
 /** What happened since the last change of the store, so that all of it costs one

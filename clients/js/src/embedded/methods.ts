@@ -71,6 +71,7 @@ function adapted(client: HostClient): AdaptedApi {
     },
     resend: (draftId) => client.resend(draftId),
     discard: (draftId) => client.discard(draftId),
+    sendFirst: (draftId) => client.sendFirst(draftId),
     edit: (id, seq, text, options) => client.edit(id, seq, text, editOptions(options)),
     editData: (id, seq, data, options) => client.edit(id, seq, data, editOptions(options)),
     deleteForMe: (id, seqs) => client.deleteForMe(id, seqs),

@@ -166,6 +166,7 @@ export interface AdaptedApi {
   sendFiles(id: ConversationId, files: readonly OutgoingFile[], caption?: string, options?: FileMessageOptions): Promise<Draft>;
   resend(draftId: string): Promise<Draft>;
   discard(draftId: string): Promise<void>;
+  sendFirst(draftId: string): Promise<void>;
   /** Replaces the text of one of the user's own messages. Without a connection, the edit is queued. */
   edit(id: ConversationId, seq: number, text: string, options?: EditOptions): Promise<void>;
   /** Replaces the data of one of the user's own messages. */

@@ -100,8 +100,20 @@ const files: HostFiles = {
   decrypt: (from, to, key) => runTask({ op: "decrypt", from, to, key: side(key) }),
   upload: (url, path, contentType, transfer) => runTask({ op: "upload", url, path, contentType }, transfer),
   post: (url, token, text, path, transfer) => runTask({ op: "post", url, token, text, path }, transfer),
-  download: (url, path, transfer) => runTask({ op: "download", url, path }, transfer),
+  download: (url, path, transfer, offset = 0) => runTask({ op: "download", url, path, offset }, transfer),
 };
+
+const request: NonNullable<HostFiles["request"]> = ({ headers, ...rest }, transfer) =>
+  runTask({ op: "request", ...rest, headers: Object.entries(headers) }, transfer);
+
+/** A native side without resumable transfers does not know the operation. */
+function resumes(): boolean {
+  try {
+    return ask<boolean>({ op: "resumes" });
+  } catch {
+    return false;
+  }
+}
 
 const bound = (params: readonly SqlValue[]): unknown[] => params.map((p) => (typeof p === "object" && p !== null ? side(p) : p));
 
@@ -159,7 +171,7 @@ export function nativeHost(): Host {
     sha256: (bytes: Uint8Array) => ask<Uint8Array>({ op: "sha256", data: side(bytes) }),
     openDatabase,
     deleteDatabase,
-    files,
+    files: resumes() ? { ...files, request } : files,
     mls,
   };
 }

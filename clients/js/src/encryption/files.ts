@@ -1,4 +1,5 @@
 // Attachments: AES-256-GCM with a key that is used once, and therefore a zero nonce.
+import { addressOf } from "../address.js";
 import type { Core } from "../core/core.js";
 import { download } from "../download.js";
 import { ParleyError } from "../errors.js";
@@ -7,7 +8,7 @@ import { sameBytes, toHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
 import { DAY } from "./keys.js";
 import type { Room } from "./room.js";
-import { addressOf, OPAQUE } from "./server.js";
+import { OPAQUE } from "./server.js";
 
 interface Upload {
   readonly file: wire.FileKey;
@@ -30,20 +31,34 @@ const inline = [
 
 const hashOf = async (bytes: ArrayBuffer): Promise<Uint8Array> => new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
 
-export async function encryptFile(file: Blob): Promise<{ key: Uint8Array; sha256: Uint8Array; blob: Blob }> {
-  const key = crypto.getRandomValues(new Uint8Array(32));
-  const ciphertext = await crypto.subtle.encrypt(
-    algorithm,
-    await crypto.subtle.importKey("raw", key, "AES-GCM", false, ["encrypt"]),
-    await file.arrayBuffer(),
-  );
+async function encryptWith(key: Uint8Array, plaintext: ArrayBuffer): Promise<{ key: Uint8Array; sha256: Uint8Array; blob: Blob }> {
+  const imported = await crypto.subtle.importKey("raw", new Uint8Array(key), "AES-GCM", false, ["encrypt"]);
+  const ciphertext = await crypto.subtle.encrypt(algorithm, imported, plaintext);
   return { key, sha256: await hashOf(ciphertext), blob: new Blob([ciphertext], { type: OPAQUE }) };
 }
 
-/** Stages the key of an upload, and deletes those that were never used. */
+/**
+ * Encrypts a file. It keeps the key of an interrupted upload only if that gives the `same` ciphertext: two ciphertexts under
+ * one key and nonce would reveal both files.
+ */
+export async function encryptFile(
+  file: Blob,
+  used?: wire.FileKey,
+): Promise<{ key: Uint8Array; sha256: Uint8Array; blob: Blob; same?: true }> {
+  const plaintext = await file.arrayBuffer();
+  if (used?.key.length === 32) {
+    const again = await encryptWith(used.key, plaintext);
+    if (sameBytes(again.sha256, used.sha256)) return { ...again, same: true };
+  }
+  return encryptWith(crypto.getRandomValues(new Uint8Array(32)), plaintext);
+}
+
+/** Stages the key of an upload. It deletes unused keys, and this one under an earlier ticket, where it would outlive its message. */
 export async function keepUpload(room: Room, media: string, upload: Upload): Promise<void> {
   const prefix = room.prefix + "upload/";
-  for await (const [key, { at }] of room.vault.entries<Upload>(prefix)) if (at < upload.at - uploadKeep) room.vault.delete(key);
+  for await (const [key, { at, file }] of room.vault.entries<Upload>(prefix)) {
+    if (at < upload.at - uploadKeep || sameBytes(file.key, upload.file.key)) room.vault.delete(key);
+  }
   room.vault.put(prefix + media, upload);
 }
 
@@ -99,7 +114,7 @@ export async function contradicts(room: Room, files: readonly wire.FileKey[]): P
 
 export async function downloadFile(core: Core, id: string, media: string, files: readonly wire.FileKey[]): Promise<Blob> {
   const { url } = await core.calls.download(id, media);
-  const ciphertext = await (await download(addressOf(url, core.o.url), core.stopping.signal)).arrayBuffer();
+  const ciphertext = await (await download(await addressOf(url, core.o.url), core.stopping.signal)).arrayBuffer();
   const sha256 = await hashOf(ciphertext);
   for (const file of files.filter((f) => f.key.length === 32 && sameBytes(f.sha256, sha256))) {
     const key = await crypto.subtle.importKey("raw", new Uint8Array(file.key), "AES-GCM", false, ["decrypt"]);

@@ -378,8 +378,10 @@ export class MlsLayer implements Layer {
     excluded: (id, seq) => this.#within(id, async (room) => (seq > 0 ? excludedFrom(room, await recordOf(room, seq)) : [])),
     decryptedRanges: async (id) => decryptedRanges(this.#room(id)),
     decrypted: (id, spans, names) => this.#within(id, (room) => decrypted(room, this.#core.meta.user, spans, names)),
-    sealFile: async (id, file, type) => {
-      const { key, sha256, blob } = await encryptFile(file);
+    sealFile: async (id, file, type, earlier) => {
+      const [used] = earlier ? await fileKeysOf(this.#room(id), earlier.media) : [];
+      const { key, sha256, blob, same } = await encryptFile(file, used);
+      if (same && earlier?.url) return { ...earlier, blob };
       return { ...(await this.calls.keepFile(id, { key, sha256, type }, blob.size)), blob };
     },
     keepFile: async (id, { key, sha256, type }, size) => {

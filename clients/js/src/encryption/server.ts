@@ -18,9 +18,8 @@ export interface Http {
 
 /** How many of the layer's own requests are in flight at once. */
 const requestsMax = 16;
-/** The size of a handshake's file, and how long its transfer may take. */
+/** The size of a handshake's file. */
 const partMax = 16 * 1024 * 1024;
-const transferWait = 120_000;
 
 const codes = {
   overloaded: 1001,
@@ -54,9 +53,6 @@ export function ignorePermanent(e: unknown): undefined {
   if (isPermanent(e)) return undefined;
   throw e;
 }
-
-/** Resolves an address that the server gave against the URL of its WebSocket. */
-export const addressOf = (url: string, socket: string): string => new URL(url, socket.replace(/^ws/, "http")).href;
 
 /** Server is one session as the layer uses it. Nothing here retries. */
 export class Server {
@@ -124,8 +120,8 @@ export class Server {
     return ticket.media;
   }
 
-  /** Ends a transfer with the session, or when it takes too long. */
+  /** Ends a transfer with the session. One that has stopped ends by itself. */
   signal(): AbortSignal {
-    return AbortSignal.any([this.#ended.signal, AbortSignal.timeout(transferWait)]);
+    return this.#ended.signal;
   }
 }

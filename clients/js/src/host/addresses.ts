@@ -1,5 +1,6 @@
 // URLs and paths without the URL class, which embedded engines lack and React Native resolves wrongly.
 import { ParleyError } from "../index.js";
+import { prefixOf, type Probe } from "../prefix.js";
 import { wellFormed } from "../wire/bytes.js";
 
 /** The server's address. */
@@ -25,6 +26,12 @@ export class ServerAddress {
   socketUrl(query: readonly (readonly [string, string])[]): string {
     const kept = this.#query.filter((pair) => !query.some(([name]) => name === pair.split("=")[0]));
     return `${this.#socket}?${[...kept, ...query.map(([name, value]) => `${name}=${encodeURIComponent(wellFormed(value))}`)].join("&")}`;
+  }
+
+  /** Like `resolve`, but it puts the server's routes below the path prefix at which they answer. */
+  async locate(url: string, probe: Probe): Promise<string> {
+    if (!url.startsWith("/v1/")) return this.resolve(url);
+    return `${this.#scheme}//${this.#authority}${await prefixOf(this.#socket, probe)}${url}`;
   }
 
   /** Makes an address from the server absolute. A native HTTP library might follow another scheme to a local file. */

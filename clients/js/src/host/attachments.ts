@@ -3,10 +3,11 @@ import type { ConversationId, Item, MediaId, UploadOptions } from "../api.js";
 import type { Link } from "../core/calls.js";
 import type { Ticket } from "../core/layer.js";
 import { ParleyError } from "../index.js";
-import type { FileRecord } from "../store.js";
+import type { FileRecord, UploadTicket } from "../store.js";
+import type { Upload } from "../upload.js";
 import { sameBytes } from "../wire/bytes.js";
 import type { FileKey } from "../wire/schema.js";
-import { throwIfAborted, type Control, type Disk } from "./disk.js";
+import { throwIfAborted, type Control, type Disk, type LocalSource } from "./disk.js";
 import { documentName } from "./documents.js";
 import type { Downloads } from "./downloads.js";
 import type { Source } from "./file-cache.js";
@@ -37,28 +38,45 @@ export class Attachments {
   }
 
   /** Uploads a file to a conversation, or a profile picture if `id` is empty. A picture is never encrypted. */
-  async upload(id: ConversationId, file: FileSource | Blob, options: UploadOptions, picture = false): Promise<MediaId> {
+  async upload(id: ConversationId, file: FileSource | Blob, options: UploadOptions, picture = false, upload?: Upload): Promise<MediaId> {
     const disk = this.#disk;
     throwIfAborted(options.signal);
     return disk.scratch(async (temporary) => {
       const source = await disk.place(file, temporary);
-      let [path, type] = [source.path, options.type || source.type];
+      const [path, type, sealedPath] = [source.path, options.type || source.type, temporary()];
       if (!/^[ -~]*$/.test(type)) throw new ParleyError("bad_request", "a file's type must be printable ASCII");
-      let { size, sha256 } = await disk.digest(path);
-      const ticket = await this.#link.call("upload", id, size, type, sha256).catch(async (e: ParleyError) => {
-        if (e.code !== "encrypted" || !this.#encrypts || picture) throw e;
-        const key = crypto.getRandomValues(new Uint8Array(32));
-        path = temporary();
-        await disk.call("encrypting a file", (files) => files.encrypt(source.path, path, key));
-        ({ size, sha256 } = await disk.digest(path));
-        const sealed = (await this.#link.call("encryption", "keepFile", id, { key, sha256, type }, size)) as Ticket;
-        type = OPAQUE;
-        return sealed;
-      });
-      await disk.upload(ticket.url, path, type, options);
-      options.progress?.(size, size);
-      return ticket.media;
+      const open = async (earlier: UploadTicket | undefined): Promise<LocalSource> => {
+        if (earlier?.url && !earlier.sealed) return { ticket: earlier, path, type, size: await disk.size(path) };
+        const { size, sha256 } = await disk.digest(path);
+        try {
+          return { ticket: await this.#link.call("upload", id, size, type, sha256), path, type, size };
+        } catch (e) {
+          if ((e as ParleyError).code !== "encrypted" || !this.#encrypts || picture) throw e;
+          return this.#seal(id, { path, type }, sealedPath, earlier?.sealed && earlier);
+        }
+      };
+      return disk.upload(open, options, upload);
     });
+  }
+
+  /**
+   * Encrypts a file to `path`. It keeps the key of an `earlier` ticket only if that gives the same ciphertext: two ciphertexts under
+   * one key and nonce would reveal both files.
+   */
+  async #seal(id: ConversationId, file: Omit<LocalFile, "size">, path: string, earlier: UploadTicket | undefined): Promise<LocalSource> {
+    const encrypt = async (key: Uint8Array) => {
+      await this.#disk.call("encrypting a file", (files) => files.encrypt(file.path, path, key));
+      return { key, ...(await this.#disk.digest(path)) };
+    };
+    const [used] = (earlier && (await this.keys(id, earlier.media).catch(() => undefined))) ?? [];
+    const again = used && (await encrypt(used.key));
+    const same = again && sameBytes(again.sha256, used.sha256);
+    const { key, size, sha256 } = same ? again : await encrypt(crypto.getRandomValues(new Uint8Array(32)));
+    const { media, url } =
+      same && earlier?.url
+        ? earlier
+        : ((await this.#link.call("encryption", "keepFile", id, { key, sha256, type: file.type }, size)) as Ticket);
+    return { ticket: { media, url, sealed: true }, path, size, type: OPAQUE };
   }
 
   /** Returns the keys that may open a file, or undefined if it is not encrypted. */

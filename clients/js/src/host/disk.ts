@@ -1,16 +1,17 @@
 // The host's file calls with typed errors, limits and temporary files.
 import type { Post } from "../core/link-route.js";
+import { foreignAnswer } from "../download.js";
 import type { Http } from "../encryption/server.js";
-import { reasonOf } from "../errors.js";
+import { ParleyError as BundledError, reasonOf } from "../errors.js";
 import { ParleyError, StoreError } from "../index.js";
-import { bufferedMax, restartStalled, type Moved } from "../stall.js";
+import { persevere, retriesMax, stallMax, stallMin, watched } from "../stall.js";
+import type { UploadTicket } from "../store.js";
+import { Upload, type Send, type Source } from "../upload.js";
 import { randomHex, textOf } from "../wire/bytes.js";
 import { pathOf, type ServerAddress } from "./addresses.js";
 import { OPAQUE, typeOfPath } from "../file-types.js";
 import type { FileSource, HostFiles, Transfer } from "./host.js";
 
-/** How long a transfer may make no progress. */
-const stallMax = 120_000;
 /** The size of the response to a POST. */
 const responseMax = 65_536;
 
@@ -35,6 +36,17 @@ function typed(e: unknown, what: string, otherwise: "network" | "unavailable"): 
   if (code === "ENOSPC" || code === "EDQUOT") return new StoreError("store_full", message, e);
   return new ParleyError(code === "ENOENT" || code === "EISDIR" || code === "EACCES" ? "bad_request" : otherwise, message, { cause: e });
 }
+
+/** The host's bundle has its own copy of the class for the code that it shares with browsers. Apps know only the exported one. */
+const exported = (e: unknown): unknown =>
+  e instanceof BundledError && !((e as unknown) instanceof ParleyError) ? new ParleyError(e.code, e.message, { cause: e.cause }) : e;
+
+/** A file to upload, and the ticket for exactly these bytes. */
+export interface LocalSource extends Omit<Source, "send"> {
+  readonly path: string;
+}
+
+type Served = Awaited<ReturnType<HostFiles["download"]>>;
 
 /** The SDK deletes these directories whole, so they have names that an app would not choose for its own files. */
 const FILES = "parley-files";
@@ -156,52 +168,86 @@ export class Disk {
     }
   }
 
-  async upload(url: string, path: string, type: string, control: Control): Promise<void> {
-    const address = this.#address.resolve(url);
-    const status = await this.#transfer("upload", control, Infinity, (files, transfer) => files.upload(address, path, type, transfer));
-    if (status >= 200 && status < 300) return;
-    const busy = status === 429 || status === 409; // 409: the server still waits for the first attempt
-    const code = status === 413 ? "too_large" : busy ? "overloaded" : status >= 500 || status === 408 ? "unavailable" : "refused";
-    throw new ParleyError(code, `upload failed: HTTP ${status}`);
+  /** Makes an address from the server absolute. */
+  locate(url: string): Promise<string> {
+    const probe = (at: string, signal: AbortSignal) => this.#transfer("request", { signal }, responseMax, (t) => this.#peek(at, t));
+    return this.#address.locate(url, probe).catch((e: unknown) => Promise.reject(exported(e) as Error));
   }
 
-  /** Rejects with `too_large` beyond `max` bytes. */
-  download(url: string, path: string, max: number, control: Control): Promise<{ readonly status: number; readonly type: string }> {
-    const address = this.#address.resolve(url);
-    return this.#transfer("download", control, max, (files, transfer) => files.download(address, path, transfer));
+  /** Makes a GET request whose body does not matter. */
+  #peek(url: string, transfer: Transfer): Promise<Served> {
+    return this.scratch((temporary) => this.call("request", (files) => files.download(url, temporary(), transfer), "network"));
+  }
+
+  /** Uploads what `open` returns, and resolves with the media ID. See `Upload.run`. */
+  upload(open: (earlier: UploadTicket | undefined) => Promise<LocalSource>, control: Control, upload = new Upload()): Promise<string> {
+    const source = async (earlier: UploadTicket | undefined): Promise<Source> => {
+      const local = await open(earlier);
+      return { ...local, send: this.#sender(local) };
+    };
+    return this.#transfer("upload", control, Infinity, (transfer) => upload.run(source, (url) => this.locate(url), transfer));
+  }
+
+  #sender({ path, type }: LocalSource): Send {
+    return async ({ method, ...piece }, signal, sent) => {
+      const transfer = { signal, progress: (done: number) => sent(done) };
+      if (method === "PUT")
+        return { status: await this.call("upload", (files) => files.upload(piece.url, path, type, transfer), "network") };
+      // Parley refuses to GET an upload's ticket with 405, so a host without `request` goes on with PUT.
+      if (!this.#files.request) return this.#peek(piece.url, transfer);
+      return this.call("upload", (files) => files.request!({ ...piece, method, path }, transfer), "network");
+    };
+  }
+
+  /** Saves a file, and continues after an interruption if the host can. Rejects with `too_large` beyond `max` bytes. */
+  download(url: string, path: string, max: number, control: Control): Promise<Served> {
+    const tries = { failures: 0, retries: 1 };
+    /** The length of the response whose beginning the file holds, or 0. A host does not say who sent an interrupted one. */
+    let total = 0;
+    let furthest = 0;
+    const rest = async ({ progress, signal }: Transfer): Promise<Served> => {
+      const address = await this.locate(url);
+      const stored = total && this.#files.request ? await this.size(path).catch(() => 0) : 0;
+      const from = stored < total ? stored : 0;
+      const served = await watched("download", tries.failures ? stallMax : stallMin, signal, (aborted, moved) => {
+        const onProgress = (done: number, size: number): void => {
+          moved();
+          total = from === 0 || size === total ? size : 0;
+          if (total && done > furthest && this.#files.request) [furthest, tries.failures, tries.retries] = [done, 0, retriesMax];
+          progress(done, size);
+        };
+        return this.call("download", (files) => files.download(address, path, { progress: onProgress, signal: aborted }, from), "network");
+      });
+      const mixed = served.status === 206 && !total && new ParleyError("network", "download failed: the server sent another range");
+      const error = foreignAnswer(served.status, served.type) ?? mixed;
+      if (!error) return served.status === 206 ? { ...served, status: 200 } : served;
+      if (served.status !== 404) total = 0;
+      throw error;
+    };
+    return this.#transfer("download", control, max, (transfer) => persevere(tries, transfer.signal, () => rest(transfer)));
   }
 
   /** Only for a host that has `post`. */
   readonly post: Post = (url, token, json, signal) =>
     this.scratch(async (temporary) => {
       const path = temporary();
-      const status = await this.#transfer("request", { signal }, responseMax, (files, transfer) =>
-        files.post!(url, token, json, path, transfer),
+      const status = await this.#transfer("request", { signal }, responseMax, (transfer) =>
+        this.call("request", (files) => files.post!(url, token, json, path, transfer), "network"),
       );
       return status === 200 ? textOf(await this.call("reading a file", (files) => files.read(path))) : undefined;
     });
 
-  async #transfer<T>(
-    what: string,
-    { progress, signal }: Control,
-    max: number,
-    run: (files: HostFiles, transfer: Transfer) => Promise<T>,
-  ): Promise<T> {
+  /** Runs a transfer that the app, the size limit or the end of the client can stop. */
+  async #transfer<T>(what: string, { progress, signal }: Control, max: number, run: (transfer: Transfer) => Promise<T>): Promise<T> {
     throwIfAborted(signal);
     const controller = new AbortController();
     let stopped: { readonly why: unknown } | undefined;
-    let moved = false;
     const stop = (why: unknown): void => {
       stopped ??= { why };
       controller.abort();
     };
     const abort = () => stop(abortReason(signal!));
-    const watchdog = setInterval(() => {
-      if (!moved) stop(new ParleyError("network", `${what} failed: no progress for ${stallMax / 1000} seconds`));
-      moved = false;
-    }, stallMax);
     const report = (done: number, size: number): void => {
-      moved = true;
       try {
         if (Math.max(done, size) > max) stop(new ParleyError("too_large", `${what} failed: the file has more than ${max} bytes`));
         else if (!stopped) progress?.(done, size);
@@ -209,23 +255,15 @@ export class Disk {
         stop(e); // the app's error must not reach the host
       }
     };
-    const attempt = (aborted: AbortSignal | undefined, advanced: Moved): Promise<T> => {
-      const onProgress = (done: number, size: number): void => {
-        advanced(what === "upload" ? Math.min(done, bufferedMax) : 0);
-        report(done, size);
-      };
-      return this.call(what, (files) => run(files, { progress: onProgress, signal: aborted! }), "network");
-    };
     signal?.addEventListener("abort", abort);
     this.#transfers.add(stop);
     try {
-      const result = await restartStalled(controller.signal, attempt);
+      const result = await run({ progress: report, signal: controller.signal });
       if (stopped) throw stopped.why;
       return result;
     } catch (e) {
-      throw stopped ? stopped.why : e;
+      throw stopped ? stopped.why : exported(e);
     } finally {
-      clearInterval(watchdog);
       signal?.removeEventListener("abort", abort);
       this.#transfers.delete(stop);
     }
@@ -237,7 +275,7 @@ export class Disk {
       this.scratch(async (temporary) => {
         const path = temporary();
         await this.call("writing a file", (files) => files.write(path, bytes));
-        await this.upload(url, path, OPAQUE, { signal });
+        await this.upload(async () => ({ ticket: { media: "", url }, path, size: bytes.length, type: OPAQUE }), { signal });
       }),
     get: (url, max, signal) =>
       this.scratch(async (temporary) => {

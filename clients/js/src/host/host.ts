@@ -57,11 +57,28 @@ export interface HostFiles {
   upload(url: string, path: string, type: string, transfer: Transfer): Promise<number>;
   /**
    * Saves the body of an HTTP GET, following redirects and using no cache. `type` is the `Content-Type`, or empty.
-   * It resolves for every status; the file matters only for 200.
+   * It resolves for every status; the file matters only for 200 and 206. After a failure, the file keeps what has arrived.
+   * Only a host with `request` gets a `from` above 0, which is the file's size. It then sends `Range: bytes=FROM-`. If the status is
+   * 206, it appends the body, and adds `from` to both numbers of its progress.
    */
-  download(url: string, path: string, transfer: Transfer): Promise<{ readonly status: number; readonly type: string }>;
+  download(url: string, path: string, transfer: Transfer, from?: number): Promise<{ readonly status: number; readonly type: string }>;
+  /**
+   * Makes one request of a resumable upload, following no redirect and using no cache. It resolves for every status, with the headers
+   * `Content-Type` and `Upload-Offset`, or empty strings. Without it, an interrupted upload or download starts again.
+   */
+  request?(request: HostRequest, transfer: Transfer): Promise<{ readonly status: number; readonly type: string; readonly offset: string }>;
   /** Posts JSON with a bearer token, saves the response as `download` does, and resolves with the status. Default: the global `fetch`. */
   post?(url: string, token: string, json: string, path: string, transfer: Transfer): Promise<number>;
+}
+
+/** A HEAD request, or a PATCH request whose body is `size` bytes of a file from `offset`, with `Content-Length`. */
+export interface HostRequest {
+  readonly url: string;
+  readonly method: "HEAD" | "PATCH";
+  readonly headers: Readonly<Record<string, string>>;
+  readonly path: string;
+  readonly offset: number;
+  readonly size: number;
 }
 
 /** Controls an upload or a download. */

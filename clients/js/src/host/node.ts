@@ -2,16 +2,17 @@
 /// <reference types="node" />
 import { createCipheriv, createDecipheriv, createHash, randomBytes, randomFillSync } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
-import { mkdir, open, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, open, readFile, rename, rm, stat, writeFile, type FileHandle } from "node:fs/promises";
 import { request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { dirname } from "node:path";
+import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { pipeline } from "node:stream/promises";
+import { finished, pipeline } from "node:stream/promises";
 import type { WebSocketConstructor } from "../api.js";
 import { ParleyError } from "../index.js";
 import { nodeSqlite, type SqliteClass } from "../sqlite-node.js";
-import type { Host, HostFiles, MlsInstance, Transfer } from "./host.js";
+import type { Host, HostFiles, HostRequest, MlsInstance, Transfer } from "./host.js";
 
 /** Options of `nodeHost`. */
 export interface NodeHostOptions {
@@ -122,26 +123,20 @@ const files: HostFiles = {
     }
   },
 
-  async upload(url, path, type, { progress, signal }) {
+  async upload(url, path, type, transfer) {
     const { size } = await stat(path);
-    const { request, response } = send(url, { method: "PUT", headers: { "Content-Type": type, "Content-Length": size }, signal });
-    const sent = pipeline(createReadStream(path), counted(size, progress), request);
-    try {
-      // A refusal can arrive before the whole file is sent.
-      return (await Promise.race([response, sent.then(() => response)])).statusCode!;
-    } finally {
-      request.destroy();
-    }
+    return (await exchange({ url, method: "PUT", headers: { "Content-Type": type }, path, offset: 0, size }, transfer)).status;
   },
 
-  async download(url, path, { progress, signal }) {
+  request: exchange,
+
+  async download(url, path, { progress, signal }, from = 0) {
     for (let redirects = 0; ; redirects++) {
-      const { request, response } = send(url, { signal });
+      const { request, response } = send(url, { signal, headers: from ? { Range: `bytes=${from}-` } : {} });
       request.end();
       const body = await response;
       const { statusCode: status = 0, headers } = body;
-      if (status === 200)
-        await pipeline(body, counted(Number(headers["content-length"]) || 0, progress), createWriteStream(path, privately), { signal });
+      if (status === 200 || status === 206) await save(body, path, status === 206 ? from : 0, progress);
       else request.destroy();
       if (status < 300 || status >= 400 || !headers.location || redirects === redirectsMax)
         return { status, type: headers["content-type"] ?? "" };
@@ -149,6 +144,42 @@ const files: HostFiles = {
     }
   },
 };
+
+async function exchange(
+  { url, method, headers, path, offset, size }: Omit<HostRequest, "method"> & { readonly method: string },
+  { progress, signal }: Transfer,
+): Promise<{ status: number; type: string; offset: string }> {
+  const { request, response } = send(url, { method, headers: size ? { ...headers, "Content-Length": size } : headers, signal });
+  const body = size ? createReadStream(path, { start: offset, end: offset + size - 1 }) : Readable.from([]);
+  const sent = pipeline(body, counted(size, progress), request);
+  try {
+    // A refusal can arrive before the whole file is sent.
+    const answer = await Promise.race([response, sent.then(() => response)]);
+    const { "content-type": type = "", "upload-offset": reached = "" } = answer.headers;
+    if (answer.complete && request.writableFinished) await finished(answer.resume()); // frees the connection for the next piece
+    return { status: answer.statusCode!, type, offset: String(reached) };
+  } finally {
+    request.destroy();
+  }
+}
+
+/** Writes each chunk before it reads the next, so that a failure loses none. */
+async function save(body: IncomingMessage, path: string, from: number, progress: Transfer["progress"]): Promise<void> {
+  const length = Number(body.headers["content-length"]) || 0;
+  let file: FileHandle | undefined;
+  try {
+    body.on("error", () => {}); // the loop reports it
+    file = await open(path, from ? "a" : "w", privately.mode);
+    let done = from;
+    for await (const chunk of body as AsyncIterable<Buffer>) {
+      progress((done += chunk.length), length && from + length);
+      await file.appendFile(chunk);
+    }
+  } finally {
+    body.destroy();
+    await file?.close();
+  }
+}
 
 async function sync(path: string, flags: string): Promise<void> {
   const file = await open(path, flags);

@@ -49,7 +49,7 @@ export async function openClient(host: Host, options: HostOptions & Place): Prom
     post: host.files.post ? disk.post : undefined,
     shown: (items) => attachments.shown(items),
     socketUrl: (query) => address.socketUrl(query),
-    resolve: (url) => address.resolve(url),
+    resolve: (url) => disk.locate(url),
     copyFile: (_client, _link, from, media, to) => attachments.copy(from, media, to),
     opened: (link) => (attachments = new Attachments(link, disk, !!encryption, new Downloads(cache))),
   };

@@ -6,6 +6,7 @@ import { safeType } from "../file-types.js";
 import { ParleyError } from "../index.js";
 import { removePosition } from "../photo-position.js";
 import type { FileRecord, SideRecords } from "../store.js";
+import type { Upload } from "../upload.js";
 import { sameBytes } from "../wire/bytes.js";
 import type { Attachments } from "./attachments.js";
 import type { Disk } from "./disk.js";
@@ -113,11 +114,11 @@ export class OutboxFiles implements FileCopies {
     if (!sameBytes(sha256, expected)) throw new ParleyError("no_media", "the outbox's copy of the file is damaged");
   }
 
-  async upload(conversation: string, file: FileRecord, options: UploadOptions): Promise<MediaId> {
+  async upload(conversation: string, file: FileRecord, options: UploadOptions, upload: Upload): Promise<MediaId> {
     const { path } = this.fileOf(file);
     await this.#checkSize(path, file.size).catch(vanished);
     await this.#checkHash(file).catch(vanished);
-    return this.#attachments().upload(conversation, { path }, options).catch(vanished);
+    return this.#attachments().upload(conversation, { path }, options, false, upload).catch(vanished);
   }
 
   async release(file: FileRecord, sent?: SentFile): Promise<void> {
