@@ -725,6 +725,10 @@ import Parley
       threadOnly: request.args[3]["threadOnly"].read(or: false)
     )
   }
+  actions["sendFirst"] = {
+    request in
+    try await request.client().sendFirst(request.args[0].read(String.self))
+  }
   actions["sendPoll"] = {
     request in
     try await request.client().sendPoll(

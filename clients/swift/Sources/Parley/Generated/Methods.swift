@@ -1281,6 +1281,13 @@ extension ParleyClient {
     return try await engine.call("sendFiles", arguments, cancellable: false, isolation: isolation, as: Draft.self)
   }
 
+  /// Sends a draft without files ahead of the uploads that it waits for. Earlier drafts without files go too, and
+  /// keep their order. It does nothing for any other draft.
+  public func sendFirst(_ draftID: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = [draftID.wire]
+    _ = try await engine.call("sendFirst", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// Puts a poll into the outbox: a question of up to 300 characters, and 2 to 12 options of up to 100. Fails with
   /// `badCard`.
   ///

@@ -676,6 +676,9 @@ public struct Draft: Sendable, Hashable, Identifiable {
   public let thread: Int?
   /// It is shown and unread only in its thread.
   public let threadOnly: Bool
+  /// It has waited 5 seconds for the upload of an earlier draft. Offer `sendFirst`. After 5 minutes it is sent
+  /// first by itself.
+  public let behindUpload: Bool
 }
 
 extension Draft: WireReadable {
@@ -704,6 +707,7 @@ extension Draft: WireReadable {
     self.link = try wire["link"].read(LinkPreview?.self)
     self.thread = try wire["thread"].read(Int?.self)
     self.threadOnly = try wire["threadOnly"].read(or: false)
+    self.behindUpload = try wire["behindUpload"].read(or: false)
   }
 }
 
@@ -2529,7 +2533,7 @@ public struct UploadProgress: Sendable, Hashable {
   public let sent: Int
   /// Of all its files, in bytes.
   public let size: Int
-  /// How many attempts have failed. Another one follows.
+  /// How many attempts have failed since the last progress. Another one follows.
   public let failures: Int
 }
 
