@@ -1,6 +1,7 @@
 // Pictures and documents: chosen, shown, seen by the other, and not by strangers.
 import assert from "node:assert/strict";
 import { begin, bubble, launch, logIn, mark, open, photo, row, write } from "./browser.mjs";
+import { accessible } from "./keys.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
@@ -133,6 +134,23 @@ test("an interrupted upload is retried, and a refused one can be sent again", as
   const before = await bob.page.locator(".picture").count();
   await ann.page.getByRole("button", { name: "Resend" }).click();
   await until("it comes", () => bob.page.locator(".picture").count(), (n) => n === before + 1);
+});
+
+test("a text behind a file says why it waits, and can be sent first", async () => {
+  let release;
+  const released = new Promise((done) => { release = done; });
+  await ann.context.route((url) => url.pathname.startsWith("/v1/media/"), (r) => released.then(() => r.continue()).catch(() => {}));
+  await send({ name: "timetable.txt", mimeType: "text/plain", buffer: Buffer.from("8:15") }, "the timetable");
+  await ann.page.getByRole("button", { name: "Cancel upload" }).waitFor();
+  await write(ann.page, "I will be late");
+  await ann.page.getByText("Waiting for the file above.").waitFor();
+  await accessible(ann.page);
+  await ann.page.getByRole("button", { name: "Send first" }).click();
+  await bubble(bob.page, "I will be late").waitFor();
+  release();
+  await bubble(bob.page, "the timetable").waitFor();
+  await ann.context.unrouteAll();
+  assert.match((await bob.page.locator(".bubble").allTextContents()).slice(-2).join(), /I will be late.*the timetable/s);
 });
 
 test("nothing was complained about", () => {

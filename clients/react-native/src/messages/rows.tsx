@@ -85,7 +85,7 @@ export function DraftRow({ conversation, draft, first, repliedTo }: Shared & { d
   const { danger, inkSoft } = useColors();
   const { status, upload } = draft;
   const replyTo = quotedBy(draft, useThreadRoot(conversation.id));
-  const { retry, edit, discard } = useDraftActions(live, conversation, draft, repliedTo);
+  const { retry, edit, discard, sendFirst } = useDraftActions(live, conversation, draft, repliedTo);
   const editButton = edit && <TextButton label={t("Edit")} onPress={edit} />;
   const quote = !!replyTo && (
     <View style={styles.quote}>
@@ -104,6 +104,11 @@ export function DraftRow({ conversation, draft, first, repliedTo }: Shared & { d
       {status === "queued" && upload && (
         <Status text={uploadText(upload, live)} color={inkSoft}>
           <TextButton label={t("Cancel upload")} onPress={discard!} />
+        </Status>
+      )}
+      {sendFirst && (
+        <Status text={t("Waiting for the file above.")} color={inkSoft}>
+          <TextButton label={t("Send first")} onPress={sendFirst} />
         </Status>
       )}
       {status === "queued" && !upload && discard && (

@@ -893,6 +893,7 @@ export default {
     many: "إرسال {count} ملفًا",
     other: "إرسال {count} ملف",
   },
+  "Send first": "أرسلها أولًا",
   "Send messages": "إرسال الرسائل",
   "Send to {count}": "إرسال إلى {count}",
   "Sending {name}": "جارٍ إرسال {name}",
@@ -1114,6 +1115,7 @@ export default {
   "Updating your backup…": "جارٍ تحديث نسختك الاحتياطية…",
   "Updating…": "جارٍ التحديث…",
   "Upload failed. Retrying…": "فشل الرفع. جارٍ إعادة المحاولة…",
+  "The upload timed out.": "انتهت مهلة الرفع.",
   "Upload picture": "رفع صورة",
   "User not found.": "لم يُعثر على المستخدم.",
   Verified: "موثّق",
@@ -1133,6 +1135,7 @@ export default {
   "Waiting for {names} to log in with an app that supports encryption. This device delivers your messages after that.":
     "في انتظار تسجيل دخول {names} بتطبيق يدعم التشفير. بعد ذلك يسلّم هذا الجهاز رسائلك.",
   "Waiting for connection": "في انتظار الاتصال",
+  "Waiting for the file above.": "بانتظار الملف أعلاه.",
   "Waiting for the microphone…": "في انتظار الميكروفون…",
   "Waiting for this message": "في انتظار هذه الرسالة",
   "Waiting for your other device…": "في انتظار جهازك الآخر…",

@@ -66,8 +66,22 @@ export function PendingRow({ draft, conversation, actions, first, last, classNam
       </button>
     </div>
   );
+  const waiting = actions.sendFirst && (
+    <div className="failed-line waiting-line" role="status">
+      <span>{t("Waiting for the file above.")}</span>
+      <button className="button plain small" onClickCapture={focusInput} onClick={actions.sendFirst}>
+        {t("Send first")}
+      </button>
+    </div>
+  );
+  const both = waiting && (
+    <>
+      {options}
+      {waiting}
+    </>
+  );
   return (
-    <RowPartsContext.Provider value={{ content: content(null), time, footer: footer || options }}>
+    <RowPartsContext.Provider value={{ content: content(null), time, footer: footer || both || options }}>
       <Part part="PendingMessage" message={draft} conversation={conversation} actions={actions} first={first} last={last}>
         <div className={`message own ${first ? "first" : ""} ${last ? "last" : ""}`}>
           {options}
@@ -76,7 +90,7 @@ export function PendingRow({ draft, conversation, actions, first, last, classNam
             {content(time)}
           </div>
         </div>
-        {footer}
+        {footer || waiting}
       </Part>
       {menu && options && (
         // The list must not take the menu's arrow keys.

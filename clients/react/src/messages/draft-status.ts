@@ -28,6 +28,7 @@ const uploadFailed = ({ attachments, media }: Draft): boolean => !!attachments &
 /** Says why a draft has failed. */
 export function refusalText(draft: Draft, c: Conversation): string {
   const { error } = draft;
+  if (error?.message.startsWith("upload timed out")) return `${t("Not sent.")} ${t("The upload timed out.")}`;
   if (error && uploadFailed(draft) && error.code !== "no_media") return `${t("Not sent.")} ${explain(error)}`;
   if (error?.code === "rejected") return t("Not sent: {reason}", { reason: rejection(error) });
   const tooLong = error?.code === "too_large" && lengthError(c, draft.text ?? draft.caption ?? "");

@@ -33,12 +33,13 @@ export function useDraftActions(live: Live, c: Conversation, d: Draft, repliedTo
     live.setAlsoToChat(input, !d.threadOnly);
     live.requestThread({ conversation: c.id, root: d.thread });
   }
-  if (d.status === "sent" || !(delayed || d.error || d.upload)) return {};
+  if (d.status === "sent" || !(delayed || d.error || d.upload || d.behindUpload)) return {};
   // The input cannot hold the other parts of a message.
   const onlyText = d.text && (d.link || !d.card) && !(d.metadata || d.media || d.markdown || d.forwarded);
   return {
     retry: d.error && mayResend(d) && may.writeIn(c, d.thread) ? () => void attempt(live.client.resend(d)) : undefined,
     edit: onlyText && may.writeIn(c, d.thread) ? () => void edit() : undefined,
     discard: () => void remove(),
+    sendFirst: d.behindUpload ? () => void attempt(live.client.sendFirst(d)) : undefined,
   };
 }

@@ -22,6 +22,8 @@ export interface MessageActions {
   readonly retry?: Action;
   /** Drops a failed draft, or cancels one that has not left yet. */
   readonly discard?: Action;
+  /** Sends a draft ahead of the upload that it has been waiting for. */
+  readonly sendFirst?: Action;
   readonly select?: Action;
   readonly pin?: Action;
   readonly unpin?: Action;
