@@ -72,16 +72,26 @@ export const files: HostFiles = {
     return status;
   },
 
+  // File.upload cannot send a part of a file.
+  async request({ url, method, headers, path, offset, size }, { signal }) {
+    const body = size > 0 ? ((await files.readAt!(path, offset, size)) as Uint8Array<ArrayBuffer>) : null;
+    const response = await fetch(url, { method, headers, ...(body && { body }), signal, credentials: "omit", redirect: "manual" });
+    const header = (name: string) => response.headers.get(name) ?? "";
+    return { status: response.status, type: header("Content-Type"), offset: header("Upload-Offset") };
+  },
+
   // File.downloadFileAsync reports neither the status nor the type.
-  download: (url, path, { progress, signal }) =>
+  download: (url, path, { progress, signal }, from = 0) =>
     coded(async () => {
-      const { status, headers, body } = await fetch(url, { signal, credentials: "omit", headers: { "Cache-Control": "no-store" } });
-      const size = Number(headers.get("Content-Length")) || 0;
+      const asked = { "Cache-Control": "no-store", ...(from > 0 && { Range: `bytes=${from}-` }) };
+      const { status, headers, body } = await fetch(url, { signal, credentials: "omit", headers: asked });
+      const [kept, length] = [status === 206 ? from : 0, Number(headers.get("Content-Length")) || 0];
+      const size = length && kept + length;
       const reader = body?.getReader();
       try {
-        if (status === 200) {
-          const file = created(path);
-          const received = await save(reader, file, (received) => progress(received, size));
+        if (status === 200 || status === 206) {
+          const file = kept > 0 ? existing(path) : created(path);
+          const received = await save(reader, file, kept, (received) => progress(received, size));
           checkSize(file, size > 0 && !headers.get("Content-Encoding") ? size : received);
         }
       } finally {
@@ -91,15 +101,17 @@ export const files: HostFiles = {
     }),
 };
 
-/** Returns the number of bytes that it has received. */
+/** Writes after the first `kept` bytes of a file, and returns its size. */
 async function save(
   reader: ReadableStreamDefaultReader<Uint8Array> | undefined,
   file: File,
+  kept: number,
   progress: (received: number) => void,
 ): Promise<number> {
-  const handle = file.open(FileMode.WriteOnly);
+  const handle = file.open(kept > 0 ? FileMode.ReadWrite : FileMode.WriteOnly);
   try {
-    let received = 0;
+    if (kept > 0) handle.offset = kept;
+    let received = kept;
     for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {
       await handle.writeBytes(part.value); // asynchronous from Expo 58
       progress((received += part.value.length));

@@ -70,10 +70,10 @@ export function createNatives(post) {
   };
 
   const transfers = {
-    async request(id, url, { method, headers }, path) {
+    async request(id, url, { method, headers }, path, bytes) {
       const stop = new AbortController();
       held.set(id, { stop });
-      const response = await fetch(url, { method, headers, signal: stop.signal, ...(path && { body: fs.readFileSync(path) }) });
+      const response = await fetch(url, { method, headers, signal: stop.signal, body: path ? fs.readFileSync(path) : bytes });
       if (held.has(id)) held.get(id).reader = response.body?.getReader();
       return { status: response.status, headers: Object.fromEntries(response.headers) };
     },

@@ -103,6 +103,21 @@ export const storageCases = {
     equal(await codeOf(ann.upload(id, { path }, { signal: stop.signal })), "cancelled");
   },
 
+  async "a large file goes in pieces, and a download continues a file"(setup) {
+    const { ann, bob, id } = await pair(setup);
+    const [path, bytes] = [`${phone.home}/cache/large`, bytesOf(1_000_001)];
+    await files.write(path, bytes);
+    const media = await ann.upload(id, { path });
+    await ann.send(id, "file", { media: [media] });
+    await until(async () => (await bob.messages(id)).items.some((item) => item.media?.length > 0));
+    await files.write(path, bytes.slice(0, 999_000));
+    const reports = [];
+    const transfer = { signal: new AbortController().signal, progress: (...report) => reports.push(report) };
+    equal((await files.download(await bob.url(id, media), path, transfer, 999_000)).status, 206);
+    equal(reports.at(-1), [bytes.length, bytes.length]);
+    equal([...(await files.read(path)).slice(998_000)], [...bytes.slice(998_000)]);
+  },
+
   async "with the default options, a chat goes on after the peer turns encryption on"(setup) {
     const { ann, bob, id } = await pair(setup, { encryption: undefined });
     await bob.describe(id, { encrypted: true });

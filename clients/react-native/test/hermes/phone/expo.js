@@ -71,12 +71,12 @@ export class UnavailabilityError extends Error {}
 export class LegacyEventEmitter {}
 
 /** `expo/fetch` */
-export async function fetch(url, { signal, ...init }) {
+export async function fetch(url, { signal, body, ...init }) {
   const id = newId();
   const end = async () => send("requestEnd", id);
   if (signal.aborted) throw new Error("The operation was aborted.");
   signal.addEventListener("abort", end);
-  const { status, headers } = await call("request", id, url, init);
+  const { status, headers } = await call("request", id, url, init, "", ...(body ? [body] : []));
   const read = () => call("responsePart", id).then((value) => (value ? { done: false, value } : { done: true }));
   return { status, headers: { get: (name) => headers[name.toLowerCase()] ?? null }, body: { getReader: () => ({ read, cancel: end }) } };
 }

@@ -82,6 +82,8 @@ internal class Host(
             "encrypt" -> task(request) { encrypt(request.path("from"), request.path("to"), request.bytes("key")).let { { null } } }
             "decrypt" -> task(request) { decrypt(request.path("from"), request.path("to"), request.bytes("key")).let { { json(it) } } }
             "upload" -> upload(request)
+            "resumes" -> return json(true)
+            "request" -> exchange(request)
             "download" -> download(request)
             "post" -> post(request)
             else -> throw UnsupportedOperationException("unknown operation $op")
@@ -106,11 +108,24 @@ internal class Host(
         task(request) { call.execute().use { it.code }.let { { json(it) } } }
     }
 
-    private fun download(request: Incoming) {
-        val call = network.download(request["url"].string)
+    private fun exchange(request: Incoming) {
+        val method = request["method"].string
+        val headers = request["headers"].list { pair -> pair.list { it.string }.let { (name, value) -> name to value } }
+        val body = FileBody(request.path(), request["offset"].long, request["size"].long, progressOf(request))
+        val call = network.exchange(request["url"].string, method, headers, body.takeIf { method != "HEAD" })
         transfers[request["task"].long] = call
         task(request) {
-            val (status, type) = call.saveTo(request.path(), progressOf(request))
+            val (status, received) = call.execute().use { it.code to it.headers }
+            val (type, offset) = listOf("Content-Type", "Upload-Offset").map { received[it].orEmpty() }
+            return@task { fields("status" to json(status), "type" to json(type), "offset" to json(offset)) }
+        }
+    }
+
+    private fun download(request: Incoming) {
+        val call = network.download(request["url"].string, request["offset"].long)
+        transfers[request["task"].long] = call
+        task(request) {
+            val (status, type) = call.saveTo(request.path(), progressOf(request), request["offset"].long)
             return@task { fields("status" to json(status), "type" to json(type)) }
         }
     }

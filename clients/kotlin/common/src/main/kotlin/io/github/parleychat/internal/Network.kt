@@ -12,8 +12,10 @@ import okhttp3.WebSocketListener
 import okio.BufferedSink
 import java.io.InputStream
 import java.io.OutputStream
+import java.nio.channels.Channels
 import java.nio.file.Files
 import java.nio.file.Path
+import java.nio.file.StandardOpenOption
 import java.util.concurrent.Executors
 import java.util.concurrent.TimeUnit
 
@@ -52,21 +54,23 @@ internal class Network(
         path: Path,
         type: String,
         progress: (Long, Long) -> Unit,
+    ): Call = exchange(url, "PUT", listOf("Content-Type" to type), FileBody(path, 0, null, progress))
+
+    fun exchange(
+        url: String,
+        method: String,
+        headers: List<Pair<String, String>>,
+        body: RequestBody?,
     ): Call {
-        val body =
-            object : RequestBody() {
-                override fun contentType(): MediaType? = null
-
-                override fun contentLength(): Long = Files.size(path)
-
-                override fun writeTo(sink: BufferedSink) {
-                    Files.newInputStream(path).use { copy(it, sink.outputStream(), contentLength(), progress) }
-                }
-            }
-        return direct.newCall(request(url).header("Content-Type", type).put(body).build())
+        val builder = request(url).method(method, body)
+        for ((name, value) in headers) builder.header(name, value)
+        return direct.newCall(builder.build())
     }
 
-    fun download(url: String): Call = following.newCall(request(url).build())
+    fun download(
+        url: String,
+        offset: Long,
+    ): Call = following.newCall(request(url).apply { if (offset > 0) header("Range", "bytes=$offset-") }.build())
 
     fun post(
         url: String,
@@ -84,15 +88,38 @@ internal class Network(
     }
 }
 
-/** Runs a download, and returns the status and the content type. Only a response with status 200 is saved. */
+/** [size] bytes of a file from [offset], or the whole file if [size] is null. */
+internal class FileBody(
+    private val path: Path,
+    private val offset: Long,
+    private val size: Long?,
+    private val progress: (Long, Long) -> Unit,
+) : RequestBody() {
+    override fun contentType(): MediaType? = null
+
+    override fun contentLength(): Long = size ?: Files.size(path)
+
+    override fun writeTo(sink: BufferedSink) {
+        Files.newByteChannel(path).use {
+            copy(Channels.newInputStream(it.position(offset)), sink.outputStream(), contentLength(), progress, contentLength())
+        }
+    }
+}
+
+/** Runs a download, and returns the status and the content type. Status 200 replaces the file, and 206 appends to its [offset] bytes. */
 internal fun Call.saveTo(
     path: Path,
     progress: (Long, Long) -> Unit,
+    offset: Long = 0,
 ): Pair<Int, String> =
     execute().use { response ->
         val body = response.body
-        if (response.code == 200) {
-            Files.newOutputStream(path).use { copy(body.byteStream(), it, maxOf(body.contentLength(), 0), progress) }
+        if (response.code == 200 || response.code == 206) {
+            val kept = if (response.code == 206) offset else 0
+            val size = if (body.contentLength() > 0) kept + body.contentLength() else 0
+            val file = if (kept > 0) Files.newOutputStream(path, StandardOpenOption.APPEND) else Files.newOutputStream(path)
+            progress(kept, size) // the core must know whose bytes the file holds, however soon the response ends
+            file.use { copy(body.byteStream(), it, size, { done, _ -> progress(kept + done, size) }) }
             sync(path)
         }
         response.code to response.header("Content-Type").orEmpty()
@@ -106,13 +133,14 @@ private fun copy(
     to: OutputStream,
     size: Long,
     progress: (Long, Long) -> Unit,
+    limit: Long = Long.MAX_VALUE,
 ) {
     val chunk = ByteArray(CHUNK_SIZE)
     var done = 0L
     var reported = 0L
     var reportedAt = Platform.now()
-    while (true) {
-        val length = from.read(chunk)
+    while (done < limit) {
+        val length = from.read(chunk, 0, minOf(chunk.size.toLong(), limit - done).toInt())
         if (length < 0) break
         to.write(chunk, 0, length)
         done += length
