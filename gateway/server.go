@@ -33,6 +33,8 @@ type Server struct {
 	cancel  context.CancelFunc
 	loops   sync.WaitGroup
 
+	refusingUntil atomic.Int64 // by timing.Now; see noteRefusal
+
 	refusalTold atomic.Int64 // the second in which a refused handshake was logged last
 	fullLogged  atomic.Int64 // the minute in which the session limit was logged last
 

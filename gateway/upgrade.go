@@ -30,10 +30,15 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.handshakes.Done()
+	if asksWhyRefused(r) {
+		s.answerProbe(w, r)
+		return
+	}
 	h, no := readHandshake(r, s.options.Origins)
 	if no != nil {
 		s.counters.handshakes.Add(1)
 		s.tellRefused(r, no)
+		s.noteRefusal(no)
 		no.write(w)
 		return
 	}
