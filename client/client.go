@@ -23,6 +23,8 @@ import (
 type Client struct {
 	timeouts timeouts // owned by connect
 
+	tokenTimeouts int // owned by the caller of askToken
+
 	writers sync.Map // its keys are the *ReplyWriter that append
 
 	o     Options
@@ -62,6 +64,7 @@ type Client struct {
 	attention  time.Time     // when keep has something to do by the clock; zero for never
 	pulls      []*conversation
 	unmarked   map[*conversation]bool // with marks that the server does not know
+	clock      serverClock
 	silenced   map[*conversation]bool // in which the user is silenced
 	settling   int                    // calls of settle that wait, so marks are confirmed at once
 	people     people

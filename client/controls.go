@@ -84,9 +84,11 @@ func (c *Client) followSilence(v *conversation, now time.Time) {
 	delete(c.silenced, v)
 	switch {
 	case v.SilencedUntil.IsZero() || c.conversations[v.ID] != v:
-	case now.Before(v.SilencedUntil):
+	case c.clock.local.IsZero(): // the first connection brings the server's time
 		c.silenced[v] = true
-		c.attend(v.SilencedUntil)
+	case now.Before(c.clock.localOf(v.SilencedUntil)):
+		c.silenced[v] = true
+		c.attend(c.clock.localOf(v.SilencedUntil))
 	default:
 		v.May, v.MayAfterSilence, v.SilencedUntil = v.MayAfterSilence, 0, time.Time{}
 		c.put(v)

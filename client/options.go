@@ -21,6 +21,8 @@ type Options struct {
 	// connection, and shortly before the token of one expires, and by PreviewLink; it may go and fetch
 	// one. An error is tried again later, and so is a token that the server refused
 	// and that is given again. Another one that is refused too stops the client.
+	// It must return when ctx is done. It has 10 seconds for a connection, and twice
+	// as long after each timeout, up to 320 seconds.
 	Token func(ctx context.Context) (string, error)
 
 	// Store keeps the outbox and what the device holds. The client closes it.

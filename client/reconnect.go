@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -119,6 +117,9 @@ func (c *Client) connectOnce() (token string, welcomed bool, pause time.Duration
 	if err != nil {
 		if e, ok := errors.AsType[*HandshakeError](err); ok {
 			pause = e.RetryAfter
+			if c.upgradeBlocked(e) { // without the HandshakeError, whose 403 would count against the token
+				err = fmt.Errorf("%w: %s", ErrWebSocketBlocked, e.Error())
+			}
 		}
 		return token, false, pause, err
 	}
@@ -173,6 +174,8 @@ func (c *Client) attach(s *session) error {
 	c.adoptWaiting(w.Features)
 	c.putMeta()
 	c.session, c.welcome = s, w
+	c.clock = clockOf(s.token, w)
+	c.endSilences(time.Now())
 	close(c.online)
 	c.connectionIs(Connection{Online: true})
 	c.startSync(s)
@@ -184,16 +187,7 @@ func (c *Client) attach(s *session) error {
 // tenantOf is the tenant that a token names. The server alone checks it; here it
 // says whose the store is.
 func tenantOf(token string) parley.TenantID {
-	parts := strings.Split(token, ".")
-	if len(parts) != 3 {
-		return parley.DefaultTenant
-	}
-	var claims map[string]any
-	if text, err := base64.RawURLEncoding.DecodeString(parts[1]); err == nil {
-		_ = json.Unmarshal(text, &claims) // what is no JSON names none
-	}
-	tenant, _ := claims["tenant"].(float64)
-	return parley.TenantID(tenant)
+	return parley.TenantID(numberClaim(token, "tenant"))
 }
 
 // detach takes the session away, and tells everybody who waits for an answer.

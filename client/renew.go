@@ -28,7 +28,7 @@ func (c *Client) nextToken() (string, error) {
 	if token != "" {
 		return token, nil
 	}
-	return c.o.Token(c.stopping)
+	return c.askToken(c.stopping)
 }
 
 // tokenExpires has another token fetched. c.mu is held.
@@ -63,7 +63,7 @@ func (c *Client) fetchToken(ctx context.Context, s *session, wait time.Duration)
 		case <-ctx.Done():
 			return
 		}
-		token, err := c.o.Token(ctx)
+		token, err := c.askToken(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return

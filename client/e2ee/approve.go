@@ -55,7 +55,7 @@ func (e *Encryption) unapproved(id parley.ConversationID) (all []unapproved, err
 				if err != nil {
 					return err
 				}
-				if decision == mls.Ask && e.clock().Sub(time.UnixMicro(p.At)) <= resendAgeMax {
+				if decision == mls.Ask && e.timerClock.server().Sub(time.UnixMicro(p.At)) <= resendAgeMax {
 					next.Seqs = append(next.Seqs, parley.Seq(seq))
 				}
 			}

@@ -76,11 +76,13 @@ var (
 type Encryption struct {
 	vault      *vault
 	clock      func() time.Time // the device's, for timers
-	timers     chan struct{}    // holds a value when a timer was started
-	dirty      chan struct{}    // holds a value when there may be something to back up
-	busy       chan struct{}    // holds a value during an operation on the account or its archives
-	trusting   atomic.Bool      // resend to unverified devices
-	leaving    atomic.Bool      // the user is logging out
+	timerClock *timerClock
+	clockSaved time.Time     // owned by expire
+	timers     chan struct{} // holds a value when a timer was started
+	dirty      chan struct{} // holds a value when there may be something to back up
+	busy       chan struct{} // holds a value during an operation on the account or its archives
+	trusting   atomic.Bool   // resend to unverified devices
+	leaving    atomic.Bool   // the user is logging out
 	marks      readMarks
 	background sync.WaitGroup
 
@@ -121,7 +123,7 @@ func NewMemory() *Encryption { return newEncryption(&memoryDatabase{}, "") }
 
 func newEncryption(db database, cache string) *Encryption {
 	return &Encryption{
-		vault: &vault{db: db, cache: cache}, clock: time.Now, timers: make(chan struct{}, 1),
+		vault: &vault{db: db, cache: cache}, clock: time.Now, timerClock: newTimerClock(), timers: make(chan struct{}, 1),
 		dirty: make(chan struct{}, 1), busy: make(chan struct{}, 1),
 		pins: make(map[parley.ConversationID]uint64), changed: make(chan struct{}),
 	}
@@ -130,6 +132,9 @@ func newEncryption(db database, cache string) *Encryption {
 func (e *Encryption) load() error {
 	return e.vault.view(parley.ConversationID{}, func(t *txn) error {
 		t.get(ownerKey, &e.owner)
+		if r := (timerClockRecord{}); t.get(timerClockKey, &r) {
+			e.timerClock.load(r)
+		}
 		for id, s := range t.states() {
 			e.pins[id] = s.Since
 		}

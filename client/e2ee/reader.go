@@ -26,7 +26,7 @@ type reader struct {
 }
 
 func (w *worker) reader(t *txn) reader {
-	return reader{t.roll(w.s.login.Welcome.User, w.state.Other), w, w.since(), w.s.e.clock().UnixMicro()}
+	return reader{t.roll(w.s.login.Welcome.User, w.state.Other), w, w.since(), w.s.e.timerClock.now().UnixMicro()}
 }
 
 func (r reader) message(m *wire.Message, preview bool) {

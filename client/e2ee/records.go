@@ -127,7 +127,7 @@ type plaintext struct {
 	Digest []byte `json:",omitempty"`
 	Edit   []byte `json:",omitempty"` // the digest of its latest valid edit
 
-	Expires int64 `json:",omitempty"` // when its timer ends, by the device's clock
+	Expires int64 `json:",omitempty"` // when its timer ends, by the timerClock
 
 	// Of a message of the user's own. Their reactions and votes have Audience too.
 	Audience []byte `json:",omitempty"`

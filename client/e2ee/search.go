@@ -39,7 +39,7 @@ func (h hook) Decrypted(id parley.ConversationID, in parley.SeqRange, names []st
 		hash := mlswire.UserHash(name)
 		byHash[string(hash[:])] = name
 	}
-	since, now := h.since(id), h.clock().UnixMicro()
+	since, now := h.since(id), h.timerClock.now().UnixMicro()
 	err = h.vault.view(id, func(t *txn) error {
 		var s state
 		t.get(t.key(tableState), &s)

@@ -26,13 +26,14 @@ type session struct {
 	login layer.Login
 	hash  [16]byte // of the user
 
-	ctx    context.Context // ends with the session
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
-	slots  chan struct{} // holds a value for each upkeep that runs
-	ticks  atomic.Uint64 // orders tasks and catch-ups
-	offset atomic.Int64  // the server's clock when the session began, in microseconds
-	began  time.Time
+	ctx        context.Context // ends with the session
+	cancel     context.CancelFunc
+	wg         sync.WaitGroup
+	slots      chan struct{} // holds a value for each upkeep that runs
+	ticks      atomic.Uint64 // orders tasks and catch-ups
+	offset     atomic.Int64  // the server's clock when the session began, in microseconds
+	clockKnown atomic.Bool   // whether offset is from the server
+	began      time.Time
 
 	notes     atomic.Bool // the server has notes and device lists; known once bound is closed
 	importing atomic.Bool
@@ -68,7 +69,7 @@ func newSession(e *Encryption, host layer.Host, login layer.Login) *session {
 		unchecked: make(map[parley.ConversationID]uint64), returning: make(chan struct{}), synced: make(chan struct{}),
 		directHint: make(chan struct{}, 1), imported: make(chan struct{}, 1),
 	}
-	s.setClock(s.began.UnixMicro())
+	s.offset.Store(s.began.UnixMicro())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -93,7 +94,13 @@ func (s *session) Close() {
 // now returns the time by the server's clock.
 func (s *session) now() time.Time { return time.UnixMicro(s.offset.Load()).Add(time.Since(s.began)) }
 
-func (s *session) setClock(now int64) { s.offset.Store(now - time.Since(s.began).Microseconds()) }
+func (s *session) setClock(now int64) {
+	s.offset.Store(now - time.Since(s.began).Microseconds())
+	s.clockKnown.Store(true)
+	if s.e.timerClock.heard(now) {
+		signal(s.e.timers)
+	}
+}
 
 // report stops the client if the key store has failed, and logs unexpected errors.
 func (s *session) report(what string, id parley.ConversationID, err error) {

@@ -347,8 +347,11 @@ func TestOwnTimer(t *testing.T) {
 	w := newWorld(t)
 	var ahead atomic.Int64
 	ann, bob := w.offline("ann"), w.offline("bob")
-	ann.enc.clock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	bob.enc.clock = func() time.Time { return ann.enc.clock().Add(24 * time.Hour) } // it is wrong
+	for _, d := range []*device{ann, bob} {
+		uptime := d.enc.timerClock.uptime
+		d.enc.timerClock.uptime = func() time.Duration { return uptime() + time.Duration(ahead.Load()) }
+	}
+	bob.enc.clock = func() time.Time { return time.Now().Add(24 * time.Hour) } // it is wrong
 	bob.filtered(func(_ *wire.Request, m *wire.ServerMessage) {
 		for message := range messagesOf(m) {
 			message.At += (48 * time.Hour).Microseconds()

@@ -35,7 +35,12 @@ func expiryOf(key []byte) expiry {
 func (c *change) keepMessage(seq uint64, p *plaintext, content *wire.Content, own bool) {
 	if timer := time.Duration(content.GetTimer()) * time.Second; timer > 0 {
 		age := min(max(c.w.s.now().Sub(time.UnixMicro(p.At)), 0), timer)
-		p.Expires = c.w.s.e.clock().Add(timer - age).UnixMicro()
+		if !c.w.s.clockKnown.Load() {
+			age = 0
+			c.w.s.e.timerClock.reached(p.At)
+		}
+		p.Expires = c.w.s.e.timerClock.now().Add(timer - age).UnixMicro()
+		c.w.s.e.timerClock.save(c.txn)
 		c.putBytes(expiry{p.Expires, c.id, seq}.key(), []byte{1})
 		signal(c.w.s.e.timers) // its transaction waits for this one
 	}
@@ -79,15 +84,20 @@ func (h hook) Expire(owner layer.Owner) {
 func (e *Encryption) expire(owner layer.Owner) (time.Duration, error) {
 	for {
 		var due []expiry
-		pause, now := expireEvery, e.clock()
-		err := e.vault.view(parley.ConversationID{}, func(t *txn) error {
+		pause, now := expireEvery, e.timerClock.now()
+		err := e.vault.write(parley.ConversationID{}, func(t *txn) error {
+			pending := false
 			for key := range t.scan([]byte{tableExpiry}) {
 				x := expiryOf(key)
 				if left := time.UnixMicro(x.at).Sub(now); left > 0 || len(due) == expireBatch {
-					pause = min(pause, left)
+					pause, pending = min(pause, left), true
 					break
 				}
 				due = append(due, x)
+			}
+			if pending && now.Sub(e.clockSaved) >= expireEvery { // so that the running time adds up over restarts
+				e.clockSaved = now
+				e.timerClock.save(t)
 			}
 			return nil
 		})
