@@ -7,14 +7,14 @@ import { buildEmbedded } from "./embedded.mjs";
 import { notices } from "./notices.mjs";
 import { portableAge } from "./portable.mjs";
 
-// An app that bundles the sources loads search, forwarding, uploads, photo cleaning and path prefixes on demand. Within one file,
-// esbuild would wrap those modules and all that they import in initializers, which no later bundler can drop. So the package imports
-// them statically.
+// An app that bundles the sources loads search, forwarding, uploads, photo cleaning, path prefixes and the network probe on demand.
+// Within one file, esbuild would wrap those modules and all that they import in initializers, which no later bundler can drop.
+// So the package imports them statically.
 const inline = {
   name: "inline",
-  setup: (b) => b.onLoad({ filter: /src[\\/](address|client|core[\\/](history-calls|file-copies|uploads))\.ts$/ }, ({ path }) => {
+  setup: (b) => b.onLoad({ filter: /src[\\/](address|client|core[\\/](history-calls|file-copies|uploads|connect))\.ts$/ }, ({ path }) => {
     let imports = "";
-    const code = readFileSync(path, "utf8").replace(/await import\("(\.+\/(search|find|forward|photo|prefix|upload)[\w-]*\.js)"\)/g, (_, file, name) => {
+    const code = readFileSync(path, "utf8").replace(/await import\("(\.+\/(search|find|forward|photo|prefix|upload|probe)[\w-]*\.js)"\)/g, (_, file, name) => {
       imports += `import * as ${name}Module from "${file}";\n`;
       return name + "Module";
     });

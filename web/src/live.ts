@@ -3,7 +3,6 @@ import { Live as ChatState, useLive as useChatState } from "@parleychat/react/sr
 import type { UploadStore } from "@parleychat/react/src/uploads/upload-store.ts";
 import { Notifications } from "./notifications.ts";
 import { Subscription } from "./subscription.ts";
-import { t } from "@parleychat/react/src/base/i18n.ts";
 
 export { LiveContext } from "@parleychat/react/src/state/live.ts";
 
@@ -16,10 +15,8 @@ export class Live extends ChatState {
     super(client, store, account);
     this.notifications = new Notifications(client, account);
     this.subscription = new Subscription(client, account, () => this.changed("subscription"));
-    if (isSecureContext && !client.durable) {
-      const text = t("This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.");
-      this.news.push({ id: "no-storage", tone: "danger", text });
-    }
+    this.warnOfMemory();
+    import("./update.ts").then((update) => update.offerReload(this), () => undefined); // now, because an upgrade removes the file
   }
 
   override close(): void {

@@ -83,13 +83,14 @@ test("storage that can not be read is cleared by who logs out", longOnly, async 
   await eve.close();
 });
 
-test("a browser that is full says so, keeps the text, and goes on when there is room", async () => {
+test("a browser that is full and offline says so, keeps the text, and goes on when there is room", async () => {
   const cem = await logIn(browser, server, "cem");
   await begin(cem.page, "bob");
   await write(cem.page, "first");
   await mark(cem.page, "first", "delivered");
   // The client's own tests fill a real browser; here it only answers as a full one.
   await cem.page.evaluate(() => {
+    Object.defineProperty(navigator, "onLine", { value: false });
     const put = IDBObjectStore.prototype.put;
     globalThis.full = true;
     IDBObjectStore.prototype.put = function (...a) {

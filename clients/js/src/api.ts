@@ -186,6 +186,8 @@ export type FailureCode =
   // The connection's.
   /** There is no connection. */
   | "network"
+  /** The server is reachable, but a proxy or firewall blocks WebSockets. The client keeps trying. */
+  | "websocket_blocked"
   /** The response was lost. The server may or may not have carried out the request. */
   | "interrupted"
   /** The token function failed, or returned something that is not a token. */
@@ -843,7 +845,7 @@ export interface Events {
    * device sent return as failed drafts.
    */
   restored: { readonly type: "restored"; readonly id: ConversationId; readonly from: number };
-  /** The store is full (`store_full`) or was cleared (`store_broken`), or a queued edit or reaction was refused. The client continues. */
+  /** The store is full (`store_full`), has failed or was cleared (`store_broken`), or a queued edit or reaction was refused. The client continues. */
   trouble: { readonly type: "trouble"; readonly error: Failure };
   /** This tab leads, or another does now. */
   leader: { readonly type: "leader"; readonly leader: boolean };
@@ -880,8 +882,10 @@ export interface Options {
   url?: string;
   /** Returns the token to log in with; may fetch one. It is called before each
    * connection. An error is tried again later, and so is a token that was refused and is
-   * given again. */
-  token: () => Promise<string> | string;
+   * given again. After 10 seconds without an answer, `signal` is aborted and the function is called again, with
+   * twice the time. A late token still counts. Only a function that declares a parameter gets the signal. It is an
+   * `AbortSignal`, typed as `never` so that a function with an optional parameter of its own still fits. */
+  token: (...signal: never[]) => Promise<string> | string;
   /** How this device is named to its user. Default: what can be told of the
    * browser and its system. */
   device?: { readonly name?: string; readonly platform?: string };
@@ -920,7 +924,7 @@ export interface ClientApi {
   readonly bodyMax: number;
   /** Whether this tab holds the session that all tabs of the browser share. */
   readonly leader: boolean;
-  /** Whether what is held survives the page: false with a memory store. */
+  /** Whether what is held survives the page: false with a memory store, and after the browser's storage has failed. */
   readonly durable: boolean;
   /** Where this device receives notifications while the app is closed. */
   readonly push: PushApi;
@@ -1099,6 +1103,11 @@ export interface ClientApi {
   /** All events from now on. A slow consumer loses nothing: waiting events are merged. */
   events(): AsyncIterableIterator<AnyEvent>;
 
+  /**
+   * Returns the current time by the server's clock. Compare it, not the device's time, with times such as a poll's end.
+   * Without a connection it is an estimate, and before the first one it is the device's time.
+   */
+  serverTime(): Date;
   /** Tries to connect at once, without waiting for `retryAt`. Call it when the network changes. */
   reconnect(): void;
   /**

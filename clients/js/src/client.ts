@@ -12,20 +12,21 @@ import { encodeCard, linkCard } from "./card.js";
 import { limitsOf, overridesOf } from "./controls.js";
 import type { CallName, Calls, Link } from "./core/calls.js";
 import { atMost as waitAtMost } from "./core/clock.js";
-import { fetchToken } from "./core/connect.js";
 import type { CoreOptions } from "./core/core.js";
 import { providerOf } from "./core/gate.js";
 import type { Hooks } from "./core/hooks.js";
 import type { LayerCalls } from "./core/layer.js";
 import { stoppedPatch, type Patch } from "./core/patch.js";
+import { callToken, fetchToken } from "./core/token.js";
 import { AccountCalls } from "./devices-api.js";
 import { Emitter } from "./emitter.js";
 import type { DevicesApi } from "./encryption-api.js";
 import { closedError, erasedError, noEncryption, ParleyError } from "./errors.js";
+import { FallbackStore } from "./fallback-store.js";
 import type { FoundMember, MentionQuery, MentionResult } from "./find-api.js";
 import type { Copy } from "./forward.js";
 import { plainId, uuidOf } from "./ids.js";
-import { IndexedDBStore } from "./indexeddb-store.js";
+import { IndexedDBStore, NoDatabase, openWait } from "./indexeddb-store.js";
 import type { LinkPreviewOptions } from "./link-api.js";
 import { hostOf } from "./link.js";
 import { Tickets } from "./media.js";
@@ -116,11 +117,13 @@ export class Client implements ClientApi {
       },
       events: (...events: AnyEvent[]) => c.#emitter.emit(events),
     };
+    const alone = () => Alone.open(core, options.store ?? new MemoryStore(), owner, told);
     if (options.store === undefined && !(owner instanceof ParleyError) && await canShare()) {
       const name = storeName(new URL(core.url).host, owner);
-      c.#link = await Tabs.open({ core, name, owner, makeStore: () => new IndexedDBStore(name), told });
+      c.#link = await Tabs.open({ core, name, owner, makeStore: () => new FallbackStore(name), told })
+        .catch((e: unknown) => (e instanceof NoDatabase ? alone() : Promise.reject(e)));
     } else {
-      c.#link = await Alone.open(core, options.store ?? new MemoryStore(), owner, told);
+      c.#link = await alone();
     }
     Object.defineProperty(c, linkKey, { value: c.#link });
     c.#listen();
@@ -141,7 +144,8 @@ export class Client implements ClientApi {
   #listen(): void {
     if (!globalThis.document) return;
     const nudge = () => this.reconnect();
-    const shown = () => document.visibilityState === "visible" && nudge();
+    // This does not call the token function again, because the user may be returning from its login window.
+    const shown = () => document.visibilityState === "visible" && this.#link.call("nudge").catch(() => {});
     const { signal } = this.#listening;
     addEventListener("online", nudge, { signal });
     document.addEventListener("visibilitychange", shown, { signal });
@@ -710,8 +714,12 @@ export class Client implements ClientApi {
     return this.#emitter.stream();
   }
 
+  serverTime(): Date {
+    return new Date(this.#mirror.clock.now());
+  }
+
   reconnect(): void {
-    this.#link.call("nudge").catch(() => {});
+    this.#link.call("nudge", true).catch(() => {});
   }
 
   async close(): Promise<void> {
@@ -749,11 +757,16 @@ export class Client implements ClientApi {
 
 /** Whether tabs can share a device: IndexedDB, and locks, which only secure pages have. */
 async function canShare(): Promise<boolean> {
-  try {
-    return Boolean(globalThis.indexedDB && globalThis.BroadcastChannel && await globalThis.navigator?.locks?.query());
-  } catch (e) {
-    return (e as Error).name !== "SecurityError"; // the user has blocked the site's storage
+  let can = false;
+  async function query(): Promise<void> {
+    try {
+      can = Boolean(globalThis.indexedDB && globalThis.BroadcastChannel && await globalThis.navigator?.locks?.query());
+    } catch (e) {
+      can = (e as Error).name !== "SecurityError"; // the user has blocked the site's storage
+    }
   }
+  await waitAtMost(openWait, query());
+  return can;
 }
 
 function coreOptions(o: Options, token: Options["token"]): CoreOptions {
@@ -775,10 +788,10 @@ function pageURL(): string {
 /** Gives a token that was just fetched to the first who asks. */
 function reuse(first: string, token: Options["token"]): Options["token"] {
   let at: number | undefined = performance.now();
-  return () => {
+  return (signal?: AbortSignal) => {
     const fresh = at !== undefined && performance.now() - at < tokenFresh;
     at = undefined;
-    return fresh ? first : token();
+    return fresh ? first : callToken(token, signal);
   };
 }
 

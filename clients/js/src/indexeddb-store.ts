@@ -34,14 +34,22 @@ export class IndexedDBStore implements Store {
   }
 
   load(): Promise<Saved> {
-    return this.#persist(() => this.#load());
+    return this.#persist(() => this.#load("readwrite"));
   }
 
-  async #load(): Promise<Saved> {
-    const tx = await this.#begin("readwrite");
+  /** Returns what `load` would, without taking the database over. It works in a full browser. */
+  read(): Promise<Saved> {
+    return this.#persist(() => this.#load("readonly"));
+  }
+
+  async #load(mode: IDBTransactionMode): Promise<Saved> {
+    const tx = await this.#begin(mode);
+    let timer: ReturnType<typeof setTimeout> | undefined;
     const meta = tx.objectStore("meta");
     const epoch = meta.get("epoch") as IDBRequest<number | undefined>;
     epoch.onsuccess = () => {
+      clearTimeout(timer);
+      if (mode === "readonly") return;
       this.#epoch = (epoch.result ?? 0) + 1;
       meta.put(this.#epoch, "epoch");
     };
@@ -49,7 +57,14 @@ export class IndexedDBStore implements Store {
     const conversations = tx.objectStore("conversations").getAll() as IDBRequest<ConversationRecord[]>;
     const lanes = tx.objectStore("lanes").getAll() as IDBRequest<LaneRecord[]>;
     const drafts = tx.objectStore("drafts").getAll() as IDBRequest<DraftRecord[]>;
-    await committed(tx);
+    await new Promise((resolve, reject) => {
+      committed(tx).then(resolve, reject);
+      // A frozen tab's transaction can keep this one from starting.
+      timer = setTimeout(() => {
+        reject(timedOut());
+        tx.abort();
+      }, openWait);
+    }).finally(() => clearTimeout(timer));
     return { meta: found.result, conversations: conversations.result, lanes: lanes.result, drafts: drafts.result };
   }
 
@@ -169,7 +184,7 @@ export class IndexedDBStore implements Store {
   async #open(): Promise<IDBDatabase> {
     await this.close();
     const db = await opened(this.#name, version, upgrade).catch((e: unknown) => {
-      throw forbids.has((e as Error | null)?.name ?? "") ? new NoDatabase("store_broken", "IndexedDB: " + reasonOf(e), e) : failed(e);
+      throw notOpened(e);
     });
     const gone = () => {
       db.close();
@@ -189,11 +204,23 @@ function upgrade(db: IDBDatabase): void {
 }
 
 export function deleted(name: string): Promise<void> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
   return new Promise<void>((resolve, reject) => {
     const r = indexedDB.deleteDatabase(name);
     r.onsuccess = () => resolve();
-    r.onerror = () => reject(failed(r.error));
-  });
+    r.onerror = () => reject(r.error);
+    timer = setTimeout(() => reject(timedOut()), 3 * openWait); // the browser still deletes it when it can
+  }).catch((e: unknown) => Promise.reject(notOpened(e))).finally(() => clearTimeout(timer));
+}
+
+/** How long the browser's storage may take to answer, in milliseconds. */
+export const openWait = 10_000;
+
+const timedOut = (): StoreError => new StoreError("store_broken", "IndexedDB does not answer");
+
+function notOpened(e: unknown): StoreError {
+  if (e instanceof StoreError) return e;
+  return forbids.has((e as Error | null)?.name ?? "") ? new NoDatabase("store_broken", "IndexedDB: " + reasonOf(e), e) : failed(e);
 }
 
 /** How long the browser is given to open a database before it is asked again, in milliseconds. */
@@ -204,7 +231,12 @@ export function opened(name: string, version: number, upgrade: (db: IDBDatabase)
   let again: ReturnType<typeof setInterval> | undefined;
   return new Promise<IDBDatabase>((resolve, reject) => {
     let over = false; // what is opened later is nobody's
+    let asked = 0; // unlike a clock, it stands still while the page is frozen
     const ask = () => {
+      if (asked++ * openAgain >= openWait) {
+        over = true;
+        return reject(timedOut());
+      }
       const r = indexedDB.open(name, version); // which some browsers forbid
       r.onupgradeneeded = () => upgrade(r.result);
       r.onsuccess = () => {

@@ -1,4 +1,5 @@
 import type { AnyEvent, Connection, Conversation, Draft } from "./api.js";
+import { ServerClock } from "./core/clock.js";
 import type { ConversationData } from "./core/conversation.js";
 import type { Patch } from "./core/patch.js";
 import { ConversationView, sameData } from "./views.js";
@@ -18,6 +19,7 @@ export class Mirror {
   bodyMax = bodyMaxDefault;
   features: readonly string[] = [];
   connection: Connection = { status: "offline" };
+  readonly clock = new ServerClock();
   #list: readonly ConversationView[] = [];
   readonly #byId = new Map<string, ConversationView>();
   readonly #lanes = new Map<string, Map<string, Placed>>();
@@ -68,6 +70,12 @@ export class Mirror {
     if (p.connection !== undefined) {
       this.connection = p.connection;
       events.push({ type: "connection", connection: p.connection });
+    }
+    if (p.connection || p.clockOffset !== undefined) {
+      const { clock } = this;
+      clock.offset = p.clockOffset ?? clock.offset;
+      clock.steady = undefined;
+      if (this.connection.status === "online") clock.set(clock.now());
     }
     this.#placeDrafts(p, events);
     this.#placeConversations(p, events);

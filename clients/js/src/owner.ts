@@ -10,11 +10,16 @@ export interface Owner {
 /** Whom a token names. The server alone checks it; here it says which of the device's
  * stores is his, so that the app can draw before there is a connection. */
 export function ownerOf(token: string, claim = "sub"): Owner {
+  const { [claim]: sub, tenant } = claimsOf(token);
+  return { user: String(sub ?? ""), tenant: Number(tenant) || 0 };
+}
+
+/** Returns a token's claims, unverified. A malformed token has none. */
+export function claimsOf(token: string): Record<string, unknown> {
   try {
-    const { [claim]: sub, tenant } = JSON.parse(textOf(fromBase64(token.split(".")[1]!))) as Record<string, unknown>;
-    return { user: String(sub ?? ""), tenant: Number(tenant) || 0 };
+    return Object(JSON.parse(textOf(fromBase64(token.split(".")[1]!)))) as Record<string, unknown>;
   } catch {
-    return { user: "", tenant: 0 };
+    return {};
   }
 }
 

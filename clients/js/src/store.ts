@@ -386,6 +386,8 @@ export interface MetaRecord {
   features?: readonly string[];
   /** Whether both the server and the SDK had the feature `waiting` at the last connection. */
   waiting?: boolean;
+  /** The server's time minus the device's at the last connection, in milliseconds. Absent while they agree. */
+  clockOffset?: number;
   /** The token of the last session was for reading only. */
   readOnly?: boolean;
   /** Edits and reactions that were made without a connection, oldest first. */

@@ -24,6 +24,8 @@ const takeAfter = 8_000;
 const callAfter = 15_000;
 /** How long a tab waits after the browser has refused it the lock, as WebKit does while a page unloads. */
 const refusedWait = 1_000;
+/** How often a tab that is opening tries to take the lock, once a second, before it does without. */
+const stealsMax = 5;
 /** How many calls of a tab may wait for the leader. */
 const callsMax = 1_000;
 
@@ -103,7 +105,7 @@ interface Shared {
   readonly core: CoreOptions;
   readonly name: string;
   readonly owner: Owner;
-  readonly makeStore: () => Store;
+  readonly makeStore: () => Store & { readonly unusable?: unknown };
   readonly told: Told;
 }
 
@@ -119,6 +121,7 @@ export class Tabs implements Link {
   #watched: readonly string[] = [];
   #heard = now();
   #opened = false;
+  #steals = 0;
   /** The tab that leads, where it is another and was heard of. */
   #leader = "";
   /** Has the lock; the core is there, or being loaded. */
@@ -231,21 +234,15 @@ export class Tabs implements Link {
     await released;
   }
 
-  /** Loads the device. A browser that gives no database gets one in memory; where there is one
-   * that does not work just now, it may hold what is not sent yet. */
+  /** Loads the device, in memory if the database fails. */
   async #load(): Promise<Core> {
     const { owner, makeStore } = this.#o;
     // Another device is made when the tab is opened, and not again when it leads later.
     const core = { ...this.#o.core, newDevice: this.#o.core.newDevice && !this.#opened };
-    const emit = (p: Patch) => this.#emit(p);
-    try {
-      return await Core.load(core, makeStore(), owner, emit);
-    } catch (e) {
-      if (!(e instanceof NoDatabase)) throw e;
-      this.durable = false;
-      this.#o.told.events({ type: "trouble", error: e.toFailure() });
-      return Core.load(core, new MemoryStore(), owner, emit);
-    }
+    const store = makeStore();
+    const loaded = await Core.load(core, store, owner, (p) => this.#emit(p));
+    this.durable = !store.unusable;
+    return loaded;
   }
 
   /** Tells what has changed, here and in the other tabs. */
@@ -270,6 +267,7 @@ export class Tabs implements Link {
 
   /** Takes over what has changed, and ends with the device. */
   #hear(p: Patch): void {
+    if (p.inMemory) this.durable = false;
     this.#o.told.apply(p);
     const end = endOf(p);
     if (end) void this.close(new ParleyError(end.code, end.message));
@@ -323,7 +321,8 @@ export class Tabs implements Link {
     const silent = now() - Math.max(this.#heard, oldest);
     if (oldest === Infinity || silent < askAfter) return;
     if (silent < takeAfter) this.#post({ kind: "ping" });
-    else this.#stand(true);
+    else if (this.#opened || this.#steals++ < stealsMax) this.#stand(true);
+    else void this.close().then(() => this.#unready(new NoDatabase("store_broken", "the browser grants no lock")));
   }
 
   // The channel

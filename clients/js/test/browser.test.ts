@@ -371,7 +371,79 @@ test("a browser that aborts eight transactions in a row does not stop the client
   assert.equal(await count(page, "stopped"), 0);
 }));
 
-test("a full browser refuses to send, and says so", inTabs(1, async (fake, page) => {
+/** Makes every write to IndexedDB fail with an error of this name, until the page is closed. */
+const breakWrites = (page: Page, name: string): Promise<void> => page.evaluate((name) => {
+  IDBObjectStore.prototype.put = () => {
+    throw new DOMException("refused", name);
+  };
+}, name);
+const durable = (page: Page): Promise<boolean> => page.evaluate(() => (window as unknown as Window).c.durable);
+const numbered = (rs: Awaited<ReturnType<FakeConnection["sends"]>>): string[] => rs.map((r) => `${r.send!.stream}/${textsOf([r])[0]}`);
+
+for (const name of ["QuotaExceededError", "UnknownError"]) {
+  test(`after a ${name} the tabs go on in memory, and no number is used twice`, inTabs(2, async (fake, page, other) => {
+    await open(page, fake);
+    const s = await welcome(fake);
+    await open(other, fake);
+    await eventually(() => status(page), "online", "online");
+    await send(page, "stored");
+    await s.sends(1);
+    await breakWrites(page, name);
+    await send(other, "in memory");
+    assert.deepEqual([await durable(page), await durable(other), await count(other, "trouble")], [false, false, 1]);
+    const s2 = await welcome(fake, { stream: 8n });
+    assert.equal(s2.device, s.device);
+    const first = await s2.sends(1);
+    s2.reply(first[0]!, sent(1));
+    assert.deepEqual(numbered([...first, ...await s2.sends(1)]), ["7/1 stored", "8/1 in memory"]);
+    await other.close();
+    await page.close();
+
+    const again = await tab();
+    await open(again, fake);
+    const s3 = await welcome(fake, { stream: 9n });
+    await send(again, "later");
+    assert.deepEqual(numbered(await s3.sends(2)), ["7/1 stored", "7/2 later"]);
+    assert.equal(await durable(again), true);
+  }));
+}
+
+test("a stored draft without a number is sent once, when the store works again", inTabs(1, async (fake, page) => {
+  await open(page, fake);
+  await send(page, "written offline");
+  await breakWrites(page, "QuotaExceededError");
+  const s = await welcome(fake, {}, [state(), state({ n: 2 })]);
+  await eventually(() => durable(page), false, "in memory");
+  const s2 = await welcome(fake, { stream: 8n }, [state(), state({ n: 2 })]);
+  await page.evaluate((id) => (window as unknown as Window).c.send(id, "elsewhere").then(() => {}), room(2));
+  assert.deepEqual(numbered(await s2.sends(1)), ["8/1 elsewhere"]);
+  await Promise.all([s.silent(50), s2.silent(50)]);
+  assert.deepEqual(await drafts(page), ["written offline queued"]);
+  await page.close();
+  const again = await tab();
+  await open(again, fake);
+  assert.deepEqual(numbered(await (await welcome(fake, { stream: 9n })).sends(1)), ["9/1 written offline"]);
+}));
+
+for (const [name, method] of [["a lock that is never granted", "request"], ["locks that never answer", "query"]] as const) {
+  test(`with ${name}, the device is in memory`, inTabs(1, async (fake, page) => {
+    await page.evaluate((method) => {
+      Object.assign(navigator.locks, { [method]: () => new Promise(() => {}) });
+      const [now, timeout, interval] = [performance.now.bind(performance), setTimeout, setInterval];
+      const fast = (start: typeof setTimeout | typeof setInterval) => (run: () => void, ms = 0) => start(run, ms / 20);
+      Object.assign(performance, { now: () => now() * 20 });
+      Object.assign(window, { setTimeout: fast(timeout), setInterval: fast(interval) });
+    }, method);
+    await page.evaluate(([url, token]) => {
+      const w = window as unknown as Window;
+      void w.parley.Client.open({ url, token: () => token }).then((c) => (w.c = c));
+    }, [fake.url, tokenOf("ann")] as const);
+    await eventually(() => page.evaluate(() => (window as unknown as Partial<Window>).c?.durable), false, "open");
+  }));
+}
+
+test("a full browser that is offline refuses to send, and says so", inTabs(1, async (fake, page) => {
+  await page.evaluate(() => Object.defineProperty(navigator, "onLine", { value: false }));
   await clear(page);
   const cdp = await context.newCDPSession(page);
   await cdp.send("Storage.overrideQuotaForOrigin", { origin, quotaSize: 4_000_000 });

@@ -338,6 +338,7 @@ test("the other methods return what the model says", async (t) => {
     ["drafts", id],
     ["list"],
     ["badge"],
+    ["serverTime"],
     ["presence", ["max"]],
     ["devices"],
     ["setProfile", { name: "Lea" }],

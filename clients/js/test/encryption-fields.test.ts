@@ -232,11 +232,63 @@ test("a device deletes a message under a timer by itself", async (t) => {
   const now = Date.now();
   t.mock.method(Date, "now", () => now + 3_601_000);
   await bob.open({ url: `ws://${parley.address}/nowhere` });
+  await eventually(() => shown(bob.c, id), ["first"]);
+  // The device's clock has only hidden it. An hour of running time deletes it, and that time adds up over restarts.
+  assert.match(await bob.stored(), /marker-new/);
+  await bob.c.close();
+  const [[, clock] = assert.fail("no clock")] = await bob.keys.read("clock", "clock\0", 1);
+  const { time, lead } = JSON.parse(Buffer.from(clock).toString()) as { time: number; lead: number };
+  await bob.keys.write(new Map([["clock", Buffer.from(JSON.stringify({ time: time + 3_601_000, lead }))]]));
+  await bob.open({ url: `ws://${parley.address}/nowhere` });
   await eventually(
     async () => /marker/.test((await bob.stored()) + JSON.stringify((await bob.store.messages(id, 1, 9, 9)).map((m) => m.text))),
     false,
   );
   assert.deepEqual(await shown(bob.c, id), ["first"]);
+});
+
+test("a wrong clock destroys no message under a timer", async (t) => {
+  const [ann, bob, id] = await pair("wrong-clock");
+  await ann.c.setTimer(id, 3600);
+  await until("the timer", () => ann.c.conversation(id)!.timer === 3600);
+  const { now } = Date;
+  let wrong = 0;
+  t.mock.method(Date, "now", () => now() + wrong);
+  const token = parley.token(bob.user);
+  const texts = ["first"];
+  for (const hours of [2, -2]) {
+    await bob.c.close();
+    wrong = 0;
+    texts.push(`${hours} hours`);
+    await ann.say(id, texts.at(-1)!);
+    await ann.c.close();
+    wrong = hours * 3_600_000;
+    await bob.online({ token: () => token });
+    await reads(bob, id, texts);
+    wrong = 0;
+    await ann.online();
+  }
+
+  // The clock is set forward while the device is offline, which it cannot tell from a sleep.
+  await Promise.all([ann.c.close(), bob.c.close()]);
+  wrong = 86_400_000;
+  await bob.open({ url: `ws://${parley.address}/nowhere`, token: () => token });
+  await reads(bob, id, ["first"]);
+  await bob.c.close();
+  await bob.online({ token: () => token });
+  await reads(bob, id, texts);
+
+  // The server's clock deletes them, also if it went back before.
+  for (const shift of [-86_400e6, -86_400e6 + 3_700e6]) {
+    await bob.c.close();
+    bob.incoming = (m) => {
+      for (const reply of [m.keyStatus, m.group]) if (reply) reply.now += shift;
+      return [m];
+    };
+    await bob.online({ token: () => token });
+    await reads(bob, id, shift === -86_400e6 ? texts : ["first"]);
+  }
+  await eventually(async () => / hours/.test(await bob.stored()), false);
 });
 
 test("a device that returns after 125 days reads its welcome before it deletes old key packages", async () => {

@@ -38,7 +38,11 @@ const giveUp = new Map<string, () => void>();
 /** Opens a client that pauses in the background and reconnects when the network changes. It first closes the account's previous client. */
 export async function openClient({ account = "", mls, pauseInBackground = true, ...options }: ClientOptions): Promise<HostClient> {
   let superseded: Promise<never> | undefined;
-  const token = () => (superseded ? Promise.race([options.token(), superseded]) : options.token());
+  const given = options.token as (signal?: AbortSignal) => Promise<string> | string;
+  const token = (signal?: AbortSignal) => {
+    const answer = given.length > 0 ? given(signal) : given(); // as the SDK does
+    return superseded ? Promise.race([answer, superseded]) : answer;
+  };
   const opening = withAccount(account, async (host, place) => {
     const platform = Platform.OS === "ios" ? "iOS" : "Android";
     const client = await openOnHost(

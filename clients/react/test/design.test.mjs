@@ -6,6 +6,7 @@ import { violations } from "../../../web/test/axe.mjs";
 import { bubble, launch, longOnly, message, open, row, title, write } from "../../../web/test/browser.mjs";
 import { backendOf, tokenOf } from "../../../web/test/console.mjs";
 import { at, bundle, startSite, visit } from "./site.mjs";
+import { fixServerTime } from "./server-time.mjs";
 
 let site, browser, admin, device, page;
 let users = 0;
@@ -153,7 +154,7 @@ test("a message is no longer offered for editing or deleting after the server's 
   await write(page, "mine");
   assert.ok((await menuOf("mine")).includes("Edit"));
   await page.keyboard.press("Escape");
-  await page.clock.setFixedTime(Date.now() + 2 * 3_600_000);
+  await fixServerTime(page, Date.now() + 2 * 3_600_000);
   assert.ok(!(await menuOf("mine")).includes("Edit"));
   await page.getByRole("menuitem", { name: "Delete" }).click();
   await button("Delete for me").waitFor();

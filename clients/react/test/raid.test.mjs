@@ -12,6 +12,7 @@ import { until } from "../../../web/test/wait.mjs";
 import { Parley } from "../../server/node/dist/index.js";
 import { roomFiles } from "./room-site.mjs";
 import { startSite, visit } from "./site.mjs";
+import { fixServerTime } from "./server-time.mjs";
 
 let site, browser, parley, room, maya, guest;
 
@@ -130,7 +131,7 @@ test("the number of followers follows", async () => {
 });
 
 test(`a moderator ends a raid of ${raidSize} guests in two actions`, async () => {
-  await maya.page.clock.setFixedTime(Date.now() + 60_000); // so the raid begins one minute ago
+  await fixServerTime(maya.page, Date.now() + 60_000); // so the raid begins one minute ago
   const raiders = [];
   const spam = (raider) => raider.call(`POST /conversations/${room.id}/messages`, { text: "RAID" });
   const raid = async () => {

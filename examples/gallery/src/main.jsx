@@ -12,6 +12,7 @@ const url = import.meta.env.VITE_PARLEY_URL;
 
 async function tokenOf(user) {
   const response = await fetch(`/chat-token?user=${user}`, { method: "POST" });
+  if (!response.ok) throw new Error(`the token route returned HTTP ${response.status}`);
   return (await response.json()).token;
 }
 

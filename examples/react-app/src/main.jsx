@@ -2,8 +2,9 @@ import { createRoot } from "react-dom/client";
 import { Chat, ParleyProvider } from "@parleychat/react";
 import "@parleychat/react/styles.css";
 
-async function token() {
-  const response = await fetch(`/chat-token${location.search}`, { method: "POST" });
+async function token(signal) {
+  const response = await fetch(`/chat-token${location.search}`, { method: "POST", signal });
+  if (!response.ok) throw new Error(`the token route returned HTTP ${response.status}`);
   return (await response.json()).token;
 }
 

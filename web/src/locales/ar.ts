@@ -67,13 +67,12 @@ export default {
     "يحتاج Parley إلى مساحة لحفظ رسائلك. أفرغ بعض المساحة، ثم أعد تحميل الصفحة.",
   "Please log in again": "يُرجى تسجيل الدخول مجددًا",
   "Please reload": "يُرجى إعادة التحميل",
+  "A new version is available.": "يتوفر إصدار جديد.",
   Reload: "إعادة التحميل",
   "Setting up notifications for when Parley is closed…": "جارٍ إعداد الإشعارات لتصلك عندما يكون Parley مغلقًا…",
   "Show message previews": "عرض معاينات الرسائل",
   "Play a tone": "تشغيل نغمة",
   "When a message arrives while this page is open.": "عند وصول رسالة وهذه الصفحة مفتوحة.",
-  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
-    "لا يسمح هذا المتصفح للصفحة بتخزين البيانات. تُفقد الرسائل غير المرسلة ومفاتيح التشفير عند إغلاقها أو إعادة تحميلها.",
   "Show notifications": "عرض الإشعارات",
   "Switch user in a new tab": "تبديل المستخدم في علامة تبويب جديدة",
   "The data in this browser belongs to another user. Log in again to continue.":

@@ -66,14 +66,13 @@ export default {
     "Parley braucht Platz, um deine Nachrichten zu speichern. Gib Speicherplatz frei und lade dann die Seite neu.",
   "Please log in again": "Bitte melde dich erneut an",
   "Please reload": "Bitte neu laden",
+  "A new version is available.": "Eine neue Version ist verfügbar.",
   Reload: "Neu laden",
   "Setting up notifications for when Parley is closed…":
     "Benachrichtigungen für die Zeit, in der Parley geschlossen ist, werden eingerichtet…",
   "Show message previews": "Nachrichtenvorschau anzeigen",
   "Play a tone": "Ton abspielen",
   "When a message arrives while this page is open.": "Wenn eine Nachricht ankommt, während diese Seite geöffnet ist.",
-  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
-    "Dieser Browser speichert keine Daten der Seite. Ungesendete Nachrichten und Schlüssel gehen beim Schließen oder Neuladen verloren.",
   "Show notifications": "Benachrichtigungen anzeigen",
   "Switch user in a new tab": "Konto in neuem Tab wechseln",
   "The data in this browser belongs to another user. Log in again to continue.":

@@ -67,13 +67,12 @@ export default {
     "Parley necesita espacio para guardar tus mensajes. Libera espacio y recarga la página.",
   "Please log in again": "Vuelve a iniciar sesión",
   "Please reload": "Recarga la página",
+  "A new version is available.": "Hay una nueva versión disponible.",
   Reload: "Recargar",
   "Setting up notifications for when Parley is closed…": "Configurando las notificaciones para cuando Parley esté cerrado…",
   "Show message previews": "Mostrar vista previa de los mensajes",
   "Play a tone": "Reproducir un tono",
   "When a message arrives while this page is open.": "Cuando llega un mensaje con esta página abierta.",
-  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
-    "Este navegador no guarda datos de la página. Los mensajes sin enviar y las claves se pierden al cerrarla o recargarla.",
   "Show notifications": "Mostrar notificaciones",
   "Switch user in a new tab": "Cambiar de usuario en otra pestaña",
   "The data in this browser belongs to another user. Log in again to continue.":

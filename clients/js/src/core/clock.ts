@@ -30,3 +30,24 @@ export async function atMost(ms: number, what: Promise<unknown> | undefined): Pr
   await Promise.race([what, new Promise((resolve) => (timer = setTimeout(resolve, ms)))]).catch(() => {});
   clearTimeout(timer);
 }
+
+/**
+ * The server's time, in milliseconds since 1970. While connected it runs on the monotonic clock, so that setting the device's clock
+ * changes nothing. Otherwise it follows the device's clock, because the monotonic one can stand still during sleep. It is then only
+ * an estimate, by which nothing may be destroyed.
+ */
+export class ServerClock {
+  /** The server's time minus the device's. */
+  offset = 0;
+  /** The server's time minus the monotonic clock, while connected. */
+  steady: number | undefined;
+
+  now(): number {
+    return this.steady === undefined ? Date.now() + this.offset : now() + this.steady;
+  }
+
+  set(time: number): void {
+    this.offset = time - Date.now();
+    this.steady = time - now();
+  }
+}

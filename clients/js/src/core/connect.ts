@@ -1,11 +1,15 @@
-import type { Options } from "../api.js";
-import { StoreError, tokenError } from "../errors.js";
-import { ownerOf } from "../owner.js";
+import { ParleyError, StoreError } from "../errors.js";
+import { claimsOf, ownerOf } from "../owner.js";
 import * as wire from "../wire/schema.js";
 import { backoff, pause, waitMax } from "./clock.js";
 import type { Core } from "./core.js";
-import { CloseError, networkError, Session } from "./session.js";
+import { CloseError, networkError, Session, timedOut } from "./session.js";
+import { fetchToken } from "./token.js";
 import { Watchdog } from "./watchdog.js";
+
+/** After how many refused handshakes in a row the network is probed, and how many more follow before each later probe. */
+const firstProbe = 3;
+const probeEvery = 8;
 
 /** How the last attempt ended. */
 interface End {
@@ -23,6 +27,7 @@ interface End {
 export async function connect(core: Core): Promise<void> {
   let attempts = 0;
   let refused: string | undefined; // the token that was refused last, since a welcome
+  let handshakes = { refused: 0, blocked: false }; // in a row
   const next: { token?: string } = {};
   const watchdog = new Watchdog();
   const { signal } = core.stopping;
@@ -35,13 +40,19 @@ export async function connect(core: Core): Promise<void> {
       continue;
     }
     const { signal: ended } = (core.attempt = new AbortController());
+    core.hurried = false;
     core.connectionIs({ status: "connecting" });
     const { welcomed, token, synced, backIn, error } = await attempt(core, next, watchdog, ended);
     if (signal.aborted) return;
     if (welcomed) refused = undefined;
     if (synced) attempts = 0;
     if (ended.aborted) continue; // by a pause
-    const failure = networkError(error);
+    if (error instanceof CloseError && error.code === 1006 && !welcomed && error.reason !== timedOut) {
+      if (++handshakes.refused % probeEvery === firstProbe) probe(core, handshakes).catch(() => {});
+    } else {
+      handshakes = { refused: 0, blocked: false };
+    }
+    const failure = handshakes.blocked ? new ParleyError("websocket_blocked", "a proxy or firewall blocks WebSockets") : networkError(error);
     const expired = error instanceof CloseError && error.code === 4301; // which is no refusal of the next
     const refusal = failure.code === "bad_token" && !expired;
     const again = refusal && token === refused; // which is as if there had been none
@@ -54,11 +65,16 @@ export async function connect(core: Core): Promise<void> {
     }
     if (next.token !== undefined || failure.code === "bad_token" && !again && backIn === undefined && (synced || !expired)) continue;
     // At once after the first loss.
-    const wait = backIn ?? (attempts === 0 ? Math.random() * 100 : backoff(attempts - 1));
+    const wait = backIn ?? (attempts === 0 || core.hurried ? Math.random() * 100 : backoff(attempts - 1));
     attempts++;
     core.connectionIs({ status: "offline", retryAt: Date.now() + wait, error: failure.toFailure() });
     await pauseFor(core, wait);
   }
+}
+
+/** Finds out in the background why handshakes fail. Where its code cannot be loaded, more than WebSockets are blocked. */
+async function probe({ o }: Core, handshakes: { blocked: boolean }): Promise<void> {
+  handshakes.blocked = await (await import("./probe.js")).blocksWebSockets(o.url, o.webSocket);
 }
 
 /** Waits, or until something says that it may work now. */
@@ -76,7 +92,8 @@ async function attempt(core: Core, next: { token?: string }, watchdog: Watchdog,
   let s: Session | undefined;
   let token: string | undefined;
   try {
-    token = next.token ?? await fetchToken(core.o);
+    token = next.token ?? await tokenFor(core, signal);
+    core.hurried = false;
     delete next.token;
     await core.committed(); // the device's id, before anybody hears it
     if (signal.aborted) return { welcomed: false, error: undefined };
@@ -85,9 +102,14 @@ async function attempt(core: Core, next: { token?: string }, watchdog: Watchdog,
       handle: (session, messages) => handle(core, session, messages, next),
       route: (session, request, answer) => core.gate.ask(session, request, answer),
     }, signal);
+    // No release sends its time in the welcome, but each says how long the token lasts.
+    const left = s.welcome.tokenExpiresInMs;
+    const time = Number(claimsOf(token).exp) * 1000 - left;
+    if (left > 0 && time > 0) core.timeIs(time);
     await attach(core, s, ownerOf(token).tenant);
   } catch (e) {
     s?.close();
+    core.clock.steady = undefined;
     return { welcomed: s !== undefined, token, error: e };
   }
   const error = await s.ended;
@@ -95,15 +117,15 @@ async function attempt(core: Core, next: { token?: string }, watchdog: Watchdog,
   return { welcomed: true, token, synced: s.synced, backIn: s.backIn, error };
 }
 
-/** Asks the app for a token. It must name a user, or a store would belong to nobody. */
-export async function fetchToken(o: { readonly token: Options["token"]; readonly subjectClaim?: string | undefined }): Promise<string> {
-  try {
-    const token = await o.token();
-    if (/^[\w.~+/=-]+$/.test(token) && ownerOf(token, o.subjectClaim).user) return token;
-  } catch (e) {
-    throw tokenError(e);
-  }
-  throw tokenError(`token has no ${o.subjectClaim ?? "sub"}`);
+/** Gets the token for an attempt. The connection reports a token function that hangs. */
+async function tokenFor(core: Core, signal: AbortSignal): Promise<string> {
+  const token = await fetchToken(core.o, {
+    signal,
+    failed: (e) => core.connectionIs({ status: "offline", error: e.toFailure() }),
+    onAsk: (again) => (core.askAgain = again),
+  });
+  if (core.connection.status === "offline") core.connectionIs({ status: "connecting" });
+  return token;
 }
 
 /** Where to connect, and as which device. */
@@ -163,7 +185,7 @@ async function attach(core: Core, s: Session, tenant: number): Promise<void> {
 
 /** Takes the session away, and tells everybody who waits for an answer. */
 function detach(core: Core, s: Session): void {
-  core.session = undefined;
+  core.session = core.clock.steady = undefined;
   s.abandon();
   core.outbox.lost();
   core.marks.detached();
@@ -178,6 +200,7 @@ function detach(core: Core, s: Session): void {
 /** Takes what the server sent. What came with one reading is durable before the next
  * is taken: meanwhile more gathers, for one transaction. */
 async function handle(core: Core, s: Session, messages: wire.ServerMessage[], next: { token?: string }): Promise<void> {
+  if (core.clock.steady !== undefined) core.timeIs(core.clock.now()); // the device's clock may have been set
   for (const m of messages) {
     if (m.replyTo !== 0) s.reply(m);
     else take(core, s, m, next);
@@ -250,8 +273,10 @@ function replaceToken(core: Core, s: Session, left: number, next: { token?: stri
 /** Gets another token while the session still stands, and goes over to it. Without
  * one the session stays, until the server ends it. */
 async function renewToken(core: Core, s: Session, next: { token?: string }): Promise<void> {
+  const ended = new AbortController();
+  void s.ended.then(() => ended.abort());
   try {
-    const token = await fetchToken(core.o);
+    const token = await fetchToken(core.o, ended);
     if (!s.open || token === s.o.token) return;
     next.token = token;
     s.leave();

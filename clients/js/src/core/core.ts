@@ -8,7 +8,7 @@ import { randomHex } from "../wire/bytes.js";
 import type { Subprotocol } from "../wire/codec.js";
 import { Amender } from "./amender.js";
 import { createCalls, type Calls } from "./calls.js";
-import { atMost, now, pause, waitMax } from "./clock.js";
+import { atMost, now, pause, ServerClock, waitMax } from "./clock.js";
 import { connect } from "./connect.js";
 import { blankRecord, Conv } from "./conversation.js";
 import { DraftFiles } from "./draft-files.js";
@@ -55,11 +55,14 @@ export interface CoreOptions {
 
 /** How long `close` waits for answers to what is on its way. */
 const closeWait = 3_000;
+/** A smaller change of the clock's offset is neither stored nor reported. */
+const offsetStep = 2_000;
 
 /** The device: everything but tabs. One tab of a browser has it, and tells the others. */
 export class Core {
   meta: MetaRecord;
   readonly conversations = new Map<string, Conv>();
+  readonly clock = new ServerClock();
   readonly writer = new StoreWriter(this);
   readonly cache = new MessageCache(this);
   readonly erasures = new Erasures(this);
@@ -101,9 +104,14 @@ export class Core {
   #lastAttemptFailed = false;
   /** Wakes the pause before the next attempt to connect. */
   nudge: () => void = () => {};
+  /** Calls the token function again, if an attempt waits for it. */
+  askAgain: () => void = () => {};
+  /** The network has changed during this attempt, so no pause follows if it fails. */
+  hurried = false;
 
   private constructor(readonly o: CoreOptions, readonly store: Store, readonly emit: (patch: Patch) => void, meta: MetaRecord) {
     this.meta = meta;
+    this.clock.offset = meta.clockOffset ?? 0;
   }
 
   /** Takes over what the store holds. `owner` is an error if there is no token: the store must then name its user. */
@@ -161,6 +169,7 @@ export class Core {
     const all = [...this.outbox.drafts.values()].filter((d) => d.r.status !== "sent");
     return {
       user: this.meta.user, device: this.meta.device, bodyMax: this.meta.bodyMax, features: this.meta.features, connection: this.connection,
+      clockOffset: this.meta.clockOffset,
       conversations: [...this.conversations.values()].filter((v) => v.stated).map((v) => (v.shown ??= conversationData(v, this.meta.user, this.meta.readOnly))),
       drafts: all.map((d) => ({ order: d.r.order, draft: draftView(d.r, d.progress) })),
     };
@@ -262,6 +271,16 @@ export class Core {
   // -------------------------------------------------------------------------
   // The clock, and the end
   // -------------------------------------------------------------------------
+
+  /** Takes the server's time, in milliseconds. */
+  timeIs(time: number): void {
+    this.clock.set(time);
+    const clockOffset = Math.round(this.clock.offset);
+    if (Math.abs(clockOffset - (this.meta.clockOffset ?? 0)) < offsetStep) return;
+    this.meta.clockOffset = clockOffset;
+    this.putMeta();
+    this.emit({ clockOffset });
+  }
 
   /** Has `tend` run at a time. */
   attend(at: number): void {

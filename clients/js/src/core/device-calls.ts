@@ -14,7 +14,21 @@ const logOutMarksWait = 3_000;
 
 type Needs = Pick<
   Core,
-  "changes" | "conversations" | "files" | "gate" | "marks" | "nudge" | "o" | "online" | "outbox" | "preferences" | "session" | "usable"
+  | "askAgain"
+  | "changes"
+  | "conversations"
+  | "files"
+  | "gate"
+  | "hurried"
+  | "marks"
+  | "nudge"
+  | "o"
+  | "online"
+  | "outbox"
+  | "preferences"
+  | "session"
+  | "usable"
+  | "writer"
 >;
 
 /** The calls for the user's devices: their keys, their push addresses, and logging out. */
@@ -78,7 +92,12 @@ export function deviceCalls(core: Needs, asker: Asker) {
     },
 
     /** Connects or checks the connection at once, because the network is back or the page is visible. */
-    nudge(): void {
+    nudge(networkChanged?: boolean): void {
+      if (networkChanged) {
+        core.hurried = !core.session;
+        core.askAgain();
+        core.writer.retry();
+      }
       core.nudge();
       core.session?.probe();
     },

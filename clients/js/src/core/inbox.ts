@@ -118,7 +118,7 @@ export class Inbox {
     v.count(m.seq, this.tallyOf(m, ordinal));
     v.remember(m);
     if (m.from !== this.#core.meta.user) v.foreign = Math.max(v.foreign, m.seq);
-    else v.wrote(m, Math.min(m.at / 1000, Date.now()));
+    else v.wrote(m, Math.min(m.at / 1000 - (this.#core.meta.clockOffset ?? 0), Date.now()));
     v.r.changed = Math.max(v.r.changed, m.at);
     v.r.active = Math.max(v.r.active, m.at);
     if (!this.#tallied(v, m)) this.askState(v);

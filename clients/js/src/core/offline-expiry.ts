@@ -33,6 +33,12 @@ export class OfflineExpiry extends Asker {
     clearTimeout(this.#timer);
   }
 
+  /** Removes messages until the next session has asked the server about them. */
+  lapse(v: Conv, from: number, to: number): void {
+    v.r.lapsed = [Math.min(v.r.lapsed?.[0] ?? from, from), Math.max(v.r.lapsed?.[1] ?? to, to)];
+    this.core.amender.remove(v, from, to);
+  }
+
   #checkIn(ms: number): void {
     const { core } = this;
     const timed = [...core.conversations.values()].filter(({ r }) => r.timer || r.hadTimer);
@@ -47,17 +53,14 @@ export class OfflineExpiry extends Asker {
       if (this.core.session) return;
       const schedule = schedules.get(v) ?? (await this.#scheduleOf(v));
       if (this.core.session || schedules !== this.#schedules) return;
-      const time = Date.now();
+      const time = this.core.clock.now();
       const due: [number, number][] = [];
       for (const { seq } of schedule.filter(({ expires }) => expires <= time)) {
         const last = due.at(-1);
         if (last?.[1] === seq - 1) last[1] = seq;
         else due.push([seq, seq]);
       }
-      for (const [from, to] of due) {
-        v.r.lapsed = [Math.min(v.r.lapsed?.[0] ?? from, from), Math.max(v.r.lapsed?.[1] ?? to, to)];
-        this.core.amender.remove(v, from, to);
-      }
+      for (const [from, to] of due) this.lapse(v, from, to);
       const rest = schedule.filter(({ expires }) => expires > time);
       schedules.set(v, rest);
     }

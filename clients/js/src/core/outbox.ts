@@ -53,6 +53,8 @@ interface Lane {
   /** Refusals to retry in a row. */
   attempts: number;
   queued: boolean;
+  /** Set while its stream is also in a store that has failed: the drafts that are queued there. */
+  left?: Entry[] | undefined;
 }
 
 /** How often retry_in_order is followed without a pause. */
@@ -102,6 +104,26 @@ export class Outbox {
     for (const d of this.drafts.values()) this.#core.change().drafts.add(d);
   }
 
+  /**
+   * Continues without a store that has failed. The next start finds that store as it is now, sends its drafts, and gives out its
+   * next numbers. So its drafts leave only under the numbers that they have there, and all later ones take a new stream. A
+   * stored draft that needs another number holds up its conversation until that start.
+   */
+  leaveStore(): void {
+    const stored = [...this.drafts.values()].filter((d) => d.stored && d.r.status === "queued");
+    for (const l of this.#lanes.values()) l.left = [];
+    for (const d of stored) (this.#lane(d.r.conversation).left ??= []).push(d);
+    const unstored = (d: Entry) => d.generation > this.#core.writer.applied && !d.written && !d.earlier;
+    for (const l of this.#lanes.values()) {
+      for (let d = l.drafts.at(-1); d && unstored(d); d = l.drafts.at(-1)) {
+        this.#leave(l, d);
+        this.#core.uploads.putBack(d);
+      }
+    }
+    this.#core.meta.stream = 0n;
+    this.#core.session?.renew();
+  }
+
   #lane(conversation: string): Lane {
     let l = this.#lanes.get(conversation);
     if (!l) {
@@ -122,13 +144,15 @@ export class Outbox {
 
   /** Whether a draft may get a number now. One without a number has never left, which is known even after a crash. */
   accepts(conversation: string): boolean {
-    return !!this.#core.session?.open && !this.#lanes.get(conversation)?.plan;
+    const l = this.#lanes.get(conversation);
+    return !!this.#core.session?.open && !l?.plan && !holdsStored(l);
   }
 
   /** Takes a queued draft out of the queue, unless the server may have it. The caller drops it, or marks it as failed. */
   withdraw(d: Entry): boolean {
     if (d.r.status !== "queued" || d.written || d.earlier) return false;
     const l = this.#lane(d.r.conversation);
+    if (l.left?.includes(d)) return false; // the next start would send it all the same
     this.#unnumber(l);
     if (!d.r.waiting) {
       this.#free(l, d);
@@ -159,6 +183,8 @@ export class Outbox {
   /** Puts a draft at the end of its lane. From now on its body must not change. */
   number(d: Entry): void {
     const l = this.#lane(d.r.conversation);
+    if (l.left) this.#assign(l, this.#core.meta.stream, 1);
+    l.left = undefined;
     d.r.stream = l.r.stream;
     d.r.number = l.r.next++;
     l.drafts.push(d);
@@ -197,7 +223,7 @@ export class Outbox {
 
   /** Whether a draft could be written now. */
   get sendable(): boolean {
-    return this.#busy.some((l) => (l.plan === Plan.none ? l.sent < l.drafts.length : now() >= l.until));
+    return this.#busy.some((l) => (l.plan === Plan.none ? l.sent < l.drafts.length : now() >= l.until && !holdsStored(l)));
   }
 
   /** Writes drafts while the window has room, one of each lane in turn. Only what is
@@ -225,7 +251,7 @@ export class Outbox {
   /** Does one thing for a lane, and returns whether it did. */
   #turn(s: Session, l: Lane): boolean {
     if (l.plan !== Plan.none) {
-      if (l.inFlight > 0) return false;
+      if (l.inFlight > 0 || l.plan !== Plan.resend && holdsStored(l)) return false;
       if (now() < l.until) {
         this.#core.attend(l.until);
         return false;
@@ -237,6 +263,7 @@ export class Outbox {
     const d = l.drafts[l.sent];
     if (!d) return false;
     if (l.r.stream === 0n) {
+      if (holdsStored(l)) return false;
       this.#assign(l, this.#core.meta.stream, 1);
       return true;
     }
@@ -528,6 +555,9 @@ export class Outbox {
     return this.#core.meta.streams.includes(stream);
   }
 }
+
+/** Whether a lane still has a queued draft that is in a failed store; see `leaveStore`. */
+const holdsStored = (l: Lane | undefined): boolean => !!l?.left?.some((d) => d.r.status === "queued");
 
 function newLane(r: LaneRecord): Lane {
   return { r, drafts: [], sent: 0, inFlight: 0, plan: Plan.none, freed: 0, until: 0, attempts: 0, queued: false };

@@ -15,6 +15,10 @@ export interface Patch {
   bodyMax?: number;
   features?: readonly string[] | undefined;
   connection?: Connection;
+  /** The server's time minus the device's, in milliseconds. */
+  clockOffset?: number | undefined;
+  /** The store has failed, and the device continues in memory. */
+  inMemory?: true;
   conversations?: readonly ConversationData[];
   gone?: readonly string[];
   /** With their place among the drafts of their conversation. */
@@ -66,6 +70,8 @@ export function patchOf(
   const { user, device, bodyMax, features } = core.meta;
   const drafts = [...p.drafts]
     .filter((d) => core.outbox.drafts.get(d.r.id) === d)
+    // A draft that the app has seen as a message can be stored again, but not shown again.
+    .filter(({ r }) => r.status !== "sent" || core.conversations.get(r.conversation)?.untoldDrafts.has(r.id))
     .map(({ r, progress }) => ({ order: r.order, draft: draftView(r, progress) }));
   const conversations: ConversationData[] = [];
   const settled: Draft[] = [];

@@ -24,6 +24,8 @@ const inboxMax = 64 * 1024 * 1024;
 /** How long answers may take before a connection is given up for another. */
 const leaveWait = 5_000;
 
+export const timedOut = "server timed out";
+
 /** The end of a connection: with a code of the server's, or none. */
 export class CloseError extends Error {
   constructor(readonly code: number, readonly reason: string) {
@@ -110,7 +112,7 @@ export class Session {
     const s = new Session(o);
     const timer = setTimeout(() => {
       o.watchdog.slowOpen = true;
-      s.#fail("server timed out");
+      s.#fail(timedOut);
     }, o.watchdog.slowOpen ? openWait : firstOpenWait);
     signal.addEventListener("abort", () => s.close());
     try {
@@ -150,7 +152,7 @@ export class Session {
     this.#ws.onmessage = (e: { data: Payload }) => this.#received(e.data);
     const patience = 2 * this.welcome.heartbeatMs || silenceMax;
     this.#watchdog = setInterval(() => {
-      if (now() - this.#heard > patience) this.#fail("server timed out");
+      if (now() - this.#heard > patience) this.#fail(timedOut);
     }, Math.min(patience / 4, 10_000));
     resolve();
   }
@@ -324,7 +326,7 @@ export class Session {
   }
 
   #watch(written: number): void {
-    if (this.asking) this.o.watchdog.watch(written, () => this.#ping(), () => this.#fail("server timed out"));
+    if (this.asking) this.o.watchdog.watch(written, () => this.#ping(), () => this.#fail(timedOut));
   }
 
   /** Expects something from the server soon, or gives the connection up. */
@@ -333,7 +335,7 @@ export class Session {
     const before = now();
     this.#ping();
     setTimeout(() => {
-      if (this.#heard < before) this.#fail("server timed out");
+      if (this.#heard < before) this.#fail(timedOut);
     }, leaveWait);
   }
 

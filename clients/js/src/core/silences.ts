@@ -19,7 +19,7 @@ export class Silences {
     clearTimeout(this.#timers.get(v));
     this.#timers.delete(v);
     if (!r.silence || this.#core.stopped || this.#core.conversations.get(r.id) !== v) return;
-    const left = r.silence.until / 1000 - Date.now();
+    const left = r.silence.until / 1000 - this.#core.clock.now();
     if (left > 0) {
       const timer = setTimeout(() => this.check(v), Math.min(left, checkEvery));
       this.#timers.set(v, timer);

@@ -1,5 +1,5 @@
 import { reasonOf, StoreError } from "../errors.js";
-import { isEmpty, noChanges, type Changes, type MessageRecord } from "../store.js";
+import { isEmpty, noChanges, type Changes, type MessageRecord, type Store } from "../store.js";
 import { backoff, pause } from "./clock.js";
 import type { Core } from "./core.js";
 import { messageEvents, patchOf } from "./patch.js";
@@ -24,6 +24,7 @@ export class StoreWriter {
   readonly #core: Core;
   #pending = new Pending(1);
   #fullTries = 0;
+  #evicted = false;
 
   constructor(core: Core) {
     this.#core = core;
@@ -72,6 +73,7 @@ export class StoreWriter {
       return;
     }
     this.#fullTries = 0;
+    this.#evicted = false;
     this.applied = p.generation;
     for (const d of p.drafts) {
       d.stored = true;
@@ -109,13 +111,27 @@ export class StoreWriter {
   }
 
   /**
-   * A failed write stops the client, because memory and the store would differ. There are two exceptions. A store that was
-   * cleared is written again. A full one rejects new drafts and evicts messages, and the rest of the batch waits for a retry.
+   * A failed write stops the client, because memory and the store would differ. There are three exceptions. A store that was
+   * cleared is written again. A browser's default store continues in memory, unless evicting messages makes room. Any other
+   * that is full rejects new drafts and evicts messages, and the rest of the batch waits for a retry.
    */
   async #storeFailed(p: Pending, e: StoreError): Promise<void> {
     this.#pending.prepend(p);
     if (e.lost) {
       this.#report(e);
+      this.#storeAll();
+      return;
+    }
+    const store: Store & { fallBack?(e: StoreError): boolean } = this.#core.store;
+    if (store.fallBack && e.code === "store_full" && !this.#evicted) {
+      this.#evicted = true;
+      this.#core.cache.trim(0);
+      return;
+    }
+    if (store.fallBack?.(e)) {
+      this.#core.emit({ inMemory: true });
+      this.#report(e);
+      this.#core.outbox.leaveStore();
       this.#storeAll();
       return;
     }

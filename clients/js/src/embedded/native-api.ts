@@ -38,6 +38,7 @@ export const direct = {
     "previews",
     "list",
     "badge",
+    "serverTime",
     "findConversation",
     "drafts",
     "forward",

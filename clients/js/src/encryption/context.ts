@@ -40,7 +40,10 @@ export class Context implements BaseContext {
   ) {
     const { core, vault } = account;
     [this.core, this.vault] = [core, vault];
-    this.server = new Server(session, options.http);
+    this.server = new Server(session, options.http, core.clock, (time, delay) => {
+      if (core.session === session) core.timeIs(time);
+      vault.onClock(vault.clock.heard(time, delay));
+    });
     this.keys = new Keys(vault, this.server, () => this.#readAll());
     this.me = core.meta.user;
   }

@@ -1,4 +1,4 @@
-// Messages under a timer are deleted by this device's clock, also offline and without the server's report.
+// Messages under a timer are deleted also offline, and without the server's report. The device's clock can only hide them.
 import type { Core } from "../core/core.js";
 import type * as wire from "../wire/schema.js";
 import type { Room } from "./room.js";
@@ -9,13 +9,14 @@ const PREFIX = "expiry/";
 const checkEvery = 30_000;
 const batchMax = 500;
 
-/** Returns when a message that was decrypted now expires, in milliseconds since 1970; undefined if it never does. */
-export function expiryOf(content: wire.Content, at: number): number | undefined {
-  return content.timer > 0 ? Math.floor(Math.min(at / 1000, Date.now())) + content.timer * 1000 : undefined;
+/** Returns when a message that was decrypted now expires, by the `TimerClock`; undefined if it never does. */
+export function expiryOf({ vault: { clock } }: Room, content: wire.Content, at: number): number | undefined {
+  return content.timer > 0 ? Math.floor(Math.min(clock.of(at / 1000), clock.likely)) + content.timer * 1000 : undefined;
 }
 
 export function schedule(room: Room, seq: number, expires: number): void {
   room.vault.put(`${PREFIX}${padded(expires)}/${room.id}/${seq}`, {});
+  room.vault.saveClock();
   room.vault.onExpiry(expires);
 }
 
@@ -30,16 +31,25 @@ export type Expire = (id: string, seqs: readonly number[]) => Promise<void>;
 
 /** Expirer follows the stored schedule for as long as the layer is open. */
 export class Expirer {
+  readonly #core: Core;
   readonly #vault: Vault;
   readonly #expire: Expire;
   #due = Infinity;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #stopped = false;
+  /** The messages that expire up to this time have been hidden since the last session. */
+  #lapsedTo = 0;
 
-  constructor(vault: Vault, expire: Expire) {
+  constructor(core: Core, vault: Vault, expire: Expire) {
+    this.#core = core;
     this.#vault = vault;
     this.#expire = expire;
     vault.onExpiry = (at) => this.#wake(at);
+    vault.onClock = (jumped) => {
+      this.#lapsedTo = 0;
+      if (jumped) this.#flushClock();
+      if (this.#due <= vault.clock.certain) this.#wake(0);
+    };
     this.#wake(0);
   }
 
@@ -48,8 +58,15 @@ export class Expirer {
     clearTimeout(this.#timer);
   }
 
+  #flushClock(): void {
+    this.#vault.saveClock();
+    this.#vault.flush().catch(() => {}); // the vault reports it
+  }
+
   #wake(at: number): void {
     if (this.#stopped || at >= this.#due) return;
+    const { certain, likely } = this.#vault.clock;
+    const wait = at - (at > likely ? likely : certain);
     this.#due = at;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(
@@ -57,10 +74,10 @@ export class Expirer {
         this.#due = Infinity;
         this.#run().then(
           (next) => this.#wake(next),
-          () => this.#wake(Date.now() + checkEvery),
+          () => this.#wake(this.#vault.clock.likely + checkEvery),
         );
       },
-      Math.min(Math.max(at - Date.now(), 0), checkEvery),
+      Math.min(Math.max(wait, 0), checkEvery),
     );
   }
 
@@ -68,15 +85,24 @@ export class Expirer {
   async #run(): Promise<number> {
     const keys: string[] = [];
     const due = new Map<string, number[]>();
+    const core = this.#core;
+    const { certain, likely } = this.#vault.clock;
     let next = Infinity;
     for await (const [key] of this.#vault.entries(PREFIX, endOf(PREFIX))) {
       const [, at, id = "", seq] = key.split("/");
-      if (Number(at) > Date.now() || keys.length === batchMax) {
-        next = Number(at);
-        break;
+      if (Number(at) <= certain && keys.length < batchMax) {
+        keys.push(key);
+        due.set(id, [...(due.get(id) ?? []), Number(seq)]);
+        continue;
       }
-      keys.push(key);
-      due.set(id, [...(due.get(id) ?? []), Number(seq)]);
+      next = Math.min(next, Number(at));
+      if (Number(at) <= certain || Number(at) > likely || core.session) break;
+      const v = core.conversations.get(id);
+      if (v && Number(at) > this.#lapsedTo) core.expiry.lapse(v, Number(seq), Number(seq));
+    }
+    if (next > certain && next < Infinity && !core.session) {
+      this.#lapsedTo = Math.max(this.#lapsedTo, likely);
+      this.#vault.saveClock(); // so that the running time adds up over restarts
     }
     for (const [id, seqs] of due) await this.#expire(id, seqs);
     for (const key of keys) this.#vault.delete(key);

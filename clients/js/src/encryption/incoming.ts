@@ -77,7 +77,7 @@ export async function messages(c: Context, room: Room, all: readonly Translated[
     // Reporting it as unreadable would be final.
     if (needsKeys(room, w) && w.seq > room.r.seq) throw Refused.as("unavailable", `the group log ends before message ${w.seq}`);
     let p = records[i];
-    if (hasExpired(p)) {
+    if (hasExpired(room, p)) {
       hide(c.core, room.id, w.seq);
       p = undefined;
     }

@@ -87,7 +87,7 @@ export class MlsLayer implements Layer {
       core.gate.pins.add(id);
     }
     vault.onFailure = (e) => core.gate.failed(e);
-    layer.#expirer = new Expirer(vault, (id, seqs) => layer.#expire(id, seqs));
+    layer.#expirer = new Expirer(core, vault, (id, seqs) => layer.#expire(id, seqs));
     return layer;
   }
 
@@ -102,7 +102,7 @@ export class MlsLayer implements Layer {
   #expire(id: string, seqs: readonly number[]): Promise<void> {
     return this.#within(id, async (room) => {
       const records = await recordsAt(room, seqs);
-      const expired = seqs.filter((_, i) => hasExpired(records[i]));
+      const expired = seqs.filter((_, i) => hasExpired(room, records[i]));
       for (const seq of expired) hide(this.#core, id, seq);
       await this.#core.committed();
       for (const seq of expired) await forget(room, seq, seq);
@@ -414,9 +414,9 @@ export class MlsLayer implements Layer {
     return this.#run(room, () => task(room));
   }
 
-  /** The server's time, or this device's while there is no session. */
+  /** The server's time, which is an estimate while there is no session. */
   get #now(): number {
-    return this.#current?.context.server.now ?? Date.now();
+    return this.#core.clock.now();
   }
 
   /** Returns the context of the session, if there is one. */

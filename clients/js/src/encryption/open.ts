@@ -4,6 +4,7 @@ import type { Choices } from "./context.js";
 import { MlsLayer } from "./layer.js";
 import type { Mls } from "./mls.js";
 import type { EncryptionStore } from "./store.js";
+import { TimerClock } from "./timer-clock.js";
 import { Vault } from "./vault.js";
 
 /** How often the module has trapped on an input, by its digest. It outlasts the instances. */
@@ -18,7 +19,7 @@ export async function openLayer(core: Core, mls: Mls, store: EncryptionStore, ch
     mls.close();
     throw e;
   }
-  const vault = new Vault(store, mls, traps);
+  const vault = new Vault(store, mls, traps, new TimerClock(core.clock));
   try {
     await vault.open(core.meta);
     return await MlsLayer.open(core, vault, choices);

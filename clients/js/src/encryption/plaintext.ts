@@ -119,7 +119,8 @@ export function isMessage(c: wire.Content): boolean {
   );
 }
 
-export const hasExpired = (p: Plaintext | undefined): boolean => !!p?.expires && p.expires <= Date.now();
+/** Whether a message's timer has certainly ended. */
+export const hasExpired = (room: Room, p: Plaintext | undefined): boolean => !!p?.expires && p.expires <= room.vault.clock.certain;
 
 /** Returns the sequence of the message that a reply names by its digest, or 0 if the server has put another in its place. */
 export async function replyTarget(room: Room, seq: number, { replyTo, replyDigest }: wire.Content): Promise<number> {

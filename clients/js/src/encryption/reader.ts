@@ -209,7 +209,7 @@ export class Reader {
     const own = p.sender === room.vault.hash(this.#me);
     keep(room, seq, {
       ...p,
-      expires: expiryOf(p.content, p.at),
+      expires: expiryOf(room, p.content, p.at),
       ...(own && !p.audience && { audience: this.#audience(seq), copied: true }),
     });
     pin(room, seq);

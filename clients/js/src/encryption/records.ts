@@ -108,7 +108,7 @@ export function fill(
   const readable = m.content && !old?.content;
   if (!readable && earlier.length + edits.length + reactions.length + annotations.length === 0) return false;
   const at = known?.at ?? m.at;
-  const [expires, audience] = [m.content && expiryOf(m.content, at), toHex(m.audience) || undefined];
+  const [expires, audience] = [m.content && expiryOf(room, m.content, at), toHex(m.audience) || undefined];
   const base = readable || !old ? { at, sender, digest, content: m.content, expires, audience, ...extra } : old;
   // Edits that were decrypted while the message was missing are newer than the record's.
   const own = old?.sender === sender ? old.edits : [];

@@ -38,7 +38,7 @@ async function decide(room: Room, q: Request, seq: number, p: Plaintext, serverN
 /** A copy got its audience when this device read it. A key that was pinned after the message was sent may be a thief's. */
 const pinnedLater = async (room: Room, hash: string, p: Plaintext): Promise<boolean> => !!p.copied && (await pinnedAt(room, hash)) > p.at;
 
-const isOwn = (room: Room, me: string, p: Plaintext): boolean => !!p.content && p.sender === room.vault.hash(me) && !hasExpired(p);
+const isOwn = (room: Room, me: string, p: Plaintext): boolean => !!p.content && p.sender === room.vault.hash(me) && !hasExpired(room, p);
 
 /** Returns the requests of the devices that are still in the group, and deletes the others. */
 function current(room: Room): Request[] {

@@ -5,7 +5,7 @@ import { toHex } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
 import { authorOf } from "./authors.js";
 import { contradicts } from "./files.js";
-import { hasExpired, isSecret, recordsIn, replyTarget } from "./plaintext.js";
+import { isSecret, recordsIn, replyTarget } from "./plaintext.js";
 import { shownCard } from "./poll-count.js";
 import type { Room } from "./room.js";
 
@@ -24,7 +24,8 @@ export async function decrypted(room: Room, me: string, spans: readonly Span[], 
   for await (const [seq, p] of recordsIn(room, spans)) {
     const c = p.content;
     const from = authorOf(room, me, p, byHash.get(p.sender) ?? "");
-    if (!c || from === undefined || !isSecret(room, seq) || hasExpired(p) || (await contradicts(room, c.files))) continue;
+    const expired = !!p.expires && p.expires <= room.vault.clock.likely;
+    if (!c || from === undefined || !isSecret(room, seq) || expired || (await contradicts(room, c.files))) continue;
     const { text, data, card } = p.edits.at(-1) ?? c;
     all.push({
       conversation: room.id,

@@ -1,4 +1,4 @@
-import { now } from "../core/clock.js";
+import { now, type ServerClock } from "../core/clock.js";
 import type { Session } from "../core/session.js";
 import { isRetry, UNAVAILABLE } from "../views.js";
 import { fromHex } from "../wire/bytes.js";
@@ -61,20 +61,22 @@ export class Server {
   readonly #ended = new AbortController();
   readonly #waiting: (() => void)[] = [];
   #running = 0;
-  #offset = Date.now() - now();
 
   constructor(
     session: Session,
     readonly http: Http,
+    private readonly clock: ServerClock,
+    /** Takes the server's time from a reply that took `delay` milliseconds. */
+    private readonly heard: (time: number, delay: number) => void,
   ) {
     this.session = session;
     this.incarnation = session.welcome.incarnation;
     void session.ended.then(() => this.#ended.abort());
   }
 
-  /** The server's time in milliseconds. Until a reply has reported it, it is this device's. */
+  /** The server's time in milliseconds. */
   get now(): number {
-    return now() + this.#offset;
+    return this.clock.now();
   }
 
   /** Sends a request at once, and resolves with its reply, which can be an error. */
@@ -87,10 +89,11 @@ export class Server {
     if (this.#running < requestsMax) this.#running++;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
+      const asked = now();
       const m = await this.write(q);
       if (m.error) throw new Refused(m.error);
       const micros = (m.keyStatus ?? m.group)?.now;
-      if (micros) this.#offset = micros / 1000 - now();
+      if (micros) this.heard(micros / 1000, now() - asked);
       if (!m[field]) throw Refused.as("unavailable", `the reply has no ${field}`);
       return m[field];
     } finally {

@@ -5,6 +5,7 @@ import { fromBase64, textOf, toBase64, utf8 } from "../wire/bytes.js";
 import { MlsError } from "./mls-errors.js";
 import { DEVICE_SCOPE, type Mls } from "./mls.js";
 import type { EncryptionStore } from "./store.js";
+import type { TimerClock, TimerClockRecord } from "./timer-clock.js";
 
 // The keys of the store. Values are JSON, except the module's records.
 //
@@ -12,6 +13,7 @@ import type { EncryptionStore } from "./store.js";
 //   account/record               AccountRecord
 //   account/part/SHA256          a part of an archive whose import has not ended
 //   published                    when key packages were last made
+//   clock                        TimerClockRecord
 //   expiry/TIME/ID/SEQ           a message under a timer
 //   room/ID                      RoomRecord; its presence pins the conversation as encrypted
 //   mls/SCOPE/KEY                the module's records
@@ -80,6 +82,7 @@ export async function recall(store: EncryptionStore, owner: Owner): Promise<{ de
  */
 export class Vault {
   readonly mls: Mls;
+  readonly clock: TimerClock;
   /** This device's public signature key. */
   key!: Uint8Array;
   /** Whether `open` generated that key. */
@@ -88,6 +91,8 @@ export class Vault {
   onFailure: (e: unknown) => void = () => {};
   /** Called with the expiry of each staged message that has one. */
   onExpiry: (at: number) => void = () => {};
+  /** Called when the server has reported its time. */
+  onClock: (jumped: boolean) => void = () => {};
 
   readonly #store: EncryptionStore;
   readonly #traps: Map<string, number>;
@@ -98,7 +103,8 @@ export class Vault {
   #next: Promise<void> | undefined;
   #failure: { readonly cause: unknown } | undefined;
 
-  constructor(store: EncryptionStore, mls: Mls, traps: Map<string, number>) {
+  constructor(store: EncryptionStore, mls: Mls, traps: Map<string, number>, clock: TimerClock) {
+    this.clock = clock;
     this.#store = store;
     this.mls = mls;
     this.#traps = traps;
@@ -110,6 +116,8 @@ export class Vault {
     const record = await this.get<DeviceRecord>("device");
     if (record && !sameOwner(record, { user, tenant }))
       throw new StoreError("other_user", `the encryption store belongs to ${record.user}, but the token is for ${user}`);
+    const clock = await this.get<TimerClockRecord>("clock");
+    if (clock) this.clock.load(clock);
     if (record?.device === device) await this.load(DEVICE_SCOPE);
     else this.mls.load(DEVICE_SCOPE, []);
     let key = this.mls.device()?.key;
@@ -168,6 +176,10 @@ export class Vault {
   /** Stages a value. It is serialized when it is written. */
   put(key: string, value: object): void {
     this.#staged.set(key, value);
+  }
+
+  saveClock(): void {
+    this.put("clock", this.clock.record);
   }
 
   delete(key: string): void {

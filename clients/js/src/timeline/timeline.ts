@@ -171,7 +171,7 @@ export class LiveTimeline implements Timeline {
   #watchPolls(): void {
     const { client, id } = this;
     if (this.#pollTimer || this.#closed || client.connection.status !== "online" || client.conversation(id)?.kind !== "channel") return;
-    const isOpen = ({ poll }: Message) => poll && !poll.closed && (!poll.closes || poll.closes.getTime() > Date.now());
+    const isOpen = ({ poll }: Message) => poll && !poll.closed && (!poll.closes || poll.closes > client.serverTime());
     const open = this.state.rows.flatMap(({ message }) => (message && isOpen(message) ? message.seq : [])).slice(-pollsMax);
     if (open.length === 0) return;
     const refresh = async () => {

@@ -1,6 +1,7 @@
 // Times and names, as people read them.
 import type { Message } from "@parleychat/client";
 import { formatNumber, language, perLocale, t } from "./i18n.ts";
+import { serverNow } from "./server-time.ts";
 
 const dates = (options: Intl.DateTimeFormatOptions) => perLocale((locale) => new Intl.DateTimeFormat(locale, options));
 const unpadded = dates({ hour: "numeric", minute: "2-digit" });
@@ -25,7 +26,7 @@ export const clockTime = (ms: number): string => clock().format(ms);
 export const exactTime = (ms: number): string => exact().format(ms);
 
 /** dayTitle is what stands between the messages of two days. */
-export function dayTitle(ms: number, now = Date.now()): string {
+export function dayTitle(ms: number, now = serverNow()): string {
   const ago = dayOf(now) - dayOf(ms);
   if (ago === 0) return t("Today");
   if (ago === 1) return t("Yesterday");
@@ -34,12 +35,12 @@ export function dayTitle(ms: number, now = Date.now()): string {
 }
 
 /** untilTime says until when something holds. */
-export const untilTime = (ms: number): string => (dayOf(ms) === dayOf(Date.now())
+export const untilTime = (ms: number): string => (dayOf(ms) === dayOf(serverNow())
   ? t("today, {time}", { time: clockTime(ms) })
   : t("{day}, {time}", { day: dayTitle(ms), time: clockTime(ms) }));
 
 /** listTime is the time at the right of a conversation in the list. */
-export function listTime(ms: number, now = Date.now()): string {
+export function listTime(ms: number, now = serverNow()): string {
   if (!ms) return "";
   const ago = dayOf(now) - dayOf(ms);
   if (ago <= 0) return clock().format(ms);
@@ -49,7 +50,7 @@ export function listTime(ms: number, now = Date.now()): string {
 }
 
 /** seenTime says when somebody was last here. */
-export function seenTime(ms: number, now = Date.now()): string {
+export function seenTime(ms: number, now = serverNow()): string {
   const minutes = Math.floor((now - ms) / 60_000);
   if (minutes < 1) return t("last seen just now");
   if (minutes < 60) return t("last seen {count} min ago|last seen {count} min ago", { count: minutes });

@@ -1,5 +1,6 @@
 import type { Connection, Conversation, Message, Permission, Role } from "@parleychat/client";
 import { isRoom } from "@parleychat/client";
+import { serverNow } from "./server-time.ts";
 
 /** rank orders the roles. */
 export const rank: Record<Role, number> = { none: 0, member: 1, admin: 2, owner: 3 };
@@ -33,8 +34,8 @@ const canSend = (c: Conversation, p: "thread" | "poll"): boolean => may.write(c)
 
 const adminOr = (c: Conversation, policy: boolean): boolean => c.kind !== "direct" && (isAdmin(c) || (c.kind === "group" && policy));
 
-/** Reports whether a message is younger than `window` milliseconds, by this device's clock. Without a window, every message is. */
-const inTime = (m: Message, window: number | undefined): boolean => !window || Date.now() - m.at.getTime() < window;
+/** Reports whether a message is younger than `window` milliseconds, by the server's clock. Without a window, every message is. */
+const inTime = (m: Message, window: number | undefined): boolean => !window || serverNow() - m.at.getTime() < window;
 
 /** may is what the page offers in a conversation. The server decides, by the same rules. */
 export const may = {

@@ -33,6 +33,7 @@ import { ThreadHeader } from "../threads/ThreadHeader.tsx";
 import { usePanelFocus } from "../threads/use-panel-focus.ts";
 import { chunk } from "../ui/chunk.ts";
 import { SignInContext } from "../rooms/sign-in.ts";
+import { serverNow } from "../base/server-time.ts";
 
 const usePins = chunk(() => import("../pins/PinBar.tsx"));
 const useNewcomers = chunk(() => import("../rooms/NewcomersBar.tsx"));
@@ -213,7 +214,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
               details={details}
               setDetails={setDetails}
               search={search}
-              chooseDate={() => chooseDate(Date.now())}
+              chooseDate={() => chooseDate(serverNow())}
             />
           )}
         </Part>

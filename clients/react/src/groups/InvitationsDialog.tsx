@@ -7,6 +7,7 @@ import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
 import { linkOf } from "./invitation.ts";
 import { attempt, explain, toast } from "../ui/Toasts.tsx";
+import { serverNow } from "../base/server-time.ts";
 
 const day = 24 * 3_600_000;
 const times = () => ({ day: t("In 1 day"), week: t("In 1 week"), ever: t("Never") });
@@ -26,7 +27,7 @@ export function InvitationsDialog({ conversation: c, close }: { conversation: Co
 
   async function make(e: SyntheticEvent) {
     e.preventDefault();
-    const limits = { ...(lasts[time] && { expires: new Date(Date.now() + lasts[time]) }), ...(once && { uses: 1 }) };
+    const limits = { ...(lasts[time] && { expires: new Date(serverNow() + lasts[time]) }), ...(once && { uses: 1 }) };
     if (await attempt(live.client.invite(c.id, limits).then((i) => copy(i.code)))) void read();
   }
 

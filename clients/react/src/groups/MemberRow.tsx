@@ -14,6 +14,7 @@ import { DurationDialog } from "./DurationDialog.tsx";
 import { useMayCreate } from "../state/use-may-create.ts";
 import { directWith } from "../people/people.ts";
 import { UserIdLine } from "../people/UserIdLine.tsx";
+import { serverNow } from "../base/server-time.ts";
 
 /** MemberRow is a member of a group, and what the user may do about him. */
 export function MemberRow({
@@ -41,7 +42,7 @@ export function MemberRow({
   const mayCreate = useMayCreate();
   const direct = mayCreate ? undefined : directWith(live, m.user);
   const mayMessage = mayCreate || !!direct;
-  const until = m.silencedUntil && m.silencedUntil.getTime() > Date.now() ? m.silencedUntil : undefined;
+  const until = m.silencedUntil && m.silencedUntil.getTime() > serverNow() ? m.silencedUntil : undefined;
   const silence = (end?: Date) => void attempt(live.client.silence(c.id, m.user, end).then(silenced));
   const give = (role: Exclude<Role, "none">) => attempt(live.client.setRole(c.id, m.user, role), refusals().role);
 
@@ -152,7 +153,7 @@ export function MemberRow({
           title={t("Silence")}
           text={t("{name} can read, but not write, for this long.", { name: p.name })}
           choices={[600, 3_600, 86_400, 604_800]}
-          choose={(seconds) => silence(new Date(Date.now() + seconds * 1000))}
+          choose={(seconds) => silence(new Date(serverNow() + seconds * 1000))}
           close={() => setSilencing(false)}
         />
       )}

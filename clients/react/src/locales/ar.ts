@@ -376,6 +376,10 @@ export default {
   "Device storage is full.": "مساحة تخزين الجهاز ممتلئة.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.":
     "مساحة تخزين المتصفح ممتلئة. لم تُرسل رسالتك. أفرغ بعض المساحة وحاول مجددًا.",
+  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
+    "لا يسمح هذا المتصفح للصفحة بتخزين البيانات. تُفقد الرسائل غير المرسلة ومفاتيح التشفير عند إغلاقها أو إعادة تحميلها.",
+  "Encrypted conversations are paused, because the browser can’t store their keys.":
+    "المحادثات المشفّرة متوقفة مؤقتًا لأن المتصفح لا يستطيع حفظ مفاتيحها.",
   "Browser storage was cleared. Reloading your conversations from the server.":
     "تم مسح مساحة تخزين المتصفح. جارٍ إعادة تحميل محادثاتك من الخادم.",
   Camera: "الكاميرا",
@@ -699,6 +703,8 @@ export default {
   "New messages will disappear for everyone after the selected time.": "ستختفي الرسائل الجديدة لدى الجميع بعد المدة المحددة.",
   Next: "التالي",
   No: "لا",
+  "This network blocks the chat’s connection (WebSockets). Try another network.":
+    "تحظر هذه الشبكة اتصال الدردشة (WebSockets). جرّب شبكة أخرى.",
   "No connection to the server. Your messages will be sent when you reconnect.": "لا يوجد اتصال بالخادم. ستُرسل رسائلك عند عودة الاتصال.",
   "No connection. Try again when you are back online; what was transferred is kept.":
     "لا يوجد اتصال. حاول مجددًا عند عودة الاتصال؛ يُحتفظ بما تم نقله.",

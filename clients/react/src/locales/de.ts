@@ -246,6 +246,10 @@ export default {
   "Device storage is full.": "Der Gerätespeicher ist voll.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.":
     "Der Browserspeicher ist voll. Deine Nachricht wurde nicht gesendet. Gib Speicherplatz frei und versuche es erneut.",
+  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
+    "Dieser Browser speichert keine Daten der Seite. Ungesendete Nachrichten und Schlüssel gehen beim Schließen oder Neuladen verloren.",
+  "Encrypted conversations are paused, because the browser can’t store their keys.":
+    "Verschlüsselte Unterhaltungen pausieren, weil der Browser ihre Schlüssel nicht speichern kann.",
   "Browser storage was cleared. Reloading your conversations from the server.":
     "Der Browserspeicher wurde geleert. Deine Unterhaltungen werden neu vom Server geladen.",
   Camera: "Kamera",
@@ -561,6 +565,8 @@ export default {
   "New messages will disappear for everyone after the selected time.": "Neue Nachrichten verschwinden nach der gewählten Zeit für alle.",
   Next: "Weiter",
   No: "Nein",
+  "This network blocks the chat’s connection (WebSockets). Try another network.":
+    "Dieses Netzwerk blockiert die Verbindung des Chats (WebSockets). Versuche es in einem anderen Netzwerk.",
   "No connection to the server. Your messages will be sent when you reconnect.":
     "Keine Verbindung zum Server. Deine Nachrichten werden gesendet, sobald du wieder verbunden bist.",
   "No connection. Try again when you are back online; what was transferred is kept.":

@@ -251,6 +251,10 @@ export default {
   "Device storage is full.": "El almacenamiento del dispositivo está lleno.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.":
     "El almacenamiento del navegador está lleno. Tu mensaje no se envió. Libera espacio e inténtalo de nuevo.",
+  "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
+    "Este navegador no guarda datos de la página. Los mensajes sin enviar y las claves se pierden al cerrarla o recargarla.",
+  "Encrypted conversations are paused, because the browser can’t store their keys.":
+    "Las conversaciones cifradas están en pausa porque el navegador no puede guardar sus claves.",
   "Browser storage was cleared. Reloading your conversations from the server.":
     "Se borró el almacenamiento del navegador. Recargando tus conversaciones desde el servidor.",
   Camera: "Cámara",
@@ -560,6 +564,8 @@ export default {
     "Los mensajes nuevos desaparecerán para todos después del tiempo elegido.",
   Next: "Siguiente",
   No: "No",
+  "This network blocks the chat’s connection (WebSockets). Try another network.":
+    "Esta red bloquea la conexión del chat (WebSockets). Prueba con otra red.",
   "No connection to the server. Your messages will be sent when you reconnect.":
     "No hay conexión con el servidor. Tus mensajes se enviarán cuando vuelvas a conectarte.",
   "No connection. Try again when you are back online; what was transferred is kept.":

@@ -6,6 +6,7 @@ import { useLive } from "../state/live.ts";
 import { Dialog } from "../ui/Dialog.tsx";
 import { explain } from "../ui/Toasts.tsx";
 import { firstSince, type DateResult } from "./find-message.ts";
+import { serverNow } from "../base/server-time.ts";
 
 interface Props {
   conversation: Conversation;
@@ -73,7 +74,15 @@ export function DateDialog({ conversation: c, at, show, close }: Props) {
       >
         <label className="field">
           <span>{t("Date")}</span>
-          <input ref={input} className="input" type="date" required data-first defaultValue={inputValue(at)} max={inputValue(Date.now())} />
+          <input
+            ref={input}
+            className="input"
+            type="date"
+            required
+            data-first
+            defaultValue={inputValue(at)}
+            max={inputValue(serverNow())}
+          />
         </label>
       </form>
       {(error || stopped) && (

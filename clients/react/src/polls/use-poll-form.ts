@@ -7,6 +7,7 @@ import { inputKey } from "../base/thread.ts";
 import { useLive } from "../state/live.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
 import { explain } from "../ui/Toasts.tsx";
+import { serverNow } from "../base/server-time.ts";
 
 export const pollLimits = { question: 300, option: 100, options: 12 };
 const durations = [0, 3_600, 86_400, 7 * 86_400]; // seconds
@@ -43,7 +44,7 @@ export function usePollForm(c: Conversation, sent: () => void) {
         ...live.placement(c.id, thread),
         maxChoices: multiple ? filled.length : 1,
         anonymous: anonymous && mayHideNames,
-        ...(duration > 0 && { closes: new Date(Date.now() + duration * 1000) }),
+        ...(duration > 0 && { closes: new Date(serverNow() + duration * 1000) }),
       });
       live.answer(inputKey(c.id, thread), undefined);
       sent();

@@ -6,6 +6,7 @@ import { may } from "../base/may.ts";
 import { useLive } from "../state/live.ts";
 import { attempt } from "../ui/Toasts.tsx";
 import { isClosed } from "./closed.ts";
+import { serverNow } from "../base/server-time.ts";
 
 const timeoutMax = 2 ** 31 - 1;
 
@@ -28,7 +29,7 @@ export function usePoll(message: Message | Draft, poll: Poll) {
   const closes = closed ? undefined : poll.closes?.getTime();
   useEffect(() => {
     if (!closes) return;
-    const timer = setTimeout(() => live.changed(id), Math.min(closes - Date.now(), timeoutMax));
+    const timer = setTimeout(() => live.changed(id), Math.min(closes - serverNow(), timeoutMax));
     return () => clearTimeout(timer);
   }, [live, id, closes]);
 

@@ -111,9 +111,10 @@ function useOpened(props: ParleyProviderProps): { live: Live | null; opening: Co
 
     // A client that is closing must not get the next user's token.
     let last = token;
-    const currentToken = () => {
+    const currentToken = (signal?: AbortSignal) => {
       if (!ended && typeof last === "function" && typeof latest.current.token === "function") last = latest.current.token;
-      return typeof last === "function" ? last() : last!;
+      if (typeof last !== "function") return last!;
+      return last.length > 0 ? (last as (signal?: AbortSignal) => Promise<string> | string)(signal) : last(); // as the SDK does
     };
 
     async function open(retry: number): Promise<void> {
@@ -123,6 +124,7 @@ function useOpened(props: ParleyProviderProps): { live: Live | null; opening: Co
           given ?? (await openClient({ ...options, token: currentToken, ...(url && { url }), ...(encryption && { encryption }) }));
         if (ended) return void client.close();
         const live = liveOf(client);
+        if (!given && !options?.store) live.warnOfMemory();
         close = () => {
           live.close();
           if (!given) void client.close();

@@ -5,6 +5,7 @@ import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
 import { Dialog } from "../ui/Dialog.tsx";
 import { attempt, toast } from "../ui/Toasts.tsx";
+import { serverNow } from "../base/server-time.ts";
 
 /** In seconds. 0 has no end. */
 const durations = [600, 3_600, 86_400, 604_800, 0];
@@ -26,7 +27,7 @@ export function BanDialog({ conversation, user, name, close }: Props) {
     void attempt(work.then(() => toast(done)));
   };
   const ban = () => {
-    const end = seconds > 0 ? { until: new Date(Date.now() + seconds * 1000) } : {};
+    const end = seconds > 0 ? { until: new Date(serverNow() + seconds * 1000) } : {};
     run(client.ban(conversation, user, { ...end, deleteMessages }), t("{name} was banned", { name }));
   };
   const lift = () => run(client.unban(conversation, user), t("{name} can join again", { name }));

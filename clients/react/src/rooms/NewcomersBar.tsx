@@ -4,13 +4,14 @@ import { t } from "../base/i18n.ts";
 import { DurationDialog } from "../groups/DurationDialog.tsx";
 import { useLive } from "../state/live.ts";
 import { attempt } from "../ui/Toasts.tsx";
+import { serverNow } from "../base/server-time.ts";
 
 /** NewcomersBar lets a room's staff stop a raid, and reminds them while newcomers cannot write. */
 export function NewcomersBar({ conversation: c }: { conversation: Conversation }) {
   const { client } = useLive();
   const [asking, ask] = useState(false);
   const paused = !!c.controls?.joinedBefore;
-  const pause = (seconds: number) => client.control(c.id, { joinedBefore: new Date(seconds && Date.now() - seconds * 1000) });
+  const pause = (seconds: number) => client.control(c.id, { joinedBefore: new Date(seconds && serverNow() - seconds * 1000) });
   return (
     <>
       <button className={paused ? "newcomers-bar paused" : "newcomers-bar"} aria-haspopup="dialog" onClick={() => ask(true)}>

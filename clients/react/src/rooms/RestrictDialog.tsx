@@ -5,6 +5,7 @@ import { useLive } from "../state/live.ts";
 import { Confirm } from "../ui/Dialog.tsx";
 import { attempt } from "../ui/Toasts.tsx";
 import { BanDialog } from "./BanDialog.tsx";
+import { serverNow } from "../base/server-time.ts";
 
 interface Props {
   what: "ban" | "silence" | "block";
@@ -22,7 +23,7 @@ export function RestrictDialog({ what, message: { conversation, from }, close }:
       title={t("Silence")}
       text={t("{name} can read, but not write, for this long.", { name })}
       choices={[600, 3_600, 86_400, 604_800]}
-      choose={(seconds) => void attempt(live.client.silence(conversation, from, new Date(Date.now() + seconds * 1000)))}
+      choose={(seconds) => void attempt(live.client.silence(conversation, from, new Date(serverNow() + seconds * 1000)))}
       close={close}
     />
   ) : (

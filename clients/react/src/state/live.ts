@@ -17,6 +17,7 @@ import { mayType } from "../base/may.ts";
 import { Files } from "../uploads/files.ts";
 import { t, useLanguage } from "../base/i18n.ts";
 import { kept, tabKept } from "../base/kept.ts";
+import { followServerTime } from "../base/server-time.ts";
 import { inputKey, type ThreadTarget } from "../base/thread.ts";
 import { blockedUsers } from "../base/waiting.ts";
 import { watchControls } from "./control-changes.ts";
@@ -37,6 +38,7 @@ export interface News {
   readonly id: string;
   readonly tone: "danger" | "calm";
   readonly text: string;
+  readonly action?: { readonly label: string; readonly run: () => void };
 }
 
 /** What `Calls` adds to conversations. They find it here, so that an app without calls bundles none of it. */
@@ -107,6 +109,7 @@ export class Live {
     store: UploadStore,
     account: string,
   ) {
+    followServerTime(client);
     this.unfinished = new Unfinished(account, () => this.changed("unfinished"));
     this.files = new Files(client);
     this.uploads = new Uploads(client, store);
@@ -148,16 +151,19 @@ export class Live {
         }),
       ),
       on("encryption", () => this.putAway("unavailable")), // it works again
-      on("trouble", (e) =>
+      on("trouble", ({ error: { code, message } }) => {
+        const storage = code.startsWith("store_");
+        const keys = storage && message.startsWith("encryption");
+        if (storage && !keys && !client.durable) return this.warnOfMemory();
         this.tell(
           // Those texts speak of a browser.
-          (globalThis.document && troubles()[e.error.code]) ?? {
-            id: e.error.code,
+          (globalThis.document && troubles()[keys ? "keys" : code]) ?? {
+            id: code,
             tone: "danger",
-            text: t("Something went wrong: {reason}", { reason: e.error.message }),
+            text: t("Something went wrong: {reason}", { reason: message }),
           },
-        ),
-      ),
+        );
+      }),
     );
     const draw = () => this.draw(); // a page that was hidden meanwhile gets no frame
     globalThis.document?.addEventListener("visibilitychange", draw);
@@ -349,6 +355,15 @@ export class Live {
     this.changed("news");
   }
 
+  /** Warns if the browser's storage has failed, so that the client runs in memory. */
+  warnOfMemory(): void {
+    if (!globalThis.isSecureContext || this.client.durable) return;
+    const text = t(
+      "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.",
+    );
+    this.tell({ id: "no-storage", tone: "danger", text });
+  }
+
   putAway(id: string): void {
     const i = this.news.findIndex((n) => n.id === id);
     if (i >= 0) this.news.splice(i, 1);
@@ -477,6 +492,7 @@ const troubles = (): Record<string, News> => ({
     tone: "danger",
     text: t("Browser storage is full. Your message was not sent. Free up some space and try again."),
   },
+  keys: { id: "unavailable", tone: "danger", text: t("Encrypted conversations are paused, because the browser can’t store their keys.") },
   unavailable: {
     id: "unavailable",
     tone: "danger",

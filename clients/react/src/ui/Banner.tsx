@@ -27,6 +27,7 @@ export function Banner() {
       {live.news.map((n) => (
         <div className={`banner ${n.tone}`} role="alert" key={n.id}>
           <span>{n.text}</span>
+          {n.action && <button className="button small" onClick={n.action.run}>{n.action.label}</button>}
           <button className="icon-button" aria-label={t("Dismiss")} onClick={() => live.putAway(n.id)}><Icon name="close" /></button>
         </div>
       ))}

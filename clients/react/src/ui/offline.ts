@@ -6,6 +6,7 @@ import { t } from "../base/i18n.ts";
 export function offlineText(code: string | undefined): string {
   if (navigator.onLine === false) return t("You are offline. Your messages will be sent when you reconnect.");
   if (code === "suspended") return t("Your account is suspended. Your messages are kept until it is reinstated.");
+  if (code === "websocket_blocked") return t("This network blocks the chat’s connection (WebSockets). Try another network.");
   if (code === "overloaded" || code === "stopping" || code === "unavailable")
     return t("The server is busy. Your messages will be sent when you reconnect.");
   return t("No connection to the server. Your messages will be sent when you reconnect.");
