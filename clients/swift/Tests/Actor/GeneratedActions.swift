@@ -747,6 +747,10 @@ import Parley
       threadOnly: request.args[3]["threadOnly"].read(or: false)
     )
   }
+  actions["serverTime"] = {
+    request in
+    try await request.client().serverTime()
+  }
   actions["setProfile"] = {
     request in
     try await request.client().setProfile(

@@ -1338,6 +1338,13 @@ extension ParleyClient {
     return try await engine.call("sendPoll", arguments, cancellable: false, isolation: isolation, as: Draft.self)
   }
 
+  /// Returns the current time by the server's clock. Compare it, not the device's time, with times such as a poll's
+  /// end. Without a connection it is an estimate, and before the first one it is the device's time.
+  public func serverTime(isolation: isolated (any Actor)? = #isolation) async throws -> Date {
+    let arguments: [Wire] = []
+    return try await engine.call("serverTime", arguments, isolation: isolation, as: Date.self)
+  }
+
   /// Changes the user's profile. Absent values stay as they are.
   @discardableResult
   public func setProfile(

@@ -839,8 +839,8 @@ public enum Event: Sendable, Hashable {
   case restored(RestoredEvent)
   /// The client has stopped permanently.
   case stopped(StoppedEvent)
-  /// The store is full (`storeFull`) or was cleared (`storeBroken`), or a queued edit or reaction was refused. The
-  /// client continues.
+  /// The store is full (`storeFull`), has failed or was cleared (`storeBroken`), or a queued edit or reaction was
+  /// refused. The client continues.
   case trouble(TroubleEvent)
   /// A user is typing, or has stopped. It ends by itself after 6 seconds.
   case typing(TypingEvent)
@@ -937,6 +937,8 @@ public enum FailureCode: String, Sendable {
   case unknown
   case unknownUser = "unknown_user"
   case unsupported
+  /// The server is reachable, but a proxy or firewall blocks WebSockets. The client keeps trying.
+  case websocketBlocked = "websocket_blocked"
   /// The server lacks the start of a streamed reply. `ReplyWriter` handles it.
   case wrongOffset = "wrong_offset"
 }
@@ -2448,8 +2450,8 @@ extension TransferProgress: WireReadable {
   }
 }
 
-/// The store is full (`storeFull`) or was cleared (`storeBroken`), or a queued edit or reaction was refused. The
-/// client continues.
+/// The store is full (`storeFull`), has failed or was cleared (`storeBroken`), or a queued edit or reaction was
+/// refused. The client continues.
 public struct TroubleEvent: Sendable, Hashable {
   public let error: ParleyError
 }
