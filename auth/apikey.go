@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -97,7 +98,7 @@ func checkAPIKey(name string, scopes []Scope) error {
 		return errors.New("auth: an API key needs at least one scope")
 	}
 	for _, s := range scopes {
-		if !slices.Contains(Scopes, s) {
+		if !slices.Contains(Scopes, s) && s != AllTenants {
 			return fmt.Errorf("auth: unknown scope %q; valid scopes are %v", s, Scopes)
 		}
 	}
@@ -106,14 +107,18 @@ func checkAPIKey(name string, scopes []Scope) error {
 
 // NewAPIKey generates a key and its text, and stores neither.
 func NewAPIKey(name string, tenant parley.TenantID, scopes ...Scope) (key APIKey, text string, err error) {
-	if err := checkAPIKey(name, scopes); err != nil {
+	if err := cmp.Or(checkAPIKey(name, scopes), checkKeyTenant(tenant, scopes)); err != nil {
 		return APIKey{}, "", err
 	}
 	id, secret := strings.ToLower(rand.Text()[:apiKeyIDSize]), strings.ToLower(rand.Text())
 	scopes = slices.Sorted(slices.Values(scopes)) // the caller may have passed Scopes
+	prefix, hash := apiKeyPrefix, hashOf(secret)
+	if slices.Contains(scopes, AllTenants) {
+		prefix, hash = allTenantsPrefix, allTenantsHash(secret)
+	}
 	return APIKey{
-		ID: id, Name: name, Tenant: tenant, Scopes: slices.Compact(scopes), Created: time.Now().UTC().Truncate(time.Second), Hash: hashOf(secret),
-	}, apiKeyPrefix + id + "_" + secret, nil
+		ID: id, Name: name, Tenant: tenant, Scopes: slices.Compact(scopes), Created: time.Now().UTC().Truncate(time.Second), Hash: hash,
+	}, prefix + id + "_" + secret, nil
 }
 
 func hashOf(secret string) string {
@@ -280,8 +285,12 @@ const lookEvery = 500 * time.Millisecond
 
 var errAPIKey = refused("unknown or revoked API key")
 
-// Check says which key a text is. Its error matches parley.BadToken.
+// Check says which key a text is. Its error matches parley.BadToken. It refuses a key for
+// all tenants, whose Tenant a caller would take for tenant 0.
 func (a *APIKeys) Check(text string) (APIKey, error) {
+	if strings.HasPrefix(text, allTenantsPrefix) {
+		return APIKey{}, errAllTenants
+	}
 	id, secret, ok := strings.Cut(strings.TrimPrefix(text, apiKeyPrefix), "_")
 	if !ok || len(text) > 2*len(apiKeyPrefix)+64 || !strings.HasPrefix(text, apiKeyPrefix) {
 		return APIKey{}, errAPIKey
@@ -292,7 +301,7 @@ func (a *APIKeys) Check(text string) (APIKey, error) {
 	}
 	hash := []byte(hashOf(secret))
 	for _, k := range keys {
-		if k.ID == id && subtle.ConstantTimeCompare([]byte(k.Hash), hash) == 1 {
+		if k.ID == id && !k.Allows(AllTenants) && subtle.ConstantTimeCompare([]byte(k.Hash), hash) == 1 {
 			return k, nil
 		}
 	}

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -48,7 +49,7 @@ func (s *SharedAPIKeys) find(id string) ([]APIKey, error) {
 
 // Add stores a key that NewAPIKey made. It may be repeated after an error.
 func (s *SharedAPIKeys) Add(k APIKey) error {
-	if err := checkAPIKey(k.Name, k.Scopes); err != nil {
+	if err := cmp.Or(checkAPIKey(k.Name, k.Scopes), checkKeyTenant(k.Tenant, k.Scopes)); err != nil {
 		return fmt.Errorf("%w: %w", parley.BadRequest, err)
 	}
 	if len(k.ID) != apiKeyIDSize || strings.Trim(k.ID, "abcdefghijklmnopqrstuvwxyz234567") != "" || len(k.Hash) != 2*sha256.Size {

@@ -86,7 +86,7 @@ func TestGoldenTokens(t *testing.T) {
 				"RC7mfmyITl9ERrO9dcBxn3zxhaWpW5YJPHcW0KgPk48",
 		},
 	} {
-		got, err := signFor(c.key, c.claims, "", "", "", "sub")
+		got, err := signFor(c.key, c.claims, "", "", "", "sub", false)
 		if err != nil || got != c.want {
 			t.Errorf("%s: signed %s, %v; want %s", name, got, err, c.want)
 		}
@@ -749,7 +749,7 @@ func TestDevelopmentKey(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			if tokens[i], err = signFor(k, Claims{Subject: "ann", Expires: testNow}, "", "", "", "sub"); err != nil {
+			if tokens[i], err = signFor(k, Claims{Subject: "ann", Expires: testNow}, "", "", "", "sub", false); err != nil {
 				t.Error(err)
 			}
 		})
@@ -769,7 +769,7 @@ func TestDevelopmentKey(t *testing.T) {
 	}
 	if other, _, err := LoadOrCreateDevelopmentKey(t.TempDir()); err != nil {
 		t.Error(err)
-	} else if tok, _ := signFor(other, Claims{Subject: "ann", Expires: testNow}, "", "", "", "sub"); tok == tokens[0] {
+	} else if tok, _ := signFor(other, Claims{Subject: "ann", Expires: testNow}, "", "", "", "sub", false); tok == tokens[0] {
 		t.Error("two folders have one key")
 	}
 }

@@ -71,7 +71,7 @@ func (v *Verifier) VerifyIDToken(token, clientID string) (Claims, map[string]any
 	if !isIDTokenFor(members, clientID) {
 		return Claims{}, nil, errNotIDToken
 	}
-	forClient := Verifier{issuer: v.issuer, audience: []string{clientID}, subject: v.subject}
+	forClient := Verifier{issuer: v.issuer, audience: []string{clientID}, subject: v.subject, requireTenant: v.requireTenant}
 	claims, err := forClient.parseClaims(parts[1], v.now())
 	return claims, members, err
 }

@@ -60,8 +60,12 @@ var (
 	errSubject   = refused("token sub must be 1 to 128 bytes of UTF-8 without control characters")
 	errUserClaim = refused("token lacks the claim that --subject-claim names, or it is not a string of 1 to 128 bytes")
 	errReadOnly  = refused("token parley_read_only must be true or false")
-	errTenant    = refused("token tenant must be an integer from 0 to 4294967295")
+	errTenant    = ErrTenantClaim
+	errNoTenant  = fmt.Errorf("%w; it is missing, and the server runs with --require-tenant", ErrTenantClaim)
 )
+
+// ErrTenantClaim matches the error of a token that is valid except for its claim tenant. It also matches parley.BadToken.
+var ErrTenantClaim = refused("token tenant must be an integer from 0 to 4294967295")
 
 // split cuts a token into its three parts: that which is signed, and the
 // decoded header, claims and signature.
@@ -150,6 +154,9 @@ func (v *Verifier) parseClaims(text []byte, now time.Time) (Claims, error) {
 			return Claims{}, errUserClaim
 		}
 		return Claims{}, errSubject
+	}
+	if _, present := members["tenant"]; !present && v.requireTenant {
+		return Claims{}, errNoTenant
 	}
 	tenant, err := tenantOf(members)
 	if err != nil {
@@ -252,11 +259,11 @@ func ValidSubject(s string) bool {
 // Sign makes a token. The key must have its secret half, and the claims must be
 // such as Verify accepts. Each token has a jti of its own, so that no two are the
 // same: a user who shuts one out keeps the others.
-func Sign(k *Key, c Claims) (string, error) { return signFor(k, c, rand.Text(), "", "", "sub") }
+func Sign(k *Key, c Claims) (string, error) { return signFor(k, c, rand.Text(), "", "", "sub", false) }
 
 // signFor makes a token that names its id, an issuer and an audience, where they are
-// not "". It repeats sub in subjectClaim.
-func signFor(k *Key, c Claims, id, issuer, audience, subjectClaim string) (string, error) {
+// not "". It repeats sub in subjectClaim. With anyTenant it also names the default tenant.
+func signFor(k *Key, c Claims, id, issuer, audience, subjectClaim string, anyTenant bool) (string, error) {
 	if k.sign == nil {
 		return "", fmt.Errorf("auth: sign: %v is a public key and cannot sign tokens", k)
 	}
@@ -275,7 +282,7 @@ func signFor(k *Key, c Claims, id, issuer, audience, subjectClaim string) (strin
 	if c.ReadOnly {
 		members[readonly.Claim] = true
 	}
-	if c.Tenant != parley.DefaultTenant {
+	if c.Tenant != parley.DefaultTenant || anyTenant {
 		members["tenant"] = c.Tenant
 	}
 	fields := map[string]any{"alg": k.Algorithm(), "typ": "JWT"}

@@ -34,6 +34,9 @@ type Options struct {
 	// SubjectClaim names the top-level claim that holds the user ID. Default "sub".
 	SubjectClaim string
 
+	// RequireTenant refuses a token without the claim tenant, which would otherwise belong to the default tenant.
+	RequireTenant bool
+
 	// JWKSURL is the URL of a JSON Web Key Set whose keys are trusted in addition to
 	// those of the key file. It must pass CheckJWKSURL, and requires Issuer. The
 	// set is fetched in the background until Close.
@@ -79,7 +82,8 @@ type Verifier struct {
 	subject  string // the name of the claim
 	now      func() time.Time
 
-	discovery *discovery // nil without Options.Discover
+	requireTenant bool
+	discovery     *discovery // nil without Options.Discover
 
 	watchers sync.WaitGroup
 	keys     atomic.Pointer[keyring] // replaced under mu
@@ -102,7 +106,7 @@ func Check(keyFile string, o Options) error {
 }
 
 func prepareVerifier(file string, o Options, transport http.RoundTripper) (*Verifier, error) {
-	v := &Verifier{issuer: o.Issuer, subject: cmp.Or(o.SubjectClaim, "sub"), now: o.Now}
+	v := &Verifier{issuer: o.Issuer, subject: cmp.Or(o.SubjectClaim, "sub"), now: o.Now, requireTenant: o.RequireTenant}
 	v.audience = slices.DeleteFunc(append([]string{o.Audience}, o.Audiences...), func(a string) bool { return a == "" })
 	if slices.Contains([]string{"iss", "aud", "exp", "nbf", "iat", "jti", "tenant"}, v.subject) {
 		return nil, fmt.Errorf("auth: the %s claim has another purpose, and cannot hold the user ID (--subject-claim)", v.subject)
@@ -222,7 +226,7 @@ func (v *Verifier) Sign(c Claims) (string, error) {
 	if signer == nil {
 		return "", fmt.Errorf("%w: the server cannot sign tokens: it needs a key file with a secret or private key (see parley keygen)", parley.Unsupported)
 	}
-	return signFor(signer, c, rand.Text(), v.issuer, cmp.Or(v.audience...), v.subject)
+	return signFor(signer, c, rand.Text(), v.issuer, cmp.Or(v.audience...), v.subject, v.requireTenant)
 }
 
 func (v *Verifier) recall(id digest, now time.Time) (Claims, bool) {
