@@ -115,6 +115,7 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	}
 	row.setActive(tx.Time())
 	at := tx.Create(id, row)
+	m.created.conversation(c.Partition, c.Tenant, id)
 	if !direct {
 		tx.Link(at, 0)
 	}

@@ -16,6 +16,7 @@ type Machine struct {
 	effects *Effects
 	hiders  UserFilter
 	renamed nameChanges
+	created creations
 	// activity is nil unless the backend lists conversations by activity.
 	activity atomic.Pointer[ActivityFunc]
 	// bodyMax is the Service's option. Apply must not obey it; it is here so
@@ -32,7 +33,11 @@ func (m *Machine) DecodeRow(k engine.Key, b []byte) (engine.Row, error) {
 	case tableSubject:
 		return decodeSubject(b)
 	case TableUser:
-		return decodeUser(b)
+		row, err := decodeUser(b)
+		if u, ok := row.(*User); ok && err == nil {
+			m.created.noteTenant(u.Tenant)
+		}
+		return row, err
 	case tableSettings:
 		return decodeSettings(b)
 	case TableAccount:

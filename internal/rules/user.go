@@ -44,6 +44,7 @@ func (m *Machine) user(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	}
 	tx.Insert(key, &Subject{ID: id})
 	tx.Insert(UserKey(id), &User{Tenant: c.Tenant, Created: tx.Time(), Subject: text})
+	m.created.user(c.Partition, c.Tenant, id)
 	emitUser(tx, UserCreated, c.Tenant, id)
 	return engine.Result{}
 }
