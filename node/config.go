@@ -111,6 +111,9 @@ type Config struct {
 	Audiences    []string
 	SubjectClaim string
 
+	// RequireTenant refuses the token of a user or a moderator that lacks the claim tenant.
+	RequireTenant bool
+
 	// OIDC makes the messenger sign users in at Issuer. It excludes Login.
 	OIDC OIDCConfig
 

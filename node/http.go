@@ -146,7 +146,7 @@ func (l *leader) developmentToken(w http.ResponseWriter, r *http.Request) {
 		}
 		ttl = time.Duration(*ask.TTL) * time.Second
 	}
-	token, err := auth.Sign(l.development, auth.Claims{Tenant: ask.Tenant, Subject: ask.User, Expires: time.Now().Add(ttl)})
+	token, err := l.verifier.Sign(auth.Claims{Tenant: ask.Tenant, Subject: ask.User, Expires: time.Now().Add(ttl)})
 	if err != nil {
 		http.Error(w, "invalid user name: must be 1 to 128 bytes without control characters", http.StatusBadRequest)
 		return

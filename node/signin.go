@@ -31,7 +31,7 @@ type OIDCConfig struct {
 
 func (c *Config) authOptions() auth.Options {
 	return auth.Options{
-		Issuer: c.Issuer, Audience: c.Audience, SubjectClaim: c.SubjectClaim,
+		Issuer: c.Issuer, Audience: c.Audience, SubjectClaim: c.SubjectClaim, RequireTenant: c.RequireTenant,
 		Audiences: append(slices.Clip(c.Audiences), c.OIDC.ClientID), // an empty one is ignored
 		JWKSURL:   c.JWKSURL, Discover: c.OIDC.ClientID != "" || c.Moderators.enabled() || (c.Issuer != "" && c.Keys+c.JWKSURL == ""),
 		Reload: !c.Dev, Logger: c.Logger,

@@ -23,7 +23,7 @@ type (
 	identityKey struct{} // a parley.Identity
 	tenantKey   struct{} // a parley.TenantID
 	tokenKey    struct{} // a chat.Device with only the user's token
-	apiKeyKey   struct{} // the text of the API key, or a moderator's token
+	apiKeyKey   struct{} // the credential of an admin request
 )
 
 // bearer is what a request comes with.
@@ -70,7 +70,7 @@ func (a *API) verify(token string) (tenant parley.TenantID, subject string, expi
 	tenant, subject, expires, err = a.opts.Verify(token)
 	if errors.Is(err, parley.Unavailable) { // the token may be valid, but its key could not be fetched
 		err = errTokenKeys
-	} else if err != nil {
+	} else if err != nil && !errors.Is(err, auth.ErrTenantClaim) { // that token is genuine, and its holder can read the claim
 		err = parley.BadToken // the reason is for the log alone
 	}
 	return tenant, subject, expires, err
@@ -122,12 +122,12 @@ func keyCaller(id string) [16]byte {
 // asOperator lets API keys with a scope in.
 func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)) {
 	return func(ctx huma.Context, next func(huma.Context)) {
-		text, err := bearer(ctx)
+		given, err := credentialOf(ctx)
 		if err != nil {
 			a.refuse(ctx, err)
 			return
 		}
-		key, err := a.checkOperator(ctx.Context(), text)
+		key, err := a.checkOperator(ctx.Context(), given)
 		if err != nil {
 			a.refuse(ctx, err)
 			return
@@ -136,25 +136,25 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			a.refuse(ctx, err)
 			return
 		}
-		if key.subject != "" && !onlyReads(ctx) && readonly.Token(text) {
+		if key.subject != "" && !onlyReads(ctx) && readonly.Token(given.bearer) {
 			a.refuse(ctx, readonly.ErrRefused)
 			return
 		}
-		caller, limits := keyCaller(key.ID), a.laneOf(ctx.Context()).keys
+		caller, limits := key.caller(), a.laneOf(ctx.Context()).keys
 		unresolved, _ := ctx.Context().Value(unresolvedKey{}).(error)
 		if err := cmp.Or(a.count(limits, caller), unresolved); err != nil {
 			a.refuse(ctx, err)
 			return
 		}
-		ctx = huma.WithValue(ctx, apiKeyKey{}, text)
+		ctx = huma.WithValue(ctx, apiKeyKey{}, given)
 		a.admit(huma.WithValue(ctx, tenantKey{}, key.Tenant), limits, caller, next)
 	}
 }
 
 // keyOf returns the API key or the moderator of a request that asOperator has let in, and checks it again.
 func (a *API) keyOf(ctx context.Context) (operator, error) {
-	text, _ := ctx.Value(apiKeyKey{}).(string)
-	return a.checkOperator(ctx, text)
+	given, _ := ctx.Value(apiKeyKey{}).(credential)
+	return a.checkOperator(ctx, given)
 }
 
 // admit carries a request out if its caller has not too many in flight.

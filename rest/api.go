@@ -24,6 +24,7 @@ import (
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/fair"
 	"github.com/parleychat/parley/internal/leader/activity"
+	"github.com/parleychat/parley/internal/leader/tenants"
 	"github.com/parleychat/parley/internal/requests"
 	"github.com/parleychat/parley/media"
 )
@@ -93,7 +94,7 @@ type Options struct {
 	ConversationRate int
 
 	// ListIndexMemory limits the index that serves the filters of the admin list of conversations,
-	// in bytes. It is built on first use. Default 512 MiB.
+	// in bytes. It is built on first use. Default 512 MiB. The index of tenants may take a quarter as much.
 	ListIndexMemory int
 
 	// Memory is the bytes that the server may use. Below 4 GiB it limits the large request bodies in progress.
@@ -146,6 +147,8 @@ type API struct {
 	keys        *auth.APIKeys
 	outboxes    *outboxes
 	activity    *activity.Index
+	byTenant    *tenants.Index
+	counter     *tenants.Counter
 	*routeTable // nil until the first request
 	prepare     sync.Once
 	operations  map[string]operationFunc // the handler of each operation's ID
@@ -205,6 +208,8 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.opts, a.service, a.sessions, a.keys = o, s, sessions, apiKeys
 	a.outboxes = newOutboxes(s, sessions, keys, o.Clock)
 	a.activity = activity.New(s.Engine(), chat.MachineOf(s), o.ListIndexMemory)
+	a.byTenant = tenants.NewIndex(s.Engine(), chat.MachineOf(s), o.ListIndexMemory/4)
+	a.counter = tenants.NewCounter(s.Engine(), a.seenSince)
 	a.opened = time.Now().UTC()
 	a.ordinary, a.appends = ordinary, appends
 	a.closing, a.stop = context.WithCancel(context.Background())
@@ -233,6 +238,7 @@ func (a *API) Close() error {
 	a.leaveShards()
 	a.audit.running.Wait()
 	a.activity.Close()
+	a.byTenant.Close()
 	return a.outboxes.keys.close()
 }
 
@@ -251,8 +257,9 @@ func newAPI() *API {
 	config.Info.Description = "The Parley REST API, for backend services and tools. See docs/backend/rest.md to get started."
 	config.OpenAPIPath, config.DocsPath, config.SchemasPath, config.CreateHooks, config.Formats = "", "", "", nil, formats()
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
-		"user":  {Type: "http", Scheme: "bearer", BearerFormat: "JWT", Description: "A user's JWT, the same token that the WebSocket accepts."},
-		"admin": {Type: "http", Scheme: "bearer", Description: "An API key, created with `parley key create`, or with `--moderators` a moderator's ID token."},
+		"user": {Type: "http", Scheme: "bearer", BearerFormat: "JWT", Description: "A user's JWT, the same token that the WebSocket accepts."},
+		"admin": {Type: "http", Scheme: "bearer", Description: "An API key, created with `parley key create`, or with `--moderators` a moderator's ID token. " +
+			"A key for all tenants also needs the header `Parley-Tenant`, with the tenant's number."},
 	}
 	a.huma = humago.New(a.mux, config)
 	a.registerAll()

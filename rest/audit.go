@@ -42,7 +42,7 @@ type auditor struct {
 	*audit.Log
 	listKeys func() ([]auth.APIKey, error) // nil unless this shard records the changes of API keys
 	running  sync.WaitGroup
-	feedRead sync.Map // the *openRecord of each key's use of the event feed
+	feedRead sync.Map // the *openRecord of each key's use of a tenant's event feed
 }
 
 // startAudit starts work that ends with a.closing.

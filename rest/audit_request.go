@@ -55,7 +55,7 @@ func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run fu
 		return nil, err
 	}
 	op := request.Operation()
-	if last, ok := a.audit.feedRead.Load(key.ID); ok && op.OperationID == feedOperation && last.(*openRecord).takesMore() {
+	if last, ok := a.audit.feedRead.Load(key.caller()); ok && op.OperationID == feedOperation && last.(*openRecord).takesMore() {
 		return last.(*openRecord).run(ctx, run)
 	}
 	r := audit.Record{Moderator: key.user, Address: a.clientAddress(request), Operation: op.OperationID, Item: itemOf(request)}
@@ -83,7 +83,7 @@ func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run fu
 	}
 	record := &openRecord{log: a.audit.Log, tenant: tenant, seq: seq, begun: time.Now(), returned: map[parley.ConversationID]bool{}}
 	if op.OperationID == feedOperation {
-		a.audit.feedRead.Store(key.ID, record)
+		a.audit.feedRead.Store(key.caller(), record)
 	}
 
 	out, err := record.run(ctx, run)

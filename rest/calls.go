@@ -63,6 +63,7 @@ func (a *API) joinShards() (err error) {
 		callTraffic,
 		callAudit,
 		callModerator,
+		callUsage,
 	} {
 		c.serve(a)
 	}

@@ -58,7 +58,7 @@ func (a *API) registerLinkPreviews() {
 		if err != nil {
 			return nil, err
 		}
-		return a.previewLink(ctx, a.previews.admins, keyCaller(key.ID), in.Body.URL)
+		return a.previewLink(ctx, a.previews.admins, key.caller(), in.Body.URL)
 	})
 }
 

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/merge"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/leader/tenants"
 )
 
 // A tenant's users and conversations are listed in the order of their partitions, so a listing
@@ -38,12 +40,22 @@ func (a *API) nextShard() parley.PartitionID {
 }
 
 func (a *API) usersHere(_ context.Context, q scan) (scanned, error) {
-	return scanned{Users: a.admin(q.Tenant).Users(q.After, q.Limit), Next: a.nextShard()}, nil
+	users, err := a.byTenant.Users(q.Tenant, q.After, q.Limit)
+	if errors.Is(err, tenants.ErrOff) {
+		return scanned{Users: a.admin(q.Tenant).Users(q.After, q.Limit), Next: a.nextShard()}, nil
+	}
+	for i := range users {
+		users[i].Profile, _ = a.service.Profile(users[i].ID)
+	}
+	return scanned{Users: users, Next: a.nextShard()}, err
 }
 
 func (a *API) conversationsHere(ctx context.Context, q scan) (out scanned, err error) {
 	out.Next = a.nextShard()
-	out.Conversations, out.Cursor, err = a.admin(q.Tenant).Conversations(ctx, q.Cursor, q.Limit)
+	out.Conversations, out.Cursor, err = a.byTenant.Conversations(ctx, q.Tenant, q.Cursor, q.Limit)
+	if errors.Is(err, tenants.ErrOff) {
+		out.Conversations, out.Cursor, err = a.admin(q.Tenant).Conversations(ctx, q.Cursor, q.Limit)
+	}
 	return out, err
 }
 

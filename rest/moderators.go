@@ -30,6 +30,8 @@ type operator struct {
 	auth.APIKey
 	subject string        // empty for an API key
 	user    parley.UserID // likewise; set by checkOperator
+
+	everyTenant bool // a key for all tenants, in a request that names none
 }
 
 // moderatingOperations are the operations of the scope messages that moderators have. Most others write in a member's name.
@@ -57,7 +59,15 @@ func (o *operator) authorize(operation string, scope auth.Scope) error {
 }
 
 // identifyOperator checks only the credential itself, which is enough to route a request.
-func (a *API) identifyOperator(credential string) (operator, error) {
+func (a *API) identifyOperator(c credential) (operator, error) {
+	o, err := a.identifyBearer(c.bearer)
+	if err == nil {
+		err = o.choose(c)
+	}
+	return o, err
+}
+
+func (a *API) identifyBearer(credential string) (operator, error) {
 	if a.opts.Moderators == nil || !strings.Contains(credential, ".") { // an API key has no dot
 		key, err := a.checkKey(credential)
 		return operator{APIKey: key}, err
@@ -66,6 +76,8 @@ func (a *API) identifyOperator(credential string) (operator, error) {
 	switch {
 	case errors.Is(err, parley.Unavailable):
 		return operator{}, errTokenKeys
+	case errors.Is(err, auth.ErrTenantClaim):
+		return operator{}, err
 	case err != nil:
 		return operator{}, parley.BadToken // the reason is only logged
 	case len(scopes) == 0:
@@ -76,15 +88,15 @@ func (a *API) identifyOperator(credential string) (operator, error) {
 }
 
 // checkOperator also refuses a moderator who is suspended or erased, or whose token is revoked.
-func (a *API) checkOperator(ctx context.Context, credential string) (operator, error) {
-	o, err := a.identifyOperator(credential)
+func (a *API) checkOperator(ctx context.Context, c credential) (operator, error) {
+	o, err := a.identifyOperator(c)
 	if err != nil || o.subject == "" {
 		return o, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
 	defer cancel()
 	home := a.directory().HomeOf(o.Tenant, o.subject)
-	o.user, err = callModerator.at(ctx, a, home, entry{o.Tenant, o.subject, tokenid.Of(credential)})
+	o.user, err = callModerator.at(ctx, a, home, entry{o.Tenant, o.subject, tokenid.Of(c.bearer)})
 	return o, err
 }
 
@@ -111,16 +123,23 @@ func (a *API) registerModeratorSignIn() {
 }
 
 type signInInput struct {
-	Authorization string `header:"Authorization"`
+	given credential
+	err   error
+}
+
+// Resolve implements huma.Resolver.
+func (in *signInInput) Resolve(ctx huma.Context) []error {
+	in.given, in.err = credentialOf(ctx)
+	return nil
 }
 
 // signInModerator creates the moderator's user if they are new, and fills their profile.
 func (a *API) signInModerator(ctx context.Context, in *signInInput) (any, error) {
-	token, err := bearerOf(in.Authorization)
-	if err != nil {
-		return nil, err
+	if in.err != nil {
+		return nil, in.err
 	}
-	o, err := a.identifyOperator(token)
+	token := in.given.bearer
+	o, err := a.identifyOperator(in.given)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +150,7 @@ func (a *API) signInModerator(ctx context.Context, in *signInInput) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	return audited(context.WithValue(ctx, apiKeyKey{}, token), a, o.Tenant, in, func(ctx context.Context) (any, error) {
+	return audited(context.WithValue(ctx, apiKeyKey{}, in.given), a, o.Tenant, in, func(ctx context.Context) (any, error) {
 		if change := people.ChangeFromToken(a.service, a.opts.Moderators, who.User, token); change != (chat.ProfileChange{}) {
 			_, _ = a.sessions.SetProfile(ctx, who, change) // the next sign-in tries again
 		}

@@ -52,6 +52,7 @@ func (a *API) registerAll() {
 	a.registerAdminProfiles()
 	a.registerModeratorSignIn()
 	a.registerOverview()
+	a.registerUsage()
 	a.registerSearch()
 	a.registerMedia()
 	a.registerControls()

@@ -90,8 +90,8 @@ func (a *API) callerOf(r *http.Request, admin bool) (c caller, err error) {
 		return c, err
 	}
 	if admin {
-		key, err := a.identifyOperator(text)
-		return caller{tenant: key.Tenant, subject: key.subject, id: keyCaller(key.ID), limits: a.laneOf(r.Context()).keys}, err
+		key, err := a.identifyOperator(credential{bearer: text, tenants: r.Header[tenantHeader]})
+		return caller{tenant: key.Tenant, subject: key.subject, id: key.caller(), limits: a.laneOf(r.Context()).keys}, err
 	}
 	c.limits = a.users
 	c.tenant, c.subject, _, err = a.verify(text)

@@ -37,7 +37,11 @@ type Credential uint64
 
 var seed = maphash.MakeSeed()
 
-// CredentialOf returns a hash of a request's Authorization header.
+// CredentialOf returns a hash of a request's Authorization header, and of the tenant that it names.
 func CredentialOf(r *http.Request) Credential {
-	return Credential(maphash.String(seed, r.Header.Get("Authorization")))
+	credential := maphash.String(seed, r.Header.Get("Authorization"))
+	if tenant := r.Header.Get("Parley-Tenant"); tenant != "" {
+		credential += maphash.String(seed, tenant)
+	}
+	return Credential(credential)
 }

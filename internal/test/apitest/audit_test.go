@@ -151,7 +151,7 @@ func TestAuditRecordsReturnedConversations(t *testing.T) {
 		"list-events":            "/admin/events?types=message.*",
 
 		"admin-download-picture": "", "admin-list-profiles": "", "admin-search-users": "", "get-stats": "", "inspect-cluster": "",
-		"inspect-user": "", "list-audit": "", "list-consumers": "", "list-users": "",
+		"inspect-user": "", "list-audit": "", "list-consumers": "", "list-users": "", "get-usage": "",
 	}
 	for _, r := range loadRoutes(b) {
 		path, listed := reads[r.OperationID]

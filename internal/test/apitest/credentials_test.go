@@ -72,7 +72,8 @@ var accessTable = []access{
 		weakest: readOnlyModerator, scope: auth.ScopeRead,
 		routes: `admin-download-picture admin-get-thread admin-list-pins admin-list-profiles admin-list-threads admin-list-voters
 			admin-search-messages admin-search-users download-any-media export-user get-stats inspect-cluster inspect-list
-			inspect-messages inspect-user list-consumers list-events list-reports list-reports-about list-users search-user-messages`,
+			inspect-messages inspect-user list-consumers list-events list-reports list-reports-about list-users search-user-messages
+			get-usage`,
 	},
 	{
 		weakest: readOnlyModerator, scope: auth.ScopeConversations,

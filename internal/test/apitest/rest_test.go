@@ -184,7 +184,11 @@ type caller struct {
 // try calls a route such as "GET /profile". It may be used from any goroutine.
 func (c caller) try(route string, body any, header ...string) (*response, error) {
 	method, path, _ := strings.Cut(route, " ")
-	return roundTrip(c.t, method, c.server.URL()+"/v1"+path, body, append([]string{"Authorization", "Bearer " + c.bearer}, header...)...)
+	bearer, tenant, named := strings.Cut(c.bearer, tenantMark)
+	if named {
+		header = append([]string{"Parley-Tenant", tenant}, header...)
+	}
+	return roundTrip(c.t, method, c.server.URL()+"/v1"+path, body, append([]string{"Authorization", "Bearer " + bearer}, header...)...)
 }
 
 func (c caller) call(route string, body any, header ...string) *response {

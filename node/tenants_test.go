@@ -1,0 +1,58 @@
+package node
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+func TestRequireTenant(t *testing.T) {
+	m := startWithModerators(t, func(c *Config) { c.RequireTenant = true })
+	expect := func(credential, route string, status int, words string) {
+		t.Helper()
+		if got, response := m.ask(credential, route, ""); got != status || !strings.Contains(response, words) {
+			t.Errorf("%s: %d %s; want %d with %q", route, got, response, status, words)
+		}
+	}
+	for _, route := range []string{"GET /profile", "POST /admin/sign-in", "GET /admin/users"} {
+		expect(m.token("ann", nil), route, http.StatusUnauthorized, "--require-tenant")
+		expect(m.token("ann", jwt.MapClaims{"tenant": "7"}), route, http.StatusUnauthorized, "tenant must be an integer")
+	}
+	expect(m.key, "GET /admin/usage", http.StatusOK, `"tenants":[]`)
+	for _, route := range []string{"GET /profile", "POST /admin/sign-in", "GET /admin/users"} {
+		expect(m.token("ann", jwt.MapClaims{"tenant": 7}), route, http.StatusOK, "ann")
+	}
+
+	var issued struct{ Token string }
+	_, response := m.ask(m.key, "POST /admin/tokens", `{"user":"operator"}`)
+	m.check(json.Unmarshal([]byte(response), &issued))
+	expect(issued.Token, "GET /profile", http.StatusOK, "operator") // the server names tenant 0 in its own tokens
+}
+
+func TestModeratorCannotChooseATenant(t *testing.T) {
+	m := startWithModerators(t, func(*Config) {})
+	token := m.token("ann", jwt.MapClaims{"tenant": 7})
+	if status, response := m.ask(token, "POST /admin/sign-in", ""); status != http.StatusOK {
+		t.Fatal(status, response)
+	}
+	for _, route := range []string{"POST /admin/sign-in", "GET /admin/users", "GET /admin/usage", "GET /admin/conversations/external:a"} {
+		for tenant, refused := range map[string]bool{"7": false, "8": true, "0": true} {
+			method, path, _ := strings.Cut(route, " ")
+			q, err := http.NewRequestWithContext(t.Context(), method, m.servers[0].URL()+"/v1"+path, nil)
+			m.check(err)
+			q.Header, q.Close = http.Header{"Authorization": {"Bearer " + token}, "Parley-Tenant": {tenant}}, true
+			r, err := http.DefaultClient.Do(q)
+			m.check(err)
+			body, err := io.ReadAll(r.Body)
+			m.check(err)
+			m.check(r.Body.Close())
+			if got := r.StatusCode == http.StatusForbidden && strings.Contains(string(body), "moderator belongs to tenant 7"); got != refused {
+				t.Errorf("%s for tenant %s: %d %s", route, tenant, r.StatusCode, body)
+			}
+		}
+	}
+}
