@@ -27,6 +27,7 @@ type Client struct {
 	Deadline time.Duration // for a request with all its attempts; the default is 10 seconds for each, and at least twice Timeout
 
 	url, key string
+	tenant   string // empty unless the client is from ForTenant
 }
 
 // New returns a client for a server's address, such as https://chat.example.com, and an API key.
@@ -59,6 +60,9 @@ func (c *Client) do(ctx context.Context, q call, read func([]byte) *Error) error
 	if err != nil {
 		return wrap("bad_request", err)
 	}
+	if c.tenant != "" && q.file == nil {
+		request.Header.Set("Parley-Tenant", c.tenant)
+	}
 	attempts, timeout, extra := cmp.Or(c.Attempts, 6), cmp.Or(c.Timeout, 30*time.Second), q.extraTime(body)
 	perAttempts := time.Duration(min(attempts, math.MaxInt16)) * 10 * time.Second // limited, so that it cannot overflow
 	end := time.Now().Add(cmp.Or(c.Deadline, max(perAttempts, 2*timeout))).Add(extra)
@@ -75,6 +79,7 @@ func (c *Client) do(ctx context.Context, q call, read func([]byte) *Error) error
 			return nil
 		}
 		failure.IdempotencyKey = q.key
+		c.explainOldNode(failure)
 		if c.Deadline == 0 { // the default leaves time for the pauses that the server asks for
 			end = end.Add(failure.RetryAfter)
 		}

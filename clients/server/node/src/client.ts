@@ -13,6 +13,11 @@ export interface FeedPage extends t.EventPage {
 
 /** A client of the admin API. */
 export class Parley extends Operations {
+  /** Returns a client for one tenant, with the same options. The key must be from `parley key create --all-tenants`. */
+  forTenant(tenant: number): Parley {
+    return this.withTenant(Parley, tenant);
+  }
+
   /** Uploads a file, and sends it as a message or a notice. The message's `text` becomes the caption. */
   async sendFile(
     conversation: string,

@@ -43,6 +43,8 @@ interface Call {
 const longestWaitSeconds = 60;
 const slowestBytesPerSecond = 16 << 10;
 const longestTimerMs = 2 ** 31 - 1;
+const allTenantsPrefix = "parley_all_";
+const tenantMax = 2 ** 32 - 1;
 
 /** Escapes a part of a path. It refuses those that would lead to another route. */
 export function segment(value: string | number, name = "path"): string {
@@ -78,6 +80,7 @@ export class Transport {
   /** The server's address. A ticket's `url` is relative to it. */
   readonly url: string;
   readonly #options: Options & Record<"attempts" | "timeout", number>;
+  #tenant?: number;
 
   constructor(options: Options) {
     const { url, key, fetch } = fieldsOf("options", options, ["url", "key", "attempts", "timeout", "deadline", "fetch"]);
@@ -89,6 +92,18 @@ export class Transport {
     const timeout = numberOf("timeout", options.timeout ?? 30);
     const deadline = numberOf("deadline", options.deadline ?? 0);
     this.#options = { url, key: key.trim(), fetch, attempts, timeout, deadline };
+  }
+
+  /** Returns a client with the same options, whose requests name a tenant. */
+  protected withTenant<Client extends Transport>(type: new (options: Options) => Client, tenant: number): Client {
+    if (!Number.isInteger(tenant) || tenant < 0 || tenant > tenantMax) throw wrong("tenant", `an integer from 0 to ${tenantMax}`, tenant);
+    // With any other key, an older server would ignore the header and act on the key's own tenant.
+    if (!this.#options.key.startsWith(allTenantsPrefix)) {
+      throw new ParleyError("bad_request", "forTenant needs an API key from `parley key create --all-tenants`");
+    }
+    const client = new type(this.#options);
+    client.#tenant = tenant;
+    return client;
   }
 
   protected async call<Result>(call: Call, options: KeyedOptions = {}): Promise<Result> {
@@ -105,6 +120,7 @@ export class Transport {
     const { attempts, timeout, deadline } = this.#options;
     const headers = {
       ...(call.file ? {} : { Authorization: `Bearer ${this.#options.key}` }),
+      ...(!call.file && this.#tenant !== undefined && { "Parley-Tenant": String(this.#tenant) }),
       ...(body && { "Content-Type": "application/json" }),
       ...(key && { "Idempotency-Key": key }),
     };
@@ -119,6 +135,9 @@ export class Transport {
       } catch (error) {
         if (!(error instanceof ParleyError)) throw error;
         error.idempotencyKey = key;
+        if (this.#options.key.startsWith(allTenantsPrefix) && error.message.endsWith("unknown or revoked API key")) {
+          error.message += "; the node is older than release 0.7.0, and has no keys for all tenants"; // a newer one names the kind
+        }
         if (!deadline) end += error.retryAfter; // the default leaves time for the pauses that the server asks for
         const pause = Math.max(error.retryAfter, Math.min(2 ** attempt / 8, 4) * (1 + Math.random()));
         if (once || !error.temporary || attempt >= attempts || pause > Math.min(longestWaitSeconds, remaining())) throw error;

@@ -1,3 +1,4 @@
+import copy
 import itertools
 import re
 import time
@@ -14,6 +15,8 @@ from .._response import no_response, result_of
 from .._values import number_of, warn, wrong
 
 EXPORT_SECONDS = 3600  # the default deadline of an export, whose response can flow for minutes
+ALL_TENANTS_PREFIX = "parley_all_"
+TENANT_MAX = 2**32 - 1
 
 
 class AsyncTransport:
@@ -44,6 +47,7 @@ class AsyncTransport:
             raise wrong("key", "an API key from `parley key create`", key)
         self.url = url.rstrip("/")
         self._key = key.strip()
+        self._tenant: int | None = None
         self._attempts = number_of("attempts", 6 if attempts is None else attempts)
         seconds = timeout.read if isinstance(timeout, httpx.Timeout) else timeout
         if seconds is None:
@@ -51,6 +55,17 @@ class AsyncTransport:
         self._timeout = number_of("timeout", 30 if seconds is None else seconds)
         self._deadline = number_of("deadline", 0 if deadline is None else deadline)
         self._http, self._owns_http = http or httpx.AsyncClient(), http is None
+
+    def for_tenant(self, tenant: int) -> Self:
+        """Return a client for one tenant, which uses this one's connections. The key must be from `parley key create --all-tenants`."""
+        if isinstance(tenant, bool) or not isinstance(tenant, int) or not 0 <= tenant <= TENANT_MAX:
+            raise wrong("tenant", f"an integer from 0 to {TENANT_MAX}", tenant)
+        # With any other key, an older server would ignore the header and act on the key's own tenant.
+        if not self._key.startswith(ALL_TENANTS_PREFIX):
+            raise ParleyError("bad_request", "for_tenant needs an API key from `parley key create --all-tenants`")
+        client = copy.copy(self)
+        client._tenant, client._owns_http = int(tenant), False
+        return client
 
     async def aclose(self) -> None:
         """Close the connections."""
@@ -65,6 +80,8 @@ class AsyncTransport:
 
     async def _call(self, call: Call) -> Any:
         arguments = call.arguments(self._key)
+        if self._tenant is not None and not call.file:
+            arguments["headers"]["Parley-Tenant"] = str(self._tenant)
         default = max(10 * self._attempts, 2 * self._timeout, EXPORT_SECONDS if call.id == "export-user" else 0)
         end = time.monotonic() + (self._deadline or default) + call.extra_seconds()
         for attempt in itertools.count(1):
@@ -72,6 +89,9 @@ class AsyncTransport:
                 return result_of(call.id, *await self._send(call, arguments, end))
             except ParleyError as error:
                 error.idempotency_key = call.key
+                if self._key.startswith(ALL_TENANTS_PREFIX) and str(error).endswith("unknown or revoked API key"):
+                    # A newer node names the kind of key.
+                    error.args = (error.code, f"{error}; the node is older than release 0.7.0, and has no keys for all tenants")
                 if not self._deadline:  # the default leaves time for the pauses that the server asks for
                     end += error.retry_after
                 pause = call.pause(error, attempt)

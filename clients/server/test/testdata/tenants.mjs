@@ -1,0 +1,21 @@
+// Uses a key for all tenants. The arguments are a server, that key, a key of one tenant, and a server that is too old.
+import { Parley } from "@parleychat/server";
+
+const [url, key, ordinary, old] = process.argv.slice(2);
+const parley = new Parley({ url, key });
+const clients = [0, 7].map((tenant) => [tenant, parley.forTenant(tenant)]);
+for (const [tenant, client] of clients) await client.importUsers({ users: [{ user: `user${tenant}` }] });
+for (const [, client] of clients) console.log((await client.listUsers()).users.map(({ user }) => user).join(" "));
+console.log((await parley.getUsage()).tenants.map(({ tenant }) => tenant).join(" "));
+for (const call of [
+  () => parley.listUsers(),
+  () => new Parley({ url, key: ordinary }).forTenant(0),
+  () => new Parley({ url: old, key }).forTenant(7).listUsers(),
+  ...[undefined, "7", -1, 1.5, 2 ** 32].map((tenant) => () => parley.forTenant(tenant)),
+]) {
+  try {
+    await call();
+  } catch (error) {
+    console.log(error.message);
+  }
+}
