@@ -15,9 +15,9 @@ export function App() {
     setNotice(reason);
   }
 
-  function signInWithKey(key: string) {
+  function signInWithKey(key: string, tenant?: string) {
     const refused = () => end("The server no longer accepts your API key. It may have been revoked.");
-    setCurrent({ api: new Api(key, refused) });
+    setCurrent({ api: new Api(key, refused, tenant) });
   }
 
   function refuseModerator(error: ApiError) {
@@ -58,7 +58,7 @@ export function App() {
   if (!current) return <SignIn developmentKey={development} notice={notice} onKey={signInWithKey} />;
   return (
     <ApiContext.Provider value={current.api}>
-      <Shell onSignOut={signOut} />
+      <Shell key={current.api.tenant} onSignOut={signOut} onTenant={(tenant) => setCurrent({ api: current.api.forTenant(tenant) })} />
     </ApiContext.Provider>
   );
 }

@@ -13,6 +13,7 @@ import { ConversationScreen } from "./ConversationScreen.tsx";
 import { ReportList } from "./ReportList.tsx";
 import { ReportScreen } from "./ReportScreen.tsx";
 import { useRoute, type Route } from "./route.ts";
+import { TenantSwitch } from "./TenantSwitch.tsx";
 import type { Scope } from "./types.ts";
 import { UserLink } from "./UserLink.tsx";
 import { UserList } from "./UserList.tsx";
@@ -48,7 +49,7 @@ function content({ screen, params }: Route) {
   }
 }
 
-export function Shell({ onSignOut }: { onSignOut: () => void }) {
+export function Shell({ onSignOut, onTenant }: { onSignOut: () => void; onTenant: (tenant: string) => void }) {
   const route = useRoute();
   const api = useApi();
   const [external, setExternal] = useState(kept.get("console-external-pictures") === "true");
@@ -75,6 +76,7 @@ export function Shell({ onSignOut }: { onSignOut: () => void }) {
             ))}
           </nav>
           <div class="account">
+            {api.tenant !== undefined && <TenantSwitch current={api.tenant} screen={shown} onTenant={onTenant} />}
             <label class="check" title="Profile pictures on other sites. Those sites see your IP address.">
               <input type="checkbox" checked={external} onChange={toggleExternal} />
               Load external pictures

@@ -1,20 +1,23 @@
 import { useState } from "preact/hooks";
 import icon from "../src/icon.svg";
-import { Api, ApiError } from "./api.ts";
+import { Api, ApiError, isForAllTenants } from "./api.ts";
 import { explainSignIn, hasProvider, startSignIn } from "./moderator.ts";
+import { TenantField } from "./TenantField.tsx";
 
 interface Props {
   developmentKey?: string;
   /** Why the last session ended or did not start. */
   notice: string;
-  onKey: (key: string) => void;
+  onKey: (key: string, tenant?: string) => void;
 }
 
 export function SignIn({ developmentKey, notice, onKey }: Props) {
   const [text, setText] = useState("");
+  const [typedTenant, setTypedTenant] = useState("");
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState(notice);
   const [withKey, setWithKey] = useState(!hasProvider);
+  const tenant = isForAllTenants(text.trim()) ? typedTenant : undefined;
 
   async function submit(event: Event) {
     event.preventDefault();
@@ -22,11 +25,11 @@ export function SignIn({ developmentKey, notice, onKey }: Props) {
     if (!/^parley_\w+$/.test(key)) return setError("This is not an API key. A key starts with parley_.");
     setBusy(true);
     try {
-      await new Api(key, () => undefined).get("/users?limit=1");
-      onKey(key);
+      await new Api(key, () => undefined, tenant).get("/users?limit=1");
+      onKey(key, tenant);
     } catch (e) {
       if (e instanceof ApiError && e.code === "not_allowed")
-        onKey(key); // it is valid, and has other scopes
+        onKey(key, tenant); // it is valid, and has other scopes
       else setError((e as Error).message);
     }
     setBusy(false);
@@ -57,6 +60,7 @@ export function SignIn({ developmentKey, notice, onKey }: Props) {
               API key
               <input type="password" required autocomplete="off" value={text} onInput={(e) => setText(e.currentTarget.value)} />
             </label>
+            {tenant !== undefined && <TenantField value={tenant} onInput={setTypedTenant} />}
             <button class="primary" disabled={busy}>
               Sign in
             </button>

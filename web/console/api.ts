@@ -37,11 +37,18 @@ const explanations: Record<string, string> = {
 
 /** Returns why a moderator has no access at all, if that is the problem. */
 function lockoutOf({ name, detail = "" }: Problem, idToken: string): string | undefined {
+  if (detail.includes("token tenant must be")) return "Your sign-in names no valid tenant. Its ID token needs a number in “tenant”.";
   if (name === "bad_token") return "Your sign-in has expired, or the server does not accept it. Sign in again.";
   if (name === "revoked") return "Your access was revoked.";
   if (name === "suspended") return "Your account is suspended.";
   if (detail.endsWith("is not a moderator")) return explainNotModerator(idToken);
   return undefined;
+}
+
+/** Explains an old node's refusal of a key for all tenants. A newer one names the kind of key. */
+function oldNodeOf({ detail = "" }: Problem, key: string): string | undefined {
+  const old = isForAllTenants(key) && detail.endsWith("unknown or revoked API key");
+  return old ? "The server is older than release 0.7.0, and has no keys for all tenants." : undefined;
 }
 
 function explain(status: number, { name = "", detail = "", flaws = [] }: Problem): string {
@@ -67,7 +74,10 @@ export function query(values: Record<string, string | number | string[] | undefi
   return `?${new URLSearchParams(pairs.filter(([, value]) => value !== ""))}`;
 }
 
-/** The admin API with one API key or moderator. The credential is kept only here, in memory. */
+/** Reports whether an API key is for all tenants, so that each request must name one. */
+export const isForAllTenants = (key: string): boolean => key.startsWith("parley_all_");
+
+/** The admin API with one API key or moderator, in one tenant. The credential is kept only here, in memory. */
 export class Api {
   readonly #credential: Credential;
   readonly #onRefused: (error: ApiError) => void;
@@ -75,10 +85,19 @@ export class Api {
   /** Set by signIn. */
   moderator?: { user: string; scopes: Scope[] };
 
-  /** `onRefused` is called when the server does not accept the credential at all. */
-  constructor(credential: Credential, onRefused: (error: ApiError) => void) {
+  /** `onRefused` is called when the server does not accept the credential at all. `tenant` is for a key for all tenants. */
+  constructor(
+    credential: Credential,
+    onRefused: (error: ApiError) => void,
+    readonly tenant?: string,
+  ) {
     this.#credential = credential;
     this.#onRefused = onRefused;
+  }
+
+  /** Returns the API of another tenant. It shares nothing that this one has loaded. */
+  forTenant(tenant: string): Api {
+    return new Api(this.#credential, this.#onRefused, tenant);
   }
 
   /** A moderator's first request. */
@@ -114,7 +133,11 @@ export class Api {
     const bearer = isKey ? credential : await credential.token();
     const response = await fetch(`${root}admin${target}`, {
       method,
-      headers: { Authorization: `Bearer ${bearer}`, ...(body && { "Content-Type": "application/json" }) },
+      headers: {
+        Authorization: `Bearer ${bearer}`,
+        ...(this.tenant !== undefined && { "Parley-Tenant": this.tenant }),
+        ...(body && { "Content-Type": "application/json" }),
+      },
       body: body && JSON.stringify(body),
       cache: "no-store",
       redirect: "error",
@@ -124,7 +147,7 @@ export class Api {
     });
     if (response.ok) return response;
     const problem = (await response.json().catch(() => ({}))) as Problem;
-    const lockout = isKey ? undefined : lockoutOf(problem, bearer);
+    const lockout = isKey ? oldNodeOf(problem, bearer) : lockoutOf(problem, bearer);
     const error = new ApiError(lockout ?? explain(response.status, problem), response.status, problem.name);
     if (lockout || response.status === 401) this.#onRefused(error);
     throw error;

@@ -225,6 +225,37 @@ test("every screen is accessible, and shows hostile names and texts as text", as
   await page.context().close();
 });
 
+test("a key for all tenants shows one tenant at a time", async () => {
+  const key = keyCommand("create", "service", "--all-tenants", "--scope", "read");
+  await until(
+    "the server knows the key",
+    () => statusOf(key, "/admin/usage"),
+    (status) => status === 200,
+  );
+  for (const [tenant, name] of Object.entries({ 7: "Ann of Acme", 8: "Ann of Globex" })) {
+    const { token } = await call(server, "", "POST /dev/token", { user: "ann", tenant: Number(tenant) });
+    await call(server, token, "PATCH /profile", { name });
+  }
+  const { page, errors } = await openConsole(browser, server);
+  await click(page, "button", "Sign out");
+  await page.getByLabel("API key").fill(key);
+  await page.getByLabel("Tenant").fill("07");
+  assert.match(await page.getByLabel("Tenant").evaluate((field) => field.validationMessage), /leading zeros/);
+  await page.getByLabel("Tenant").fill("7");
+  await click(page, "button", "Sign in");
+  await visit(page, "Users");
+  await page.getByRole("link", { name: "Ann of Acme" }).click();
+  await check(page, "Tenant 7", "Ann of Acme");
+  await page.getByLabel("Other tenant").fill("8");
+  await click(page, "button", "Switch");
+  await page.setViewportSize(phone.viewport);
+  await check(page, "Tenant 8", "Ann of Globex");
+  assert.equal(new URL(page.url()).hash, "#users");
+  assert.equal(await page.getByText(/Acme|Maya/).count(), 0);
+  assert.deepEqual(errors, []);
+  await page.context().close();
+});
+
 test("a key does what its scopes allow, is stored nowhere, and stops working when revoked", async () => {
   const key = keyCommand("create", "reader", "--scope", "read");
   await until(
