@@ -22,6 +22,7 @@ import (
 // operator is a client of the interface over HTTP.
 type operator struct {
 	url, key string
+	tenant   tenantFlag
 	out      io.Writer
 }
 
@@ -51,11 +52,15 @@ or any item in it, fails.`,
 			if o.key == "" && cmd.Name() != "admin" && cmd.Name() != "migrate" {
 				return errNoAPIKey
 			}
+			if err := o.checkTenant(cmd); err != nil {
+				return err
+			}
 			return applyURLVariable(cmd)
 		},
 	}
 	cmd.PersistentFlags().StringVar(&o.url, "url", "http://127.0.0.1:8080", "base "+urlHelp)
 	cmd.PersistentFlags().StringVar(&o.key, "key", "", "API key; prefer the "+keyVariable+" environment variable, which other users cannot see")
+	cmd.PersistentFlags().Var(&o.tenant, "tenant", tenantHelp)
 	cmd.AddCommand(
 		o.tokenCommand(), o.sendCommand(), o.importCommand(), o.migrateCommand(), o.eraseCommand(),
 		o.getCommand("user USER", "Show a user", "a user name", "/users/%s"),
@@ -63,7 +68,7 @@ or any item in it, fails.`,
 		o.getCommand("conversation ID", "Show a conversation, without its messages", "a conversation ID", "/conversations/%s"),
 		o.exportCommand(), o.reportsCommand(), o.eventsCommand(),
 	)
-	cmd.AddCommand(o.searchCommand())
+	cmd.AddCommand(o.searchCommand(), o.usageCommand(), o.eraseTenantCommand())
 	cmd.AddCommand(o.manageCommands()...)
 	cmd.AddCommand(o.replyCommands()...)
 	return cmd
@@ -90,6 +95,9 @@ func (o *operator) request(ctx context.Context, method, path string, body any, k
 		return nil, err
 	}
 	q.Header.Set("Authorization", "Bearer "+o.key)
+	if o.tenant.set {
+		q.Header.Set("Parley-Tenant", o.tenant.String())
+	}
 	q.Header.Set("Content-Type", "application/json")
 	if key != "" {
 		q.Header.Set("Idempotency-Key", key)
@@ -111,7 +119,7 @@ func (o *operator) request(ctx context.Context, method, path string, body any, k
 	if json.NewDecoder(io.LimitReader(r.Body, 64<<10)).Decode(problem) != nil || problem.Name == "" {
 		return nil, &foreignResponseError{r.StatusCode, r.Status}
 	}
-	return nil, fmt.Errorf("%s: %w", r.Status, problem)
+	return nil, fmt.Errorf("%s: %w%s", r.Status, problem, oldNodeHint(o.key, problem))
 }
 
 // checkAdminPath rejects the arguments that would turn a path into that of another route.

@@ -44,6 +44,9 @@ export does not list, and adds what is missing. See docs/start/migrate.md.`,
 				return err
 			}
 			options.Paths, options.URL, options.Key, options.Encoding, options.Dates = args, o.url, o.key, parsing.Encoding, parsing.Dates
+			if o.tenant.set && o.key != "" {
+				options.Tenant = &o.tenant.id
+			}
 			if err := checkMigration(&options); err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -78,7 +79,7 @@ const conversationsScopeNote = `The scope conversations can add any user, includ
 That user then reads its new messages, and the past of a channel or a group with open history.`
 
 func keyCreateCommand(at *keyLocation) *cobra.Command {
-	scopes, tenant := []string(nil), uint32(0)
+	scopes, tenant, allTenants := []string(nil), uint32(0), false
 	cmd := &cobra.Command{
 		Use:   "create NAME --scope SCOPE,...",
 		Short: "Create an API key and print it; it is shown only once",
@@ -94,8 +95,16 @@ docs/backend/rest.md for the table of scopes.
 			for i, s := range scopes {
 				wanted[i] = auth.Scope(s)
 			}
+			if slices.Contains(wanted, auth.AllTenants) {
+				return usagef("%s is not a scope; pass --all-tenants", auth.AllTenants)
+			}
+			if allTenants {
+				wanted = append(wanted, auth.AllTenants)
+			}
 			key, err := keys.Create(cmd.Context(), args[0], parley.TenantID(tenant), wanted...)
-			if err != nil {
+			if err != nil && strings.Contains(err.Error(), fmt.Sprintf("unknown scope %q", auth.AllTenants)) {
+				return errors.New("the cluster's leader is older than release 0.7.0, and has no keys for all tenants; upgrade every node first")
+			} else if err != nil {
 				return err
 			}
 			if k := (auth.APIKey{Scopes: wanted}); k.Allows(auth.ScopeConversations) && !k.Allows(auth.ScopeRead) && !k.Allows(auth.ScopeTokens) {
@@ -107,6 +116,9 @@ docs/backend/rest.md for the table of scopes.
 	}
 	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "`scopes` that the key grants: "+scopeNames())
 	cmd.Flags().Uint32Var(&tenant, "tenant", 0, "`ID` of the tenant that the key can access")
+	cmd.Flags().BoolVar(&allTenants, "all-tenants", false,
+		"let the key access every tenant; each request then names one in the header Parley-Tenant")
+	cmd.MarkFlagsMutuallyExclusive("tenant", "all-tenants")
 	return cmd
 }
 
@@ -131,7 +143,11 @@ func keyListCommand(at *keyLocation) *cobra.Command {
 			out := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
 			_, err = fmt.Fprintln(out, "ID\tNAME\tTENANT\tCREATED\tSCOPES")
 			for _, k := range keys {
-				_, failed := fmt.Fprintf(out, "%s\t%s\t%d\t%s\t%v\n", k.ID, k.Name, k.Tenant, k.Created.Format(time.DateOnly), k.Scopes)
+				tenant := fmt.Sprint(k.Tenant)
+				if i := slices.Index(k.Scopes, auth.AllTenants); i >= 0 {
+					tenant, k.Scopes = "all", slices.Delete(k.Scopes, i, i+1)
+				}
+				_, failed := fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%v\n", k.ID, k.Name, tenant, k.Created.Format(time.DateOnly), k.Scopes)
 				err = errors.Join(err, failed)
 			}
 			return errors.Join(err, out.Flush())

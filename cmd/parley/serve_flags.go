@@ -50,6 +50,8 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 		"accepted `values` of the aud claim in tokens; set it so that tokens issued for other apps are rejected")
 	f.StringVar(&c.SubjectClaim, "subject-claim", "",
 		"`name` of the token claim that holds the user ID, such as oid for Microsoft Entra ID (default: sub)")
+	f.BoolVar(&c.RequireTenant, "require-tenant", false,
+		"refuse the token of a user or a moderator that lacks the claim tenant; without this, such a token belongs to tenant 0")
 	f.StringVar(&c.Login, "login", "", "`URL` or path from which the web messenger fetches a token for the user signed in to your app (default: users paste a token)")
 	s.signIn.add(f, c)
 	group(f, groupAuth)

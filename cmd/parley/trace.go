@@ -37,7 +37,7 @@ Pass an API key with the "conversations" scope in PARLEY_KEY or --key.`,
 			if o.key = cmp.Or(o.key, os.Getenv(keyVariable)); o.key == "" {
 				return usagef(`no API key: set %s or --key; "parley key create" creates one`, keyVariable)
 			}
-			if err := applyURLVariable(cmd); err != nil {
+			if err := cmp.Or(o.checkTenant(cmd), applyURLVariable(cmd)); err != nil {
 				return err
 			}
 			r, err := o.request(cmd.Context(), http.MethodGet, "/conversations/"+url.PathEscape(args[0])+"/messages/"+args[1]+"/way", nil, "")
@@ -59,6 +59,7 @@ Pass an API key with the "conversations" scope in PARLEY_KEY or --key.`,
 	}
 	cmd.Flags().StringVar(&o.url, "url", "http://127.0.0.1:8080", "base "+urlHelp)
 	cmd.Flags().StringVar(&o.key, "key", "", "API key; prefer the "+keyVariable+" environment variable, which other users cannot see")
+	cmd.Flags().Var(&o.tenant, "tenant", tenantHelp)
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the server's JSON response")
 	return cmd
 }

@@ -39,6 +39,7 @@ type Options struct {
 	DryRun   bool
 	Convert  string // a directory to write instead of a server
 	URL, Key string
+	Tenant   *uint32 // for a key for all tenants
 
 	Progress func(phase string, done, total uint64) // required; never called concurrently
 }
@@ -58,6 +59,12 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 	files := &fileSource{archive: archive, temp: e.Dir, hosts: o.FileHosts, skipFailed: o.SkipFailedFiles}
 	l := newLoader(e, files, o.URL, o.Key)
 	l.skipFailed = o.SkipFailedMessages
+	if o.Tenant != nil {
+		l.api, err = l.api.ForTenant(*o.Tenant)
+		if err != nil {
+			return err
+		}
+	}
 	if !o.DryRun && o.Convert == "" { // first, because reading can take minutes
 		if err := l.checkAccess(ctx); err != nil {
 			return err
