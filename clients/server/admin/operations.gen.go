@@ -483,6 +483,14 @@ func (c *Client) CreateToken(ctx context.Context, body CreateTokenRequest) (Toke
 	return fetch[Token](ctx, c, call{method: "POST", path: "/v1/admin/tokens", repeat: repeatSafe, body: body})
 }
 
+// GetUsage calls GET /v1/admin/usage.
+// Count the users, conversations and messages of each tenant. Requires an API key with the scope `read`. A key for all
+// tenants gets every tenant, unless the request has the header `Parley-Tenant`. Each request reads all conversations of
+// the server. See docs/backend/tenants.md.
+func (c *Client) GetUsage(ctx context.Context, query GetUsageQuery) (UsageReport, error) {
+	return fetch[UsageReport](ctx, c, call{method: "GET", path: "/v1/admin/usage", repeat: repeatSafe, query: query})
+}
+
 // ListUsers calls GET /v1/admin/users.
 // List users. Requires an API key with the scope `read`.
 func (c *Client) ListUsers(ctx context.Context, query ListUsersQuery) (UserList, error) {

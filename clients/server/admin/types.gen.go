@@ -1691,6 +1691,32 @@ type CreateTokenRequest struct {
 	User string `json:"user"`
 }
 
+// TenantUsage is an object of the REST API or of its events.
+type TenantUsage struct {
+	Conversations int64 `json:"conversations"`
+	// Sent to those conversations, also if deleted since. System messages and thread-only replies do not count.
+	Messages int64 `json:"messages"`
+	Tenant   int64 `json:"tenant"`
+	Users    int64 `json:"users"`
+	// The users who have had a WebSocket connection at or after since.
+	UsersSeen int64 `json:"users_seen"`
+}
+
+// UsageReport is an object of the REST API or of its events.
+type UsageReport struct {
+	// How long deleted data can stay on the server's disk (--erase-within).
+	EraseWithinSeconds int64     `json:"erase_within_seconds"`
+	Since              time.Time `json:"since"`
+	// The tenants that have a user or a conversation, in ascending order.
+	Tenants []TenantUsage `json:"tenants"`
+}
+
+// GetUsageQuery holds arguments of [Client.GetUsage].
+type GetUsageQuery struct {
+	// The start of the period of users_seen. The default is 30 days ago.
+	Since time.Time `json:"since,omitzero"`
+}
+
 // ListedUser is an object of the REST API or of its events.
 type ListedUser struct {
 	Created time.Time `json:"created"`

@@ -335,6 +335,11 @@ export class Operations extends Transport {
     return this.call({ id: "create-token", method: "POST", path: `/v1/admin/tokens`, repeat: "safe", body }, options);
   }
 
+  /** Count the users, conversations and messages of each tenant. Requires an API key with the scope `read`. A key for all tenants gets every tenant, unless the request has the header `Parley-Tenant`. Each request reads all conversations of the server. See docs/backend/tenants.md. */
+  async getUsage(query: t.GetUsageQuery = {}, options?: CallOptions): Promise<t.UsageReport> {
+    return this.call({ id: "get-usage", method: "GET", path: `/v1/admin/usage`, repeat: "safe", query, parameters: { since: "time" } }, options);
+  }
+
   /** List users. Requires an API key with the scope `read`. */
   async listUsers(query: t.ListUsersQuery = {}, options?: CallOptions): Promise<t.UserList> {
     return this.call({ id: "list-users", method: "GET", path: `/v1/admin/users`, repeat: "safe", query, parameters: { cursor: "other", limit: "other" } }, options);

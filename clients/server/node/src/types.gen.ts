@@ -1434,6 +1434,29 @@ export interface CreateTokenRequest {
   user: string;
 }
 
+export interface TenantUsage {
+  conversations: number;
+  /** Sent to those conversations, also if deleted since. System messages and thread-only replies do not count. */
+  messages: number;
+  tenant: number;
+  users: number;
+  /** The users who have had a WebSocket connection at or after since. */
+  users_seen: number;
+}
+
+export interface UsageReport {
+  /** How long deleted data can stay on the server's disk (--erase-within). */
+  erase_within_seconds: number;
+  since: string;
+  /** The tenants that have a user or a conversation, in ascending order. */
+  tenants: Array<TenantUsage>;
+}
+
+export interface GetUsageQuery {
+  /** The start of the period of users_seen. The default is 30 days ago. */
+  since?: string;
+}
+
 export interface ListedUser {
   created: string;
   /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */

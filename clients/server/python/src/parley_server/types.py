@@ -1056,6 +1056,24 @@ class Token(TypedDict):
     token: str
 
 
+class TenantUsage(TypedDict):
+    conversations: int
+    # Sent to those conversations, also if deleted since. System messages and thread-only replies do not count.
+    messages: int
+    tenant: int
+    users: int
+    # The users who have had a WebSocket connection at or after since.
+    users_seen: int
+
+
+class UsageReport(TypedDict):
+    # How long deleted data can stay on the server's disk (--erase-within).
+    erase_within_seconds: int
+    since: str
+    # The tenants that have a user or a conversation, in ascending order.
+    tenants: list[TenantUsage]
+
+
 class ListedUser(TypedDict):
     created: str
     # The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.

@@ -1450,6 +1450,17 @@ class Operations(Transport):
             self._call(Call("create-token", "POST", "/v1/admin/tokens", "safe", body={"read_only": read_only, "ttl": ttl, "user": user})),
         )
 
+    def get_usage(self, *, since: datetime | str | None = None) -> t.UsageReport:
+        """Count the users, conversations and messages of each tenant. Requires an API key with the scope `read`. A key for all
+        tenants gets every tenant, unless the request has the header `Parley-Tenant`. Each request reads all conversations of
+        the server. See docs/backend/tenants.md.
+
+        :param since: The start of the period of users_seen. The default is 30 days ago.
+        """
+        return cast(
+            t.UsageReport, self._call(Call("get-usage", "GET", "/v1/admin/usage", "safe", query={"since": since}, kinds={"since": "time"}))
+        )
+
     def list_users(self, *, cursor: str | None = None, limit: int | None = None) -> t.UserList:
         """List users. Requires an API key with the scope `read`.
 
