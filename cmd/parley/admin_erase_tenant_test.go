@@ -163,7 +163,8 @@ func TestEraseTenant(t *testing.T) {
 			t.Errorf("after %q: %v", typed, err)
 		}
 	}
-	if _, _, err := connectAllTenants(t, s, "read,conversations").run("7", "erase-tenant", "7"); !strings.Contains(fmt.Sprint(err), `"users"`) {
+	weak := connectAllTenants(t, s, "read,conversations")
+	if _, _, err := weak.run("7", "erase-tenant", "7"); !strings.Contains(fmt.Sprint(err), `"users"`) {
 		t.Errorf("without the scope users: %v", err)
 	}
 	if state(leaving) != whole {
