@@ -11,7 +11,7 @@ import (
 	"github.com/parleychat/parley/internal/private"
 )
 
-// AllTenants, among the scopes of a new key, makes a key whose requests each name their tenant. It allows nothing
+// AllTenants among the scopes of a new key makes a key whose requests each name their tenant. It allows nothing
 // by itself, and is not in Scopes. The Tenant of such a key is 0 and has no meaning.
 //
 // It is stored as a scope, because older releases drop an unknown field when they copy or rewrite keys.

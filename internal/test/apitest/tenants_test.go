@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/test/server"
@@ -112,10 +113,14 @@ func createsManyTenants(all backend) {
 	equal(t, "usage for a key of tenant 0", newKey(t, all.server).get("/admin/usage").get("tenants"), list{})
 }
 
-// snapshot returns what a tenant has. Its feed has an event for each change.
-func (w *world) snapshot() string {
-	events, _ := w.feed("", "limit=1000", "id")
-	state := fmt.Sprint(events)
+// snapshot returns what a tenant has, and the times of its events since a moment. Earlier ones may reach the feed late.
+func (w *world) snapshot(since time.Time) string {
+	times, _ := w.feed("", "limit=1000", "time")
+	state := fmt.Sprint(slices.DeleteFunc(times, func(text any) bool {
+		at, err := time.Parse(time.RFC3339Nano, fmt.Sprint(text))
+		check(w.t, err)
+		return at.Before(since)
+	}))
 	for _, path := range []string{
 		"/admin/users", "/admin/conversations", "/admin/reports", w.group.admin("bans"), w.group.admin("messages"),
 		"/admin/users/" + w.bob.name + "/conversations",
@@ -133,7 +138,10 @@ func staysInTheNamedTenant(all backend, routes []route) {
 	for _, w := range others {
 		w.ann.must("POST "+w.group.path("reports"), object{"messages": list{w.bob.say(w.group, secret)}})
 		w.bob.must("PATCH /profile", object{"name": secret})
-		before = append(before, w.snapshot())
+	}
+	began := time.Now()
+	for _, w := range others {
+		before = append(before, w.snapshot(began))
 	}
 	b := all.naming(2)
 	own := newWorld(b, routes)
@@ -169,7 +177,7 @@ func staysInTheNamedTenant(all backend, routes []route) {
 		}
 	}
 	for i, w := range others {
-		equal(t, fmt.Sprint("tenant ", i), w.snapshot(), before[i])
+		equal(t, fmt.Sprint("tenant ", i), w.snapshot(began), before[i])
 		w.must("POST "+w.group.admin("replies", w.reply, "append"), object{"offset": 0, "text": "still open and empty"})
 	}
 }
@@ -177,7 +185,8 @@ func staysInTheNamedTenant(all backend, routes []route) {
 func refusesAWrongHeader(all backend, routes []route) {
 	t, ordinary := all.t, newKey(all.t, all.server, "--tenant", "3")
 	w := newWorld(ordinary.naming(3), routes)
-	before, tenants := w.snapshot(), all.get("/admin/usage").get("tenants")
+	began := time.Now()
+	before, tenants := w.snapshot(began), all.get("/admin/usage").get("tenants")
 	for i, r := range routes {
 		spelled := *w
 		if i%2 == 0 {
@@ -193,7 +202,7 @@ func refusesAWrongHeader(all backend, routes []route) {
 		r.send(q, ordinary.naming(""), w.ann).fails("bad_request", "Parley-Tenant must be one integer")
 		r.send(q, ordinary.naming(4), w.ann).fails("not_allowed", "names tenant 4", "belongs to tenant 3")
 	}
-	equal(t, "the tenant", w.snapshot(), before)
+	equal(t, "the tenant", w.snapshot(began), before)
 	equal(t, "usage", all.get("/admin/usage").get("tenants"), tenants)
 }
 
