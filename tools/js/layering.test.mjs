@@ -12,7 +12,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 // paths with spaces between them. A file imports only from its own unit and from lower layers, even if it imports
 // only types. The longest path that matches a file wins, and "./" is the package's own directory without its folders.
 const packages = {
-  "clients/server/node/src": [["./"]],
+  "clients/server/node/src": [["./"], ["ai/"]],
   "clients/js/src": [
     ["wire/", "text/", "core/clock.ts"],
     // The public types, the stores, and helpers.
@@ -25,7 +25,7 @@ const packages = {
     ["client.ts tabs.ts mirror.ts devices-api.ts forward.ts push.ts reply-writer.ts room-visit.ts search.ts", "encryption/"],
     ["index.ts"],
     // The optional entry points, and what phones and other hosts add.
-    ["web-push.ts", "calling/ calls.ts", "encryption.ts", "encryption-node.ts", "sqlite/ sqlite.ts"],
+    ["web-push.ts", "calling/ calls.ts", "assistant/ ai.ts", "encryption.ts", "encryption-node.ts", "sqlite/ sqlite.ts"],
     ["sqlite-node.ts"],
     ["host/"],
     ["embedded/"],
@@ -38,7 +38,7 @@ const packages = {
     ["state/"],
     ["ui/"],
     // The features.
-    ["people/", "presence/", "reactions/", "search/", "devices/", "links/", "polls/", "calls/"],
+    ["people/", "presence/", "reactions/", "search/", "devices/", "links/", "polls/", "calls/", "tools/"],
     ["text/", "encryption/"],
     ["attachments/", "composer/", "groups/", "pins/", "threads/"],
     ["rooms/"],

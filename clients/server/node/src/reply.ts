@@ -15,6 +15,7 @@ const graceMs = 5_000;
 /** More than any server accepts. */
 const textMax = 512 << 10;
 
+export type ReplyRoutes = Pick<Operations, "startReply" | "appendReply" | "finishReply">;
 type Source = AsyncIterable<string> | Iterable<string>;
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -27,7 +28,7 @@ function isSource(value: unknown): boolean {
 
 /** Writes one streamed reply. It reads its source while its requests are in flight. */
 export class ReplyWriter {
-  readonly #api: Operations;
+  readonly #api: ReplyRoutes;
   readonly #conversation: string;
   readonly #parts: string[] = [];
   /** How many parts the server has accepted. */
@@ -36,7 +37,7 @@ export class ReplyWriter {
   readonly #ended = new AbortController();
   #failure?: { cause: unknown };
 
-  constructor(api: Operations, conversation: string) {
+  constructor(api: ReplyRoutes, conversation: string) {
     this.#api = api;
     this.#conversation = conversation;
   }

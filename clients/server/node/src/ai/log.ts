@@ -1,0 +1,68 @@
+// Reads an assistant's state from the newest messages of a conversation, which are its only store.
+import type { Message } from "../types.gen.js";
+import type { Call, ToolCard } from "./card.js";
+
+/** The metadata of a reply. `claim` is random, so that a second writer with the same `key` gets `number_reused`. */
+export interface Run {
+  key: string;
+  claim: string;
+  /** The reply whose calls it runs. */
+  resumes?: number;
+}
+
+export interface StoredCall extends Call {
+  message: Message;
+}
+
+export const runOf = (m: Message): Run | undefined => m.metadata?.["parley.run"] as Run | undefined;
+
+export class Log {
+  /** The assistant's replies. */
+  readonly runs: Message[];
+  readonly calls: StoredCall[];
+  readonly questions: Message[];
+  /** All of the assistant's messages. */
+  readonly own: Message[];
+  readonly #others: Message[];
+
+  constructor(messages: Message[], assistant: string) {
+    this.own = messages.filter((m) => m.from === assistant);
+    this.runs = this.own.filter((m) => runOf(m) && !m.deleted);
+    this.calls = this.own
+      .filter((m) => m.notice && !m.forwarded && m.card?.["type"] === "parley.tool")
+      .map((message) => ({ seq: message.seq, card: message.card as ToolCard, message }));
+    this.#others = messages.filter((m) => m.from && m.from !== assistant && !m.notice && !m.deleted && !m.thread_only && !runOf(m));
+    this.questions = this.#others.filter((m) => m.kind !== "system" && (m.text ?? m.caption)?.trim() && this.#choice(m) === undefined);
+  }
+
+  /** Returns what a message says about a call, whoever sent it. */
+  #choice(m: Message): boolean | undefined {
+    const flag = m.metadata?.["parley.approved"];
+    if (typeof flag === "boolean") return flag;
+    const word = /^(approve|deny)\.?$/.exec(m.text?.trim().toLowerCase() ?? "")?.[1];
+    return word && this.calls.some((call) => call.seq === m.reply_to) ? word === "approve" : undefined;
+  }
+
+  /** Returns whether the user who asked has approved a call, before anybody asked something else. A denial always wins. */
+  decision({ seq, card }: Call, question: Message): boolean | undefined {
+    const end = this.questions.find((m) => m.seq > question.seq)?.seq ?? Infinity;
+    const replies = this.#others.filter((m) => m.reply_to === seq && m.from === card.user);
+    if (replies.some((m) => this.#choice(m) === false)) return false;
+    return replies.some((m) => this.#choice(m) && m.seq < end && !m.edited && !m.forwarded && !m.imported) || undefined;
+  }
+
+  /** Returns the question of a waiting call, while that can still be approved. */
+  questionOf({ card }: Call): Message | undefined {
+    const run = this.runs.at(-1);
+    // A deleted message may have been the reply that took the call.
+    if (run?.seq !== card.reply || run.failed || this.own.some((m) => m.deleted && m.seq > run.seq)) return undefined;
+    return this.questions.find((m) => m.seq === run.reply_to);
+  }
+
+  /** Returns the newest question, unless it has an answer. */
+  unanswered(): Message | undefined {
+    const question = this.questions.at(-1);
+    if (!question || question.imported) return undefined;
+    return this.own.some((m) => ((m.deleted ? m.seq : m.reply_to) ?? 0) >= question.seq) ? undefined : question;
+  }
+}
