@@ -33,7 +33,7 @@ rmSync(here + "dist", { recursive: true, force: true });
 execFileSync(process.execPath, [here + "node_modules/typescript/bin/tsc", "-p", here + "tsconfig.json"], { stdio: "inherit" });
 await build({
   absWorkingDir: here,
-  entryPoints: ["src/index.ts", "src/text.ts", "src/markdown.ts", "src/web-push.ts", "src/calls.ts", "src/encryption.ts", "src/encryption-node.ts", "src/age.ts", "src/sqlite.ts", "src/sqlite-node.ts"],
+  entryPoints: ["src/index.ts", "src/text.ts", "src/markdown.ts", "src/web-push.ts", "src/calls.ts", "src/ai.ts", "src/encryption.ts", "src/encryption-node.ts", "src/age.ts", "src/sqlite.ts", "src/sqlite-node.ts"],
   outdir: "dist",
   external: ["./index.js", "node:*"], // so that entry points have the same error classes
   plugins: [inline, shared, { name: "age", setup: (b) => b.onResolve({ filter: /^\.\.\/age\.js$/ }, () => ({ path: "./age.js", external: true })) }], // loaded on demand
