@@ -13,6 +13,7 @@ import { shownLink } from "../links/shown-link.ts";
 
 /** Until it has arrived, or if it cannot be loaded, a poll shows its text. */
 const usePollCard = chunk(() => import("../polls/PollCard.tsx"));
+const useToolCard = chunk(() => import("../tools/ToolCard.tsx"));
 
 interface Props {
   message: Message | Draft;
@@ -32,6 +33,7 @@ export function Card({ message, text, mentions, actions = {}, children }: Props)
   const appRenderer = useCardRenderer(card ?? { type: "" });
   const renderer = stored && card && isValid(card, message) ? appRenderer : undefined;
   const polls = usePollCard(!!poll);
+  const tools = useToolCard(!!stored?.notice && card?.type === "parley.tool"); // a member can send the card, but no notice
   const { callParts, client } = useLive("call parts");
   const link = shownLink(message, client);
   const call = stored?.call && callParts && <callParts.Card message={stored} />;
@@ -41,7 +43,7 @@ export function Card({ message, text, mentions, actions = {}, children }: Props)
     </Text>
   );
   const preview = link && <LinkCard link={link} />;
-  if (!renderer && !place && !polls && !call)
+  if (!renderer && !place && !polls && !call && !tools)
     return (
       <>
         {preview}
@@ -51,6 +53,8 @@ export function Card({ message, text, mentions, actions = {}, children }: Props)
   const builtIn =
     poll && polls ? (
       <polls.PollCard message={message} poll={poll} actions={actions} />
+    ) : tools ? (
+      <tools.ToolCard message={stored!}>{words()}</tools.ToolCard>
     ) : (
       <>
         {preview}

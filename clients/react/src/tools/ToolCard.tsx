@@ -1,0 +1,67 @@
+import "../styles/tool.css";
+import { useId, useState, type ReactNode } from "react";
+import type { Message } from "@parleychat/client";
+import { t } from "../base/i18n.ts";
+import { may } from "../base/may.ts";
+import { useLive } from "../state/live.ts";
+import { attempt } from "../ui/Toasts.tsx";
+
+function statusOf(state: unknown): string | undefined {
+  return new Map<unknown, string>([
+    ["waiting", t("Waiting for approval")],
+    ["running", t("Running…")],
+    ["done", t("Done")],
+    ["failed", t("Failed#tool")],
+    ["denied", t("Denied")],
+    ["expired", t("Expired without running")],
+    ["unknown", t("Interrupted. It may or may not have run.")],
+  ]).get(state);
+}
+
+/** ToolCard shows an assistant's tool call with all of its input. `children` is the message's text, for a card that it cannot read. */
+export function ToolCard({ message, children }: { message: Message; children: ReactNode }) {
+  const { client } = useLive(message.conversation);
+  const [choice, setChoice] = useState<boolean>();
+  const id = useId();
+  const { tool, state, user, input, output, error } = message.card!;
+  const status = statusOf(state);
+  if (typeof tool !== "string" || !status) return children;
+
+  const conversation = client.conversation(message.conversation);
+  const asked = state === "waiting" && typeof input === "string" && user === client.user && conversation && may.write(conversation);
+  const json = (value: unknown) =>
+    typeof value === "string" ? <pre dir="ltr">{value}</pre> : <p className="tool-note">{t("Too large to show")}</p>;
+  async function decide(approved: boolean) {
+    setChoice(approved);
+    const options = { replyTo: message.seq, metadata: { "parley.approved": approved } };
+    if (!(await attempt(client.send(message.conversation, approved ? t("Approve") : t("Deny"), options)))) setChoice(undefined);
+  }
+  return (
+    <div className="tool-call" role="group" aria-labelledby={id}>
+      <strong id={id} dir="ltr">
+        {tool}
+      </strong>
+      <p className="tool-note" role="status">
+        {status}
+      </p>
+      {json(input)}
+      {typeof error === "string" && <p dir="auto">{error}</p>}
+      {state === "done" && (
+        <details>
+          <summary>{t("Result")}</summary>
+          {json(output)}
+        </details>
+      )}
+      {asked && (
+        <div className="tool-choices">
+          <button className="button danger small" disabled={choice === false} onClick={() => void decide(false)}>
+            {t("Deny")}
+          </button>
+          <button className="button primary small" disabled={choice !== undefined} onClick={() => void decide(true)}>
+            {t("Approve")}
+          </button>
+        </div>
+      )}
+    </div>
+  );
+}
