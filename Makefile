@@ -14,6 +14,7 @@ REACT_NATIVE_DEPS := clients/react-native/node_modules/.package-lock.json $(WEB_
 LINT_DEPS := tools/js/node_modules/.package-lock.json
 PUSH_DEPS := internal/events/push/node_modules/.package-lock.json
 E2EE_DEPS := internal/test/e2eetest/node_modules/.package-lock.json
+AI_DEPS := examples/assistant/node_modules/.package-lock.json
 SERVER_JS := clients/server/node/dist/index.js
 
 %/node_modules/.package-lock.json: %/package-lock.json
@@ -138,7 +139,7 @@ tools: ## install the programs and packages that test-all needs
 	@scripts/tools.sh
 	@$(MAKE) --no-print-directory --silent --jobs=4 npm-dependencies
 
-npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
+npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS) $(AI_DEPS)
 
 ##@ Benchmarks
 .PHONY: bench bench-target bench-compare

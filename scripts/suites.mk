@@ -27,7 +27,7 @@ css-compat: react ## fail if the React package or the manual lacks a CSS variabl
 	node tools/js/css-compat.mjs
 
 .PHONY: server-sdks-test server-sdks-check
-server-sdks-test: build $(SERVER_JS) $(if $(FILES),,server-sdks-check) ## the server SDKs' built packages against a server; takes FILES
+server-sdks-test: build js $(AI_DEPS) $(WEB_DEPS) $(if $(FILES),,server-sdks-check) ## the server SDKs' built packages against a server; takes FILES
 	scripts/tools.sh python-packages
 	node --test --test-reporter=spec $(or $(FILES),clients/server/test/*.test.mjs)
 
@@ -70,7 +70,7 @@ released-server: ## build the newest release's server, from which a test upgrade
 	scripts/released-server.sh "$$(tail -n1 internal/test/compat/testdata/releases | cut -d' ' -f1)"
 
 .PHONY: manual-examples
-manual-examples: build js ## run the examples with which the manual's feature pages open
+manual-examples: build js $(AI_DEPS) ## run the examples with which the manual's feature pages open
 	node --test --test-reporter=spec docs/tools/examples.test.mjs
 
 rest-check: build ## fuzz the REST API against its OpenAPI specification; LONG=1 for longer

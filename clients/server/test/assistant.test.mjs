@@ -51,7 +51,7 @@ async function startAssistant() {
 const stopAssistant = () => assistant?.kill() && once(assistant, "close");
 
 before(async () => {
-  cpSync(`${root}examples/assistant`, directory, { recursive: true });
+  cpSync(`${root}examples/assistant`, directory, { recursive: true, filter: (path) => !path.endsWith("node_modules") });
   cpSync(`${root}clients/server/node`, join(directory, "node_modules/@parleychat/server"), { recursive: true });
   writeFileSync(join(directory, "secret"), secret, { mode: 0o600 });
   await once(relay.listen(0, "127.0.0.1"), "listening");
