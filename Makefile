@@ -21,7 +21,7 @@ SERVER_JS := clients/server/node/dist/index.js
 	cd $* && npm ci --no-audit --no-fund --loglevel error
 	touch $@
 
-$(SERVER_JS): $(wildcard clients/server/node/src/*.ts clients/server/node/*.json) $(JS_DEPS)
+$(SERVER_JS): $(wildcard clients/server/node/src/*.ts clients/server/node/src/*/*.ts clients/server/node/*.json) $(JS_DEPS)
 	cd clients/server/node && npm run --silent build
 
 LIST_TARGETS := awk -F ':.*\#\# ' '/^\#\#@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*\#\# / {printf "  %-21s %s\n", $$1, $$2}'
