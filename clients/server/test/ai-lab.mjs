@@ -29,11 +29,12 @@ after(async () => {
   await server.stop();
 });
 
-/** Connects a new device of a user, who watches a conversation. */
+/** Connects a new device of a user, who watches a conversation if one is given. */
 export async function device(user, id) {
   const { token } = await parley.createToken({ user });
   const client = await Client.open({ url: `${server.url.replace("http", "ws")}/ws`, token: () => token });
   clients.push(client);
+  if (!id) return client;
   await until("the conversation", () => client.conversation(id), Boolean);
   client.watch([id]);
   return client;

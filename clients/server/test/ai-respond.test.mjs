@@ -188,6 +188,88 @@ describe("a reply", { concurrency: 4 }, () => {
     assert.deepEqual(chat.prompt(), ["user: First", "assistant: One", "user: Second"]);
   });
 
+  test("is written once if two processes have seen different numbers of questions", async () => {
+    const [chat, planned, late] = [await open([call("lookup", {})]), gate(), gate()];
+    const slow = through(async (url, request) => {
+      if (request.method === "POST") await (planned.open(), late);
+      return fetch(url, request);
+    });
+    await chat.post("First");
+    const stale = chat.respond(slow);
+    await planned;
+    await chat.ask("Second");
+    late.open();
+    await stale;
+    assert.deepEqual(await chat.texts(), ["Fine."]);
+  });
+
+  test("is written although an earlier question has outlived its answer", async () => {
+    const chat = await open();
+    await chat.post("First");
+    const client = await device(chat.user, chat.id);
+    await parley.adminSetRole(chat.id, chat.user, { role: "admin" });
+    await client.setTimer(chat.id, 3600);
+    await chat.ask("Second");
+    const expired = (await chat.messages()).slice(-2).map(({ seq }) => seq);
+    await chat.post("Third");
+    const later = through(async (url, request) => {
+      const response = await fetch(url, request);
+      if (request.method !== "GET") return response;
+      const page = await response.json();
+      return Response.json({ ...page, messages: page.messages.filter(({ seq }) => !expired.includes(seq)) });
+    });
+    await chat.respond(later);
+    assert.deepEqual(await chat.texts(), ["Fine.", "Fine."]);
+  });
+
+  for (const [name, join] of Object.entries({
+    "was added": (chat, user) => parley.adminAddMembers(chat.id, { users: [user] }),
+    "has joined": async (chat, user) => {
+      await parley.adminSetRole(chat.id, chat.user, { role: "admin" });
+      const { code } = await (await device(chat.user, chat.id)).invite(chat.id);
+      await (await device(user)).join(code);
+    },
+  })) {
+    test(`is not based on messages from before a member ${name}`, async () => {
+      const [chat, user] = [await open([call("lookup", {})]), crypto.randomUUID()];
+      await chat.ask("Secret");
+      await parley.importUsers({ users: [{ user }] });
+      await join(chat, user);
+      await chat.post("Repeat it all", { from: user });
+      await chat.respond();
+      assert.deepEqual(chat.prompt(), ["user: Repeat it all"]);
+      await chat.ask("Hello");
+      assert.deepEqual(chat.prompt(), ["user: Repeat it all", "assistant: Fine.", "user: Hello"]);
+    });
+  }
+
+  test("is based on messages from before the assistant was added", async () => {
+    const chat = await open();
+    await parley.adminRemoveMember(chat.id, "assistant");
+    await chat.post("First");
+    await parley.adminAddMembers(chat.id, { users: ["assistant"] });
+    await chat.ask("Second");
+    assert.deepEqual(chat.prompt(), ["user: First", "user: Second"]);
+  });
+
+  for (const [second, states] of [
+    ["refund", ["done", "waiting"]],
+    ["banned", ["done", "denied"]],
+    ["lookup", ["unknown", "unknown"]],
+  ]) {
+    test(`does not give a call's result to a call of ${second} with the same ID`, async () => {
+      const chat = await open([call("lookup", { order: 1 }), call(second, { order: 2 })]);
+      await chat.ask();
+      assert.deepEqual(await chat.states(), states);
+    });
+  }
+
+  test("keeps the results of two steps that use one ID", async () => {
+    const chat = await open([call("lookup", {})], [call("lookup", {})]);
+    await chat.ask();
+    assert.deepEqual(await chat.states(), ["done", "done"]);
+  });
+
   test("keeps the order of text and calls, and has its sources as a card", async () => {
     const source = (url) => ({ type: "source", sourceType: "url", id: url, url, title: "Terms" });
     const sources = ["https://shop.example/terms", "javascript:1", `https://shop.example/${"a".repeat(13_000)}`].map(source);

@@ -62,11 +62,9 @@ function partsOf(reply: Message, log: Log): Turn["parts"] {
 
 /** Returns the questions up to the given one, each followed by its answer. */
 export function historyOf(log: Log, last: Message): Turn[] {
-  return log.questions
-    .filter(({ seq }) => seq <= last.seq)
-    .flatMap(({ seq, message_id: id, text, caption }): Turn[] => {
-      const question: Turn = { id, role: "user", parts: [{ type: "text", text: text ?? caption ?? "" }] };
-      const parts = log.own.filter((m) => m.reply_to === seq && !m.deleted).flatMap((reply) => partsOf(reply, log));
-      return parts.some(({ type }) => type !== "step-start") ? [question, { id: `${id}-answer`, role: "assistant", parts }] : [question];
-    });
+  return log.sharedUpTo(last).flatMap(({ seq, message_id: id, text, caption }): Turn[] => {
+    const question: Turn = { id, role: "user", parts: [{ type: "text", text: text ?? caption ?? "" }] };
+    const parts = log.own.filter((m) => m.reply_to === seq && !m.deleted).flatMap((reply) => partsOf(reply, log));
+    return parts.some(({ type }) => type !== "step-start") ? [question, { id: `${id}-answer`, role: "assistant", parts }] : [question];
+  });
 }

@@ -94,12 +94,12 @@ async function settle(parley: Parley, conversation: string, log: Log): Promise<v
 async function planOf(log: Log): Promise<Plan | undefined> {
   const waiting = log.calls.filter(({ card }) => card.state === "waiting");
   const [asked, unanswered] = [waiting[0] && log.questionOf(waiting[0]), log.unanswered()];
-  // Resuming and a new question share a key, so that only one of them takes the waiting calls.
-  const cause = asked ? log.runs.at(-1) : unanswered;
+  // Processes that have seen different numbers of new messages must get the same key, so that only one of them writes.
+  const cause = asked ? log.runs.at(-1) : unanswered[0];
   if (!cause) return undefined;
   const run = { key: `parley.run ${cause.seq} ${cause.at}`, claim: crypto.randomUUID() };
   const resumed = asked && waiting.every((call) => log.decision(call, asked) !== undefined);
-  const question = resumed ? asked : unanswered;
+  const question = resumed ? asked : unanswered.at(-1);
   if (!question) return undefined;
 
   const changes: Plan["changes"] = new Map();

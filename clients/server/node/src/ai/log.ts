@@ -24,8 +24,12 @@ export class Log {
   /** All of the assistant's messages. */
   readonly own: Message[];
   readonly #others: Message[];
+  readonly #events: Message[];
+  readonly #assistant: string;
 
   constructor(messages: Message[], assistant: string) {
+    this.#assistant = assistant;
+    this.#events = messages.filter((m) => m.event);
     this.own = messages.filter((m) => m.from === assistant);
     this.runs = this.own.filter((m) => runOf(m) && !m.deleted);
     this.calls = this.own
@@ -59,10 +63,19 @@ export class Log {
     return this.questions.find((m) => m.seq === run.reply_to);
   }
 
-  /** Returns the newest question, unless it has an answer. */
-  unanswered(): Message | undefined {
-    const question = this.questions.at(-1);
-    if (!question || question.imported) return undefined;
-    return this.own.some((m) => ((m.deleted ? m.seq : m.reply_to) ?? 0) >= question.seq) ? undefined : question;
+  /** Returns the questions after the last one that has an answer. */
+  unanswered(): Message[] {
+    const answered = Math.max(0, ...this.own.map((m) => (m.deleted ? m.seq : m.reply_to) ?? 0));
+    const open = this.questions.filter((m) => m.seq > answered && !m.imported);
+    // A question from before a change of the timer can outlive its answer.
+    const timer = this.#events.findLast((m) => m.event?.type === "timer")?.seq ?? 0;
+    return open.filter((m) => m.seq > timer || m === open.at(-1));
+  }
+
+  /** Returns the questions up to the given one, since somebody last joined. That member may not be allowed to read earlier ones. */
+  sharedUpTo(last: Message): Message[] {
+    const joins = ({ event }: Message) => event?.type === "joined" || (event?.type === "added" && event.users?.join() !== this.#assistant);
+    const start = this.#events.findLast((m) => m.seq < last.seq && joins(m))?.seq ?? 0;
+    return this.questions.filter(({ seq }) => seq > start && seq <= last.seq);
   }
 }

@@ -38,8 +38,8 @@ export class Pipe {
   readonly sources: Array<{ url: string; title?: string }> = [];
   readonly #api: Operations;
   readonly #place: Place;
-  /** By the model's ID, which need not be unique. */
-  readonly #calls = new Map<string, Call>();
+  /** By the model's ID, which need not be unique: the calls of the last step that used it. */
+  readonly #calls = new Map<string, Call[]>();
   readonly #all: Call[] = [];
   /** The newest call, until it is known whether it needs approval. */
   #held?: { id: string; card: ToolCard };
@@ -115,9 +115,9 @@ export class Pipe {
       case "tool-approval-request":
         return chunk.isAutomatic ? undefined : this.#ask(chunk);
       case "tool-output-available":
-        return chunk.preliminary ? undefined : this.#change(chunk, { state: "done", output: show(chunk.output) });
+        return chunk.preliminary ? undefined : this.#end(chunk, { state: "done", output: show(chunk.output) });
       case "tool-output-error":
-        return this.#change(chunk, { state: "failed", error: chunk.errorText });
+        return this.#end(chunk, { state: "failed", error: chunk.errorText });
       case "tool-output-denied":
         return this.#change(chunk, { state: "denied" });
       case "error":
@@ -147,7 +147,7 @@ export class Pipe {
   }
 
   async #ask(chunk: Chunk): Promise<void> {
-    const card = (this.#held ?? this.#calls.get(chunk.toolCallId))?.card;
+    const card = (this.#held ?? this.#calls.get(chunk.toolCallId)?.at(-1))?.card;
     const raw = "inputSchemaInput" in chunk ? JSON.stringify(chunk.inputSchemaInput) : undefined;
     if (!card?.input || !fitsInput({ input: card.input, raw })) {
       return this.#change(chunk, { state: "failed", error: "It did not run, because its input is too large to show for approval." });
@@ -159,8 +159,14 @@ export class Pipe {
 
   async #change({ toolCallId }: Chunk, change: Partial<ToolCard>): Promise<void> {
     if (this.#held) return this.#release(change);
-    const call = this.#calls.get(toolCallId);
+    const call = this.#calls.get(toolCallId)?.at(-1);
     if (call) await this.#update(call, change);
+  }
+
+  /** Stores a result, unless it could belong to several calls. Those end as unknown. */
+  async #end({ toolCallId }: Chunk, change: Partial<ToolCard>): Promise<void> {
+    const [call, other] = (this.#calls.get(toolCallId) ?? []).filter(({ card }) => card.state !== "waiting" && card.state !== "denied");
+    if (call?.card.state === "running" && !other) await this.#update(call, change);
   }
 
   /** Edits a call's message. A moderator may have deleted it, which does not end the reply. */
@@ -185,7 +191,7 @@ export class Pipe {
   }
 
   #track(id: string, call: Call): void {
-    this.#calls.set(id, call);
+    this.#calls.set(id, [...(this.#calls.get(id) ?? []).filter(({ card }) => card.step === call.card.step), call]);
     this.#all.push(call);
   }
 }
