@@ -45,6 +45,7 @@ const (
 	BadCard           Code = 2019 // the card is malformed or too large
 	Frozen            Code = 2020 // the conversation is read-only
 	Silenced          Code = 2021 // the member may not write for a time
+	Held              Code = 2022 // the conversation is on hold, so nothing in it can be deleted
 
 	// Log in again.
 	BadToken Code = 3001
@@ -63,7 +64,7 @@ var codeNames = map[Code]string{
 	NoMedia: "no_media", OverQuota: "over_quota", Rejected: "rejected",
 	StaleEpoch: "stale_epoch", Encrypted: "encrypted", WrongOffset: "wrong_offset", Suspended: "suspended",
 	SlowMode: "slow_mode", UnknownExternalID: "unknown_external_id", BadCard: "bad_card", Frozen: "frozen", Silenced: "silenced",
-	BadToken: "bad_token", Revoked: "revoked",
+	Held: "held", BadToken: "bad_token", Revoked: "revoked",
 }
 
 // String is the code's name on the wire.

@@ -107,4 +107,7 @@ type Controls struct {
 
 	// JoinedBefore lets only those followers of a channel write who first joined before it. The zero time lets all.
 	JoinedBefore time.Time
+
+	// Hold keeps every message of the conversation from being deleted or expiring. Only the backend sets it, and is shown it.
+	Hold bool
 }

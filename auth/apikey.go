@@ -43,9 +43,11 @@ const (
 	ScopeMessages      Scope = "messages"      // send and import messages in anybody's name, and delete anybody's
 	ScopeRead          Scope = "read"          // read what users see, all messages, and what was reported
 	ScopeAudit         Scope = "audit"         // read the audit log
+
+	ScopeHolds Scope = "holds" // put conversations on hold, and release them
 )
 
-// Scopes are all there are.
+// Scopes are all there are, except ScopeHolds: a key gets that only by its name.
 var Scopes = []Scope{ScopeTokens, ScopeUsers, ScopeConversations, ScopeMessages, ScopeRead, ScopeAudit}
 
 // APIKey is what a server or an operator's tool comes with, of one tenant. The key
@@ -98,8 +100,8 @@ func checkAPIKey(name string, scopes []Scope) error {
 		return errors.New("auth: an API key needs at least one scope")
 	}
 	for _, s := range scopes {
-		if !slices.Contains(Scopes, s) && s != AllTenants {
-			return fmt.Errorf("auth: unknown scope %q; valid scopes are %v", s, Scopes)
+		if valid := append(slices.Clone(Scopes), ScopeHolds); !slices.Contains(valid, s) && s != AllTenants {
+			return fmt.Errorf("auth: unknown scope %q; valid scopes are %v", s, valid)
 		}
 	}
 	return nil

@@ -157,6 +157,9 @@ func (r *restore) catchUp(ctx context.Context, b *Backup, o RestoreOptions, want
 			return nil, &GapError{done.Until}
 		}
 	}
+	if err := r.holdAgain(ctx, done, o); err != nil {
+		return nil, err
+	}
 	if b.Format == shardsFormat {
 		return done, nil // restoreShards has erased the users
 	}

@@ -38,7 +38,7 @@ type RestoreOptions struct {
 	// Zero is all there is. It needs Rules.
 	To time.Time
 
-	// SkipRevocations does not repeat what RevocationRules would. Erased users and revoked API keys
+	// SkipRevocations does not repeat what RevocationRules would. Holds, erased users and revoked API keys
 	// still stay out.
 	SkipRevocations bool
 
@@ -141,7 +141,7 @@ func (r *restore) whole(ctx context.Context, b *Backup, o RestoreOptions, logged
 			return nil, err
 		}
 		if rules, ok := r.rules.(ShardRules); ok && b.Format == shardsFormat {
-			err = r.restoreShards(ctx, b, rules)
+			err = r.restoreShards(ctx, b, rules, o)
 		} else {
 			err = r.rules.Replay(r.dir)
 		}

@@ -20,8 +20,45 @@ import (
 // came after the restored data.
 type RevocationRules interface {
 	// RevokeAgain is called last, with entries of the list in order. It sets done.Revocations and
-	// adds to done.NotKept.
+	// adds to done.NotKept. If there are holds, it is also called with those before users are erased.
 	RevokeAgain(ctx context.Context, dir string, done *Restored, entries []string) error
+}
+
+// heldShardRules are ShardRules that repeat holds before they erase users.
+type heldShardRules interface {
+	RestoreHeldShards(ctx context.Context, dir string, b *Backup, erased []parley.Erasure, revokedKeys, holds []string) error
+}
+
+// holds returns the last entry about the hold of each conversation, unless it is older than the restored data.
+// SkipRevocations leaves out only the releases.
+func (r *restore) holds(ctx context.Context, since time.Time, o RestoreOptions) (last []string, _ error) {
+	names, err := noticesOf(ctx, r.store, revocation.Prefix)
+	slices.Sort(names)
+	for _, e := range revocation.Holds(revocation.ParseAll(names), !o.SkipRevocations) {
+		if e.At >= since.UnixMicro() {
+			last = append(last, e.String())
+		}
+	}
+	return last, err
+}
+
+// holdAgain is revokeAgain for only the holds.
+func (r *restore) holdAgain(ctx context.Context, done *Restored, o RestoreOptions) error {
+	rules, ok := o.Rules.(RevocationRules)
+	if !ok {
+		return nil
+	}
+	holds, err := r.holds(ctx, oldestShard(done.Backup, done.Until), o)
+	if err != nil || len(holds) == 0 {
+		return err
+	}
+	if err := r.write(replayFile, ""); err != nil {
+		return err
+	}
+	if !o.SkipRevocations { // revokeAgain counts and reports them
+		done = new(*done)
+	}
+	return rules.RevokeAgain(ctx, r.dir, done, holds)
 }
 
 func (r *restore) revokeAgain(ctx context.Context, done *Restored, rules RevocationRules) error {

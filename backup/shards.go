@@ -183,7 +183,7 @@ type ShardRules interface {
 	RestoreShards(ctx context.Context, dir string, b *Backup, erased []parley.Erasure, revokedKeys []string) error
 }
 
-func (r *restore) restoreShards(ctx context.Context, b *Backup, rules ShardRules) error {
+func (r *restore) restoreShards(ctx context.Context, b *Backup, rules ShardRules, o RestoreOptions) error {
 	users, err := erasuresOf(ctx, r.store)
 	if err != nil {
 		return err
@@ -191,6 +191,13 @@ func (r *restore) restoreShards(ctx context.Context, b *Backup, rules ShardRules
 	keys, err := noticesOf(ctx, r.store, revoked)
 	if err != nil {
 		return err
+	}
+	if rules, ok := rules.(heldShardRules); ok {
+		holds, err := r.holds(ctx, oldestShard(b, b.Newest), o)
+		if err != nil {
+			return err
+		}
+		return rules.RestoreHeldShards(ctx, r.dir, b, users, keys, holds)
 	}
 	return rules.RestoreShards(ctx, r.dir, b, users, keys)
 }

@@ -214,7 +214,7 @@ var notInMatrix = map[uint8]string{
 
 	rules.KindSuspend: "the operator's", rules.KindDeleteConversation: "the operator's",
 	rules.KindPurgeMessages: "the server's own", rules.KindPurgeFollower: "the server's own", rules.KindEndPurge: "the server's own",
-	rules.KindPurgeThread: "the server's own",
+	rules.KindPurgeThread: "the server's own", rules.KindHold: "the operator's",
 }
 
 func TestEveryCommandIsInTheMatrix(t *testing.T) {

@@ -162,6 +162,7 @@ func timeOrZero(micros int64) time.Time {
 // setControls completes a member's state.
 func (st *State) setControls(m rules.Member, now int64) {
 	st.BackendOwned, st.Controls, st.May = m.Row.BackendOwned(), m.Row.Controls(), m.Permissions(now)
+	st.Controls.Hold = false // only the backend is shown it
 	st.Sends = st.May.Has(parley.MaySend)
 	if until := m.Row.SilencedUntil(m.User(), now); until != 0 {
 		st.SilencedUntil, st.MayAfterSilence = rules.TimeOf(until), m.Permissions(until)

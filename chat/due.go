@@ -172,6 +172,10 @@ func (v *visit) look(ctx context.Context) error {
 	if v.lost = err != nil; v.lost || v.timers.Due != v.Minute {
 		return err
 	}
+	if v.timers.Held { // having seen no message, the command plans another visit if the release overtakes it
+		v.seen, v.found = 0, []rules.Expiry{{}}
+		return nil
+	}
 	for i := range v.timers.Terms {
 		if err := v.readTerm(ctx, &v.timers.Terms[i]); err != nil {
 			return err

@@ -38,7 +38,7 @@ type Eraser struct {
 	Search []byte
 
 	// Deleted counts the messages that this Eraser has deleted. Kept counts those that it
-	// could not delete because their conversation has reached its limit of changes.
+	// could not delete because their conversation is on hold, or has reached its limit of changes.
 	Deleted, Kept int
 
 	search  *noticeSearch // nil once it is over
@@ -321,7 +321,7 @@ func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r par
 		case rules.HoldsCopies(c) || r.Repeat:
 		case r.Code == parley.OK:
 			e.Deleted++
-		case r.Code == parley.NotAllowed:
+		case r.Code == parley.NotAllowed || r.Code == parley.Held:
 			e.Kept++
 		}
 	})

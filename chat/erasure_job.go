@@ -25,7 +25,7 @@ const erasingPrefix = "erasing/"
 // The flags of a job, whose value is tenant (4), user (16) and flags (1).
 const (
 	jobMessages = 1 << iota // see Eraser.Messages
-	jobListed               // only shards.forget remains
+	jobListed               // only Service.finishErasure remains
 )
 
 const (
@@ -58,27 +58,27 @@ var (
 
 // OnErase sets how this shard deletes attachments for an erasure that another shard, or the
 // background job, is running. f is given the files of deleted messages, and at the end no
-// files, which stands for the user's unsent uploads. With one shard it is never called.
+// files, which stands for the user's unsent uploads. With one shard it is called only after a hold.
 func (d Directory) OnErase(f func(ctx context.Context, who parley.Identity, files ...parley.MediaID) error) {
-	if d.s.shards != nil {
-		d.s.shards.onErase.Store(&f)
-	}
+	d.s.onErase.Store(&f)
 }
 
 func (x *shards) serveErasure() {
 	handle(x, callBar, x.service.bar)
 	handle(x, callEraseStep, func(ctx context.Context, q erasureStep) (erasureStep, error) {
-		e := x.eraser(q.User, q.Messages)
+		e := x.service.eraser(q.User, q.Messages)
 		e.Conversation, e.Seq = q.Conversation, q.Seq
 		more, err := e.step(ctx, q.Notices)
 		return erasureStep{Seq: e.Seq, More: more, Deleted: e.Deleted, Kept: e.Kept}, err
 	})
 	handle(x, callSearchNotices, func(ctx context.Context, q noticeSearch) (noticeSearch, error) {
-		return x.eraser(q.User, true).searchHere(ctx, q)
+		return x.service.eraser(q.User, true).searchHere(ctx, q)
 	})
-	perform(x, callRetract, func(ctx context.Context, who parley.Identity) error { return x.eraser(who, true).retractReports(ctx) })
+	perform(x, callRetract, func(ctx context.Context, who parley.Identity) error {
+		return x.service.eraser(who, true).retractReports(ctx)
+	})
 	perform(x, callEraseUploads, func(ctx context.Context, who parley.Identity) error {
-		if f := x.onErase.Load(); f != nil {
+		if f := x.service.onErase.Load(); f != nil {
 			ctx, cancel := context.WithTimeout(ctx, uploadsTime)
 			defer cancel()
 			if err := (*f)(ctx, who); err != nil {
@@ -98,9 +98,9 @@ func (x *shards) serveErasure() {
 func (x *shards) logger() *slog.Logger { return cmp.Or(x.service.opts.Engine.Logger, slog.Default()) }
 
 // eraser returns an Eraser that deletes attachments through OnErase.
-func (x *shards) eraser(who parley.Identity, messages bool) *Eraser {
-	e := &Eraser{Service: x.service, User: who, Messages: messages}
-	if f := x.onErase.Load(); f != nil {
+func (s *Service) eraser(who parley.Identity, messages bool) *Eraser {
+	e := &Eraser{Service: s, User: who, Messages: messages}
+	if f := s.onErase.Load(); f != nil {
 		e.Release = func(ctx context.Context, _ parley.ConversationID, _ parley.Seq, files []parley.MediaID) error {
 			return (*f)(ctx, who, files...)
 		}
@@ -144,9 +144,14 @@ func (x *shards) forget(ctx context.Context, who parley.Identity) error {
 	if err != nil {
 		return err
 	}
+	return x.dropJob(who.User)
+}
+
+// dropJob deletes the job of an erasure that has ended, or that waits for a hold.
+func (x *shards) dropJob(u parley.UserID) error {
 	defer x.wakeMaintenance() // the job remains if this fails
-	defer x.erasing.Delete(who.User)
-	return x.values.Set(values.Value{Key: s.userValueKey(erasingPrefix, who.User)})
+	defer x.erasing.Delete(u)
+	return x.values.Set(values.Value{Key: x.service.userValueKey(erasingPrefix, u)})
 }
 
 // finishErasures completes the jobs on which nobody has worked since a time.
@@ -166,9 +171,9 @@ func (x *shards) finishErasures(ctx context.Context, idleSince time.Time) (faile
 		}
 		var err error
 		if messages := flags&jobMessages != 0; flags&jobListed != 0 {
-			err = x.forget(ctx, who)
+			_, err = x.service.finishErasure(ctx, who, messages)
 		} else {
-			err = x.eraser(who, messages).run(ctx)
+			err = x.service.eraser(who, messages).run(ctx)
 			if err == nil {
 				err = x.service.Erase(ctx, who, messages)
 			}

@@ -22,6 +22,9 @@ import (
 // again, and with messages all that he wrote.
 //
 // Run an Eraser first to remove the user from their conversations and delete their messages.
+//
+// While one of the user's conversations is on hold, Erase only locks them out, and Subject still
+// finds them. The service's cluster.Router completes the erasure after the release.
 func (s *Service) Erase(ctx context.Context, who parley.Identity, messages bool) error {
 	if err := s.atHome(who.User); err != nil {
 		return err
@@ -29,13 +32,13 @@ func (s *Service) Erase(ctx context.Context, who parley.Identity, messages bool)
 	if err := s.list(ctx, parley.Erasure{At: s.now(), Tenant: who.Tenant, User: who.User, Messages: messages}); err != nil {
 		return fmt.Errorf("chat: record erasure: %w", err)
 	}
-	if s.shards == nil {
-		return s.forget(ctx, who)
+	if s.shards != nil {
+		if err := s.shards.saveErasure(who, jobListed|jobMessages*byte(one(messages))); err != nil {
+			return err
+		}
 	}
-	if err := s.shards.saveErasure(who, jobListed); err != nil {
-		return err
-	}
-	return s.shards.forget(ctx, who)
+	_, err := s.finishErasure(ctx, who, messages)
+	return err
 }
 
 // list puts an erasure into the list that backups take along. It comes first: a user too many is
@@ -95,7 +98,7 @@ func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deleti
 			if _, there := s.Subject(u.User); !there && s.shards == nil || u.Messages != messages {
 				continue
 			}
-			if err := s.eraseAgain(ctx, parley.Identity{Tenant: u.Tenant, User: u.User}, messages); err != nil {
+			if err := s.eraseAgain(ctx, u); err != nil {
 				return fmt.Errorf("erase user %v: %w", u.User, err)
 			}
 		}
@@ -103,24 +106,21 @@ func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deleti
 	return nil
 }
 
-func (s *Service) eraseAgain(ctx context.Context, who parley.Identity, messages bool) error {
+func (s *Service) eraseAgain(ctx context.Context, e *parley.Erasure) error {
 	if s.opts.Rules == 0 && !s.led { // a store that is being restored; erasure is incomplete under version 1
 		s.opts.Rules = NewestRules
 		if err := s.enableRules(); err != nil {
 			return err
 		}
 	}
-	if s.shards != nil {
-		if err := s.shards.eraser(who, messages).run(ctx); err != nil {
-			return err
-		}
-		return s.shards.forget(ctx, who)
-	}
-	e := Eraser{Service: s, User: who, Messages: messages}
-	if err := e.run(ctx); err != nil {
+	who := parley.Identity{Tenant: e.Tenant, User: e.User}
+	if err := s.eraser(who, e.Messages).run(ctx); err != nil {
 		return err
 	}
-	return s.forget(ctx, who)
+	if waits, err := s.finishErasure(ctx, who, e.Messages); !waits || err != nil {
+		return err
+	}
+	return s.list(ctx, *e) // the store may be older than the entry, by which it finds the erasure after the hold
 }
 
 // appendTogether is how many commands appendSome gives to the log at once.

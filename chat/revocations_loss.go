@@ -37,6 +37,9 @@ func (s *Service) repeatAfterLoss(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if _, _, err := RevokeAgain(ctx, s, revocation.Holds(entries, true), time.UnixMicro(since)); err != nil {
+		return err
+	}
 	if err := s.EraseAgain(ctx, users, nil); err != nil {
 		return err
 	}

@@ -45,6 +45,9 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		}
 	}
 	r, closed := &repetition{s: s}, s.closings(ctx, own)
+	if err := r.holdsFirst(ctx, entries, own); err != nil {
+		return 0, r.lost, err
+	}
 	for _, e := range own { // while the members who have set these still have their roles
 		if !e.SetByMember() || e != settings[entrySubject(*e)] || last[subject{e.Tenant, e.Of, revocation.Deletion}] != nil {
 			continue
@@ -70,7 +73,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		switch {
 		case e.Kind == revocation.Followers:
 			continue
-		case e.OfMembership(), e.SetByMember():
+		case e.OfMembership(), e.SetByMember(), e.Kind == revocation.Hold:
 		case !e.OfSetting():
 			err = r.try(ctx, e, func() error { return s.revokeAgain(ctx, e, returned[[2][16]byte{e.Of, e.Target}] > e.At) })
 		case e == settings[entrySubject(*e)]:
@@ -95,6 +98,28 @@ type repetition struct {
 	lost []string
 }
 
+// holdsFirst repeats the last hold or release of each conversation among this shard's own entries. A hold on
+// any shard needs its rules here too, or this shard's erasures would not look for it.
+func (r *repetition) holdsFirst(ctx context.Context, entries []revocation.Entry, own []*revocation.Entry) error {
+	if slices.ContainsFunc(revocation.Holds(entries, true), func(e revocation.Entry) bool { return e.Value != 0 }) {
+		if err := RaiseRules(ctx, r.s, rules.Version9); err != nil {
+			return err
+		}
+	}
+	var holds []revocation.Entry
+	for _, e := range own {
+		if e.Kind == revocation.Hold {
+			holds = append(holds, *e)
+		}
+	}
+	for _, e := range revocation.Holds(holds, true) {
+		if err := r.try(ctx, &e, func() error { return r.s.holdAgain(ctx, &e) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // try repeats an entry with a function. It notes a refusal that may matter, and returns other errors.
 func (r *repetition) try(ctx context.Context, e *revocation.Entry, repeat func() error) error {
 	err := repeat()
@@ -109,7 +134,8 @@ func (r *repetition) try(ctx context.Context, e *revocation.Entry, repeat func()
 	case err == nil || e.Kind == revocation.Unban || e.Kind == revocation.Unblock || e.Kind == revocation.Reinstatement:
 	case code != parley.UnknownUser && code != parley.NotMember, e.Kind == revocation.Silence, e.SetByMember():
 		r.lost = append(r.lost, fmt.Sprintf("%s: %v", e.Describe(), err))
-	case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block || e.Kind == revocation.Suspension:
+	case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block || e.Kind == revocation.Suspension,
+		e.Kind == revocation.Hold:
 		// The other kinds have nothing to undo.
 		r.lost = append(r.lost, e.Describe()+": the user or conversation is newer than the restored data")
 	}

@@ -118,8 +118,12 @@ type Service struct {
 	bodyMax int
 	// retention is how many seconds any message stays, 0 for ever.
 	retention uint32
-	epoch     uint64      // of this process: when it opened the store, in microseconds
-	earlier   rules.Beats // of the processes before, which say nothing more
+
+	onErase    atomic.Pointer[func(ctx context.Context, who parley.Identity, files ...parley.MediaID) error]
+	destroying fence // see hold.go
+	waiting    waitingErasures
+	epoch      uint64      // of this process: when it opened the store, in microseconds
+	earlier    rules.Beats // of the processes before, which say nothing more
 
 	want     rules.Settings // what the log is to say
 	wantLock sync.Mutex     // guards below

@@ -31,7 +31,6 @@ type shards struct {
 	cache    userCache
 	failures atomic.Uint64
 	onChange atomic.Pointer[func(u parley.UserID, before, now Profile)]
-	onErase  atomic.Pointer[func(ctx context.Context, who parley.Identity, files ...parley.MediaID) error]
 
 	enrolling idLocks  // by user; orders the writes of their partition set
 	erasing   sync.Map // parley.UserID to the time.Time at which an Eraser last worked
@@ -103,6 +102,7 @@ func (x *shards) serve() {
 	x.serveConversations()
 	x.serveUsers()
 	x.serveErasure()
+	x.serveHolds()
 	x.wakeMaintenance()
 	x.jobs.Go(x.maintain)
 }

@@ -90,7 +90,7 @@ func TestShardStopsDuringErasure(t *testing.T) {
 	for _, stage := range []string{"begin", "step", "erase"} {
 		t.Run(stage, func(t *testing.T) {
 			x, ctx := newErasable(t), t.Context()
-			e := x.on[0].shards.eraser(x.ann.Identity, true)
+			e := x.on[0].eraser(x.ann.Identity, true)
 			var err error
 			if stage != "begin" {
 				x.check(e.Begin(ctx))
@@ -129,7 +129,7 @@ func TestShardsFenceErasure(t *testing.T) {
 	x, ctx := newErasable(t), t.Context()
 	w, c := x.on[2], x.create(2, parley.Group, x.bob)
 	x.check(w.shards.enrol(ctx, []enrolment{{x.ann.User, w.engine.Partition(0, c)}}))
-	e := x.on[0].shards.eraser(x.ann.Identity, true)
+	e := x.on[0].eraser(x.ann.Identity, true)
 	x.check(e.run(ctx))
 	want(t, w.pass([]parley.UserID{x.ann.User}, func() error { return nil }), parley.UnknownUser)
 	if e.Deleted != 3 {

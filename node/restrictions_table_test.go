@@ -26,6 +26,7 @@ type restriction struct {
 	probe  string // a step that shows the restriction
 	shows  string // what the probe's status and answer contain while it holds; after "!", what they lack
 	undone string // if not empty, the restriction cannot be repeated, and a reported line has this text
+	keeps  string // what the conversation's messages contain afterwards
 }
 
 const (
@@ -34,6 +35,8 @@ const (
 	readsMembers  = "bob GET {c}/members"
 	readsMessages = "backend GET /admin{c}/messages"
 	readsState    = "backend GET /admin{c}"
+	setsHold      = "counsel PUT /admin{c}/hold"
+	releasesHold  = "counsel DELETE /admin{c}/hold"
 	future        = "2099-01-01T00:00:00Z"
 )
 
@@ -47,6 +50,16 @@ var restrictions = []restriction{
 	{
 		name: "an erasure without messages", set: []string{"backend DELETE /admin/users/{bob}"},
 		probe: "backend GET /admin/users/{bob}/export", shows: "404 ",
+	},
+	{
+		name: "a hold, and then an erasure", covers: "hold", before: []string{bobWrites},
+		set:   []string{setsHold, "backend DELETE /admin/users/{bob}?messages=true"},
+		probe: readsState, shows: `"hold":true`, keeps: "offensive",
+	},
+	{
+		name: "the release of a hold, and then a deletion", before: []string{bobWrites, setsHold},
+		set:   []string{releasesHold, "backend DELETE /admin{c}/messages/{seq}"},
+		probe: readsMessages, shows: "!offensive",
 	},
 	{
 		name: "a suspension", covers: "suspend", set: []string{"backend PUT /admin/users/{bob}/suspension"},

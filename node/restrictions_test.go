@@ -66,7 +66,8 @@ func (s *scene) expand(text string) string {
 	return text
 }
 
-// play makes a REST request as a user, as the backend, or with the scene's own API key. It notes the {code} or {seq} of the answer.
+// play makes a REST request as a user, as the backend, as counsel, or with the scene's own API key.
+// It notes the {code} or {seq} of the answer.
 // Besides, a user can CONNECT or LOGOUT a device, and the operator can CREATE or REVOKE that key.
 func (s *scene) play(step string) (status int, answer string) {
 	s.t.Helper()
@@ -79,6 +80,8 @@ func (s *scene) play(step string) (status int, answer string) {
 		return http.StatusOK, ""
 	case "backend":
 		token = s.key
+	case "counsel":
+		token = s.keyForHolds()
 	case "key":
 		token = s.values["{key}"]
 	default:
@@ -322,6 +325,9 @@ func checkWayBack(w *restoreWorld, goBack wayBack) {
 		}
 		if holds, shown := scenes[i].holds(&r); !holds && !slices.ContainsFunc(undone, reports) {
 			t.Errorf("%s: neither repeated nor reported: %.300s", r.name, shown)
+		}
+		if kept, shown := scenes[i].holds(&restriction{probe: readsMessages, shows: r.keeps}); !kept {
+			t.Errorf("%s: the messages lack %q: %.300s", r.name, r.keeps, shown)
 		}
 		undone = slices.DeleteFunc(undone, reports)
 	}

@@ -34,6 +34,8 @@ type restoreWorld struct {
 	place  object.Store
 	server server
 	key    string
+
+	holdsKey string // see scene.keyForHolds
 }
 
 func newRestoreWorld(t *testing.T) *restoreWorld {

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/private"
 )
 
 func (a *API) registerAdminConversations() {
@@ -156,6 +157,9 @@ func (a *API) ban(ctx context.Context, backend parley.Identity, in *banInput) (*
 		key, err := a.keyOf(ctx)
 		if err == nil {
 			err = key.authorize("delete-any-message", auth.ScopeMessages)
+		}
+		if err == nil {
+			err = a.service.RefuseIfHeld(private.NewKey(), ctx, backend, in.id())
 		}
 		if err != nil {
 			return nil, err

@@ -39,6 +39,8 @@ type Controls struct {
 
 	MaxLength    int       `json:"max_length,omitempty" doc:"The most characters in a text or caption of a channel's follower."`
 	JoinedBefore time.Time `json:"joined_before,omitzero" doc:"Only followers who first joined before this time can write."`
+
+	Hold bool `json:"hold,omitempty" doc:"No message can be deleted or expire. Only the backend is shown this."`
 }
 
 // Permissions maps the name of a permission to the least role that has it.
@@ -65,7 +67,7 @@ func controlsOf(c *parley.Controls) *Controls {
 	}
 	out := &Controls{
 		c.Frozen, c.FrozenByBackend, int(c.SlowMode / time.Second), Permissions{}, c.Locked, c.FollowThreads, c.Public,
-		c.MaxLength, c.JoinedBefore,
+		c.MaxLength, c.JoinedBefore, c.Hold,
 	}
 	for p, role := range c.Permissions {
 		if role != 0 {

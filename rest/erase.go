@@ -29,7 +29,8 @@ type eraseInput struct {
 type Erased struct {
 	Cursor  string `json:"cursor,omitempty" doc:"Present if the erasure is not finished. Repeat the request with this cursor."`
 	Deleted int    `json:"deleted" doc:"Number of messages that this request deleted."`
-	Kept    int    `json:"kept" doc:"Number of messages that could not be deleted, because their conversation has reached its limit of changes. Normally 0."`
+	Kept    int    `json:"kept" doc:"Number of messages that could not be deleted, because their conversation is on hold or has reached its limit of changes."`
+	Held    bool   `json:"held,omitempty" doc:"The user is locked out, and the server completes the erasure when none of their conversations is on hold."`
 }
 
 // fileEraser is implemented by Sessions that can delete a user's uploads; see cluster.Router.
@@ -62,10 +63,11 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 		if erasesFiles {
 			return eraser.EraseFiles(ctx, who, files...)
 		}
-		if err := a.sessions.DeleteAny(ctx, tenant, c, seq); !errors.Is(err, parley.TooLate) { // else expiry deletes them
-			return err
+		err := a.sessions.DeleteAny(ctx, tenant, c, seq)
+		if errors.Is(err, parley.TooLate) || errors.Is(err, parley.Held) {
+			return nil // expiry deletes them, or the end of the hold
 		}
-		return nil
+		return err
 	}
 	err = e.Begin(ctx)
 	a.sessions.Dismiss(who.User) // the user may be locked out despite an error
@@ -91,7 +93,7 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 			if len(e.Search) > 0 {
 				cursor += "." + cursorText(e.Search)
 			}
-			return answer(Erased{cursor, e.Deleted, e.Kept}, nil)
+			return answer(Erased{Cursor: cursor, Deleted: e.Deleted, Kept: e.Kept}, nil)
 		}
 	}
 	if erasesFiles {
@@ -106,5 +108,6 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 		return nil, err
 	}
 	a.sessions.Dismiss(who.User) // a handshake may have been under way
-	return answer(Erased{Deleted: e.Deleted, Kept: e.Kept}, nil)
+	_, held := a.service.Subject(who.User)
+	return answer(Erased{Deleted: e.Deleted, Kept: e.Kept, Held: held}, nil)
 }

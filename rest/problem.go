@@ -52,7 +52,7 @@ var statuses = map[parley.Code]int{
 	parley.Encrypted: http.StatusConflict, parley.StaleEpoch: http.StatusConflict, parley.WrongOffset: http.StatusConflict,
 
 	parley.SlowMode: http.StatusTooManyRequests, parley.UnknownExternalID: http.StatusNotFound, parley.BadCard: http.StatusUnprocessableEntity,
-	parley.Frozen: http.StatusForbidden, parley.Silenced: http.StatusForbidden,
+	parley.Frozen: http.StatusForbidden, parley.Silenced: http.StatusForbidden, parley.Held: http.StatusConflict,
 	parley.BadToken: http.StatusUnauthorized, parley.Revoked: http.StatusUnauthorized, parley.Suspended: http.StatusForbidden,
 }
 
@@ -63,6 +63,7 @@ var explanations = map[parley.Code]string{
 	parley.Overloaded: "the limit on changes that wait for the disk or the log is reached; retry later",
 	parley.Stopping:   "the server is shutting down; retry later",
 	parley.Silenced:   "the member is silenced in this conversation",
+	parley.Held:       "the conversation is on hold, so nothing in it can be deleted",
 	parley.Suspended:  "the user is suspended; the same token works again once they are reinstated",
 	parley.Encrypted:  "the conversation is end-to-end encrypted and accepts no plaintext or metadata; use an SDK with encryption",
 	parley.StaleEpoch: "the ciphertext is not for the current epoch of the conversation's MLS group, or the group needs a commit; encrypt it again",

@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/private"
 )
 
 func (a *API) registerRooms() {
@@ -34,6 +35,9 @@ func (a *API) joinRoom(ctx context.Context, who parley.Identity, in *joinRoomInp
 
 func (a *API) banAsStaff(ctx context.Context, by parley.Identity, in *banInput) (*nothing, error) {
 	who, err := a.known(by.Tenant, in.User)
+	if err == nil && in.Body != nil && in.Body.DeleteMessages {
+		err = a.service.RefuseIfHeld(private.NewKey(), ctx, by, in.id())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -56,6 +56,7 @@ func (a *API) registerAll() {
 	a.registerSearch()
 	a.registerMedia()
 	a.registerControls()
+	a.registerHolds()
 	a.registerRooms()
 	a.registerAdminSending()
 	a.registerLinkPreviews()

@@ -68,7 +68,7 @@ var bodies = map[string]string{
 // bodiless are the operations that change something and want no body.
 var bodiless = []string{
 	"close-report", "suspend-user", "join", "create-stream", "block", "ban", "ban-from-room",
-	"pin-message", "admin-pin-message", "close-poll", "admin-close-poll", "follow-thread",
+	"pin-message", "admin-pin-message", "close-poll", "admin-close-poll", "follow-thread", "set-hold",
 }
 
 // operations calls f with each operation of the specification, with its path filled in.

@@ -220,6 +220,9 @@ func (m *Model) deleteAny(c *Command, t *Delete) parley.Code {
 }
 
 func (m *Model) delete(c *Command, conv *Conversation, b *Delete) parley.Code {
+	if conv.Controls.Hold {
+		return parley.Held
+	}
 	if b.root != 0 && b.root != conv.Messages[b.Seq-1].root {
 		return parley.BadRequest
 	}

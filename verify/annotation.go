@@ -325,6 +325,8 @@ func (b *unannotate) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.Unsupported
 	case conv == nil:
 		return 0, parley.NotMember
+	case conv.Controls.Hold:
+		return 0, parley.Held
 	}
 	for kind, t := range annotationTypes {
 		if t.personal {

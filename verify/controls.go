@@ -173,6 +173,9 @@ func (f *folder) checkTagged(id parley.ConversationID, same func(string, any, an
 	if r.dormant && (x.controls != parley.Controls{} || len(x.silences)+len(x.reminded) > 0) {
 		f.report.flaw("%v: a dormant conversation has controls, silences or reminders", id)
 	}
+	if version := f.report.Model.recorded; x.everHeld && version < rules9 {
+		f.report.flaw("%v: has a hold under rules version %d", id, version)
+	}
 	for u := range x.silences {
 		if conv.Members[u] == nil && conv.Kind != parley.Channel {
 			f.report.flaw("%v: %v is silenced but was never a member", id, u)

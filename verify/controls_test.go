@@ -165,6 +165,8 @@ func (x *lockstep) step() {
 		x.apply(rules.KindPrefer, rules.AppendPrefer(nil, id, user, rules.PreferBlock, uint64(on[0])))
 	case 17:
 		x.create(x.ids[0], x.people[1], parley.Direct, x.people[2])
+	case 18:
+		x.apply(rules.KindHold, rules.AppendActor(nil, id, pick(x, x.people[0], x.people[0], actor)), on)
 	default:
 		if n < 29 {
 			x.send(id, user, 0)

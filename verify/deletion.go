@@ -95,6 +95,8 @@ func (b *DeleteConversation) apply(m *Model, c *Command) (parley.Seq, parley.Cod
 	case conv == nil || conv.Tenant != c.Tenant || id[6]>>4 == 5 || (conv.Dormant && conv.deletion == nil):
 		return 0, parley.NotMember
 	case conv.Dormant || conv.created > b.Created:
+	case conv.Controls.Hold:
+		return 0, parley.Held
 	case len(m.purges[c.Partition]) == purgesMax && m.purges[c.Partition][id] == 0:
 		return 0, parley.TooLarge
 	default:

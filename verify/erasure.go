@@ -81,6 +81,9 @@ func (b *Unreact) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if code != parley.OK {
 		return 0, code
 	}
+	if conv.Controls.Hold {
+		return 0, parley.Held
+	}
 	if a := conv.Amendments[b.Seq]; a != nil {
 		delete(a.Reactions, b.Actor)
 	}

@@ -76,6 +76,8 @@ func (b *Expire) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.NotMember
 	case b.To > conv.last(), b.root != 0 && !m.allows(c, rules6):
 		return 0, parley.BadRequest
+	case b.From != 0 && conv.Controls.Hold:
+		return 0, parley.Held
 	case b.From != 0 && b.From <= conv.floor():
 		return 0, parley.OK
 	}

@@ -17,7 +17,8 @@ const (
 	rules6      = 6
 	rules7      = 7
 	rules8      = 8
-	newestRules = rules8
+	rules9      = 9
+	newestRules = rules9
 )
 
 // Limits of rules version 2, in bytes.
@@ -72,6 +73,8 @@ func (f *fields) rulesBody(kind uint8) any {
 		return f.finish()
 	case 94:
 		return f.fail()
+	case 101:
+		return &hold{f.conv(), f.user(), f.flag()}
 	case 57:
 		return f.note()
 	case 86:

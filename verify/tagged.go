@@ -134,6 +134,7 @@ type rowFields struct {
 	present            bool
 	backendOwned       bool
 	leaveByBackend     bool
+	everHeld           bool
 	controls           parley.Controls
 	notices            rowMember // lastOwn and the streams
 	silences, reminded map[parley.UserID]int64
@@ -144,7 +145,7 @@ type rowFields struct {
 }
 
 func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
-	v := f.tagged(11)
+	v := f.tagged(12)
 	x.listings, x.threaded, x.unreadEntries = f.listings(v[7]), v[8] != nil, int((&fields{b: v[8]}).num(2))
 	f.require(v[8] == nil || (len(v[8]) == 2 && x.unreadEntries <= 2*unreadEntriesMax))
 	x.backendSilences = f.userValues(v[6], silencesMax)
@@ -158,6 +159,8 @@ func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
 		f.require(!x.leaveByBackend || x.controls.Permissions[parley.MayLeave] > parley.RoleMember)
 	}
 	f.roomLimits(&x.controls, kind, v[10], v[11])
+	f.require(v[12] == nil || (len(v[12]) == 1 && v[12][0] <= 1))
+	x.everHeld, x.controls.Hold = v[12] != nil, bytes.Equal(v[12], []byte{1})
 	if v[3] != nil {
 		const streamSize = 8 + 4 + 5 + 4
 		r := &fields{b: v[3]}

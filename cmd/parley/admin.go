@@ -230,6 +230,7 @@ type erased struct {
 	Cursor  string `json:"cursor,omitempty"`
 	Deleted int    `json:"deleted"`
 	Kept    int    `json:"kept"`
+	Held    bool   `json:"held,omitempty"`
 }
 
 func (o *operator) eraseCommand() *cobra.Command {
@@ -241,11 +242,11 @@ func (o *operator) eraseCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			all = erased{part.Cursor, all.Deleted + part.Deleted, all.Kept + part.Kept}
+			all = erased{part.Cursor, all.Deleted + part.Deleted, all.Kept + part.Kept, part.Held}
 			if all.Cursor != "" {
 				continue
 			}
-			if err := json.NewEncoder(o.out).Encode(all); err != nil || !messages || all.Kept == 0 {
+			if err := json.NewEncoder(o.out).Encode(all); err != nil || !messages || all.Kept == 0 || all.Held {
 				return err
 			}
 			return fmt.Errorf("the user was erased, but %d of their messages could not be deleted", all.Kept)

@@ -28,6 +28,7 @@ func (o *operator) manageCommands() []*cobra.Command {
 		o.pathCommand("bans CONVERSATION", "List the users who are banned from a conversation",
 			"a conversation ID", http.MethodGet, "/conversations/%s/bans"),
 		o.suspendCommand(),
+		o.holdCommand(),
 		o.pathCommand("reinstate USER", "End the suspension of a user", "a user name", http.MethodDelete, "/users/%s/suspension"),
 		o.pathCommand("delete-conversation CONVERSATION", "Delete a conversation with its messages and attachments, permanently",
 			"a conversation ID", http.MethodDelete, "/conversations/%s"),

@@ -376,7 +376,8 @@ Each one that cannot be is printed on a line that starts with "undone".`,
 	cmd.Flags().StringVar(&id, "backup", "", "restore the backup with this `ID` (see \"parley backup list\") and replay no log")
 	cmd.Flags().StringVar(&archive, "archive", "", "`location` of the server's --archive; needed if an erased user has archived messages")
 	cmd.Flags().BoolVar(&skipRevocations, "skip-revocations", false,
-		"do not repeat later revocations of devices and invitations, bans, blocks and removals; erased users and revoked API keys still stay out")
+		"do not repeat later revocations of devices and invitations, bans, blocks and removals; "+
+			"holds are still repeated, and erased users and revoked API keys stay out")
 	cmd.Flags().StringVar(&moment, "to", "", "replay the log up to this `time`, such as 2026-12-24T18:00:00Z (default: the end of the log)")
 	return cmd
 }

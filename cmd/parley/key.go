@@ -127,7 +127,7 @@ func scopeNames() string {
 	for i, s := range auth.Scopes {
 		names[i] = string(s)
 	}
-	return strings.Join(names, ", ")
+	return strings.Join(append(names, string(auth.ScopeHolds)), ", ")
 }
 
 func keyListCommand(at *keyLocation) *cobra.Command {

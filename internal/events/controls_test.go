@@ -41,6 +41,8 @@ func TestEventsOfABackendsConversation(t *testing.T) {
 
 	control := func(to chat.ControlChange) error { return s.Control(ctx, backend, g, to) }
 	expect(control(chat.ControlChange{Locked: new(false)}), "conversation.controls_changed {controls:{}}")
+	expect(chat.Admin{Service: s.Service}.Hold(ctx, g, true), "conversation.controls_changed {controls:{hold:true}}")
+	expect(chat.Admin{Service: s.Service}.Hold(ctx, g, false), "conversation.controls_changed {controls:{}}")
 	expect(control(chat.ControlChange{Frozen: new(true), SlowMode: new(time.Minute)}),
 		"conversation.controls_changed {controls:{frozen:true,frozen_by_backend:true,slow_mode:60}}", "conversation.frozen {seq:3}")
 	expect(control(chat.ControlChange{Frozen: new(false)}), "conversation.unfrozen {seq:4}")

@@ -244,6 +244,7 @@ func (e *encoder) controls(c *parley.Controls) {
 	e.flag("locked", c.Locked)
 	e.flag("follow_threads", c.FollowThreads)
 	e.flag("public", c.Public)
+	e.flag("hold", c.Hold)
 	if c.MaxLength != 0 {
 		e.number("max_length", uint64(c.MaxLength))
 	}

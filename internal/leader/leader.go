@@ -235,6 +235,7 @@ func Start(o Options) *Leader {
 	})
 	l.Expirer.Start()
 	(&purge.Purger{Service: s, Files: l.Files, Logger: o.Logger}).Start(l.Pool, o.ExpireEvery)
+	people.StartErasures(s, l.Pool, o.ExpireEvery, o.Logger)
 	l.forwarder.Serve(l.Sends.Dispatch)
 	return l
 }

@@ -237,6 +237,9 @@ func (m *Machine) deleteAny(tx *engine.Tx, c *engine.Command, t *Target) engine.
 
 // deleted ends a deletion that is allowed.
 func (m *Machine) deleted(tx *engine.Tx, at *engine.Conversation, x *change, c *engine.Command, t *Target) engine.Result {
+	if Conversation(at.Row()).Held() {
+		return refuse(parley.Held)
+	}
 	root, counted := rootOf(c), t.Kind.Counts()
 	if root != 0 {
 		reply, ok := threadIn(tx, t.Conversation, root).find(t.Seq)

@@ -36,6 +36,8 @@ func (m *Machine) unannotate(tx *engine.Tx, c *engine.Command, d Decoder) engine
 		return refuse(parley.NotMember)
 	case row.Full():
 		return refuse(parley.NotAllowed)
+	case row.Held():
+		return refuse(parley.Held)
 	case t.Conversation.IsChannel():
 		return unannotateInChannel(tx, &t, row.Version())
 	}

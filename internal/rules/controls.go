@@ -36,7 +36,7 @@ func validControls(b []byte) bool {
 
 // Controls returns the conversation's controls.
 func (c Conversation) Controls() (x parley.Controls) {
-	x.MaxLength, x.JoinedBefore = c.MaxLength(), c.joinedBefore()
+	x.MaxLength, x.JoinedBefore, x.Hold = c.MaxLength(), c.joinedBefore(), c.Held()
 	b := c.fields().get(fieldControls)
 	if b == nil {
 		return x
@@ -66,7 +66,7 @@ func (c Conversation) controlFlag(flag uint8) bool {
 
 func (c Conversation) withControls(x parley.Controls) Conversation {
 	c = c.withField(fieldLimits, limitsOf(&x))
-	x.MaxLength, x.JoinedBefore = 0, time.Time{}
+	x.MaxLength, x.JoinedBefore, x.Hold = 0, time.Time{}, false
 	if x == (parley.Controls{}) {
 		return c.withField(fieldControls, nil)
 	}

@@ -80,6 +80,8 @@ func (m *Machine) deleteConversation(tx *engine.Tx, c *engine.Command, d Decoder
 		return refuse(parley.NotMember)
 	case old.Cleared() || old.Created() > created:
 		return engine.Result{Repeat: true, Version: old.Version()}
+	case old.Held():
+		return refuse(parley.Held)
 	case !listPurge(tx, Purge{Conversation: id, Tenant: c.Tenant, Next: old.Floor() + 1}):
 		return refuse(parley.TooLarge)
 	}

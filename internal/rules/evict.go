@@ -79,6 +79,8 @@ func (m *Machine) unreact(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		return refuse(parley.NotMember)
 	case row.Full():
 		return refuse(parley.NotAllowed)
+	case row.Held():
+		return refuse(parley.Held)
 	}
 	x, unchanged := changeOf(tx, t.Conversation, t.Seq), engine.Result{Repeat: true, Version: row.Version()}
 	if !t.Conversation.IsChannel() {

@@ -109,6 +109,8 @@ func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		return refuse(parley.BadRequest)
 	case row.Full():
 		return refuse(parley.NotAllowed)
+	case row.Held():
+		return expireHeld(tx, at, row, x)
 	}
 	t, was := row.Timers(), row.Timers().Due
 	if !t.expired(x.Messages) {

@@ -18,6 +18,8 @@ func (*Machine) UsesReserve(c *engine.Command, scarce bool) bool {
 		return (clearsText || !scarce) && what&ChangeMetadata == 0 && name == "" && picture == ""
 	case KindRevoke, KindWithdraw, KindKeyRemoved, KindEndRevocation, KindRemove, KindUninvite, KindSuspend:
 		return true // they take access away
+	case KindHold:
+		return true // or a full disk would let deletions pass, and not what stops them
 	case KindTimer, KindRole, KindBan, KindSilence, KindFreeze:
 		return !scarce
 	case KindSettings, KindRules, KindOutbox, KindEpoch, KindAudit:

@@ -86,6 +86,9 @@ func (m Member) Permissions(now int64) (set parley.Permissions) {
 	if set.Has(parley.MayDeleteAny) {
 		set |= 1 << parley.MayDelete
 	}
+	if m.Row.Held() {
+		set &^= 1<<parley.MayDelete | 1<<parley.MayDeleteAny
+	}
 	if m.Row.Closed() {
 		set &^= 1<<parley.MaySend | 1<<parley.MayAttach | 1<<parley.MayThread | 1<<parley.MayPoll | 1<<parley.MayCall
 	}

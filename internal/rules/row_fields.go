@@ -26,10 +26,12 @@ const (
 
 	fieldLimits    uint8 = 10  // see room_limits.go
 	fieldWithdrawn uint8 = 11  // see Conversation.Withdrawn
+	fieldHold      uint8 = 12  // 1 while the conversation is on hold, and 0 afterwards
 	fieldNewcomer  uint8 = 255 // no value; never stored, and only in the row that Conversation.Following returns
 
 	rowFieldsMax = 2 + 8*fieldHeaderSize + controlsSize + noticesSizeMax + (2*SilencesMax+RemindedBelow)*userValueSize +
-		listingsMax*listingSize + 2 + fieldHeaderSize + RemindedBelow*userValueSize + 2*fieldHeaderSize + limitsSize + 1
+		listingsMax*listingSize + 2 + fieldHeaderSize + RemindedBelow*userValueSize + 2*fieldHeaderSize + limitsSize + 1 +
+		fieldHeaderSize + 1
 )
 
 func validRowField(tag uint8, value []byte) bool {
@@ -48,6 +50,8 @@ func validRowField(tag uint8, value []byte) bool {
 		return len(value) == limitsSize && slices.Max(value) > 0 && validTime(value[2:])
 	case fieldWithdrawn:
 		return len(value) == 1 && value[0] != 0 && parley.Permissions(value[0])&^FollowerPermissions == 0
+	case fieldHold:
+		return len(value) == 1 && value[0] <= 1
 	case fieldListed:
 		return validListings(value)
 	case fieldThreads:

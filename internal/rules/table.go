@@ -104,6 +104,8 @@ const (
 	KindMarkThread   uint8 = 98  // a member has read replies of a thread
 	KindFollowThread uint8 = 99  // a member follows a thread, or stops
 	KindPurgeThread  uint8 = 100 // erases a thread of a deleted conversation
+
+	KindHold uint8 = 101 // puts a conversation on hold, or releases it
 )
 
 // systemHeaderSize is what remains of an erased system message with a text: its conversation and its actor.
@@ -239,6 +241,8 @@ func init() {
 		KindMarkThread:   {name: "mark-thread", since: Version6, load: loadRow | loadThread, apply: (*Machine).markThread},
 		KindFollowThread: {name: "follow-thread", since: Version6, load: loadRow | loadThread, apply: (*Machine).followThread},
 		KindPurgeThread:  {name: "purge-thread", since: Version6, load: loadRow | loadThread, apply: (*Machine).purgeThread},
+
+		KindHold: {name: "hold", since: Version9, load: loadRow, apply: (*Machine).hold, event: controlsChanged},
 	}
 }
 

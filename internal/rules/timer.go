@@ -25,6 +25,7 @@ const (
 type Timers struct {
 	Due   uint32
 	Terms []Term
+	Held  bool // no message's time is over; see Conversation.Held
 }
 
 // Term is messages that were sent under one timer, 0 for none. Those at its beginning that
@@ -68,9 +69,9 @@ func (c Conversation) Timer() uint32 {
 func (c Conversation) Timers() (t Timers) {
 	b := c.TimerBytes()
 	if b == nil {
-		return noTimers()
+		return Timers{Terms: noTimers().Terms, Held: c.Held()}
 	}
-	t.Due = binary.LittleEndian.Uint32(b)
+	t.Due, t.Held = binary.LittleEndian.Uint32(b), c.Held()
 	for b = b[timersSize:]; len(b) > 0; b = b[termSize:] {
 		t.Terms = append(t.Terms, Term{parley.SeqRange{From: parley.Seq(u40(b)), To: parley.Seq(u40(b[5:]))}, binary.LittleEndian.Uint32(b[10:])})
 	}
@@ -161,7 +162,7 @@ func (t *Timers) Over(s parley.Seq, at, now int64, retention uint32) bool {
 	for _, m := range t.Terms {
 		if s >= m.From && (m.To == 0 || s <= m.To) {
 			life := ShorterLife(m.Seconds, retention)
-			return life != 0 && ExpiresAt(at, life) <= now
+			return life != 0 && !t.Held && ExpiresAt(at, life) <= now
 		}
 	}
 	return false

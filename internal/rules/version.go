@@ -17,7 +17,7 @@ import (
 //
 // A version is frozen once a release has it, which TestReleasedRules in internal/test/compat
 // checks. A new command or behaviour then needs the next number.
-const NewestRules = Version8
+const NewestRules = Version9
 
 // The rules versions.
 const (
@@ -29,6 +29,7 @@ const (
 	Version6 = 6
 	Version7 = 7
 	Version8 = 8
+	Version9 = 9
 )
 
 // NewestRules implements engine.Versioned.

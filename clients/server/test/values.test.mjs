@@ -23,7 +23,7 @@ writeFileSync(join(directory, "invoice.txt"), "Total: 7");
 const run = (program, ...args) => promisify(execFile)(program, args, options);
 
 const server = await startServer(["serve", "--dev", "--events", "--disk-reserve", "1MiB"]);
-const scopes = "users,conversations,messages,read,tokens,audit";
+const scopes = "users,conversations,messages,read,tokens,audit,holds";
 const key = (await run(binary, "key", "create", "shop", "--scope", scopes, "--data", server.data)).stdout.trim();
 const headers = { Authorization: `Bearer ${key}`, "Content-Type": "application/json" };
 

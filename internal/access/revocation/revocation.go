@@ -20,6 +20,8 @@ const (
 	File = "revocations"
 	// Prefix precedes an entry in the keys of replicated values and in the names of backup objects.
 	Prefix = "revocations/"
+	// UnfinishedKey is the replicated value that a recovered shard has until it has repeated the entries that it lacks.
+	UnfinishedKey = "recovery/unfinished"
 )
 
 // Kind says what was decided. No kind is a prefix of another, so a truncated entry does not parse.
@@ -55,6 +57,8 @@ const (
 	MaxLength  Kind = "maxlength"  // conversation, zero; Value is in characters, or 0
 	Newcomers  Kind = "newcomers"  // conversation, zero; Value is the time before which writers must have joined, or 0
 
+	Hold Kind = "hold" // conversation, zero; Value is 0 if it was released
+
 	Message   Kind = "message"   // conversation, the sequence (8) of a message that a moderator deleted, and zeros; Value is its time
 	Cleanup   Kind = "cleanup"   // conversation, the user whose messages were deleted; Value is the time from which on
 	Followers Kind = "followers" // conversation; Target and Token have hashes of four who stayed when it became private; Value counts all
@@ -63,7 +67,7 @@ const (
 var kinds = []Kind{
 	Device, Logout, Block, Unblock, Ban, Unban, Removal, Invitation, Suspension, Reinstatement, Deletion,
 	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze, Silence, Permission, SlowMode, Lock, Public, Cleanup, Followers,
-	MaxLength, Newcomers, Message,
+	MaxLength, Newcomers, Message, Hold,
 }
 
 // Left is the Value of a Removal by the member themselves. Release 0.3.0 repeats it like any other.
@@ -113,6 +117,30 @@ func (e *Entry) OfSetting() bool {
 // OfControl reports whether the entry has a control of a conversation.
 func (e *Entry) OfControl() bool {
 	return slices.Contains([]Kind{Freeze, Silence, Permission, SlowMode, Lock, Public, MaxLength, Newcomers}, e.Kind)
+}
+
+// Holds returns the last Hold of each conversation among entries that are in order. It ignores the releases
+// unless they are wanted. A restore repeats these before any erasure or deletion.
+func Holds(entries []Entry, releases bool) (last []Entry) {
+	seen := make(map[Entry]bool)
+	for _, e := range slices.Backward(entries) {
+		subject := Entry{Tenant: e.Tenant, Of: e.Of}
+		if e.Kind == Hold && !seen[subject] && (releases || e.Value != 0) {
+			seen[subject], last = true, append(last, e)
+		}
+	}
+	slices.Reverse(last)
+	return last
+}
+
+// ParseAll returns the entries of those texts that are valid. A text may start with Prefix.
+func ParseAll(texts []string) (all []Entry) {
+	for _, text := range texts {
+		if e, ok := Parse(strings.TrimPrefix(text, Prefix)); ok {
+			all = append(all, e)
+		}
+	}
+	return all
 }
 
 // Before reports whether the stored form of an entry starts with a time before the given one.
@@ -212,6 +240,8 @@ func (e *Entry) Describe() string {
 		what = fmt.Sprintf("change of max_length of conversation %v", conversation)
 	case Newcomers:
 		what = fmt.Sprintf("change of joined_before of conversation %v", conversation)
+	case Hold:
+		what = fmt.Sprintf("change of the hold on conversation %v", conversation)
 	case Message:
 		what = fmt.Sprintf("deletion of message %d in conversation %v", e.Seq(), conversation)
 	case Cleanup:

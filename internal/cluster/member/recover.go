@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -39,7 +40,7 @@ type Beginning struct {
 }
 
 // UnfinishedKey is the replicated value that holds a peer.Unfinished.
-const UnfinishedKey = "recovery/unfinished"
+const UnfinishedKey = revocation.UnfinishedKey
 
 // ReadUnfinished returns nil unless a store's recovery is unfinished.
 func ReadUnfinished(e *engine.Engine) (u *peer.Unfinished, err error) {

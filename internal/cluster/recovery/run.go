@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -33,6 +34,8 @@ type Repeat struct {
 	Recovered []shard.Range `json:"recovered"`
 	Since     time.Time     `json:"since"`
 	Names     []string      `json:"names"` // of the objects at the backup locations, sorted
+
+	HoldsOnly bool `json:"holds_only,omitempty"` // all shards repeat their holds before any erases
 }
 
 // Outcome is the result of Run.
@@ -202,6 +205,14 @@ func (p *Plan) repeat(ctx context.Context) (notRepeated []string, err error) {
 	for i, l := range planned {
 		if l.Restore && l.Newest.After(p.Shards[i].Newest) { // a backup is complete beyond its last change
 			p.Shards[i].Newest = l.Newest
+		}
+	}
+	if len(revocation.Holds(revocation.ParseAll(r.Names), true)) > 0 {
+		holds := r
+		holds.HoldsOnly = true
+		err := each(p.seen.shards, func(_ int, g group) error { return p.post(ctx, g.From, RepeatPath, holds, new([]string)) })
+		if err != nil {
+			return nil, err
 		}
 	}
 	failed := make([][]string, len(p.seen.shards))

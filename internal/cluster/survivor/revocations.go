@@ -37,12 +37,15 @@ func (s Leader) repeatRevocations(ctx context.Context, r recovery.Repeat) (notRe
 	for _, x := range erased {
 		isErased[x.User] = true
 	}
-	entries := slices.DeleteFunc(revocationsIn(all), func(e revocation.Entry) bool { return e.Obsolete(isErased) })
+	entries := slices.DeleteFunc(revocation.ParseAll(all), func(e revocation.Entry) bool { return e.Obsolete(isErased) })
 	if unfinished != nil {
 		lacking := slices.DeleteFunc(slices.Clone(entries), func(e revocation.Entry) bool {
 			_, has := slices.BinarySearch(own.Names, revocation.Prefix+e.String())
 			return has
 		})
+		if r.HoldsOnly {
+			lacking, r.Names = revocation.Holds(lacking, true), nil
+		}
 		_, notRepeated, err = chat.RevokeAgain(ctx, s.Service, lacking, unfinished.Since)
 		if err == nil {
 			err = s.revokeKeysAgain(ctx, r.Names)
@@ -50,6 +53,9 @@ func (s Leader) repeatRevocations(ctx context.Context, r recovery.Repeat) (notRe
 		if err != nil {
 			return nil, err
 		}
+	}
+	if r.HoldsOnly {
+		return notRepeated, nil
 	}
 	for _, e := range s.lastBlocks(entries, r.Recovered) {
 		lost, err := s.blockAgain(ctx, e)
@@ -81,15 +87,6 @@ func erasuresIn(names []string) (all []parley.Erasure) {
 	for _, name := range names {
 		if x, err := parley.ParseErasure(strings.TrimPrefix(name, shared.ErasurePrefix)); err == nil {
 			all = append(all, x)
-		}
-	}
-	return all
-}
-
-func revocationsIn(names []string) (all []revocation.Entry) {
-	for _, name := range names {
-		if e, ok := revocation.Parse(strings.TrimPrefix(name, revocation.Prefix)); ok {
-			all = append(all, e)
 		}
 	}
 	return all

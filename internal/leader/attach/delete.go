@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/media"
 )
@@ -83,7 +84,11 @@ const (
 )
 
 func (f *Files) sweep() (pause time.Duration) {
-	if err := f.store.Sweep(f.pool.Context(), f.referencedOrHeld); err != nil && !errors.Is(err, parley.Stopping) {
+	if f.service.MayLackHolds(private.NewKey()) {
+		return sweepFirst
+	}
+	sweep := func(shown media.Shown) error { return f.store.Sweep(f.pool.Context(), shown) }
+	if err := f.beforeHolds(f.referencedOrHeld, sweep); err != nil && !errors.Is(err, parley.Stopping) {
 		f.logger.Error("cannot delete unreferenced attachments; retrying", "err", err)
 	}
 	return sweepEvery
@@ -96,7 +101,8 @@ func (f *Files) Release(files []parley.MediaID) {
 		return
 	}
 	for _, id := range files {
-		if err := f.store.Release(f.pool.Context(), id, f.referencedOrHeld); err != nil {
+		release := func(shown media.Shown) error { return f.store.Release(f.pool.Context(), id, shown) }
+		if err := f.beforeHolds(f.referencedOrHeld, release); err != nil {
 			f.logger.Warn("cannot delete the attachment of a deleted message", "media", id, "err", err)
 		}
 	}
@@ -145,10 +151,11 @@ func (f *Files) Erase(ctx context.Context, who parley.Identity, files ...parley.
 				err = store.EraseFile(ctx, id, who.Tenant, who.User)
 			}
 		}
-		return errors.Join(err, store.Erase(ctx, who.Tenant, who.User, f.Referenced))
+		erase := func(shown media.Shown) error { return store.Erase(ctx, who.Tenant, who.User, shown) }
+		return errors.Join(err, f.beforeHolds(f.Referenced, erase))
 	}
 	for _, id := range files {
-		if err := store.EraseFile(ctx, id, who.Tenant, who.User); err != nil {
+		if err := f.unlessHeld(ctx, id, func() error { return store.EraseFile(ctx, id, who.Tenant, who.User) }); err != nil {
 			return err
 		}
 	}

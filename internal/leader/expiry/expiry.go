@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -48,6 +49,9 @@ func (e *Expirer) Late() time.Duration { return time.Duration(e.late.Load()) }
 // backlog, as after a long downtime, the pause is as long as the round was. It is work.Idle
 // if no message has a timer or a retention period.
 func (e *Expirer) Round() time.Duration {
+	if e.Service.MayLackHolds(private.NewKey()) {
+		return e.Every
+	}
 	ctx, began := e.Pool.Context(), time.Now()
 	n, err := e.Service.Expire(ctx, roundMax, e.Release)
 	e.late.Store(int64(e.Service.ExpireLate()))

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/people"
 	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -132,6 +133,11 @@ func (h conversations) HandleChangeMembers(ctx context.Context, j *work.Job) (*w
 	if removals := len(q.Remove) + len(q.Ban) + len(q.Unban); len(q.Add)+removals == 0 || removals > removeMax {
 		return nil, fmt.Errorf("%w: request adds %d members and removes %d; it must change at least one and remove at most %d",
 			parley.BadRequest, len(q.Add), removals, removeMax)
+	}
+	if q.DeleteMessages {
+		if err := h.service.RefuseIfHeld(private.NewKey(), ctx, who, c); err != nil {
+			return nil, err
+		}
 	}
 	added, err := h.service.Users(who.Tenant, q.Add)
 	if err != nil {

@@ -165,6 +165,8 @@ func (r *Replier) wireError(err error) *wire.Error {
 		out.Message = "the conversation is read-only"
 	} else if code == parley.Silenced {
 		out.Message = "the member is silenced in this conversation"
+	} else if code == parley.Held {
+		out.Message = "the conversation is on hold, so nothing in it can be deleted"
 	}
 	if slow, ok := errors.AsType[*chat.SlowModeError](err); ok {
 		out.RetryAfterMs = uint32(slow.RetryAfter.Milliseconds())

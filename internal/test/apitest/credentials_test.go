@@ -99,6 +99,7 @@ var accessTable = []access{
 			prefer-as react-as replay-consumer send-as show-typing start-reply unreact-as upload-as vote-as`,
 	},
 	{weakest: apiKey, scope: auth.ScopeTokens, routes: `create-token`},
+	{weakest: apiKey, scope: auth.ScopeHolds, routes: `set-hold release-hold`},
 }
 
 // rowsByName indexes accessTable by the names in one of its columns, which must be exactly those that exist.
@@ -133,7 +134,7 @@ func (c credential) refusal(row access) (code, words string) {
 	switch {
 	case c.bearer == "", (c.strength <= fullToken) != (row.weakest <= fullToken):
 		return "bad_token", ""
-	case c.lacks != "" && c.lacks == row.scope:
+	case c.lacks != "" && c.lacks == row.scope, c.strength < apiKey && row.scope == auth.ScopeHolds:
 		return "not_allowed", "lacks the scope"
 	case c.strength >= row.weakest:
 		return "", ""
@@ -176,9 +177,10 @@ func (b backend) reader(name string) user {
 
 // keysLackingOneScope returns an API key of tenant 1 for each scope, with all the others.
 func keysLackingOneScope(b backend) (keys []credential) {
-	for _, lacks := range auth.Scopes {
+	all := append([]auth.Scope{auth.ScopeHolds}, auth.Scopes...)
+	for _, lacks := range all {
 		var scopes []string
-		for _, s := range auth.Scopes {
+		for _, s := range all {
 			if s != lacks {
 				scopes = append(scopes, string(s))
 			}

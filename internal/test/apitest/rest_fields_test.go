@@ -76,6 +76,8 @@ func (r route) effect() effect {
 		return removes
 	case r.OperationID == "append-reply" || r.OperationID == "finish-reply" || strings.HasSuffix(r.path, "/close-poll"):
 		return removes
+	case r.OperationID == "set-hold":
+		return removes
 	}
 	return writes
 }

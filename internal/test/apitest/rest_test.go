@@ -216,7 +216,7 @@ func newBackend(t *testing.T, s *instance) backend {
 	t.Helper()
 	tenant := strconv.Itoa(int(s.tenants.Add(1)))
 	key, err := server.Run(t.Context(), "key", "create", "test"+tenant, "--data", s.Data, "--tenant", tenant,
-		"--scope", "tokens,users,conversations,messages,read")
+		"--scope", "tokens,users,conversations,messages,read,holds")
 	check(t, err)
 	b := backend{caller{t, s, key}}
 	testenv.Eventually(t, "the server to load the API key", func() bool { return b.call("GET /admin/reports", nil).code() == "" })

@@ -48,6 +48,8 @@ func (w *world) deleteAny(q *wire.Delete) reasons {
 		return reasons{parley.BadRequest}
 	case c.messages[seq-1].expired:
 		return reasons{parley.TooLate}
+	case c.held && !c.messages[seq-1].deleted:
+		return reasons{parley.Held}
 	}
 	if x := c.messages[seq-1]; !x.deleted {
 		x.deleted, x.moderated = true, !x.notice

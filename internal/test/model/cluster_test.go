@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/node"
@@ -84,7 +83,7 @@ func (s *instance) awaitCluster() (err error) {
 	if s.key != "" {
 		return nil
 	}
-	s.key, err = node.NewClusterAPIKeyClient(s.cluster.Client.Shard(0).Dial).Create(ctx, "backend", parley.DefaultTenant, auth.Scopes...)
+	s.key, err = node.NewClusterAPIKeyClient(s.cluster.Client.Shard(0).Dial).Create(ctx, "backend", parley.DefaultTenant, allScopes...)
 	return err
 }
 

@@ -23,6 +23,7 @@ const farFuture = 4e15
 
 type controls struct {
 	frozen, frozenByBackend, locked bool
+	held                            bool
 	overrides                       map[string]wire.Role // by the permission's name
 	silences                        map[string]int64     // by user
 	silencedByBackend               map[string]bool      // of each user's latest silence
@@ -92,7 +93,7 @@ func (c *conversation) againstIf(silenced bool, by, to string) (no reasons) {
 func (w *world) may(c *conversation, by string, silenced bool) (set uint32) {
 	for n, to := range permissions {
 		switch {
-		case len(c.againstIf(silenced, by, to)) > 0, w.blocks(by, c) && to != "read":
+		case len(c.againstIf(silenced, by, to)) > 0, w.blocks(by, c) && to != "read", c.held && among(to, "delete delete_any"):
 		case isErased(c.peer(by)) && among(to, "send attach thread poll call"), to == "leave" && c.needs(by) && !w.blocksStaff(by, c):
 		default:
 			set |= 1 << n

@@ -3,6 +3,8 @@ package model
 import (
 	"fmt"
 	"slices"
+
+	"github.com/parleychat/parley"
 )
 
 // deleteConversation deletes a group or channel. Its invitations and files then belong to one without members.
@@ -27,8 +29,12 @@ func (p *play) deleteSome() error {
 		if err != nil {
 			return err
 		}
-		p.world.deleteConversation(c)
-		if err := p.backendGot("deletes "+c.name, got, nil); err != nil {
+		var no reasons
+		no.when(c.held, parley.Held)
+		if !c.held {
+			p.world.deleteConversation(c)
+		}
+		if err := p.backendGot("deletes "+c.name, got, no); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@
 // annotations_test.go has pins and polls, and threads_test.go threads. waiting_test.go says what waits for a user, and
 // alerts_test.go compares a phone's notifications, its icon and the reminders with that.
 //
-// At the end the backend deletes groups and channels (deletion_test.go).
+// At the end the backend puts conversations on hold (hold_test.go), and deletes groups and channels (deletion_test.go).
 //
 // Each search must equal a plain filter over the user's history (search_test.go).
 //

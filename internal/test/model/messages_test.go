@@ -258,6 +258,7 @@ func (w *world) deleteForEveryone(by string, q *wire.Delete) reasons {
 			no.when(c.isFollower(by), parley.NotMember)
 			no.when(w.blocks(by, c), parley.NotAllowed)
 			no = append(no, c.against(by, "delete")...)
+			no.when(c.held && !x.deleted, parley.Held)
 			x.moderated = x.moderated || (len(no) == 0 && x.from != by)
 			x.deleted = x.deleted || len(no) == 0
 		}

@@ -78,6 +78,9 @@ func (p *play) run() error {
 		}
 		return p.playAfterSplits()
 	}
+	if err := p.holdSome(); err != nil {
+		return err
+	}
 	return p.deleteSome()
 }
 

@@ -111,7 +111,7 @@ func (s *instance) start() error {
 		return err
 	}
 	if s.key == "" && s.cluster == nil {
-		s.key, err = auth.CreateAPIKey(s.dir, "backend", parley.DefaultTenant, auth.Scopes...)
+		s.key, err = auth.CreateAPIKey(s.dir, "backend", parley.DefaultTenant, allScopes...)
 		if err != nil {
 			return err
 		}

@@ -54,6 +54,9 @@ func (g *guests) erase(ctx context.Context, s *chat.Service) error {
 	if err := s.Erase(ctx, x.user, x.messages); !g.heard(err) {
 		return err
 	}
+	if _, waits := s.Subject(x.user.User); waits { // the next step calls Erase again
+		return g.releaseAll(ctx, s)
+	}
 	g.erased, g.erasure, g.users[i] = append(g.erased, *x), nil, parley.Identity{}
 	g.w.figures.Erasures++
 	return nil

@@ -48,7 +48,7 @@ func (g *guests) check(m *verify.Model) error {
 			return err
 		}
 	}
-	return g.groups.check(m)
+	return errors.Join(g.checkHolds(m), g.groups.check(m))
 }
 
 // compare checks that the node shows the guests' conversations as the model has them.

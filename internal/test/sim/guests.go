@@ -28,6 +28,7 @@ type guests struct {
 
 	// What was acknowledged and not changed since.
 	bans     map[membership]bool
+	holds    map[parley.ConversationID]bool
 	metadata map[parley.ConversationID]string
 	external map[string]parley.ConversationID
 }
@@ -47,7 +48,7 @@ func newGuests(w *world) *guests {
 		w: w, numbers: make(map[membership]parley.Number), bans: make(map[membership]bool),
 		metadata: make(map[parley.ConversationID]string), external: make(map[string]parley.ConversationID),
 	}
-	g.groups = newGroups(g)
+	g.groups, g.holds = newGroups(g), make(map[parley.ConversationID]bool)
 	return g
 }
 
@@ -264,6 +265,10 @@ func (g *guests) describe(ctx context.Context, s *chat.Service, by parley.Identi
 		return s.Govern(ctx, by, c, parley.Policy(g.w.rng.IntN(int(parley.Policies)+1)))
 	case 3:
 		return s.SetTimer(ctx, by, c, time.Duration(g.w.rng.IntN(2))*chat.TimerMax) // nothing expires during a run
+	case 4:
+		if g.w.rules >= 9 && g.chance(2) {
+			return g.hold(ctx, s, c, !g.chance(3))
+		}
 	}
 	metadata := g.drawMetadata()
 	delete(g.metadata, c)

@@ -77,6 +77,9 @@ func newOracle(h history) (*oracle, error) {
 
 func (o *oracle) apply(c *verify.Command, record []byte) {
 	x := expected{Change: describe(c)}
+	if c.Kind == kindHold { // verify does not export its body
+		x.Type, x.Conversation = chat.ControlsChanged, parley.ConversationID(record[len(record)-holdSize:])
+	}
 	x.Position, x.Partition, x.Time, x.Tenant = chat.Position(c.LSN), c.Partition, c.Time, c.Tenant
 	wasOpen, before := o.isOpen(x.Conversation), o.observe(&x.Change)
 	owners := o.owners(x.Conversation)
@@ -151,6 +154,8 @@ func (o *oracle) observe(c *chat.Change) any {
 		return reads
 	case chat.MemberBanned, chat.MemberUnbanned:
 		return conv.Banned[c.User]
+	case chat.ControlsChanged:
+		return conv.Controls.Hold
 	case chat.UserCreated, chat.UserErased:
 		return len(o.model.Users)
 	}

@@ -49,6 +49,10 @@ func (r *clusterRestore) repeatDecisions(ctx context.Context, b *backup.Backup) 
 		return err
 	}
 	r.leading.Store(c)
+	holds := revocation.Holds(revocation.ParseAll(d.Revocations), !r.SkipRevocations)
+	if err := r.repeat(ctx, c, holds, nil); err != nil { // before any node erases
+		return err
+	}
 	for _, s := range c.leaders {
 		if err := s.EraseAgain(ctx, nil, deletions); err != nil {
 			return err
@@ -112,6 +116,11 @@ func (r *clusterRestore) revokeAgain(ctx context.Context, c *restoredCluster, d 
 			entries = append(entries, e)
 		}
 	}
+	return r.repeat(ctx, c, entries, notKept)
+}
+
+// repeat repeats entries in this node's shards, and replaces the outcome in the restore's state.
+func (r *clusterRestore) repeat(ctx context.Context, c *restoredCluster, entries []revocation.Entry, notKept []string) error {
 	count, built := 0, r.saved().Built
 	for _, s := range c.leaders {
 		n, lost, err := chat.RevokeAgain(ctx, s, entries, built[engine.Owned(s.Engine()).From])

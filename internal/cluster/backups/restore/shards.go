@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -35,8 +36,8 @@ const ticketKeyValue = "media/key"
 const erasureClockSlack = 24 * time.Hour
 
 // Shards makes the fetched shards of a backup, which are all in one data directory, those of a new cluster.
-// It runs their leaders in this process, without a port, to repeat erasures and revoke API keys.
-func Shards(ctx context.Context, data string, b *backup.Backup, erased []parley.Erasure, revokedKeys []string, o Options) (err error) {
+// It runs their leaders in this process, without a port, to repeat holds and erasures, and to revoke API keys.
+func Shards(ctx context.Context, data string, b *backup.Backup, d backup.Decisions, o Options) (err error) {
 	incarnation, err := engine.BeginIncarnation(vfs.Default, data)
 	if err != nil {
 		return err
@@ -52,10 +53,15 @@ func Shards(ctx context.Context, data string, b *backup.Backup, erased []parley.
 	}
 	c := newRestoredCluster(b)
 	defer func() { err = errors.Join(err, c.close()) }()
-	if err := c.leadAll(ctx, data, o.ShardEngine(), secrets, revokedKeys); err != nil {
+	if err := c.leadAll(ctx, data, o.ShardEngine(), secrets, d.RevokedKeys); err != nil {
 		return err
 	}
-	if err := c.eraseAgain(ctx, erased, b.Time.Add(-erasureClockSlack)); err != nil {
+	for i, s := range c.leaders {
+		if _, _, err := chat.RevokeAgain(ctx, s, revocation.Holds(revocation.ParseAll(d.Revocations), true), b.Shards[i].Newest); err != nil {
+			return err
+		}
+	}
+	if err := c.eraseAgain(ctx, d.Erased, b.Time.Add(-erasureClockSlack)); err != nil {
 		if o.Archive == nil && c.hasArchived() { // the cause does not pass between shards
 			return fmt.Errorf("%w: %w", engine.ErrNoArchive, err)
 		}

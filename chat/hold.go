@@ -1,0 +1,124 @@
+package chat
+
+import (
+	"context"
+	"errors"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/private"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// Apply keeps the messages of a conversation on hold. It cannot keep their files and their authors' names, which are
+// stored elsewhere. Whatever destroys those checks for a hold and then acts, inside Service.destroying. A hold is
+// acknowledged only when everything that may have missed it has ended, on every shard.
+
+// conversationRef names a conversation of a tenant.
+type conversationRef struct {
+	Tenant       parley.TenantID
+	Conversation parley.ConversationID
+}
+
+var (
+	callSettleHold = shard.Method[bool, none]{Name: "chat.settle-hold"}
+	callIsHeld     = shard.Method[conversationRef, bool]{Name: "chat.is-held"}
+)
+
+func (x *shards) serveHolds() {
+	perform(x, callSettleHold, x.service.settleHere)
+	handle(x, callIsHeld, x.service.isHeld)
+	handle(x, callHoldsOf, x.service.holdsHere)
+}
+
+// Hold puts a conversation on hold, or releases it; see parley.Controls.Hold. It is idempotent. Setting a hold
+// needs every shard. After a retryable error the hold may be on.
+func (a Admin) Hold(ctx context.Context, c parley.ConversationID, on bool) error {
+	s := a.Service
+	if err := s.require(rules.Version9, "a hold"); err != nil {
+		return err
+	}
+	if !on {
+		return s.appendHold(ctx, a.Tenant, c, false)
+	}
+	if err := s.settleHold(ctx, false); err != nil { // the erasures of a shard with older rules look for no holds
+		return err
+	}
+	if err := s.appendHold(ctx, a.Tenant, c, true); err != nil {
+		return err
+	}
+	return s.settleHold(ctx, true)
+}
+
+func (s *Service) appendHold(ctx context.Context, t parley.TenantID, c parley.ConversationID, on bool) error {
+	return s.appendTo(ctx, parley.Identity{Tenant: t}, c, rules.KindHold, rules.AppendHold(nil, c, on))
+}
+
+// settleHold is settleHere on all shards.
+func (s *Service) settleHold(ctx context.Context, wait bool) error {
+	if s.shards == nil {
+		return s.settleHere(ctx, wait)
+	}
+	return askAll(ctx, s, callSettleHold, s.peers.All(), wait, nil)
+}
+
+// settleHere fails unless this shard knows holds. With wait, it returns when all that it was destroying is gone.
+func (s *Service) settleHere(_ context.Context, wait bool) error {
+	if wait {
+		s.destroying.bar(parley.UserID{}, s.now())
+	}
+	return s.require(rules.Version9, "a hold")
+}
+
+// BeginDestroying delays the acknowledgement of new holds until end is called. It is not part of the public API.
+func (s *Service) BeginDestroying(key private.Key) (end func()) {
+	key.Check()
+	return s.destroying.enter(nil).Done
+}
+
+// RefuseIfHeld returns parley.Held if a conversation of this shard is on hold, and the actor is the backend or has a role
+// in it. It lets a request that deletes in a later step fail before its first. It is not part of the public API.
+func (s *Service) RefuseIfHeld(key private.Key, ctx context.Context, by parley.Identity, c parley.ConversationID) error {
+	key.Check()
+	held := false
+	err := s.lookStored(ctx, by.Tenant, c, func(row rules.Conversation) {
+		held = row.Held() && (by.User.IsZero() || !row.Member(by.User).None())
+	})
+	if held {
+		return parley.Held
+	}
+	return err
+}
+
+// isHeld reports whether a conversation of any shard is on hold, or may be.
+func (s *Service) isHeld(ctx context.Context, c conversationRef) (held bool, err error) {
+	if p, foreign := s.elsewhere(c.Tenant, c.Conversation); foreign {
+		return callIsHeld.Call(ctx, s.peers, p, c)
+	}
+	err = s.lookStored(ctx, c.Tenant, c.Conversation, func(row rules.Conversation) { held = row.Held() })
+	return held || s.MayLackHolds(private.NewKey()), err
+}
+
+// MayLackHolds reports whether the shard's recovery is unfinished. Nothing must expire then. It is not part of the public API.
+func (s *Service) MayLackHolds(key private.Key) bool {
+	key.Check()
+	if engine.ReplicaOf(s.engine) == nil {
+		return false
+	}
+	unfinished, err := engine.ValuesOf(s.engine).Get(revocation.UnfinishedKey)
+	return unfinished != nil || err != nil
+}
+
+// holdAgain repeats a hold or its release after a restore.
+func (s *Service) holdAgain(ctx context.Context, e *revocation.Entry) error {
+	if e.Value == 0 && !s.has(rules.Version9) {
+		return nil
+	}
+	err := s.appendHold(ctx, e.Tenant, e.Of, e.Value != 0)
+	if e.Value == 0 && errors.Is(err, parley.NotMember) {
+		return nil
+	}
+	return err
+}
