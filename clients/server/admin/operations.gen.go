@@ -109,6 +109,20 @@ func (c *Client) SetControls(ctx context.Context, conversation string, body SetC
 	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/{conversation}/controls", repeat: repeatSafe, segments: []any{conversation}, body: body}, nil)
 }
 
+// ReleaseHold calls DELETE /v1/admin/conversations/{conversation}/hold.
+// Release a conversation's hold. Requires an API key with the scope `holds`. Messages whose timer or retention has run out
+// then expire, and waiting erasures are completed.
+func (c *Client) ReleaseHold(ctx context.Context, conversation string) error {
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/hold", repeat: repeatSafe, segments: []any{conversation}}, nil)
+}
+
+// SetHold calls PUT /v1/admin/conversations/{conversation}/hold.
+// Put a conversation on hold. Requires an API key with the scope `holds`. Until the release, no message in it is deleted
+// or expires, and a request to delete one gets `held`. Repeating the request succeeds.
+func (c *Client) SetHold(ctx context.Context, conversation string) error {
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/hold", repeat: repeatSafe, segments: []any{conversation}}, nil)
+}
+
 // ListImports calls GET /v1/admin/conversations/{conversation}/imports.
 // List a conversation's imported messages, without their content. Requires an API key with the scope `messages`. An
 // importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`.

@@ -238,6 +238,8 @@ type Controls struct {
 	Frozen bool `json:"frozen,omitzero"`
 	// Only the backend can lift the freeze.
 	FrozenByBackend bool `json:"frozen_by_backend,omitzero"`
+	// No message can be deleted or expire. Only the backend is shown this.
+	Hold bool `json:"hold,omitzero"`
 	// Only followers who first joined before this time can write.
 	JoinedBefore time.Time `json:"joined_before,omitzero"`
 	// Only the backend can change permissions, public, slow_mode, the policy and encryption.
@@ -1183,6 +1185,7 @@ type EventControls struct {
 	Locked          bool `json:"locked,omitzero"`
 	FollowThreads   bool `json:"follow_threads,omitzero"`
 	Public          bool `json:"public,omitzero"`
+	Hold            bool `json:"hold,omitzero"`
 	// The most characters in a follower's text.
 	MaxLength int64 `json:"max_length,omitzero"`
 	// Only followers who first joined before this time can write.
@@ -1755,7 +1758,9 @@ type Erased struct {
 	Cursor string `json:"cursor,omitzero"`
 	// Number of messages that this request deleted.
 	Deleted int64 `json:"deleted"`
-	// Number of messages that could not be deleted, because their conversation has reached its limit of changes. Normally 0.
+	// The user is locked out, and the server completes the erasure when none of their conversations is on hold.
+	Held bool `json:"held,omitzero"`
+	// Number of messages that could not be deleted, because their conversation is on hold or has reached its limit of changes.
 	Kept int64 `json:"kept"`
 }
 

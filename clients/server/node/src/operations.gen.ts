@@ -75,6 +75,16 @@ export class Operations extends Transport {
     return this.call({ id: "set-controls", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/controls`, repeat: "safe", body }, options);
   }
 
+  /** Release a conversation's hold. Requires an API key with the scope `holds`. Messages whose timer or retention has run out then expire, and waiting erasures are completed. */
+  async releaseHold(conversation: string, options?: CallOptions): Promise<void> {
+    return this.call({ id: "release-hold", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/hold`, repeat: "safe" }, options);
+  }
+
+  /** Put a conversation on hold. Requires an API key with the scope `holds`. Until the release, no message in it is deleted or expires, and a request to delete one gets `held`. Repeating the request succeeds. */
+  async setHold(conversation: string, options?: CallOptions): Promise<void> {
+    return this.call({ id: "set-hold", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/hold`, repeat: "safe" }, options);
+  }
+
   /** List a conversation's imported messages, without their content. Requires an API key with the scope `messages`. An importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`. */
   async listImports(conversation: string, query: t.ListImportsQuery = {}, options?: CallOptions): Promise<t.ImportRecords> {
     return this.call({ id: "list-imports", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/imports`, repeat: "safe", query, parameters: { after: "other" } }, options);

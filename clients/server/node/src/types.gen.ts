@@ -162,6 +162,8 @@ export interface Controls {
   frozen?: boolean;
   /** Only the backend can lift the freeze. */
   frozen_by_backend?: boolean;
+  /** No message can be deleted or expire. Only the backend is shown this. */
+  hold?: boolean;
   /** Only followers who first joined before this time can write. */
   joined_before?: string;
   /** Only the backend can change permissions, public, slow_mode, the policy and encryption. */
@@ -970,6 +972,7 @@ export interface EventControls {
   locked?: boolean;
   follow_threads?: boolean;
   public?: boolean;
+  hold?: boolean;
   /** The most characters in a follower's text. */
   max_length?: number;
   /** Only followers who first joined before this time can write. */
@@ -1490,7 +1493,9 @@ export interface Erased {
   cursor?: string;
   /** Number of messages that this request deleted. */
   deleted: number;
-  /** Number of messages that could not be deleted, because their conversation has reached its limit of changes. Normally 0. */
+  /** The user is locked out, and the server completes the erasure when none of their conversations is on hold. */
+  held?: boolean;
+  /** Number of messages that could not be deleted, because their conversation is on hold or has reached its limit of changes. */
   kept: number;
 }
 

@@ -103,6 +103,8 @@ class Controls(TypedDict):
     frozen: NotRequired[bool]
     # Only the backend can lift the freeze.
     frozen_by_backend: NotRequired[bool]
+    # No message can be deleted or expire. Only the backend is shown this.
+    hold: NotRequired[bool]
     # Only followers who first joined before this time can write.
     joined_before: NotRequired[str]
     # Only the backend can change permissions, public, slow_mode, the policy and encryption.
@@ -685,6 +687,7 @@ class EventControls(TypedDict):
     locked: NotRequired[bool]
     follow_threads: NotRequired[bool]
     public: NotRequired[bool]
+    hold: NotRequired[bool]
     # The most characters in a follower's text.
     max_length: NotRequired[int]
     # Only followers who first joined before this time can write.
@@ -1097,7 +1100,9 @@ class Erased(TypedDict):
     cursor: NotRequired[str]
     # Number of messages that this request deleted.
     deleted: int
-    # Number of messages that could not be deleted, because their conversation has reached its limit of changes. Normally 0.
+    # The user is locked out, and the server completes the erasure when none of their conversations is on hold.
+    held: NotRequired[bool]
+    # Number of messages that could not be deleted, because their conversation is on hold or has reached its limit of changes.
     kept: int
 
 

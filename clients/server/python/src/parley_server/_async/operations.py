@@ -402,6 +402,18 @@ class AsyncOperations(AsyncTransport):
             )
         )
 
+    async def release_hold(self, conversation: str) -> None:
+        """Release a conversation's hold. Requires an API key with the scope `holds`. Messages whose timer or retention has run out
+        then expire, and waiting erasures are completed."""
+        await self._call(
+            Call("release-hold", "DELETE", path("/v1/admin/conversations/{conversation}/hold", conversation=conversation), "safe")
+        )
+
+    async def set_hold(self, conversation: str) -> None:
+        """Put a conversation on hold. Requires an API key with the scope `holds`. Until the release, no message in it is deleted
+        or expires, and a request to delete one gets `held`. Repeating the request succeeds."""
+        await self._call(Call("set-hold", "PUT", path("/v1/admin/conversations/{conversation}/hold", conversation=conversation), "safe"))
+
     async def list_imports(self, conversation: str, *, after: int | None = None) -> t.ImportRecords:
         """List a conversation's imported messages, without their content. Requires an API key with the scope `messages`. An
         importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`.
