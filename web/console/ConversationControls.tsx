@@ -4,7 +4,7 @@ import { permissions } from "./ControlFields.tsx";
 import { duration } from "./format.ts";
 import type { Conversation } from "./types.ts";
 
-/** A conversation's freeze, slow mode and permissions. */
+/** A conversation's freeze, hold, slow mode and permissions. */
 export function ConversationControls({ conversation: c, onChanged }: { conversation: Conversation; onChanged: () => void }) {
   const { controls = {} } = c;
   const overrides = Object.entries(controls.permissions ?? {});
@@ -16,6 +16,14 @@ export function ConversationControls({ conversation: c, onChanged }: { conversat
         <dd>
           {controls.frozen ? <span class="tag warn">Frozen by {controls.frozen_by_backend ? "the backend" : "an admin"}</span> : "Open"}
         </dd>
+        {controls.hold && (
+          <>
+            <dt>Hold</dt>
+            <dd>
+              <span class="tag warn">On hold</span> No message can be deleted or expire.
+            </dd>
+          </>
+        )}
         {c.kind === "channel" && (
           <>
             <dt>Who can join</dt>

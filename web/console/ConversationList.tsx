@@ -46,7 +46,7 @@ export function ConversationList({ params }: { params: URLSearchParams }) {
                 Kind: (c) => (
                   <>
                     {kindOf(c)} {c.controls?.frozen && <span class="tag warn">Frozen</span>}{" "}
-                    {c.encrypted && <span class="tag">Encrypted</span>}
+                    {c.controls?.hold && <span class="tag warn">On hold</span>} {c.encrypted && <span class="tag">Encrypted</span>}
                   </>
                 ),
                 Members: (c) =>
