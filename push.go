@@ -48,4 +48,7 @@ type PushAddress struct {
 	// DataOnly is for FCM. Android then passes each message to the app, which must show it. FCM
 	// neither collapses nor throttles such messages as it does those that Android shows itself.
 	DataOnly bool
+
+	// Topic is for APNs: the bundle ID of the device's app, which the server must list in --apns-topic. Default: the first one there.
+	Topic string
 }

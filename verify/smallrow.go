@@ -60,6 +60,7 @@ type accountRow struct {
 	devices   map[[16]byte]bool
 	metadata  bool
 	service   bool
+	topics    bool // some push address has an APNs topic
 	dated     bool // it has the time of the token that gave the name
 }
 
@@ -111,11 +112,11 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	if !rises || len(blocked) > 1000 {
 		return accountRow{}, fmt.Errorf("invalid block list (%d users, sorted=%v)", len(blocked), rises)
 	}
-	pushes, err := f.pushAddresses(len(ids))
+	pushes, topics, err := f.pushAddresses(len(ids))
 	if err != nil {
 		return accountRow{}, err
 	}
-	return accountRow{pushes: pushes, revoked: int(shut), devices: ids, metadata: metadata, service: service, dated: dated}, f.end(b, v)
+	return accountRow{pushes: pushes, topics: topics, revoked: int(shut), devices: ids, metadata: metadata, service: service, dated: dated}, f.end(b, v)
 }
 
 // decodeBeatsRow holds the epochs of server processes to their order.

@@ -110,6 +110,9 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		if version := f.report.Model.recorded; a.revoked > 32 && version < rules8 {
 			return fmt.Errorf("has %d revoked devices under rules version %d", a.revoked, version)
 		}
+		if version := f.report.Model.recorded; a.topics && version < rules9 {
+			return fmt.Errorf("has a push address with a topic under rules version %d", version)
+		}
 		a.partition = p
 		f.accounts[id] = a
 	case 6:

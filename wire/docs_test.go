@@ -49,7 +49,8 @@ func TestProtocolPageNamesEveryCode(t *testing.T) {
 			continue
 		case "group_log_notes", "report_quotes", "set_push_data_only", "create_open", "send_streaming", "add_sharing", "send_direct_note_answer",
 			"send_card", "edit_card", "send_markdown", "finish_failed", "annotate_data", "group_log_annotations", "send_thread", "acknowledge_threads",
-			"control_public", "ban", "join_room", "search_kinds", "history_timeline", "call_check", "control_limits", "of_reader":
+			"set_push_topic", "control_public", "ban", "join_room", "search_kinds", "history_timeline", "call_check", "control_limits",
+			"of_reader":
 			continue
 		}
 		if row := "| `" + name + "` | `"; !strings.Contains(page, row) && !strings.Contains(page, "| `"+request+"` | `") {

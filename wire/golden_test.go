@@ -96,6 +96,9 @@ func requests() map[string]*Request {
 		"set_push_data_only": {Id: 47, SetPush: &SetPush{
 			Provider: PushProvider_PUSH_PROVIDER_FCM, Address: "a-token-of-ann", DataOnly: true,
 		}},
+		"set_push_topic": {Id: 47, SetPush: &SetPush{
+			Provider: PushProvider_PUSH_PROVIDER_APNS, Topic: "com.example.seller", TopicAddress: "ab12",
+		}},
 		"get_push":     {Id: 48, Push: &GetPush{}},
 		"get_profiles": {Id: 19, Profiles: &GetProfiles{Users: []string{"bob", "cem"}}},
 		"set_profile": {Id: 20, SetProfile: &SetProfile{
@@ -211,6 +214,9 @@ func serverMessages() map[string]*ServerMessage {
 			{Device: device, Name: "Ann's phone", Platform: "Android", Created: at, LastSeen: at + 1, Online: true, Current: true},
 		}}},
 		"devices_push": {ReplyTo: 20, Devices: &Devices{Devices: []*Device{{Device: device, Push: PushProvider_PUSH_PROVIDER_APNS}}}},
+		"push_settings_topic": {ReplyTo: 21, PushSettings: &PushSettings{
+			Apns: true, Provider: PushProvider_PUSH_PROVIDER_APNS, Address: "ab12", Topic: "com.example.seller",
+		}},
 		"push_settings_data_only": {ReplyTo: 21, PushSettings: &PushSettings{
 			Fcm: true, Provider: PushProvider_PUSH_PROVIDER_FCM, Address: "a-token-of-ann", DataOnly: true,
 		}},

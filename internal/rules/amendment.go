@@ -239,6 +239,14 @@ func (a *AmendedMessage) addEdit(edit parley.Seq) {
 	a.Edit = edit
 }
 
+// AllEdits returns the edits of the message in its companion, oldest first.
+func (a *AmendedMessage) AllEdits() []parley.Seq {
+	if a == nil || a.Edit == 0 {
+		return nil
+	}
+	return append(slices.Clip(a.earlier), a.Edit)
+}
+
 // EditsIn is the companion whose messages are the edits of message s.
 func (a *AmendedMessage) EditsIn(c parley.ConversationID, s parley.Seq) parley.ConversationID {
 	if a.Flags&flagEncryptedEdits != 0 {

@@ -38,12 +38,26 @@ func PushDigest(a *parley.PushAddress) [16]byte {
 const (
 	pushHidesPreview uint8 = 1 << iota
 	pushDataOnly           // since Version5
+	pushHasTopic           // since Version9
 )
 
 // AppendPushAddress appends an address with its keys and options.
 func AppendPushAddress(b []byte, a *parley.PushAddress) []byte {
-	b = AppendLongText(append(b, byte(a.Provider), flagIf(pushHidesPreview, a.HidePreview)|flagIf(pushDataOnly, a.DataOnly)), a.Address)
-	return AppendText(AppendText(b, string(a.P256DH)), string(a.Auth))
+	options := flagIf(pushHidesPreview, a.HidePreview) | flagIf(pushDataOnly, a.DataOnly) | flagIf(pushHasTopic, a.Topic != "")
+	b = AppendLongText(append(b, byte(a.Provider), options), a.Address)
+	b = AppendText(AppendText(b, string(a.P256DH)), string(a.Auth))
+	if a.Topic != "" {
+		b = AppendText(b, a.Topic)
+	}
+	return b
+}
+
+// PushTopicMax limits the topic of an address. It is part of the rules.
+const PushTopicMax = 255
+
+// ValidPushTopic reports whether an address can be stored with its topic, which is not empty.
+func ValidPushTopic(a *parley.PushAddress) bool {
+	return a.Topic != "" && len(a.Topic) <= PushTopicMax && (a.Provider == parley.APNs || a.Provider == parley.APNsSandbox)
 }
 
 // PushKeyMax limits each key of an address. Like parley.PushAddressMax it is part of the rules.
@@ -54,7 +68,11 @@ func (d *Decoder) PushAddress() (a parley.PushAddress) {
 	provider, flags := parley.PushProvider(d.U8()), d.U8()
 	a = parley.PushAddress{Provider: provider, Address: d.LongText(), P256DH: []byte(d.Text()), Auth: []byte(d.Text())}
 	a.HidePreview, a.DataOnly = flags&pushHidesPreview != 0, flags&pushDataOnly != 0
-	d.Bad = d.Bad || flags > pushHidesPreview|pushDataOnly || provider > parley.FCMInstallation || (provider == 0) != (a.Address == "") ||
+	if flags&pushHasTopic != 0 {
+		a.Topic = d.Text()
+		d.Bad = d.Bad || !ValidPushTopic(&a)
+	}
+	d.Bad = d.Bad || flags >= 2*pushHasTopic || provider > parley.FCMInstallation || (provider == 0) != (a.Address == "") ||
 		len(a.Address) > parley.PushAddressMax || max(len(a.P256DH), len(a.Auth)) > PushKeyMax
 	return a
 }
@@ -90,6 +108,9 @@ func (*Machine) setPush(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 	}
 	if address.DataOnly && !enabled(tx, Version5) && !mutant.On(mutant.DataOnlyUnderOldRules) {
 		return refuse(parley.BadRequest) // as 0.2.0 does
+	}
+	if address.Topic != "" && !enabled(tx, Version9) {
+		return refuse(parley.BadRequest) // as 0.6.0 does
 	}
 	was := &Account{}
 	if slot := tx.Find(accountKey(u)); slot != nil {
