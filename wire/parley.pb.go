@@ -4066,13 +4066,17 @@ func (*WithdrawDevice) Descriptor() ([]byte, []int) {
 // SetPush sets where this session's device receives notifications. With no provider, it
 // removes the address. The session must name its device. The reply is Done.
 type SetPush struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Provider      PushProvider           `protobuf:"varint,1,opt,name=provider,proto3,enum=parley.v1.PushProvider" json:"provider,omitempty"`
-	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`                             // up to 2,048 bytes
-	P256Dh        []byte                 `protobuf:"bytes,3,opt,name=p256dh,proto3" json:"p256dh,omitempty"`                               // Web Push only: the subscription's public key, 65 bytes
-	Auth          []byte                 `protobuf:"bytes,4,opt,name=auth,proto3" json:"auth,omitempty"`                                   // Web Push only: the subscription's secret, 16 bytes
-	HidePreview   bool                   `protobuf:"varint,5,opt,name=hide_preview,json=hidePreview,proto3" json:"hide_preview,omitempty"` // keep message text out of notifications
-	DataOnly      bool                   `protobuf:"varint,6,opt,name=data_only,json=dataOnly,proto3" json:"data_only,omitempty"`          // FCM only: the Android app shows notifications itself
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Provider    PushProvider           `protobuf:"varint,1,opt,name=provider,proto3,enum=parley.v1.PushProvider" json:"provider,omitempty"`
+	Address     string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`                             // up to 2,048 bytes
+	P256Dh      []byte                 `protobuf:"bytes,3,opt,name=p256dh,proto3" json:"p256dh,omitempty"`                               // Web Push only: the subscription's public key, 65 bytes
+	Auth        []byte                 `protobuf:"bytes,4,opt,name=auth,proto3" json:"auth,omitempty"`                                   // Web Push only: the subscription's secret, 16 bytes
+	HidePreview bool                   `protobuf:"varint,5,opt,name=hide_preview,json=hidePreview,proto3" json:"hide_preview,omitempty"` // keep message text out of notifications
+	DataOnly    bool                   `protobuf:"varint,6,opt,name=data_only,json=dataOnly,proto3" json:"data_only,omitempty"`          // FCM only: the Android app shows notifications itself
+	// APNs only, with the feature "push_topics": the bundle ID of the device's app. The device token then goes in topic_address, and
+	// address stays empty. A gateway that drops the topic thus causes an error, not a registration for another app.
+	Topic         string `protobuf:"bytes,9,opt,name=topic,proto3" json:"topic,omitempty"`
+	TopicAddress  string `protobuf:"bytes,10,opt,name=topic_address,json=topicAddress,proto3" json:"topic_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4149,6 +4153,20 @@ func (x *SetPush) GetDataOnly() bool {
 	return false
 }
 
+func (x *SetPush) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *SetPush) GetTopicAddress() string {
+	if x != nil {
+		return x.TopicAddress
+	}
+	return ""
+}
+
 // GetPush asks what the server supports and what this device has registered. The reply is
 // PushSettings.
 type GetPush struct {
@@ -4198,6 +4216,7 @@ type PushSettings struct {
 	Address       string                 `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"`
 	HidePreview   bool                   `protobuf:"varint,7,opt,name=hide_preview,json=hidePreview,proto3" json:"hide_preview,omitempty"`
 	DataOnly      bool                   `protobuf:"varint,8,opt,name=data_only,json=dataOnly,proto3" json:"data_only,omitempty"`
+	Topic         string                 `protobuf:"bytes,11,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4286,6 +4305,13 @@ func (x *PushSettings) GetDataOnly() bool {
 		return x.DataOnly
 	}
 	return false
+}
+
+func (x *PushSettings) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
 }
 
 // GetProfiles asks for the profiles of up to 200 users. The reply is Profiles.
@@ -13663,15 +13689,18 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\vListDevices\"&\n" +
 	"\fRevokeDevice\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\fR\x06device\"\x10\n" +
-	"\x0eWithdrawDevice\"\xc4\x01\n" +
+	"\x0eWithdrawDevice\"\xff\x01\n" +
 	"\aSetPush\x123\n" +
 	"\bprovider\x18\x01 \x01(\x0e2\x17.parley.v1.PushProviderR\bprovider\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
 	"\x06p256dh\x18\x03 \x01(\fR\x06p256dh\x12\x12\n" +
 	"\x04auth\x18\x04 \x01(\fR\x04auth\x12!\n" +
 	"\fhide_preview\x18\x05 \x01(\bR\vhidePreview\x12\x1b\n" +
-	"\tdata_only\x18\x06 \x01(\bR\bdataOnly\"\t\n" +
-	"\aGetPush\"\xee\x01\n" +
+	"\tdata_only\x18\x06 \x01(\bR\bdataOnly\x12\x14\n" +
+	"\x05topic\x18\t \x01(\tR\x05topic\x12#\n" +
+	"\rtopic_address\x18\n" +
+	" \x01(\tR\ftopicAddress\"\t\n" +
+	"\aGetPush\"\x84\x02\n" +
 	"\fPushSettings\x12\x10\n" +
 	"\x03web\x18\x01 \x01(\bR\x03web\x12\x12\n" +
 	"\x04apns\x18\x02 \x01(\bR\x04apns\x12\x10\n" +
@@ -13680,7 +13709,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bprovider\x18\x05 \x01(\x0e2\x17.parley.v1.PushProviderR\bprovider\x12\x18\n" +
 	"\aaddress\x18\x06 \x01(\tR\aaddress\x12!\n" +
 	"\fhide_preview\x18\a \x01(\bR\vhidePreview\x12\x1b\n" +
-	"\tdata_only\x18\b \x01(\bR\bdataOnly\"#\n" +
+	"\tdata_only\x18\b \x01(\bR\bdataOnly\x12\x14\n" +
+	"\x05topic\x18\v \x01(\tR\x05topic\"#\n" +
 	"\vGetProfiles\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\"9\n" +
 	"\vSearchUsers\x12\x14\n" +

@@ -451,6 +451,16 @@ func (m *SetPush) check() error {
 			return err
 		}
 	}
+	if m.Topic != "" {
+		if err := checkText(m.Topic); err != nil {
+			return err
+		}
+	}
+	if m.TopicAddress != "" {
+		if err := checkText(m.TopicAddress); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -652,6 +652,8 @@ export interface SetPush {
   hidePreview: boolean;
   /** FCM only: the Android app shows notifications itself */
   dataOnly: boolean;
+  topic: string;
+  topicAddress: string;
 }
 
 /**
@@ -674,6 +676,7 @@ export interface PushSettings {
   address: string;
   hidePreview: boolean;
   dataOnly: boolean;
+  topic: string;
 }
 
 /** GetProfiles asks for the profiles of up to 200 users. The reply is Profiles. */
@@ -2208,9 +2211,9 @@ export const messages: readonly string[] = [
   "", // 40 ListDevices
   "device y", // 41 RevokeDevice
   "", // 42 WithdrawDevice
-  "provider e2,address s,p256dh y,auth y,hidePreview b,dataOnly b", // 43 SetPush
+  "provider e2,address s,p256dh y,auth y,hidePreview b,dataOnly b,9 topic s,topicAddress s", // 43 SetPush
   "", // 44 GetPush
-  "web b,apns b,fcm b,webKey y,provider e2,address s,hidePreview b,dataOnly b", // 45 PushSettings
+  "web b,apns b,fcm b,webKey y,provider e2,address s,hidePreview b,dataOnly b,11 topic s", // 45 PushSettings
   "users *s", // 46 GetProfiles
   "query s,limit u", // 47 SearchUsers
   "name ?s,picture ?s,lastSeenTo ?e3,hideReads ?b", // 48 SetProfile
