@@ -24,6 +24,9 @@ func (s *Service) Features() []string {
 	if s.has(rules.Version8) {
 		features = append(features, "room_limits", "sorted_search", "batches")
 	}
+	if s.has(rules.Version9) {
+		features = append(features, "push_topics")
+	}
 	if s.has(rules.Version7) && s.opts.OwnerRooms {
 		features = append(features, "owner_rooms")
 	}

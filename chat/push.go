@@ -97,12 +97,16 @@ func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a
 	case max(len(a.P256DH), len(a.Auth)) > rules.PushKeyMax:
 		return fmt.Errorf("%w: the keys of a push address have %d and %d bytes, the limit is %d",
 			parley.BadRequest, len(a.P256DH), len(a.Auth), rules.PushKeyMax)
+	case a.Topic != "" && !rules.ValidPushTopic(&a):
+		return fmt.Errorf("%w: only an APNs address has a topic, of at most %d bytes", parley.BadRequest, rules.PushTopicMax)
 	case len(a.Address) > parley.PushAddressMax || !check.Whole():
 		return fmt.Errorf("%w: a push address needs a known provider and 1 to %d bytes", parley.BadRequest, parley.PushAddressMax)
 	case !s.has(rules.Version3):
 		return s.require(rules.Version3, "a push address")
 	case a.DataOnly && !s.has(rules.Version5):
 		return s.require(rules.Version5, "a data-only push address")
+	case a.Topic != "" && !s.has(rules.Version9):
+		return s.require(rules.Version9, "a push address with a topic")
 	case a.Provider == 0:
 		return s.storePush(ctx, by, &d, &a)
 	}

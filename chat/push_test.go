@@ -154,3 +154,23 @@ func TestDataOnlyNeedsRules5(t *testing.T) {
 		t.Errorf("addresses = %+v", got)
 	}
 }
+
+func TestTopicNeedsRules9(t *testing.T) {
+	a := parley.PushAddress{Provider: parley.APNs, Address: "ab12", Topic: "com.example.seller"}
+	w := open(t, Options{Rules: rules.Version8})
+	p, ann := OpenPushAddresses(w.Service), w.user("ann")
+	want(t, p.Set(t.Context(), ann.Identity, pushDevice(1), a), parley.Unsupported)
+	body := append(rules.AppendDevice(nil, ann.User, pushDevice(1).ID), make([]byte, 16+8)...) // no token
+	want(t, w.appendAccount(t.Context(), ann.Identity, rules.KindSetPush, rules.AppendPushAddress(body, &a)), parley.BadRequest)
+
+	w.check(RaiseRules(t.Context(), w.Service, rules.Version9))
+	fcm := parley.PushAddress{Provider: parley.FCM, Address: "phone", Topic: a.Topic}
+	want(t, p.Set(t.Context(), ann.Identity, pushDevice(2), fcm), parley.BadRequest)
+	want(t, w.appendAccount(t.Context(), ann.Identity, rules.KindSetPush, rules.AppendPushAddress(body, &fcm)), parley.BadRequest)
+	w.check(p.Set(t.Context(), ann.Identity, pushDevice(1), a))
+	w.flush()
+	w.restart()
+	if got := OpenPushAddresses(w.Service).Of(ann.User); len(got) != 1 || got[0].Topic != a.Topic {
+		t.Errorf("addresses = %+v", got)
+	}
+}

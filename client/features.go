@@ -60,6 +60,8 @@ func (c *Client) unsupportedCall(q *wire.Request) *Refusal {
 	switch {
 	case q.Edit != nil && q.Edit.Card != nil:
 		return c.unsupported(FeatureCards)
+	case q.SetPush.GetTopic() != "":
+		return c.unsupported("push_topics")
 	case q.Control != nil, q.Silence != nil:
 		return c.unsupported(FeatureControls)
 	case q.PinnedMessages != nil, q.Annotate.GetType() == wire.AnnotationType_ANNOTATION_PIN:

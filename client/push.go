@@ -27,11 +27,14 @@ type PushSettings struct {
 // pushKeyMax keeps a request within a frame. The server checks the exact sizes.
 const pushKeyMax = 128
 
+// pushTopicMax is the size limit of an APNs topic.
+const pushTopicMax = 255
+
 // Push returns the push registration of this device.
 func (c *Client) Push() Push { return Push{c} }
 
 // Register sets the device's address, in place of any earlier one. It returns
-// parley.Unsupported if the server does not offer the provider.
+// parley.Unsupported if the server does not offer the provider, or topics.
 func (p Push) Register(ctx context.Context, a parley.PushAddress) error {
 	switch {
 	case a.Provider == 0:
@@ -40,10 +43,15 @@ func (p Push) Register(ctx context.Context, a parley.PushAddress) error {
 		return fmt.Errorf("client: %w: a push address must be 1 to %d bytes of UTF-8", parley.BadRequest, parley.PushAddressMax)
 	case max(len(a.P256DH), len(a.Auth)) > pushKeyMax:
 		return fmt.Errorf("client: %w: Web Push keys have 65 and 16 bytes, got %d and %d", parley.BadRequest, len(a.P256DH), len(a.Auth))
+	case len(a.Topic) > pushTopicMax || !utf8.ValidString(a.Topic):
+		return fmt.Errorf("client: %w: an APNs topic must be at most %d bytes of UTF-8", parley.BadRequest, pushTopicMax)
 	}
 	q := &wire.SetPush{
 		Provider: wire.PushProvider(a.Provider), Address: a.Address, P256Dh: a.P256DH, Auth: a.Auth,
 		HidePreview: a.HidePreview, DataOnly: a.DataOnly,
+	}
+	if a.Topic != "" {
+		q.Topic, q.TopicAddress, q.Address = a.Topic, a.Address, ""
 	}
 	return p.client.done(ctx, &wire.Request{SetPush: q}, true)
 }
@@ -60,7 +68,7 @@ func (p Push) Settings(ctx context.Context) (s PushSettings, err error) {
 			s = PushSettings{Web: w.Web, APNs: w.Apns, FCM: w.Fcm, WebKey: bytes.Clone(w.WebKey)}
 			s.Address = parley.PushAddress{
 				Provider: parley.PushProvider(w.Provider), Address: strings.Clone(w.Address),
-				HidePreview: w.HidePreview, DataOnly: w.DataOnly,
+				HidePreview: w.HidePreview, DataOnly: w.DataOnly, Topic: strings.Clone(w.Topic),
 			}
 		}
 	})

@@ -38,7 +38,7 @@ type APNsConfig struct {
 	KeyFile string // the .p8 file of a token signing key
 	KeyID   string // default: from a file name such as AuthKey_ABC123DEFG.p8
 	TeamID  string
-	Topic   string // the app's bundle ID
+	Topic   string // the app's bundle ID, or several separated by commas; a device that names none has the first
 
 	// URL and SandboxURL replace Apple's servers. If only URL is set, it serves both.
 	URL, SandboxURL string

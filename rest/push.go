@@ -58,6 +58,7 @@ type pushAddress struct {
 	ExpirationTime *float64    `json:"expirationTime,omitempty" nullable:"true" doc:"Ignored. Browsers include it in a subscription."`
 	HidePreview    bool        `json:"hide_preview,omitempty" doc:"Keeps message text out of this device's notifications."`
 	DataOnly       bool        `json:"data_only,omitempty" doc:"FCM only: sends data messages, which the Android app must show itself."`
+	Topic          string      `json:"topic,omitempty" maxLength:"255" doc:"APNs only: the app's bundle ID, which --apns-topic must list. Default: the first one there."`
 }
 
 type webPushKeys struct {
@@ -66,7 +67,7 @@ type webPushKeys struct {
 }
 
 func (in *pushAddress) parse() (a parley.PushAddress, err error) {
-	a.Address, a.HidePreview, a.DataOnly = in.Address, in.HidePreview, in.DataOnly
+	a.Address, a.HidePreview, a.DataOnly, a.Topic = in.Address, in.HidePreview, in.DataOnly, in.Topic
 	for provider := parley.WebPush; provider <= parley.FCMInstallation; provider++ {
 		if provider.String() == in.Provider {
 			a.Provider = provider

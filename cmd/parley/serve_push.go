@@ -30,7 +30,8 @@ func (s *pushFlags) add(f *pflag.FlagSet) {
 		"enable APNs, with the signing key in this .p8 `file`; requires --apns-team-id and --apns-topic")
 	f.StringVar(&c.APNs.KeyID, "apns-key-id", "", "`ID` of the APNs signing key (default: from a file name such as AuthKey_ABC123DEFG.p8)")
 	f.StringVar(&c.APNs.TeamID, "apns-team-id", "", "`ID` of your Apple developer team")
-	f.StringVar(&c.APNs.Topic, "apns-topic", "", "bundle `ID` of your app for APNs, such as com.example.chat")
+	f.StringVar(&c.APNs.Topic, "apns-topic", "",
+		"bundle `ID` of your app for APNs, such as com.example.chat, or several separated by commas; a device that names none has the first")
 	f.StringVar(&c.APNs.URL, "apns-url", "", "`URL` of the APNs production server (default: Apple's)")
 	f.StringVar(&c.APNs.SandboxURL, "apns-sandbox-url", "",
 		"`URL` of the APNs server for development builds (default: --apns-url if set, otherwise Apple's)")

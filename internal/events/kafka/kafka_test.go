@@ -215,6 +215,7 @@ func testOffsets(t *testing.T, b *kafkatest.Broker) {
 	defer q.Close()
 	now := time.Now().UTC().Truncate(time.Second)
 	notification := func(seq uint64, life time.Duration) push.Notification {
+		topic := []string{"", "com.example.seller"}[seq%2] // the two versions of a record
 		return push.Notification{
 			User: parley.UserID{1}, Registered: now, Expires: now.Add(life), Content: push.Content{Type: push.TypeMessage, Seq: seq, Body: "hi"},
 			Address: parley.PushAddress{
@@ -223,6 +224,7 @@ func testOffsets(t *testing.T, b *kafkatest.Broker) {
 				P256DH:      []byte{1},
 				Auth:        []byte{2},
 				HidePreview: true,
+				Topic:       topic,
 			},
 		}
 	}

@@ -14,6 +14,17 @@ import (
 // version is that of the records below. Adding a field does not change it.
 const version = 1
 
+// versionWithTopic is that of a notification with an APNs topic. A notifier that ignored the field would send it for another app.
+const versionWithTopic = 2
+
+// versionOf returns the version of a notification for an APNs topic, which may be empty.
+func versionOf(topic string) int {
+	if topic != "" {
+		return versionWithTopic
+	}
+	return version
+}
+
 // notificationRecord is the value of a record in the notifications topic. The key is the user's ID.
 type notificationRecord struct {
 	Version     int                 `json:"v"`
@@ -24,6 +35,7 @@ type notificationRecord struct {
 	Auth        []byte              `json:"auth,omitempty"`
 	HidePreview bool                `json:"hide_preview,omitempty"`
 	DataOnly    bool                `json:"data_only,omitempty"`
+	Topic       string              `json:"apns_topic,omitempty"`
 	Registered  time.Time           `json:"registered"`
 	Expires     time.Time           `json:"expires"`
 	Content     push.Content        `json:"content"`
@@ -70,16 +82,20 @@ func (q *Queue) Enqueue(ctx context.Context, batch []push.Notification) (err err
 	}
 	records := make([]kgo.Record, len(batch))
 	for i := range batch {
-		n, a := &batch[i], &batch[i].Address
-		records[i], err = newRecord(n.User, notificationRecord{
-			version, userID(n.User), a.Provider, a.Address, a.P256DH, a.Auth, a.HidePreview, a.DataOnly,
-			n.Registered, n.Expires, n.Content, n.Transient, nil,
-		})
+		records[i], err = notificationRecordOf(&batch[i])
 		if err != nil {
 			return err
 		}
 	}
 	return q.write(ctx, records)
+}
+
+func notificationRecordOf(n *push.Notification) (kgo.Record, error) {
+	a := &n.Address
+	return newRecord(n.User, notificationRecord{
+		versionOf(a.Topic), userID(n.User), a.Provider, a.Address, a.P256DH, a.Auth, a.HidePreview, a.DataOnly, a.Topic,
+		n.Registered, n.Expires, n.Content, n.Transient, nil,
+	})
 }
 
 // Retain implements push.Queue. The records follow the users' notifications in their partitions.

@@ -58,7 +58,7 @@ func (n *notifier) handle(ctx context.Context, records []*kgo.Record) (skipped d
 	for _, record := range records {
 		var r notificationRecord
 		switch {
-		case json.Unmarshal(record.Value, &r) != nil || r.Version != version || (r.Address == "" && r.Retain == nil):
+		case json.Unmarshal(record.Value, &r) != nil || r.Version != versionOf(r.Topic) || (r.Address == "" && r.Retain == nil):
 			skipped.malformed++
 		case n.ahead.cancels(record, &r):
 		case r.Retain != nil:
@@ -77,7 +77,7 @@ func (n *notifier) handle(ctx context.Context, records []*kgo.Record) (skipped d
 				User: parley.UserID(r.User), Registered: r.Registered, Expires: r.Expires, Content: r.Content, Transient: r.Transient,
 				Address: parley.PushAddress{
 					Provider: r.Provider, Address: r.Address, P256DH: r.P256DH, Auth: r.Auth,
-					HidePreview: r.HidePreview, DataOnly: r.DataOnly,
+					HidePreview: r.HidePreview, DataOnly: r.DataOnly, Topic: r.Topic,
 				},
 			})
 		}

@@ -40,7 +40,31 @@ type recipient struct {
 	Partitions shard.Set // of their conversations; nil means all
 	Keyless    bool      // none of their devices has keys for encryption
 
+	// TopicDevices has those of Devices with an APNs topic, only between shards. A shard of 0.6.0 would drop the
+	// topic and notify another app, so it must not see them.
+	TopicDevices []chat.PushTarget
+
 	info chat.UserInfo // only with Devices
+}
+
+// packed returns the form that is sent to another shard.
+func (r recipient) packed() recipient {
+	all := r.Devices
+	r.Devices = nil
+	for _, t := range all {
+		if t.Topic == "" {
+			r.Devices = append(r.Devices, t)
+		} else {
+			r.TopicDevices = append(r.TopicDevices, t)
+		}
+	}
+	return r
+}
+
+// unpacked reverses packed.
+func (r recipient) unpacked() recipient {
+	r.Devices, r.TopicDevices = append(r.Devices, r.TopicDevices...), nil
+	return r
 }
 
 // shards is a planner's view of the cluster. Planner.turn guards all but the first three fields.
@@ -81,7 +105,7 @@ func joinShards(s *chat.Service, addresses *chat.PushAddresses) *shards {
 				if err != nil {
 					return nil, err
 				}
-				found[u] = recipient{Devices: devices, Partitions: set, Keyless: !chat.KeysOf(s).HasKeys(u)}
+				found[u] = recipient{Devices: devices, Partitions: set, Keyless: !chat.KeysOf(s).HasKeys(u)}.packed()
 			}
 		}
 		return found, nil
@@ -164,8 +188,8 @@ func (s *shards) fetch(ctx context.Context, users []parley.UserID) {
 	var holders []parley.UserID
 	ask(ctx, s, callDevices, homes, in, func(r shard.Range, found map[parley.UserID]recipient) {
 		for _, u := range in(r) {
-			s.known[u] = found[u]
-			if len(found[u].Devices) > 0 {
+			s.known[u] = found[u].unpacked()
+			if len(s.known[u].Devices) > 0 {
 				holders = append(holders, u)
 			}
 		}

@@ -34,18 +34,19 @@ var (
 type APNsOptions struct {
 	KeyFile         string // empty disables APNs
 	KeyID           string // default: from a file name such as AuthKey_ABC123DEFG.p8
-	TeamID, Topic   string
+	TeamID          string
+	Topic           string // bundle IDs, separated by commas; the first is the default
 	URL, SandboxURL string // default: Apple's; if only URL is set, it serves both
 }
 
 type apns struct {
 	transport       *http.Transport
 	token           *token.Token
-	topic           string
+	topic           string // of an address without one
 	url, sandboxURL string
 }
 
-func newAPNs(o APNsOptions) (*apns, error) {
+func newAPNs(o APNsOptions, topic string) (*apns, error) {
 	if m := appleKeyID.FindStringSubmatch(filepath.Base(o.KeyFile)); m != nil && o.KeyID == "" {
 		o.KeyID = m[1]
 	}
@@ -54,8 +55,6 @@ func newAPNs(o APNsOptions) (*apns, error) {
 		return nil, errors.New("--apns-key-id must be the key's ID of 10 capital letters and digits")
 	case !appleID.MatchString(o.TeamID):
 		return nil, errors.New("--apns-team-id must be your Apple team ID of 10 capital letters and digits")
-	case !appleBundle.MatchString(o.Topic):
-		return nil, fmt.Errorf("--apns-topic (%q) must be your app's bundle ID, such as com.example.chat", o.Topic)
 	}
 	text, err := readCredentials(o.KeyFile)
 	if err != nil {
@@ -65,7 +64,7 @@ func newAPNs(o APNsOptions) (*apns, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--apns-key-file: %s: %w; expected the .p8 file from Apple", o.KeyFile, err)
 	}
-	a := &apns{transport: serviceTransport(), token: &token.Token{AuthKey: key, KeyID: o.KeyID, TeamID: o.TeamID}, topic: o.Topic}
+	a := &apns{transport: serviceTransport(), token: &token.Token{AuthKey: key, KeyID: o.KeyID, TeamID: o.TeamID}, topic: topic}
 	a.transport.Protocols.SetHTTP1(false)
 	a.transport.Protocols.SetUnencryptedHTTP2(true)
 	a.url, err = serviceURL("--apns-url", cmp.Or(o.URL, apns2.HostProduction))
@@ -129,9 +128,10 @@ func (a *apns) send(ctx context.Context, n *Notification) outcome {
 	if n.Address.Provider == parley.APNsSandbox {
 		client.Host = a.sandboxURL
 	}
+	topic := cmp.Or(n.Address.Topic, a.topic)
 	// x has the result. The library's error contains the device token, and it rounds the
 	// timestamp down to a second.
-	_, _ = client.PushWithContext(ctx, &apns2.Notification{DeviceToken: n.Address.Address, Topic: a.topic, Payload: payload})
+	_, _ = client.PushWithContext(ctx, &apns2.Notification{DeviceToken: n.Address.Address, Topic: topic, Payload: payload})
 	var reply struct {
 		Reason    string
 		Timestamp int64

@@ -53,6 +53,7 @@ func secondsLeft(n *Notification) int {
 type providers struct {
 	senders map[parley.PushProvider]sender // nil for those in Options.Accept
 	guard   guard
+	topics  topics
 	webKey  []byte
 }
 
@@ -71,15 +72,8 @@ func openProviders(o Options) (providers, error) {
 		}
 		p.senders[parley.WebPush], p.webKey = w, w.public
 	}
-	if o.APNs != (APNsOptions{}) {
-		if o.APNs.KeyFile == "" {
-			return p, errors.New("the other --apns flags require --apns-key-file")
-		}
-		a, err := newAPNs(o.APNs)
-		if err != nil {
-			return p, err
-		}
-		p.senders[parley.APNs], p.senders[parley.APNsSandbox] = a, a
+	if err := p.openAPNs(o); err != nil {
+		return p, err
 	}
 	if o.FCM != (FCMOptions{}) {
 		if o.FCM.CredentialsFile == "" {
@@ -94,10 +88,33 @@ func openProviders(o Options) (providers, error) {
 	return p, nil
 }
 
+func (p *providers) openAPNs(o Options) (err error) {
+	onlyTopics := o.APNs == APNsOptions{Topic: o.APNs.Topic} && slices.Contains(o.Accept, parley.APNs)
+	switch {
+	case o.APNs == APNsOptions{}:
+		return nil
+	case o.APNs.KeyFile == "" && !onlyTopics:
+		return errors.New("the other --apns flags require --apns-key-file")
+	}
+	p.topics, err = parseTopics(o.APNs.Topic)
+	if err != nil || onlyTopics {
+		return err
+	}
+	a, err := newAPNs(o.APNs, p.topics[0])
+	if err != nil {
+		return err
+	}
+	p.senders[parley.APNs], p.senders[parley.APNsSandbox] = a, a
+	return nil
+}
+
 // route checks the form of an address, and returns its pool and the host that it leads to.
 func (p *providers) route(a *parley.PushAddress) (pool, string, error) {
 	if a.Address == "" || len(a.Address) > parley.PushAddressMax {
 		return 0, "", fmt.Errorf("a push address must have 1 to %d bytes", parley.PushAddressMax)
+	}
+	if err := p.topics.check(a); err != nil { // also before each notification, because the list may have changed
+		return 0, "", err
 	}
 	switch a.Provider {
 	case parley.WebPush:

@@ -123,11 +123,14 @@ func (d *Devices) DisconnectAll(u parley.UserID) {
 // HandleSetPush is the work.Handler of a request to set or remove the device's push address.
 func (d *Devices) HandleSetPush(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.SetPush
+	isAPNs := q.Provider == wire.PushProvider(parley.APNs) || q.Provider == wire.PushProvider(parley.APNsSandbox)
 	device, _ := d.Sockets.Device(j.Session)
 	switch {
 	case q.Provider < 0 || q.Provider > wire.PushProvider(parley.FCMInstallation):
 		return nil, fmt.Errorf("%w: unknown push provider %d", parley.BadRequest, q.Provider)
-	case q.Provider == 0 && q.Address != "": // also a provider whose name the JSON decoder does not know
+	case (q.Topic == "") != (q.TopicAddress == ""), q.Topic != "" && q.Address != "":
+		return nil, fmt.Errorf("%w: with a topic, and only then, put the device token in topic_address instead of address", parley.BadRequest)
+	case q.Provider == 0 && q.Address+q.TopicAddress != "": // also a provider whose name the JSON decoder does not know
 		return nil, fmt.Errorf("%w: a push address needs a known provider; leave both out to remove the address", parley.BadRequest)
 	case d.Push == nil && q.Provider == 0:
 		return work.Done(nil)
@@ -135,12 +138,15 @@ func (d *Devices) HandleSetPush(ctx context.Context, j *work.Job) (*wire.ServerM
 		return nil, fmt.Errorf("%w: this server sends no push notifications", parley.Unsupported)
 	case device.IsZero():
 		return nil, fmt.Errorf("%w: a push address needs a device; connect with the device parameter", parley.BadRequest)
+	case isAPNs && q.Address+q.TopicAddress == "":
+		return nil, fmt.Errorf("%w: the APNs address is empty; if it has a topic, an older gateway has dropped both, so upgrade the gateways",
+			parley.BadRequest)
 	}
 	var address parley.PushAddress
 	if q.Provider != 0 {
 		address = parley.PushAddress{
-			Provider: parley.PushProvider(q.Provider), Address: q.Address, P256DH: q.P256Dh, Auth: q.Auth,
-			HidePreview: q.HidePreview, DataOnly: q.DataOnly,
+			Provider: parley.PushProvider(q.Provider), Address: cmp.Or(q.Address, q.TopicAddress), P256DH: q.P256Dh, Auth: q.Auth,
+			HidePreview: q.HidePreview, DataOnly: q.DataOnly, Topic: q.Topic,
 		}
 	}
 	return work.Done(d.Push.Set(ctx, j.Who, chat.Device{ID: device}, address)) // the token was stored when the device connected
@@ -155,7 +161,7 @@ func (d *Devices) HandlePush(ctx context.Context, j *work.Job) (*wire.ServerMess
 		for _, t := range r.Of(j.Who.User) {
 			if t.Device == device && d.showsAddress(ctx, j.Who.User, device) {
 				out.Provider, out.Address, out.HidePreview = wire.PushProvider(t.Provider), t.Address, t.HidePreview
-				out.DataOnly = t.DataOnly
+				out.DataOnly, out.Topic = t.DataOnly, t.Topic
 			}
 		}
 	}

@@ -30,6 +30,9 @@ func (p *pushes) start(node *chat.Service) error {
 			if owners[t.Address] {
 				return fmt.Errorf("push address %q belongs to two devices", t.Address)
 			}
+			if t.Topic != "" && t.Topic != "app-of-"+t.Address {
+				return fmt.Errorf("push address %q has the topic %q", t.Address, t.Topic)
+			}
 			stored[pushDevice{u.User, t.Device}], owners[t.Address] = t.Address, true
 		}
 	}
@@ -49,6 +52,9 @@ func (p *pushes) step(ctx context.Context) error {
 	action := rng.IntN(6) // 0 removes, 1 drops
 	if action > 0 {
 		a = parley.PushAddress{Provider: parley.PushProvider(1 + rng.IntN(5)), Address: fmt.Sprint("address-", rng.IntN(4)), Auth: []byte{0xff}}
+	}
+	if a.Provider == parley.APNs && p.w.rules >= 9 {
+		a.Topic = "app-of-" + a.Address
 	}
 	after := make(map[pushDevice]string)
 	for other, address := range p.known {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -32,6 +33,7 @@ type APNs struct {
 
 	key     *ecdsa.PrivateKey
 	devices sync.Map // the environment's path, by token
+	apps    sync.Map // the topic, by token; without an entry, the first of Options
 }
 
 // NewAPNs starts a mock that ends with the test.
@@ -66,6 +68,14 @@ func (s *APNs) Device(p parley.PushProvider) parley.PushAddress {
 	return a
 }
 
+// DeviceOf returns a new address of parley.APNs that belongs to the app with a topic.
+func (s *APNs) DeviceOf(topic string) parley.PushAddress {
+	a := s.Device(parley.APNs)
+	a.Topic = topic
+	s.apps.Store(a.Address, topic)
+	return a
+}
+
 // ServeHTTP answers a request as APNs does.
 func (s *APNs) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	reply := s.reply(w, r)
@@ -85,6 +95,8 @@ func (s *APNs) reply(w http.ResponseWriter, r *http.Request) Reply {
 	h := r.Header
 	environment, device, _ := strings.Cut(r.URL.Path, "/3/device/")
 	registered, _ := s.devices.Load(device)
+	topics := strings.Split(s.Options.Topic, ",")
+	app, _ := s.apps.LoadOrStore(device, topics[0])
 	bearer, _ := strings.CutPrefix(h.Get("Authorization"), "bearer ")
 	var claims jwt.RegisteredClaims
 	token, err := jwt.ParseWithClaims(bearer, &claims, func(*jwt.Token) (any, error) { return &s.key.PublicKey, nil },
@@ -96,8 +108,11 @@ func (s *APNs) reply(w http.ResponseWriter, r *http.Request) Reply {
 		return Reply{Status: 403, Reason: "InvalidProviderToken"}
 	case time.Since(claims.IssuedAt.Time) > time.Hour:
 		return Reply{Status: 403, Reason: "ExpiredProviderToken"}
-	case h.Get("apns-topic") != s.Options.Topic:
+	case !slices.Contains(topics, h.Get("apns-topic")):
 		return Reply{Status: 400, Reason: "TopicDisallowed"}
+	case app != h.Get("apns-topic"):
+		s.t.Errorf("APNs mock: a token of %v was used with the topic %s", app, h.Get("apns-topic"))
+		return Reply{Status: 400, Reason: "DeviceTokenNotForTopic"}
 	case registered != environment:
 		return Reply{Status: 400, Reason: "BadDeviceToken"}
 	}
