@@ -17,6 +17,7 @@ type found struct {
 	edit  parley.Seq // of the newest, in the companion; 0 where it was not edited
 	edits int        // of it and its neighbours, whose changes stand in one row
 
+	firstCard      string
 	editsIn        parley.ConversationID // the companion of edit
 	encryptedSince parley.Seq            // of the conversation, as far as the user may know
 	blocker        bool                  // the user blocks the peer
@@ -60,7 +61,7 @@ func (s *Service) targetIn(ctx context.Context, by parley.Identity, c parley.Con
 		}
 		f.Message, _ = rules.MessageOf(c, &m)
 		f.Body = append([]byte{}, f.Body...)
-		f.first = f.Body
+		f.first, f.firstCard = f.Body, f.Card
 	}
 	if f.Seq == 0 || o.hides(seq) {
 		return f, fmt.Errorf("%w: message %d not found", parley.BadRequest, seq)
@@ -153,6 +154,9 @@ func (s *Service) Delete(ctx context.Context, by parley.Identity, c parley.Conve
 	sees.hides = false
 	f, err := s.targetIn(ctx, by, c, &sees, seq)
 	if err != nil {
+		return err
+	}
+	if err := s.checkDeletes(by); err != nil && (f.From != by.User || (!f.Deleted && !f.isSpareCall())) {
 		return err
 	}
 	return s.deleteFound(ctx, by, &f)

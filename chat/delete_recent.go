@@ -25,6 +25,9 @@ const listCleanupWithin = 10 * time.Second
 func (s *Service) DeleteRecent(
 	ctx context.Context, by parley.Identity, c parley.ConversationID, u parley.UserID, deleteWithFiles func(parley.Seq) error,
 ) error {
+	if err := s.checkDeletes(by); err != nil {
+		return err
+	}
 	now := s.now().UnixMicro()
 	x := recentDeletion{s: s, by: by, c: c, author: u, since: now - recentFor.Microseconds(), until: math.MaxInt64, withFiles: deleteWithFiles}
 	err := x.run(ctx)

@@ -340,6 +340,9 @@ func shownPeer(m rules.Member) Member {
 // sent, from an hour to a year, by the second; 0 ends that. It holds for those that are sent
 // from now on. In a group whoever may rename it may, in a direct conversation both.
 func (s *Service) SetTimer(ctx context.Context, by parley.Identity, c parley.ConversationID, d time.Duration) error {
+	if err := s.checkDeletes(by); err != nil {
+		return err
+	}
 	if d != 0 && (d < TimerMin || d > TimerMax) {
 		return fmt.Errorf("%w: disappearing-message timer is %v, must be 0 or from %v to %v", parley.BadRequest, d, TimerMin, TimerMax)
 	}

@@ -67,6 +67,9 @@ type Options struct {
 	// BackendNames allows only the backend to set display names; see UsersCanSetNames.
 	BackendNames bool
 
+	// BackendDeletes allows only the backend to delete messages for everyone and to set timers.
+	BackendDeletes bool
+
 	// Encrypt says who can turn on end-to-end encryption. Default: anyone.
 	Encrypt EncryptPolicy
 

@@ -177,6 +177,9 @@ func (a *API) ban(ctx context.Context, backend parley.Identity, in *banInput) (*
 
 // banUser bans a user for the backend or for staff.
 func (a *API) banUser(ctx context.Context, by parley.Identity, u parley.UserID, in *banInput) error {
+	if err := a.service.CheckDeletes(private.NewKey(), by); err != nil && in.Body != nil && in.Body.DeleteMessages {
+		return err
+	}
 	c, until := in.id(), time.Time{}
 	if in.Body != nil && in.Body.Until != nil {
 		until = *in.Body.Until

@@ -15,6 +15,7 @@ func (a *API) registerModeration() {
 	remove := toConversation.delete(messages+"/{seq}", "delete-any-message", "Delete a message for everyone")
 	remove.Description = "Deletes the message regardless of its author or age. Unless it is a notice, members see that a moderator removed it."
 	forOperators(a, remove, auth.ScopeMessages, a.deleteAny)
+	a.registerVersions()
 }
 
 func (a *API) inspectMessages(ctx context.Context, tenant parley.TenantID, in *historyInput) (*content[Messages], error) {

@@ -75,6 +75,8 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.IntVar(&c.Cluster.ConversationRate, "conversation-rate", 0, "maximum WebSocket sends per second to one conversation, and as many edits, reactions and other changes for each user; clients retry the excess (default: only the per-user rate limit)")
 	f.Var(choice{&c.Chat.BackendCreates, "anyone", "backend"}, "create-conversations", "`who` can create conversations: anyone, or only your backend, with an API key")
 	f.Var(choice{&c.Chat.BackendNames, "anyone", "backend"}, "set-names", "`who` can set display names: anyone, each their own, or only your backend, with an API key")
+	f.Var(choice{&c.Chat.BackendDeletes, "anyone", "backend"}, "delete-messages",
+		"`who` can delete messages for everyone and set timers: anyone, or only your backend and moderators, which ends users' timers")
 	f.Var((*encryptPolicy)(&c.Chat.Encrypt), "encrypt-conversations",
 		"`who` can turn on end-to-end encryption: anyone, backend (with an API key) or nobody; encrypted conversations stay encrypted")
 	f.BoolVar(&c.Console, "console", false, "serve the admin console at /console/, where moderators sign in (default: only with --dev or --moderators)")

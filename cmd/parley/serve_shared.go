@@ -19,7 +19,7 @@ var (
 	sharedFlags = strings.Fields(`
 		issuer audience subject-claim name-claim picture-claim oidc-client-id oidc-scopes moderators moderator-claim moderator-client-id
 		conversation-rate create-conversations encrypt-conversations free-text-reactions report-rate set-names shared-presence
-		owner-rooms room-rate require-tenant
+		delete-messages owner-rooms room-rate require-tenant
 		stream-timeout user-search link-previews link-deny
 		media-bytes media-relay media-size media-user-bytes media-user-files media-user-storage
 		erase-within rules-version seal-after archive-after archive-alone archive-keep

@@ -39,6 +39,7 @@ type Expirer struct {
 // Start runs the rounds until the pool closes.
 func (e *Expirer) Start() {
 	e.Pool.Loop(e.survey)
+	e.Pool.Loop(e.endUserTimers)
 	e.Pool.Follow(e.Every, e.Round)
 }
 
@@ -92,6 +93,26 @@ func (e *Expirer) survey() {
 		if !errors.Is(err, chat.ErrUnsettled) {
 			wait = surveyRetry
 			e.Logger.Warn("retention has not been applied to all conversations yet; retrying", "err", err, "again in", wait)
+		}
+		if !e.Pool.Sleep(wait) {
+			return
+		}
+	}
+}
+
+// endUserTimers turns off the timers that users have set, if only the backend may delete messages.
+func (e *Expirer) endUserTimers() {
+	ctx := e.Pool.Context()
+	for wait := e.Every; ; wait = min(2*wait, surveyRetry) {
+		ended, err := e.Service.EndUserTimers(private.NewKey(), ctx)
+		if ended > 0 {
+			e.Logger.Info("turned off the disappearing-message timers that users had set", "conversations", ended)
+		}
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		if !work.Transient(err) {
+			e.Logger.Warn("cannot turn off all timers that users have set; retrying", "err", err, "again in", wait)
 		}
 		if !e.Pool.Sleep(wait) {
 			return

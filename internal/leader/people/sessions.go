@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
@@ -95,11 +96,14 @@ func (s *Sessions) Authenticate(
 	}
 	s.adoptProfile(ctx, login.Identity, token)
 	s.connect(login.User, device.ID)
-	settings := chat.SettingsOf(s.Service)
+	settings, features := chat.SettingsOf(s.Service), s.Service.Features()
+	if s.Service.CheckDeletes(private.NewKey(), login.Identity) != nil {
+		features = append(features, "backend_deletes") // a released gateway would drop a new field
+	}
 	return login.Identity, &wire.Welcome{
 		User: subject, Stream: uint64(login.Stream), Incarnation: uint64(login.Incarnation), BodyMax: uint32(s.BodyMax),
 		CannotEncrypt: !chat.Groups{Service: s.Service}.UsersCanEncrypt(), CannotSetName: !chat.UsersCanSetNames(s.Service),
-		Features: s.Service.Features(), CannotCreate: !s.Service.UsersCanCreate() || readOnly, ReadOnly: readOnly,
+		Features: features, CannotCreate: !s.Service.UsersCanCreate() || readOnly, ReadOnly: readOnly,
 		EditWindowMs: uint64(settings.EditWindow.Milliseconds()), DeleteWindowMs: uint64(settings.DeleteWindow.Milliseconds()),
 	}, expires, nil
 }

@@ -135,6 +135,9 @@ func (h conversations) HandleChangeMembers(ctx context.Context, j *work.Job) (*w
 			parley.BadRequest, len(q.Add), removals, removeMax)
 	}
 	if q.DeleteMessages {
+		if err := h.service.CheckDeletes(private.NewKey(), who); err != nil {
+			return nil, err
+		}
 		if err := h.service.RefuseIfHeld(private.NewKey(), ctx, who, c); err != nil {
 			return nil, err
 		}

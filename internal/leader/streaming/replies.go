@@ -22,6 +22,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/memory"
+	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -82,6 +83,7 @@ type reply struct {
 	heard     time.Time // from the writer
 	stop      bool      // a reader has asked for it
 	unchecked bool      // a user has written text that the moderation hook has not seen
+	withheld  bool      // a user has written text, and must not be able to show words that their final text then removes
 	ending    bool      // it takes no more text
 }
 
@@ -127,7 +129,9 @@ func (x *Replies) forget(id chat.OpenReply) {
 }
 
 // shown reports whether readers may see a reply before it is finished.
-func (x *Replies) shown(r *reply) bool { return !r.unchecked || x.opts.Hook.ShowsUnchecked() }
+func (x *Replies) shown(r *reply) bool {
+	return !r.withheld && (!r.unchecked || x.opts.Hook.ShowsUnchecked())
+}
 
 // Append adds text at an offset, and passes what is new to the watchers. It returns the size of
 // the reply, and whether a reader wants it to stop. Empty text postpones the timeout, and its
@@ -157,6 +161,7 @@ func (x *Replies) AppendPart(
 	if err == nil {
 		err = x.add(id, r, by.User.IsZero(), offset, text)
 	}
+	r.withheld = r.withheld || (len(r.text) > had && x.opts.Service.CheckDeletes(private.NewKey(), by) != nil)
 	size, stop = len(r.text), r.stop
 	if err == nil && offset+len(text) == size && part != (Part{}) {
 		r.high = part.High

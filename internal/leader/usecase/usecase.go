@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/private"
 )
 
 // User returns the user with a subject.
@@ -61,7 +62,10 @@ type Settings struct {
 
 // Apply makes the changes in order. An error stops it, and the earlier changes stay.
 func (to Settings) Apply(ctx context.Context, s *chat.Service, who parley.Identity, c parley.ConversationID) (err error) {
-	if to.Title != nil {
+	if to.Timer != nil {
+		err = s.CheckDeletes(private.NewKey(), who)
+	}
+	if err == nil && to.Title != nil {
 		err = s.Rename(ctx, who, c, *to.Title)
 	}
 	if err == nil && to.Description != nil {

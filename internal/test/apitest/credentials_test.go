@@ -73,7 +73,7 @@ var accessTable = []access{
 		routes: `admin-download-picture admin-get-thread admin-list-pins admin-list-profiles admin-list-threads admin-list-voters
 			admin-search-messages admin-search-users download-any-media export-user get-stats inspect-cluster inspect-list
 			inspect-messages inspect-user list-consumers list-events list-reports list-reports-about list-users search-user-messages
-			get-usage`,
+			get-usage list-message-versions`,
 	},
 	{
 		weakest: readOnlyModerator, scope: auth.ScopeConversations,

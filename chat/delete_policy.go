@@ -1,0 +1,103 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/private"
+	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/timing"
+)
+
+var errBackendDeletes = fmt.Errorf("%w: only the application's backend can delete messages for everyone or set a timer", parley.NotAllowed)
+
+// CheckDeletes returns an error if Options.BackendDeletes keeps an actor from destroying messages. A request
+// with several parts calls it before the first, so that a refusal changes nothing. It is not part of the public API.
+func (s *Service) CheckDeletes(key private.Key, by parley.Identity) error {
+	key.Check()
+	return s.checkDeletes(by)
+}
+
+func (s *Service) checkDeletes(by parley.Identity) error {
+	if s.opts.BackendDeletes && !by.User.IsZero() {
+		return errBackendDeletes
+	}
+	return nil
+}
+
+// spareCard matches the bytes of the card that the SDKs write. Any other member could hold words.
+var spareCard = regexp.MustCompile(`^\{"type":"call","video":(?:true|false)(?:,"follows":([1-9][0-9]{0,12}))?\}$`)
+
+// isSpareCall reports whether a message is a call's card that has not become a call, and holds nothing that
+// a user chose. Deleting it also redacts its reactions, so it must never have had any. An encrypted message
+// never qualifies, because it could be anything.
+func (f *found) isSpareCall() bool {
+	card := spareCard.FindStringSubmatch(f.Card)
+	if card == nil || f.changes != nil || f.Streaming || f.Metadata != "" || len(f.Mentions)+len(f.Media) > 0 {
+		return false
+	}
+	follows, _ := strconv.ParseUint(card[1], 10, 64) // 0 if it is absent
+	return parley.Seq(follows) < f.Seq && (string(f.Body) == "Voice call" || string(f.Body) == "Video call")
+}
+
+// EndUserTimers turns off the timers that users set before Options.BackendDeletes was, and returns their number.
+// It reads the rows of all conversations, and of those with a timer the messages since it was set. It continues
+// after an error, and returns the first. It is not part of the public API.
+func (s *Service) EndUserTimers(key private.Key, ctx context.Context) (ended int, first error) {
+	key.Check()
+	if !s.opts.BackendDeletes {
+		return 0, nil
+	}
+	if err := s.engine.Checkpoint(ctx); err != nil { // Rows reads only segments
+		return 0, err
+	}
+	for stored, err := range s.engine.Rows(ctx) {
+		if row := rules.Conversation(stored.Row); err == nil && row[0] == rules.ConversationVersion && row.Timer() != 0 {
+			var byUser bool
+			byUser, err = s.hasUserTimer(ctx, row.Tenant(), stored.Conversation)
+			if byUser {
+				err = s.SetTimer(ctx, parley.Identity{Tenant: row.Tenant()}, stored.Conversation, 0)
+				if err == nil {
+					ended++
+				}
+			}
+		}
+		if first == nil && err != nil && !errors.Is(err, parley.NotMember) { // it was deleted since
+			first = fmt.Errorf("conversation %v: %w", stored.Conversation, err)
+		}
+	}
+	return ended, first
+}
+
+// hasUserTimer reports whether a conversation has a timer that a user has set. Only the timer's system message says
+// who that was. The search rests as long as it reads.
+func (s *Service) hasUserTimer(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) (bool, error) {
+	var to parley.Seq
+	err := s.lookRow(ctx, tenant, c, func(row rules.Conversation, last parley.Seq) {
+		if row.Timer() != 0 && row.Member(parley.UserID(c)).None() { // else it holds the copies of reported messages
+			to = last
+		}
+	})
+	for err == nil && to > 0 {
+		began, from, found, byUser := time.Now(), to-min(to, PageMax)+1, false, false
+		for m, err := range s.engine.Read(ctx, s.engine.Partition(tenant, c), c, parley.SeqRange{From: from, To: to}) {
+			if err != nil {
+				return false, err
+			}
+			if m.Kind == rules.KindTimer {
+				found, byUser = true, !parley.UserID(m.Body[len(c):]).IsZero()
+			}
+		}
+		if found {
+			return byUser, nil
+		}
+		timing.Sleep(ctx, min(time.Since(began), time.Second))
+		to, err = from-1, ctx.Err()
+	}
+	return false, err
+}
