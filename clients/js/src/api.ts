@@ -153,6 +153,8 @@ export interface Connection {
   readonly deleteWindow?: number;
   /** While online: the token is for reading only. `Conversation.may` takes that into account. */
   readonly readOnly?: true;
+  /** While online: only the application's backend deletes messages for everyone and sets timers. */
+  readonly cannotDelete?: true;
 }
 
 /**
@@ -743,6 +745,8 @@ export type PushAddress = {
   readonly hidePreview?: boolean;
   /** FCM only: sends data messages, which the Android app must show itself. */
   readonly dataOnly?: boolean;
+  /** APNs only: the app's bundle ID, which the server must list in `--apns-topic`. Default: the first one there. */
+  readonly topic?: string;
 } & (
   | { readonly provider: Exclude<PushProvider, "web"> }
   /** With the subscription's keys, of 65 and 16 bytes. */
@@ -757,7 +761,7 @@ export interface PushSettings {
   /** The VAPID public key to subscribe with; empty without Web Push. */
   readonly webKey: Uint8Array;
   /** This device's registered push address. */
-  readonly registered?: { readonly provider: PushProvider; readonly address: string; readonly hidePreview: boolean; readonly dataOnly?: true };
+  readonly registered?: { readonly provider: PushProvider; readonly address: string; readonly hidePreview: boolean; readonly dataOnly?: true; readonly topic?: string };
 }
 
 /** The JSON payload of a Web Push message. */

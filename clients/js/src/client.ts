@@ -337,7 +337,13 @@ export class Client implements ClientApi {
   }
 
   async deleteForEveryone(id: ConversationId, seqs: readonly number[]): Promise<void> {
+    this.#checkDeletes();
     return this.#call("deleteForEveryone", id, [...seqs]);
+  }
+
+  #checkDeletes(): void {
+    if (!this.#mirror.features.includes("backend_deletes")) return;
+    throw new ParleyError("not_allowed", "only the backend can delete messages or set timers");
   }
 
   async deleteForMe(id: ConversationId, which: readonly number[] | Range): Promise<void> {
@@ -590,6 +596,7 @@ export class Client implements ClientApi {
   }
 
   async setTimer(id: ConversationId, seconds: number): Promise<void> {
+    this.#checkDeletes();
     return this.#call("setTimer", id, seconds);
   }
 
@@ -651,6 +658,7 @@ export class Client implements ClientApi {
   /** Removes a user of a lower role from a room or public channel, and keeps them out. It needs the permission `remove_members`. */
   async ban(id: ConversationId, user: UserId, options: BanOptions = {}): Promise<void> {
     const { until, deleteMessages } = options;
+    if (deleteMessages) this.#checkDeletes();
     if (until && !(until.getTime() > 0)) throw new ParleyError("bad_request", "until must be a valid date");
     return this.#call("changeBans", id, { ban: [user], banUntil: until && until.getTime() * 1000, deleteMessages });
   }

@@ -9,13 +9,15 @@ export function pushApi(link: () => Link): PushApi {
     async set(address) {
       const provider = pushProviders.indexOf(address.provider);
       if (provider < 1) throw new ParleyError("bad_request", `invalid push provider ${address.provider}`);
-      await link().call("setPush", { ...address, provider });
+      // An older gateway drops the topic. The address must then be missing too, or it would be registered for another app.
+      await link().call("setPush", { ...address, provider, ...(address.topic && { address: "", topicAddress: address.address }) });
     },
     remove: () => link().call("setPush", {}),
     async settings() {
-      const { provider: number, address, hidePreview, dataOnly, ...server } = await link().call("pushSettings");
+      const { provider: number, address, hidePreview, dataOnly, topic, ...server } = await link().call("pushSettings");
       const provider = pushProviders[number];
-      return { ...server, ...(provider && { registered: { provider, address, hidePreview, ...(dataOnly && { dataOnly }) } }) };
+      const options = { ...(dataOnly && { dataOnly }), ...(topic && { topic }) };
+      return { ...server, ...(provider && { registered: { provider, address, hidePreview, ...options } }) };
     },
   };
 }

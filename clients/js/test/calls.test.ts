@@ -33,9 +33,9 @@ const status = (seq: number, phase: string, ringMs = 0, follows = 0) => ({
 });
 
 /** Returns ann's calls, and what the server can do. */
-async function scene(fake: Fake) {
+async function scene(fake: Fake, ...features: string[]) {
   const store = new MemoryStore();
-  const { c, s } = await fake.online([state()], { store }, { features: ["cards", "calls"] });
+  const { c, s } = await fake.online([state()], { store }, { features: ["cards", "calls", ...features] });
   s.auto.profiles = true;
   let [version, last, amended, sent] = [1, 0, 0, 0];
   const taken = new Set<wire.Request>();
@@ -280,6 +280,39 @@ for (const order of ["answer push end", "answer end push", "push answer end", "p
     await expectHiddenOnServer(x);
   });
 }
+
+test(
+  "if only the backend deletes, a spare card is still withdrawn, and nothing else is asked for",
+  withFake(async (fake) => {
+    const x = await scene(fake, "backend_deletes");
+    assert.equal(x.c.connection.cannotDelete, true);
+    for (const call of [
+      () => x.c.deleteForEveryone(id, [1]),
+      () => x.c.setTimer(id, 3600),
+      () => x.c.ban(id, "bob", { deleteMessages: true }),
+    ]) {
+      await assert.rejects(call, { code: "not_allowed" });
+    }
+    assert.ok(!x.s.seen.some((q) => q.delete ?? q.describe ?? q.changeMembers));
+    x.s.reply(await callAtOnce(x), { done: {} });
+    x.remove(4);
+    await expectNoTrace(x.c, 0, 3);
+  }),
+);
+
+test("a spare card that cannot be deleted is hidden only if the server cannot recognise it", async () => {
+  for (const [cannotDelete, encrypted] of [
+    [true, true],
+    [true, false],
+    [false, true],
+  ]) {
+    const calls: string[] = [];
+    const call = (name: string) => (calls.push(name) === 1 ? Promise.reject(new Error("refused")) : Promise.resolve());
+    const client = { [linkKey]: { call }, connection: { cannotDelete }, conversation: () => ({ encrypted }) };
+    await new Signals(client as unknown as Client).withdraw(id, 4);
+    assert.equal(calls.includes("hideSpareCard"), cannotDelete && encrypted);
+  }
+});
 
 scripted("a spare card stays hidden after a reload, and the server is notified once", async (x) => {
   x.s.reply(await callAtOnce(x), { done: {} });

@@ -16,6 +16,8 @@ export interface PushOptions {
   readonly hidePreview?: boolean;
   /** Android: the app shows each message itself, with `presentNotification`. */
   readonly dataOnly?: boolean;
+  /** iOS: the app's bundle ID, if the server has several in `--apns-topic`. Default: the first one there. */
+  readonly topic?: string;
 }
 
 /** The result of `usePush`. */
@@ -35,21 +37,22 @@ const permanent = new Set<unknown>(["unsupported", "bad_request", "not_allowed"]
  * Keeps this device's FCM or APNs token registered, and the icon's badge and the notifications in step with
  * what is unread. Use it once, below the provider.
  */
-export function usePush({ enabled = true, sandbox = __DEV__, hidePreview = false, dataOnly = false }: PushOptions = {}): PushState {
+export function usePush(options: PushOptions = {}): PushState {
+  const { enabled = true, sandbox = __DEV__, hidePreview = false, dataOnly = false, topic } = options;
   const client = useClient();
   const [state, setState] = useState(unregistered);
   useEffect(() => {
     if (!client || !enabled) return;
     const stop = keepRegistered(client, setState, (address) =>
       Platform.OS === "ios"
-        ? { provider: sandbox ? "apns_sandbox" : "apns", address, hidePreview }
+        ? { provider: sandbox ? "apns_sandbox" : "apns", address, hidePreview, ...(topic && { topic }) }
         : { provider: "fcm", address, hidePreview, dataOnly },
     );
     return () => {
       stop();
       setState(unregistered);
     };
-  }, [client, enabled, sandbox, hidePreview, dataOnly]);
+  }, [client, enabled, sandbox, hidePreview, dataOnly, topic]);
   useTidying(client);
   return state;
 }

@@ -75,11 +75,16 @@ export class Signals {
     }
   }
 
-  /** Deletes a card that has not become a call, and hides its placeholder. If the deletion fails, the card stays: it may be a call. */
+  /**
+   * Deletes a card that has not become a call, and hides its placeholder. If the deletion fails, the card stays: it may be a call.
+   * A server with `cannotDelete` makes an exception for such a card, so this bypasses the client's check. It cannot recognise an
+   * encrypted one, which is therefore only hidden.
+   */
   withdraw(id: ConversationId, seq: number): Promise<void> {
-    return this.client.deleteForEveryone(id, [seq]).then(
+    const { client } = this;
+    return this.#link.call("deleteForEveryone", id, [seq]).then(
       () => this.hide(id, seq),
-      () => {},
+      () => (client.connection.cannotDelete && client.conversation(id)?.encrypted ? this.hide(id, seq) : undefined),
     );
   }
 

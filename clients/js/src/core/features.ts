@@ -15,6 +15,7 @@ export function unsupported(q: Init<wire.Request>, features: readonly string[]):
     polls && "polls",
     (q.join?.externalId || q.changeMembers?.ban || q.changeMembers?.unban || q.control?.public !== undefined) && "rooms",
     (q.control?.maxLength ?? q.control?.joinedBefore) !== undefined && "room_limits",
+    q.setPush?.topic && "push_topics",
     cards && "cards",
     (q.send?.mentionsEveryone || q.control || q.silence) && "controls",
     q.annotate?.type === wire.ANNOTATION_PIN && "pins",

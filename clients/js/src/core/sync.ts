@@ -107,6 +107,7 @@ export class Syncer {
     core.committed().then(() => {
       if (core.session === s && s.synced && s.open) {
         core.connectionIs({ status: "online", ...(s.welcome.cannotEncrypt && { cannotEncrypt: true }), ...(s.welcome.cannotSetName && { cannotSetName: true }), ...(s.welcome.cannotCreate && { cannotCreate: true }), ...(s.welcome.readOnly && { readOnly: true }),
+          ...(s.welcome.features.includes("backend_deletes") && { cannotDelete: true }),
           ...(s.welcome.editWindowMs > 0 && { editWindow: s.welcome.editWindowMs }), ...(s.welcome.deleteWindowMs > 0 && { deleteWindow: s.welcome.deleteWindowMs }) });
       }
     }, () => {});

@@ -56,7 +56,8 @@ export const may = {
   silence: (c: Conversation): boolean => can(c, "silence"),
   setSlowMode: (c: Conversation): boolean => (c.kind === "group" || isRoom(c)) && can(c, "set_slow_mode"), // staff are exempt
   describe: (c: Conversation): boolean => can(c, "describe", adminOr(c, c.policy.membersEdit)),
-  time: (c: Conversation): boolean => !peerErased(c) && can(c, "set_timer", c.kind === "direct" ? may.write(c) : may.describe(c)),
+  time: (c: Conversation, server?: Connection): boolean =>
+    !server?.cannotDelete && !peerErased(c) && can(c, "set_timer", c.kind === "direct" ? may.write(c) : may.describe(c)),
   govern: (c: Conversation): boolean => can(c, "set_policy", c.kind === "group" && isAdmin(c)),
   encrypt: (c: Conversation): boolean => (c.kind === "direct" ? may.write(c) : may.govern(c)),
   react: (c: Conversation, m: Message): boolean => can(c, "react", true) && !c.blocked && !m.deleted && !m.unreadable,
@@ -77,5 +78,6 @@ export const may = {
   forward: (m: Message): boolean => !m.call && !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
   deleteForEveryone: (c: Conversation, m: Message, server?: Connection): boolean =>
     !m.deleted &&
+    !server?.cannotDelete &&
     ((m.own && !m.notice && can(c, "delete", true) && inTime(m, server?.deleteWindow)) || can(c, "delete_any", adminOr(c, false))),
 };

@@ -105,7 +105,7 @@ export function Details({ id, close, go, left }: DetailsProps) {
           )}
           {!c.left && (
             <div className="section">
-              {may.time(c) && <TimerChoice conversation={c} />}
+              {may.time(c, live.lastOnline) && <TimerChoice conversation={c} />}
               <ControlChoices conversation={c} />
               {c.kind === "channel" && <RoomChoices conversation={c} />}
               {!many &&

@@ -19,7 +19,8 @@ interface Props {
 
 /** BanDialog bans a user and deletes their recent messages in one request, or lifts their ban. */
 export function BanDialog({ conversation, user, name, close }: Props) {
-  const { client } = useLive();
+  const { client, lastOnline } = useLive("connection");
+  const mayDelete = !lastOnline?.cannotDelete;
   const [seconds, setSeconds] = useState(86_400);
   const [deleteMessages, setDeleteMessages] = useState(true);
   const run = (work: Promise<void>, done: string) => {
@@ -28,7 +29,7 @@ export function BanDialog({ conversation, user, name, close }: Props) {
   };
   const ban = () => {
     const end = seconds > 0 ? { until: new Date(serverNow() + seconds * 1000) } : {};
-    run(client.ban(conversation, user, { ...end, deleteMessages }), t("{name} was banned", { name }));
+    run(client.ban(conversation, user, { ...end, deleteMessages: mayDelete && deleteMessages }), t("{name} was banned", { name }));
   };
   const lift = () => run(client.unban(conversation, user), t("{name} can join again", { name }));
   return (
@@ -56,12 +57,14 @@ export function BanDialog({ conversation, user, name, close }: Props) {
           ))}
         </select>
       </label>
-      <div className="choices">
-        <label>
-          <input type="checkbox" checked={deleteMessages} onChange={() => setDeleteMessages(!deleteMessages)} />
-          {t("Delete their messages of the last 24 hours")}
-        </label>
-      </div>
+      {mayDelete && (
+        <div className="choices">
+          <label>
+            <input type="checkbox" checked={deleteMessages} onChange={() => setDeleteMessages(!deleteMessages)} />
+            {t("Delete their messages of the last 24 hours")}
+          </label>
+        </div>
+      )}
       {/* The protocol does not tell a client who is banned. */}
       <details className="lift-ban">
         <summary>{t("Already banned?")}</summary>
