@@ -286,6 +286,24 @@ func (c *Client) AdminGetThreadPages(ctx context.Context, conversation string, s
 	})
 }
 
+// ListMessageVersions calls GET /v1/admin/conversations/{conversation}/messages/{seq}/versions.
+// List every version of a message. Requires an API key with the scope `read`. Returns the original and each edit, oldest
+// first. Fails with `too_late` if the message was deleted for everyone or has expired.
+func (c *Client) ListMessageVersions(ctx context.Context, conversation string, seq int64, query ListMessageVersionsQuery) (MessageVersions, error) {
+	return fetch[MessageVersions](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/messages/{seq}/versions", repeat: repeatSafe, segments: []any{conversation, seq}, query: query})
+}
+
+// ListMessageVersionsPages yields every page of [Client.ListMessageVersions]. An error ends it.
+func (c *Client) ListMessageVersionsPages(ctx context.Context, conversation string, seq int64, query ListMessageVersionsQuery) iter.Seq2[MessageVersions, error] {
+	get := func(at ListMessageVersionsQuery) (MessageVersions, error) {
+		return c.ListMessageVersions(ctx, conversation, seq, at)
+	}
+	return pages(query, get, func(at *ListMessageVersionsQuery, page MessageVersions) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
+}
+
 // AdminListVoters calls GET /v1/admin/conversations/{conversation}/messages/{seq}/voters.
 // List the users who chose an option of a poll. Requires an API key with the scope `read`. Nobody can list those of an
 // anonymous, a channel's or an encrypted poll.

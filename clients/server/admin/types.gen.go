@@ -940,6 +940,38 @@ type AdminGetThreadQuery struct {
 	Limit int64 `json:"limit,omitzero"`
 }
 
+// MessageVersion is an object of the REST API or of its events.
+type MessageVersion struct {
+	// When the server stored this version.
+	At time.Time `json:"at"`
+	// The backend made this edit, not the author.
+	ByBackend bool `json:"by_backend,omitzero"`
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
+	Card Object `json:"card,omitzero"`
+	// The body of a message that is not a text. In an encrypted conversation, the ciphertext.
+	Data []byte `json:"data,omitzero"`
+	// The files as the sender describes them in data, in the order of the message's media.
+	Files []AttachedFile `json:"files,omitzero"`
+	Text  string         `json:"text,omitzero"`
+}
+
+// MessageVersions is an object of the REST API or of its events.
+type MessageVersions struct {
+	// Continues the list. Absent on the last page.
+	Cursor   string           `json:"cursor,omitzero"`
+	Versions []MessageVersion `json:"versions"`
+}
+
+// ListMessageVersionsQuery holds arguments of [Client.ListMessageVersions].
+type ListMessageVersionsQuery struct {
+	// Pagination cursor from the previous page. Omit it for the first page.
+	Cursor string `json:"cursor,omitzero"`
+	Limit  int64  `json:"limit,omitzero"`
+}
+
 // Voters is an object of the REST API or of its events.
 type Voters struct {
 	// Continues the list. Absent on the last page.

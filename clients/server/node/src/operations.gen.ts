@@ -200,6 +200,16 @@ export class Operations extends Transport {
     return pages.iterate<t.AdminGetThreadQuery, t.ThreadPage>(query, (at) => this.adminGetThread(conversation, seq, at, options), (page) => pages.afterLast(page.replies));
   }
 
+  /** List every version of a message. Requires an API key with the scope `read`. Returns the original and each edit, oldest first. Fails with `too_late` if the message was deleted for everyone or has expired. */
+  async listMessageVersions(conversation: string, seq: number, query: t.ListMessageVersionsQuery = {}, options?: CallOptions): Promise<t.MessageVersions> {
+    return this.call({ id: "list-message-versions", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/versions`, repeat: "safe", query, parameters: { cursor: "other", limit: "other" } }, options);
+  }
+
+  /** Yields every page of listMessageVersions. */
+  listMessageVersionsPages(conversation: string, seq: number, query: t.ListMessageVersionsQuery = {}, options?: CallOptions): AsyncGenerator<t.MessageVersions, void> {
+    return pages.iterate<t.ListMessageVersionsQuery, t.MessageVersions>(query, (at) => this.listMessageVersions(conversation, seq, at, options), pages.byCursor);
+  }
+
   /** List the users who chose an option of a poll. Requires an API key with the scope `read`. Nobody can list those of an anonymous, a channel's or an encrypted poll. */
   async adminListVoters(conversation: string, seq: number, query: t.AdminListVotersQuery, options?: CallOptions): Promise<t.Voters> {
     return this.call({ id: "admin-list-voters", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/voters`, repeat: "safe", query, parameters: { option: "other", cursor: "other", limit: "other" } }, options);

@@ -760,6 +760,34 @@ export interface AdminGetThreadQuery {
   limit?: number;
 }
 
+export interface MessageVersion {
+  /** When the server stored this version. */
+  at: string;
+  /** The backend made this edit, not the author. */
+  by_backend?: boolean;
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
+  card?: Record<string, unknown>;
+  /** The body of a message that is not a text. In an encrypted conversation, the ciphertext. */
+  data?: string;
+  /** The files as the sender describes them in data, in the order of the message's media. */
+  files?: Array<AttachedFile>;
+  text?: string;
+}
+
+export interface MessageVersions {
+  /** Continues the list. Absent on the last page. */
+  cursor?: string;
+  versions: Array<MessageVersion>;
+}
+
+export interface ListMessageVersionsQuery {
+  /** Pagination cursor from the previous page. Omit it for the first page. */
+  cursor?: string;
+  limit?: number;
+}
+
 export interface Voters {
   /** Continues the list. Absent on the last page. */
   cursor?: string;

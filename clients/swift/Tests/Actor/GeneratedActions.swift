@@ -526,7 +526,8 @@ import Parley
       address: request.args[0]["address"].read(String.self),
       provider: request.args[0]["provider"].read(PushProvider.self),
       hidePreview: request.args[0]["hidePreview"].read(or: false),
-      dataOnly: request.args[0]["dataOnly"].read(or: false)
+      dataOnly: request.args[0]["dataOnly"].read(or: false),
+      topic: request.args[0]["topic"].read(String?.self)
     )
   }
   actions["push.settings"] = {

@@ -563,6 +563,29 @@ class ThreadPage(TypedDict):
     version: int
 
 
+class MessageVersion(TypedDict):
+    # When the server stored this version.
+    at: str
+    # The backend made this edit, not the author.
+    by_backend: NotRequired[bool]
+    # The caption of a message with files, decoded from data.
+    caption: NotRequired[str]
+    # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+    # such as `shop.offer`.
+    card: NotRequired[dict[str, Any]]
+    # The body of a message that is not a text. In an encrypted conversation, the ciphertext.
+    data: NotRequired[str]
+    # The files as the sender describes them in data, in the order of the message's media.
+    files: NotRequired[list[AttachedFile]]
+    text: NotRequired[str]
+
+
+class MessageVersions(TypedDict):
+    # Continues the list. Absent on the last page.
+    cursor: NotRequired[str]
+    versions: list[MessageVersion]
+
+
 class Voters(TypedDict):
     # Continues the list. Absent on the last page.
     cursor: NotRequired[str]

@@ -1889,18 +1889,22 @@ extension ParleyClient.Push {
   /// registration token or a Firebase installation ID.
   /// - Parameter hidePreview: Keeps message text out of this device's notifications.
   /// - Parameter dataOnly: FCM only: sends data messages, which the Android app must show itself.
+  /// - Parameter topic: APNs only: the app's bundle ID, which the server must list in `--apns-topic`. Default: the
+  /// first one there.
   public func set(
     address: String,
     provider: PushProvider,
     hidePreview: Bool = false,
     dataOnly: Bool = false,
+    topic: String? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
     let addressFields: [String: Wire] = [
       "address": address.wire,
       "provider": provider.wire,
       "hidePreview": hidePreview.wire,
-      "dataOnly": dataOnly.wire
+      "dataOnly": dataOnly.wire,
+      "topic": topic.wire
     ]
     let arguments: [Wire] = [.fields(addressFields)]
     _ = try await engine.call("push.set", arguments, isolation: isolation, as: Wire.self)

@@ -288,6 +288,8 @@ public struct Connection: Sendable, Hashable {
   public let deleteWindow: TimeInterval?
   /// While online: the token is for reading only. `Conversation.may` takes that into account.
   public let readOnly: Bool
+  /// While online: only the application's backend deletes messages for everyone and sets timers.
+  public let cannotDelete: Bool
 }
 
 extension Connection: WireReadable {
@@ -302,6 +304,7 @@ extension Connection: WireReadable {
     self.editWindow = try wire["editWindow"].read(Double?.self).map { $0 / 1000 }
     self.deleteWindow = try wire["deleteWindow"].read(Double?.self).map { $0 / 1000 }
     self.readOnly = try wire["readOnly"].read(or: false)
+    self.cannotDelete = try wire["cannotDelete"].read(or: false)
   }
 }
 
@@ -2001,6 +2004,7 @@ public struct PushRegistration: Sendable, Hashable {
   public let address: String
   public let hidePreview: Bool
   public let dataOnly: Bool
+  public let topic: String?
 }
 
 extension PushRegistration: WireReadable {
@@ -2009,6 +2013,7 @@ extension PushRegistration: WireReadable {
     self.address = try wire["address"].read(String.self)
     self.hidePreview = try wire["hidePreview"].read(Bool.self)
     self.dataOnly = try wire["dataOnly"].read(or: false)
+    self.topic = try wire["topic"].read(String?.self)
   }
 }
 

@@ -821,6 +821,42 @@ class Operations(Transport):
             _pages.after_last("replies"),
         )
 
+    def list_message_versions(
+        self, conversation: str, seq: int, *, cursor: str | None = None, limit: int | None = None
+    ) -> t.MessageVersions:
+        """List every version of a message. Requires an API key with the scope `read`. Returns the original and each edit, oldest
+        first. Fails with `too_late` if the message was deleted for everyone or has expired.
+
+        :param cursor: Pagination cursor from the previous page. Omit it for the first page.
+        """
+        return cast(
+            t.MessageVersions,
+            self._call(
+                Call(
+                    "list-message-versions",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/messages/{seq}/versions", conversation=conversation, seq=seq),
+                    "safe",
+                    query={"cursor": cursor, "limit": limit},
+                )
+            ),
+        )
+
+    def list_message_versions_pages(
+        self, conversation: str, seq: int, *, cursor: str | None = None, limit: int | None = None
+    ) -> Iterator[t.MessageVersions]:
+        """Yield every page of list_message_versions."""
+        return self._pages(
+            Call(
+                "list-message-versions",
+                "GET",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/versions", conversation=conversation, seq=seq),
+                "safe",
+                query={"cursor": cursor, "limit": limit},
+            ),
+            _pages.by_cursor,
+        )
+
     def admin_list_voters(
         self, conversation: str, seq: int, *, option: int, cursor: str | None = None, limit: int | None = None
     ) -> t.Voters:
