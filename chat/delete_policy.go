@@ -56,33 +56,67 @@ func (s *Service) EndUserTimers(key private.Key, ctx context.Context) (ended int
 	if err := s.engine.Checkpoint(ctx); err != nil { // Rows reads only segments
 		return 0, err
 	}
+	checked := map[parley.ConversationID]bool{} // Rows yields a row once for each segment that has it
 	for stored, err := range s.engine.Rows(ctx) {
-		if row := rules.Conversation(stored.Row); err == nil && row[0] == rules.ConversationVersion && row.Timer() != 0 {
-			var byUser bool
-			byUser, err = s.hasUserTimer(ctx, row.Tenant(), stored.Conversation)
-			if byUser {
-				err = s.SetTimer(ctx, parley.Identity{Tenant: row.Tenant()}, stored.Conversation, 0)
-				if err == nil {
-					ended++
-				}
+		row := rules.Conversation(stored.Row)
+		if err == nil && row[0] == rules.ConversationVersion && row.Timer() != 0 && !checked[stored.Conversation] {
+			if len(checked) == timersCheckedMax {
+				clear(checked)
+			}
+			checked[stored.Conversation] = true
+			var done bool
+			done, err = s.endUserTimer(ctx, row.Tenant(), stored.Conversation)
+			if done {
+				ended++
 			}
 		}
 		if first == nil && err != nil && !errors.Is(err, parley.NotMember) { // it was deleted since
 			first = fmt.Errorf("conversation %v: %w", stored.Conversation, err)
 		}
 	}
+	if first == nil {
+		s.logger().Info("turned off the disappearing-message timers that users had set", "conversations", ended)
+	}
 	return ended, first
 }
 
-// hasUserTimer reports whether a conversation has a timer that a user has set. Only the timer's system message says
-// who that was. The search rests as long as it reads.
-func (s *Service) hasUserTimer(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) (bool, error) {
-	var to parley.Seq
-	err := s.lookRow(ctx, tenant, c, func(row rules.Conversation, last parley.Seq) {
-		if row.Timer() != 0 && row.Member(parley.UserID(c)).None() { // else it holds the copies of reported messages
-			to = last
+// timersCheckedMax limits the conversations that one pass remembers.
+const timersCheckedMax = 100_000
+
+// endUserTimer turns off a conversation's timer if a user has set it, and reports whether it did.
+func (s *Service) endUserTimer(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) (bool, error) {
+	timer, last, err := s.currentTimer(ctx, tenant, c)
+	if err != nil || timer == 0 {
+		return false, err
+	}
+	if byUser, err := s.timerSetByUser(ctx, tenant, c, last); err != nil || !byUser {
+		return false, err
+	}
+	// The search can take minutes. A timer that differs now is the backend's.
+	if current, _, err := s.currentTimer(ctx, tenant, c); err != nil || current != timer {
+		return false, err
+	}
+	err = s.SetTimer(ctx, parley.Identity{Tenant: tenant}, c, 0)
+	return err == nil, err
+}
+
+// currentTimer returns a conversation's timer in seconds, and its last sequence.
+func (s *Service) currentTimer(
+	ctx context.Context, tenant parley.TenantID, c parley.ConversationID,
+) (timer int64, last parley.Seq, err error) {
+	err = s.lookRow(ctx, tenant, c, func(row rules.Conversation, seq parley.Seq) {
+		if row.Member(parley.UserID(c)).None() { // else it holds the copies of reported messages
+			timer = int64(row.Timer())
+			last = seq
 		}
 	})
+	return timer, last, err
+}
+
+// timerSetByUser reports whether a user has set the last timer up to a sequence. Only the timer's system message says
+// who that was. The search rests as long as it reads.
+func (s *Service) timerSetByUser(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, to parley.Seq) (bool, error) {
+	var err error
 	for err == nil && to > 0 {
 		began, from, found, byUser := time.Now(), to-min(to, PageMax)+1, false, false
 		for m, err := range s.engine.Read(ctx, s.engine.Partition(tenant, c), c, parley.SeqRange{From: from, To: to}) {

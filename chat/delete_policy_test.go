@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
@@ -83,11 +84,14 @@ func TestEndUserTimers(t *testing.T) {
 	}
 	_, err := storeCopies(ctx, w.Service, 0, []parley.Message{{Conversation: long, Seq: 3, From: ann.User, Kind: parley.KindText}})
 	w.check(err)
+	restored := set()
+	w.check(w.repeatTimer(ctx, &revocation.Entry{Kind: revocation.Timer, Of: restored, Token: ann.User, Value: 3600}))
+	timers[restored] = 0
 	end(0) // the option is off
 
 	w.opts.BackendDeletes = true
 	w.restart()
-	end(2)
+	end(3)
 	end(0)
 	for c, want := range timers {
 		if got := w.state(ann, c).Timer; got != want {

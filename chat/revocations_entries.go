@@ -46,6 +46,7 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 	case rules.KindTimer:
 		d := rules.Decoder{Rest: b[32:]}
 		e.Kind, e.Value = revocation.Timer, int64(d.U32())
+		e.Token = [16]byte(b[16:]) // the actor
 	case rules.KindHold:
 		e.Kind, e.Value = revocation.Hold, int64(b[32])
 	case rules.KindEncrypt:

@@ -30,7 +30,7 @@ func (s *Service) tighten(ctx context.Context, e *revocation.Entry) error {
 	case e.Kind == revocation.Policy: // AdminsSend forbids, and the others allow
 		return s.Govern(ctx, backend, e.Of, policy&later|(policy|later)&parley.AdminsSend)
 	case e.Kind == revocation.Timer && e.Value != 0 && (timer == 0 || e.Value < timer):
-		return s.SetTimer(ctx, backend, e.Of, time.Duration(e.Value)*time.Second)
+		return s.repeatTimer(ctx, e)
 	case e.Kind == revocation.Encryption: // Options.Encrypt has allowed it once
 		if err := RaiseRules(ctx, s, rules.Version4); err != nil {
 			return err
@@ -38,6 +38,18 @@ func (s *Service) tighten(ctx context.Context, e *revocation.Entry) error {
 		return s.appendTo(ctx, backend, e.Of, rules.KindEncrypt, rules.AppendActor(nil, e.Of, backend.User))
 	}
 	return nil
+}
+
+// repeatTimer sets a timer in the name of the user who chose it, so that EndUserTimers does not take it for the backend's.
+// The backend sets it if that user has no right to in the restored state.
+func (s *Service) repeatTimer(ctx context.Context, e *revocation.Entry) error {
+	timer := time.Duration(e.Value) * time.Second
+	if by := (parley.Identity{Tenant: e.Tenant, User: e.Token}); !by.User.IsZero() {
+		if s.opts.BackendDeletes || s.SetTimer(ctx, by, e.Of, timer) == nil {
+			return nil
+		}
+	}
+	return s.SetTimer(ctx, parley.Identity{Tenant: e.Tenant}, e.Of, timer)
 }
 
 func (s *Service) tightenPrivacy(ctx context.Context, e *revocation.Entry) error {

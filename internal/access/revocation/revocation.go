@@ -45,7 +45,7 @@ const (
 	Rejoin     Kind = "rejoin"     // conversation, a former member
 	Role       Kind = "role"       // conversation, user; Value is the role
 	Policy     Kind = "policy"     // conversation, zero; Value is the policy
-	Timer      Kind = "timer"      // conversation, zero; Value is in seconds
+	Timer      Kind = "timer"      // conversation, zero; Value is in seconds, and Token the actor
 	Encryption Kind = "encryption" // conversation, zero
 	Privacy    Kind = "privacy"    // user, zero; Value is a PrivacyValue
 	Freeze     Kind = "freeze"     // conversation, zero; Value is 0 if it was lifted

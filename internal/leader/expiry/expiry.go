@@ -104,10 +104,7 @@ func (e *Expirer) survey() {
 func (e *Expirer) endUserTimers() {
 	ctx := e.Pool.Context()
 	for wait := e.Every; ; wait = min(2*wait, surveyRetry) {
-		ended, err := e.Service.EndUserTimers(private.NewKey(), ctx)
-		if ended > 0 {
-			e.Logger.Info("turned off the disappearing-message timers that users had set", "conversations", ended)
-		}
+		_, err := e.Service.EndUserTimers(private.NewKey(), ctx)
 		if err == nil || ctx.Err() != nil {
 			return
 		}

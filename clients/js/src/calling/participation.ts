@@ -118,6 +118,8 @@ export class Participation {
       reply = await signals.ask(id, own, CALL_ACTION_START, { video, follows });
     } finally {
       if (reply?.seq !== own) void signals.withdraw(id, own);
+      // The call may ring although the reply was lost, and such a server refuses to end it by a deletion.
+      if (!reply && signals.client.connection.cannotDelete) this.#entered = own;
     }
     this.#entered = reply.seq;
     // An earlier card has a key that the removed member knows.
