@@ -87,6 +87,15 @@ func TestBlockedWebSockets(t *testing.T) {
 	}
 }
 
+func TestEndlessTokenDoesNotSetTheClock(t *testing.T) {
+	expires := time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+	claims := base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"exp":%d}`, expires.Unix()))
+	clock := clockOf("x."+claims+".x", &wire.Welcome{TokenExpiresInMs: time.Until(expires).Milliseconds()})
+	if !clock.server.Equal(clock.local) {
+		t.Errorf("the server's time is %v", clock.server)
+	}
+}
+
 func TestSilenceFollowsTheServersClock(t *testing.T) {
 	for _, ahead := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
 		s, serverNow := newServer(t), time.Now().Add(-ahead).Truncate(time.Second)

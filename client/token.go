@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -53,10 +54,13 @@ type serverClock struct {
 	server, local time.Time // the same moment
 }
 
+// tokenLeftMax is the most milliseconds that a server reports for a token, however long it lasts: 292 years.
+const tokenLeftMax = math.MaxInt64 / int64(time.Millisecond)
+
 // clockOf reads the server's time from a welcome. No release sends it, but each says how long the token lasts.
 func clockOf(token string, w *wire.Welcome) serverClock {
 	now, expires := time.Now(), numberClaim(token, "exp")
-	if expires <= 0 || w.TokenExpiresInMs <= 0 {
+	if expires <= 0 || w.TokenExpiresInMs <= 0 || w.TokenExpiresInMs >= tokenLeftMax {
 		return serverClock{now.Round(0), now}
 	}
 	return serverClock{time.UnixMilli(int64(expires*1000) - w.TokenExpiresInMs), now}

@@ -200,6 +200,15 @@ test(
   }),
 );
 
+test(
+  "a token that lasts longer than the server can say does not set the clock",
+  withFake(async (fake) => {
+    const token = `x.${Buffer.from(JSON.stringify({ sub: "ann", exp: 253_402_300_799 })).toString("base64url")}.x`;
+    const { c } = await fake.online([], { token: () => token }, { tokenExpiresInMs: 9_223_372_036_854 });
+    assert.equal(c.serverTime().getUTCFullYear(), new Date(Date.now()).getUTCFullYear());
+  }),
+);
+
 class Cleared extends MemoryStore {
   cleared = false;
   override async apply(changes: Changes): Promise<MessageRecord[]> {

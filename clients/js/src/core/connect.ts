@@ -10,6 +10,8 @@ import { Watchdog } from "./watchdog.js";
 /** After how many refused handshakes in a row the network is probed, and how many more follow before each later probe. */
 const firstProbe = 3;
 const probeEvery = 8;
+/** A server reports at most 292 years for a token, however long it lasts. This is a little less, in milliseconds. */
+const tokenLeftMax = 9e12;
 
 /** How the last attempt ended. */
 interface End {
@@ -105,7 +107,7 @@ async function attempt(core: Core, next: { token?: string }, watchdog: Watchdog,
     // No release sends its time in the welcome, but each says how long the token lasts.
     const left = s.welcome.tokenExpiresInMs;
     const time = Number(claimsOf(token).exp) * 1000 - left;
-    if (left > 0 && time > 0) core.timeIs(time);
+    if (left > 0 && left < tokenLeftMax && time > 0) core.timeIs(time);
     await attach(core, s, ownerOf(token).tenant);
   } catch (e) {
     s?.close();
