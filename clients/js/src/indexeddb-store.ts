@@ -44,11 +44,9 @@ export class IndexedDBStore implements Store {
 
   async #load(mode: IDBTransactionMode): Promise<Saved> {
     const tx = await this.#begin(mode);
-    let timer: ReturnType<typeof setTimeout> | undefined;
     const meta = tx.objectStore("meta");
     const epoch = meta.get("epoch") as IDBRequest<number | undefined>;
     epoch.onsuccess = () => {
-      clearTimeout(timer);
       if (mode === "readonly") return;
       this.#epoch = (epoch.result ?? 0) + 1;
       meta.put(this.#epoch, "epoch");
@@ -57,14 +55,7 @@ export class IndexedDBStore implements Store {
     const conversations = tx.objectStore("conversations").getAll() as IDBRequest<ConversationRecord[]>;
     const lanes = tx.objectStore("lanes").getAll() as IDBRequest<LaneRecord[]>;
     const drafts = tx.objectStore("drafts").getAll() as IDBRequest<DraftRecord[]>;
-    await new Promise((resolve, reject) => {
-      committed(tx).then(resolve, reject);
-      // A frozen tab's transaction can keep this one from starting.
-      timer = setTimeout(() => {
-        reject(timedOut());
-        tx.abort();
-      }, openWait);
-    }).finally(() => clearTimeout(timer));
+    await startsWithin(openWait, tx, epoch);
     return { meta: found.result, conversations: conversations.result, lanes: lanes.result, drafts: drafts.result };
   }
 
@@ -127,7 +118,7 @@ export class IndexedDBStore implements Store {
       else tx.abort();
     };
     try {
-      await committed(tx);
+      await startsWithin(writeWait, tx, epoch);
     } catch (e) {
       throw refused ?? e;
     }
@@ -215,6 +206,9 @@ export function deleted(name: string): Promise<void> {
 
 /** How long the browser's storage may take to answer, in milliseconds. */
 export const openWait = 10_000;
+
+/** How long a write may wait for its turn, which can be behind the copy of a large file. */
+const writeWait = 60_000;
 
 const timedOut = (): StoreError => new StoreError("store_broken", "IndexedDB does not answer");
 
@@ -306,6 +300,23 @@ export function committed(tx: IDBTransaction): Promise<void> {
     tx.oncomplete = over(resolve);
     tx.onabort = over(() => reject(failed(tx.error)));
   });
+}
+
+/**
+ * Like `committed`, but aborts a transaction whose first request gets no answer in time, as behind a frozen tab's. One that has
+ * started has no limit, because it may still commit.
+ */
+function startsWithin(ms: number, tx: IDBTransaction, first: IDBRequest): Promise<void> {
+  let timer: ReturnType<typeof setInterval> | undefined;
+  return new Promise<void>((resolve, reject) => {
+    committed(tx).then(resolve, reject);
+    // Counting ticks leaves out the time for which this page was frozen.
+    timer = setInterval(() => {
+      if (first.readyState === "done" || (ms -= openAgain) > 0) return;
+      reject(timedOut());
+      tx.abort();
+    }, openAgain);
+  }).finally(() => clearInterval(timer));
 }
 
 function failed(cause: unknown): StoreError {

@@ -425,6 +425,50 @@ test("a stored draft without a number is sent once, when the store works again",
   assert.deepEqual(numbered(await (await welcome(fake, { stream: 9n })).sends(1)), ["9/1 written offline"]);
 }));
 
+test("in a browser that is full at the start, a stored draft with a file does not fail", inTabs(2, async (fake, first, page) => {
+  await first.evaluate(async ([url, token, id]) => {
+    const { Client } = (window as unknown as Window).parley;
+    class Unanswered { close(): void {} }
+    const c = await Client.open({ url, token: () => token, webSocket: Unanswered as never });
+    await c.sendFile(id, new File(["abc"], "a.txt", { type: "text/plain" }));
+  }, [fake.url, tokenOf("ann"), room()] as const);
+  await first.close();
+  await page.evaluate(() => {
+    IDBObjectStore.prototype.put = function (this: IDBObjectStore) {
+      Object.defineProperty(this.transaction, "error", { value: new DOMException("full", "QuotaExceededError") }).abort();
+    } as never;
+  });
+  await open(page, fake);
+  await welcome(fake, {}, [state(), state({ n: 2 })]);
+  const s2 = await welcome(fake, { stream: 8n }, [state(), state({ n: 2 })]);
+  await eventually(() => status(page), "online", "online");
+  await page.evaluate((id) => (window as unknown as Window).c.send(id, "elsewhere").then(() => {}), room(2));
+  assert.deepEqual(numbered(await s2.sends(1)), ["8/1 elsewhere"]);
+  assert.match((await drafts(page)).join(), / queued$/);
+}));
+
+test("a write that never starts is given up, and is not in the database later", inTabs(1, async (fake, page) => {
+  await open(page, fake);
+  await welcome(fake);
+  await eventually(() => status(page), "online", "online");
+  await page.evaluate(async (name) => {
+    const request = indexedDB.open(name);
+    await new Promise((resolve) => (request.onsuccess = resolve));
+    const meta = request.result.transaction("meta", "readwrite").objectStore("meta");
+    const hold = () => (window as unknown as Window).c.durable && (meta.get("epoch").onsuccess = hold);
+    hold();
+    const interval = setInterval;
+    Object.assign(window, { setInterval: (run: () => void, ms = 0) => interval(run, ms / 50) });
+    void (window as unknown as Window).c.send("1".padStart(32, "0"), "in memory");
+  }, `parley ${new URL(fake.url).host} ann`);
+  await eventually(() => durable(page), false, "in memory");
+  assert.deepEqual(numbered(await (await welcome(fake, { stream: 8n })).sends(1)), ["8/1 in memory"]);
+  await page.close();
+  const again = await tab();
+  await open(again, fake);
+  assert.deepEqual([await durable(again), await drafts(again)], [true, []]);
+}));
+
 for (const [name, method] of [["a lock that is never granted", "request"], ["locks that never answer", "query"]] as const) {
   test(`with ${name}, the device is in memory`, inTabs(1, async (fake, page) => {
     await page.evaluate((method) => {

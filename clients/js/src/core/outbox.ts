@@ -124,6 +124,11 @@ export class Outbox {
     this.#core.session?.renew();
   }
 
+  /** Whether a draft is in a store that has failed, from which the next start sends it. */
+  isLeft(d: Entry): boolean {
+    return !!this.#lanes.get(d.r.conversation)?.left?.includes(d);
+  }
+
   #lane(conversation: string): Lane {
     let l = this.#lanes.get(conversation);
     if (!l) {
@@ -151,8 +156,8 @@ export class Outbox {
   /** Takes a queued draft out of the queue, unless the server may have it. The caller drops it, or marks it as failed. */
   withdraw(d: Entry): boolean {
     if (d.r.status !== "queued" || d.written || d.earlier) return false;
+    if (this.isLeft(d)) return false;
     const l = this.#lane(d.r.conversation);
-    if (l.left?.includes(d)) return false; // the next start would send it all the same
     this.#unnumber(l);
     if (!d.r.waiting) {
       this.#free(l, d);

@@ -196,9 +196,15 @@ export class Uploads {
     }
   }
 
+  /** Whether a draft's files are in a store that has failed. The draft must not fail for that, because the next start sends it. */
+  #filesLeft(d: Entry): boolean {
+    return this.#core.outbox.isLeft(d) || !!(this.#core.store as { unusable?: unknown }).unusable;
+  }
+
   #start(d: Entry): void {
     const { session, meta, gate } = this.#core;
     if (!session?.open || meta.restoring || !d.stored || this.#running.has(d) || this.#running.size >= runningMax) return;
+    if (this.#filesLeft(d)) return;
     const encrypted = gate.pins.has(d.r.conversation);
     let attempts = this.#attempts.get(d);
     if (attempts?.encrypted !== encrypted) {
@@ -252,6 +258,7 @@ export class Uploads {
   }
 
   #failed(d: Entry, attempts: Attempts, error: ParleyError): void {
+    if (this.#filesLeft(d)) return;
     const mayPass = temporary.includes(error.code);
     if (mayPass && ++attempts.failures < failuresMax) {
       attempts.retryAt = now() + Math.max(backoff(attempts.failures - 1), error.retryAfter);
