@@ -44,6 +44,7 @@ type apiLane struct {
 type apiCaller struct {
 	credential fair.Credential
 	host       string
+	tenant     string // each tenant of a key has its own queue, but they count as one caller in the reserve
 }
 
 // transportKey is the context key of the *http.Transport that queued has chosen.
@@ -85,7 +86,8 @@ func (t *apiTransport) queued(proxy http.Handler) http.Handler {
 			"too many requests with this token or API key are waiting; the request was not executed")
 	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		l, c := t.ordinary, apiCaller{fair.CredentialOf(r), hostOf(r)}
+		whole := apiCaller{credential: fair.CredentialOf(r), host: hostOf(r)}
+		l, c := t.ordinary, apiCaller{whole.credential, whole.host, r.Header.Get("Parley-Tenant")}
 		if rest.IsAppend(private.NewKey(), r) {
 			l = t.appends
 		}
@@ -107,8 +109,8 @@ func (t *apiTransport) queued(proxy http.Handler) http.Handler {
 		}
 		defer l.all.Leave(c)
 		pool := l.shared
-		if l.reserved.Take(c, fair.Limit{Reserve: reserveConnectionsMax, Little: 1}) {
-			defer l.reserved.Release(c)
+		if l.reserved.Take(whole, fair.Limit{Reserve: reserveConnectionsMax, Little: 1}) {
+			defer l.reserved.Release(whole)
 			pool = l.reserve
 		}
 		proxy.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), transportKey{}, pool)))

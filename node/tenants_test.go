@@ -4,8 +4,12 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -31,6 +35,39 @@ func TestRequireTenant(t *testing.T) {
 	_, response := m.ask(m.key, "POST /admin/tokens", `{"user":"operator"}`)
 	m.check(json.Unmarshal([]byte(response), &issued))
 	expect(issued.Token, "GET /profile", http.StatusOK, "operator") // the server names tenant 0 in its own tokens
+}
+
+func TestTenantsHaveOwnQueuesAtAGatewayButShareItsReserve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		transport, release := newAPITransport(nil), make(chan struct{})
+		var pools sync.Map // by credential and tenant
+		handler := transport.queued(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			pools.Store(r.Header.Get("Authorization")+r.Header.Get("Parley-Tenant"), r.Context().Value(transportKey{}))
+			<-release
+		}))
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer close(release)
+		ask := func(credential, tenant string) (pool any) {
+			q := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/admin/users", nil)
+			q.Header = http.Header{"Authorization": {credential}, "Parley-Tenant": {tenant}}
+			running.Go(func() { handler.ServeHTTP(httptest.NewRecorder(), q) })
+			synctest.Wait()
+			pool, _ = pools.Load(credential + tenant)
+			return pool
+		}
+		for range storeConnectionsMax {
+			ask("backend", "0")
+		}
+		for tenant := 1; tenant <= reserveConnectionsMax; tenant++ {
+			if ask("backend", strconv.Itoa(tenant)) == nil {
+				t.Fatalf("tenant %d waits behind another's requests", tenant)
+			}
+		}
+		if ask("user", "") != transport.ordinary.reserve {
+			t.Error("one key has used up the reserve")
+		}
+	})
 }
 
 func TestModeratorCannotChooseATenant(t *testing.T) {

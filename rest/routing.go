@@ -80,7 +80,8 @@ func route(to destination, admin bool) http.HandlerFunc {
 type caller struct {
 	tenant  parley.TenantID
 	subject string   // empty for an API key
-	id      [16]byte // in limits
+	id      [16]byte // in their own limits
+	whole   [16]byte // in a limit that all callers share; the same for all tenants of a key
 	limits  *rates
 }
 
@@ -91,12 +92,15 @@ func (a *API) callerOf(r *http.Request, admin bool) (c caller, err error) {
 	}
 	if admin {
 		key, err := a.identifyOperator(credential{bearer: text, tenants: r.Header[tenantHeader]})
-		return caller{tenant: key.Tenant, subject: key.subject, id: key.caller(), limits: a.laneOf(r.Context()).keys}, err
+		return caller{
+			tenant: key.Tenant, subject: key.subject, id: key.caller(), whole: key.whole(), limits: a.laneOf(r.Context()).keys,
+		}, err
 	}
 	c.limits = a.users
 	c.tenant, c.subject, _, err = a.verify(text)
 	digest := sha256.Sum256(append([]byte{byte(c.tenant), byte(c.tenant >> 8), byte(c.tenant >> 16), byte(c.tenant >> 24)}, c.subject...))
 	c.id = [16]byte(digest[:])
+	c.whole = c.id
 	return c, err
 }
 
@@ -127,11 +131,11 @@ func (a *API) forward(w http.ResponseWriter, r *http.Request, c caller, p parley
 	}
 	defer c.limits.end(c.id)
 	l := a.laneOf(r.Context())
-	if !l.forwards.Take(c.id, l.limit) {
+	if !l.forwards.Take(c.whole, l.limit) {
 		a.counters.overloaded.Add(1)
 		return l.errFull
 	}
-	defer l.forwards.Release(c.id)
+	defer l.forwards.Release(c.whole)
 	ctx, cancel := context.WithTimeout(r.Context(), timeout+timeout/4)
 	defer cancel()
 	return a.peers.Forward(w, r.WithContext(ctx), p)

@@ -72,3 +72,11 @@ func (o *operator) caller() [16]byte {
 	binary.LittleEndian.PutUint32(id[:], binary.LittleEndian.Uint32(id[:])^uint32(o.Tenant))
 	return id
 }
+
+// whole is caller, except that a key for all tenants is one caller. Else it could use up the reserve of a shared limit.
+func (o *operator) whole() [16]byte {
+	if o.Allows(auth.AllTenants) {
+		return keyCaller(o.ID)
+	}
+	return o.caller()
+}

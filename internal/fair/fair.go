@@ -37,11 +37,7 @@ type Credential uint64
 
 var seed = maphash.MakeSeed()
 
-// CredentialOf returns a hash of a request's Authorization header, and of the tenant that it names.
+// CredentialOf returns a hash of a request's Authorization header.
 func CredentialOf(r *http.Request) Credential {
-	credential := maphash.String(seed, r.Header.Get("Authorization"))
-	if tenant := r.Header.Get("Parley-Tenant"); tenant != "" {
-		credential += maphash.String(seed, tenant)
-	}
-	return Credential(credential)
+	return Credential(maphash.String(seed, r.Header.Get("Authorization")))
 }
