@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/access/readonly"
+	"github.com/parleychat/parley/internal/access/tenantclaim"
 )
 
 // Claims are what a token says.
@@ -65,7 +66,7 @@ var (
 )
 
 // ErrTenantClaim matches the error of a token that is valid except for its claim tenant. It also matches parley.BadToken.
-var ErrTenantClaim = refused("token tenant must be an integer from 0 to 4294967295")
+var ErrTenantClaim = tenantclaim.Err
 
 // split cuts a token into its three parts: that which is signed, and the
 // decoded header, claims and signature.

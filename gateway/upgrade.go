@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/access/tenantclaim"
 	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
@@ -151,7 +152,11 @@ func (s *Server) refuseToken(err error) *refusal {
 	code, ok := errors.AsType[parley.Code](err)
 	switch {
 	case ok && code == parley.BadToken:
-		return refuse(http.StatusUnauthorized, code.String()).with("WWW-Authenticate", `Bearer error="invalid_token"`).closing(wire.CloseBadToken)
+		reason := code.String()
+		if errors.Is(err, tenantclaim.Err) {
+			reason = tenantclaim.Reason
+		}
+		return refuse(http.StatusUnauthorized, reason).with("WWW-Authenticate", `Bearer error="invalid_token"`).closing(wire.CloseBadToken)
 	case ok && code == parley.Revoked:
 		return refuseRevoked()
 	case ok && code == parley.Suspended:

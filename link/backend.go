@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/access/tenantclaim"
 	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/wire"
 )
@@ -124,6 +125,9 @@ func (l *Uplink) login(ctx context.Context, token string, device *wire.Device) (
 		}
 		if a.code == codeRedirect {
 			return a, Redirect{a.home}
+		}
+		if a.code == parley.BadToken && a.expires.UnixMicro() == causeTenantClaim {
+			return a, tenantclaim.Err
 		}
 		if a.code != parley.OK {
 			return a, a.code

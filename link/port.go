@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/access/tenantclaim"
 	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/internal/cluster/registry"
 	"github.com/parleychat/parley/wire"
@@ -204,6 +205,9 @@ func (p *port) authenticate(f *fields) error {
 	return nil
 }
 
+// causeTenantClaim in the expiry of a refusal with parley.BadToken stands for tenantclaim.Err. Older gateways ignore it.
+const causeTenantClaim = 1
+
 func (p *port) login(call uint32, token string, device *wire.Device) {
 	ctx, cancel := context.WithTimeout(p.context, connectTimeout)
 	defer cancel()
@@ -215,6 +219,10 @@ func (p *port) login(call uint32, token string, device *wire.Device) {
 	}
 	if r, ok := errors.AsType[redirect](err); ok && p.hub.leads() {
 		p.answer(call, l, nil, int64(r.HomePartition()), codeRedirect)
+		return
+	}
+	if errors.Is(err, tenantclaim.Err) {
+		p.answer(call, l, nil, causeTenantClaim, parley.BadToken)
 		return
 	}
 	if err != nil {

@@ -37,6 +37,28 @@ func TestRequireTenant(t *testing.T) {
 	expect(issued.Token, "GET /profile", http.StatusOK, "operator") // the server names tenant 0 in its own tokens
 }
 
+func TestWebSocketRefusalNamesTheTenantClaim(t *testing.T) {
+	for name, gateways := range map[string]bool{"at the store": false, "at a gateway": true} {
+		t.Run(name, func(t *testing.T) {
+			m := startWithModerators(t, func(c *Config) { c.RequireTenant, c.Gateways = true, gateways })
+			for _, c := range []struct {
+				token string
+				named bool
+			}{
+				{m.token("ann", nil), true},
+				{m.token("ann", jwt.MapClaims{"tenant": "7"}), true},
+				{m.token("ann", jwt.MapClaims{"exp": 1, "tenant": 7}), false},
+				{m.token("ann", nil) + "AA", false}, // a forger learns nothing
+			} {
+				_, err := dialDevice(t, m.servers[0], c.token, "")
+				if err == nil || !strings.Contains(err.Error(), "bad_token") || strings.Contains(err.Error(), "claim tenant") != c.named {
+					t.Errorf("got %v; want bad_token, with the cause: %t", err, c.named)
+				}
+			}
+		})
+	}
+}
+
 func TestTenantsHaveOwnQueuesAtAGatewayButShareItsReserve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		transport, release := newAPITransport(nil), make(chan struct{})
