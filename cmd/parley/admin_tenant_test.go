@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -60,6 +61,34 @@ func TestAdminChoosesATenant(t *testing.T) {
 	all.key += "x"
 	if _, _, err := all.run("", "usage"); err == nil || strings.Contains(err.Error(), "older") {
 		t.Errorf("an unknown key: %v", err)
+	}
+}
+
+func TestMigrateAndTraceChooseATenant(t *testing.T) {
+	s := newChatServer(t)
+	all, export := connectAllTenants(t, s, allScopes), t.TempDir()
+	for name, text := range map[string]string{
+		"users.jsonl":         `{"id":"zoe","name":"Zoe"}`,
+		"conversations.jsonl": `{"id":"old","kind":"group","title":"Acme","members":[{"user":"zoe","role":"owner"}]}`,
+	} {
+		if err := os.WriteFile(filepath.Join(export, name), []byte(text+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	all.ok("--tenant", "7", "migrate", "--from", "parley", export)
+	if got := all.ok("--tenant", "0", "users") + all.ok("--tenant", "0", "conversations"); strings.Contains(got, "zoe") {
+		t.Errorf("tenant 0 has %s", got)
+	}
+	var moved struct{ ID string }
+	all.decode(all.ok("--tenant", "7", "conversations"), &moved)
+	for tenant, want := range map[string]string{"7": "message 1 of " + moved.ID, "8": "not_member"} {
+		text, err := traced(t, "--url", all.url, "--key", all.key, "--tenant", tenant, moved.ID, "1")
+		if !strings.Contains(text, want) {
+			t.Errorf("tenant %s: got %q, %v; want %q", tenant, text, err, want)
+		}
+	}
+	if _, err := traced(t, "--url", all.url, "--key", all.key, moved.ID, "1"); !errors.Is(err, errUsage) {
+		t.Errorf("without a tenant: %v", err)
 	}
 }
 
