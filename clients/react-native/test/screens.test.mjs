@@ -456,6 +456,8 @@ test("a leading name does not decide a message's direction", async () => {
   const direction = (text) => text.evaluate((e) => getComputedStyle(e).direction);
   await row.click();
   assert.equal(await direction(messages().getByText("ראית את Excel").last()), "rtl");
+  await input().fill("@cem ראית את Excel היום?");
+  assert.equal(await direction(input()), "rtl");
 });
 
 test("a row counts a thread's reply, and leads to it", async () => {

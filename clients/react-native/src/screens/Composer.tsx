@@ -3,9 +3,11 @@ import { useComposer, type ComposerState } from "@parleychat/react/hooks";
 import {
   attempt,
   closedText,
+  inputDirection,
   inputKey,
   isAdmin,
   may,
+  mentionable,
   t,
   useConversationId,
   useFeatures,
@@ -87,6 +89,7 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
   const withFiles = !editing && picked.files.length > 0;
   const label = thread ? t("Reply in thread") : t("Message");
   const polls = offers("polls") && live.client.supports("polls") && may.poll(conversation) && !editing && !withFiles && !composer.text;
+  const writingDirection = inputDirection(composer.text, () => mentionable(conversation, conversation.members, live));
   const error = composer.error || picked.error;
   const slowMode = isAdmin(conversation) ? 0 : conversation.controls?.slowMode;
 
@@ -134,7 +137,13 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
           placeholder={withFiles ? t("Caption") : label}
           placeholderTextColor={colors.inkSoft}
           keyboardAppearance={dark ? "dark" : "light"}
-          style={[styles.input, dir === "rtl" && styles.rightToLeft, { color: colors.ink, backgroundColor: colors.bgSunken }]}
+          style={[
+            styles.input,
+            dir === "rtl" && styles.rightToLeft,
+            { color: colors.ink, backgroundColor: colors.bgSunken },
+            Platform.OS === "ios" && { writingDirection },
+          ]}
+          {...(Platform.OS === "web" && { dir: writingDirection })}
           value={composer.text}
           onChangeText={composer.setText}
         />
