@@ -31,6 +31,7 @@ const holds = (field, text) =>
   );
 const stored = (page) =>
   page.evaluate(() => Object.entries(localStorage).flatMap(([key, value]) => (key.includes(".begun.") ? value : [])));
+const storedInTab = (page) => page.evaluate(() => Object.keys(sessionStorage).filter((key) => key.includes(".begun.")));
 const isStored = (page, text) =>
   until(
     `"${text}" is stored`,
@@ -133,6 +134,42 @@ test("an edit continues after a reload, and a cancelled one does not", async () 
   await holds(input(one, "Edit message"), "See you at six");
 });
 
+test("an edit continues after a visit to another chat, unless nothing was typed", async () => {
+  await group("Elsewhere");
+  await group("Visit", one);
+  const visit = async () => {
+    await open(one, "Elsewhere");
+    await holds(input(one), "");
+    await open(one, "Visit");
+  };
+  await write(one, "Bring tea");
+  await message(one, "Bring tea", "Edit");
+  await holds(input(one, "Edit message"), "Bring tea");
+  await visit();
+  await holds(input(one), "");
+  await message(one, "Bring tea", "Edit");
+  await input(one, "Edit message").fill("Bring coffee");
+  await visit();
+  await holds(input(one, "Edit message"), "Bring coffee");
+  await input(one, "Edit message").press("Enter");
+  await bubble(one, "Bring coffee").waitFor();
+});
+
+test("a caption that is sent after the browser has brought the page back leaves the input", async () => {
+  await group("Back", one);
+  const lake = await photo(one, 40, 40);
+  await one.locator(".composer input[type=file]").first().setInputFiles(lake);
+  await input(one, "Caption").fill("The shore");
+  await until(
+    "the caption is stored",
+    () => one.evaluate(() => dispatchEvent(new Event("pagehide"))).then(() => stored(one)),
+    (all) => all.includes("The shore"),
+  );
+  await one.getByRole("dialog").getByRole("button", { name: "Send", exact: true }).click();
+  await bubble(one, "The shore").waitFor();
+  await holds(input(one), "");
+});
+
 test("a caption returns to the input after a reload, and leaves other tabs when it is sent", async () => {
   await group("Caption", one);
   const lake = await photo(one, 40, 40);
@@ -200,9 +237,21 @@ test("logging out removes the texts of all tabs", async () => {
   await isStored(two, "Mine");
   await input(two).fill("Also mine");
   await isStored(one, "Also mine");
+  await group("Editing", one, two);
+  await write(one, "A secret");
+  for (const tab of [one, two]) {
+    await message(tab, "A secret", "Edit");
+    await input(tab, "Edit message").fill("Another secret");
+  }
   await menu(one, "Log out");
   await one.getByRole("dialog").getByRole("button", { name: "Log out" }).click();
   await one.getByLabel("Name", { exact: true }).waitFor();
   assert.deepEqual(await stored(one), []);
+  assert.deepEqual(await storedInTab(one), []);
+  await until(
+    "the other tab has removed its edit",
+    () => storedInTab(two),
+    (keys) => keys.length === 0,
+  );
   assert.deepEqual(ann.errors, []);
 });

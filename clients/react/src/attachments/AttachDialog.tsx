@@ -62,7 +62,9 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
   useEffect(() => {
     const keep = () => {
       const rest = live.begun(input) === typed.current ? "" : live.begun(input);
-      if (!storing && caption) live.begin(input, [rest, caption].filter(Boolean).join("\n"));
+      if (storing || !caption) return;
+      live.begin(input, [rest, caption].filter(Boolean).join("\n"));
+      if (!rest) typed.current = caption; // the browser can bring the page back, with this dialog open
     };
     addEventListener("pagehide", keep);
     return () => removeEventListener("pagehide", keep);

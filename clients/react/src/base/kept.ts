@@ -10,16 +10,15 @@ function guarded<T>(act: () => T, otherwise: T): T {
   }
 }
 
-export const kept = {
-  get: (key: string): string | null => guarded(() => localStorage.getItem(`parley.${key}`), null),
-  set: (key: string, value: string): void => guarded(() => localStorage.setItem(`parley.${key}`, value), undefined),
-  remove: (key: string): void => guarded(() => localStorage.removeItem(`parley.${key}`), undefined),
-  keys: (): string[] => guarded(() => Object.keys(localStorage).filter((k) => k.startsWith("parley.")).map((k) => k.slice(7)), []),
-};
+/** `storage` is a function, because even reading `localStorage` can throw. */
+const keptIn = (storage: () => Storage) => ({
+  get: (key: string): string | null => guarded(() => storage().getItem(`parley.${key}`), null),
+  set: (key: string, value: string): void => guarded(() => storage().setItem(`parley.${key}`, value), undefined),
+  remove: (key: string): void => guarded(() => storage().removeItem(`parley.${key}`), undefined),
+  keys: (): string[] => guarded(() => Object.keys(storage()).filter((k) => k.startsWith("parley.")).map((k) => k.slice(7)), []),
+});
+
+export const kept = keptIn(() => localStorage);
 
 /** Of this tab alone; survives a reload. */
-export const tabKept = {
-  get: (key: string): string | null => guarded(() => sessionStorage.getItem(`parley.${key}`), null),
-  set: (key: string, value: string): void => guarded(() => sessionStorage.setItem(`parley.${key}`, value), undefined),
-  remove: (key: string): void => guarded(() => sessionStorage.removeItem(`parley.${key}`), undefined),
-};
+export const tabKept = keptIn(() => sessionStorage);

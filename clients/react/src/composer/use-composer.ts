@@ -57,14 +57,12 @@ export function useComposer(conversation: string | null | undefined, options: Us
   const input = inputKey(id, thread);
   const live = useProvided(id, input, `text ${input}`);
   const [, render] = useState(0);
-  const [edited, setEdited] = useState<{ of: Message; text: string } | null>(null);
   const [failure, setFailure] = useState({ input, text: "" });
   const c = live?.client.conversation(id);
   const editing = live?.editing(input) ?? null;
   const replyTo = editing ? null : (live?.answers(input) ?? null);
   useMemo(() => live?.texts.open(input), [live, input]);
-  const editedText = (m: Message) => (edited?.of === m ? edited.text : (live?.keptEdit(input)?.text ?? textOf(m)));
-  const current = () => (editing ? editedText(editing) : (live?.begun(input) ?? ""));
+  const current = () => (editing ? (live?.keptEdit(input)?.text ?? textOf(editing)) : (live?.begun(input) ?? ""));
   const text = current();
   const setError = (text: string) => setFailure({ input, text });
   const { link, takeCard } = useLinkPreview(c, input, options.linkPreviews && !editing ? text : "");
@@ -91,12 +89,11 @@ export function useComposer(conversation: string | null | undefined, options: Us
   function setText(value: string): void {
     setError("");
     if (!live || !id) return;
-    if (editing) {
-      live.keepEdit(input, editing.seq, value);
-      return setEdited({ of: editing, text: value });
+    if (editing) live.keepEdit(input, editing.seq, value);
+    else {
+      live.begin(input, value, true);
+      live.client.typing(id, value.trim() !== "");
     }
-    live.begin(input, value, true);
-    live.client.typing(id, value.trim() !== "");
     render((n) => n + 1); // now: a controlled input that is updated a frame later loses its caret
   }
 
@@ -154,9 +151,6 @@ export function useComposer(conversation: string | null | undefined, options: Us
     canSend: !!c && may.writeIn(c, thread) && text.trim() !== "",
     error: failure.input === input ? failure.text : "",
     setReplyTo: (message) => live?.answer(input, message ?? undefined),
-    setEditing: (message) => {
-      setEdited(null);
-      live?.edit(input, message);
-    },
+    setEditing: (message) => live?.edit(input, message),
   };
 }

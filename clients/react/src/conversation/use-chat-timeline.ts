@@ -34,7 +34,13 @@ export function useChatTimeline(conversation: Conversation, view: UseConversatio
     view,
   );
   const input = inputKey(id, view.thread);
-  useEffect(() => () => live.edit(input, null), [live, input]);
+  // Leaving the chat cancels an edit, unless the user has typed in it.
+  useEffect(
+    () => () => {
+      if (!live.keptEdit(input)) live.edit(input, null);
+    },
+    [live, input],
+  );
 
   // If the user has hidden all of a thread's messages, no row can come into view to mark it as read.
   const emptyThread = timeline?.loaded && !timeline.partial && timeline.items.length === 0 && view.thread;

@@ -54,6 +54,7 @@ export interface CallParts {
 interface Begun {
   answers?: Message | undefined; // is what the text will answer
   editing?: Message | null;
+  edited?: string | undefined; // the sequence of `editing`, a space, and its new text
   alsoToChat?: boolean;
   removedLink?: string;
 }
@@ -121,7 +122,10 @@ export class Live {
     this.ends.push(
       on("connection", noteConnection),
       on("connection", () => this.changed("connection")),
-      on("stopped", () => this.changed("connection")),
+      on("stopped", ({ error }) => {
+        if (error.code === "erased") this.forget(); // each tab has texts that only it can remove
+        this.changed("connection");
+      }),
       on("conversation", (e) =>
         isRoom(client.conversation(e.id)) ? this.changedInRoom("list", e.id) : this.changed("list", e.id, `typing ${e.id}`),
       ),
@@ -400,19 +404,23 @@ export class Live {
   /** `resumed` continues with the text of `keptEdit`. */
   edit(id: ConversationId, message: Message | null, resumed = false): void {
     this.begunOf(id).editing = message;
-    if (!resumed) tabKept.remove(this.begunKey(`${id}/edit`));
+    if (!resumed) {
+      this.begunOf(id).edited = undefined;
+      tabKept.remove(this.begunKey(`${id}/edit`));
+    }
     this.changed(id);
     this.draw(); // now, so that the next key goes to the right input
   }
 
-  /** Keeps the text of an edit in case this tab is reloaded. */
+  /** Keeps the text of an edit while the user is in another chat, and across a reload. */
   keepEdit(input: string, seq: number, text: string): void {
-    tabKept.set(this.begunKey(`${input}/edit`), `${seq} ${text}`);
+    tabKept.set(this.begunKey(`${input}/edit`), (this.begunOf(input).edited = `${seq} ${text}`));
   }
 
   /** Returns what `keepEdit` has kept. */
   keptEdit(input: string): { seq: number; text: string } | undefined {
-    const [, seq, text = ""] = /^(\d+) (.*)/s.exec(tabKept.get(this.begunKey(`${input}/edit`)) ?? "") ?? [];
+    const edited = this.writing.get(input)?.edited ?? tabKept.get(this.begunKey(`${input}/edit`));
+    const [, seq, text = ""] = /^(\d+) (.*)/s.exec(edited ?? "") ?? [];
     return seq ? { seq: Number(seq), text } : undefined;
   }
 
@@ -473,7 +481,11 @@ export class Live {
   forget(): void {
     const own = this.begunKey("");
     this.unfinished.end();
-    for (const key of kept.keys()) if (key.startsWith(own) && /^.{32}(\/\d+)?(\/link|~\d)?$/.test(key.slice(own.length))) kept.remove(key);
+    for (const store of [kept, tabKept]) {
+      for (const key of store.keys()) {
+        if (key.startsWith(own) && /^.{32}(\/\d+)?(\/link|\/edit|~\d)?$/.test(key.slice(own.length))) store.remove(key);
+      }
+    }
   }
 
   private begunKey(id: ConversationId): string {
