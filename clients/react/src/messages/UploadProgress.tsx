@@ -3,6 +3,7 @@ import { plainText } from "@parleychat/client/text";
 import { useFile } from "../attachments/usefile.ts";
 import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
+import { inputDirection } from "../text/direction.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { uploadText } from "./draft-status.ts";
 
@@ -16,7 +17,7 @@ export function UploadProgress({ draft, upload, cancel }: { draft: Draft; upload
   return (
     <div className="upload">
       {picture.url ? <img src={picture.url} alt={name} onError={picture.failed} /> : <bdi className="one-line">{name}</bdi>}
-      {draft.caption && <p dir="auto">{plainText(draft.caption)}</p>}
+      {draft.caption && <p dir={inputDirection(draft.caption, () => [])}>{plainText(draft.caption)}</p>}
       <div className="progress">
         <progress max={upload.size || 1} value={upload.sent} aria-label={t("Sending {name}", { name })} />
         <small>{uploadText(upload, live)}</small>
