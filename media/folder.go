@@ -1,6 +1,7 @@
 package media
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -31,6 +32,9 @@ type Folder struct {
 	parts *parts
 
 	shards *shards // nil on a standalone server
+
+	stopped  chan struct{} // closed by Stop
+	stopOnce sync.Once
 
 	// records are written by one at a time, each under the lock of its id.
 	records [64]sync.Mutex
@@ -80,6 +84,7 @@ func New(fs vfs.FS, dir string, opts Options) *Folder {
 	f := &Folder{
 		fs: fs, dir: dir, opts: opts.withDefaults(), days: make(map[uint32]*day), quotas: make(map[parley.UserID]quota),
 		damaged: make(map[parley.MediaID]bool), coming: make(map[parley.MediaID]bool), comers: make(map[parley.UserID]int),
+		stopped: make(chan struct{}),
 	}
 	if f.meta = (localMetadata{f}); opts.Shared != nil {
 		f.meta = newSharedMetadata(f)
@@ -157,8 +162,8 @@ func (f *Folder) openKey() error {
 	b, err := f.read(f.path(keyFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		b = make([]byte, len(f.key))
-		_, _ = rand.Read(b) // never fails
-		err = f.write(b, keyFile)
+		_, _ = rand.Read(b)                    // never fails
+		err = f.write(bytes.Clone(b), keyFile) // a vfs.File may change what it is given
 	}
 	if err == nil && len(b) != len(f.key) {
 		err = fmt.Errorf("%s is %d bytes, expected %d; remove this file, which only invalidates the issued URLs", f.path(keyFile), len(b), len(f.key))

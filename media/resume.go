@@ -1,6 +1,7 @@
 package media
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -110,7 +111,9 @@ func (f *Folder) transfer(w http.ResponseWriter, r *http.Request, g *grant, s *s
 	case f.now()+storeTime >= (int64(dayOf(g.media))+2)*daySeconds: // see isDue. A new ticket completes it
 		return problemTicket
 	}
-	if err := f.keep(r.Context(), s.path, g); err != nil {
+	ctx, cancel := f.outlast(r.Context())
+	defer cancel()
+	if err := f.keep(ctx, s.path, g); err != nil {
 		if !s.intact(f.fs) { // else a retry needs only the last byte
 			_ = s.discard(f.fs)
 		}
@@ -118,6 +121,27 @@ func (f *Folder) transfer(w http.ResponseWriter, r *http.Request, g *grant, s *s
 	}
 	s.forget()
 	return f.acknowledge(w, r, g, false, http.StatusCreated)
+}
+
+// outlast returns the context for storing a complete file. It ends storeTime after the request's, because a link may drop more
+// often than an object store needs for the file. After Stop it ends with the request's.
+func (f *Folder) outlast(request context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(request))
+	context.AfterFunc(request, func() {
+		defer cancel()
+		select {
+		case <-ctx.Done():
+		case <-f.stopped:
+		case <-time.After(storeTime * time.Second):
+		}
+	})
+	return ctx, cancel
+}
+
+// Stop ends the storing of files whose clients have disconnected, now and later. It is not part of the public API.
+func (f *Folder) Stop(key private.Key) {
+	key.Check()
+	f.stopOnce.Do(func() { close(f.stopped) })
 }
 
 // acknowledge completes an upload whose file and record are stored.

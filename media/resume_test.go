@@ -285,6 +285,75 @@ func TestFullOffsetMeansStored(t *testing.T) {
 	}
 }
 
+// slowStore calls wait before it stores a file.
+type slowStore struct {
+	object.Store
+	wait func()
+}
+
+func (s slowStore) Put(ctx context.Context, name string, r io.ReaderAt, size int64, o object.PutOptions) (object.Info, error) {
+	s.wait()
+	if err := ctx.Err(); err != nil {
+		return object.Info{}, err
+	}
+	return s.Store.Put(ctx, name, r, size, o)
+}
+
+func TestStoringOutlastsTheConnection(t *testing.T) {
+	for name, c := range map[string]struct {
+		takes           time.Duration
+		stopped, stored bool
+	}{
+		"slow store":     {time.Minute, false, true},
+		"frozen store":   {2 * time.Hour, false, false},
+		"stopped server": {time.Minute, true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testenv.Simulate(t, func(t *testing.T) {
+				ctx, disconnect := context.WithCancel(t.Context())
+				defer disconnect()
+				store := slowStore{object.NewMemory(time.Now), func() { disconnect(); time.Sleep(c.takes) }}
+				f, b := New(vfs.NewMem(), "media", Options{Store: store}), picture(100)
+				opened := f.Open()
+				ticket, err := f.Upload(fileOf(b, "image/png"))
+				if err := errors.Join(opened, err); err != nil {
+					t.Fatal(err)
+				}
+				if c.stopped {
+					f.Stop(private.NewKey())
+				}
+				f.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "PUT", ticket.URL, bytes.NewReader(b)))
+				if _, err := f.Find(ticket.Media); (err == nil) != c.stored {
+					t.Errorf("Find: %v, want stored: %v", err, c.stored)
+				}
+			})
+		})
+	}
+}
+
+// openingFS calls before when a file is opened to be continued.
+type openingFS struct {
+	vfs.FS
+	before func()
+}
+
+func (o openingFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
+	o.before()
+	return o.FS.OpenReadWrite(name, category, opts...)
+}
+
+func TestPartDeletedBeforeItIsOpened(t *testing.T) {
+	var h *house
+	h = open(t, openingFS{vfs.NewMem(), func() { h.DropParts(private.NewKey()) }}, newClock(), Options{})
+	b := append([]byte("PK"), bytes.Repeat([]byte{1}, 200)...)
+	ticket := h.ticketFor(fileOf(b, "application/zip"))
+	h.patch(ticket, b, 0, 100)
+	if w := h.send("PATCH", ticket, 100, bytes.NewReader(b[100:])); w.Code != 503 || h.there(ticket.Media) {
+		t.Errorf("%d %s; a file without its first bytes is stored: %v", w.Code, w.Body, h.there(ticket.Media))
+	}
+	h.wantOffset(ticket, 0)
+}
+
 // lateBody lets time pass before its bytes arrive.
 type lateBody struct {
 	io.Reader

@@ -1,8 +1,10 @@
 package media
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"hash"
 	"io"
 	"io/fs"
@@ -11,6 +13,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley"
 )
 
 const (
@@ -20,6 +24,8 @@ const (
 	// write to a file that nobody has open, so after a longer pause the bytes are read again.
 	digestTime = 60
 )
+
+var errPartLost = fmt.Errorf("%w: the unfinished upload was deleted", parley.Unavailable)
 
 var receiveBuffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 
@@ -102,8 +108,15 @@ func (f *Folder) openStaged(s *staged) (vfs.File, error) {
 		return f.fs.Create(s.path, vfs.WriteCategoryUnspecified)
 	}
 	file, err := f.fs.OpenReadWrite(s.path, vfs.WriteCategoryUnspecified)
-	if err != nil || (s.digest != nil && f.now()-s.written < digestTime) {
-		return file, err
+	if err != nil {
+		return nil, err
+	}
+	// Opening creates the file if the end of a term has just deleted it. The digest in memory would not show the hole.
+	if info, err := file.Stat(); err != nil || info.Size() != size {
+		return nil, errors.Join(cmp.Or(err, errPartLost), file.Close())
+	}
+	if s.digest != nil && f.now()-s.written < digestTime {
+		return file, nil
 	}
 	s.digest = sha256.New()
 	if _, err := io.CopyN(s.digest, io.NewSectionReader(file, 0, size), size); err != nil {
