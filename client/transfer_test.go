@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -333,6 +334,28 @@ func TestFilesBehindAPathPrefix(t *testing.T) {
 			s.download()
 			if got := s.requests(); got != c.want {
 				t.Errorf("requests are %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+func TestUploadWaitsWhileTheServerStores(t *testing.T) {
+	for name, answers := range map[string]int{"slow store": 3 * failuresMax, "frozen store": 2 * waitsMax} {
+		box := func(s *fileServer, n int, w http.ResponseWriter, r *http.Request) {
+			switch {
+			case n == 1:
+				passOn(s, n, httptest.NewRecorder(), r)
+				panic(http.ErrAbortHandler)
+			case n <= answers:
+				w.Header().Set("Tus-Resumable", "1.0.0")
+				w.WriteHeader(http.StatusServiceUnavailable)
+			default:
+				passOn(s, n, w, r)
+			}
+		}
+		serveFile(t, name, 100, box, func(t *testing.T, s *fileServer) {
+			if err := s.uploadFrom(bytes.NewReader(s.file)); (err == nil) != (answers < waitsMax) {
+				t.Errorf("after %s: %v", s.requests(), err)
 			}
 		})
 	}

@@ -19,6 +19,8 @@ const (
 	setbacksMax = 4
 	// pieceMin is the size to which pieces shrink while they fail. A proxy that buffers requests passes on only whole ones.
 	pieceMin = 32 << 10
+	// waitsMax is how often the server may answer that it is still storing the file. It takes 5 seconds for each answer.
+	waitsMax = 120
 )
 
 // upload sends one file to a ticket's URL: with one PUT if it is small, and otherwise with the HEAD and PATCH of tus 1.0.
@@ -36,6 +38,7 @@ type upload struct {
 	onlyPut  bool  // the server or a proxy does not know tus
 	resumed  bool  // the server has used bytes of an earlier request
 	setbacks int
+	waits    int
 }
 
 // putFile uploads a file, and continues after failures. renew, which may be nil, replaces an expired ticket.
@@ -81,6 +84,10 @@ func (u *upload) step(ctx context.Context) error {
 	if method != http.MethodPut && (status == http.StatusMethodNotAllowed || blocked) {
 		u.whole, u.onlyPut = true, true
 		return nil
+	}
+	storing := method == http.MethodHead && status == http.StatusServiceUnavailable && answer.Header.Get("Tus-Resumable") != ""
+	if storing && u.waits < waitsMax {
+		u.waits, u.failures = u.waits+1, 0
 	}
 	return u.refused(answer)
 }
