@@ -97,6 +97,30 @@ test(
 );
 
 test(
+  "a plain upload does not continue if encryption began while the device was away",
+  withFake(async (fake, t) => {
+    let requests = 0;
+    const [server, store] = [slowServer(t, () => !++requests), new MemoryStore()];
+    const { c, s } = await fake.online([state()], { store });
+    await c.sendFile(room(), file);
+    await grant(s);
+    await until("a piece has arrived", () => server.offset > 0);
+    await c.close();
+    await sleep(2_000);
+
+    requests = 0;
+    const [again, next] = [await fake.open({ store }), await fake.accept()];
+    next.auto.sync = false;
+    next.welcome();
+    const sync = await next.request();
+    await sleep(4_000);
+    next.reply(sync, next.page([state({ version: 2, encryptedSince: 1 })]));
+    await until("the draft fails", () => again.drafts(room())[0]!.error);
+    assert.deepEqual([requests, again.drafts(room())[0]!.error!.code], [0, "encrypted"]);
+  }),
+);
+
+test(
   "failures without progress add up across connections",
   withFake(async (fake, t) => {
     slowServer(t, () => true);

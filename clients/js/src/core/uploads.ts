@@ -173,7 +173,10 @@ export class Uploads {
     }
     const due = session?.open && now() >= this.#reviewed + reviewEvery;
     const passed = this.#reviewedIn === session ? now() - this.#reviewed : 0;
-    if (due) [this.#reviewed, this.#reviewedIn] = [now(), session];
+    if (due) {
+      this.#reviewed = now();
+      this.#reviewedIn = session;
+    }
     for (const [conversation, queue] of this.#queues) {
       const overdue = due && this.#review(queue, passed);
       if (overdue) this.sendFirst(overdue);
@@ -205,6 +208,8 @@ export class Uploads {
     const { session, meta, gate } = this.#core;
     if (!session?.open || meta.restoring || !d.stored || this.#running.has(d) || this.#running.size >= runningMax) return;
     if (this.#filesLeft(d)) return;
+    // A kept ticket bypasses the gate, so the sync must first say whether encryption has begun. Its end pumps the outbox.
+    if (!session.synced && d.r.files!.some((file) => file.ticket)) return;
     const encrypted = gate.pins.has(d.r.conversation);
     let attempts = this.#attempts.get(d);
     if (attempts?.encrypted !== encrypted) {
@@ -212,7 +217,8 @@ export class Uploads {
       this.#attempts.set(d, attempts);
       for (const file of d.r.files!) if (encrypted && !file.ticket?.sealed) file.ticket = undefined;
     }
-    if (attempts.session !== session) Object.assign(attempts, { session, retryAt: 0 });
+    if (attempts.session !== session) attempts.retryAt = 0;
+    attempts.session = session;
     if (now() < attempts.retryAt) this.#core.attend(attempts.retryAt);
     else void this.#attempt(d, attempts);
   }
