@@ -14,7 +14,7 @@ export const foreignAnswer = (status: number, type: string): ParleyError | undef
 /** Fetches a file, and continues after an interruption. There is no `blob` unless the status is 200 and it has at most `max` bytes. */
 export function fetchFile(url: string, max: number, signal?: AbortSignal, init?: RequestInit): Promise<{ status: number; blob?: Blob }> {
   const tries = { failures: 0, retries: 1 };
-  let chunks: Uint8Array<ArrayBuffer>[] = [];
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
   let size = 0;
   let furthest = 0;
 
@@ -25,7 +25,7 @@ export function fetchFile(url: string, max: number, signal?: AbortSignal, init?:
       const type = headers.get("Content-Type") ?? "";
       const foreign = foreignAnswer(status, type);
       if (foreign) throw foreign;
-      if (status === 200) [chunks, size] = [[], 0];
+      if (status === 200) chunks.length = size = 0;
       else if (status !== 206) return { status };
       // An object store may hide the header from a page.
       else if (headers.get("Content-Range")?.startsWith(`bytes ${size}-`) === false) throw new Error("the server sent another range");

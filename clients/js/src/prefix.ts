@@ -7,7 +7,7 @@ export type Probe = (url: string, signal: AbortSignal) => Promise<{ readonly sta
 
 const byFetch: Probe = async (url, signal) => {
   const { status, headers } = await fetch(url, { signal }).catch((cause: unknown) => {
-    throw new ParleyError("network", `${url} is unreachable: ${reasonOf(cause)}`, { cause });
+    throw new ParleyError("network", "request failed: " + reasonOf(cause), { cause });
   });
   return { status, type: headers.get("Content-Type") };
 };
@@ -24,18 +24,16 @@ export async function prefixOf(socket: string, probe = byFetch): Promise<string>
   if (!prefix) return "";
   async function isParley(at: string): Promise<boolean> {
     const { status, type } = await watched("request", stallMin, undefined, (signal) => probe(`http${origin}${at}/v1/media/probe`, signal));
+    if (status >= 500) throw new ParleyError("network", `request failed: HTTP ${status}`);
     return status === 403 && /problem\+json/.test(type!);
   }
   async function search(): Promise<string> {
     const below = isParley(prefix!);
     if (await below.catch(() => false)) return prefix!;
-    let atRoot = false;
-    try {
-      atRoot = await isParley("");
-    } finally {
-      if (!atRoot) prefixes.delete(socket); // the network may be at fault
+    if (!(await isParley("").catch(() => false))) {
+      prefixes.delete(socket); // the network may be at fault
+      await below;
     }
-    if (!atRoot) await below;
     return "";
   }
   if (!prefixes.has(socket)) prefixes.set(socket, search());

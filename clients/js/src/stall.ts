@@ -20,7 +20,8 @@ export async function watched<T>(
   signal: AbortSignal | undefined,
   run: (signal: AbortSignal, moved: Moved) => Promise<T>,
 ): Promise<T> {
-  const [request, began] = [new AbortController(), now()];
+  const request = new AbortController();
+  const began = now();
   const abort = () => request.abort();
   let timer: ReturnType<typeof setTimeout> | undefined;
   let over = false; // a refused upload can report progress later

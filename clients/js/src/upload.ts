@@ -138,7 +138,9 @@ export class Upload {
 
   /** Sends the next piece, and chooses the size of the one after it. */
   async #patch(ask: Ask, total: number): Promise<Answer> {
-    const [offset, largeMax, began] = [this.offset, this.#largeMax, now()];
+    const offset = this.offset;
+    const largeMax = this.#largeMax;
+    const began = now();
     const size = Math.min(this.#piece, total - offset, total > 2 * largePieceMax ? largeMax : pieceMax);
     // These limits stay unless the piece arrives. To another origin, a proxy's 413 looks like any other failure.
     this.#piece = Math.max(size >> 2, pieceMin);
@@ -167,13 +169,13 @@ export class Upload {
 
   #errorOf(answer: Answer): ParleyError {
     const { status } = answer;
-    const error = (code: ParleyError["code"]) => new ParleyError(code, `upload failed: HTTP ${status}`);
+    const error = (code: ParleyError["code"], more = "") => new ParleyError(code, `upload failed: HTTP ${status}${more}`);
     if (status === 413) return error("too_large");
     if (status === 429 || (status === 409 && !answer.offset)) return error("overloaded");
     if (status >= 500) return error("unavailable");
     // A server before 0.7 ends a slow upload with 400.
     if (status === 408 || status === 400) return new ParleyError("network", "upload timed out");
-    if (status < 400 || !isProblem(answer)) return new ParleyError("network", `upload failed: HTTP ${status} is not Parley's answer`);
+    if (status < 400 || !isProblem(answer)) return error("network", " is not Parley's answer");
     if (status === 403 || status === 404) this.#ticket = { ...this.#ticket!, url: "" };
     // A power cut can damage the server's part. It is deleted then, so the file gets one more chance.
     else if (status !== 409 && (status !== 422 || !this.offset || this.#losses)) return error("refused");

@@ -6,6 +6,7 @@ import { webHttp } from "../src/encryption/http.js";
 import { ServerAddress } from "../src/host/addresses.js";
 import { Disk } from "../src/host/disk.js";
 import type { HostFiles, Transfer } from "../src/host/host.js";
+import { prefixOf } from "../src/prefix.js";
 import { uploadBlob } from "../src/upload-blob.js";
 import { fakeClock } from "./fake-clock.js";
 
@@ -133,4 +134,12 @@ for (const [what, transfer] of Object.entries(transfers)) {
 test("an upload that the server still waits for fails with a temporary error", async (t) => {
   t.mock.method(globalThis, "fetch", () => Promise.resolve(new Response(null, { status: 409 })));
   await assert.rejects(put(new Blob(["x"]), new AbortController().signal), { code: "overloaded" });
+});
+
+test("a 502 below the path prefix does not send tickets and tokens to the app at the root", async () => {
+  let below = { status: 502, type: "text/html" };
+  const probe = async (at: string) => (at.includes("/chat/") ? below : { status: 200, type: "text/html" });
+  await assert.rejects(prefixOf("ws://parley.test/chat/ws", probe), { code: "network" });
+  below = { status: 403, type: "application/problem+json" };
+  assert.equal(await prefixOf("ws://parley.test/chat/ws", probe), "/chat");
 });
