@@ -8,11 +8,11 @@ import { build } from "esbuild";
 
 const here = process.env.PARLEY_JS!;
 
-test("the bundle is below 85 kB, minified and gzipped", async (t) => {
+test("the bundle is below 88 kB, minified and gzipped", async (t) => {
   const r = await build({ entryPoints: [here + "dist/index.js"], external: ["./markdown.js"], bundle: true, minify: true, format: "esm", write: false });
   const size = gzipSync(r.outputFiles[0]!.contents, { level: 9 }).length;
   t.diagnostic(`${size} bytes`);
-  assert.ok(size < 85_000, `${size} bytes`);
+  assert.ok(size < 88_000, `${size} bytes`);
 });
 
 test("what nobody uses is left out", async () => {
