@@ -2,7 +2,6 @@
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
-import { after } from "node:test";
 import * as ai from "../../../examples/assistant/node_modules/ai/dist/index.js";
 import { MockLanguageModelV4 } from "../../../examples/assistant/node_modules/ai/dist/test/index.js";
 import { z } from "../../../examples/assistant/node_modules/zod/index.js";
@@ -24,10 +23,12 @@ await until("the key works", () => parley.listUsers().catch(() => false), Boolea
 await parley.importUsers({ users: [{ user: "assistant" }] });
 
 const clients = [];
-after(async () => {
+
+/** Closes the devices, and stops the server. */
+export async function close() {
   await Promise.all(clients.map((client) => client.close()));
   await server.stop();
-});
+}
 
 /** Connects a new device of a user, who watches a conversation if one is given. */
 export async function device(user, id) {

@@ -1,13 +1,15 @@
 // Tests @parleychat/server/ai against a server, with the real AI SDK and its mock model.
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
+import { after, describe, test } from "node:test";
 import { until } from "../../../web/test/wait.mjs";
 import { plainText } from "../../js/dist/text.js";
 import { digestOf } from "../node/dist/ai/card.js";
 import { respond } from "../node/dist/ai/index.js";
 import { Parley } from "../node/dist/index.js";
-import { call, device, finish, gate, key, open, parley, say, server } from "./ai-lab.mjs";
+import { call, close, device, finish, gate, key, open, parley, say, server } from "./ai-lab.mjs";
 import { stopReply } from "./stop-reply.mjs";
+
+after(close);
 
 const refund = [say("I can."), call("refund", { order: 17 })];
 const approval = ({ seq }, approved = true) => ({ reply_to: seq, metadata: { "parley.approved": approved } });

@@ -2,14 +2,16 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { cpSync, rmSync } from "node:fs";
-import { describe, test } from "node:test";
+import { after, describe, test } from "node:test";
 import { Chat } from "../../../examples/assistant/node_modules/@ai-sdk/react/dist/index.js";
 import { lastAssistantMessageIsCompleteWithApprovalResponses } from "../../../examples/assistant/node_modules/ai/dist/index.js";
 import { until } from "../../../web/test/wait.mjs";
 import { ParleyChatTransport } from "../../js/dist/ai.js";
-import { call, device, gate, open, parley, say } from "./ai-lab.mjs";
+import { call, close, device, gate, open, parley, say } from "./ai-lab.mjs";
 import { copyAssistant } from "./ai-project.mjs";
 import { root } from "./project.mjs";
+
+after(close);
 
 /** Opens a chat on a new device. The assistant responds whenever that device gets a message, as it would after a webhook. */
 async function connect(t, backend, { user = backend.user, follow = true, answers = true } = {}) {
