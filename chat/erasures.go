@@ -32,6 +32,11 @@ func (s *Service) Erase(ctx context.Context, who parley.Identity, messages bool)
 	if err := s.list(ctx, parley.Erasure{At: s.now(), Tenant: who.Tenant, User: who.User, Messages: messages}); err != nil {
 		return fmt.Errorf("chat: record erasure: %w", err)
 	}
+	return s.eraseListed(ctx, who, messages)
+}
+
+// eraseListed is finishErasure with a job, by which a new leader reaches the other shards once the home has forgotten the user.
+func (s *Service) eraseListed(ctx context.Context, who parley.Identity, messages bool) error {
 	if s.shards != nil {
 		if err := s.shards.saveErasure(who, jobListed|jobMessages*byte(one(messages))); err != nil {
 			return err
@@ -59,6 +64,7 @@ func (s *Service) list(ctx context.Context, e parley.Erasure) error {
 }
 
 func (s *Service) forget(ctx context.Context, who parley.Identity) error {
+	ctx = context.WithoutCancel(ctx) // a new hold must wait until apply; see forgetUnlessHeld
 	if err := KeysOf(s).erase(ctx, who); err != nil {
 		return err
 	}

@@ -192,7 +192,7 @@ func (s *Service) ResumeErasures(key private.Key, ctx context.Context) (waiting 
 	for _, who := range slices.SortedFunc(maps.Keys(all), byUser) {
 		due, err := s.anyReleased(ctx, who.Tenant, all[who].held, isHeld)
 		if due {
-			_, err = s.finishErasure(ctx, who, all[who].messages)
+			err = s.eraseListed(ctx, who, all[who].messages)
 		}
 		if err != nil {
 			failed = cmp.Or(failed, fmt.Errorf("erase user %v: %w", who.User, err))

@@ -1,6 +1,8 @@
 package chat
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -143,4 +145,35 @@ func TestHoldNeedsItsRules(t *testing.T) {
 	w := open(t, Options{Rules: rules.Version8})
 	u := w.users(2)
 	want(t, Admin{Service: w.Service}.Hold(t.Context(), w.group(u[0], u[1]), true), parley.Unsupported)
+}
+
+// The home has forgotten the user, and fails before the other shards have.
+func TestErasureAfterAHoldOutlastsAFailover(t *testing.T) {
+	x, ctx := newErasable(t), t.Context()
+	x.on[1].hold(x.groups[1], true)
+	x.check(x.on[0].eraser(x.ann.Identity, true).run(ctx))
+	x.check(x.on[0].Erase(ctx, x.ann.Identity, true))
+	x.on[1].hold(x.groups[1], false)
+	perform(x.on[2].shards, callForget, func(context.Context, parley.UserID) error { return parley.Unavailable })
+	_, err := x.on[0].ResumeErasures(private.NewKey(), ctx)
+	want(t, err, parley.Unavailable)
+
+	x.on[2].shards.serveErasure()
+	x.failOver(0)
+	x.hook()
+	_, err = x.on[0].ResumeErasures(private.NewKey(), ctx)
+	x.check(errors.Join(err, x.finish()))
+	x.wantErased()
+}
+
+// A command that outlived its request could pass the acknowledgement of a hold.
+func TestForgettingEndsBeforeACancelledRequest(t *testing.T) {
+	w := open(t, Options{})
+	ann := w.user("ann")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	err := w.forget(ctx, ann.Identity)
+	if _, named := w.Subject(ann.User); named || err != nil {
+		t.Errorf("named: %v; error: %v", named, err)
+	}
 }
