@@ -163,6 +163,8 @@ func (e *tenantEraser) eraseUser(ctx context.Context, user string) error {
 		case err != nil && !errors.Is(err, parley.UnknownUser): // the server can finish an interrupted erasure by itself
 			return fmt.Errorf("user %q: %w", user, err)
 		case cursor != "":
+		case part.Held:
+			return fmt.Errorf("user %q: held: they are locked out, and their erasure waits for the release of a new hold", user)
 		case kept > 0:
 			return fmt.Errorf("user %q: %d of their messages were kept; a conversation may have been put on hold", user, kept)
 		default:

@@ -194,6 +194,65 @@ func TestEraseTenant(t *testing.T) {
 	}
 }
 
+// holdBefore returns a client whose first deletion below a path is preceded by a call of hold.
+func holdBefore(all *adminClient, below string, hold func()) *adminClient {
+	target, err := url.Parse(all.url)
+	if err != nil {
+		all.t.Fatal(err)
+	}
+	forward, once := httputil.NewSingleHostReverseProxy(target), sync.OnceFunc(hold)
+	forward.Transport = &http.Transport{DisableKeepAlives: true}
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete && strings.HasPrefix(r.URL.Path, "/v1/admin"+below) {
+			once()
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	all.t.Cleanup(proxy.Close)
+	return &adminClient{t: all.t, url: proxy.URL, key: all.key}
+}
+
+func TestEraseTenantAtARealHold(t *testing.T) {
+	all := connectAllTenants(t, newChatServer(t), allScopes+",holds")
+	admin := func(args ...string) string { return all.ok(append([]string{"--tenant", "7"}, args...)...) }
+	create := func() string {
+		var made struct{ ID string }
+		all.decode(admin("create", "--as", "ann", "--title", "Order"), &made)
+		return made.ID
+	}
+	stops := func(a *adminClient, want string) {
+		t.Helper()
+		if _, _, err := a.run("7", "erase-tenant", "7"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	create()
+	held := create()
+	admin("hold", held)
+	before := admin("users") + admin("conversations")
+	stops(all, "nothing was erased, because these conversations are on hold; release them first:\n  "+held)
+	if after := admin("users") + admin("conversations"); after != before {
+		t.Errorf("the tenant had\n%s\nand has\n%s", before, after)
+	}
+
+	admin("hold", held, "--release")
+	stops(holdBefore(all, "/conversations/", func() { admin("hold", held) }), held+": 409 Conflict: held")
+	admin("profile", "ann", "--name", "Ann") // no user is locked out yet
+
+	admin("hold", held, "--release")
+	late := make(chan string, 1)
+	stops(holdBefore(all, "/users/ann", func() { // she has no message in it, so none is kept
+		c := create()
+		admin("hold", c)
+		late <- c
+	}), `user "ann": held`)
+
+	admin("hold", <-late, "--release")
+	if out, _, err := all.run("7", "erase-tenant", "7"); err != nil || !strings.Contains(out, "Tenant 7 has none left") {
+		t.Errorf("after the release: %v: %s", err, out)
+	}
+}
+
 // stubTenant serves a tenant with the conversations a and b, on two pages, and the user ann.
 type stubTenant struct {
 	held     bool              // b is listed with a hold
