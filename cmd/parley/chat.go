@@ -251,11 +251,7 @@ func (f *chatFlags) token(ctx context.Context) (string, error) {
 		b, err := textfile.Read(f.tokenFile)
 		return strings.TrimSpace(string(b)), err
 	case f.data != "":
-		key, err := developmentKey(f.data, f.as)
-		if err != nil {
-			return "", err
-		}
-		return auth.Sign(key, auth.Claims{Subject: f.as, Expires: time.Now().Add(chatTokenLife)})
+		return signDevelopmentToken(f.data, auth.Claims{Subject: f.as, Expires: time.Now().Add(chatTokenLife)})
 	}
 	return fetchDevelopmentToken(ctx, f.url, f.as)
 }

@@ -23,11 +23,7 @@ creates in the data directory. For a server that runs with --keys, use
 		Example: "  parley token ann --data data --ttl 1h",
 		Args:    exactly(1, "one user"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := developmentKey(data, args[0])
-			if err != nil {
-				return err
-			}
-			token, err := auth.Sign(key, auth.Claims{
+			token, err := signDevelopmentToken(data, auth.Claims{
 				Tenant: parley.TenantID(tenant), Subject: args[0], Expires: time.Now().Add(ttl),
 			})
 			if err != nil {
@@ -43,16 +39,18 @@ creates in the data directory. For a server that runs with --keys, use
 	return cmd
 }
 
-// developmentKey is that of a data folder, for a token of a user. It makes none: a server that
-// runs with other keys would refuse its tokens.
-func developmentKey(data, user string) (*auth.Key, error) {
+// signDevelopmentToken signs with the development key of a data directory. It creates no key, because a server
+// that runs with other keys would refuse its tokens. The token names even tenant 0, for --require-tenant.
+func signDevelopmentToken(data string, c auth.Claims) (string, error) {
 	file := filepath.Join(data, auth.DevelopmentKeyFile)
 	if _, err := os.Stat(file); err != nil {
-		return nil, fmt.Errorf("no development key: %w; check --data, or run `parley admin token %s` if the server runs with --keys instead of --dev", err, user)
+		return "", fmt.Errorf("no development key: %w; check --data, or run `parley admin token %s` "+
+			"if the server runs with --keys instead of --dev", err, c.Subject)
 	}
-	keys, err := auth.LoadKeys(file)
+	signer, err := auth.Open(file, auth.Options{RequireTenant: true})
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	return keys[0], nil
+	defer signer.Close()
+	return signer.Sign(c)
 }
