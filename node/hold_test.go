@@ -201,6 +201,10 @@ func (w *holdWorld) wantKept(when string) {
 		if held, shown := s.holds(&restriction{probe: readsState, shows: `"hold":true`}); !held {
 			w.t.Errorf("%s, %s: no hold in %s", d.name, when, shown)
 		}
+		if kept, shown := s.holds(&restriction{probe: "backend GET /admin{m}/versions", shows: "Zmlyc3Qh"}); !kept ||
+			!strings.Contains(shown, "c2Vjb25k") {
+			w.t.Errorf("%s, %s: the backend gets the versions %s", d.name, when, shown)
+		}
 		annIsGone := d.name == "everybody leaves" || d.name == "the peer is erased"
 		if kept, shown := s.holds(&restriction{probe: "ann GET {m}/edits", shows: "Zmlyc3Qh"}); !kept && !annIsGone {
 			w.t.Errorf("%s, %s: the first version is not in %s", d.name, when, shown)

@@ -202,3 +202,22 @@ func TestMessageVersions(t *testing.T) {
 	audited := newAuditor(t, b.server).get("/admin/audit?limit=1&conversation=" + string(c))
 	equal(t, "audit record", list{audited.get("records.operation"), audited.get("records.item")}, "[[list-message-versions] [seq 99]]")
 }
+
+func TestOnlyTheBackendDeletesOnHold(t *testing.T) {
+	t.Parallel()
+	r := newRecord(t, ownServer(t, "--room-rate", "-1"))
+	r.bob.must("PATCH "+r.direct.path(), object{"timer": 3600})
+	for c := range r.seqs {
+		r.must("PUT "+c.admin("hold"), nil)
+	}
+	r.server.restart(t, backendDeletes...)
+	testenv.Eventually(t, "the end of the user's timer", func() bool { return r.get(r.direct.admin()).get("timer") == nil })
+	for c, seq := range r.seqs {
+		r.refusesDeletion(r.bob, c, seq)
+		r.refusesTimer(r.ann, c, 3600)
+		r.call("DELETE "+c.admin("messages", seq), nil).fails("held")
+		r.must("DELETE "+c.admin("hold"), nil)
+		r.refusesDeletion(r.bob, c, seq)
+		r.must("DELETE "+c.admin("messages", seq), nil)
+	}
+}

@@ -22,7 +22,7 @@ const tenantMark = "#tenant="
 // newKey returns a backend whose key has all scopes, and the flags of "parley key create".
 func newKey(t *testing.T, s *instance, flags ...string) backend {
 	t.Helper()
-	scopes := strings.ReplaceAll(strings.Trim(fmt.Sprint(auth.Scopes), "[]"), " ", ",")
+	scopes := strings.ReplaceAll(strings.Trim(fmt.Sprint(auth.Scopes), "[]"), " ", ",") + ",holds"
 	key, err := server.Run(t.Context(), append([]string{"key", "create", "service", "--data", s.Data, "--scope", scopes}, flags...)...)
 	check(t, err)
 	b := backend{caller{t, s, key}}
@@ -139,6 +139,7 @@ func staysInTheNamedTenant(all backend, routes []route) {
 		w.ann.must("POST "+w.group.path("reports"), object{"messages": list{w.bob.say(w.group, secret)}})
 		w.bob.must("PATCH /profile", object{"name": secret})
 	}
+	others[1].must("PUT "+others[1].group.admin("hold"), nil) // one has a hold to lose, and one has none
 	began := time.Now()
 	for _, w := range others {
 		before = append(before, w.snapshot(began))
@@ -171,6 +172,10 @@ func staysInTheNamedTenant(all backend, routes []route) {
 					break
 				}
 			}
+		}
+		if r.OperationID == "set-hold" {
+			equal(t, "the hold", b.get(own.group.admin()).get("controls.hold"), true)
+			b.must("DELETE "+own.group.admin("hold"), nil)
 		}
 		if r.effect() == removes {
 			own = newWorld(b, routes)
