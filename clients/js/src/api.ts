@@ -183,6 +183,8 @@ export type FailureCode =
   | "frozen"
   /** The user cannot write until `Conversation.silencedUntil`. */
   | "silenced"
+  /** The conversation is on hold, so nothing in it can be deleted for everyone. */
+  | "held"
   /** A refusal whose code this SDK does not know. The message names it. */
   | "refused"
   // The connection's.

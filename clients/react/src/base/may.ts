@@ -72,7 +72,7 @@ export const may = {
     !m.streaming &&
     (m.kind === "text" || m.media.length > 0),
   pin: (c: Conversation): boolean => can(c, "pin") && !c.blocked && !peerErased(c),
-  closePoll: (c: Conversation, m: Message): boolean => may.react(c, m) && ((m.own && !m.notice) || (!c.encrypted && can(c, "delete_any"))),
+  closePoll: (c: Conversation, m: Message): boolean => may.react(c, m) && ((m.own && !m.notice) || (!c.encrypted && adminOr(c, false))),
   startThread: (c: Conversation, m: Message): boolean => c.kind !== "channel" && canSend(c, "thread") && !m.deleted && !m.unreadable,
   followThread: (c: Conversation): boolean => !c.left && !c.blocked,
   forward: (m: Message): boolean => !m.call && !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
