@@ -889,6 +889,8 @@ public enum FailureCode: String, Sendable {
   /// The conversation is read-only.
   case frozen
   case groupFull = "group_full"
+  /// The conversation is on hold, so nothing in it can be deleted for everyone.
+  case held
   /// A fault in the SDK. The log has the details.
   case `internal`
   /// The response was lost. The server may or may not have carried out the request.
