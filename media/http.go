@@ -21,12 +21,16 @@ func (f *Folder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Access-Control-Expose-Headers",
 		"Content-Disposition, Content-Range, Retry-After, Tus-Resumable, Tus-Version, Upload-Length, Upload-Offset")
 	if r.Method == http.MethodOptions {
-		h.Set("Access-Control-Allow-Methods", "GET, HEAD, PATCH, PUT")
-		h.Set("Access-Control-Allow-Headers", "Content-Type, Range, Tus-Resumable, Upload-Offset")
+		h.Set("Access-Control-Allow-Methods", "GET, HEAD, PATCH, POST, PUT")
+		h.Set("Access-Control-Allow-Headers", "Content-Type, Range, Tus-Resumable, Upload-Offset, X-HTTP-Method-Override")
 		announceTus(h)
 		h.Set("Access-Control-Max-Age", "86400")
 		w.WriteHeader(http.StatusNoContent)
 		return
+	}
+	if r.Method == http.MethodPost && r.Header.Get("X-HTTP-Method-Override") == http.MethodPatch { // tus, where PATCH is blocked
+		r = r.Clone(r.Context())
+		r.Method = http.MethodPatch
 	}
 	if p := f.serve(w, r); p != nil {
 		p.answer(w)

@@ -445,3 +445,16 @@ func TestBrowsersMayResume(t *testing.T) {
 		}
 	}
 }
+
+func TestPostCanStandForPatch(t *testing.T) {
+	h, ticket, b := begun(t, Options{})
+	header := []string{"Content-Type", tusType, offsetHeader, "100"}
+	if w := h.send("POST", ticket, 0, bytes.NewReader(b[100:110]), header...); w.Code != http.StatusMethodNotAllowed {
+		t.Errorf("a plain POST: %d", w.Code)
+	}
+	header = append(header, "X-HTTP-Method-Override", "PATCH")
+	if w := h.send("POST", ticket, 0, bytes.NewReader(b[100:110]), header...); w.Code != http.StatusNoContent {
+		t.Errorf("a POST with the override: %d %s", w.Code, w.Body)
+	}
+	h.finish(ticket, b, 110)
+}
