@@ -77,7 +77,7 @@ func TestWALDumpNamesCommands(t *testing.T) {
 	var pages []byte
 	for _, name := range []string{
 		"chat.md", "rules.md", "keys.md", "encryption.md", "streaming.md", "deletion.md", "fields.md", "audit.md",
-		"annotations.md", "threads.md",
+		"annotations.md", "threads.md", "holds.md",
 	} {
 		b, err := os.ReadFile("../../docs/internals/format/" + name)
 		if err != nil {
