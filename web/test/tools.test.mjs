@@ -14,7 +14,9 @@ test("a tool's card shows all of its input and its state, and only the user who 
   const admin = await backendOf(server);
   const { id } = await admin("POST /conversations", { kind: "group", title: "Help", users: [{ user: "ann" }, { user: "bob" }] });
   const input = JSON.stringify({ note: `<img src=x onerror="window.ran=1"> *a* ${"W".repeat(300)}`, last: "end" }, null, 2);
-  const cardOf = (tool, fields) => ({ type: "parley.tool", tool, state: "waiting", user: "ann", input, ...fields });
+  const post = (from, text, fields) => admin(`POST /conversations/${id}/send`, { from, text, ...fields });
+  const [anns, bobs] = [await post("ann", "Mine?"), await post("bob", "And mine?")];
+  const cardOf = (tool, fields) => ({ type: "parley.tool", tool, state: "waiting", question: anns.seq, input, ...fields });
   const send = (text, card, from = "assistant") => admin(`POST /conversations/${id}/send`, { from, notice: from !== "bob", text, card });
   const call = (name) => page.getByRole("group", { name, exact: true });
 
@@ -25,7 +27,7 @@ test("a tool's card shows all of its input and its state, and only the user who 
   assert.equal(await fetched(), false);
 
   await send("A later state", cardOf("later", { state: "paused" }));
-  await send("text", cardOf("bobs", { user: "bob" }));
+  await send("text", cardOf("bobs", { question: bobs.seq }));
   await send("text", cardOf("hidden", { input: undefined }));
   const calls = { Approve: await send("text", cardOf("Approve")), Deny: await send("text", cardOf("Deny")) };
   for (const [name, { seq }] of Object.entries(calls)) {

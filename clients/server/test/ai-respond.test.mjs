@@ -152,6 +152,18 @@ describe("nothing runs after", { concurrency: 4 }, () => {
   }
 });
 
+test("nothing names an erased user, and a new user of that name cannot approve their call", async () => {
+  const chat = await open(refund);
+  const waiting = await chat.ask();
+  await parley.eraseUser(chat.user);
+  assert.ok(!JSON.stringify(await chat.messages()).includes(chat.user));
+  await parley.importUsers({ users: [{ user: chat.user }] });
+  await parley.adminAddMembers(chat.id, { users: [chat.user] });
+  await chat.post("Approve", approval(waiting));
+  await chat.respond();
+  assert.deepEqual([chat.ran, await chat.states()], [[], ["expired"]]);
+});
+
 describe("a reply", { concurrency: 4 }, () => {
   for (const [name, cutAt, runs] of [
     ["before its call is marked as running", 1, 0],

@@ -30,7 +30,8 @@ export interface Call {
   seq: number;
   reply: number;
   at: number;
-  user: string;
+  /** Who asked, unless their question is gone or they were erased. */
+  user: string | undefined;
   part: ToolPart;
 }
 
@@ -85,7 +86,8 @@ export class Turns {
   }
 
   #call({ seq, card }: Message): Call {
-    const { id, tool, state, user, reply, at, input, output, error } = card as Record<string, unknown>;
+    const { id, tool, state, question, reply, at, input, output, error } = card as Record<string, unknown>;
+    const user = this.#rows.find(({ message }) => message && message.seq === question)?.message?.from;
     const approval = { id: String(id) };
     const part: ToolPart = {
       type: `tool-${String(tool)}`,
@@ -107,7 +109,7 @@ export class Turns {
       expired: { errorText: "The call expired without running." },
     };
     const rest = states[String(state)] ?? { errorText: "The result is unknown: the call was interrupted, and may or may not have run." };
-    return { seq, reply: Number(reply), at: Number(at), user: String(user), part: { ...part, ...rest } };
+    return { seq, reply: Number(reply), at: Number(at), user, part: { ...part, ...rest } };
   }
 
   /** Returns a reply's text and calls in the order in which the model wrote them. */

@@ -5,6 +5,7 @@ import { t } from "../base/i18n.ts";
 import { may } from "../base/may.ts";
 import { useLive } from "../state/live.ts";
 import { attempt } from "../ui/Toasts.tsx";
+import { useNewest } from "./use-newest.ts";
 
 function statusOf(state: unknown): string | undefined {
   return new Map<unknown, string>([
@@ -23,7 +24,9 @@ export function ToolCard({ message, children }: { message: Message; children: Re
   const { client } = useLive(message.conversation);
   const [choice, setChoice] = useState<boolean>();
   const id = useId();
-  const { tool, state, user, input, output, error } = message.card!;
+  const { tool, state, question, input, output, error } = message.card!;
+  const newest = useNewest(client, message.conversation, state === "waiting");
+  const user = newest?.state.rows.find((row) => row.message && row.message.seq === question)?.message?.from;
   const status = statusOf(state);
   if (typeof tool !== "string" || !status) return children;
 

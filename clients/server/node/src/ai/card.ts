@@ -9,8 +9,8 @@ export type ToolCard = {
   id: string;
   tool: string;
   state: ToolState;
-  /** The user who asked, and who alone can approve. */
-  user: string;
+  /** The sequence of the question, whose author alone can approve. A name would outlast that user's erasure. */
+  question: number;
   /** The reply that made the call, the length of its text at that time, and the model's step. */
   reply: number;
   at: number;
@@ -61,8 +61,8 @@ export function textOf({ tool, state, input }: ToolCard): string {
 }
 
 /** Returns the digest of what a user approves. It goes into the message's metadata, which no edit can change. */
-export async function digestOf({ id, tool, user, input }: ToolCard): Promise<string> {
-  const digest = await crypto.subtle.digest("SHA-256", encode([id, tool, user, input]));
+export async function digestOf({ id, tool, question, input }: ToolCard): Promise<string> {
+  const digest = await crypto.subtle.digest("SHA-256", encode([id, tool, question, input]));
   return btoa(String.fromCharCode(...new Uint8Array(digest)));
 }
 

@@ -136,7 +136,7 @@ async function write(parley: Parley, conversation: string, options: RespondOptio
     for (const [call, change] of changes) await update(parley, conversation, call, change);
     const approved = [...changes.keys()].filter(({ card }) => card.state === "running");
     const request = { messages: historyOf(log, question), user: question.from, signal: stop.signal };
-    pipe = new Pipe(parley, { conversation, reply, from, user: question.from }, approved);
+    pipe = new Pipe(parley, { conversation, reply, from, question: question.seq }, approved);
     yield* pipe.write(async () => options.generate(request), stop.signal);
   }
 

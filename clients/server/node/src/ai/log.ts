@@ -48,9 +48,9 @@ export class Log {
   }
 
   /** Returns whether the user who asked has approved a call, before anybody asked something else. A denial always wins. */
-  decision({ seq, card }: Call, question: Message): boolean | undefined {
+  decision({ seq }: Call, question: Message): boolean | undefined {
     const end = this.questions.find((m) => m.seq > question.seq)?.seq ?? Infinity;
-    const replies = this.#others.filter((m) => m.reply_to === seq && m.from === card.user);
+    const replies = this.#others.filter((m) => m.reply_to === seq && m.from === question.from);
     if (replies.some((m) => this.#choice(m) === false)) return false;
     return replies.some((m) => this.#choice(m) && m.seq < end && !m.edited && !m.forwarded && !m.imported) || undefined;
   }

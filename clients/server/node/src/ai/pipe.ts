@@ -26,12 +26,12 @@ const tickMs = 250;
 const callsMax = 32;
 const sourcesMax = 12_000;
 
-/** Where a reply is, who writes it, and who asked. */
+/** Where a reply is, who writes it, and what it answers. */
 export interface Place {
   conversation: string;
   reply: number;
   from: string;
-  user: string;
+  question: number;
 }
 
 export class Pipe {
@@ -140,9 +140,9 @@ export class Pipe {
 
   #hold({ toolCallId, toolName: name, input: value }: Chunk): void {
     if (this.#all.length >= callsMax) throw new ParleyError("too_large", `a reply can have at most ${callsMax} tool calls`);
-    const { user, reply } = this.#place;
+    const { question, reply } = this.#place;
     const input = show(value);
-    const call = { id: crypto.randomUUID(), tool: toolName(name), user, reply, at: this.#text.length, step: this.#step };
+    const call = { id: crypto.randomUUID(), tool: toolName(name), question, reply, at: this.#text.length, step: this.#step };
     this.#held = { id: toolCallId, card: { type: "parley.tool", state: "running", ...call, ...(fitsInput({ input }) && { input }) } };
   }
 
