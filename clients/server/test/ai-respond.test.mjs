@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { until } from "../../../web/test/wait.mjs";
 import { plainText } from "../../js/dist/text.js";
-import { digestOf } from "../node/dist/ai/card.js";
+import { digestOf, show } from "../node/dist/ai/card.js";
 import { respond } from "../node/dist/ai/index.js";
 import { Parley } from "../node/dist/index.js";
 import { call, close, device, finish, gate, key, open, parley, say, server } from "./ai-lab.mjs";
@@ -149,6 +149,18 @@ describe("nothing runs after", { concurrency: 4 }, () => {
       await chat.respond();
       assert.equal(chat.ran.length, state === "waiting" ? 1 : 0, "only a call that still waits can be approved");
     });
+  }
+});
+
+test("a card escapes only what can hide or reorder content", () => {
+  const tags = (text) => String.fromCodePoint(0x1f3f4, ...[...text].map((c) => 0xe0000 + c.charCodeAt(0)), 0xe007f);
+  const words = ["می\u200cخواهم", "PDF\u200cها", "क्\u200dष", "അവന്\u200d വന്നു", "10\u00a0€", "山田\u3000太郎", "a `b`"];
+  const emoji = ["❤\ufe0f", "❤\ufe0f\u200d🔥", "👩🏽\u200d💻", "1\ufe0f\u20e3", tags("gbsct")];
+  for (const text of [...words, ...emoji]) assert.equal(show(text), `"${text}"`);
+  const runs = ["می\u200c\u200cخ", "❤\ufe0f\ufe0f", "❤\u{e0100}", "a\u00a0\u00a0b", "\u3164\u200d\u3164", tags("secret"), "```"];
+  for (const text of [...runs, "pay\u200dpal", "1\u200c0", "a\ufe0f", "a\u200bb", "a\u202eb", "a\u2067b", "a\u200fb", "a\u2028b"]) {
+    assert.match(show(text), /\\u/);
+    assert.equal(JSON.parse(show(text)), text);
   }
 });
 
@@ -300,10 +312,10 @@ describe("a reply", { concurrency: 4 }, () => {
   test("shows all of an input, also in an app that formats text", async () => {
     let deep = "end";
     for (let i = 0; i < 20; i++) deep = [deep];
-    const input = { note: "*a* _b_ ```\n<b>&\u202e\u200b\u00a0\u{e0041}\ud800 é", deep, none: null };
+    const input = { note: "*a* _b_ ```\n<b>&\u202e\u200b\u00a0\u{e0041}\ud800 é", code: "a `b` c`", deep, none: null };
     const chat = await open([call("refund", input)]);
     const waiting = await chat.ask();
-    assert.doesNotMatch(waiting.card.input, /[^\n -~é]|`/);
+    assert.doesNotMatch(waiting.card.input, /[^\n -~é]|``/);
     assert.deepEqual(JSON.parse(waiting.card.input), input);
     assert.ok(plainText(waiting.text).includes(waiting.card.input));
     await chat.post("Approve", approval(waiting));

@@ -19,6 +19,13 @@ function statusOf(state: unknown): string | undefined {
   ]).get(state);
 }
 
+/** Isolates the direction of each string in JSON, and of each escape in a string, so that neither reorders its surroundings. */
+function isolated(json: string): ReactNode {
+  const escapes = (text: string) =>
+    text.split(/(\\u[\da-f]{4}|\\.)/).map((part, i) => (i % 2 ? <bdi key={i} dir="ltr">{part}</bdi> : part));
+  return json.split(/"((?:[^"\\]|\\.)*)"/).map((part, i) => (i % 2 ? ['"', <bdi key={i}>{escapes(part)}</bdi>, '"'] : part));
+}
+
 /** ToolCard shows an assistant's tool call with all of its input. `children` is the message's text, for a card that it cannot read. */
 export function ToolCard({ message, children }: { message: Message; children: ReactNode }) {
   const { client } = useLive(message.conversation);
@@ -33,7 +40,7 @@ export function ToolCard({ message, children }: { message: Message; children: Re
   const conversation = client.conversation(message.conversation);
   const asked = state === "waiting" && typeof input === "string" && user === client.user && conversation && may.write(conversation);
   const json = (value: unknown) =>
-    typeof value === "string" ? <pre dir="ltr">{value}</pre> : <p className="tool-note">{t("Too large to show")}</p>;
+    typeof value === "string" ? <pre dir="ltr">{isolated(value)}</pre> : <p className="tool-note">{t("Too large to show")}</p>;
   async function decide(approved: boolean) {
     setChoice(approved);
     const options = { replyTo: message.seq, metadata: { "parley.approved": approved } };

@@ -47,9 +47,25 @@ const statuses: Record<ToolState, string> = {
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 const escape = (text: string) => text.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
-/** Returns JSON in which every character is visible, and none ends a block of code. */
+const invisible = String.raw`\p{C}\p{Z}\p{Default_Ignorable_Code_Point}`;
+const letter = String.raw`(?![${invisible}])[\p{L}\p{M}]`;
+const emoji = String.raw`[\p{Extended_Pictographic}\p{Emoji_Modifier}]`;
+/** Invisible characters where ordinary text has them. Each needs a visible neighbour, so none of this matches a run. */
+const ordinary = [
+  String.raw`(?<=${letter})(?<![a-zA-Z])[\u200c\u200d](?![${invisible}](?<! ))`, // Persian and Indic words
+  String.raw`(?<=${letter})[\u200c\u200d](?![a-zA-Z])(?=${letter})`, // their suffix on a Latin word
+  String.raw`(?<=${emoji}\ufe0f?)\u200d(?=${emoji})`,
+  String.raw`(?<=${emoji})[\ufe0e\ufe0f]`,
+  String.raw`(?<=[\d#*])\ufe0f(?=\u20e3)`, // a keycap
+  // The flags of England, Scotland and Wales. Other tags can spell any text.
+  String.raw`\u{1f3f4}\u{e0067}\u{e0062}(?:\u{e0065}\u{e006e}\u{e0067}|\u{e0073}\u{e0063}\u{e0074}|\u{e0077}\u{e006c}\u{e0073})\u{e007f}`,
+  String.raw`(?<![${invisible}])[\u00a0\u202f\u3000](?![${invisible}])`,
+];
+const suspect = new RegExp(`(${ordinary.join("|")})|\`{2,}|(?![ \\n])[${invisible}]`, "gu");
+
+/** Returns JSON in which no character hides or reorders content, and none ends a block of code. */
 export const show = (value: unknown): string =>
-  (JSON.stringify(value, null, 2) ?? "null").replace(/(?![ \n])[`\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/gu, escape);
+  (JSON.stringify(value, null, 2) ?? "null").replace(suspect, (found, kept?: string) => kept ?? escape(found));
 
 export const fitsInput = ({ input, raw }: Pick<ToolCard, "input" | "raw">): boolean => encode([input, raw]).length <= inputMax;
 
