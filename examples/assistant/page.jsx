@@ -2,7 +2,7 @@
 import { useChat } from "@ai-sdk/react";
 import { Client } from "@parleychat/client";
 import { ParleyChatTransport } from "@parleychat/client/ai";
-import { getToolName, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses } from "ai";
+import { getToolName, isToolUIPart } from "ai";
 import { StrictMode, useEffect } from "react";
 import { createRoot } from "react-dom/client";
 
@@ -14,10 +14,9 @@ const transport = new ParleyChatTransport(client, conversation, { assistant: "as
 
 const states = {
   "approval-requested": "Waiting for approval",
-  "approval-responded": "Answered",
+  "approval-responded": "Approved",
   "input-available": "Running",
   "output-available": "Done",
-  "output-denied": "Denied",
 };
 
 function Tool({ part, decide }) {
@@ -25,7 +24,7 @@ function Tool({ part, decide }) {
     <fieldset>
       <legend>{getToolName(part)}</legend>
       <pre>{JSON.stringify(part.input, null, 2)}</pre>
-      <p>{part.errorText ?? states[part.state]}</p>
+      <p>{part.errorText ?? (part.approval?.approved === false ? "Denied" : states[part.state])}</p>
       {part.state === "approval-requested" && (
         <>
           <button onClick={() => decide({ id: part.approval.id, approved: true })}>Approve</button>{" "}
@@ -39,7 +38,7 @@ function Tool({ part, decide }) {
 function Chat() {
   const { messages, status, error, sendMessage, stop, addToolApprovalResponse, setMessages, resumeStream } = useChat({
     transport,
-    sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses,
+    sendAutomaticallyWhen: transport.sendDecisions,
   });
   useEffect(() => transport.follow({ setMessages, resumeStream }), [setMessages, resumeStream]);
   // A tool's message is silent, but counts as unread.

@@ -36,6 +36,13 @@ test("a tool's card shows all of its input and its state, and only the user who 
     const reply = await until("the decision", last, (m) => m.reply_to === seq);
     assert.deepEqual([reply.from, reply.text, reply.metadata], ["ann", name, { "parley.approved": name === "Approve" }]);
   }
+  await post("bob", "deny", { reply_to: calls.Approve.seq });
+  for (const reload of [false, true]) {
+    if (reload) await page.reload();
+    await call("Approve").getByText("Approved").waitFor();
+    await call("Deny").getByText("Denied").waitFor();
+    assert.deepEqual(await page.locator(".tool-call button").allTextContents(), ["Deny"], "an approval can still be withdrawn");
+  }
   await bubble(page, "A later state").waitFor();
   assert.deepEqual(await page.locator(".tool-call > strong").allTextContents(), ["bobs", "hidden", "Approve", "Deny"]);
   for (const name of ["bobs", "hidden"]) assert.equal(await call(name).getByRole("button").count(), 0, name);

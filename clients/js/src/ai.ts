@@ -83,6 +83,26 @@ export class ParleyChatTransport {
     };
   }
 
+  /**
+   * Is the chat's `sendAutomaticallyWhen`. While other calls still wait, it sends a decision itself, so that a reload or another device
+   * finds it. The last decision, or one that fails, goes through `sendMessages`, which streams the answer or reports the error.
+   */
+  readonly sendDecisions = async ({ messages }: { readonly messages: readonly ChatMessage[] }): Promise<boolean> => {
+    const message = messages.at(-1);
+    const states = (message?.parts ?? []).filter(isTool).map(({ state }) => state);
+    if (!states.includes("approval-responded")) return false;
+    if (!states.includes("approval-requested")) return true;
+    const leave = this.#listen(() => {});
+    try {
+      await this.#decide(message, await this.#loaded());
+      return false;
+    } catch {
+      return true;
+    } finally {
+      leave();
+    }
+  };
+
   /** Sends the last question, or the decisions on tool calls. Regenerating or editing a message sends its text as a new one. */
   async sendMessages(request: {
     readonly trigger: string;
@@ -109,6 +129,18 @@ export class ParleyChatTransport {
   #read(): Turns | undefined {
     const state = this.#timeline?.state;
     return state && !state.loading ? new Turns(state.rows, this.#assistant, this.#client.user) : undefined;
+  }
+
+  /** Waits for the timeline's first page. The caller must listen, or the timeline closes again. */
+  #loaded(): Promise<Turns> {
+    return new Promise((resolve) => {
+      const leave = this.#listen(() => {
+        const turns = this.#read();
+        if (!turns) return;
+        leave();
+        resolve(turns);
+      });
+    });
   }
 
   /** Returns the stopped question's sequence. It forgets a question that was refused, or whose answer has ended. */
@@ -206,13 +238,7 @@ export class ParleyChatTransport {
       });
     };
     try {
-      const loaded = await new Promise<Turns>((resolve) => {
-        update = () => {
-          const turns = this.#read();
-          if (turns) resolve(turns);
-        };
-      });
-      question = await begin(loaded);
+      question = await begin(await this.#loaded());
     } catch (error) {
       end();
       throw error;

@@ -152,7 +152,7 @@ test("a tool runs once when two devices approve at once, and not after Deny", as
   let release;
   held = new Promise((resolve) => (release = resolve)); // so that neither device learns of the other's approval first
   for (const page of pages) await button(page, "Approve").click();
-  await shows(pages, question, "I can refund order 17.", "Answered");
+  await shows(pages, question, "I can refund order 17.", "Approved");
   release();
   const first = [question, "I can refund order 17.", "Done", "The refund is on its way."];
   await shows(pages, ...first);

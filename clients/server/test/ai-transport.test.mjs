@@ -14,13 +14,13 @@ import { root } from "./project.mjs";
 after(close);
 
 /** Opens a chat on a new device. The assistant responds whenever that device gets a message, as it would after a webhook. */
-async function connect(t, backend, { user = backend.user, follow = true, answers = true } = {}) {
+async function connect(t, backend, { user = backend.user, follow = true, answers = true, when } = {}) {
   const client = await device(user, backend.id);
   const respond = () => backend.respond().catch(() => {});
   if (answers) for (const event of ["messages", "amended"]) t.after(client.on(event, respond));
   const transport = new ParleyChatTransport(client, backend.id, { assistant: "assistant" });
   const onToolCall = () => assert.fail("a tool must not run in the browser");
-  const chat = new Chat({ transport, onToolCall, sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses });
+  const chat = new Chat({ transport, onToolCall, sendAutomaticallyWhen: when ?? transport.sendDecisions });
   const leave = follow && transport.follow({ setMessages: (messages) => (chat.messages = messages), resumeStream: chat.resumeStream });
   t.after(() => (follow && leave(), chat.stop()));
   const lines = () => chat.messages.map(({ role, parts }) => `${role}: ${parts.map((p) => p.text ?? p.url ?? p.state).join(" | ")}`);
@@ -58,12 +58,28 @@ describe("the transport", { concurrency: 4 }, () => {
   ]) {
     test(`continues the answer up to ${state}, and follow adds its sources`, async (t) => {
       const backend = await open(refund, [say("So."), { type: "source", sourceType: "url", id: "s", url: "https://shop.example/" }]);
-      const chat = await connect(t, backend);
+      const chat = await connect(t, backend, { when: lastAssistantMessageIsCompleteWithApprovalResponses });
       await chat.sendMessage({ text: "Refund it" });
       await chat.shows("ready", ...asked);
       await chat.decide(approved);
       await chat.shows("ready", asked[0], `assistant: I can. | ${state} | So. | https://shop.example/`);
       assert.equal(backend.ran.length, Number(approved));
+    });
+  }
+
+  for (const follow of [true, false]) {
+    test(`stores the denial of one of two calls at once, ${follow ? "with" : "without"} follow`, async (t) => {
+      const backend = await open([say("Both?"), call("refund", { order: 1 }, "a"), call("refund", { order: 2 }, "b")]);
+      const chat = await connect(t, backend, { follow });
+      await chat.sendMessage({ text: "Refund it" });
+      await chat.shows("ready", asked[0], "assistant: Both? | approval-requested | approval-requested");
+      await chat.decide(false);
+      const reloaded = await connect(t, backend);
+      await reloaded.shows("ready", asked[0], "assistant: Both? | approval-responded | approval-requested");
+      assert.equal(reloaded.tool().approval.approved, false);
+      await chat.addToolApprovalResponse({ id: chat.messages.at(-1).parts.at(-1).approval.id, approved: true });
+      for (const each of [chat, reloaded]) await each.shows("ready", asked[0], "assistant: Both? | output-denied | output-available | Fine.");
+      assert.deepEqual(backend.ran.map(({ input }) => input), [{ order: 2 }]);
     });
   }
 

@@ -502,6 +502,7 @@ export default {
   "Enter your recovery code": "أدخل رمز الاسترداد",
   Everyone: "الجميع",
   "Expired without running": "انتهت صلاحيته دون تنفيذ",
+  "Approved#tool": "تمت الموافقة",
   "Expires {time}": "تنتهي صلاحيته: {time}",
   "Failed#tool": "فشل",
   "File not found.": "لم يُعثر على الملف.",

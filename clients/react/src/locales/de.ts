@@ -370,6 +370,7 @@ export default {
   "Enter your recovery code": "Gib deinen Wiederherstellungscode ein",
   Everyone: "Alle",
   "Expired without running": "Abgelaufen, nicht ausgeführt",
+  "Approved#tool": "Genehmigt",
   "Expires {time}": "Läuft ab: {time}",
   "Failed#tool": "Fehlgeschlagen",
   "File not found.": "Datei nicht gefunden.",

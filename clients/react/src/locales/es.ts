@@ -372,6 +372,7 @@ export default {
   "Enter your recovery code": "Introduce tu código de recuperación",
   Everyone: "Todos",
   "Expired without running": "Ha caducado sin ejecutarse",
+  "Approved#tool": "Aprobado",
   "Expires {time}": "Caduca: {time}",
   "Failed#tool": "Ha fallado",
   "File not found.": "Archivo no encontrado.",

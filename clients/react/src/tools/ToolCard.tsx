@@ -5,6 +5,7 @@ import { t } from "../base/i18n.ts";
 import { may } from "../base/may.ts";
 import { useLive } from "../state/live.ts";
 import { attempt } from "../ui/Toasts.tsx";
+import { decisionOn } from "./decision.ts";
 import { useNewest } from "./use-newest.ts";
 
 function statusOf(state: unknown): string | undefined {
@@ -29,22 +30,26 @@ function isolated(json: string): ReactNode {
 /** ToolCard shows an assistant's tool call with all of its input. `children` is the message's text, for a card that it cannot read. */
 export function ToolCard({ message, children }: { message: Message; children: ReactNode }) {
   const { client } = useLive(message.conversation);
-  const [choice, setChoice] = useState<boolean>();
+  const [sending, setSending] = useState(false);
   const id = useId();
   const { tool, state, question, input, output, error } = message.card!;
   const newest = useNewest(client, message.conversation, state === "waiting");
-  const user = newest?.state.rows.find((row) => row.message && row.message.seq === question)?.message?.from;
-  const status = statusOf(state);
+  const rows = (state === "waiting" && newest?.state.rows) || [];
+  const user = rows.find((row) => row.message && row.message.seq === question)?.message?.from;
+  // The card changes only when all calls of its reply are decided. Another member's draft is no decision.
+  const choice = user ? decisionOn(message.seq, user, user === client.user ? rows : rows.filter((row) => row.message)) : undefined;
+  const status = choice ? t("Approved#tool") : statusOf(choice === false ? "denied" : state);
   if (typeof tool !== "string" || !status) return children;
 
   const conversation = client.conversation(message.conversation);
-  const asked = state === "waiting" && typeof input === "string" && user === client.user && conversation && may.write(conversation);
+  const asked = choice !== false && typeof input === "string" && user === client.user && conversation && may.write(conversation);
   const json = (value: unknown) =>
     typeof value === "string" ? <pre dir="ltr">{isolated(value)}</pre> : <p className="tool-note">{t("Too large to show")}</p>;
   async function decide(approved: boolean) {
-    setChoice(approved);
+    setSending(true);
     const options = { replyTo: message.seq, metadata: { "parley.approved": approved } };
-    if (!(await attempt(client.send(message.conversation, approved ? t("Approve") : t("Deny"), options)))) setChoice(undefined);
+    await attempt(client.send(message.conversation, approved ? t("Approve") : t("Deny"), options));
+    setSending(false);
   }
   return (
     <div className="tool-call" role="group" aria-labelledby={id}>
@@ -64,12 +69,12 @@ export function ToolCard({ message, children }: { message: Message; children: Re
       )}
       {asked && (
         <div className="tool-choices">
-          <button className="button danger small" disabled={choice === false} onClick={() => void decide(false)}>
+          <button className="button danger small" disabled={sending} onClick={() => void decide(false)}>
             {t("Deny")}
           </button>
-          <button className="button primary small" disabled={choice !== undefined} onClick={() => void decide(true)}>
+          {!choice && (<button className="button primary small" disabled={sending} onClick={() => void decide(true)}>
             {t("Approve")}
-          </button>
+          </button>)}
         </div>
       )}
     </div>
