@@ -81,7 +81,7 @@ describe("nothing runs after", { concurrency: 4 }, () => {
     "another member's approval": ["waiting", (chat, m) => chat.post("Approve", { ...approval(m), from: chat.other })],
     "an approval of another message": ["waiting", (chat, m) => chat.post("Approve", approval({ seq: m.seq - 1 }))],
     "a forwarded approval": ["waiting", (chat, m) => chat.post("Approve", { ...approval(m), forwarded: true })],
-    "a new question": ["expired", (chat, m) => chat.post("Wait").then(() => chat.post("Approve", approval(m)))],
+    "a new question": ["superseded", (chat, m) => chat.post("Wait").then(() => chat.post("Approve", approval(m)))],
     "an edited approval": [
       "waiting",
       async (chat, m) => {
@@ -107,14 +107,14 @@ describe("nothing runs after", { concurrency: 4 }, () => {
       },
     ],
     "an approval of a member's copy of the card": [
-      "expired", // the copy is a new question
+      "superseded", // the copy is a new question
       async (chat, m) => {
         const [, seq] = await sendAs(chat, chat.user, "Copy", { card: m.card, metadata: m.metadata });
         await chat.post("Approve", approval({ seq }));
       },
     ],
     "an approval of a forwarded card": [
-      "expired",
+      "superseded",
       async (chat, m) => chat.post("Approve", approval(await chat.post(m.text, { card: m.card, metadata: m.metadata, forwarded: true }))),
     ],
     "an approval of a card in the assistant's name that is no notice": [

@@ -95,6 +95,17 @@ describe("the transport", { concurrency: 4 }, () => {
     assert.equal((await backend.messages()).at(-1).card.state, "waiting", "nothing was sent");
   });
 
+  test("reports to the model and the user that a typed word came instead of a decision", async (t) => {
+    const backend = await open(refund);
+    const chat = await connect(t, backend);
+    await chat.sendMessage({ text: "Refund it" });
+    await chat.sendMessage({ text: "approve" });
+    await chat.shows("ready", asked[0], "assistant: I can. | output-error", "user: approve", "assistant: Fine.");
+    assert.match(chat.messages[1].parts[1].errorText, /a new message came instead/);
+    assert.match(backend.prompt().at(-2), /wrote something else/);
+    assert.deepEqual(backend.ran, []);
+  });
+
   test("shows a member's copy of a card as their text", async (t) => {
     const backend = await open(refund);
     const { card } = await backend.ask();

@@ -106,6 +106,7 @@ export class Turns {
       done: { state: "output-available", output: output === undefined ? "The result is too large to show." : parse(output) },
       failed: { errorText: String(error) },
       denied: { state: "output-denied", approval: { ...approval, approved: false } },
+      superseded: { errorText: "The call did not run, because a new message came instead of a decision." },
       expired: { errorText: "The call expired without running." },
     };
     const rest = states[String(state)] ?? { errorText: "The result is unknown: the call was interrupted, and may or may not have run." };

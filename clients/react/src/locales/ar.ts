@@ -502,6 +502,7 @@ export default {
   "Enter your recovery code": "أدخل رمز الاسترداد",
   Everyone: "الجميع",
   "Expired without running": "انتهت صلاحيته دون تنفيذ",
+  "Not run: a new message came instead of a decision": "لم يُنفَّذ: وصلت رسالة جديدة بدلًا من قرار",
   "Approved#tool": "تمت الموافقة",
   "Expires {time}": "تنتهي صلاحيته: {time}",
   "Failed#tool": "فشل",

@@ -370,6 +370,7 @@ export default {
   "Enter your recovery code": "Gib deinen Wiederherstellungscode ein",
   Everyone: "Alle",
   "Expired without running": "Abgelaufen, nicht ausgeführt",
+  "Not run: a new message came instead of a decision": "Nicht ausgeführt: Statt einer Entscheidung kam eine neue Nachricht",
   "Approved#tool": "Genehmigt",
   "Expires {time}": "Läuft ab: {time}",
   "Failed#tool": "Fehlgeschlagen",

@@ -372,6 +372,7 @@ export default {
   "Enter your recovery code": "Introduce tu código de recuperación",
   Everyone: "Todos",
   "Expired without running": "Ha caducado sin ejecutarse",
+  "Not run: a new message came instead of a decision": "No se ha ejecutado: llegó un mensaje nuevo en lugar de una decisión",
   "Approved#tool": "Aprobado",
   "Expires {time}": "Caduca: {time}",
   "Failed#tool": "Ha fallado",

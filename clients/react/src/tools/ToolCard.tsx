@@ -15,6 +15,7 @@ function statusOf(state: unknown): string | undefined {
     ["done", t("Done")],
     ["failed", t("Failed#tool")],
     ["denied", t("Denied")],
+    ["superseded", t("Not run: a new message came instead of a decision")],
     ["expired", t("Expired without running")],
     ["unknown", t("Interrupted. It may or may not have run.")],
   ]).get(state);

@@ -1,7 +1,7 @@
 // The card of a tool call, and the text that stands for it. docs/features/assistant-tools.md specifies both.
 import type { Operations } from "../operations.gen.js";
 
-export type ToolState = "waiting" | "running" | "done" | "failed" | "denied" | "expired" | "unknown";
+export type ToolState = "waiting" | "running" | "done" | "failed" | "denied" | "superseded" | "expired" | "unknown";
 
 /** Values are JSON text, so that no nesting limit applies and readers get the characters that were written. */
 export type ToolCard = {
@@ -40,6 +40,7 @@ const statuses: Record<ToolState, string> = {
   done: "is done.",
   failed: "failed.",
   denied: "was denied.",
+  superseded: "did not run, because a new message came instead of a decision.",
   expired: "expired without running.",
   unknown: "was interrupted. It may or may not have run.",
 };

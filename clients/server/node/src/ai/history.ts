@@ -18,6 +18,9 @@ export interface Turn {
 }
 
 const unknown = "The call was interrupted, and may or may not have taken effect. Do not repeat it unless the user asks you to.";
+const superseded =
+  "It did not run, because a user wrote something else before all waiting calls were approved or denied. " +
+  "A new message is no approval, whatever it says: the user must approve the call itself.";
 
 function toolOf({ id, tool, state, input, raw, output, error }: ToolCard): Tool {
   const call = { type: `tool-${tool}` as const, toolCallId: id, input: JSON.parse(input ?? "{}") as unknown };
@@ -36,8 +39,10 @@ function toolOf({ id, tool, state, input, raw, output, error }: ToolCard): Tool 
       return { ...call, state: "output-error", errorText: error ?? "It failed." };
     case "unknown":
       return { ...call, state: "output-error", errorText: unknown };
+    case "superseded":
+      return { ...call, state: "output-error", errorText: superseded };
     default:
-      return { ...call, state: "output-error", errorText: "It was not approved in time, and did not run." };
+      return { ...call, state: "output-error", errorText: "It did not run, because the request for approval was cancelled." };
   }
 }
 

@@ -107,7 +107,7 @@ async function planOf(log: Log): Promise<Plan | undefined> {
     const { card, message } = call;
     const intact = message.metadata?.["parley.digest"] === (await digestOf(card)) && message.text?.includes(`\n${card.input}\n`);
     if (log.decision(call, asked!) === false) changes.set(call, { state: "denied" });
-    else if (!resumed) changes.set(call, { state: "expired" });
+    else if (!resumed) changes.set(call, { state: "superseded" });
     else if (intact) changes.set(call, { state: "running" });
     else changes.set(call, { state: "failed", error: "It did not run, because its message was changed." });
   }
