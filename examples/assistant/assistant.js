@@ -1,15 +1,16 @@
 // An assistant that answers direct messages and support tickets, until it hands over to a person.
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
-import { Parley, verifyWebhook } from "@parleychat/server";
+import { verifyWebhook } from "@parleychat/server";
 import { quoteQuestions, textOf, turnsOf } from "./history.js";
 import { complete } from "./model.js";
+import { connect } from "./parley.js";
 
 for (const name of ["PARLEY_KEY", "WEBHOOK_SECRET", "MODEL_URL", "MODEL"]) {
   if (!process.env[name]) throw new Error(`set the environment variable ${name}`);
 }
 const { PARLEY_URL = "http://127.0.0.1:8080", PARLEY_KEY, WEBHOOK_SECRET, AGENT = "maya", PORT = 3000 } = process.env;
-const parley = new Parley({ url: PARLEY_URL, key: PARLEY_KEY });
+const parley = connect(PARLEY_URL, PARLEY_KEY, process.env.PARLEY_TENANT);
 const me = "assistant";
 const handOverSentence = "I am passing this on to a colleague.";
 const instructions = `You are a support assistant. Answer briefly, in Markdown. You cannot see attached files.

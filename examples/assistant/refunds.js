@@ -1,18 +1,19 @@
 // An assistant on the AI SDK with one tool that needs approval, and the server of a page that uses useChat.
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
-import { Parley, verifyWebhook } from "@parleychat/server";
+import { verifyWebhook } from "@parleychat/server";
 import { respond } from "@parleychat/server/ai";
 import { convertToModelMessages, isStepCount, streamText, tool, toUIMessageStream } from "ai";
 import { build } from "esbuild";
 import { z } from "zod";
 import { model } from "./mock-model.js"; // or any model of the AI SDK
+import { connect } from "./parley.js";
 
 for (const name of ["PARLEY_KEY", "WEBHOOK_SECRET"]) {
   if (!process.env[name]) throw new Error(`set the environment variable ${name}`);
 }
 const { PARLEY_URL = "http://127.0.0.1:8080", PARLEY_KEY, WEBHOOK_SECRET, PORT = 3000 } = process.env;
-const parley = new Parley({ url: PARLEY_URL, key: PARLEY_KEY });
+const parley = connect(PARLEY_URL, PARLEY_KEY, process.env.PARLEY_TENANT);
 const me = "assistant";
 const bodyMax = 16 << 20;
 
