@@ -13,7 +13,11 @@ test("a tool's card shows all of its input and its state, and only the user who 
   const { page, errors } = await logIn(browser, server, "ann", { viewport: { width: 390, height: 844 }, serviceWorkers: "block" });
   const admin = await backendOf(server);
   const { id } = await admin("POST /conversations", { kind: "group", title: "Help", users: [{ user: "ann" }, { user: "bob" }] });
-  const input = JSON.stringify({ note: `<img src=x onerror="window.ran=1"> *a* ${"W".repeat(300)}`, rtl: "שלום\nעולם!", last: "end" }, null, 2);
+  const input = JSON.stringify(
+    { note: `<img src=x onerror="window.ran=1"> *a* ${"W".repeat(300)}`, rtl: "שלום\nעולם!", last: "end" },
+    null,
+    2,
+  );
   const post = (from, text, fields) => admin(`POST /conversations/${id}/send`, { from, text, ...fields });
   const [anns, bobs] = [await post("ann", "Mine?"), await post("bob", "And mine?")];
   const cardOf = (tool, fields) => ({ type: "parley.tool", tool, state: "waiting", question: anns.seq, input, ...fields });
@@ -49,7 +53,10 @@ test("a tool's card shows all of its input and its state, and only the user who 
   const shown = call("Approve").locator("pre");
   assert.equal(await shown.textContent(), input);
   const directions = await shown.locator("bdi").evaluateAll((all) => all.map((e) => [e.textContent, getComputedStyle(e).direction]));
-  assert.deepEqual(directions.slice(-4, -2), [["שלום\\nעולם!", "rtl"], ["\\n", "ltr"]]);
+  assert.deepEqual(directions.slice(-4, -2), [
+    ["שלום\\nעולם!", "rtl"],
+    ["\\n", "ltr"],
+  ]);
   assert.ok(await shown.evaluate((e) => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight));
   assert.deepEqual(await serious(page), []);
 

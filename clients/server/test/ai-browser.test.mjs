@@ -170,10 +170,17 @@ test("a key for all tenants needs a tenant, in which the assistant is created", 
   const env = { PARLEY_URL: server.url, PARLEY_KEY: String(execFileSync(binary, create)), WEBHOOK_SECRET: secret, PORT: await freePort() };
   const tenant = new Parley({ url: server.url, key: env.PARLEY_KEY }).forTenant(7);
   await until("the key works", () => tenant.listUsers().catch(() => false), Boolean);
-  assert.throws(() => execFileSync(process.execPath, ["refunds.js"], { cwd: directory, env, stdio: "pipe" }), /PARLEY_TENANT to the number/);
+  assert.throws(
+    () => execFileSync(process.execPath, ["refunds.js"], { cwd: directory, env, stdio: "pipe" }),
+    /PARLEY_TENANT to the number/,
+  );
   const child = spawn(process.execPath, ["refunds.js"], { cwd: directory, env: { ...env, PARLEY_TENANT: "7" } });
   t.after(() => child.kill());
-  await until("the assistant", () => tenant.listUsers(), ({ users }) => users.some(({ user }) => user === "assistant"));
+  await until(
+    "the assistant",
+    () => tenant.listUsers(),
+    ({ users }) => users.some(({ user }) => user === "assistant"),
+  );
 });
 
 test("a call whose process is killed is shown as unknown, and is not repeated", async (t) => {

@@ -78,8 +78,12 @@ describe("the transport", { concurrency: 4 }, () => {
       await reloaded.shows("ready", asked[0], "assistant: Both? | approval-responded | approval-requested");
       assert.equal(reloaded.tool().approval.approved, false);
       await chat.addToolApprovalResponse({ id: chat.messages.at(-1).parts.at(-1).approval.id, approved: true });
-      for (const each of [chat, reloaded]) await each.shows("ready", asked[0], "assistant: Both? | output-denied | output-available | Fine.");
-      assert.deepEqual(backend.ran.map(({ input }) => input), [{ order: 2 }]);
+      for (const each of [chat, reloaded])
+        await each.shows("ready", asked[0], "assistant: Both? | output-denied | output-available | Fine.");
+      assert.deepEqual(
+        backend.ran.map(({ input }) => input),
+        [{ order: 2 }],
+      );
     });
   }
 

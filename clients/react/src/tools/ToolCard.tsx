@@ -24,7 +24,15 @@ function statusOf(state: unknown): string | undefined {
 /** Isolates the direction of each string in JSON, and of each escape in a string, so that neither reorders its surroundings. */
 function isolated(json: string): ReactNode {
   const escapes = (text: string) =>
-    text.split(/(\\u[\da-f]{4}|\\.)/).map((part, i) => (i % 2 ? <bdi key={i} dir="ltr">{part}</bdi> : part));
+    text.split(/(\\u[\da-f]{4}|\\.)/).map((part, i) =>
+      i % 2 ? (
+        <bdi key={i} dir="ltr">
+          {part}
+        </bdi>
+      ) : (
+        part
+      ),
+    );
   return json.split(/"((?:[^"\\]|\\.)*)"/).map((part, i) => (i % 2 ? ['"', <bdi key={i}>{escapes(part)}</bdi>, '"'] : part));
 }
 
@@ -73,9 +81,11 @@ export function ToolCard({ message, children }: { message: Message; children: Re
           <button className="button danger small" disabled={sending} onClick={() => void decide(false)}>
             {t("Deny")}
           </button>
-          {!choice && (<button className="button primary small" disabled={sending} onClick={() => void decide(true)}>
-            {t("Approve")}
-          </button>)}
+          {!choice && (
+            <button className="button primary small" disabled={sending} onClick={() => void decide(true)}>
+              {t("Approve")}
+            </button>
+          )}
         </div>
       )}
     </div>
