@@ -157,7 +157,7 @@ func (r *restore) catchUp(ctx context.Context, b *Backup, o RestoreOptions, want
 			return nil, &GapError{done.Until}
 		}
 	}
-	if err := r.holdAgain(ctx, done, o); err != nil {
+	if err := r.holdAgain(ctx, new(*done), o); err != nil { // Restore counts and reports them after the erasures
 		return nil, err
 	}
 	if b.Format == shardsFormat {

@@ -159,6 +159,8 @@ func (r *restore) whole(ctx context.Context, b *Backup, o RestoreOptions, logged
 		if err := r.revokeAgain(ctx, done, rules); err != nil {
 			return nil, err
 		}
+	} else if err := r.holdAgain(ctx, done, o); err != nil {
+		return nil, err
 	}
 	done.Lost = slices.Sorted(maps.Keys(r.lost))
 	done.Corrupt = slices.Sorted(slices.Values(r.corrupt))

@@ -55,9 +55,6 @@ func (r *restore) holdAgain(ctx context.Context, done *Restored, o RestoreOption
 	if err := r.write(replayFile, ""); err != nil {
 		return err
 	}
-	if !o.SkipRevocations { // revokeAgain counts and reports them
-		done = new(*done)
-	}
 	return rules.RevokeAgain(ctx, r.dir, done, holds)
 }
 

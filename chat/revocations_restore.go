@@ -89,7 +89,8 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 			return n, r.lost, err
 		}
 	}
-	return n, r.lost, nil
+	err = r.reportUndoneErasures(ctx, entries, since)
+	return n, r.lost, err
 }
 
 // repetition is a RevokeAgain in progress.

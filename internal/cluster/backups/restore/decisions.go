@@ -70,10 +70,13 @@ func (r *clusterRestore) repeatDecisions(ctx context.Context, b *backup.Backup) 
 	if err := r.reach(ctx, stageErased); err != nil {
 		return err
 	}
-	if !r.SkipRevocations {
-		if err := r.revokeAgain(ctx, c, &d); err != nil {
-			return err
-		}
+	if r.SkipRevocations {
+		err = r.repeat(ctx, c, holds, nil) // again, to report the erasures that they have stopped
+	} else {
+		err = r.revokeAgain(ctx, c, &d)
+	}
+	if err != nil {
+		return err
 	}
 	return r.reach(ctx, stageRevoked)
 }
