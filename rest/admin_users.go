@@ -48,6 +48,7 @@ type ListedUser struct {
 	Metadata  Metadata `json:"metadata,omitempty"`
 	Suspended bool     `json:"suspended,omitempty"`
 	Service   bool     `json:"service,omitempty" doc:"The user is a service account."`
+	Erasing   bool     `json:"erasing,omitempty" doc:"The user is locked out, and their erasure waits for a hold or is otherwise unfinished."`
 }
 
 func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging) (*content[UserList], error) {
@@ -66,9 +67,18 @@ func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging)
 		page = page[:in.Limit]
 		out.Cursor = cursorText(page[in.Limit-1].ID[:])
 	}
-	for _, u := range page {
+	subjects := make([]string, len(page))
+	for i := range page {
+		subjects[i] = page[i].Subject
+	}
+	active, err := a.directory().Find(ctx, tenant, subjects...) // it leaves out those who are being erased
+	if err != nil {
+		return nil, err
+	}
+	for i, u := range page {
 		out.Users = append(out.Users, ListedUser{
 			u.Subject, u.Profile.Name, u.Profile.Picture, u.Created, Metadata(u.Profile.Metadata), u.Suspended, u.Profile.Service,
+			active[i] != u.ID,
 		})
 	}
 	return answer(out, nil)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/leader/usecase"
 )
@@ -112,19 +113,27 @@ type User struct {
 
 	Suspended  bool             `json:"suspended,omitempty"`
 	Suspension *SuspensionTerms `json:"suspension,omitempty" doc:"Present if the suspension has an end or a reason."`
+
+	Erasing bool `json:"erasing,omitempty" doc:"The user is locked out, and their erasure waits for a hold or is otherwise unfinished."`
 }
 
 func (a *API) user(who parley.Identity) User {
 	p, _ := a.service.Profile(who.User)
-	return User{ownProfile(a.subject(who.User), p), a.devicesOf(who), a.service.LastSeen(who.User), a.admin(who.Tenant).Suspended(who.User), a.suspensionOf(who)}
+	return User{
+		Profile: ownProfile(a.subject(who.User), p), Devices: a.devicesOf(who), Seen: a.service.LastSeen(who.User),
+		Suspended: a.admin(who.Tenant).Suspended(who.User), Suspension: a.suspensionOf(who),
+	}
 }
 
 func (a *API) inspectUser(_ context.Context, tenant parley.TenantID, in *OfUser) (*content[User], error) {
-	who, err := a.known(tenant, in.User)
+	who, err := chat.FindUser(a.service, tenant, in.User)
 	if err != nil {
 		return nil, err
 	}
-	return answer(a.user(who), nil)
+	out := a.user(who)
+	_, active := a.service.User(tenant, in.User)
+	out.Erasing = !active
+	return answer(out, nil)
 }
 
 type inspectListInput struct {

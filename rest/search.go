@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/search"
 	"github.com/parleychat/parley/internal/leader/usecase"
 )
@@ -101,7 +102,13 @@ func (a *API) search(ctx context.Context, q search.Query, in *SearchParameters) 
 	if err == nil && in.Conversation != "" {
 		q.Conversation, err = a.conversationAt(ctx, q.By, in.Conversation)
 	}
-	if err == nil && in.Sender != "" {
+	switch {
+	case err != nil || in.Sender == "":
+	case q.Backend: // a hold keeps the messages of a user who is being erased
+		var sender parley.Identity
+		sender, err = chat.FindUser(a.service, q.By.Tenant, in.Sender)
+		q.Sender = sender.User
+	default:
 		q.Sender, err = usecase.User(a.service, q.By.Tenant, in.Sender)
 	}
 	if err != nil {
