@@ -1755,6 +1755,8 @@ type GetUsageQuery struct {
 // ListedUser is an object of the REST API or of its events.
 type ListedUser struct {
 	Created time.Time `json:"created"`
+	// The user is locked out, and their erasure waits for a hold or is otherwise unfinished.
+	Erasing bool `json:"erasing,omitzero"`
 	// The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
 	Metadata Object `json:"metadata,omitzero"`
 	Name     string `json:"name,omitzero"`
@@ -1829,6 +1831,8 @@ type SuspensionTerms struct {
 // User is an object of the REST API or of its events.
 type User struct {
 	Devices []Device `json:"devices"`
+	// The user is locked out, and their erasure waits for a hold or is otherwise unfinished.
+	Erasing bool `json:"erasing,omitzero"`
 	// Turns off read receipts in direct conversations, in both directions. Only in the user's own profile.
 	HideReads bool `json:"hide_reads,omitzero"`
 	// Who can see the user's last-seen time. Only in the user's own profile. One of: shared, everybody, nobody.

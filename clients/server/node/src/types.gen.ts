@@ -1490,6 +1490,8 @@ export interface GetUsageQuery {
 
 export interface ListedUser {
   created: string;
+  /** The user is locked out, and their erasure waits for a hold or is otherwise unfinished. */
+  erasing?: boolean;
   /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */
   metadata?: Record<string, unknown>;
   name?: string;
@@ -1556,6 +1558,8 @@ export interface SuspensionTerms {
 
 export interface User {
   devices: Array<Device>;
+  /** The user is locked out, and their erasure waits for a hold or is otherwise unfinished. */
+  erasing?: boolean;
   /** Turns off read receipts in direct conversations, in both directions. Only in the user's own profile. */
   hide_reads?: boolean;
   /** Who can see the user's last-seen time. Only in the user's own profile. */

@@ -1102,6 +1102,8 @@ class UsageReport(TypedDict):
 
 class ListedUser(TypedDict):
     created: str
+    # The user is locked out, and their erasure waits for a hold or is otherwise unfinished.
+    erasing: NotRequired[bool]
     # The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
     metadata: NotRequired[dict[str, Any]]
     name: NotRequired[str]
@@ -1151,6 +1153,8 @@ class SuspensionTerms(TypedDict):
 
 class User(TypedDict):
     devices: list[Device]
+    # The user is locked out, and their erasure waits for a hold or is otherwise unfinished.
+    erasing: NotRequired[bool]
     # Turns off read receipts in direct conversations, in both directions. Only in the user's own profile.
     hide_reads: NotRequired[bool]
     # Who can see the user's last-seen time. Only in the user's own profile.
