@@ -6,6 +6,7 @@ import { Table } from "./Table.tsx";
 import type { UserList } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
+import { UserStatus } from "./UserStatus.tsx";
 
 export function AllUsers({ params }: { params: URLSearchParams }) {
   const list = useLoad<UserList>(`/users${query({ cursor: params.get("cursor") ?? "", limit: 50 })}`);
@@ -24,7 +25,7 @@ export function AllUsers({ params }: { params: URLSearchParams }) {
                 </>
               ),
               Created: (u) => date(u.created),
-              Status: (u) => (u.suspended ? <span class="tag bad">Suspended</span> : "Active"),
+              Status: (u) => <UserStatus user={u} />,
             }}
           />
           <Pager screen="users" params={params} next={cursor} />

@@ -7,6 +7,7 @@ import { kindOf, number, titleOf } from "./format.ts";
 import { Heading } from "./Heading.tsx";
 import { History } from "./History.tsx";
 import { Members } from "./Members.tsx";
+import { OnHold } from "./on-hold.ts";
 import { Result } from "./Result.tsx";
 import { go, link } from "./route.ts";
 import type { Conversation } from "./types.ts";
@@ -29,11 +30,12 @@ export function ConversationScreen({ id, around }: { id: string; around?: number
   };
   const [place, setPlace] = useState({ around, round: 0 });
   const show = (seq: number) => setPlace((now) => ({ around: seq, round: now.round + 1 }));
+  const held = !!conversation.data?.controls?.hold;
   const title = conversation.data ? titleOf(conversation.data) : "Conversation";
   return (
     <>
       <Heading title={title}>
-        {conversation.data && <ActionButton action={deleteConversation(id, title)} after={() => go(link("conversations"))} />}
+        {conversation.data && !held && <ActionButton action={deleteConversation(id, title)} after={() => go(link("conversations"))} />}
       </Heading>
       <div class="columns">
         <div>
@@ -101,13 +103,15 @@ export function ConversationScreen({ id, around }: { id: string; around?: number
         <div>
           <h2>Messages</h2>
           {api.allows("read") && <FindInConversation id={id} show={show} />}
-          <History
-            key={`${memberChanges} ${place.round}`}
-            conversation={id}
-            around={place.around}
-            sought={place.round > 0 ? place.around : undefined}
-            onBanned={conversation.data?.kind === "channel" ? banned : undefined}
-          />
+          <OnHold.Provider value={held}>
+            <History
+              key={`${memberChanges} ${place.round}`}
+              conversation={id}
+              around={place.around}
+              sought={place.round > 0 ? place.around : undefined}
+              onBanned={conversation.data?.kind === "channel" ? banned : undefined}
+            />
+          </OnHold.Provider>
         </div>
       </div>
     </>

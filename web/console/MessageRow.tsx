@@ -1,4 +1,4 @@
-import { useEffect, useRef } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { ActionButton } from "./ActionButton.tsx";
 import { ban, deleteMessage } from "./changes.tsx";
 import { contentOf, date, number } from "./format.ts";
@@ -7,6 +7,8 @@ import type { Message } from "./types.ts";
 import { UserLink } from "./UserLink.tsx";
 import { Attachments } from "./Attachments.tsx";
 import { Name } from "./Name.tsx";
+import { OnHold } from "./on-hold.ts";
+import { Versions } from "./Versions.tsx";
 
 const namedMax = 20;
 
@@ -41,6 +43,8 @@ interface Props {
 
 export function MessageRow({ conversation, message, reported, sought, onDeleted, onBanned, quoted, onThread }: Props) {
   const { seq, from, event, thread, replies } = message;
+  const held = useContext(OnHold);
+  const [versions, setVersions] = useState(false);
   const row = useRef<HTMLLIElement>(null);
   useEffect(() => {
     if (!sought) return;
@@ -103,18 +107,24 @@ export function MessageRow({ conversation, message, reported, sought, onDeleted,
               <bdi>{emoji}</bdi> {number(count)}
             </span>
           ))}
+          {message.edited && !message.deleted && (
+            <button aria-expanded={versions} onClick={() => setVersions(!versions)}>
+              Versions<span class="hidden-text"> of message {seq}</span>
+            </button>
+          )}
           {onThread && thread && <button onClick={() => onThread(thread)}>In a thread: show it</button>}
           {onThread && !!replies?.count && (
             <button onClick={() => onThread(seq)}>{replies.count === 1 ? "1 reply" : `${number(replies.count)} replies`}</button>
           )}
         </div>
+        {versions && !message.deleted && <Versions conversation={conversation} message={message} />}
       </div>
       {onBanned && from && !message.notice && (
         <ActionButton action={ban(conversation, from)} after={onBanned}>
           the sender of message {seq}
         </ActionButton>
       )}
-      {!message.deleted && (
+      {!message.deleted && !held && (
         <ActionButton action={deleteMessage(conversation, seq, from)} after={onDeleted}>
           message {seq}
         </ActionButton>

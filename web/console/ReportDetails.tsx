@@ -5,6 +5,7 @@ import { Author } from "./Author.tsx";
 import { attachments, date, titleOf } from "./format.ts";
 import { History } from "./History.tsx";
 import { MessageText } from "./MessageText.tsx";
+import { OnHold } from "./on-hold.ts";
 import { ReportedAttachments } from "./ReportedAttachments.tsx";
 import { link } from "./route.ts";
 import type { Bans, Conversation, Report } from "./types.ts";
@@ -99,7 +100,9 @@ export function ReportDetails({ report }: { report: Report }) {
       </div>
       <div>
         <h2>In context</h2>
-        <History key={`${around} ${banned}`} conversation={id} around={around} reported={messages} />
+        <OnHold.Provider value={!!conversation?.controls?.hold}>
+          <History key={`${around} ${banned}`} conversation={id} around={around} reported={messages} />
+        </OnHold.Provider>
       </div>
     </div>
   );

@@ -50,8 +50,8 @@ function content({ screen, params }: Route) {
 }
 
 export function Shell({ onSignOut, onTenant }: { onSignOut: () => void; onTenant: (tenant: string) => void }) {
-  const route = useRoute();
   const api = useApi();
+  const route = useRoute(api.tenant);
   const [external, setExternal] = useState(kept.get("console-external-pictures") === "true");
   const allowed = screens.filter(({ scope }) => api.allows(scope));
   const shown = (screens.find(({ screen }) => screen === route.screen) ?? allowed[0])?.screen ?? "reports";

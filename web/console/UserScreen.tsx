@@ -12,6 +12,7 @@ import type { User } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserMessages } from "./UserMessages.tsx";
 import { UserReports } from "./UserReports.tsx";
+import { UserStatus } from "./UserStatus.tsx";
 
 export function UserScreen({ name }: { name: string }) {
   const api = useApi();
@@ -19,7 +20,7 @@ export function UserScreen({ name }: { name: string }) {
   return (
     <>
       <Heading title={<Name user={name} />} picture={<Avatar user={name} />}>
-        {user.data && <ActionButton action={(user.data.suspended ? reinstate : suspend)(name)} after={user.reload} />}
+        {user.data && !user.data.erasing && <ActionButton action={(user.data.suspended ? reinstate : suspend)(name)} after={user.reload} />}
       </Heading>
       <Result of={user}>
         {(u) => (
@@ -27,7 +28,7 @@ export function UserScreen({ name }: { name: string }) {
             <dl class="card">
               <dt>Status</dt>
               <dd>
-                {u.suspended ? <span class="tag bad">Suspended</span> : "Active"} {u.service && <span class="tag">Service account</span>}
+                <UserStatus user={u} /> {u.service && <span class="tag">Service account</span>}
               </dd>
               {u.suspended && (
                 <>
@@ -49,7 +50,7 @@ export function UserScreen({ name }: { name: string }) {
                   </dd>
                 </>
               )}
-              {api.allows("conversations") && (
+              {api.allows("conversations") && !u.erasing && (
                 <>
                   <dt>Conversations</dt>
                   <dd>
@@ -73,10 +74,14 @@ export function UserScreen({ name }: { name: string }) {
                 </details>
               </dd>
             </dl>
-            <h2>Reports about them</h2>
-            <UserReports name={name} />
+            {!u.erasing && (
+              <>
+                <h2>Reports about them</h2>
+                <UserReports name={name} />
+              </>
+            )}
             <h2>Messages</h2>
-            <UserMessages name={name} />
+            <UserMessages name={name} erasing={u.erasing} />
             <h2>Devices</h2>
             <Table
               label="Devices"
@@ -88,11 +93,12 @@ export function UserScreen({ name }: { name: string }) {
                 Added: (d) => date(d.created),
                 "Last seen": (d) => date(d.seen),
                 Push: (d) => d.push ?? "–",
-                Action: (d) => (
-                  <ActionButton action={revokeDevice(name, d)} after={user.reload}>
-                    {d.name || "unnamed device"}
-                  </ActionButton>
-                ),
+                Action: (d) =>
+                  !u.erasing && (
+                    <ActionButton action={revokeDevice(name, d)} after={user.reload}>
+                      {d.name || "unnamed device"}
+                    </ActionButton>
+                  ),
               }}
             />
           </>

@@ -6,19 +6,24 @@ export interface Route {
   params: URLSearchParams;
 }
 
-function current(): Route {
+/** Marks the history's entry with the tenant. One of another tenant loses its parameters, which would name somebody else here. */
+function current(tenant?: string): Route {
   const [, screen = "", search = ""] = /^#?([^?]*)(.*)$/.exec(location.hash) ?? [];
-  return { screen, params: new URLSearchParams(search) };
+  const marked = (history.state as { tenant?: string } | null)?.tenant;
+  const foreign = marked !== undefined && marked !== tenant;
+  if (marked !== tenant) history.replaceState({ tenant }, "", foreign ? link(screen) : undefined);
+  return { screen, params: new URLSearchParams(foreign ? "" : search) };
 }
 
-export function useRoute(): Route {
-  const [route, setRoute] = useState(current);
+/** `tenant` is that of a key for all tenants. */
+export function useRoute(tenant?: string): Route {
+  const [route, setRoute] = useState(() => current(tenant));
   useEffect(() => {
-    const update = () => setRoute(current());
+    const update = () => setRoute(current(tenant));
     update();
     addEventListener("hashchange", update);
     return () => removeEventListener("hashchange", update);
-  }, []);
+  }, [tenant]);
   return route;
 }
 

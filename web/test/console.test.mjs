@@ -252,6 +252,11 @@ test("a key for all tenants shows one tenant at a time", async () => {
   await check(page, "Tenant 8", "Ann of Globex");
   assert.equal(new URL(page.url()).hash, "#users");
   assert.equal(await page.getByText(/Acme|Maya/).count(), 0);
+  await visit(page, "Reports");
+  await page.evaluate(() => history.go(-2)); // to ann of tenant 7
+  await shows(page.getByRole("main"), "Ann of Globex");
+  assert.equal(new URL(page.url()).hash, "#users");
+  assert.equal(await page.getByRole("heading", { level: 1 }).innerText(), "Users");
   assert.deepEqual(errors, []);
   await page.context().close();
 });
@@ -464,6 +469,43 @@ test("a moderator sees cards and threads as members do, and looks into their aut
   await page.setViewportSize(phone.viewport);
   await click(page, "link", "In context");
   await check(page, "The old shed");
+  assert.deepEqual(errors, []);
+  await page.context().close();
+});
+
+test("a conversation on hold shows versions and a waiting erasure, and offers no deletion", async () => {
+  const key = keyCommand("create", "counsel", "--scope", "holds");
+  await until(
+    "the server knows the key",
+    () => statusOf(key, "/admin/users"),
+    (status) => status === 403,
+  );
+  await admin("POST /users", { users: [{ user: "uwe" }] });
+  const { id } = await admin("POST /conversations", { as: "maya", kind: "group", title: "Offers", members: ["uwe"] });
+  const chat = `/conversations/${id}`;
+  const { seq } = await admin(`POST ${chat}/send`, { from: "uwe", text: "I can offer 90" });
+  await call(server, await tokenOf(server, "uwe"), `PATCH ${chat}/messages/${seq}`, { text: "I can offer 80" });
+  await call(server, key, `PUT /admin${chat}/hold`);
+  await admin("DELETE /users/uwe?messages=true");
+
+  const { page, errors } = await openConsole(browser, server);
+  await visit(page, "Users");
+  await shows(page.getByRole("row", { name: /uwe/ }), "Waits for a hold");
+  await click(page, "link", "uwe");
+  await page.getByLabel("Words in their messages").fill("offer");
+  await click(page, "button", "Search");
+  await check(page, "Waits for a hold", "I can offer 80");
+  assert.equal(
+    await page
+      .getByRole("alert")
+      .or(page.getByRole("button", { name: "Suspend" }))
+      .count(),
+    0,
+  );
+  await click(page, "link", "In context");
+  await click(page, "button", `Versions of message ${seq}`);
+  await check(page, "On hold", "Original", "I can offer 90");
+  assert.equal(await page.getByRole("button", { name: /^Delete/ }).count(), 0);
   assert.deepEqual(errors, []);
   await page.context().close();
 });
