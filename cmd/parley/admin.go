@@ -122,6 +122,11 @@ func (o *operator) request(ctx context.Context, method, path string, body any, k
 	return nil, fmt.Errorf("%s: %w%s", r.Status, problem, oldNodeHint(o.key, problem))
 }
 
+// userPath also escapes dots, because a user can be named "..".
+func userPath(user string) string {
+	return "/users/" + strings.ReplaceAll(url.PathEscape(user), ".", "%2E")
+}
+
 // checkAdminPath rejects the arguments that would turn a path into that of another route.
 func checkAdminPath(path string) error {
 	path, _, _ = strings.Cut(path, "?")
@@ -265,7 +270,7 @@ func (o *operator) erase(ctx context.Context, user string, messages bool, cursor
 func (o *operator) exportCommand() *cobra.Command {
 	return &cobra.Command{Use: "export USER", Short: "Export everything that a user can see, as JSON Lines", Args: exactly(1, "a user name"), RunE: func(cmd *cobra.Command, args []string) error {
 		for cursor := ""; ; {
-			r, err := o.request(cmd.Context(), http.MethodGet, "/users/"+url.PathEscape(args[0])+"/export?cursor="+cursor, nil, "")
+			r, err := o.request(cmd.Context(), http.MethodGet, userPath(args[0])+"/export?cursor="+cursor, nil, "")
 			if err != nil {
 				return err
 			}

@@ -72,6 +72,7 @@ What remains on disk, and until when:
   Backups                        until they are pruned
   Events: IDs and external IDs   until they are trimmed (--events-retention)
   Audit records, without names   until --audit-retention has passed
+  Reports, emptied               permanently; open ones stay open until you close them
   Random IDs and message times   permanently
 
 "parley tier verify --deep TEXT" shows whether a text is gone.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -154,7 +153,7 @@ func (e *tenantEraser) deleteConversation(ctx context.Context, id string) error 
 }
 
 func (e *tenantEraser) eraseUser(ctx context.Context, user string) error {
-	path := "/users/" + strings.ReplaceAll(url.PathEscape(user), ".", "%2E") + "?messages=true&cursor=" // a user can be named ".."
+	path := userPath(user) + "?messages=true&cursor="
 	for cursor, kept := "", 0; ; {
 		var part erased
 		err := e.repeat(ctx, func() error { return e.api.fetch(ctx, http.MethodDelete, path+cursor, nil, "", &part) })

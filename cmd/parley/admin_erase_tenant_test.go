@@ -62,6 +62,9 @@ func fillTenant(all *adminClient, tenant, mark string, size int) string {
 	all.request(as(ann), "POST /conversations/"+made.ID+"/messages", `{"text":"`+mark+`-post"}`, nil)
 	for _, odd := range []string{"..", "a/b?c %"} {
 		all.request(as(odd), "PATCH /profile", `{"name":"`+mark+`-name"}`, nil)
+		if out := admin("export", "--", odd); !strings.Contains(string(out), mark+"-name") {
+			all.t.Errorf("the export of %q is %s", odd, out)
+		}
 	}
 	return ann
 }
