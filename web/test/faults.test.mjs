@@ -8,12 +8,13 @@ import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
 
 let server, browser, bob, proxy;
-const faults = { tokenHangs: false, stripsUpgrade: false, upgraded: false };
+const faults = { tokenHangs: false, stripsUpgrade: false, upgraded: false, noSignal: false, uploadHangs: false };
 const tunnels = new Set();
 const inMemory = "This browser doesn’t let the page store data.";
 
 function forward(q, response) {
   if (faults.tokenHangs && q.url === "/v1/dev/token") return;
+  if (faults.uploadHangs && ["PUT", "PATCH"].includes(q.method)) return;
   const page = faults.upgraded && q.url === "/";
   const headers = page ? { host: q.headers.host } : q.headers;
   const upstream = request(server.url + q.url, { method: q.method, headers }, async (r) => {
@@ -25,6 +26,7 @@ function forward(q, response) {
 }
 
 function tunnel(q, socket) {
+  if (faults.noSignal) return void socket.destroy();
   const upstream = connect(server.port, "127.0.0.1");
   const headers = Object.entries(q.headers).filter(([name]) => !faults.stripsUpgrade || name !== "upgrade");
   upstream.write(`GET ${q.url} HTTP/1.1\r\n${headers.map(([name, value]) => `${name}: ${value}\r\n`).join("")}\r\n`);
@@ -178,6 +180,64 @@ test("with the quota used up, the chat goes on from memory, also after a reload,
   await bubble(cem.page, "the keys have survived").waitFor();
   await cem.close();
   await context.close();
+});
+
+/** Has IndexedDB refuse each value above so many bytes, until a reload. Only files count as more than 1. */
+const limitWrites = (page, max) =>
+  page.evaluate((max) => {
+    globalThis.realPut ??= IDBObjectStore.prototype.put;
+    IDBObjectStore.prototype.put = function (value, ...key) {
+      if ((value?.byteLength || 1) > max) throw new DOMException("no room", "QuotaExceededError");
+      return globalThis.realPut.call(this, value, ...key);
+    };
+  }, max);
+const asksBeforeLeaving = (page) => page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));
+const input = (page) => page.getByLabel("Message", { exact: true });
+
+/** Logs a user in behind the proxy, and sends "first" to Bob. */
+async function chatting(t, user) {
+  const d = await logIn(browser, proxy, user);
+  t.after(() => {
+    faults.noSignal = faults.uploadHangs = false;
+    return d.close();
+  });
+  d.page.on("dialog", (dialog) => dialog.accept());
+  await begin(d.page, "bob");
+  await write(d.page, "first");
+  await mark(d.page, "first", "delivered");
+  return d.page;
+}
+
+test("storage: a text that is only in memory asks before leaving, and returns to the input once", async (t) => {
+  const page = await chatting(t, "tunnel");
+  faults.noSignal = true;
+  cut();
+  await page.getByText("Your messages will be sent when you reconnect.").waitFor();
+  await write(page, "stored");
+  await mark(page, "stored", "queued");
+  await limitWrites(page, 0);
+  for (const text of ["one", "two"]) {
+    await write(page, text);
+    await mark(page, text, "queued");
+  }
+  assert.equal(await asksBeforeLeaving(page), true);
+  await page.getByText("Keep this page open until your messages are sent.").waitFor();
+  await page.reload();
+  await page.getByText("A message may not have been sent.").waitFor();
+  assert.equal(await input(page).inputValue(), "one\ntwo");
+  faults.noSignal = false;
+  await page.reload();
+  await mark(page, "stored", "delivered");
+  assert.equal(await input(page).inputValue(), "one\ntwo");
+
+  await limitWrites(page, 0);
+  await write(page, "acknowledged");
+  await mark(page, "acknowledged", "delivered");
+  assert.equal(await asksBeforeLeaving(page), false);
+  await page.reload();
+  await bubble(page, "acknowledged").waitFor();
+  assert.equal(await input(page).inputValue(), "");
+  assert.deepEqual(await texts(page), ["first", "stored", "acknowledged"]);
 });
 
 test("if IndexedDB never opens, the chat works from memory", async () => {

@@ -377,6 +377,8 @@ export default {
   "Device storage is full.": "مساحة تخزين الجهاز ممتلئة.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.":
     "مساحة تخزين المتصفح ممتلئة. لم تُرسل رسالتك. أفرغ بعض المساحة وحاول مجددًا.",
+  "A message may not have been sent. Its text is back in the input. Check the chat before you send it again.":
+    "ربما لم تُرسل إحدى الرسائل. عاد نصها إلى حقل الكتابة. تحقق من المحادثة قبل إرسالها مجددًا.",
   "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
     "لا يسمح هذا المتصفح للصفحة بتخزين البيانات. تُفقد الرسائل غير المرسلة ومفاتيح التشفير عند إغلاقها أو إعادة تحميلها.",
   "Encrypted conversations are paused, because the browser can’t store their keys.":
@@ -713,6 +715,8 @@ export default {
   No: "لا",
   "This network blocks the chat’s connection (WebSockets). Try another network.":
     "تحظر هذه الشبكة اتصال الدردشة (WebSockets). جرّب شبكة أخرى.",
+  "No connection to the server. Keep this page open until your messages are sent.":
+    "لا يوجد اتصال بالخادم. أبقِ هذه الصفحة مفتوحة حتى تُرسل رسائلك.",
   "No connection to the server. Your messages will be sent when you reconnect.": "لا يوجد اتصال بالخادم. ستُرسل رسائلك عند عودة الاتصال.",
   "No connection. Try again when you are back online; what was transferred is kept.":
     "لا يوجد اتصال. حاول مجددًا عند عودة الاتصال؛ يُحتفظ بما تم نقله.",
@@ -1238,6 +1242,7 @@ export default {
     "لن تتلقى رسائل من «{name}» بعد الآن. للانضمام مجددًا، تحتاج إلى رابط دعوة.",
   "You will no longer receive messages from {name}. They won’t be notified.": "لن تتلقى رسائل من {name} بعد الآن. ولن يتم إشعاره بذلك.",
   "you#object": "أنت",
+  "Your account is suspended.": "حسابك موقوف.",
   "Your account is suspended. Your messages are kept until it is reinstated.": "حسابك موقوف. يُحتفظ برسائلك إلى أن يُعاد تفعيله.",
   "Your account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.":
     "تغيّر مفتاح حسابك، وتغيّر معه رقم الأمان. يحدث هذا بعد فقدان جهاز أو تسجيل الخروج دون نسخة احتياطية.",

@@ -247,6 +247,8 @@ export default {
   "Device storage is full.": "Der Gerätespeicher ist voll.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.":
     "Der Browserspeicher ist voll. Deine Nachricht wurde nicht gesendet. Gib Speicherplatz frei und versuche es erneut.",
+  "A message may not have been sent. Its text is back in the input. Check the chat before you send it again.":
+    "Eine Nachricht wurde vielleicht nicht gesendet. Ihr Text steht wieder im Eingabefeld. Prüfe den Chat, bevor du sie erneut sendest.",
   "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
     "Dieser Browser speichert keine Daten der Seite. Ungesendete Nachrichten und Schlüssel gehen beim Schließen oder Neuladen verloren.",
   "Encrypted conversations are paused, because the browser can’t store their keys.":
@@ -575,6 +577,8 @@ export default {
   No: "Nein",
   "This network blocks the chat’s connection (WebSockets). Try another network.":
     "Dieses Netzwerk blockiert die Verbindung des Chats (WebSockets). Versuche es in einem anderen Netzwerk.",
+  "No connection to the server. Keep this page open until your messages are sent.":
+    "Keine Verbindung zum Server. Lass diese Seite geöffnet, bis deine Nachrichten gesendet sind.",
   "No connection to the server. Your messages will be sent when you reconnect.":
     "Keine Verbindung zum Server. Deine Nachrichten werden gesendet, sobald du wieder verbunden bist.",
   "No connection. Try again when you are back online; what was transferred is kept.":
@@ -1122,6 +1126,7 @@ export default {
   "You will no longer receive messages from {name}. They won’t be notified.":
     "Du erhältst keine Nachrichten mehr von {name}. Die Person wird nicht benachrichtigt.",
   "you#object": "dich",
+  "Your account is suspended.": "Dein Konto ist gesperrt.",
   "Your account is suspended. Your messages are kept until it is reinstated.":
     "Dein Konto ist gesperrt. Deine Nachrichten werden aufbewahrt, bis es wieder freigegeben ist.",
   "Your account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.":

@@ -252,6 +252,8 @@ export default {
   "Device storage is full.": "El almacenamiento del dispositivo está lleno.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.":
     "El almacenamiento del navegador está lleno. Tu mensaje no se envió. Libera espacio e inténtalo de nuevo.",
+  "A message may not have been sent. Its text is back in the input. Check the chat before you send it again.":
+    "Puede que un mensaje no se haya enviado. Su texto vuelve a estar en el campo. Revisa el chat antes de reenviarlo.",
   "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
     "Este navegador no guarda datos de la página. Los mensajes sin enviar y las claves se pierden al cerrarla o recargarla.",
   "Encrypted conversations are paused, because the browser can’t store their keys.":
@@ -574,6 +576,8 @@ export default {
   No: "No",
   "This network blocks the chat’s connection (WebSockets). Try another network.":
     "Esta red bloquea la conexión del chat (WebSockets). Prueba con otra red.",
+  "No connection to the server. Keep this page open until your messages are sent.":
+    "Sin conexión con el servidor. Mantén esta página abierta hasta que se envíen tus mensajes.",
   "No connection to the server. Your messages will be sent when you reconnect.":
     "No hay conexión con el servidor. Tus mensajes se enviarán cuando vuelvas a conectarte.",
   "No connection. Try again when you are back online; what was transferred is kept.":
@@ -1110,6 +1114,7 @@ export default {
     "Ya no recibirás mensajes de «{name}». Para volver, necesitarás un enlace de invitación.",
   "You will no longer receive messages from {name}. They won’t be notified.": "Ya no recibirás mensajes de {name}. No se le avisará.",
   "you#object": "ti",
+  "Your account is suspended.": "Tu cuenta está suspendida.",
   "Your account is suspended. Your messages are kept until it is reinstated.":
     "Tu cuenta está suspendida. Tus mensajes se conservan hasta que se reactive.",
   "Your account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.":

@@ -125,7 +125,7 @@ export function Panes({ route: { open, go, ...side }, wholePage = false, menu, l
     return () => removeEventListener("keydown", pressed);
   });
 
-  // Uploads that could not be stored are lost with the page.
+  // Messages that could not be stored are lost with the page.
   useEffect(() => {
     const ask = (e: BeforeUnloadEvent) => {
       if (live.uploads.volatile) e.preventDefault();

@@ -23,6 +23,7 @@ import { blockedUsers } from "../base/waiting.ts";
 import { watchControls } from "./control-changes.ts";
 import { InputTexts } from "./input-texts.ts";
 import { Unfinished } from "./unfinished.ts";
+import { keepUnsent, takeLost } from "./unsent-texts.ts";
 import type { UploadStore } from "../uploads/upload-store.ts";
 import { Uploads } from "../uploads/uploads.ts";
 
@@ -132,6 +133,7 @@ export class Live {
       on("gone", (e) => this.changed("list", e.id)),
       on("draft", (e) => {
         this.files.own(e.draft);
+        keepUnsent(client, this.begunKey(""), e.id);
         this.listed = null;
         this.changed("list", "outbox", e.id);
       }),
@@ -176,6 +178,16 @@ export class Live {
     this.ends.push(watchControls(client), () => globalThis.removeEventListener?.("storage", this.texts.follow));
     const minute = setInterval(() => this.changed("list", "presence", "minute"), 60_000); // "today" and "3 min ago" get old
     this.ends.push(() => clearInterval(minute));
+    this.restoreLost();
+  }
+
+  /** The server may have such a text although no receipt came, so the user is warned, and nothing is sent automatically. */
+  private restoreLost(): void {
+    for (const [, input, lost] of takeLost(this.client, this.begunKey(""))) {
+      this.begin(input, [lost, this.begun(input)].filter(Boolean).join("\n"));
+      const text = t("A message may not have been sent. Its text is back in the input. Check the chat before you send it again.");
+      this.tell({ id: "unsent", tone: "danger", text });
+    }
   }
 
   close(): void {
@@ -483,7 +495,7 @@ export class Live {
     this.unfinished.end();
     for (const store of [kept, tabKept]) {
       for (const key of store.keys()) {
-        if (key.startsWith(own) && /^.{32}(\/\d+)?(\/link|\/edit|~\d)?$/.test(key.slice(own.length))) store.remove(key);
+        if (key.startsWith(own) && /^.{32}(\/\d+)?(\/link|\/edit|\/unsent|~\d)?$/.test(key.slice(own.length))) store.remove(key);
       }
     }
   }

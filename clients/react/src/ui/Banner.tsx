@@ -10,6 +10,7 @@ export function Banner() {
   const { status, retryAt, error } = live.client.connection;
   const shown = useDisconnected(status);
   const seconds = useSeconds(status === "offline" ? retryAt : undefined);
+  const offline = shown && offlineText(error?.code, !live.client.durable || live.uploads.inMemory);
   return (
     <div className="banners">
       <div role="status" aria-live="polite">
@@ -17,7 +18,7 @@ export function Banner() {
           <div className="banner">
             {status === "connecting" && <span className="spinner" />}
             <span>
-              {status === "connecting" ? t("Connecting…") : (error?.code === "token" && navigator.onLine && live.tokenFailureText) || offlineText(error?.code)}
+              {status === "connecting" ? t("Connecting…") : (error?.code === "token" && navigator.onLine && live.tokenFailureText) || offline}
               {status === "offline" && seconds > 0 && <span aria-hidden="true"> {t("Retrying in {seconds}s.", { seconds })}</span>}
             </span>
             {status === "offline" && <button className="button small" onClick={() => live.client.reconnect()}>{t("Retry now")}</button>}

@@ -2,8 +2,10 @@ import { useEffect, useState } from "react";
 import type { Connection, Failure } from "@parleychat/client";
 import { t } from "../base/i18n.ts";
 
-/** Explains a lost connection by its error code. React Native has no `navigator.onLine`. */
-export function offlineText(code: string | undefined): string {
+/** Explains a lost connection by its error code. Unsent messages may be `inMemory`. React Native has no `navigator.onLine`. */
+export function offlineText(code: string | undefined, inMemory = false): string {
+  if (inMemory && code === "suspended") return t("Your account is suspended.");
+  if (inMemory && code !== "websocket_blocked") return t("No connection to the server. Keep this page open until your messages are sent.");
   if (navigator.onLine === false) return t("You are offline. Your messages will be sent when you reconnect.");
   if (code === "suspended") return t("Your account is suspended. Your messages are kept until it is reinstated.");
   if (code === "websocket_blocked") return t("This network blocks the chat’s connection (WebSockets). Try another network.");

@@ -1,4 +1,4 @@
-import type { Client, ConversationId, Failure, SendOptions } from "@parleychat/client";
+import type { Client, ConversationId, Draft, Failure, SendOptions } from "@parleychat/client";
 import type { Prepared } from "./prepare.ts";
 import type { UploadRecord, UploadStore } from "./upload-store.ts";
 
@@ -19,8 +19,14 @@ export class Uploads {
 
   /** volatile reports whether a message would be lost with the page. */
   get volatile(): boolean {
+    return this.storing > 0 || this.inMemory;
+  }
+
+  /** Whether the outbox has an unsent message that is only in memory. */
+  get inMemory(): boolean {
     const { client } = this;
-    return this.storing > 0 || (!client.durable && client.conversations().some(({ id }) => client.drafts(id).some((d) => d.upload)));
+    const unstored = (d: Draft) => d.status !== "sent" && !client.durable;
+    return client.connection.error?.code !== "erased" && client.conversations().some(({ id }) => client.drafts(id).some(unstored));
   }
 
   /** send resolves when the message is in the outbox. `late` has more options, and must resolve soon: later messages wait too. */
