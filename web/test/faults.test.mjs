@@ -240,6 +240,31 @@ test("storage: a text that is only in memory asks before leaving, and returns to
   assert.deepEqual(await texts(page), ["first", "stored", "acknowledged"]);
 });
 
+test("storage: a file that does not fit is sent from memory, and the store stays in use", async (t) => {
+  const page = await chatting(t, "big");
+  async function attach(caption) {
+    await limitWrites(page, 10_000);
+    await page.locator("input[type=file]").setInputFiles({ name: "a.txt", mimeType: "text/plain", buffer: Buffer.alloc(50_000, "a") });
+    await page.getByRole("dialog").getByLabel("Caption").fill(caption);
+    await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
+  }
+  await attach("arrives");
+  await mark(page, "arrives", "delivered");
+  assert.equal(await asksBeforeLeaving(page), false);
+  assert.equal(await page.getByRole("alert").count(), 0);
+
+  faults.uploadHangs = true;
+  await attach("interrupted");
+  await write(page, "later");
+  await mark(page, "later", "queued");
+  assert.equal(await asksBeforeLeaving(page), true);
+  await page.reload();
+  await page.getByText("Not sent: attach the file again.").first().waitFor();
+  await bubble(page, "interrupted").waitFor();
+  await mark(page, "later", "delivered");
+  assert.equal(await asksBeforeLeaving(page), false);
+});
+
 test("if IndexedDB never opens, the chat works from memory", async () => {
   const { page, context } = await logInWith("stuck", (d) =>
     d.context.addInitScript(() => {

@@ -328,6 +328,8 @@ export interface FileRecord {
   readonly size: number;
   /** With it, the upload continues after a restart. An older SDK ignores it. */
   ticket?: UploadTicket | undefined;
+  /** The copy did not fit into the store, and is lost with the page. */
+  inMemory?: true;
 }
 
 /** Where a file is uploaded to. */

@@ -98,6 +98,7 @@ export function draftView(d: DraftRecord, progress: Progress = { sent: 0, failur
     ...(d.thread && { thread: d.thread }), ...(d.threadOnly && { threadOnly: true }),
     ...readAttachments(d.data, d.files?.map((file) => file.id) ?? d.media),
     ...(d.waiting && d.files && !d.media && { upload: { ...progress, size: d.files.reduce((sum, file) => sum + file.size, 0) } }),
+    ...(d.files?.some((file) => file.inMemory) && { parleyInMemory: true }), // private, for the React package
     ...(d.waiting && progress.behindUpload && { behindUpload: true }),
   };
 }

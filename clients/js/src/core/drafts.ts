@@ -57,6 +57,7 @@ export class Drafts {
       return d;
     }
     this.#insert(d);
+    for (const file of r.files ?? []) delete file.inMemory; // that copy is gone, so its upload fails with no_media
     if (r.waiting) Object.assign(r, { status: "queued", code: 0, name: "" }); // see storedDraft
     return d;
   }

@@ -12,7 +12,10 @@ import type { LayerCalls } from "./layer.js";
 export interface FileCopies {
   /** Deletes copies that a killed process has left. It runs before any `add`. */
   sweep(needed: readonly FileRecord[]): Promise<void>;
-  /** Makes a durable copy, and resolves with its size. `admit` throws for a size that is not allowed. A photo loses its position. */
+  /**
+   * Makes a copy, and resolves with its size. It is durable unless this sets `file.inMemory`. `admit` throws for a size that is not
+   * allowed. A photo loses its position.
+   */
   add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void, photo: boolean): Promise<number>;
   upload(conversation: string, file: FileRecord, options: UploadOptions, upload: Upload): Promise<MediaId>;
   /** Gives up a copy. With `sent`, a host moves it to its download cache. */
@@ -28,7 +31,7 @@ export interface SentFile {
 const PREFIX = "file/";
 const inMemory = /* @__PURE__ */ new WeakMap<Store, Map<string, Uint8Array>>();
 
-/** Keeps the copies for a store without side records, for as long as that object lives. */
+/** Keeps the copies that a store cannot take, for as long as that object lives. */
 function memoryRecords(store: Store): SideRecords {
   const records = inMemory.get(store) ?? new Map<string, Uint8Array>();
   inMemory.set(store, records);
@@ -58,7 +61,7 @@ export class StoredCopies implements FileCopies {
     if (orphans.length > 0) await this.#records.write(new Map(orphans.map((key) => [key, undefined])));
   }
 
-  async add({ id }: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void, photo: boolean): Promise<number> {
+  async add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void, photo: boolean): Promise<number> {
     const blob = ArrayBuffer.isView(content) ? new Blob([content as Uint8Array<ArrayBuffer>]) : content;
     if (!("arrayBuffer" in blob)) throw new ParleyError("bad_request", "a file must be a Blob or a Uint8Array; a path needs openClient");
     admit(blob.size);
@@ -66,12 +69,19 @@ export class StoredCopies implements FileCopies {
       throw new ParleyError("no_media", "reading a file failed: " + reasonOf(cause), { cause });
     });
     if (photo) (await import("../photo-position.js")).removePosition(new Uint8Array(buffer));
-    await this.#records.write(new Map([[PREFIX + id, new Uint8Array(buffer)]]));
+    const copy = new Map([[PREFIX + file.id, new Uint8Array(buffer)]]);
+    await this.#records.write(copy).catch((e: ParleyError) => {
+      // Only a browser's default store continues in memory. A user without a connection is better off with a refusal.
+      const { store, session } = this.#core;
+      if (e.code !== "store_full" || !("fallBack" in store) || !session?.open || !navigator.onLine) throw e;
+      file.inMemory = true;
+      return memoryRecords(store).write(copy);
+    });
     return buffer.byteLength;
   }
 
   async read(id: string, type: string): Promise<Blob> {
-    const [bytes] = await this.#records.values(PREFIX + id);
+    const bytes = inMemory.get(this.#core.store)?.get(PREFIX + id) ?? (await this.#records.values(PREFIX + id))[0];
     if (!bytes) throw new ParleyError("no_media", "the outbox's copy of the file is missing");
     return new Blob([bytes as Uint8Array<ArrayBuffer>], { type });
   }
@@ -87,6 +97,7 @@ export class StoredCopies implements FileCopies {
   }
 
   async release({ id }: FileRecord): Promise<void> {
+    if (inMemory.get(this.#core.store)?.delete(PREFIX + id)) return;
     await this.#records.write(new Map([[PREFIX + id, undefined]]));
   }
 }

@@ -22,10 +22,10 @@ export class Uploads {
     return this.storing > 0 || this.inMemory;
   }
 
-  /** Whether the outbox has an unsent message that is only in memory. */
+  /** Whether the outbox has an unsent message that is only in memory, or whose file is. */
   get inMemory(): boolean {
     const { client } = this;
-    const unstored = (d: Draft) => d.status !== "sent" && !client.durable;
+    const unstored = (d: Draft) => d.status !== "sent" && (!client.durable || "parleyInMemory" in d);
     return client.connection.error?.code !== "erased" && client.conversations().some(({ id }) => client.drafts(id).some(unstored));
   }
 
