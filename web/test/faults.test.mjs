@@ -11,6 +11,7 @@ let server, browser, bob, proxy;
 const faults = { tokenHangs: false, stripsUpgrade: false, upgraded: false, noSignal: false, uploadHangs: false };
 const tunnels = new Set();
 const inMemory = "This browser doesn’t let the page store data.";
+const storageFull = "Browser storage is full, so unsent messages can’t be saved.";
 
 function forward(q, response) {
   if (faults.tokenHangs && q.url === "/v1/dev/token") return;
@@ -159,7 +160,7 @@ test("with the quota used up, the chat goes on from memory, also after a reload,
     });
   });
   await page.reload();
-  await page.getByText(inMemory).waitFor();
+  await page.getByText(storageFull).waitFor();
   await write(page, "while full");
   await mark(page, "while full", "delivered");
   await page.getByText("Encrypted conversations are paused, because").waitFor();
@@ -263,6 +264,29 @@ test("storage: a file that does not fit is sent from memory, and the store stays
   await bubble(page, "interrupted").waitFor();
   await mark(page, "later", "delivered");
   assert.equal(await asksBeforeLeaving(page), false);
+});
+
+test("storage: the banners of all tabs say that it is full, and the pause of encryption ends with free space", async (t) => {
+  const dan = await logIn(browser, server, "dan");
+  const eve = await logIn(browser, server, "eve");
+  t.after(() => Promise.all([dan.close(), eve.close()]));
+  const { page } = eve;
+  await page.getByRole("button", { name: "New conversation" }).first().click();
+  await encrypt(page);
+  await page.getByLabel("Recipient").fill("dan");
+  await page.keyboard.press("Enter");
+  await title(page, "dan");
+  await write(page, "secret");
+  await mark(page, "secret", "delivered");
+  await limitWrites(page, 0);
+  await write(page, "while full");
+  const paused = page.getByText("Encrypted conversations are paused, because");
+  await paused.waitFor();
+  await limitWrites(page, 1e9);
+  await mark(page, "while full", "delivered");
+  await paused.waitFor({ state: "detached" });
+  await page.getByText(storageFull).waitFor();
+  await (await eve.sameUserTab()).getByText(storageFull).waitFor();
 });
 
 test("if IndexedDB never opens, the chat works from memory", async () => {

@@ -12,6 +12,8 @@ export class FallbackStore implements Store {
   declare keysName?: string;
   /** Why the database could not be taken over. The first write reports it. */
   unusable: StoreError | undefined;
+  /** The database has failed only for lack of space, and still holds this device and its keys. */
+  full = false;
 
   readonly #database: IndexedDBStore;
   #store: Store;
@@ -34,6 +36,7 @@ export class FallbackStore implements Store {
       const readable = e.code === "store_full" && (await this.#database.read().catch(() => undefined));
       if (!readable || !readable.meta) return (this.#store = new MemoryStore()).load();
       saved = readable;
+      this.full = true;
     }
     this.keysName = this.#database.keysName;
     return saved;
@@ -47,6 +50,7 @@ export class FallbackStore implements Store {
   fallBack(e: StoreError): boolean {
     const keepsCache = e.code === "store_full" && this.#store === this.#database && !navigator.onLine;
     if (!isOutage(e) || keepsCache) return false;
+    this.full = e.code === "store_full" && "keysName" in this;
     this.unusable = undefined;
     this.#store = new MemoryStore();
     return true;

@@ -32,7 +32,7 @@ const callsMax = 1_000;
 type Post = Said & { readonly from: string };
 type Said = { readonly to?: string } & (
   | { readonly kind: "hello" | "lead" | "bye" | "ping" | "pong" | "erased" }
-  | { readonly kind: "snapshot" | "patch"; readonly patch: Patch; readonly durable?: boolean }
+  | { readonly kind: "snapshot" | "patch"; readonly patch: Patch; readonly durable?: boolean; readonly full?: boolean | undefined }
   | { readonly kind: "call"; readonly id: number; readonly name: CallName; readonly args: unknown[] }
   | { readonly kind: "answer"; readonly id: number; readonly value?: unknown; readonly error?: Posted }
 );
@@ -105,13 +105,15 @@ interface Shared {
   readonly core: CoreOptions;
   readonly name: string;
   readonly owner: Owner;
-  readonly makeStore: () => Store & { readonly unusable?: unknown };
+  readonly makeStore: () => Store & { readonly unusable?: unknown; readonly full?: boolean };
   readonly told: Told;
 }
 
 /** A device that the tabs of a browser share. */
 export class Tabs implements Link {
   durable = true;
+  /** See `FallbackStore.full`. The React package reads it. */
+  full: boolean | undefined;
   readonly #id = randomHex(8);
   readonly #channel: BroadcastChannel;
   #core: Core | undefined;
@@ -242,6 +244,7 @@ export class Tabs implements Link {
     const store = makeStore();
     const loaded = await Core.load(core, store, owner, (p) => this.#emit(p));
     this.durable = !store.unusable;
+    this.full = store.full;
     return loaded;
   }
 
@@ -267,7 +270,10 @@ export class Tabs implements Link {
 
   /** Takes over what has changed, and ends with the device. */
   #hear(p: Patch): void {
-    if (p.inMemory) this.durable = false;
+    if (p.inMemory) {
+      this.durable = false;
+      this.full = p.full;
+    }
     this.#o.told.apply(p);
     const end = endOf(p);
     if (end) void this.close(new ParleyError(end.code, end.message));
@@ -356,7 +362,7 @@ export class Tabs implements Link {
         this.#followers.add(p.from);
         void navigator.locks.request(this.#tabLock(p.from), () => this.#left(p.from)).catch(() => {});
       }
-      this.#post({ kind: "snapshot", to: p.from, patch: core.snapshot(), durable: this.durable });
+      this.#post({ kind: "snapshot", to: p.from, patch: core.snapshot(), durable: this.durable, full: this.full });
     } else if (p.kind === "bye") {
       this.#left(p.from);
     } else if (p.kind === "call") {
@@ -386,6 +392,7 @@ export class Tabs implements Link {
     } else if (p.kind === "snapshot" && (led || !this.#leader)) {
       this.#leader = p.from;
       this.durable = p.durable !== false;
+      this.full = p.full;
       this.#open(p.patch);
       if (this.#watched.length > 0) this.watch(this.#watched);
       this.#again((w) => this.#remote(w.name, w.args));

@@ -39,6 +39,7 @@ export class Gate {
   #loading: Promise<Layer> | undefined;
   #closing: Promise<unknown> | undefined;
   #failures = 0;
+  #paused = false;
   #loadedAt = 0;
   #retry: ReturnType<typeof setTimeout> | undefined;
   /** State requests in flight, and the conversations whose state was read in this session. */
@@ -131,6 +132,7 @@ export class Gate {
     void this.close();
     if (code === "replaced" || code === "other_user") core.giveUp(new StoreError(code, message, cause));
     if (core.stopped) return core.stopped;
+    this.#paused = true;
     // Nothing is missed yet if a lazy layer fails to load before any conversation needs it.
     if (this.pins.size > 0 || typeof core.o.encryption === "object") core.emit({ events: [{ type: "trouble", error: error.toFailure() }] });
     this.#retry = setTimeout(() => {
@@ -138,6 +140,12 @@ export class Gate {
       this.#want();
     }, backoff(this.#failures++));
     return error;
+  }
+
+  /** Notifies the app of the first write after a failure. A load proves nothing, because a full store can be read. */
+  recovered(): void {
+    if (this.#paused) for (const id of this.pins) if (this.#core.conversations.has(id)) this.#core.note({ type: "encryption", id });
+    this.#paused = false;
   }
 
   async close(): Promise<void> {

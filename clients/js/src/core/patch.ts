@@ -19,6 +19,8 @@ export interface Patch {
   clockOffset?: number | undefined;
   /** The store has failed, and the device continues in memory. */
   inMemory?: true;
+  /** With `inMemory`: see `FallbackStore.full`. */
+  full?: boolean | undefined;
   conversations?: readonly ConversationData[];
   gone?: readonly string[];
   /** With their place among the drafts of their conversation. */

@@ -122,14 +122,14 @@ export class StoreWriter {
       this.#storeAll();
       return;
     }
-    const store: Store & { fallBack?(e: StoreError): boolean } = this.#core.store;
+    const store: Store & { full?: boolean; fallBack?(e: StoreError): boolean } = this.#core.store;
     if (store.fallBack && e.code === "store_full" && !this.#evicted) {
       this.#evicted = true;
       this.#core.cache.trim(0);
       return;
     }
     if (store.fallBack?.(e)) {
-      this.#core.emit({ inMemory: true });
+      this.#core.emit({ inMemory: true, full: store.full });
       this.#report(e);
       this.#core.outbox.leaveStore();
       this.#storeAll();

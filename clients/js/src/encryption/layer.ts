@@ -87,6 +87,7 @@ export class MlsLayer implements Layer {
       core.gate.pins.add(id);
     }
     vault.onFailure = (e) => core.gate.failed(e);
+    vault.onWritten = () => core.gate.recovered();
     layer.#expirer = new Expirer(core, vault, (id, seqs) => layer.#expire(id, seqs));
     return layer;
   }

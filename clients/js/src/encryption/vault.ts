@@ -89,6 +89,8 @@ export class Vault {
   fresh = false;
   /** Called once, when the instance must be discarded. */
   onFailure: (e: unknown) => void = () => {};
+  /** Called after each write to the store. */
+  onWritten: () => void = () => {};
   /** Called with the expiry of each staged message that has one. */
   onExpiry: (at: number) => void = () => {};
   /** Called when the server has reported its time. */
@@ -232,6 +234,7 @@ export class Vault {
       [this.#writing, this.#staged] = [this.#staged, new Map()];
       await this.#store.write(new Map([...this.#writing].map(([key, value]) => [key, value && encode(value)])));
       this.#writing = new Map();
+      if (!this.#failure) this.onWritten();
     } catch (e) {
       throw this.fail(e);
     }

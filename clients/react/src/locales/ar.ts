@@ -379,6 +379,8 @@ export default {
     "مساحة تخزين المتصفح ممتلئة. لم تُرسل رسالتك. أفرغ بعض المساحة وحاول مجددًا.",
   "A message may not have been sent. Its text is back in the input. Check the chat before you send it again.":
     "ربما لم تُرسل إحدى الرسائل. عاد نصها إلى حقل الكتابة. تحقق من المحادثة قبل إرسالها مجددًا.",
+  "Browser storage is full, so unsent messages can’t be saved. Free up some space, then reload the page.":
+    "مساحة تخزين المتصفح ممتلئة، لذا يتعذر حفظ الرسائل غير المرسلة. أفرغ بعض المساحة ثم أعد تحميل الصفحة.",
   "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
     "لا يسمح هذا المتصفح للصفحة بتخزين البيانات. تُفقد الرسائل غير المرسلة ومفاتيح التشفير عند إغلاقها أو إعادة تحميلها.",
   "Encrypted conversations are paused, because the browser can’t store their keys.":

@@ -249,6 +249,8 @@ export default {
     "Der Browserspeicher ist voll. Deine Nachricht wurde nicht gesendet. Gib Speicherplatz frei und versuche es erneut.",
   "A message may not have been sent. Its text is back in the input. Check the chat before you send it again.":
     "Eine Nachricht wurde vielleicht nicht gesendet. Ihr Text steht wieder im Eingabefeld. Prüfe den Chat, bevor du sie erneut sendest.",
+  "Browser storage is full, so unsent messages can’t be saved. Free up some space, then reload the page.":
+    "Der Browserspeicher ist voll, daher werden ungesendete Nachrichten nicht gespeichert. Gib Speicherplatz frei und lade die Seite neu.",
   "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
     "Dieser Browser speichert keine Daten der Seite. Ungesendete Nachrichten und Schlüssel gehen beim Schließen oder Neuladen verloren.",
   "Encrypted conversations are paused, because the browser can’t store their keys.":

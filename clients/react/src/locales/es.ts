@@ -254,6 +254,8 @@ export default {
     "El almacenamiento del navegador está lleno. Tu mensaje no se envió. Libera espacio e inténtalo de nuevo.",
   "A message may not have been sent. Its text is back in the input. Check the chat before you send it again.":
     "Puede que un mensaje no se haya enviado. Su texto vuelve a estar en el campo. Revisa el chat antes de reenviarlo.",
+  "Browser storage is full, so unsent messages can’t be saved. Free up some space, then reload the page.":
+    "El almacenamiento del navegador está lleno y no se pueden guardar los mensajes sin enviar. Libera espacio y recarga la página.",
   "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.":
     "Este navegador no guarda datos de la página. Los mensajes sin enviar y las claves se pierden al cerrarla o recargarla.",
   "Encrypted conversations are paused, because the browser can’t store their keys.":

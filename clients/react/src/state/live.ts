@@ -374,9 +374,10 @@ export class Live {
   /** Warns if the browser's storage has failed, so that the client runs in memory. */
   warnOfMemory(): void {
     if (!globalThis.isSecureContext || this.client.durable) return;
-    const text = t(
-      "This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.",
-    );
+    const link = Reflect.get(this.client, Symbol.for("parley.link")) as { full?: boolean } | undefined; // private to the SDK
+    const text = link?.full
+      ? t("Browser storage is full, so unsent messages can’t be saved. Free up some space, then reload the page.")
+      : t("This browser doesn’t let the page store data. Unsent messages and encryption keys are lost when you close or reload it.");
     this.tell({ id: "no-storage", tone: "danger", text });
   }
 
