@@ -289,6 +289,27 @@ test("storage: the banners of all tabs say that it is full, and the pause of enc
   await (await eve.sameUserTab()).getByText(storageFull).waitFor();
 });
 
+test("a queued message shows the server's time, whatever the device's clock says", async (t) => {
+  const page = await chatting(t, "ahead");
+  await page.context().addInitScript(() => {
+    const { now } = Date;
+    Date.now = () => now() + 33 * 3_600_000;
+  });
+  await page.reload();
+  await write(page, "second");
+  await mark(page, "second", "delivered");
+  faults.noSignal = true;
+  cut();
+  const since = Date.now();
+  await write(page, "waiting");
+  await mark(page, "waiting", "queued");
+  const shown = await bubble(page, "waiting").locator("time").textContent();
+  const format = new Intl.DateTimeFormat("en-GB", { hour: "numeric", minute: "2-digit" });
+  const right = [];
+  for (let at = since - 60_000; at < Date.now() + 120_000; at += 60_000) right.push(format.format(at).padStart(5, "0"));
+  assert.ok(right.includes(shown.padStart(5, "0")), `${shown} is not among ${right}`);
+});
+
 test("if IndexedDB never opens, the chat works from memory", async () => {
   const { page, context } = await logInWith("stuck", (d) =>
     d.context.addInitScript(() => {

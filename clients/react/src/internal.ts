@@ -49,6 +49,7 @@ export { markThreadsRead } from "./threads/thread-actions.ts";
 export { useFollow } from "./threads/use-follow.ts";
 export { hasThread, openThreadText, repliesText, unreadThreadsText } from "./threads/thread-texts.ts";
 export { useRootText } from "./threads/use-root-text.ts";
+export { writtenAt } from "./base/server-time.ts";
 export { Boundary } from "./ui/Boundary.ts";
 export { markText, type Mark } from "./ui/Ticks.tsx";
 export { attempt, explain, useToasts } from "./ui/Toasts.tsx";

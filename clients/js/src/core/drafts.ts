@@ -247,7 +247,7 @@ export class Drafts {
         code: 0,
         name: "",
         reason: "",
-        createdAt: Math.floor(m.at / 1000),
+        createdAt: Math.floor(m.at / 1000) - (this.#core.meta.clockOffset ?? 0),
         ...extrasOf(m),
       };
       d = { r, generation: 0, written: false, earlier: false, stored: true };

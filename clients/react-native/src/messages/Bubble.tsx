@@ -1,5 +1,5 @@
 import type { Draft, Message } from "@parleychat/client";
-import { clockTime, hueOf, markText, sentAt, t, useLive, type Mark, type Person } from "@parleychat/react/internal";
+import { clockTime, hueOf, markText, sentAt, t, useLive, type Mark, type Person, writtenAt } from "@parleychat/react/internal";
 import type { ReactNode } from "react";
 import { Pressable, StyleSheet, View } from "react-native";
 import { Avatar } from "../ui/Avatar.tsx";
@@ -67,7 +67,7 @@ export function Bubble({ message, first, mark, sender, origin, quote, openMenu, 
 function Time({ message, mark, color, openMenu }: Pick<Props, "message" | "mark" | "openMenu"> & { color: string }) {
   const live = useLive();
   const stored = "from" in message ? message : undefined;
-  const time = clockTime("from" in message ? sentAt(message) : message.createdAt.getTime());
+  const time = clockTime("from" in message ? sentAt(message) : writtenAt(message));
   const text = stored?.editedAt && !stored.deleted ? `${t("edited")} ${time}` : time;
   const ticks = stored?.deleted ? undefined : mark;
   const named = !stored || !live.nameless(stored);

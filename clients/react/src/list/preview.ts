@@ -2,6 +2,7 @@ import type { Conversation, Kind, Message, ReceivedReaction } from "@parleychat/
 import { isRoom } from "@parleychat/client";
 import { sentAt } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
+import { writtenAt } from "../base/server-time.ts";
 import { blockedUsers, totalUnread } from "../base/waiting.ts";
 import { nounOf } from "../base/noun.ts";
 import { typingText } from "../presence/typing-text.ts";
@@ -67,7 +68,7 @@ export function previewOf(c: Conversation, live: Live, open: boolean, reacted: M
   const drafts = live.client.drafts(c.id);
   const draft = drafts.at(-1);
   const m = shownLast(c, live) ?? (reacted?.seq === c.last - 1 && !changesControls(c, reacted) ? reacted : undefined);
-  const at = draft ? draft.createdAt.getTime() : m ? sentAt(m) : c.active.getTime();
+  const at = draft ? writtenAt(draft) : m ? sentAt(m) : c.active.getTime();
   const typing = live.typing(c.id);
   if (typing.length > 0) return { at, text: typingText(c, typing.slice(0, 1), live), state: "typing" };
   const unsent = open ? "" : live.begun(c.id);

@@ -4,6 +4,7 @@ import { isRoom } from "@parleychat/client";
 import { clockTime } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { isAdmin } from "../base/may.ts";
+import { writtenAt } from "../base/server-time.ts";
 import { SenderName } from "../rooms/SenderName.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { FloatingMenu, MenuItem, type Place } from "../ui/Menu.tsx";
@@ -44,7 +45,7 @@ export function PendingRow({ draft, conversation, actions, first, last, classNam
   );
   const time = (
     <span className="meta" dir="ltr">
-      <time dir="auto">{clockTime(draft.createdAt.getTime())}</time>
+      <time dir="auto">{clockTime(writtenAt(draft))}</time>
       <Ticks mark={draft.status} />
     </span>
   );

@@ -1,5 +1,6 @@
 import type { DeviceNotice, Draft, Item, Message } from "@parleychat/client";
 import { dayOf, sentAt } from "../base/format.ts";
+import { writtenAt } from "../base/server-time.ts";
 
 /** Row is one line of the conversation as it is drawn. */
 export type Row =
@@ -93,7 +94,7 @@ export function rowsOf(
 
   const shown = drafts.slice(0, draftsMost);
   for (const d of shown) {
-    const at = d.createdAt.getTime();
+    const at = writtenAt(d);
     dayLine(before ? Math.max(at, (before as { at: number }).at) : at, "draft");
     const first = place("own", at);
     rows.push({ type: "draft", key: `d${d.id}`, draft: d, first, last: true });
