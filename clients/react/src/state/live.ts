@@ -23,7 +23,6 @@ import { blockedUsers } from "../base/waiting.ts";
 import { watchControls } from "./control-changes.ts";
 import { InputTexts } from "./input-texts.ts";
 import { Unfinished } from "./unfinished.ts";
-import { keepUnsent, takeLost } from "./unsent-texts.ts";
 import type { UploadStore } from "../uploads/upload-store.ts";
 import { Uploads } from "../uploads/uploads.ts";
 
@@ -133,7 +132,6 @@ export class Live {
       on("gone", (e) => this.changed("list", e.id)),
       on("draft", (e) => {
         this.files.own(e.draft);
-        keepUnsent(client, this.begunKey(""), e.id);
         this.listed = null;
         this.changed("list", "outbox", e.id);
       }),
@@ -178,20 +176,17 @@ export class Live {
     this.ends.push(watchControls(client), () => globalThis.removeEventListener?.("storage", this.texts.follow));
     const minute = setInterval(() => this.changed("list", "presence", "minute"), 60_000); // "today" and "3 min ago" get old
     this.ends.push(() => clearInterval(minute));
-    this.restoreLost();
-  }
-
-  /** The server may have such a text although no receipt came, so the user is warned, and nothing is sent automatically. */
-  private restoreLost(): void {
-    for (const [, input, lost] of takeLost(this.client, this.begunKey(""))) {
-      this.begin(input, [lost, this.begun(input)].filter(Boolean).join("\n"));
-      const text = t("A message may not have been sent. Its text is back in the input. Check the chat before you send it again.");
-      this.tell({ id: "unsent", tone: "danger", text });
-    }
+    if (!globalThis.document) return;
+    const surviving = client.conversations().flatMap(({ id }) => client.drafts(id));
+    // It is loaded now, because there may be no network when it is needed.
+    import("./unsent-texts.ts").then(
+      (m) => this.ends.length > 0 && this.ends.push(m.keepUnsentTexts(this, this.begunKey(""), surviving)),
+      () => undefined,
+    );
   }
 
   close(): void {
-    for (const end of this.ends) end();
+    for (const end of this.ends.splice(0)) end();
     this.listeners.clear();
   }
 
