@@ -22,7 +22,7 @@
 // those of its day:
 //
 //	key                    32 bytes, with which tickets are signed
-//	partial/               what is on its way; a start empties it, except for parts/
+//	partial/               files in flight; a start empties it, except for parts/
 //	partial/parts/         unfinished uploads, which can be resumed; see partKey
 //	2026-12-18/<id>        a file
 //	2026-12-18/<id>.json   its record: what it is, and the messages that claim it
