@@ -187,7 +187,7 @@ describe("devices", { concurrency: 4 }, () => {
       phone.incoming = (m) => {
         const name = phone.requests.findLast((q) => q.id === m.replyTo)?.getUserFile?.name;
         const file = name && m.ticket && files.has(name) && change(name, files.get(name)!);
-        return [file ? { ...m, ticket: { ...m.ticket!, url: "data:;base64," + file.toString("base64") } } : m];
+        return [file ? { ...m, ticket: { ...m.ticket!, url: `data:application/octet-stream;base64,${file.toString("base64")}` } } : m];
       };
     };
     const stored = [...onServer().values()];

@@ -235,6 +235,20 @@ test(
   }),
 );
 
+test(
+  "a read from a store that was cleared does not show its messages as withheld",
+  withFake(async (fake) => {
+    const store = new Cleared();
+    const { c, s } = await fake.online([state()], { store });
+    s.say({ message: message(1) });
+    await until("stored", async () => (await c.messages(room(), { from: 1, to: 1 })).items.length === 1);
+    await store.erase();
+    store.cleared = true;
+    const { items, holes } = await c.messages(room(), { from: 1, to: 1 });
+    assert.deepEqual({ items, holes }, { items: [], holes: [{ from: 1, to: 1 }] });
+  }),
+);
+
 const guides = ["docs/sdk/react.md", "docs/start/live-stream.md", "examples/react-app/src/main.jsx", "examples/gallery/src/main.jsx"];
 
 for (const path of guides) {

@@ -31,8 +31,33 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
     }
   }
 
-  async function storedItems(id: string, span: Span): Promise<Item[]> {
-    return core.shown(itemsOf(id, span, await core.messages(id, span[0], span[1], messagesMax), core.meta.user));
+  /** Returns the items of a held span, or undefined if the store turns out to have lost it. */
+  async function storedItems(v: Conv, span: Span): Promise<Item[] | undefined> {
+    const read = () => core.messages(v.r.id, ...span, messagesMax);
+    let messages = await read();
+    if (messages.length === 0) {
+      // They are withheld, or the store was cleared. Only a write tells which.
+      core.change().meta = true;
+      await core.settled();
+      if (ranges.missing(v.r.held, ...span).length > 0) return undefined;
+      messages = await read();
+    }
+    return core.shown(itemsOf(v.r.id, span, messages, core.meta.user));
+  }
+
+  function heldItems(v: Conv, from: number, to: number): Promise<Held> {
+    const held = ranges.within(v.r.held, from, to);
+    const holes = ranges.missing(v.r.held, from, to).map(([a, b]) => ({ from: a, to: b }));
+    return reading(v, async () => {
+      await core.settled();
+      const items: Item[] = [];
+      for (const span of held) {
+        const some = await storedItems(v, span);
+        if (!some) return heldItems(v, from, to);
+        items.push(...some);
+      }
+      return { items, holes };
+    });
   }
 
   async function history(id: string, q: TimelineQuery): Promise<Page> {
@@ -53,7 +78,8 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
     await core.settled();
     const held = partial ? ranges.run(ranges.within(v.r.held, from, to), anchor) : to < from ? undefined : ([from, to] as const);
     const [a, b] = held ?? (anchor === from ? [from, from - 1] : [to + 1, to]);
-    const items = held === undefined ? [] : await storedItems(v.r.id, held);
+    const items = held === undefined ? [] : await storedItems(v, held);
+    if (!items) return readPage(v, { from, to, anchor });
     return { items, from: a, to: b, before: a > 1, after: b < v.r.last, partial };
   }
 
@@ -79,15 +105,7 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
     async messages(id: string, from: number, to: number): Promise<Held> {
       const v = lookup.get(id);
       to = Math.min(to, v.r.last);
-      from = Math.max(from, 1, to - messagesMax + 1);
-      const held = ranges.within(v.r.held, from, to);
-      const holes = ranges.missing(v.r.held, from, to).map(([a, b]) => ({ from: a, to: b }));
-      return reading(v, async () => {
-        await core.settled();
-        const items: Item[] = [];
-        for (const span of held) items.push(...(await storedItems(id, span)));
-        return { items, holes };
-      });
+      return heldItems(v, Math.max(from, 1, to - messagesMax + 1), to);
     },
 
     /** Reads the pinned messages as history, so that the device holds them offline and hears of their changes. */
