@@ -3,6 +3,7 @@ import { Client, type Failure } from "@parleychat/client";
 import { AppLogin } from "./AppLogin.tsx";
 import { Live, LiveContext } from "./live.ts";
 import { loadEncryption } from "./load-encryption.ts";
+import { LoginCard } from "./LoginCard.tsx";
 import { LoginScreen } from "./LoginScreen.tsx";
 import { Messenger, useOwnDialogs } from "./Messenger.tsx";
 import type { StoppedScreen } from "./StoppedScreen.tsx";
@@ -11,17 +12,13 @@ import { deviceName, platform } from "@parleychat/react/src/base/device.ts";
 import { t } from "@parleychat/react/src/base/i18n.ts";
 import { tabKept } from "@parleychat/react/src/base/kept.ts";
 import { appAt, demoUsers, forget, forgetAppUser, keyOf, LoggedOut, nameOf, offlineToken, remember, remembered, tokenOf, type Login } from "./login.ts";
-import { unreachable } from "./offline.ts";
+import { stalled, unreachable } from "./offline.ts";
 import { oidc } from "./oidc/load.ts";
 import { settings, subjectClaim } from "./settings.ts";
 import { signOutOfPush } from "./subscription.ts";
+import { useLasting } from "@parleychat/react/src/ui/offline.ts";
 import { notLoadedText } from "@parleychat/react/src/ui/on-demand.tsx";
 import { UploadStore } from "@parleychat/react/src/uploads/upload-store.ts";
-
-/** How long the start waits for a renewed token, in milliseconds. */
-const providerWait = 2_000;
-
-const failAfter = (ms: number) => new Promise<never>((_, reject) => { setTimeout(() => reject(new Error("timed out")), ms); });
 
 /** App is the login, the messenger, or why it stopped. */
 export function App() {
@@ -30,6 +27,7 @@ export function App() {
   const [stopped, setStopped] = useState<Failure | null>(null);
   const [left, setLeft] = useState(false); // the user has logged out here
   const entered = useRef(false); // the user has logged in, and not only loaded the page
+  const slow = useLasting(!live);
 
   useEffect(() => markTab(login), [login]);
 
@@ -39,21 +37,24 @@ export function App() {
     let over = false;
     let current: Live | null = null;
     const newDevice = entered.current && tabKept.get("shutOut") === nameOf(login);
-    // A provider that hangs must not keep the stored conversations from opening.
-    const fetchToken = () => (current || !("oidc" in login) ? tokenOf(login) : Promise.race([tokenOf(login), failAfter(providerWait)]));
-    const token = () => fetchToken().catch(async (e: unknown) => {
+    const fetchToken = (pending?: Promise<string>) => tokenOf(login, pending).catch((e: unknown) => {
       if (e instanceof LoggedOut) {
         forgetAppUser();
         void signOutOfPush(keyOf(login));
-      } else if (!current && ("oidc" in login || await unreachable())) {
-        return offlineToken(login);
-      }
-      if (e instanceof LoggedOut && current && !over) { // what he could read ends with his login
-        setStopped({ code: "token", message: e.message });
-        void current.client.close();
+        if (!over) setStopped({ code: "token", message: e.message }); // what he could read ends with his login
+        over = true;
+        void current?.client.close();
       }
       throw e;
     });
+    // A request that fails or hangs must not keep the stored conversations from opening. Its late answer can still close them.
+    const firstToken = (pending = "app" in login ? login.pending : undefined) => Promise.race([
+      fetchToken(pending).catch(async (e: unknown) => {
+        if (e instanceof LoggedOut || !("oidc" in login || await unreachable())) throw e;
+      }),
+      pending ? undefined : stalled(),
+    ]).then((first) => first ?? offlineToken(login));
+    const token = () => (current ? fetchToken() : firstToken());
     const opened = Client.open({ token, subjectClaim, device: { name: deviceName(), platform: platform() }, newDevice, encryption: loadEncryption });
     opened.then((client) => {
       if (newDevice) tabKept.remove("shutOut");
@@ -128,7 +129,7 @@ export function App() {
   if (!login && appAt !== null) return <AppLogin enter={enter} left={left} />;
   if (!login) return <LoginScreen enter={enter} />;
   if (stopped) return <Stopped why={stopped} login={login} enter={enter} leave={leave} />;
-  if (!live) return null;
+  if (!live) return slow ? <LoginCard status={t("Logging in…")}>{null}</LoginCard> : null;
   return (
     <LiveContext.Provider value={live}>
       <Messenger login={login} logOut={logOut} />

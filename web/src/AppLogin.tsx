@@ -2,7 +2,7 @@ import { useCallback, useEffect, useState } from "preact/hooks";
 import { t } from "@parleychat/react/src/base/i18n.ts";
 import { LoginCard } from "./LoginCard.tsx";
 import { appToken, forgetAppUser, LoggedOut, offlineAppLogin, type Login } from "./login.ts";
-import { unreachable } from "./offline.ts";
+import { stalled, unreachable } from "./offline.ts";
 import { signOutOfPush } from "./subscription.ts";
 
 /** AppLogin logs in whoever is logged in at the app of `--login`, or shows the way to its login.
@@ -13,7 +13,13 @@ export function AppLogin({ enter, left }: { enter: (login: Login) => void; left:
 
   const ask = useCallback(() => {
     setBusy(true);
-    appToken().then((token) => enter({ app: token }), async (e: unknown) => {
+    const pending = appToken();
+    const answered = pending.then((app) => ({ app }));
+    const stored = stalled().then(() => {
+      const last = offlineAppLogin();
+      return last ? { ...last, pending } : answered;
+    });
+    Promise.race([answered, stored]).then(enter, async (e: unknown) => {
       if (e instanceof LoggedOut) {
         forgetAppUser();
         void signOutOfPush();

@@ -6,8 +6,9 @@ import { settings, subjectClaim } from "./settings.ts";
 
 /** Login is who uses this tab: a demo user, for whom a server that runs with --dev
  * makes a token whenever one is needed; whoever a pasted token names; or whoever is logged in at
- * the app of `--login`, with the first token that it gave, or at the provider of `--issuer`. */
-export type Login = { demo: string } | { token: string } | { app: string } | OidcLogin;
+ * the app of `--login`, with the first token that it gave, or at the provider of `--issuer`.
+ * `pending` is the app's answer, if the page has opened for the last user without waiting for it. */
+export type Login = { demo: string } | { token: string } | { app: string; pending?: Promise<string> } | OidcLogin;
 
 /** appAt is the endpoint that the server names with --login: whose page this is, it says. Else null. */
 export const appAt = document.querySelector<HTMLMetaElement>('meta[name="parley-login"]')?.content ?? null;
@@ -58,7 +59,7 @@ export function forget(login: Login, loggedOut: boolean): void {
 }
 
 /** offlineAppLogin is the user who last logged in through the app, until their last token expires or either login is known to have ended. */
-export function offlineAppLogin(): Login | null {
+export function offlineAppLogin(): { app: string } | null {
   try {
     const claims = JSON.parse(kept.get("app-user") ?? "{}") as Claims;
     const token = unsignedToken(claims);
@@ -98,6 +99,7 @@ export async function demoToken(user: string): Promise<string> {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify({ user }),
+    signal: AbortSignal.timeout(20_000),
   });
   if (r.status === 404 || r.status === 405) throw new NoDemo("this server does not issue demo tokens");
   if (r.status === 400) throw new Refused((await r.text()).trim());
@@ -160,10 +162,10 @@ function claimsOf(token: string): Claims {
 
 const tokenIn = (login: Exclude<Login, { demo: string }>): string => ("app" in login ? login.app : "oidc" in login ? login.oidc : login.token);
 
-export async function tokenOf(login: Login): Promise<string> {
+export async function tokenOf(login: Login, pending?: Promise<string>): Promise<string> {
   if ("demo" in login) return demoToken(login.demo);
   if ("token" in login) return login.token;
-  return nextToken(tokenIn(login), "app" in login ? appToken() : oidc!.currentToken());
+  return nextToken(tokenIn(login), "app" in login ? pending ?? appToken() : oidc!.currentToken());
 }
 
 export const nameOf = (login: Login): string => ("demo" in login ? login.demo : subjectOf(tokenIn(login)) ?? "");

@@ -88,3 +88,54 @@ test("a login that is a script is none", async () => {
   assert.equal(await page.getByRole("link").count(), 0);
   await context.close();
 });
+
+/** Logs a user in, and loads the page again while its token requests hang. `held` are those requests. */
+async function reloadStalled(at, url, logIn) {
+  const d = await Device.open(browser, at);
+  await logIn(d.page);
+  const chats = d.page.getByRole("heading", { name: "Chats" });
+  await chats.waitFor();
+  await online(d.page);
+  const stall = { on: true, held: [] };
+  await d.context.route(url, (route) => (stall.on ? stall.held.push(route) : route.continue()));
+  await d.page.reload();
+  await chats.waitFor();
+  return { d, chats, stall };
+}
+
+const atApp = (page) => page.goto(`${at}/login`);
+const lateAnswers = {
+  "says that nobody is logged in": () => ({ status: 401, json: {} }),
+  "names another user": () => ({ json: { token: server.token("omar") } }),
+};
+for (const [what, answer] of Object.entries(lateAnswers)) {
+  test(`the stored chats open while the app hangs, and close if its late answer ${what}`, async () => {
+    const { d, chats, stall } = await reloadStalled(server, `${at}/chat-token`, atApp);
+    const headers = { "Access-Control-Allow-Origin": server.url, "Access-Control-Allow-Credentials": "true" };
+    await stall.held[0].fulfill({ ...answer(), headers }); // the later requests still hang
+    await d.page.getByRole("heading", { name: "Please log in again" }).waitFor();
+    assert.equal(await chats.count(), 0);
+    assert.equal(await d.page.evaluate(() => Object.keys(localStorage).some((key) => key.includes("app-user"))), false);
+    await d.close();
+  });
+}
+
+test("with --login and with --dev, a page that opened without a token connects when the network returns", async () => {
+  const dev = await startServer();
+  const asDemoUser = async (page) => {
+    await page.getByLabel("Name", { exact: true }).fill("nora");
+    await page.keyboard.press("Enter");
+  };
+  try {
+    for (const way of [[server, `${at}/chat-token`, atApp], [dev, "**/v1/dev/token", asDemoUser]]) {
+      const { d, stall } = await reloadStalled(...way);
+      await d.page.locator(".banner").waitFor();
+      stall.on = false;
+      for (const route of stall.held) await route.continue();
+      await online(d.page);
+      await d.close();
+    }
+  } finally {
+    await dev.stop();
+  }
+});
