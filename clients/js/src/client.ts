@@ -33,7 +33,7 @@ import { Tickets } from "./media.js";
 import { MemoryStore } from "./memory-store.js";
 import { encodeMetadata } from "./metadata.js";
 import { Mirror } from "./mirror.js";
-import { ownerOf, storeName } from "./owner.js";
+import { ownerOf, storeName, type Owner } from "./owner.js";
 import type { SendPollOptions, VoterPage } from "./poll-api.js";
 import { pollMessage, voteValue } from "./poll.js";
 import { pushApi } from "./push.js";
@@ -56,6 +56,8 @@ const messagesMax = 100_000;
 const catchUpMax = 1_000;
 /** How old the token may be that `open` read the user from, to be used once more. */
 const tokenFresh = 30_000;
+/** How long `open` waits for a token before it asks the app's store whose it is. */
+const tokenWait = 3_000;
 /** How long `close` waits for visits to end. */
 const visitsWait = 3_000;
 
@@ -94,14 +96,15 @@ export class Client implements ClientApi {
 
   /** Opens what the device holds, and starts. It does not wait for a connection. */
   static async open(options: Options): Promise<Client> {
-    let token = options.token;
-    const owner = await fetchToken(options).then((first) => {
-      token = reuse(first, token);
-      return ownerOf(first, options.subjectClaim);
-    }, (e: ParleyError) => (e.cause instanceof Error ? e : Promise.reject(e))); // the token function has thrown, as it may offline
-    const { parleyHooks: hooks } = options as { parleyHooks?: Hooks };
-    const core = { ...coreOptions(options, token), hooks };
     const c = new Client();
+    const first = fetchToken(options, c.#listening);
+    let answer: Owner | ParleyError | undefined;
+    const asked = first.then((t) => (answer = ownerOf(t, options.subjectClaim)), (e: ParleyError) => (answer = e));
+    await (options.store ? waitAtMost(tokenWait, asked) : asked);
+    if (answer instanceof ParleyError && !(answer.cause instanceof Error)) throw answer; // a token function may throw offline
+    const owner = answer ?? asked;
+    const { parleyHooks: hooks } = options as { parleyHooks?: Hooks };
+    const core = { ...coreOptions(options, reuse(first, options.token)), hooks };
     [c.#encryption, c.#store] = [options.encryption, options.store];
     c.#base = core.url;
     c.#hooks = hooks;
@@ -118,12 +121,15 @@ export class Client implements ClientApi {
       events: (...events: AnyEvent[]) => c.#emitter.emit(events),
     };
     const alone = () => Alone.open(core, options.store ?? new MemoryStore(), owner, told);
-    if (options.store === undefined && !(owner instanceof ParleyError) && await canShare()) {
+    if (options.store === undefined && "user" in owner && await canShare()) {
       const name = storeName(new URL(core.url).host, owner);
       c.#link = await Tabs.open({ core, name, owner, makeStore: () => new FallbackStore(name), told })
         .catch((e: unknown) => (e instanceof NoDatabase ? alone() : Promise.reject(e)));
     } else {
-      c.#link = await alone();
+      c.#link = await alone().catch((e: unknown) => {
+        c.#listening.abort(); // stops asking for a token
+        throw e;
+      });
     }
     Object.defineProperty(c, linkKey, { value: c.#link });
     c.#listen();
@@ -793,12 +799,13 @@ function pageURL(): string {
   return `${location.protocol === "http:" ? "ws" : "wss"}://${location.host}/ws`;
 }
 
-/** Gives a token that was just fetched to the first who asks. */
-function reuse(first: string, token: Options["token"]): Options["token"] {
-  let at: number | undefined = performance.now();
+/** Gives a token that was just fetched, or is still awaited, to the first who asks. */
+function reuse(first: Promise<string>, token: Options["token"]): Options["token"] {
+  let [until, used] = [Infinity, false];
+  first.then(() => (until = performance.now() + tokenFresh), () => (used = true));
   return (signal?: AbortSignal) => {
-    const fresh = at !== undefined && performance.now() - at < tokenFresh;
-    at = undefined;
+    const fresh = !used && performance.now() < until;
+    used = true;
     return fresh ? first : callToken(token, signal);
   };
 }

@@ -1,3 +1,4 @@
+import type { ParleyError } from "./errors.js";
 import { fromBase64, textOf } from "./wire/bytes.js";
 
 /** Whose a device is. Users of two tenants may have the same name. */
@@ -6,6 +7,9 @@ export interface Owner {
   /** 0 where the token names none. */
   readonly tenant: number;
 }
+
+/** What a client knows of its owner when it opens: who it is, why there is no token, or the promise of either. */
+export type FoundOwner = Owner | ParleyError | Promise<Owner | ParleyError>;
 
 /** Whom a token names. The server alone checks it; here it says which of the device's
  * stores is his, so that the app can draw before there is a connection. */

@@ -6,7 +6,7 @@ import { stoppedPatch, type Patch } from "./core/patch.js";
 import { closedError, erasedError, ParleyError, reasonOf, StoreError } from "./errors.js";
 import { NoDatabase } from "./indexeddb-store.js";
 import { MemoryStore } from "./memory-store.js";
-import type { Owner } from "./owner.js";
+import type { FoundOwner, Owner } from "./owner.js";
 import type { Store } from "./store.js";
 import { randomHex } from "./wire/bytes.js";
 
@@ -69,10 +69,16 @@ export class Alone implements Link {
     this.#core = core;
   }
 
-  static async open(o: CoreOptions, store: Store, owner: Owner | ParleyError, told: Told): Promise<Alone> {
+  static async open(o: CoreOptions, store: Store, owner: FoundOwner, told: Told): Promise<Alone> {
     const core = await Core.load(o, store, owner, (p) => told.apply(p));
     told.replace(core.snapshot());
     core.start();
+    if ("then" in owner) void owner.then((late) => { // at once, because there may be no connection to find it out
+      const { user, tenant } = core.meta;
+      if ("user" in late && (late.user !== user || late.tenant !== (tenant ?? late.tenant))) {
+        core.giveUp(new StoreError("other_user", `the store belongs to ${user}`));
+      }
+    });
     return new Alone(core, !(store instanceof MemoryStore));
   }
 

@@ -122,6 +122,39 @@ test("a token that can not be had is tried again later", withFake(async (fake) =
   await assert.rejects(fake.open({ token: () => Promise.reject(new Error("logged out")) }), (e) => e instanceof ParleyError && e.code === "token");
 }));
 
+/** Opens a store with a token function that answers when it is told to. */
+function openStalled(fake: Fake, store: MemoryStore) {
+  const answers: ((token: string) => void)[] = [];
+  const state = { answers, client: undefined as Client | undefined };
+  void fake.open({ store, token: () => new Promise((resolve) => answers.push(resolve)) }).then((c) => (state.client = c));
+  return state;
+}
+
+for (const late of ["ann", "bob"]) {
+  test(`a used store opens while the token function hangs, and then gets a late token of ${late}`, withFake(async (fake) => {
+    const store = new MemoryStore();
+    await (await fake.online([state()], { store })).c.close();
+    const opening = openStalled(fake, store);
+    await sleep(4_000);
+    const c = opening.client;
+    assert.ok(c);
+    assert.deepEqual([c.user, c.conversations().length, opening.answers.length], ["ann", 1, 1]);
+    opening.answers[0]!(tokenOf(late));
+    if (late === "ann") (await fake.accept()).welcome();
+    await until("the token has its effect", () => c.connection.status === (late === "ann" ? "online" : "stopped"));
+    assert.equal(c.connection.error?.code, late === "ann" ? undefined : "other_user");
+  }));
+}
+
+test("an empty store waits for a late token", withFake(async (fake) => {
+  const opening = openStalled(fake, new MemoryStore());
+  await sleep(4_000);
+  assert.ok(!opening.client);
+  opening.answers[0]!(tokenOf("bob"));
+  assert.equal((await fake.accept()).token, tokenOf("bob"));
+  assert.equal(opening.answers.length, 1);
+}));
+
 test("a client is not opened with what names no user", withFake(async (fake) => {
   const store = new MemoryStore();
   for (const given of [undefined, null, "", "undefined", "x.y.z", tokenOf(""), `${tokenOf("ann")} `, { token: tokenOf("ann") }]) {

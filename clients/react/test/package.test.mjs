@@ -478,6 +478,19 @@ describe("in an app's page", () => {
     assert.deepEqual(await page.evaluate((id) => Object.keys(localStorage).filter((key) => key.includes(id)), id), []);
   });
 
+  test("the provider says that the token hangs, and opens when it arrives", async () => {
+    const page = await newPage();
+    await page.evaluate((url) => {
+      const late = new Promise((resolve) => {
+        globalThis.answer = resolve;
+      });
+      globalThis.show({ scene: "chat", url, token: () => late });
+    }, site.socket);
+    await page.getByText("Couldn’t log in to the chat").waitFor();
+    await page.evaluate((token) => globalThis.answer(token), await tokenOf("hana"));
+    await holds(page, () => globalThis.client?.connection.status === "online");
+  });
+
   test("with the encryption prop, a group can be encrypted", async () => {
     const page = await newPage();
     await page.evaluate((props) => globalThis.show({ ...props, encryption: sdk.encryption() }), {

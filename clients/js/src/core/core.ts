@@ -1,6 +1,6 @@
 import type { AnyEvent, Connection, Item, Options } from "../api.js";
 import { closedError, ParleyError } from "../errors.js";
-import type { Owner } from "../owner.js";
+import type { FoundOwner } from "../owner.js";
 import * as ranges from "../ranges.js";
 import type { MessageRecord, MetaRecord, Saved, Store } from "../store.js";
 import { conversationData, draftView } from "../views.js";
@@ -114,11 +114,12 @@ export class Core {
     this.clock.offset = meta.clockOffset ?? 0;
   }
 
-  /** Takes over what the store holds. `owner` is an error if there is no token: the store must then name its user. */
-  static async load(o: CoreOptions, store: Store, owner: Owner | ParleyError, emit: (patch: Patch) => void): Promise<Core> {
-    const saved = await store.load(owner instanceof ParleyError ? undefined : owner);
-    if (owner instanceof ParleyError) {
+  /** Takes over what the store holds. If there is no token, the store must name its user, or else a late token is awaited. */
+  static async load(o: CoreOptions, store: Store, owner: FoundOwner, emit: (patch: Patch) => void): Promise<Core> {
+    const saved = await store.load("user" in owner ? owner : undefined);
+    if (!("user" in owner)) {
       if (!saved.meta) {
+        if ("then" in owner) return Core.load(o, store, await owner, emit);
         await store.close();
         throw owner;
       }

@@ -49,6 +49,9 @@ export interface ParleyProviderProps {
 
 const connecting: Connection = { status: "connecting" };
 const retryMax = 30_000; // milliseconds
+/** After so many milliseconds without a first token, the provider reports that it is offline. A `store` opens sooner. */
+const tokenWait = 5_000;
+const noToken: Connection = { status: "offline", error: { code: "token", message: "no token: the token function timed out" } };
 
 export const ThemeContext = createContext<Theme>("light");
 const OpeningContext = createContext(connecting);
@@ -119,9 +122,14 @@ function useOpened(props: ParleyProviderProps): { live: Live | null; opening: Co
 
     async function open(retry: number): Promise<void> {
       const { options, encryption, open: openClient = (all: Options) => Client.open(all) } = latest.current;
+      const stall = setTimeout(() => ended || setState({ session, live: null, opening: noToken }), tokenWait);
+      const watched = async (signal?: AbortSignal) => {
+        const answer = await currentToken(signal);
+        clearTimeout(stall);
+        return answer;
+      };
       try {
-        const client =
-          given ?? (await openClient({ ...options, token: currentToken, ...(url && { url }), ...(encryption && { encryption }) }));
+        const client = given ?? (await openClient({ ...options, token: watched, ...(url && { url }), ...(encryption && { encryption }) }));
         if (ended) return void client.close();
         const live = liveOf(client);
         if (!given && !options?.store) live.warnOfMemory();
@@ -140,6 +148,8 @@ function useOpened(props: ParleyProviderProps): { live: Live | null; opening: Co
           live: null,
           opening: error.code === "token" ? { status: "offline", error, retryAt: Date.now() + retry } : { status: "stopped", error },
         });
+      } finally {
+        clearTimeout(stall);
       }
     }
     return () => {
