@@ -208,6 +208,8 @@ const sentences = [
   ["a mention", "@ann ראית את Excel היום?", ["ann"], hebrew, "rtl"],
   ["a mention of two words", "@Maya Chen ראית את Excel?", ["maya"], hebrew, "rtl"],
   ["a name that is no mention", "@zoe ראית את Excel היום?", [], hebrew, "rtl"],
+  ["a full name that is no mention", "@Carol Jones ראית את Excel היום?", [], hebrew, "rtl"],
+  ["a name before a capitalised word", "@Carol Do see שלום there", [], english, "ltr"],
   ["a link", "a.com ראית את Excel היום?", [], hebrew, "rtl"],
   ["code", "`ls` ראית את Excel היום?", [], hebrew, "rtl"],
   ["an Arabic name", "@علي see שלום there", ["ali"], english, "ltr"],
@@ -230,6 +232,13 @@ for (const [n, [start, text, mentions, words, want]] of sentences.entries()) {
     assert.deepEqual(got, { message: want, preview: want, quote: want, input: want, result: want });
   });
 }
+
+test("an @ stays at the start of a name that is no mention", async () => {
+  const say = await group("At sign", one);
+  await say("@ui مرحبا، كيف حالك؟", { from: "ali" });
+  const shown = [bubble(one, "مرحبا").locator(".body"), row(one, "At sign").locator(".preview", { hasText: "مرحبا" })];
+  for (const element of shown) assert.equal(await order(element, ["@", "ui"]), "ltr");
+});
 
 test("logging out removes the texts of all tabs", async () => {
   await group("Leaving", one, two);

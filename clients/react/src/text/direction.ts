@@ -7,8 +7,13 @@ type Nodes = readonly (Block | Inline)[];
 /** Returns the people whom a text can mention. It is called only for a text with right-to-left letters. */
 type People = () => readonly Mentionable[];
 
+const rtl = rightToLeftText.source;
+/** Two or three capitalised words are one name if right-to-left text follows: two words of it, or one that ends the text. */
+const fullName = String.raw`\p{Lu}[\p{L}'-]*(?: \p{Lu}[\p{L}'-]*){1,2}(?=[,:،]? ${rtl}{1,30}(?:\P{L}+${rtl}|\P{L}*$))`;
+const oneWord = String.raw`[\p{L}\p{N}](?:[\p{L}\p{N}\p{M}_.-]*[\p{L}\p{N}\p{M}])?`;
+
 /** An @ and a name that is not a mention, as in a direct chat. */
-export const handle = /(?<![\p{L}\p{N}])@[\p{L}\p{N}](?:[\p{L}\p{N}\p{M}_.-]*[\p{L}\p{N}\p{M}])?/gu;
+export const handle = new RegExp(String.raw`(?<![\p{L}\p{N}])@(?:${fullName}|${oneWord})`, "gu");
 
 const examined = 2_000; // characters
 
