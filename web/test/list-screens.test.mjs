@@ -67,6 +67,28 @@ asUser("under Mentions, a row shows the mention and a click lands on it", "ann",
   await page.locator(".thread .bubble", { hasText: "in a thread" }).waitFor();
 });
 
+asUser("a row highlights the mention, and wraps in its direction", "ida", { viewport: { width: 375, height: 640 } }, async (page, user) => {
+  const say = await group("Arabic", user);
+  await say("@idan @ida هل راجعت الملف الذي أرسلته أمس؟", { mentions: [user] });
+  await button(page, "Mentions").click();
+  const preview = row(page, "Arabic").locator(".preview.long");
+  await preview.waitFor();
+  const got = await preview.evaluate((e) => {
+    const range = document.createRange();
+    range.selectNodeContents(e);
+    const last = [...range.getClientRects()].at(-1);
+    const box = e.getBoundingClientRect();
+    const name = e.querySelector(".mention");
+    return {
+      wraps: last.top > box.top + 9,
+      right: Math.abs(last.right - box.right) < 2,
+      name: name?.textContent,
+      afterOther: name?.previousSibling.textContent.includes("@idan"),
+    };
+  });
+  assert.deepEqual(got, { wraps: true, right: true, name: "@ida", afterOther: true });
+});
+
 asUser("the filters of a search are chips in one line", "bea", { viewport: { width: 320, height: 640 } }, async (page, user) => {
   const say = await group("Shop", user);
   await say("The refund is here");

@@ -126,11 +126,13 @@ export function ConversationRow({ conversation: c, current, checked, mentions, s
   );
 }
 
-function PreviewLine({ text, state, mark, sender, kind, long }: Preview) {
-  if (long)
+function PreviewLine({ text, state, mark, sender, kind, mention }: Preview) {
+  if (mention)
     return (
-      <span className="preview long">
-        <bdi className="by">{sender}</bdi>: <bdi>{text}</bdi>
+      <span className="preview long" dir="auto">
+        <bdi className="by">{sender}</bdi>: {text.slice(0, mention[0])}
+        <bdi className="mention">{text.slice(...mention)}</bdi>
+        {text.slice(mention[1])}
       </span>
     );
   if (state === "typing")

@@ -27,8 +27,8 @@ export interface Preview {
   mark?: Mark;
   sender?: string;
   kind?: Kind;
-  /** The text may take two lines. */
-  long?: boolean;
+  /** Set for a mention, which may take two lines: where in the text the user's name starts and ends. */
+  mention?: readonly [number, number];
 }
 
 /** Returns the reaction that a row reports. */
@@ -43,15 +43,25 @@ const shownLast = (c: Conversation, live: Live): Message | undefined =>
 export const neededBy = (c: Conversation, live: Live): number | undefined =>
   reactionOf(c, live)?.seq ?? (c.preview && !shownLast(c, live) ? c.last - 1 : undefined);
 
+/** Returns where a text mentions the user, or an empty range. */
+function placeOfName(text: string, live: Live): [number, number] {
+  const { user, name } = live.person(live.client.user);
+  for (const word of [name, user, everyone.name]) {
+    for (const { index } of text.matchAll(/@/g)) {
+      const end = index + 1 + word.length;
+      if (text.slice(index + 1, end).toLowerCase() === word.toLowerCase() && !/[\p{L}\p{N}]/u.test(text.charAt(end))) return [index, end];
+    }
+  }
+  return [0, 0];
+}
+
 /** Returns a preview of a message that mentions the user. A long text starts shortly before their name. */
 export function mentionPreview(m: Message, live: Live): Preview {
-  const { user, name } = live.person(live.client.user);
   const text = m.text ?? "";
-  const places = [name, user, everyone.name].map((word) => text.toLowerCase().indexOf(`@${word.toLowerCase()}`));
-  const at = places.find((place) => place >= 0) ?? 0;
+  const [at] = placeOfName(text, live);
   const from = at > leadMax ? text.indexOf(" ", at - leadMax) + 1 : 0;
-  const shown = from > 0 ? { ...m, text: `…${text.slice(Math.min(from, at))}` } : m;
-  return { at: sentAt(m), text: summary(shown, live), sender: live.name(m.from), long: true };
+  const shown = summary(from > 0 ? { ...m, text: `…${text.slice(Math.min(from, at))}` } : m, live);
+  return { at: sentAt(m), text: shown, sender: live.name(m.from), mention: placeOfName(shown, live) };
 }
 
 /** Opens the thread of a row's latest message if that is only there, because the timeline does not show it. */
