@@ -57,6 +57,10 @@ export does not list, and adds what is missing. See docs/start/migrate.md.`,
 	flags := cmd.Flags()
 	flags.StringVar(&options.Format, "from", "", "`format` of the export: slack, sendbird, stream (preview) or parley")
 	flags.StringVar(&options.UserMap, "users", "", "CSV `file` that maps the export's users to the subjects of their tokens")
+	flags.BoolVar(&options.Access.OpenChannels, "open-channels", false,
+		"let every user who is no guest read the channels that are public in the source, also small and archived ones")
+	flags.StringSliceVar(&options.Access.Rooms, "rooms", nil,
+		"IDs or `titles` of channels that become rooms although they have at most 500 members; a group cannot become one later")
 	flags.StringSliceVar(&options.FileHosts, "files-from", nil, "`hosts` from which attachments may be downloaded, or none")
 	flags.BoolVar(&options.SkipFailedFiles, "skip-failed-files", false,
 		"store a message without an attachment that cannot be copied, instead of stopping its conversation")

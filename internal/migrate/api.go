@@ -54,6 +54,14 @@ func (l *loader) checkAccess(ctx context.Context) error {
 	return nil
 }
 
+func (l *loader) hasUser(ctx context.Context, subject string) (bool, error) {
+	_, err := l.api.InspectUser(ctx, subject)
+	if failure(err).Code == "unknown_user" {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // failure returns the SDK's error in err, or an empty one.
 func failure(err error) *admin.Error {
 	e, _ := errors.AsType[*admin.Error](err)

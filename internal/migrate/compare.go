@@ -57,7 +57,10 @@ func (c *conversation) compare(ctx context.Context, found *admin.Inspected) (*hi
 			}
 		}
 	}
-	if err := cmp.Or(c.checkIdentity(h, found.Title), c.checkAuthors(h)); err != nil {
+	if err := c.checkAuthors(h); err != nil { // a message with its time and content shows that it is the right conversation
+		return nil, cmp.Or(c.removeUnlisted(ctx), err)
+	}
+	if err := c.checkIdentity(h, found.Title); err != nil {
 		return nil, err
 	}
 	c.Late = slices.DeleteFunc(slices.Clone(c.Plan.Members), func(m export.Member) bool { return m.HistoryFrom.IsZero() })
@@ -104,7 +107,7 @@ func (c *conversation) checkAuthors(h *history) error {
 		for r := range h.unmatched.All(export.Key{}.Time(m.At)) {
 			if r.From != "" && (len(m.Files) > 0 || slices.Equal(r.Digest, digestOf(m))) {
 				return conversationError(fmt.Sprintf("an earlier run has stored a message of %q as one of %q; "+
-					"restore the user map, or delete the conversation in Parley", m.From, r.From))
+					"restore the user map, with a row for that user's ID, or delete the conversation in Parley", m.From, r.From))
 			}
 		}
 	}

@@ -173,6 +173,8 @@ func (c *conversation) open(ctx context.Context) (found admin.Inspected, err err
 		err = conversationError("the conversation is end-to-end encrypted, so it accepts no imports")
 	case c.Kind == export.Room && c.Plan.HidesHistory():
 		err = conversationError("the conversation is stored as a room, which cannot hide history from a member")
+	case c.Kind == export.Group && c.Plan.Kind == export.Room && len(c.Plan.Members) <= export.GroupMax:
+		c.report.Change(export.Conversations, c.Plan.Where, "stays a group, as an earlier run has stored it: to get a room, delete it in Parley")
 	}
 	return found, err
 }

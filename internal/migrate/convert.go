@@ -55,7 +55,7 @@ func (c converter) writeLines(name string, fill func(*json.Encoder) error) error
 
 func (c converter) users(out *json.Encoder) error {
 	for u := range c.Users.All(nil) {
-		u.ID, u.Where, u.Email, u.Subject = u.Subject, "", "", ""
+		u.ID, u.Where, u.Email, u.Subject, u.Outsider = u.Subject, "", "", "", false
 		if err := out.Encode(u); err != nil {
 			return err
 		}

@@ -42,6 +42,10 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 			}
 		}
 	}
+	if c.Kind == export.Group && len(c.Plan.Members) > export.GroupMax {
+		return conversationError("it has more than 500 members now, but an earlier run has stored it as a group, which cannot become a room; " +
+			"delete the conversation in Parley, which loses what the export lacks, and run again")
+	}
 	if err := c.admitFormerMembers(ctx, past); err != nil {
 		return err
 	}
@@ -52,6 +56,21 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 		return err
 	}
 	return c.removeFollowers(ctx)
+}
+
+// removeUnlisted removes a group's leavers when the conversation fails before setMembers.
+func (c *conversation) removeUnlisted(ctx context.Context) error {
+	if c.Kind != export.Group || c.Plan.Incomplete || c.Plan.Deleted {
+		return nil
+	}
+	for _, user := range slices.Sorted(maps.Keys(c.Roles)) {
+		if !c.Plan.HasMember(user) {
+			if _, err := c.remove(ctx, user, true); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (c *conversation) reportNewcomer(user string, past *history) {

@@ -31,6 +31,7 @@ type Options struct {
 	UserMap  string // path of a CSV file, or empty
 	Encoding encoding.Encoding
 	Dates    importer.Dates
+	Access   export.Access
 
 	FileHosts          []string // from which files may be downloaded
 	SkipFailedFiles    bool
@@ -65,12 +66,15 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 			return err
 		}
 	}
+	var exists func(string) (bool, error)
 	if !o.DryRun && o.Convert == "" { // first, because reading can take minutes
 		if err := l.checkAccess(ctx); err != nil {
 			return err
 		}
+		exists = func(subject string) (bool, error) { return l.hasUser(ctx, subject) }
 	}
-	if err := o.read(ctx, &source.Input{Export: e, Archive: archive, Encoding: o.Encoding, Dates: o.Dates}); err != nil {
+	e.Access = o.Access
+	if err := o.read(ctx, &source.Input{Export: e, Archive: archive, Encoding: o.Encoding, Dates: o.Dates}, exists); err != nil {
 		return fmt.Errorf("nothing was stored:\n%w", err)
 	}
 	if o.Convert != "" {
@@ -88,7 +92,7 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 	return nil
 }
 
-func (o *Options) read(ctx context.Context, in *source.Input) (err error) {
+func (o *Options) read(ctx context.Context, in *source.Input, exists func(string) (bool, error)) (err error) {
 	var names *export.UserMap
 	if o.UserMap != "" {
 		names, err = in.ReadUserMap(o.UserMap, o.Format+":")
@@ -98,6 +102,9 @@ func (o *Options) read(ctx context.Context, in *source.Input) (err error) {
 	}
 	if err := cmp.Or(in.Err(), err); err != nil {
 		return err
+	}
+	if names != nil {
+		names.Exists = exists
 	}
 	switch err := in.Prepare(names); {
 	case err != nil:

@@ -29,6 +29,7 @@ type Export struct {
 	Dir      string // for temporary files
 	Report   *Report
 	Progress func(phase string, done, total uint64)
+	Access   Access
 
 	// The results of Prepare.
 	Users     Table[User]
@@ -51,6 +52,8 @@ type Export struct {
 	serial        uint64
 	cachedUsers   map[string]*User
 	problems      []error
+	guest         *User    // the first one
+	fullMembers   []string // the IDs of the active people who are no guests; only with Access.OpenChannels
 }
 
 // New returns an empty export, and a context that ends if its database fails.

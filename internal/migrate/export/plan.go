@@ -32,12 +32,18 @@ func (p *Plan) HidesHistory() bool {
 	return slices.ContainsFunc(p.Members, func(m Member) bool { return !m.HistoryFrom.IsZero() })
 }
 
+// HasMember reports whether a subject is a current member.
+func (p *Plan) HasMember(subject string) bool {
+	return slices.ContainsFunc(p.Members, func(m Member) bool { return m.User == subject })
+}
+
 // Messages returns a plan's messages in order.
 func (e *Export) Messages(p *Plan) iter.Seq[*Message] { return e.prepared.All(KeyOf(p.ID)) }
 
 // Prepare checks the export and makes the plans. Without a map, the source's IDs are the subjects.
 func (e *Export) Prepare(names *UserMap) error {
 	e.prepareUsers(names)
+	e.chooseRooms()
 	for c := range e.used.All(nil) {
 		if e.conversations.Get(KeyOf(c.ID)) == nil {
 			e.Invalid(c.Where, "the message's conversation %.60q is not in the export; add the file that describes it", c.ID)
@@ -70,6 +76,7 @@ func (e *Export) Prepare(names *UserMap) error {
 			p.plan.SharesPair = n > 1
 		}
 		p.addMembers(c.Members)
+		p.open(c.Members)
 		p.addMessages()
 		p.describe()
 		e.Plans.Set(KeyOf(c.ID), &p.plan)
@@ -170,16 +177,10 @@ func (p *planner) describe() {
 		change("direct conversation becomes a group: the pair has another one, or it is not between two equal members")
 	}
 	c.Kind = cmp.Or(c.Kind, Group)
-	switch {
-	case c.Kind == Room && c.HidesHistory():
+	if c.Kind == Room && c.HidesHistory() {
 		p.Invalid(c.Where, "%.60q hides history from a member, which a room cannot do; remove that member or their limit", c.ID)
-	case c.Kind != Room && c.Public:
-		c.Public = false
-		change("public in the source: only its members can find it")
 	}
-	if len(c.Members) == 0 && !c.Public {
-		change("has no members: nobody can read it until you add some")
-	}
+	p.limitAccess()
 	if c.Kind != Direct {
 		c.Title = cmp.Or(oneLine(c.Title), strings.Join(p.names, ", "), c.ID)
 	} else if c.Title+c.Description+c.Picture != "" {

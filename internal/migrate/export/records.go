@@ -13,10 +13,12 @@ type User struct {
 	Metadata    json.RawMessage `json:"metadata,omitempty"`
 	Service     bool            `json:"service,omitempty"`
 	Deactivated bool            `json:"deactivated,omitempty"`
+	Guest       bool            `json:"guest,omitempty"` // they may read only the conversations that list them
 
-	Where   string `json:",omitempty"` // file and line
-	Email   string `json:",omitempty"` // for the user map
-	Subject string `json:",omitempty"` // their name in Parley
+	Where    string `json:",omitempty"` // file and line
+	Email    string `json:",omitempty"` // for the user map
+	Subject  string `json:",omitempty"` // their name in Parley
+	Outsider bool   `json:",omitempty"` // a guest from another organization, who does not sign in
 }
 
 // The kinds of a conversation.

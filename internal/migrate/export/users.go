@@ -1,6 +1,8 @@
 package export
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/parleychat/parley"
@@ -18,6 +20,8 @@ type UserMap struct {
 	Table[Mapping]
 	Path   string
 	Prefix string // of the subjects of bots and deactivated users that are not listed
+
+	Exists func(subject string) (bool, error) // asks the server; nil without one
 }
 
 // MapKey returns the key of a user's ID or email address.
@@ -28,11 +32,23 @@ func MapKey(user string) Key {
 	return KeyOf(user)
 }
 
+// row returns the row of an ID or address, or nil if it has none with a subject.
+func (names *UserMap) row(user string) *Mapping {
+	if to := names.Get(MapKey(user)); user != "" && to != nil && (to.Subject != "" || to.Problem != "") {
+		return to
+	}
+	return nil
+}
+
 func (e *Export) prepareUsers(names *UserMap) {
-	owners := NewTable[string](e)
+	owners, taken := NewTable[string](e), e.findTaken(names)
 	for u := range e.Users.All(nil) {
 		e.Report.Found(Counts{Users: 1})
-		to := e.mapUser(u, names)
+		e.noteAccess(u)
+		to := e.mapDeactivated(u, names, taken)
+		if to == nil {
+			to = new(e.mapUser(u, names))
+		}
 		switch other := owners.Get(KeyOf(to.Subject)); {
 		case to.Problem != "":
 			e.Invalid(to.Where, "the user %.60q (%.60q) %s", u.ID, u.Name, to.Problem)
@@ -60,18 +76,66 @@ func (e *Export) mapUser(u *User, names *UserMap) Mapping {
 	if names == nil {
 		return Mapping{Subject: u.ID, Where: u.Where}
 	}
-	to := names.Get(MapKey(u.ID))
-	if to == nil && u.Email != "" && !u.Deactivated { // the address may have a new owner
-		to = names.Get(MapKey(u.Email))
+	to := names.row(u.ID)
+	if to == nil && !u.Deactivated {
+		to = names.row(u.Email)
 	}
 	switch {
-	case to != nil && (to.Subject != "" || to.Problem != ""):
+	case to != nil:
 		return *to
 	case u.Service || u.Deactivated:
 		e.Report.Change(Users, u.Where, "bot or deactivated user who is not in the map: named "+names.Prefix+"ID")
 		return Mapping{Subject: names.Prefix + u.ID, Where: u.Where}
 	}
 	return Mapping{Where: u.Where, Problem: "has no subject in " + names.Path + "; add a row with their ID and the subject of their tokens"}
+}
+
+// findTaken lists the IDs of the users who have a claim to each subject, by their own row or by that of their address.
+func (e *Export) findTaken(names *UserMap) Table[string] {
+	taken := NewTable[string](e)
+	if names == nil {
+		return taken
+	}
+	for u := range e.Users.All(nil) {
+		for _, to := range []*Mapping{names.row(u.ID), names.row(u.Email)} {
+			if to != nil {
+				taken.Set(KeyOf(to.Subject).Text(u.ID), &u.ID)
+			}
+		}
+	}
+	return taken
+}
+
+// mapDeactivated returns the row of a deactivated user's address if they keep its subject, or nil. The address
+// may have a new owner, who must not get their messages, so the server decides: they stay who an earlier run made them.
+func (e *Export) mapDeactivated(u *User, names *UserMap, taken Table[string]) *Mapping {
+	if names == nil || !u.Deactivated || names.row(u.ID) != nil {
+		return nil
+	}
+	to := names.row(u.Email)
+	if to == nil || to.Problem != "" {
+		return nil
+	}
+	if names.Exists != nil {
+		renamed, err := names.Exists(names.Prefix + u.ID)
+		known, err2 := names.Exists(to.Subject)
+		if err := cmp.Or(err, err2); err != nil {
+			e.cancel(fmt.Errorf("look up the user %.60q: %w", u.ID, err))
+		}
+		if renamed || !known {
+			return nil
+		}
+	}
+	for other := range taken.All(KeyOf(to.Subject)) {
+		if *other == u.ID {
+			continue
+		} else if names.Exists == nil {
+			return nil
+		}
+		to.Problem = fmt.Sprintf("is deactivated, and Parley's user %q can be them or %.60q; add a row with the ID of each", to.Subject, *other)
+	}
+	e.Report.Change(Users, u.Where, "deactivated, and keeps the subject of their email address: check that it has no new owner")
+	return to
 }
 
 // requireUser returns the user whom a record names.

@@ -95,10 +95,10 @@ func (d *directory) decode(kind export.Kind, r record, into any) error {
 
 func (d *directory) user(r record) error {
 	var u struct {
-		ID, Name             scalar
-		Picture              string
-		Metadata             json.RawMessage
-		Service, Deactivated boolean
+		ID, Name                    scalar
+		Picture                     string
+		Metadata                    json.RawMessage
+		Service, Deactivated, Guest boolean
 	}
 	if err := d.decode(export.Users, r, &u); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (d *directory) user(r record) error {
 	}
 	d.SetUser(export.User{
 		ID: string(u.ID), Name: string(u.Name), Picture: u.Picture, Metadata: u.Metadata,
-		Service: bool(u.Service), Deactivated: bool(u.Deactivated), Where: r.where(),
+		Service: bool(u.Service), Deactivated: bool(u.Deactivated), Guest: bool(u.Guest), Where: r.where(),
 	})
 	return nil
 }

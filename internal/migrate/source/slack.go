@@ -124,11 +124,14 @@ func (s *slack) channelIn(dir string) *slackChannel {
 
 func (s *slack) user(r record) error {
 	var u struct {
-		ID, Name string
-		RealName string `json:"real_name"`
-		Deleted  bool
-		Bot      bool `json:"is_bot"`
-		Profile  slackProfile
+		ID, Name   string
+		RealName   string `json:"real_name"`
+		Deleted    bool
+		Bot        bool `json:"is_bot"`
+		Guest      bool `json:"is_restricted"`
+		OneChannel bool `json:"is_ultra_restricted"`
+		Stranger   bool `json:"is_stranger"`
+		Profile    slackProfile
 	}
 	if err := r.decode(&u); err != nil {
 		return err
@@ -138,7 +141,8 @@ func (s *slack) user(r record) error {
 	}
 	s.SetUser(export.User{
 		ID: u.ID, Name: cmp.Or(u.Profile.RealName, u.RealName, u.Name), Picture: u.Profile.Image, Email: u.Profile.Email,
-		Service: u.Bot || u.ID == slackbot, Deactivated: u.Deleted, Where: r.where(),
+		Service: u.Bot || u.ID == slackbot, Deactivated: u.Deleted, Guest: u.Guest || u.OneChannel || u.Stranger, Outsider: u.Stranger,
+		Where: r.where(),
 	})
 	return nil
 }
@@ -148,9 +152,9 @@ const slackbot = "USLACKBOT"
 // named adds a user whom users.json may lack, such as one of another organization.
 func (s *slack) named(id, name, where string) string {
 	if id == slackbot {
-		name = "Slackbot"
+		return s.EnsureUser(export.User{ID: id, Name: "Slackbot", Service: true, Where: where})
 	}
-	return s.EnsureUser(export.User{ID: id, Name: name, Service: id == slackbot, Where: where})
+	return s.EnsureUser(export.User{ID: id, Name: name, Guest: true, Outsider: true, Where: where})
 }
 
 func (s *slack) channel(r record) error {
