@@ -105,7 +105,7 @@ func (c *conversation) checkAuthors(h *history) error {
 			continue
 		}
 		for r := range h.unmatched.All(export.Key{}.Time(m.At)) {
-			if r.From != "" && (len(m.Files) > 0 || slices.Equal(r.Digest, digestOf(m))) {
+			if r.From != "" && (len(m.Files) > 0 || slices.Equal(r.Digest, digestOf(m)) || hasFirstDigest(m, r.Digest)) {
 				return conversationError(fmt.Sprintf("an earlier run has stored a message of %q as one of %q; "+
 					"restore the user map, with a row for that user's ID, or delete the conversation in Parley", m.From, r.From))
 			}
@@ -116,6 +116,18 @@ func (c *conversation) checkAuthors(h *history) error {
 
 func digestOf(m *export.Message) []byte {
 	return digest.Of(cmp.Or(m.Kind, "text"), append([]byte(m.Text), m.Data...), nil, string(m.Metadata))
+}
+
+// hasFirstDigest reports whether a digest is that of the message as 0.6.0 mapped it.
+func hasFirstDigest(m *export.Message, sum []byte) bool {
+	return m.Remapped && slices.Equal(sum, digestOf(&export.Message{Text: m.FirstText, Metadata: m.Metadata}))
+}
+
+// hasFirstFiles is hasFirstDigest for a message that was stored with files, or with notes about missing ones.
+func (c *conversation) hasFirstFiles(ctx context.Context, m *export.Message, seq int64) (bool, error) {
+	stored, err := c.storedMessage(ctx, seq)
+	rest, found := strings.CutPrefix(stored.Text+stored.Caption, m.FirstText)
+	return found && (rest == "" || strings.HasPrefix(strings.TrimPrefix(rest, "\n"), missingNote)), err
 }
 
 func (c *conversation) match(ctx context.Context, h *history) error {
@@ -250,6 +262,12 @@ func (c *conversation) revisit(ctx context.Context, m *export.Message, past *his
 	seq := int64(c.matcher.Seq(m.Position))
 	changed, deleted := c.matcher.Differs(m.Position)
 	switch {
+	case seq == 0 && m.Remapped && m.FirstText == "" && len(m.Files) == 0:
+		c.skip(m.Counts(), m.Where, "an earlier release took it for empty, and history can only be appended")
+		return nil
+	case seq == 0 && c.firstForm:
+		c.skip(m.Counts(), m.Where, "an earlier release has stored the message in fewer parts")
+		return nil
 	case seq == 0:
 		c.failMessage(m.Counts(), m.Where, "older than messages that are already stored, and history can only be appended")
 		return nil
@@ -273,7 +291,18 @@ func (c *conversation) revisit(ctx context.Context, m *export.Message, past *his
 		changed = !strings.HasPrefix(stored.Text+stored.Caption, m.Text)
 		c.skip(export.Counts{export.Files: len(m.Files) - files}, m.Where, "an earlier run stored the message without it")
 	}
-	if changed {
+	if changed && m.Remapped {
+		r := cmp.Or(past.records.Get(export.Key{}.Number(uint64(seq))), &admin.ImportRecord{})
+		c.firstForm = hasFirstDigest(m, r.Digest)
+		if !c.firstForm {
+			var err error
+			c.firstForm, err = c.hasFirstFiles(ctx, m, seq)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	if changed && !c.firstForm {
 		how := "edited"
 		if m.OnlyNamesVary {
 			how = "names a user or channel that was renamed"

@@ -22,6 +22,7 @@ type conversation struct {
 	size      importer.BatchSize
 	accepted  map[class]bool // see mayBeRefused
 	pins      []pin
+	firstForm bool   // the current message is stored as 0.6.0 mapped it
 	stoppedAt string // the place of the message or file that has failed
 }
 
@@ -156,7 +157,7 @@ func (c *conversation) open(ctx context.Context) (found admin.Inspected, err err
 		found, err = c.api.InspectConversation(ctx, "external:"+c.Plan.ID)
 		create = refused(err)
 	}
-	if create && c.Plan.SharesPair && len(c.Plan.Members) == 2 && len(c.Plan.Former) == 0 {
+	if create && c.Plan.SharesPair && len(c.Plan.Members) == 2 && !c.Plan.HadOthers {
 		if err := c.chooseKind(ctx); err != nil {
 			return found, err
 		}

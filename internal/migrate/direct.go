@@ -22,6 +22,9 @@ func (c *conversation) findDirect(ctx context.Context) (admin.Inspected, error) 
 	return admin.Inspected{}, nil
 }
 
+// thirdAuthor is the reason to skip a bot's message between two people. The server imports only those of members.
+const thirdAuthor = "from a bot or the system in a direct conversation, which can import only the messages of its two members"
+
 // chooseKind keeps a pair's direct conversation for the plan whose messages it has. Which one is the oldest can change between exports.
 func (c *conversation) chooseKind(ctx context.Context) error {
 	p := c.Plan
@@ -41,7 +44,7 @@ func (c *conversation) chooseKind(ctx context.Context) error {
 	}
 	for m := range c.export.Messages(p) {
 		if sum := digests.Get(export.KeyOf(m.From).Time(m.At)); sum != nil {
-			own = own || p.Pair || len(m.Files) > 0 || bytes.Equal(*sum, digestOf(m))
+			own = own || p.Pair || len(m.Files) > 0 || bytes.Equal(*sum, digestOf(m)) || hasFirstDigest(m, *sum)
 		}
 	}
 	if own {

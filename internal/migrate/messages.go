@@ -36,11 +36,16 @@ func (c *conversation) storeMessages(ctx context.Context, past *history) error {
 		return cmp.Or(a.ReadAt, forever).Compare(cmp.Or(b.ReadAt, forever))
 	})
 	for m := range c.export.Messages(c.Plan) {
+		if c.Kind == export.Direct && !c.Plan.HasMember(m.From) {
+			c.skip(m.Counts(), m.Where, thirdAuthor)
+			continue
+		}
 		if err := c.reach(ctx, m.At); err != nil {
 			return err
 		}
 		var err error
-		if past.covers(m) {
+		c.firstForm = c.firstForm && m.Continued
+		if past.covers(m) || c.firstForm {
 			err = c.revisit(ctx, m, past)
 		} else {
 			err = c.enqueue(ctx, m, past)
@@ -72,7 +77,7 @@ func (c *conversation) enqueue(ctx context.Context, m *export.Message, past *his
 	} else if m.Root != 0 || (m.Quote != 0 && p.QuoteSeq == 0) {
 		c.report.Change(export.Messages, m.Where, "reply to a message that is not stored: becomes an ordinary message")
 	}
-	if m.Position == c.Plan.Length {
+	if m.Position == c.Plan.Length || (c.Kind == export.Direct && m.Position == c.Plan.PairLast) {
 		c.Final = &p
 		return nil
 	}

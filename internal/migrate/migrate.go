@@ -122,13 +122,21 @@ func (o *Options) read(ctx context.Context, in *source.Input, exists func(string
 func dryRun(e *export.Export, files *fileSource) {
 	e.Report.Done(export.Counts{export.Users: e.Report.Total[export.Users]})
 	for p := range e.Plans.All(nil) {
-		if p.Counts[export.Files] > 0 {
-			for m := range e.Messages(p) {
-				for _, f := range m.Files {
-					if err := files.check(f); err != nil {
-						p.Counts[export.Files]--
-						e.Report.Skip(export.Counts{export.Files: 1}, m.Where, err.Error())
-					}
+		hasThirdAuthor := p.Kind == export.Direct && len(p.Former) > 0
+		if p.Counts[export.Files] == 0 && !hasThirdAuthor {
+			e.Report.Done(p.Counts)
+			continue
+		}
+		for m := range e.Messages(p) {
+			if hasThirdAuthor && !p.HasMember(m.From) {
+				p.Counts.Add(m.Counts(), -1)
+				e.Report.Skip(m.Counts(), m.Where, thirdAuthor)
+				continue
+			}
+			for _, f := range m.Files {
+				if err := files.check(f); err != nil {
+					p.Counts[export.Files]--
+					e.Report.Skip(export.Counts{export.Files: 1}, m.Where, err.Error())
 				}
 			}
 		}

@@ -17,6 +17,9 @@ import (
 // uploadsMax is the server's default limit on one user's concurrent uploads.
 const uploadsMax = 4
 
+// missingNote starts the line that replaces a file.
+const missingNote = "[Missing file: "
+
 // displayed matches the types that clients display. Any other file is a document.
 var displayed = regexp.MustCompile(`^(image/(jpe?g|png|gif|webp|avif|hei[cf]|bmp)|video/(mp4|quicktime|webm|x-matroska|3gpp|ogg)|` +
 	`audio/(mpeg|mp[34]|x-m4a|aac|ogg|webm|(x-)?wav|flac|amr|3gpp))$`)
@@ -30,7 +33,7 @@ func (c *conversation) attach(ctx context.Context, p *pending) (err error) {
 		switch {
 		case isMissing(err):
 			c.skip(export.Counts{export.Files: 1}, p.Where, err.Error())
-			d.Kind, d.Text = "", strings.TrimPrefix(d.Text+"\n", "\n")+"[Missing file: "+textcut.Prefix(f.Name, 100)+"]"
+			d.Kind, d.Text = "", strings.TrimPrefix(d.Text+"\n", "\n")+missingNote+textcut.Prefix(f.Name, 100)+"]"
 		case err != nil:
 			c.stoppedAt = fmt.Sprintf("%s: file %.100q", p.Where, f.Name)
 			return err

@@ -16,10 +16,13 @@ type Plan struct {
 	Conversation
 	Banned []Member
 	Former []string // authors who are not members at the time of one of their messages
-	Pair   bool     // it is direct, or would be without Former
+	Pair   bool     // it is direct, or would be without HadOthers
 	Counts Counts
 	Length uint64 // the last position
 	LastAt time.Time
+
+	HadOthers bool   // one of Former is a person, and so has been a member
+	PairLast  uint64 // the last position that a direct conversation can store
 
 	Titled        bool // the title is the source's
 	HasTombstones bool
@@ -172,7 +175,7 @@ func (p *planner) describe() {
 	case c.Kind != Room && len(c.Members) > GroupMax:
 		c.Kind = Room
 		change("more than 500 members: becomes a room, whose followers start muted")
-	case c.Kind == Direct && (!c.Pair || len(c.Former) > 0):
+	case c.Kind == Direct && (!c.Pair || c.HadOthers):
 		c.Kind = Group
 		change("direct conversation becomes a group: the pair has another one, or it is not between two equal members")
 	}

@@ -56,9 +56,11 @@ func (p *planner) addMessages() {
 		if time.Until(m.At) > clockSkewMax { // a later run could not store the messages before it
 			p.Invalid(m.Where, "the message is dated %s, in the future; correct that, or check --timezone", m.At.Format(time.RFC3339))
 		}
-		m.From = p.requireUser(m.From, m.Where).Subject
+		author := p.requireUser(m.From, m.Where)
+		m.From = author.Subject
 		if !p.reads(m.From, m.At) && !p.former[m.From] {
 			p.former[m.From], c.Former = true, append(c.Former, m.From)
+			c.HadOthers = c.HadOthers || !author.Service
 		}
 		p.link(m)
 		p.fitReactions(m)
@@ -72,7 +74,10 @@ func (p *planner) addMessages() {
 		}
 		for _, part := range parts {
 			c.Length++
-			part.Position, part.Changes, c.LastAt = c.Length, nil, m.At
+			part.Position, part.Changes = c.Length, nil
+			if !c.Pair || c.HadOthers || !p.former[m.From] {
+				c.PairLast, c.LastAt = c.Length, m.At
+			}
 			c.Counts.Add(part.Counts(), 1)
 			p.prepared.Set(KeyOf(c.ID).Number(c.Length), part)
 		}

@@ -99,6 +99,10 @@ type Notes struct {
 
 	OnlyNamesVary bool `json:",omitempty"` // it was never edited, but its text has the current names of users or channels
 
+	// Remapped is set if 0.6.0 made another text of the same record. FirstText is that text, which an earlier run may have stored.
+	Remapped  bool   `json:",omitempty"`
+	FirstText string `json:",omitempty"`
+
 	Position    uint64 `json:",omitempty"` // in the conversation, from 1
 	Quote, Root uint64 `json:",omitempty"` // the positions of ReplyTo and Thread
 	Continued   bool   `json:",omitempty"` // it is a further part of a message that was split

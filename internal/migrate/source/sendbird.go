@@ -69,7 +69,12 @@ type sendbirdMessage struct {
 	File          sendbirdFile
 	Files         []sendbirdFile
 	Reactions     []sendbirdReaction
-	Poll          struct {
+	Preview       struct {
+		URL         string `json:"og:url"`
+		Title       string `json:"og:title"`
+		Description string `json:"og:description"`
+	} `json:"og_tag"`
+	Poll struct {
 		Title   string
 		Options []pollOption
 	}
@@ -251,6 +256,9 @@ func (s *sendbird) message(r record) error {
 		for _, user := range x.Users {
 			out.Reactions = append(out.Reactions, export.Reaction{User: string(user), Emoji: reactionOf(x.Key)})
 		}
+	}
+	if m.Preview.URL != "" {
+		addLink(&out, m.Preview.URL, m.Preview.Title, m.Preview.Description)
 	}
 	if m.Poll.Title != "" {
 		addPoll(&out, m.Poll.Title, m.Poll.Options)

@@ -11,14 +11,18 @@ import (
 
 // slackAttachment is a link preview, a shared message or a bot's layout.
 type slackAttachment struct {
-	Pretext, Title, Text, Fallback string
-	Author                         string `json:"author_name"`
-	Link                           string `json:"title_link"`
-	From                           string `json:"from_url"`
-	Shared                         bool   `json:"is_share"`
-	Unfurled                       bool   `json:"is_msg_unfurl"`
-	Fields                         []struct{ Title, Value scalar }
-	Blocks                         json.RawMessage
+	Pretext, Title, Text, Fallback, Footer string
+	Author                                 string `json:"author_name"`
+	Link                                   string `json:"title_link"`
+	From                                   string `json:"from_url"`
+	App                                    string `json:"app_unfurl_url"`
+	Original                               string `json:"original_url"`
+	Image                                  string `json:"image_url"`
+	Files                                  []json.RawMessage
+	Shared                                 bool `json:"is_share"`
+	Unfurled                               bool `json:"is_msg_unfurl"`
+	Fields                                 []struct{ Title, Value scalar }
+	Blocks                                 json.RawMessage
 }
 
 var (
@@ -37,15 +41,14 @@ func (s *slack) content(m *slackMessage, out *export.Message) {
 			text = lines(text, comment)
 		}
 	}
-	if layout := blockText(m.Blocks); layout != "" {
-		text, out.Changes = lines(text, layout), append(out.Changes, "an app's layout or a shared message becomes text")
-	}
+	first := lines(text, firstBlockText(m.Blocks)) // see slack_first.go
+	text = withBlocks(text, m.Blocks, out)
 	if m.File != nil && m.Files == nil && m.Subtype == "file_share" {
 		m.Files = []slackFile{*m.File}
 	}
 	for _, f := range m.Files {
 		if f.External {
-			text = lines(text, "<"+f.URL+">")
+			text, first = lines(text, "<"+f.URL+">"), lines(first, "<"+f.URL+">")
 			out.Changes = append(out.Changes, "external file not copied: its URL, with the query, becomes text")
 			continue
 		}
@@ -54,56 +57,53 @@ func (s *slack) content(m *slackMessage, out *export.Message) {
 		})
 	}
 	for _, a := range m.Attachments {
-		switch {
+		if a.Shared || (a.From == "" && !a.Unfurled) {
+			first = lines(first, a.firstText())
+		}
+		switch page := cmp.Or(a.From, a.App, a.Original); {
 		case a.Unfurled && !a.Shared:
 			out.Changes = append(out.Changes, "preview of another message dropped: not every member may be allowed to read it")
-		case a.From != "" && !a.Shared:
+		case page != "" && !a.Shared:
 			var preview export.Message
-			addLink(out, slackToken.ReplaceAllString(a.From, ""), s.text(a.Title, &preview), s.text(a.Text, &preview))
+			title, about := cmp.Or(a.Title, a.Fallback), withBlocks(a.Text, a.Blocks, &preview)
+			addLink(out, slackToken.ReplaceAllString(page, ""), s.text(title, &preview), s.text(about, &preview))
 		default:
-			text, out.Changes = lines(text, a.text()), append(out.Changes, "an app's layout or a shared message becomes text")
+			text = lines(text, a.text(out))
+			out.Changes = append(out.Changes, layoutChange)
 		}
 	}
 	if u := s.User(out.From); u != nil && u.Service && m.Username != "" && !strings.EqualFold(m.Username, u.Name) {
 		text, out.Changes = lines(m.Username+":", text), append(out.Changes, "a bot's name for this message becomes its first line")
+		first = lines(m.Username+":", first)
 	}
 	out.Text = s.text(text, out)
+	if first != text {
+		out.Remapped, out.FirstText = true, s.text(first, &export.Message{})
+	}
 	out.OnlyNamesVary = m.Edited.TS.IsZero() && m.Bot == "" && (strings.Contains(text, "<@") || strings.Contains(text, "<#"))
 }
 
-func (a slackAttachment) text() string {
+// text converts an attachment that is no preview.
+func (a slackAttachment) text(out *export.Message) string {
 	if a.Link != "" {
 		a.Title = "<" + a.Link + "|" + a.Title + ">"
 	}
-	text := lines(a.Pretext, a.Title, a.Text, blockText(a.Blocks))
+	text := lines(a.Pretext, a.Title, withBlocks(a.Text, a.Blocks, out))
 	for _, f := range a.Fields {
 		text = lines(text, strings.TrimPrefix(string(f.Title+": "+f.Value), ": "))
 	}
 	text = cmp.Or(text, a.Fallback)
+	if !a.Shared { // whose footer only names the channel
+		text = lines(text, link(a.Image, ""), a.Footer)
+	}
+	if len(a.Files) > 0 {
+		out.Changes = append(out.Changes, "the files of a shared message are not repeated")
+	}
 	if a.Author != "" {
 		text = lines(a.Author+":", text)
 	}
 	if a.Shared {
 		return "> " + strings.ReplaceAll(text, "\n", "\n> ")
-	}
-	return text
-}
-
-// blockText returns the text of an app's layout. A person's rich_text block only repeats the message's text.
-func blockText(list json.RawMessage) (text string) {
-	var blocks []struct {
-		Type             string
-		Text             struct{ Text string }
-		Fields, Elements []struct{ Text string }
-	}
-	_ = json.Unmarshal(list, &blocks) // it skips the fields that have other types, such as a button's
-	for _, b := range blocks {
-		if b.Type != "rich_text" {
-			text = lines(text, b.Text.Text)
-			for _, part := range append(b.Fields, b.Elements...) {
-				text = lines(text, part.Text)
-			}
-		}
 	}
 	return text
 }
