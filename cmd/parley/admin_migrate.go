@@ -16,24 +16,27 @@ import (
 	"github.com/parleychat/parley/internal/migrate/source"
 )
 
+const fileHeadersVariable = "PARLEY_FILE_HEADERS"
+
 func (o *operator) migrateCommand() *cobra.Command {
 	var (
-		shared  importFlags
-		options migrate.Options
-		details string
+		shared                     importFlags
+		options                    migrate.Options
+		details, template, headers string
 	)
 	cmd := &cobra.Command{
 		Use: "migrate --from FORMAT PATH...", Short: "Move users, conversations and history from another chat service",
 		Long: `Store the export of Slack, Sendbird, Stream (preview) or your own database. A PATH is a ZIP
 file, a directory or a JSON file. The API key needs the scopes users, conversations, messages
-and read.
+and read, and tokens to copy the pictures of users.
 
 The whole export is checked first. If any of it is invalid, nothing is stored. The command ends
 with a list of what was skipped or changed, and notifies nobody.
 
 Run it again after an interruption, or with a later export. Each run removes the members that the
 export does not list, and adds what is missing. See docs/start/migrate.md.`,
-		Example: `  parley admin migrate --from slack export.zip --users users.csv --dry-run
+		Example: `  parley admin migrate --from slack export.zip --write-users users.csv
+  parley admin migrate --from slack export.zip --users users.csv --dry-run
   parley admin migrate --from slack export.zip --users users.csv --files-from files.slack.com`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			return exactly(max(len(args), 1), "the path of an export")(cmd, args)
@@ -47,7 +50,17 @@ export does not list, and adds what is missing. See docs/start/migrate.md.`,
 			if o.tenant.set && o.key != "" {
 				options.Tenant = &o.tenant.id
 			}
+			if source.Formats[options.Format] == nil {
+				return usagef("invalid value %q for --from: expected slack, sendbird, stream or parley", options.Format)
+			}
+			if template != "" {
+				return writeUserMap(cmd, options, template, shared.display(cmd))
+			}
 			if err := checkMigration(&options); err != nil {
+				return err
+			}
+			options.FileHeaders, err = readFileHeaders(headers, options.FileHosts)
+			if err != nil {
 				return err
 			}
 			return runMigration(cmd, options, details, shared.display(cmd))
@@ -61,7 +74,10 @@ export does not list, and adds what is missing. See docs/start/migrate.md.`,
 		"let every user who is no guest read the channels that are public in the source, also small and archived ones")
 	flags.StringSliceVar(&options.Access.Rooms, "rooms", nil,
 		"IDs or `titles` of channels that become rooms although they have at most 500 members; a group cannot become one later")
-	flags.StringSliceVar(&options.FileHosts, "files-from", nil, "`hosts` from which attachments may be downloaded, or none")
+	flags.StringSliceVar(&options.FileHosts, "files-from", nil, "`hosts` from which attachments and pictures may be downloaded, or none")
+	flags.StringVar(&headers, "file-headers-from", "",
+		"`file` with lines HOST NAME: VALUE, the headers for downloads from each host (default: the lines in $"+fileHeadersVariable+")")
+	flags.StringVar(&template, "write-users", "", "only write a template for --users to this new CSV `file`; needs no server")
 	flags.BoolVar(&options.SkipFailedFiles, "skip-failed-files", false,
 		"store a message without an attachment that cannot be copied, instead of stopping its conversation")
 	flags.BoolVar(&options.SkipFailedMessages, "skip-failed-messages", false,
@@ -80,16 +96,48 @@ func checkMigration(o *migrate.Options) error {
 		}
 	}
 	switch {
-	case source.Formats[o.Format] == nil:
-		return usagef("invalid value %q for --from: expected slack, sendbird, stream or parley", o.Format)
 	case o.Format == "slack" && o.UserMap == "":
-		return usagef("--from slack needs --users, a CSV file with each person's Slack ID or email address and the subject of their tokens")
+		return usagef("--from slack needs --users, a CSV file with each person's Slack ID or email address and the subject of their tokens; " +
+			"--write-users writes a template")
 	case o.DryRun && o.Convert != "":
 		return usagef("pass either --dry-run or --convert")
 	case o.Key == "" && !o.DryRun && o.Convert == "":
 		return errNoAPIKey
 	}
 	return nil
+}
+
+func readFileHeaders(path string, hosts []string) (migrate.Headers, error) {
+	text, name := os.Getenv(fileHeadersVariable), fileHeadersVariable
+	if path != "" {
+		content, err := os.ReadFile(path)
+		if err != nil { // without the value, which can be the header itself
+			return nil, usagef("--file-headers-from takes the path of a file: %v", errors.Unwrap(err))
+		}
+		text, name = string(content), path
+	}
+	headers, err := migrate.ParseHeaders(text, hosts)
+	if err != nil {
+		return nil, usagef("%s: %v", name, err)
+	}
+	return headers, nil
+}
+
+func writeUserMap(cmd *cobra.Command, options migrate.Options, path string, display *importDisplay) error {
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM) // to remove the temporary files
+	defer stop()
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return fmt.Errorf("%w; pass a new file to --write-users", err)
+	}
+	options.Progress = display.progress
+	open, err := migrate.WriteUserMap(ctx, options, file)
+	display.clear()
+	if err := errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s. Users who need a subject: %d. Fill them in, and pass it as --users.\n", path, open)
+	return err
 }
 
 func runMigration(cmd *cobra.Command, options migrate.Options, details string, display *importDisplay) (err error) {

@@ -127,7 +127,8 @@ func crowd(n int) (users, members, userMap string) {
 func testGuests(t *testing.T, to *target) {
 	users, members, userMap := crowd(501)
 	for name, c := range map[string]struct{ user, author string }{
-		"none": {"", "M0"}, "one channel": {`,{"id":"G","is_ultra_restricted":true}`, "M0"}, "several": {`,{"id":"G","is_restricted":true}`, "M0"},
+		"none": {"", "M0"}, "one channel": {`,{"id":"G","is_ultra_restricted":true}`, "M0"},
+		"several":  {`,{"id":"G","is_restricted":true}`, "M0"},
 		"stranger": {`,{"id":"G","is_stranger":true}`, "M0"}, "unlisted": {"", "G"},
 	} {
 		dir := t.TempDir()

@@ -29,7 +29,8 @@ func convert(ctx context.Context, e *export.Export, files *fileSource, dir strin
 	if err := c.writeLines("conversations.jsonl", func(out *json.Encoder) error { return c.conversations(ctx, out) }); err != nil {
 		return err
 	}
-	return c.writeLines("users.jsonl", c.users) // last, so that an incomplete directory does not load
+	// Last, so that an incomplete directory does not load.
+	return c.writeLines("users.jsonl", func(out *json.Encoder) error { return c.users(ctx, out) })
 }
 
 func (c converter) write(name string, fill func(*bufio.Writer) error) error {
@@ -53,8 +54,11 @@ func (c converter) writeLines(name string, fill func(*json.Encoder) error) error
 	})
 }
 
-func (c converter) users(out *json.Encoder) error {
+func (c converter) users(ctx context.Context, out *json.Encoder) error {
 	for u := range c.Users.All(nil) {
+		if err := c.picture(ctx, u); err != nil {
+			return err
+		}
 		u.ID, u.Where, u.Email, u.Subject, u.Outsider = u.Subject, "", "", "", false
 		if err := out.Encode(u); err != nil {
 			return err
@@ -114,6 +118,24 @@ func (c converter) file(ctx context.Context, f *export.File) error {
 	if err != nil {
 		return err
 	}
+	return c.keep(local, f)
+}
+
+// picture replaces a user's picture with its copy, or drops it.
+func (c converter) picture(ctx context.Context, u *export.User) error {
+	if u.PictureFile == nil {
+		return nil
+	}
+	local, err := c.files.fetchPicture(ctx, *u.PictureFile)
+	if err != nil {
+		u.PictureFile = nil
+		return reportPicture(c.Report, u.Where, err)
+	}
+	u.PictureFile = &export.File{Type: local.contentType}
+	return c.keep(local, u.PictureFile)
+}
+
+func (c converter) keep(local *localFile, f *export.File) error {
 	defer local.discard()
 	f.URL, f.Path = "", "files/"+local.sha256
 	return c.write(f.Path, func(w *bufio.Writer) error {

@@ -37,6 +37,7 @@ type fileSource struct {
 	archive    *source.Archive
 	temp       string
 	hosts      []string
+	headers    Headers
 	skipFailed bool
 }
 
@@ -73,6 +74,9 @@ func (s *fileSource) check(f export.File) error {
 			return err
 		}
 		return file.Close()
+	}
+	if f.URL == "" && f.Missing != "" {
+		return missingFile(fmt.Sprintf("%.200s", strings.Join(strings.Fields(f.Missing), " ")))
 	}
 	u, err := url.Parse(f.URL)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http") {
@@ -127,7 +131,7 @@ func (s *fileSource) open(ctx context.Context, f export.File) (io.ReadCloser, er
 	if err != nil {
 		return nil, missingFile("its URL is invalid")
 	}
-	client := http.Client{CheckRedirect: func(next *http.Request, via []*http.Request) error {
+	client := http.Client{Transport: s.headers, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		next.Header.Del("Referer")
 		dropsTLS := via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https"
 		if !s.trusts(next.URL) || dropsTLS || len(via) > redirectsMax {
@@ -147,6 +151,8 @@ func (s *fileSource) open(ctx context.Context, f export.File) (io.ReadCloser, er
 		err = missingFile(detail)
 	case to != nil && !s.trusts(to):
 		err = &admin.Error{Detail: fmt.Sprintf("%sredirected to %.100s, which is not in --files-from", failed, to.Host)}
+	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:
+		err = &admin.Error{Detail: detail + "; the host may need a token in --file-headers-from", Status: response.StatusCode}
 	case response.StatusCode != http.StatusOK:
 		err = &admin.Error{Detail: detail, Status: response.StatusCode}
 	case strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") && !mayBePage:

@@ -42,6 +42,9 @@ func (l *loader) run(ctx context.Context) error {
 	if err := l.storeUsers(ctx); err != nil {
 		return fmt.Errorf("create users: %w", err)
 	}
+	if err := l.storePictures(ctx); err != nil {
+		return fmt.Errorf("copy pictures: %w", err)
+	}
 	l.total = uint64(l.report.Total[export.Messages] - l.report.Skipped[export.Messages])
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -125,6 +128,9 @@ func (l *loader) storeUsers(ctx context.Context) error {
 		return err
 	}
 	for u := range l.export.Users.All(nil) {
+		if u.PictureFile != nil {
+			u.Picture = ""
+		}
 		user := admin.NewUser{
 			User: u.Subject, Name: ifChanged("", u.Name), Picture: ifChanged("", u.Picture),
 			Metadata: objectOf(u.Metadata), Service: ifChanged(false, u.Service),

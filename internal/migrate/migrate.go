@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"golang.org/x/text/encoding"
@@ -34,6 +35,7 @@ type Options struct {
 	Access   export.Access
 
 	FileHosts          []string // from which files may be downloaded
+	FileHeaders        Headers
 	SkipFailedFiles    bool
 	SkipFailedMessages bool
 
@@ -57,7 +59,7 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 		return err
 	}
 	defer archive.Close()
-	files := &fileSource{archive: archive, temp: e.Dir, hosts: o.FileHosts, skipFailed: o.SkipFailedFiles}
+	files := &fileSource{archive: archive, temp: e.Dir, hosts: o.FileHosts, headers: o.FileHeaders, skipFailed: o.SkipFailedFiles}
 	l := newLoader(e, files, o.URL, o.Key)
 	l.skipFailed = o.SkipFailedMessages
 	if o.Tenant != nil {
@@ -92,15 +94,40 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 	return nil
 }
 
-func (o *Options) read(ctx context.Context, in *source.Input, exists func(string) (bool, error)) (err error) {
-	var names *export.UserMap
+// WriteUserMap writes a template of the user map for an export, and returns how many of its rows need a subject.
+func WriteUserMap(ctx context.Context, o Options, w io.Writer) (open int, err error) {
+	e, ctx, err := export.New(ctx, &export.Report{}, o.Progress)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, e.Close()) }()
+	archive, err := source.OpenArchive(o.Paths, e.Dir)
+	if err != nil {
+		return 0, err
+	}
+	defer archive.Close()
+	names, err := o.parse(ctx, &source.Input{Export: e, Archive: archive, Encoding: o.Encoding, Dates: o.Dates})
+	if err != nil {
+		return 0, err
+	}
+	open, err = e.WriteUserMap(w, names)
+	return open, cmp.Or(err, e.Err())
+}
+
+// parse reads the files, and returns the user map, if there is one.
+func (o *Options) parse(ctx context.Context, in *source.Input) (names *export.UserMap, err error) {
 	if o.UserMap != "" {
 		names, err = in.ReadUserMap(o.UserMap, o.Format+":")
 	}
 	if err == nil {
 		err = source.Formats[o.Format](ctx, in)
 	}
-	if err := cmp.Or(in.Err(), err); err != nil {
+	return names, cmp.Or(in.Err(), err)
+}
+
+func (o *Options) read(ctx context.Context, in *source.Input, exists func(string) (bool, error)) error {
+	names, err := o.parse(ctx, in)
+	if err != nil {
 		return err
 	}
 	if names != nil {
@@ -121,6 +148,14 @@ func (o *Options) read(ctx context.Context, in *source.Input, exists func(string
 // dryRun accounts for the records as a run would, if the server and the hosts of the files refuse nothing.
 func dryRun(e *export.Export, files *fileSource) {
 	e.Report.Done(export.Counts{export.Users: e.Report.Total[export.Users]})
+	for u := range e.Users.All(nil) {
+		if u.PictureFile == nil {
+			continue
+		}
+		if err := files.check(*u.PictureFile); err != nil {
+			e.Report.Change(export.Users, u.Where, "picture not copied: "+err.Error())
+		}
+	}
 	for p := range e.Plans.All(nil) {
 		hasThirdAuthor := p.Kind == export.Direct && len(p.Former) > 0
 		if p.Counts[export.Files] == 0 && !hasThirdAuthor {

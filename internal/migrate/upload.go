@@ -93,7 +93,12 @@ func (l *loader) put(ctx context.Context, signedURL string, f *localFile) error 
 	if response.StatusCode/100 == 2 {
 		return nil
 	}
+	return problemOf("upload", response)
+}
+
+// problemOf returns the SDK's error for a failed request that was made without the SDK.
+func problemOf(request string, response *http.Response) error {
 	problem := admin.Problem{Name: "bad_response"}
 	_ = json.NewDecoder(io.LimitReader(response.Body, 4096)).Decode(&problem) // a proxy sends no JSON
-	return &admin.Error{Code: problem.Name, Status: response.StatusCode, Detail: fmt.Sprint("upload: HTTP ", response.StatusCode)}
+	return &admin.Error{Code: problem.Name, Status: response.StatusCode, Detail: fmt.Sprint(request, ": HTTP ", response.StatusCode)}
 }

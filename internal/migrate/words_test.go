@@ -13,12 +13,14 @@ func TestWords(t *testing.T) {
 }
 
 func sendbirdPair(id string, messages ...string) tree {
-	return tree{"e/e.json": fmt.Sprintf(`{"channel":{"channel_url":%q,"is_distinct":true,"members":[{"user_id":"%[1]s1"},{"user_id":"%[1]s2"}]},
+	return tree{"e/e.json": fmt.Sprintf(`{"channel":{"channel_url":%q,"is_distinct":true,
+		"members":[{"user_id":"%[1]s1"},{"user_id":"%[1]s2"}]},
 		"messages":[%s]}`, id, strings.ReplaceAll(strings.Join(messages, ","), "{\"message_id", `{"channel_url":"`+id+`","message_id`))}
 }
 
 func sendbirdLine(second int, user, text, more string) string {
-	return fmt.Sprintf(`{"message_id":%d,"created_at":%d000,"user":{"user_id":%q},"message":%q%s}`, second, 1700000000+second, user, text, more)
+	return fmt.Sprintf(`{"message_id":%d,"created_at":%d000,"user":{"user_id":%q},"message":%q%s}`,
+		second, 1700000000+second, user, text, more)
 }
 
 func testThirdAuthor(t *testing.T, to *target) {
@@ -30,7 +32,8 @@ func testThirdAuthor(t *testing.T, to *target) {
 	}
 	equal(t, to.list(t, "s1"), "direct:a,b,")
 
-	to.succeeds(t, "slack", workspace(t, `{"id":"T1"},{"id":"T2"}`, "", "T1,t1\nT2,t2").with("e/dms.json", `[{"id":"DT","members":["T1","T2"]}]`).
+	to.succeeds(t, "slack", workspace(t, `{"id":"T1"},{"id":"T2"}`, "", "T1,t1\nT2,t2").
+		with("e/dms.json", `[{"id":"DT","members":["T1","T2"]}]`).
 		with("e/DT/2023-11-14.json", "["+slackLine(1, "", "bot", `,"bot_id":"B9"`)+","+slackLine(2, "T1", "a", "")+"]"))
 	equal(t, to.list(t, "t2"), "direct:a,")
 
@@ -105,6 +108,7 @@ func testFirstMapping(t *testing.T, to *target) {
 		"e/users.jsonl": `{"id":"old1"} {"id":"old2"} {"id":"migration:system"}`, "e/m": line(1, "migration:system", "a", ""),
 		"e/conversations.jsonl": `{"id":"old","members":["old1","old2"],"messages":"m"}`,
 	})
-	to.succeeds(t, "sendbird", sendbirdPair("old", sendbirdLine(1, "", "a", ""), sendbirdLine(2, "old1", "b", ""), sendbirdLine(3, "", "c", "")))
+	to.succeeds(t, "sendbird",
+		sendbirdPair("old", sendbirdLine(1, "", "a", ""), sendbirdLine(2, "old1", "b", ""), sendbirdLine(3, "", "c", "")))
 	equal(t, to.list(t, "old1"), "group:a,b,c,")
 }

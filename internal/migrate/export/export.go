@@ -119,7 +119,7 @@ func (e *Export) User(id string) *User {
 		}
 		u = e.Users.Get(KeyOf(id))
 		if u != nil {
-			u.Picture, u.Metadata = "", nil
+			u.Picture, u.PictureFile, u.Metadata = "", nil, nil
 		}
 		e.cachedUsers[id] = u
 	}

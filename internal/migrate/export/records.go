@@ -11,6 +11,7 @@ type User struct {
 	Name        string          `json:"name,omitempty"`
 	Picture     string          `json:"picture,omitempty"`
 	Metadata    json.RawMessage `json:"metadata,omitempty"`
+	PictureFile *File           `json:"picture_file,omitempty"` // is copied, and replaces Picture
 	Service     bool            `json:"service,omitempty"`
 	Deactivated bool            `json:"deactivated,omitempty"`
 	Guest       bool            `json:"guest,omitempty"` // they may read only the conversations that list them
@@ -110,12 +111,21 @@ type Notes struct {
 
 // File is an attachment. Without URL and Path, it is missing.
 type File struct {
-	URL    string `json:"url,omitempty"` // can hold a token
-	Path   string `json:"path,omitempty"`
-	Name   string `json:"name,omitempty"`
-	Type   string `json:"type,omitempty"`
-	Width  int64  `json:"width,omitempty"`
-	Height int64  `json:"height,omitempty"`
+	URL     string `json:"url,omitempty"` // can hold a token
+	Path    string `json:"path,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Type    string `json:"type,omitempty"`
+	Width   int64  `json:"width,omitempty"`
+	Height  int64  `json:"height,omitempty"`
+	Missing string `json:"missing,omitempty"` // why the source has no content
+}
+
+// PictureAt returns the file at a URL, or nil without one.
+func PictureAt(address string) *File {
+	if address == "" {
+		return nil
+	}
+	return &File{URL: address}
 }
 
 // Reaction is a user's emoji or short code.

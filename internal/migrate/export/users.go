@@ -83,11 +83,15 @@ func (e *Export) mapUser(u *User, names *UserMap) Mapping {
 	switch {
 	case to != nil:
 		return *to
+	case u.Outsider:
+		e.Report.Change(Users, u.Where, "outside user who is not in the map: named "+names.Prefix+"ID")
+		return Mapping{Subject: names.Prefix + u.ID, Where: u.Where}
 	case u.Service || u.Deactivated:
 		e.Report.Change(Users, u.Where, "bot or deactivated user who is not in the map: named "+names.Prefix+"ID")
 		return Mapping{Subject: names.Prefix + u.ID, Where: u.Where}
 	}
-	return Mapping{Where: u.Where, Problem: "has no subject in " + names.Path + "; add a row with their ID and the subject of their tokens"}
+	const advice = "; add a row with their ID and the subject of their tokens; --write-users lists everyone"
+	return Mapping{Where: u.Where, Problem: "has no subject in " + names.Path + advice}
 }
 
 // findTaken lists the IDs of the users who have a claim to each subject, by their own row or by that of their address.

@@ -198,7 +198,7 @@ func (w walker) zip(name string, z *zip.Reader, left *uint64, depth int) error {
 
 // file visits one file. left is nil outside a ZIP file.
 func (w walker) file(e entry, left *uint64, depth int) error {
-	if !w.nested || !isZIP(e.name) {
+	if !w.nested || !isZIP(e.name) || slackUpload.MatchString(e.name) { // a user's upload is no part of the export
 		return w.visit(e)
 	}
 	if depth == nestingMax {

@@ -65,6 +65,13 @@ func (d *directory) resolve(name string) (string, error) {
 	return name, nil
 }
 
+func (d *directory) resolveFile(f *export.File) (err error) {
+	if f != nil && f.Path != "" {
+		f.Path, err = d.resolve(f.Path)
+	}
+	return err
+}
+
 func (d *directory) file(ctx context.Context, name string, h handler) error {
 	name, err := d.resolve(name)
 	if err != nil {
@@ -97,6 +104,7 @@ func (d *directory) user(r record) error {
 	var u struct {
 		ID, Name                    scalar
 		Picture                     string
+		PictureFile                 *export.File `json:"picture_file"`
 		Metadata                    json.RawMessage
 		Service, Deactivated, Guest boolean
 	}
@@ -106,8 +114,11 @@ func (d *directory) user(r record) error {
 	if other := d.User(string(u.ID)); other != nil && u.ID != "" {
 		return r.errorf("the user %.60q is also at %s; remove one", u.ID, other.Where)
 	}
+	if err := d.resolveFile(u.PictureFile); err != nil {
+		return r.errorf("%w", err)
+	}
 	d.SetUser(export.User{
-		ID: string(u.ID), Name: string(u.Name), Picture: u.Picture, Metadata: u.Metadata,
+		ID: string(u.ID), Name: string(u.Name), Picture: u.Picture, PictureFile: u.PictureFile, Metadata: u.Metadata,
 		Service: bool(u.Service), Deactivated: bool(u.Deactivated), Guest: bool(u.Guest), Where: r.where(),
 	})
 	return nil
@@ -240,10 +251,7 @@ func (d *directory) message(conversation string, r record) error {
 		Files: files, Pinned: bool(pinned), Notes: export.Notes{Where: r.where()},
 	}
 	for i := range files {
-		if files[i].Path != "" {
-			files[i].Path, err = d.resolve(files[i].Path)
-		}
-		if err != nil {
+		if err := d.resolveFile(&files[i]); err != nil {
 			return r.errorf("%w", err)
 		}
 	}

@@ -110,8 +110,9 @@ func readSendbird(ctx context.Context, in *Input) error {
 				}
 			}
 			if !known {
-				return r.errorf(`not a Sendbird export: expected "active_users", "group_channels" or "messages"; check --from`)
-			} else if fields["channel"] == nil {
+				in.Report.Change(export.Files, r.where(), `an object that is not read: it has no "active_users", "group_channels" or "messages"`)
+			}
+			if fields["channel"] == nil {
 				return nil
 			}
 			return s.channel(r.part(fields["channel"]), "")
@@ -131,7 +132,7 @@ func readSendbird(ctx context.Context, in *Input) error {
 
 func (s *sendbird) convertUser(u *sendbirdUser, where string) export.User {
 	return export.User{
-		ID: string(u.ID), Name: cmp.Or(u.Nickname, u.Name), Picture: cmp.Or(u.Picture, u.Image), Service: u.Bot,
+		ID: string(u.ID), Name: cmp.Or(u.Nickname, u.Name), PictureFile: export.PictureAt(cmp.Or(u.Picture, u.Image)), Service: u.Bot,
 		Deactivated: u.Active != nil && !*u.Active, Where: where,
 	}
 }
@@ -141,6 +142,7 @@ func (s *sendbird) user(r record) error {
 	if err := r.decode(&u); err != nil {
 		return err
 	}
+	s.reportUnknown(export.Users, r, sendbirdUserFields)
 	out := s.convertUser(&u, r.where())
 	out.Metadata = s.metadata(export.Users, out.Where, objectOf(u.Metadata))
 	s.SetUser(out)
@@ -152,6 +154,12 @@ func (s *sendbird) channel(r record, list string) error {
 	var c sendbirdChannel
 	if err := r.decode(&c); err != nil {
 		return err
+	}
+	s.reportUnknown(export.Conversations, r, sendbirdChannelFields)
+	var raw struct{ Members []json.RawMessage }
+	_ = r.decode(&raw) // it was valid above
+	for _, member := range raw.Members {
+		s.reportUnknown(export.Members, r.part(member), sendbirdMemberFields)
 	}
 	c.Open, c.Where = list == "open_channels", r.where()
 	into := s.listed
@@ -226,6 +234,7 @@ func (s *sendbird) message(r record) error {
 	if m.ID == "" || m.Channel == "" || m.Created.IsZero() {
 		return r.errorf(`a Sendbird message needs "message_id", "channel_url" and "created_at"; check --from`)
 	}
+	s.reportUnknown(export.Messages, r, sendbirdMessageFields)
 	out := export.Message{ID: string(m.ID), At: m.Created.Time, Text: m.Message, ThreadOnly: !m.ToChannel}
 	out.Where, out.Metadata = r.where(), s.custom(export.Messages, r.where(), m.CustomType, m.Data)
 	switch {

@@ -19,6 +19,7 @@ type slack struct {
 	*Input
 	directories export.Table[slackChannel] // by path
 	titles      export.Table[string]       // of public channels, by ID
+	uploads     export.Table[string]       // paths in the export, by the ID of a file or a user
 }
 
 type slackChannel struct {
@@ -36,14 +37,6 @@ type slackProfile struct {
 	Image    string `json:"image_192"`
 }
 
-type slackFile struct {
-	Name, Title, Mimetype string
-	URL                   string `json:"url_private"`
-	External              bool   `json:"is_external"`
-	Width                 scalar `json:"original_w"`
-	Height                scalar `json:"original_h"`
-}
-
 type slackMessage struct {
 	Subtype, User, Username, Text string
 	TS                            scalar
@@ -59,7 +52,7 @@ type slackMessage struct {
 	Comment                       struct{ User, Comment string }
 	File                          *slackFile
 	Files                         []slackFile
-	Attachments                   []slackAttachment
+	Attachments                   []json.RawMessage
 	Blocks                        json.RawMessage
 	Reactions                     []struct {
 		Name  string
@@ -69,21 +62,25 @@ type slackMessage struct {
 }
 
 var (
-	slackLists = []string{"channels.json", "groups.json", "mpims.json", "dms.json"}
-	slackUsers = []string{"users.json", "org_users.json"}
-	slackDay   = regexp.MustCompile(`(^|/)\d{4}-\d\d-\d\d[^/]*\.json$`)
-	slackEvent = regexp.MustCompile(`^((channel|group)_\w+|(un)?pinned_item|bot_(add|remove|enable|disable))$`)
+	slackLists  = []string{"channels.json", "groups.json", "mpims.json", "dms.json"}
+	slackUsers  = []string{"users.json", "org_users.json"}
+	slackDay    = regexp.MustCompile(`(^|/)\d{4}-\d\d-\d\d[^/]*\.json$`)
+	slackCanvas = regexp.MustCompile(`^FC\PL?F[A-Z0-9]{8,}`) // unpacking can replace or remove the colon
+	slackEvent  = regexp.MustCompile(`^((channel|group)_\w+|(un)?pinned_item|bot_(add|remove|enable|disable))$`)
 )
 
 func readSlack(ctx context.Context, in *Input) error {
-	s := slack{in, export.NewTable[slackChannel](in.Export), export.NewTable[string](in.Export)}
+	s := slack{in, export.NewTable[slackChannel](in.Export), export.NewTable[string](in.Export), export.NewTable[string](in.Export)}
+	if err := s.findUploads(); err != nil {
+		return err
+	}
 	for _, step := range []struct {
 		files []string
 		read  handler
 	}{{slackUsers, s.user}, {slackLists, s.channel}} {
 		found := false
 		if err := in.Archive.walk(true, func(e entry) error {
-			if !slices.Contains(step.files, path.Base(e.name)) {
+			if !slices.Contains(step.files, path.Base(e.name)) || slackUpload.MatchString(e.name) {
 				return nil
 			}
 			found = true
@@ -96,7 +93,10 @@ func readSlack(ctx context.Context, in *Input) error {
 		}
 	}
 	return in.Archive.walk(true, func(e entry) error {
-		if !slackDay.MatchString(e.name) || strings.HasPrefix(path.Base(path.Dir(e.name)), "FC:") { // comments on a canvas
+		if slackUpload.MatchString(e.name) {
+			return nil
+		}
+		if !slackDay.MatchString(e.name) {
 			if !slices.Contains(slices.Concat(slackUsers, slackLists, []string{"integration_logs.json"}), path.Base(e.name)) {
 				in.ignore(e)
 			}
@@ -104,11 +104,20 @@ func readSlack(ctx context.Context, in *Input) error {
 		}
 		c := s.channelIn(path.Dir(e.name))
 		if c == nil {
-			return fmt.Errorf("%s: no conversation in %s has this directory's name; pass the ZIP file as Slack made it",
-				e.name, strings.Join(slackLists, ", "))
+			s.ignoreDay(e)
+			return nil
 		}
 		return in.records(ctx, e, nil, func(r record) error { return s.message(c, r) })
 	})
+}
+
+// ignoreDay lists a file of messages that belongs to no conversation.
+func (s *slack) ignoreDay(e entry) {
+	why := "messages that are not read: no conversation has their directory's name; if one should, pass the ZIP file as Slack made it"
+	if slackCanvas.MatchString(path.Base(path.Dir(e.name))) {
+		why = "comments on a canvas or list, which are not read"
+	}
+	s.Report.Change(export.Files, e.name, why)
 }
 
 // channelIn also finds a directory whose UTF-8 name was unpacked as a DOS code page, because Slack's ZIP files do not flag it.
@@ -139,8 +148,9 @@ func (s *slack) user(r record) error {
 	if u.ID == "" {
 		return r.errorf(`a Slack user needs "id"; check --from`)
 	}
+	s.reportUnknown(export.Users, r, slackUserFields)
 	s.SetUser(export.User{
-		ID: u.ID, Name: cmp.Or(u.Profile.RealName, u.RealName, u.Name), Picture: u.Profile.Image, Email: u.Profile.Email,
+		ID: u.ID, Name: cmp.Or(u.Profile.RealName, u.RealName, u.Name), PictureFile: s.picture(u.ID, u.Profile.Image), Email: u.Profile.Email,
 		Service: u.Bot || u.ID == slackbot, Deactivated: u.Deleted, Guest: u.Guest || u.OneChannel || u.Stranger, Outsider: u.Stranger,
 		Where: r.where(),
 	})
@@ -162,6 +172,7 @@ func (s *slack) channel(r record) error {
 	if err := r.decode(&c); err != nil {
 		return err
 	}
+	s.reportUnknown(export.Conversations, r, slackChannelFields)
 	out := export.Conversation{ID: c.ID, Frozen: c.Archived, Where: r.where()}
 	switch list := path.Base(r.file); list {
 	case "dms.json":
@@ -224,6 +235,9 @@ func (s *slack) message(c *slackChannel, r record) error {
 		for _, user := range x.Users {
 			out.Reactions = append(out.Reactions, export.Reaction{User: user, Emoji: reactionOf(x.Name)})
 		}
+	}
+	if out.Skip == "" {
+		s.reportUnknown(export.Messages, r, slackMessageFields)
 	}
 	s.content(&m, &out)
 	s.AddVersion(c.ID, &out, m.Edited.TS.Time)

@@ -66,10 +66,11 @@ func words(text string) []string {
 func hasWords(whole, part string) bool {
 	whole = slackEntities.Replace(whole)
 	for _, word := range words(part) {
-		var found bool
-		if _, whole, found = strings.Cut(whole, word); !found {
+		_, rest, found := strings.Cut(whole, word)
+		if !found {
 			return false
 		}
+		whole = rest
 	}
 	return true
 }

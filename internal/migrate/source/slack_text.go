@@ -52,11 +52,13 @@ func (s *slack) content(m *slackMessage, out *export.Message) {
 			out.Changes = append(out.Changes, "external file not copied: its URL, with the query, becomes text")
 			continue
 		}
-		out.Files = append(out.Files, export.File{
-			URL: f.URL, Name: cmp.Or(f.Name, f.Title), Type: f.Mimetype, Width: f.Width.number(), Height: f.Height.number(),
-		})
+		out.Files = append(out.Files, s.file(f))
 	}
-	for _, a := range m.Attachments {
+	for _, value := range m.Attachments {
+		var a slackAttachment
+		if json.Unmarshal(value, &a) != nil { // apps choose these fields
+			out.Changes = append(out.Changes, "ignored a field of an attachment, which has an unexpected type")
+		}
 		if a.Shared || (a.From == "" && !a.Unfurled) {
 			first = lines(first, a.firstText())
 		}

@@ -1,9 +1,11 @@
 package source
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -110,7 +112,7 @@ func readStream(ctx context.Context, in *Input) error {
 func (s *stream) object(r record) error {
 	var x streamShape
 	if err := r.decode(&x); err != nil {
-		return err
+		return fmt.Errorf("%w; check --from", err)
 	}
 	hasUser := x.User != nil || x.UserID != ""
 	switch {
@@ -131,8 +133,12 @@ func (s *stream) object(r record) error {
 		s.SetUser(u)
 		return err
 	}
-	return r.errorf("not a Stream channel, member, read state, message, reaction or user; it has the fields %.200s; check --from",
-		cleanName(strings.Join(slices.Sorted(maps.Keys(objectOf(r.json))), ", ")))
+	fields := cleanName(strings.Join(slices.Sorted(maps.Keys(objectOf(r.json))), ", "))
+	if hasUser || bytes.Contains(r.json, []byte(`user_id"`)) { // it may restrict that user
+		return r.errorf("not a Stream channel, member, read state, message, reaction or user; it has the fields %.200s; check --from", fields)
+	}
+	s.Report.Change(export.Files, r.where(), fmt.Sprintf("an object that is not read, with the fields %.200s", fields))
+	return nil
 }
 
 // customFields returns those beside the standard fields, and those under "custom".
@@ -166,7 +172,8 @@ func (s *stream) user(r record) (export.User, error) {
 	err := r.decode(&u)
 	custom := customFields(r.json, streamUserFields)
 	return export.User{
-		ID: u.ID, Name: takeText(custom, "name"), Picture: takeText(custom, "image"), Metadata: s.metadata(export.Users, r.where(), custom),
+		ID: u.ID, Name: takeText(custom, "name"), PictureFile: export.PictureAt(takeText(custom, "image")),
+		Metadata:    s.metadata(export.Users, r.where(), custom),
 		Deactivated: u.Banned || !u.Deactivated.IsZero() || !u.Deleted.IsZero(), Where: r.where(),
 	}, err
 }

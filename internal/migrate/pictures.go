@@ -1,0 +1,130 @@
+package migrate
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+const (
+	uploadedPicture = "media:" // the start of a reference to a picture that Parley has
+	pictureMax      = 2 << 20
+	tokenSeconds    = 600
+)
+
+// fetchPicture returns a missingFile for any picture that cannot be copied now. A later run can add it, so it stops nothing.
+func (s *fileSource) fetchPicture(ctx context.Context, f export.File) (*localFile, error) {
+	lenient := *s
+	lenient.skipFailed = true
+	local, err := lenient.fetch(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	if local.size > pictureMax || !strings.HasPrefix(local.contentType, "image/") {
+		local.discard()
+		return nil, missingFile("not an image, or above 2 MiB")
+	}
+	return local, nil
+}
+
+// reportPicture lists a picture that is not copied, and returns the errors that concern more than the picture.
+func reportPicture(report *export.Report, where string, err error) error {
+	if !isMissing(err) && !refused(err) {
+		return err
+	}
+	report.Change(export.Users, where, "picture not copied: "+err.Error())
+	return nil
+}
+
+// storePictures copies the pictures of users.
+func (l *loader) storePictures(ctx context.Context) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var running sync.WaitGroup
+	slots, done := make(chan struct{}, workers), uint64(0)
+	for u := range l.export.Users.All(nil) {
+		done++
+		if u.PictureFile == nil || ctx.Err() != nil {
+			continue
+		}
+		l.export.Progress("pictures", done, uint64(l.report.Total[export.Users]))
+		slots <- struct{}{}
+		running.Go(func() {
+			if err := reportPicture(l.report, u.Where, l.storePicture(ctx, u)); err != nil {
+				stop(err)
+			}
+			<-slots
+		})
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
+
+// storePicture acts with the user's token, because only the uploader can make an upload their picture.
+func (l *loader) storePicture(ctx context.Context, u *export.User) error {
+	if err := l.files.check(*u.PictureFile); err != nil {
+		return err
+	}
+	if stored, err := l.api.InspectUser(ctx, u.Subject); err != nil || strings.HasPrefix(stored.Picture, uploadedPicture) {
+		return err
+	}
+	token, err := l.api.CreateToken(ctx, admin.CreateTokenRequest{User: u.Subject, TTL: tokenSeconds})
+	if err != nil && !failure(err).Temporary() && ctx.Err() == nil {
+		return missingFile("it needs an API key with the scope tokens, and a server that can sign tokens")
+	} else if err != nil {
+		return err
+	}
+	local, err := l.files.fetchPicture(ctx, *u.PictureFile)
+	if err != nil {
+		return err
+	}
+	defer local.discard()
+	var ticket admin.Ticket
+	upload := admin.Object{"size": local.size, "type": local.contentType, "sha256": local.sha256}
+	if err := l.callAs(ctx, token.Token, http.MethodPost, "/v1/me/picture", upload, &ticket); err != nil {
+		return err
+	}
+	if err := retry(ctx, attemptsMax, func() error { return l.put(ctx, ticket.URL, local) }); err != nil {
+		return err
+	}
+	return l.callAs(ctx, token.Token, http.MethodPatch, "/v1/profile", admin.Object{"picture": uploadedPicture + ticket.Media}, new(any))
+}
+
+// callAs sends a request of the users' API, which the server SDK lacks.
+func (l *loader) callAs(ctx context.Context, token, method, path string, body admin.Object, result any) error {
+	text, err := export.Marshal(body)
+	if err != nil {
+		return err
+	}
+	return retry(ctx, attemptsMax, func() error {
+		ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+		defer cancel()
+		request, err := http.NewRequestWithContext(ctx, method, l.api.URL()+path, bytes.NewReader(text))
+		if err != nil {
+			return err
+		}
+		request.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
+		response, err := l.api.HTTP.Do(request)
+		if err != nil {
+			return networkError(path+": ", err)
+		}
+		defer func() { _ = response.Body.Close() }()
+		if response.StatusCode == http.StatusUnauthorized {
+			return missingFile("the server does not let the user sign in")
+		} else if response.StatusCode/100 != 2 {
+			return problemOf(path, response)
+		}
+		if err := json.NewDecoder(response.Body).Decode(result); err != nil && !errors.Is(err, io.EOF) {
+			return networkError(path+": ", err)
+		}
+		return nil
+	})
+}
