@@ -71,6 +71,7 @@ func testBlocks(t *testing.T, to *target) {
 		{"", list, `1. x\n2. x`, ""},
 		{"a. x\nb. x", list, `a. x\nb. x`, ""},
 		{"", `{"type":"markdown","text":"**a** <b>"}`, "**a** <b>", ""},
+		{"n", richText(`{"type":"text","text":"n"}`) + "," + table, `n\nn | n\n2 | 2`, ""},
 		{"Sums", richText(`{"type":"text","text":"Sums"}`) + "," + table, `Sums\nn | n\n2 | 2`, ""},
 		{"", `{"type":"image","image_url":"http://127.0.0.1/a?b&c","alt_text":"Cat"}`, "Cat (http://127.0.0.1/a?b&c)", "becomes a link"},
 		{"", `{"type":"actions","elements":[{"type":"button","text":"Go","url":"http://127.0.0.1"},{"type":"button"}]}`,

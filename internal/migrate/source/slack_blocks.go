@@ -49,10 +49,10 @@ func withBlocks(text string, list json.RawMessage, out *export.Message) string {
 		r.note(layoutChange)
 	}
 	out.Changes = append(out.Changes, r.changes...)
-	if text != "" && hasWords(text, r.written.String()) {
-		all = layout
-	}
-	if len(words(text)) > 0 && hasWords(all, text) {
+	switch written := r.written.String(); {
+	case text != "" && written != "" && hasWords(text, written):
+		return lines(text, layout)
+	case len(words(text)) > 0 && hasWords(all, text):
 		return all
 	}
 	return lines(text, all)
