@@ -79,3 +79,25 @@ test("a room, from the backend's call to the clean-up", async (t) => {
   await ann.page.getByText("This room is closed.").waitFor();
   assert.deepEqual(ann.errors, []);
 });
+
+test("an imported quote in a large room loads its original", async (t) => {
+  const [site, browser] = await Promise.all([startSite(), launch()]);
+  t.after(() => Promise.all([browser.close(), site.stop()]));
+  const create = ["key", "create", "import", "--scope", "tokens,conversations,users,messages", "--data", site.parley.data];
+  const parley = new Parley({ url: site.parley.url, key: execFileSync(binary, create, { encoding: "utf8", stdio: "pipe" }).trim() });
+  await until("the key takes effect", () => parley.createToken({ user: "ann" }).catch(() => false), Boolean);
+  const users = Array.from({ length: 502 }, (_, i) => `user-${i}`);
+  await parley.importUsers({ users: users.map((user) => ({ user })) });
+  const controls = { public: true, permissions: { send: "member" } };
+  const { id } = await parley.createConversationAs({ kind: "channel", external_id: "old", title: "Old", controls });
+  for (const some of [users.slice(0, 500), users.slice(500)]) await parley.adminAddMembers(id, { users: some });
+  const old = (text) => ({ from: users[0], at: "2024-05-01T12:00:00Z", text });
+  const { messages } = await parley.importMessages(id, { messages: [old("The root"), ...Array(400).fill(old("Between"))] });
+  await parley.importMessages(id, { messages: [{ ...old("The reply"), reply_to: messages[0].seq }] });
+  for (const [path, text] of await roomFiles(site.socket, "old")) site.routes.set(path, text);
+  site.routes.set("/chat-token", chatToken(parley));
+
+  const { page } = await visit(browser, `${site.url}/?user=ann`);
+  await bubble(page, "The reply").waitFor();
+  await page.locator(".quote").getByText("The root").waitFor();
+});

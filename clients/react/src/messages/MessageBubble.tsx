@@ -8,6 +8,7 @@ import { perLocale, t } from "../base/i18n.ts";
 import { isAdmin } from "../base/may.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
+import { useMessage } from "../state/use-message.ts";
 import { Quote } from "../text/Quote.tsx";
 import { Reactions } from "../reactions/Reactions.tsx";
 import { ReadBy } from "./ReadBy.tsx";
@@ -23,6 +24,11 @@ import { quotedBy, tickOf } from "../base/thread.ts";
 import { useThreadRoot } from "../state/open-thread.ts";
 import { hasThread } from "../threads/thread-texts.ts";
 import { ThreadSummary } from "../threads/ThreadSummary.tsx";
+
+/** A large room's timeline loads no originals, or any follower could make the crowd read old messages. Only the backend imports. */
+function LoadedQuote({ id, seq, live }: { id: Conversation["id"]; seq: number; live: Live }) {
+  return <Quote message={useMessage(id, seq)} live={live} />;
+}
 
 /** The read receipts below one of the user's own messages in a group. */
 interface Receipts {
@@ -82,7 +88,11 @@ export function MessageBubble({ row, conversation: c, answered, receipts, action
       {quoted && !m.deleted && (
         <button className="quote-button" onClick={() => act("show", m)}>
           <span className="hidden-text">{t("Replying to")} </span>
-          <Quote message={answered} live={live} />
+          {answered === null && m.importedAt ? (
+            <LoadedQuote id={c.id} seq={quoted} live={live} />
+          ) : (
+            <Quote message={answered} live={live} />
+          )}
         </button>
       )}
       {(!failed || m.text) && (
