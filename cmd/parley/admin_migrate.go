@@ -78,6 +78,8 @@ export does not list, and adds what is missing. See docs/start/migrate.md.`,
 	flags.StringVar(&headers, "file-headers-from", "",
 		"`file` with lines HOST NAME: VALUE, the headers for downloads from each host (default: the lines in $"+fileHeadersVariable+")")
 	flags.StringVar(&template, "write-users", "", "only write a template for --users to this new CSV `file`; needs no server")
+	flags.BoolVar(&options.Access.SkipDirectBots, "skip-direct-bots", false,
+		"skip the messages of bots and the system between two people, instead of making their conversation a group")
 	flags.BoolVar(&options.SkipFailedFiles, "skip-failed-files", false,
 		"store a message without an attachment that cannot be copied, instead of stopping its conversation")
 	flags.BoolVar(&options.SkipFailedMessages, "skip-failed-messages", false,

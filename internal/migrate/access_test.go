@@ -78,12 +78,13 @@ func TestAccess(t *testing.T) {
 	eachCase(t, map[string]func(*testing.T, *target){
 		"leaver": testLeaver, "leaver without address": testLeaverWithoutAddress, "reused address": testReusedAddress,
 		"guests": testGuests, "open channels": testOpenChannels, "growth": testGrowth,
+		"direct without address": testDirectWithoutAddress, "converted leaver": testConvertedLeaver,
 	})
 }
 
 func testLeaver(t *testing.T, to *target) {
 	load := func(deleted bool) {
-		users := fmt.Sprintf(`{"id":"A1"},{"id":"A2","deleted":%t,"profile":{"email":"bob@example.com"}}`, deleted)
+		users := fmt.Sprintf(`{"id":"A1"},{"id":"A2","name":"Bob","deleted":%t,"profile":{"email":"bob@example.com"}}`, deleted)
 		to.succeeds(t, "slack", workspace(t, users, `"A1","A2"`, "A1,a-ann\nbob@example.com,a-bob", slackLine(1, "A2", "a", "")).
 			with("e/dms.json", `[{"id":"DA","members":["A1","A2"]}]`).with("e/DA/2023-11-14.json", "["+slackLine(2, "A2", "b", "")+"]"))
 	}
@@ -102,6 +103,23 @@ func testLeaverWithoutAddress(t *testing.T, to *target) {
 	equal(t, to.list(t, "b-bob"), "")
 }
 
+func testDirectWithoutAddress(t *testing.T, to *target) {
+	files := func(fields, row string) tree {
+		return workspace(t, `{"id":"H1"},{"id":"H2",`+fields+`},{"id":"H3","deleted":true}`, "", "H1,h-ann\nh@example.com,h-bob\nx,h-none\n"+row).
+			with("e/dms.json", `[{"id":"DH","members":["H1","H2"]},{"id":"DI","members":["H1","H3"]}]`).
+			with("e/DH/2023-11-14.json", "["+slackLine(1, "H2", "a", "")+"]").with("e/DI/2023-11-14.json", "["+slackLine(2, "H1", "b", "")+"]")
+	}
+	to.succeeds(t, "slack", files(`"profile":{"email":"h@example.com"}`, ""))
+	contains(t, to.cli(t, "slack", files(`"deleted":true`, "")), "ERROR", `add a row for the ID "H2"`)
+	to.succeeds(t, "slack", files(`"deleted":true`, "H2,h-bob"))
+	equal(t, to.list(t, "h-ann"), "direct:b,direct:a,")
+}
+
+func testConvertedLeaver(t *testing.T, to *target) {
+	const gone = `{"id":"J1","deleted":true,"profile":{"email":"j@example.com"}}`
+	contains(t, to.converted(t, workspace(t, gone, "", "j@example.com,j-new", slackLine(1, "J1", "a", ""))), `"from":"slack:J1"`)
+}
+
 func testReusedAddress(t *testing.T, to *target) {
 	load := func(users string) string {
 		return to.cli(t, "slack", workspace(t, users, "", "c@example.com,c-new\nd@example.com,d-new", slackLine(1, "C1", "a", "")))
@@ -111,6 +129,8 @@ func testReusedAddress(t *testing.T, to *target) {
 		contains(t, load(gone), "named slack:ID")
 		check(t, to.api.ImportUsers(t.Context(), admin.ImportUsersRequest{Users: []admin.NewUser{{User: "c-new"}, {User: "d-new"}}}))
 	}
+	const named = `{"id":"C1","deleted":true},{"id":"D0","name":"Dee","deleted":true,"profile":{"email":"d@example.com"}}`
+	equal(t, strings.Contains(load(named), "keeps the subject"), false) // its new owner has signed in before the first run
 	const address = `"profile":{"email":"d@example.com"}}`
 	contains(t, load(gone+`,{"id":"D1","deleted":true,`+address+`,{"id":"D2",`+address), "nothing was stored", "the ID of each")
 }

@@ -54,12 +54,12 @@ func (l *loader) checkAccess(ctx context.Context) error {
 	return nil
 }
 
-func (l *loader) hasUser(ctx context.Context, subject string) (bool, error) {
-	_, err := l.api.InspectUser(ctx, subject)
+func (l *loader) lookUp(ctx context.Context, subject string) (name string, exists bool, err error) {
+	u, err := l.api.InspectUser(ctx, subject)
 	if failure(err).Code == "unknown_user" {
-		return false, nil
+		return "", false, nil
 	}
-	return err == nil, err
+	return u.Name, err == nil, err
 }
 
 // failure returns the SDK's error in err, or an empty one.

@@ -153,16 +153,20 @@ func (c *conversation) giveUp(err error) bool {
 // open finds or creates the conversation. One that exists keeps its kind.
 func (c *conversation) open(ctx context.Context) (found admin.Inspected, err error) {
 	create := c.Plan.Kind == export.Group
-	if !create || c.Plan.SharesPair {
+	if !create || c.Plan.SharesPair || c.Plan.Pair {
 		found, err = c.api.InspectConversation(ctx, "external:"+c.Plan.ID)
 		create = refused(err)
 	}
-	if create && c.Plan.SharesPair && len(c.Plan.Members) == 2 && !c.Plan.HadOthers {
+	mayBeDirect := c.Plan.SharesPair || (c.Plan.Pair && c.Plan.Kind == export.Group)
+	if create && mayBeDirect && len(c.Plan.Members) == 2 && !c.Plan.HadOthers {
 		if err := c.chooseKind(ctx); err != nil {
 			return found, err
 		}
 	}
 	if create {
+		if err := c.checkRenamed(ctx); err != nil {
+			return found, err
+		}
 		found, err = c.api.CreateConversationAs(ctx, c.creation())
 	}
 	if failure(err).Code == "already_exists" {

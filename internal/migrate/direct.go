@@ -25,6 +25,9 @@ func (c *conversation) findDirect(ctx context.Context) (admin.Inspected, error) 
 // thirdAuthor is the reason to skip a bot's message between two people. The server imports only those of members.
 const thirdAuthor = "from a bot or the system in a direct conversation, which can import only the messages of its two members"
 
+var errThirdAuthor error = conversationError("an earlier run has stored the conversation as direct, which cannot import the message " +
+	"of a bot or the system; pass --skip-direct-bots to continue without it, or delete the conversation in Parley to get a group")
+
 // chooseKind keeps a pair's direct conversation for the plan whose messages it has. Which one is the oldest can change between exports.
 func (c *conversation) chooseKind(ctx context.Context) error {
 	p := c.Plan

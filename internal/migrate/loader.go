@@ -23,6 +23,8 @@ type loader struct {
 	files   *fileSource
 	uploads chan struct{} // a semaphore
 
+	orphans export.Table[orphan] // by time
+
 	skipFailed bool // a message that cannot be stored is no failure
 
 	largest atomic.Int64 // the size of a long text that the server has accepted
@@ -39,6 +41,9 @@ func newLoader(e *export.Export, files *fileSource, url, key string) *loader {
 // run makes two passes. Lists are ordered by when the server stored a conversation's last message,
 // so the first pass holds that message back, and the second goes by its time.
 func (l *loader) run(ctx context.Context) error {
+	if err := l.findOrphans(ctx); err != nil {
+		return fmt.Errorf("look up the unused subjects of the user map: %w", err)
+	}
 	if err := l.storeUsers(ctx); err != nil {
 		return fmt.Errorf("create users: %w", err)
 	}

@@ -37,6 +37,10 @@ func (c *conversation) storeMessages(ctx context.Context, past *history) error {
 	})
 	for m := range c.export.Messages(c.Plan) {
 		if c.Kind == export.Direct && !c.Plan.HasMember(m.From) {
+			if !c.export.Access.SkipDirectBots {
+				c.stoppedAt = m.Where
+				return cmp.Or(c.flush(ctx), errThirdAuthor)
+			}
 			c.skip(m.Counts(), m.Where, thirdAuthor)
 			continue
 		}

@@ -68,15 +68,17 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 			return err
 		}
 	}
-	var exists func(string) (bool, error)
+	var lookup func(string) (string, bool, error)
 	if !o.DryRun && o.Convert == "" { // first, because reading can take minutes
 		if err := l.checkAccess(ctx); err != nil {
 			return err
 		}
-		exists = func(subject string) (bool, error) { return l.hasUser(ctx, subject) }
+		lookup = func(subject string) (string, bool, error) { return l.lookUp(ctx, subject) }
+	} else if o.Convert != "" { // nothing shows that a deactivated user's address has no new owner
+		lookup = func(string) (string, bool, error) { return "", false, nil }
 	}
 	e.Access = o.Access
-	if err := o.read(ctx, &source.Input{Export: e, Archive: archive, Encoding: o.Encoding, Dates: o.Dates}, exists); err != nil {
+	if err := o.read(ctx, &source.Input{Export: e, Archive: archive, Encoding: o.Encoding, Dates: o.Dates}, lookup); err != nil {
 		return fmt.Errorf("nothing was stored:\n%w", err)
 	}
 	if o.Convert != "" {
@@ -125,13 +127,13 @@ func (o *Options) parse(ctx context.Context, in *source.Input) (names *export.Us
 	return names, cmp.Or(in.Err(), err)
 }
 
-func (o *Options) read(ctx context.Context, in *source.Input, exists func(string) (bool, error)) error {
+func (o *Options) read(ctx context.Context, in *source.Input, lookup func(string) (string, bool, error)) error {
 	names, err := o.parse(ctx, in)
 	if err != nil {
 		return err
 	}
 	if names != nil {
-		names.Exists = exists
+		names.Lookup = lookup
 	}
 	switch err := in.Prepare(names); {
 	case err != nil:

@@ -26,16 +26,21 @@ func sendbirdLine(second int, user, text, more string) string {
 func testThirdAuthor(t *testing.T, to *target) {
 	a, notice := sendbirdLine(1, "s1", "a", ""), sendbirdLine(2, "", "notice", `,"type":"ADMM"`)
 	to.succeeds(t, "sendbird", sendbirdPair("s", a))
-	for _, flags := range [][]string{{"--dry-run"}, nil} {
-		files := sendbirdPair("s", a, notice, sendbirdLine(3, "s2", "b", ""), sendbirdLine(4, "", "last", ""))
+	files := sendbirdPair("s", a, notice, sendbirdLine(3, "s2", "b", ""), sendbirdLine(4, "", "last", ""))
+	contains(t, to.cli(t, "sendbird", files), "ERROR", "pass --skip-direct-bots")
+	equal(t, to.list(t, "s1"), "direct:a,")
+	for _, flags := range [][]string{{"--skip-direct-bots", "--dry-run"}, {"--skip-direct-bots"}} {
 		contains(t, to.succeeds(t, "sendbird", files, flags...), "2  from a bot or the system in a direct conversation")
 	}
 	equal(t, to.list(t, "s1"), "direct:a,b,")
 
-	to.succeeds(t, "slack", workspace(t, `{"id":"T1"},{"id":"T2"}`, "", "T1,t1\nT2,t2").
+	files = workspace(t, `{"id":"T1"},{"id":"T2"}`, "", "T1,t1\nT2,t2").
 		with("e/dms.json", `[{"id":"DT","members":["T1","T2"]}]`).
-		with("e/DT/2023-11-14.json", "["+slackLine(1, "", "bot", `,"bot_id":"B9"`)+","+slackLine(2, "T1", "a", "")+"]"))
-	equal(t, to.list(t, "t2"), "direct:a,")
+		with("e/DT/2023-11-14.json", "["+slackLine(1, "", "bot", `,"bot_id":"B9"`)+","+slackLine(2, "T1", "a", "")+"]")
+	for _, flags := range [][]string{nil, nil, {"--skip-direct-bots"}} {
+		to.succeeds(t, "slack", files, flags...)
+		equal(t, to.list(t, "t2"), "group:bot,a,")
+	}
 
 	to.succeeds(t, "sendbird", sendbirdPair("three", sendbirdLine(1, "leaver", "a", "")))
 	equal(t, to.list(t, "three1"), "group:a,")

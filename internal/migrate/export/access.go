@@ -12,6 +12,8 @@ const groupNearMax = GroupMax * 9 / 10
 type Access struct {
 	OpenChannels bool     // every full member gets the conversations that are public in the source
 	Rooms        []string // IDs or titles of the conversations that become rooms at any size
+
+	SkipDirectBots bool // a conversation of two people is direct at the cost of the messages of bots
 }
 
 func (e *Export) noteAccess(u *User) {

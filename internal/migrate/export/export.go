@@ -32,6 +32,8 @@ type Export struct {
 	Access   Access
 
 	// The results of Prepare.
+	Unused []string // subjects in the map that no user has; only if a user is Unmapped
+
 	Users     Table[User]
 	Plans     Table[Plan]
 	Deleted   Table[Plan] // conversations that the source has deleted or disabled

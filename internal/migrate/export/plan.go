@@ -16,13 +16,14 @@ type Plan struct {
 	Conversation
 	Banned []Member
 	Former []string // authors who are not members at the time of one of their messages
-	Pair   bool     // it is direct, or would be without HadOthers
+	Pair   bool     // it is direct, or would be without Former
 	Counts Counts
 	Length uint64 // the last position
 	LastAt time.Time
 
 	HadOthers bool   // one of Former is a person, and so has been a member
 	PairLast  uint64 // the last position that a direct conversation can store
+	Unmapped  string // the ID of a member of the pair who is User.Unmapped
 
 	Titled        bool // the title is the source's
 	HasTombstones bool
@@ -155,6 +156,9 @@ func (p *planner) addMembers(all []Member) {
 			skip("deactivated user")
 		default:
 			c.Members, p.members[m.User] = append(c.Members, m), m
+			if c.Pair && u.Unmapped {
+				c.Unmapped = u.ID
+			}
 			if len(p.names) < parley.SmallGroupMax {
 				p.names = append(p.names, cmp.Or(u.Name, u.Subject))
 			}
@@ -178,6 +182,10 @@ func (p *planner) describe() {
 	case c.Kind == Direct && (!c.Pair || c.HadOthers):
 		c.Kind = Group
 		change("direct conversation becomes a group: the pair has another one, or it is not between two equal members")
+	}
+	if c.Kind == Direct && len(c.Former) > 0 && !p.Access.SkipDirectBots {
+		c.Kind = Group
+		change("direct conversation becomes a group, to keep the messages of a bot or the system; --skip-direct-bots keeps it direct")
 	}
 	c.Kind = cmp.Or(c.Kind, Group)
 	if c.Kind == Room && c.HidesHistory() {

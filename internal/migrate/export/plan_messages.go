@@ -75,7 +75,7 @@ func (p *planner) addMessages() {
 		for _, part := range parts {
 			c.Length++
 			part.Position, part.Changes = c.Length, nil
-			if !c.Pair || c.HadOthers || !p.former[m.From] {
+			if !p.Access.SkipDirectBots || !c.Pair || c.HadOthers || !p.former[m.From] {
 				c.PairLast, c.LastAt = c.Length, m.At
 			}
 			c.Counts.Add(part.Counts(), 1)

@@ -20,6 +20,7 @@ type User struct {
 	Email    string `json:",omitempty"` // for the user map
 	Subject  string `json:",omitempty"` // their name in Parley
 	Outsider bool   `json:",omitempty"` // a guest from another organization, who does not sign in
+	Unmapped bool   `json:",omitempty"` // a person for whom the map has no row
 }
 
 // The kinds of a conversation.

@@ -21,7 +21,7 @@ type UserMap struct {
 	Path   string
 	Prefix string // of the subjects of bots and deactivated users that are not listed
 
-	Exists func(subject string) (bool, error) // asks the server; nil without one
+	Lookup func(subject string) (name string, exists bool, err error) // asks the server; nil without one
 }
 
 // MapKey returns the key of a user's ID or email address.
@@ -42,6 +42,7 @@ func (names *UserMap) row(user string) *Mapping {
 
 func (e *Export) prepareUsers(names *UserMap) {
 	owners, taken := NewTable[string](e), e.findTaken(names)
+	hasUnmapped := false
 	for u := range e.Users.All(nil) {
 		e.Report.Found(Counts{Users: 1})
 		e.noteAccess(u)
@@ -68,7 +69,17 @@ func (e *Export) prepareUsers(names *UserMap) {
 		if u.Deactivated {
 			e.Report.Change(Users, u.Where, "deactivated in the source: left out of groups and rooms, but not suspended")
 		}
+		u.Unmapped = names != nil && !u.Service && u.Subject == names.Prefix+u.ID && names.row(u.ID) == nil
+		hasUnmapped = hasUnmapped || u.Unmapped
 		e.SetUser(*u)
+	}
+	if !hasUnmapped {
+		return
+	}
+	for to := range names.All(nil) {
+		if to.Problem == "" && auth.ValidSubject(to.Subject) && owners.Get(KeyOf(to.Subject)) == nil {
+			e.Unused = append(e.Unused, to.Subject)
+		}
 	}
 }
 
@@ -120,9 +131,11 @@ func (e *Export) mapDeactivated(u *User, names *UserMap, taken Table[string]) *M
 	if to == nil || to.Problem != "" {
 		return nil
 	}
-	if names.Exists != nil {
-		renamed, err := names.Exists(names.Prefix + u.ID)
-		known, err2 := names.Exists(to.Subject)
+	sameName := true
+	if names.Lookup != nil {
+		_, renamed, err := names.Lookup(names.Prefix + u.ID)
+		name, known, err2 := names.Lookup(to.Subject)
+		sameName = u.Name == "" || name == oneLine(u.Name) // an earlier run has stored their name
 		if err := cmp.Or(err, err2); err != nil {
 			e.cancel(fmt.Errorf("look up the user %.60q: %w", u.ID, err))
 		}
@@ -133,10 +146,13 @@ func (e *Export) mapDeactivated(u *User, names *UserMap, taken Table[string]) *M
 	for other := range taken.All(KeyOf(to.Subject)) {
 		if *other == u.ID {
 			continue
-		} else if names.Exists == nil {
+		} else if names.Lookup == nil {
 			return nil
 		}
 		to.Problem = fmt.Sprintf("is deactivated, and Parley's user %q can be them or %.60q; add a row with the ID of each", to.Subject, *other)
+	}
+	if !sameName && to.Problem == "" {
+		return nil
 	}
 	e.Report.Change(Users, u.Where, "deactivated, and keeps the subject of their email address: check that it has no new owner")
 	return to
