@@ -1,1 +1,0 @@
-import{Rn as e,Rt as t,kn as n}from"./index-Bg-1RaZJ.js";import{n as r}from"./Dialog-CdnqptCT.js";function i({title:i,text:a,choices:o,choose:s,close:c}){return n(r,{title:i,close:c,children:[n(`p`,{className:`lead`,children:a}),n(`div`,{children:o.map(r=>n(`button`,{className:`option`,onClick:()=>{c(),s(r)},children:r?t(r):e(`Off`)},r))})]})}export{i as t};
