@@ -7,13 +7,17 @@ type Nodes = readonly (Block | Inline)[];
 /** Returns the people whom a text can mention. It is called only for a text with right-to-left letters. */
 type People = () => readonly Mentionable[];
 
+// The parts are regular expression literals, because the build for Hermes expands Unicode properties and cannot do so in a template.
 const rtl = rightToLeftText.source;
+const noLetter = /[^\p{L}]/u.source;
+const capitalisedWords = /\p{Lu}[\p{L}'-]*(?: \p{Lu}[\p{L}'-]*){1,2}/u.source;
+const oneWord = /[\p{L}\p{N}](?:[\p{L}\p{N}\p{M}_.-]*[\p{L}\p{N}\p{M}])?/u.source;
+const atSign = /(?<![\p{L}\p{N}])@/u.source;
 /** Two or three capitalised words are one name if right-to-left text follows: two words of it, or one that ends the text. */
-const fullName = String.raw`\p{Lu}[\p{L}'-]*(?: \p{Lu}[\p{L}'-]*){1,2}(?=[,:،]? ${rtl}{1,30}(?:\P{L}+${rtl}|\P{L}*$))`;
-const oneWord = String.raw`[\p{L}\p{N}](?:[\p{L}\p{N}\p{M}_.-]*[\p{L}\p{N}\p{M}])?`;
+const fullName = `${capitalisedWords}(?=[,:،]? ${rtl}{1,30}(?:${noLetter}+${rtl}|${noLetter}*$))`;
 
 /** An @ and a name that is not a mention, as in a direct chat. */
-export const handle = new RegExp(String.raw`(?<![\p{L}\p{N}])@(?:${fullName}|${oneWord})`, "gu");
+export const handle = new RegExp(`${atSign}(?:${fullName}|${oneWord})`, "gu");
 
 const examined = 2_000; // characters
 
