@@ -16,6 +16,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 python3 docs/tools/prepare_site.py "$work"
 (cd "$work" && PYTHONPATH=$packages python3 -m zensical build --strict)
+cp -R "$work/plain/." "$work/site"
+python3 -B docs/tools/check_site.py "$work/site"
 mkdir -p bin
 rm -rf bin/site
 mv "$work/site" bin/site

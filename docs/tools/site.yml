@@ -4,6 +4,7 @@ site_url: https://parleychat.github.io/parley/ # for the sitemap and the 404 pag
 copyright: <a href="https://github.com/parleychat/parley">Parley on GitHub</a>, under the Apache 2.0 licence
 extra_css: [site.css]
 theme:
+  custom_dir: theme
   font: false # the reader's own fonts, so that no page loads anything from another host
   features: [navigation.tabs, navigation.sections, navigation.footer, content.code.copy]
   palette:
