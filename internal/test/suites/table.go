@@ -128,7 +128,7 @@ var strictSuites = []string{
 	"js-scenarios", "go-scenarios", "react-native-test", "kotlin-test",
 	"js-test/amend", "js-test/browser", "js-test/cancel-server", "js-test/connection", "js-test/encryption", "js-test/offline",
 	"js-test/outbox", "js-test/pause", "js-test/receive", "js-test/resend", "js-test/server", "js-test/sqlite-server", "js-test/tabs",
-	"js-test/timeline", "js-test/bad-network", "js-test/behind-upload",
+	"js-test/timeline", "js-test/bad-network", "js-test/behind-upload", "js-test/minimal-client",
 }
 
 // racePackages are the message path, whose tests also run with -race and -short.
