@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs Parley outside the checkout in three ways and runs internal/test/deploytest against
 # each: from the archive and the Debian package in dist/, and with `go install` of HEAD
-# through a local git URL. The archive and the package must have the licence of every module in their binary.
+# through a local git URL. The archive and the package must have the licence of every module in their binary,
+# and the npm and Python packages the page for coding assistants.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
@@ -32,6 +33,13 @@ check_notices() {
 }
 check_notices "$out/archive/parley" "$out/archive/THIRD_PARTY_NOTICES"
 check_notices "$out/deb/usr/bin/parley" "$out/deb/usr/share/doc/parley/THIRD_PARTY_NOTICES"
+
+docs/tools/package-page.sh "$out"
+for tarball in dist/parleychat-*.tgz; do
+	tar --extract --to-stdout --file "$tarball" package/AGENTS.md | cmp - "$out/AGENTS.md"
+done
+python3 -m zipfile --extract dist/parleychat_server-*.whl "$out/wheel"
+cmp "$out/wheel/parley_server/AGENTS.md" "$out/AGENTS.md"
 
 # Only this module comes from git. Its dependencies come from the module cache.
 $go mod download

@@ -42,6 +42,8 @@ func TestChangesSelectSuites(t *testing.T) {
 		{"docs/reference/protocol-sync.md", "wire chat", "node"},
 		{"docs/start/quickstart.md", "cmd/parley js-test/quickstart", "wal kotlin-test js-test/outbox"},
 		{"docs/start/live-stream.md", "react-test/room", "react-test/design"},
+		{"docs/start/one-page.md", "server-sdks-test/one-page server-sdks-test/package-page site", "js-test node"},
+		{"docs/start/minimal-client.md", "js-test/minimal-client js-test/k6-script site", "js-test/outbox server-sdks-test"},
 		{"docs/features/messages.md", "manual-examples", "node js-test"},
 		{"clients/js/src/index.ts", "js-test web-check kotlin-test internal/test/e2eetest lint-js", "wal engine vet"},
 		{"clients/js/test/outbox.test.ts", "js-test/outbox js-types lint-js", "js-test/resend kotlin-test web-test web-check"},
