@@ -48,6 +48,13 @@ func TestPathsIntoTheManualResolve(t *testing.T) {
 	}
 }
 
+func TestReadmeIsShort(t *testing.T) {
+	const limit = 7000
+	if size := len(read(t, "README.md")); size > limit {
+		t.Errorf("README.md has %d bytes, want at most %d; move details to a page in docs", size, limit)
+	}
+}
+
 func TestIndexListsEveryPage(t *testing.T) {
 	for index, pattern := range map[string]string{
 		"docs/README.md":                     "docs/*/*.md",
