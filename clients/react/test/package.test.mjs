@@ -114,6 +114,22 @@ for (const library of ["React 19", "React 18", "Preact"]) {
     before(() => serve(at("page.jsx"), library));
     afterEach(closeDevices);
 
+    test("a chat opens while its peer types, and closes while it scrolls", async () => {
+      const { page, id, receive } = await pair({ scene: "hooks" });
+      await receive("hello");
+      const types = (id) => {
+        peer.typing(id, true);
+        return globalThis.hooks?.typing.length === 1;
+      };
+      await holds(page, types, id);
+      await show(page, { scene: "view" });
+      await bubble(page, "hello").waitFor();
+      const list = await page.getByRole("region", { name: "Messages" }).elementHandle();
+      await show(page, { scene: "none" });
+      await holds(page, (list) => !list.isConnected, list);
+      await list.evaluate((list) => list.dispatchEvent(new Event("scroll")));
+    });
+
     test("a whole chat receives, replies, edits, uploads and searches", async () => {
       const { page, other, receive } = await pair({ scene: "chat" });
       await receive("see https://example.com <b>today</b>");

@@ -93,7 +93,7 @@ export class MessageList extends Component<Props, State> {
   override componentDidMount(): void {
     this.props.self.current = this;
     this.watch = new ResizeObserver(() => {
-      if (this.following && this.box.current) this.follow();
+      if (this.following) this.follow();
       this.allowForBars();
       this.look(); // an app may have hidden the list
     });
@@ -312,8 +312,8 @@ export class MessageList extends Component<Props, State> {
   };
 
   private follow(): void {
-    if (this.paused) return;
-    const b = this.box.current!;
+    const b = this.box.current; // a child's first layout effect runs before React sets this ref
+    if (!b || this.paused) return;
     const { timeline } = this.props;
     b.scrollTop = b.scrollHeight;
     if (!timeline.missed || this.awaitsMissed()) return;
@@ -384,8 +384,9 @@ export class MessageList extends Component<Props, State> {
   /** scrolled follows the end again when it is reached, and lets go of it only when the
    * reader goes up: what is put in below also makes it further away. */
   private scrolled = (): void => {
+    if (!this.box.current) return; // Preact passes on a scroll event that arrives after the list is gone
     const far = this.distance();
-    const { scrollTop } = this.box.current!;
+    const { scrollTop } = this.box.current;
     const { after } = this.props.timeline;
     if (far < near && !after) this.following = true;
     else if (far >= near && scrollTop < this.top - 1) this.following = false;
