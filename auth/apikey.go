@@ -75,7 +75,7 @@ const (
 )
 
 // CreateAPIKey adds a key to a data folder, and returns its text, which can not be
-// found again. A server that runs knows it within a second. A cluster does not read the
+// found again. A server that runs knows it at once. A cluster does not read the
 // folder; see SharedAPIKeys.
 func CreateAPIKey(dir, name string, tenant parley.TenantID, scopes ...Scope) (text string, err error) {
 	key, text, err := NewAPIKey(name, tenant, scopes...)
@@ -318,7 +318,8 @@ func (a *APIKeys) current(id string) ([]APIKey, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := time.Now()
-	if now.Sub(a.looked) < lookEvery {
+	known := slices.ContainsFunc(a.keys, func(k APIKey) bool { return k.ID == id })
+	if known && now.Sub(a.looked) < lookEvery { // an unknown key may have been created a moment ago
 		return a.keys, nil
 	}
 	file, err := os.Stat(filepath.Join(a.dir, APIKeyFile))

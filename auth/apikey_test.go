@@ -30,7 +30,7 @@ func TestAPIKeys(t *testing.T) {
 		})
 	}
 	all.Wait()
-	keys.looked = time.Time{} // as if a while had passed
+	keys.looked = time.Now().Add(time.Hour) // a new key does not wait for the next look at the file
 	for _, text := range texts {
 		k, err := keys.Check(text)
 		if err != nil || k.Tenant != 3 || len(k.Scopes) != 2 || !k.Allows(ScopeUsers) || k.Allows(ScopeTokens) {
