@@ -42,4 +42,6 @@
 // order, amendment.go how it learns what was changed about messages, renew.go how
 // a session is left, restore.go what happens when the server goes back in time. To
 // write an app, read docs/sdk/go.md.
+//
+// For coding assistants, docs/start/one-page.md in this module has the API's model and its traps.
 package client

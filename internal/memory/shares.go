@@ -10,7 +10,7 @@ type Share struct {
 	after                 int // memory that is set aside first
 }
 
-// The limits. docs/operate/deployment.md has the same table.
+// The limits. docs/reference/server.md has the same table.
 var (
 	Rows            = Share{divisor: 4, least: 16, usual: 1024, after: 256} // fragmentation can double it
 	BlockCache      = Share{divisor: 32, least: 16, usual: 64}

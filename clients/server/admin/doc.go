@@ -5,4 +5,6 @@
 //
 // Every failure is an [*Error], also one that the server reports in a successful response. Only idempotent requests are
 // repeated. See docs/backend/server-sdks.md.
+//
+// For coding assistants, docs/start/one-page.md in this module has the API's model and its traps.
 package admin
