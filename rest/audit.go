@@ -43,6 +43,7 @@ type auditor struct {
 	listKeys func() ([]auth.APIKey, error) // nil unless this shard records the changes of API keys
 	running  sync.WaitGroup
 	feedRead sync.Map // the *openRecord of each key's use of a tenant's event feed
+	exports  sync.Map // likewise for its exports of conversations
 }
 
 // startAudit starts work that ends with a.closing.
@@ -58,11 +59,8 @@ func (a *API) startAudit() {
 	retention := max(cmp.Or(a.opts.Audit.Retention, DefaultAuditRetention), AuditRetentionMin)
 	a.repeatAudit(auditExpireEvery, "cannot expire audit records; retrying", func(ctx context.Context) error {
 		a.audit.feedRead.Clear() // drops revoked keys
-		now := time.Now()
-		if a.opts.Clock != nil {
-			now = a.opts.Clock.Safe()
-		}
-		return a.audit.Expire(ctx, now, retention)
+		a.audit.exports.Clear()
+		return a.audit.Expire(ctx, a.safeNow(), retention)
 	})
 	every := auditKeysEvery
 	switch {

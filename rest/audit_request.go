@@ -29,6 +29,7 @@ var (
 const (
 	feedOperation       = "list-events"
 	auditFeedEvery      = time.Minute
+	auditExportFilesFor = 10 * time.Minute
 	auditOutcomeTimeout = 5 * time.Second
 )
 
@@ -57,6 +58,14 @@ func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run fu
 	op := request.Operation()
 	if last, ok := a.audit.feedRead.Load(key.caller()); ok && op.OperationID == feedOperation && last.(*openRecord).takesMore() {
 		return last.(*openRecord).run(ctx, run)
+	}
+	if last, ok := a.audit.exports.Load(key.caller()); ok && last.(*openRecord).coversExport(op.OperationID) {
+		if c, err := conversationOf(request.Param("conversation")); err == nil {
+			if err := last.(*openRecord).add(ctx, c); err != nil {
+				return nil, err
+			}
+			return run(ctx)
+		}
 	}
 	r := audit.Record{Moderator: key.user, Address: a.clientAddress(request), Operation: op.OperationID, Item: itemOf(request)}
 	if key.user.IsZero() {
@@ -88,6 +97,9 @@ func audited(ctx context.Context, a *API, tenant parley.TenantID, in any, run fu
 
 	out, err := record.run(ctx, run)
 
+	if op.OperationID == exportOperation && err == nil {
+		a.audit.exports.Store(key.caller(), record)
+	}
 	outcome, created := audit.Record{Status: uint16(cmp.Or(op.DefaultStatus, http.StatusOK))}, targets{users: unknown}
 	if err != nil {
 		p := a.problemOf(err)

@@ -16,7 +16,7 @@ import (
 const auditFeedReturnedMax = 2000
 
 // openRecord is a stored audit record, to which the conversations of a response are added before it is sent.
-// A key's requests for the event feed share one.
+// A key's requests for the event feed share one, and so do those of an export.
 type openRecord struct {
 	log    *audit.Log
 	tenant parley.TenantID
@@ -40,6 +40,11 @@ func (r *openRecord) takesMore() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Since(r.begun) < auditFeedEvery && len(r.returned) < auditFeedReturnedMax
+}
+
+// coversExport reports whether a request can share the record of an export. One page can name files that take long to download.
+func (r *openRecord) coversExport(operation string) bool {
+	return (operation == exportOperation && r.takesMore()) || (operation == "download-any-media" && time.Since(r.begun) < auditExportFilesFor)
 }
 
 // run runs an operation, and withholds its response unless the conversations in it are recorded.

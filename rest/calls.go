@@ -64,6 +64,7 @@ func (a *API) joinShards() (err error) {
 		callAudit,
 		callModerator,
 		callUsage,
+		callExportUsers,
 	} {
 		c.serve(a)
 	}

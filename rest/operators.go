@@ -22,6 +22,7 @@ func (a *API) registerOperators() {
 	forOperators(a, toUser.get(users+"/{user}", "inspect-user", "Get a user"), auth.ScopeRead, a.inspectUser)
 	forOperators(a, toUser.get(users+"/{user}/conversations", "inspect-list", "List a user's conversations"), auth.ScopeRead, a.inspectList)
 	a.registerExport()
+	a.registerTenantExport()
 	a.registerWay()
 	a.registerModeration()
 	a.registerErasure()

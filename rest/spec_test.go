@@ -55,6 +55,8 @@ var bodies = map[string]string{
 	"react-as": `{"emoji":"x"}`, "mark-as": `{"read":1}`, "prefer-as": `{"pinned":true}`,
 	"upload-as": `{"from":"ann","size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
 
+	"hide-as": `{"conceal_read":true}`, "set-privacy-as": `{}`, "import-poll-totals": `{"voters":1,"totals":[1,0]}`,
+
 	"preview-link": previewRequest, "admin-preview-link": previewRequest,
 	"vote": `{"options":[0]}`, "vote-as": `{"options":[0]}`, "join-room": `{"external_id":"x"}`,
 

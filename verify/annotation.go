@@ -49,6 +49,7 @@ func (k annotationKey) compare(o annotationKey) int {
 type annotationSet struct {
 	annotationShape
 	count  int
+	raised bool // the backend has added votes without values
 	values map[parley.UserID]string
 }
 
@@ -129,6 +130,8 @@ func (b *annotate) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch {
 	case !m.allows(c, rules6):
 		return 0, parley.Unsupported
+	case b.kind == parley.AnnotationVote && b.Actor.IsZero() && m.allows(c, rules9):
+		return 0, b.raiseTotals(m, c, conv)
 	case !b.valid(), t.version7 && !m.allows(c, rules7):
 		return 0, parley.BadRequest
 	case !m.backendReaches(b.Conversation, conv):

@@ -27,6 +27,7 @@ func (f *fields) annotationSets() (sets []storedSet) {
 		kind, flags := parley.AnnotationType(f.num(1)), f.num(1)
 		s := storedSet{kind: kind, version: f.num(5)}
 		s.anonymous, s.encrypted, s.count, s.options = flags&1 != 0, flags&2 != 0, int(f.num(4)), int(f.num(1))
+		s.raised = flags&4 != 0
 		for range s.options {
 			s.tallies = append(s.tallies, int(f.num(4)))
 		}
@@ -38,7 +39,7 @@ func (f *fields) annotationSets() (sets []storedSet) {
 				put(&s.entries, u, parley.Seq(f.num(5)))
 			}
 		}
-		f.require(flags < 4 && len(s.values) == values && (len(sets) == 0 || sets[len(sets)-1].kind < kind))
+		f.require(flags < 8 && len(s.values) == values && (len(sets) == 0 || sets[len(sets)-1].kind < kind))
 		sets = append(sets, s)
 	}
 	f.require(len(sets) > 0)
@@ -106,7 +107,7 @@ func (j *judge) validSet(s parley.Seq, set *storedSet) bool {
 	switch {
 	case set.kind == parley.AnnotationThread:
 		return set.annotationShape == annotationShape{} && len(set.values) == 0
-	case !known, j.conv.IsGone(s), set.encrypted && !t.secret:
+	case !known, j.conv.IsGone(s), set.encrypted && !t.secret, set.raised && (set.kind != parley.AnnotationVote || j.f.report.Model.recorded < rules9):
 		return false
 	case t.personal && j.conv.Kind == parley.Channel:
 		return set.anonymous && len(set.values) == 0
@@ -155,6 +156,9 @@ func (j *judge) annotationTotals() {
 			for option := range tallies {
 				tallies[option] += int(chosen(value) >> option & 1)
 			}
+		}
+		if set.raised && set.count >= len(all) && covers(j.tallies[k], tallies) {
+			continue
 		}
 		if (k.seq > settled || !personal) && (set.count != len(all) || !slices.Equal(j.tallies[k], tallies)) {
 			j.flaw("message %d has %d values of annotation %d with the tallies %v, but a recount gives %d and %v",

@@ -92,6 +92,9 @@ type Reaction struct {
 	Entry parley.Seq // of the group log; 0 unless the reaction is encrypted
 }
 
+// Emoji returns the reaction, or the digest of an encrypted one.
+func (r Reaction) Emoji() string { return r.emoji }
+
 // The flags of an amendment.
 const (
 	FlagDeleted uint8 = 1 << iota

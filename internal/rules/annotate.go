@@ -47,6 +47,7 @@ type annotating struct {
 	Annotate
 	rule      *annotationType
 	encrypted bool
+	totals    bool // see raiseTotals
 
 	at       *engine.Conversation
 	message  change
@@ -57,6 +58,9 @@ type annotating struct {
 func (m *Machine) annotate(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Result {
 	a, ok := AnnotateOf(c.Body)
 	w := &annotating{Annotate: a, rule: annotationTypes[a.Type], encrypted: c.Kind == KindEncryptedAnnotate}
+	if ok && a.raisesTotals() && enabled(tx, Version9) {
+		return m.raiseTotals(tx, c, w)
+	}
 	if !ok || !enabled(tx, w.rule.since) || !w.valid() {
 		return refuse(parley.BadRequest)
 	}
@@ -126,7 +130,7 @@ func (w *annotating) authorize(tx *engine.Tx, c *engine.Command, s *Settings) pa
 	}
 	w.at, w.message = at, changeOf(tx, w.Conversation, w.Seq)
 	switch {
-	case by.None() && (!w.Actor.IsZero() || w.rule.personal):
+	case by.None() && (!w.Actor.IsZero() || (w.rule.personal && !w.totals)):
 		return parley.NotMember
 	case w.Seq == 0 || w.Seq > at.Last() || !w.Kind.BySender() || (!by.None() && !by.BelongsAt(w.Seq) && !w.unlists()):
 		return parley.BadRequest
@@ -176,7 +180,7 @@ func (w *annotating) checkChange(tx *engine.Tx, set *annotationSet, adds bool) p
 		return parley.TooLate
 	case needsEncryption && !w.encrypted:
 		return parley.Encrypted
-	case w.encrypted && !row.Encrypted(), set.count > 0 && (set.flags != w.flags() || len(set.tallies) != int(w.Terms.Options)):
+	case w.encrypted && !row.Encrypted(), set.count > 0 && (set.flags&^setRaised != w.flags() || len(set.tallies) != int(w.Terms.Options)):
 		return parley.BadRequest
 	case len(w.Value) > ReactionDataMax,
 		adds && w.rule.listed > 0 && len(row.Listed(w.Type)) >= w.rule.listed,
@@ -246,7 +250,7 @@ func annotationChanged(x Change, accepted accepted) Change {
 	}
 	rule := annotationTypes[a.Type]
 	x.Type, x.Seq = rule.outcomeOf(a.Value).change, a.Seq
-	if a.anonymous() {
+	if a.anonymous() || a.raisesTotals() {
 		x.Actor = parley.UserID{}
 	} else if rule.personal && accepted.Kind == KindAnnotate {
 		x.annotation, x.hasAnnotation = string(a.Value), true

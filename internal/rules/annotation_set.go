@@ -34,6 +34,7 @@ type annotationValue struct {
 const (
 	setAnonymous uint8 = 1 << iota // no reader learns whose the values are
 	setEncrypted
+	setRaised // the counts include votes that have no value; see raiseTotals
 )
 
 const (
@@ -75,7 +76,7 @@ func (d *Decoder) annotations() []annotationSet {
 		}
 		s.values = listOf(d, 16+1, func() annotationValue { return d.annotationValue(s.flags) })
 		unsorted := i > 0 && sets[i-1].typ >= s.typ
-		d.Bad = d.Bad || annotationTypes[s.typ] == nil || s.flags >= 2*setEncrypted || unsorted
+		d.Bad = d.Bad || annotationTypes[s.typ] == nil || s.flags >= 2*setRaised || unsorted
 	}
 	return sets
 }

@@ -18,6 +18,17 @@ func (c Conversation) SilencedUntil(u parley.UserID, now int64) int64 {
 	return 0
 }
 
+// Silenced returns the users whose silence has not ended at the given time.
+func (c Conversation) Silenced(now int64) (users []parley.UserID) {
+	list := c.silences()
+	for i := range list.len() {
+		if u, until := list.at(i); until > now {
+			users = append(users, u)
+		}
+	}
+	return users
+}
+
 // silence stops a member or follower from writing: conversation (16) actor (16) user (16) until (8).
 // An end of 0 lifts it, also for a user who has left. Only the backend can change a silence that it has set.
 func (m *Machine) silence(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {

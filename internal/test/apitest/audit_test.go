@@ -151,7 +151,7 @@ func TestAuditRecordsReturnedConversations(t *testing.T) {
 		"list-events":            "/admin/events?types=message.*",
 
 		"admin-download-picture": "", "admin-list-profiles": "", "admin-search-users": "", "get-stats": "", "inspect-cluster": "",
-		"inspect-user": "", "list-audit": "", "list-consumers": "", "list-users": "", "get-usage": "",
+		"inspect-user": "", "list-audit": "", "list-consumers": "", "list-users": "", "get-usage": "", "export-users": "",
 	}
 	for _, r := range loadRoutes(b) {
 		path, listed := reads[r.OperationID]

@@ -73,7 +73,7 @@ var accessTable = []access{
 		routes: `admin-download-picture admin-get-thread admin-list-pins admin-list-profiles admin-list-threads admin-list-voters
 			admin-search-messages admin-search-users download-any-media export-user get-stats inspect-cluster inspect-list
 			inspect-messages inspect-user list-consumers list-events list-reports list-reports-about list-users search-user-messages
-			get-usage list-message-versions`,
+			get-usage list-message-versions export-conversation export-users`,
 	},
 	{
 		weakest: readOnlyModerator, scope: auth.ScopeConversations,
@@ -96,7 +96,8 @@ var accessTable = []access{
 	{
 		weakest: apiKey, scope: auth.ScopeMessages,
 		routes: `admin-preview-link append-reply edit-any-message end-call finish-reply import-messages list-imports mark-as post-message
-			prefer-as react-as replay-consumer send-as show-typing start-reply unreact-as upload-as vote-as`,
+			prefer-as react-as replay-consumer send-as show-typing start-reply unreact-as upload-as vote-as
+			hide-as import-poll-totals set-privacy-as`,
 	},
 	{weakest: apiKey, scope: auth.ScopeTokens, routes: `create-token`},
 	{weakest: apiKey, scope: auth.ScopeHolds, routes: `set-hold release-hold`},

@@ -143,6 +143,12 @@ func (r route) request(w *world) restRequest {
 		q.body = object{"url": "https://news.example/"}
 	case "vote", "vote-as":
 		q.params["seq"], q.body = w.poll, object{"options": list{0}}
+	case "import-poll-totals":
+		q.params["seq"], q.body = w.poll, object{"voters": 0, "totals": list{0, 0}}
+	case "hide-as":
+		q.body = object{"messages": list{object{"from": 1, "to": 1}}}
+	case "set-privacy-as":
+		q.body = object{"last_seen_to": "shared"}
 	case "close-poll", "admin-close-poll", "list-voters", "admin-list-voters":
 		q.params["seq"], q.params["option"] = w.poll, 0
 	case "get-thread", "admin-get-thread":

@@ -1,0 +1,58 @@
+package chat
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/private"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// This file has what only the export of a tenant and its load need.
+
+// RaiseTotals raises the number of a poll's voters, and of each option's votes, without naming anyone.
+// It is not part of the public API.
+func (a Admin) RaiseTotals(key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq, voters uint32, votes []uint32) error {
+	key.Check()
+	s := a.Service
+	if err := s.require(rules.Version9, "importing the totals of a poll"); err != nil {
+		return err
+	}
+	f, err := s.targetFor(ctx, a.Identity(), c, seq)
+	if err != nil {
+		return err
+	}
+	terms, err := f.pollTerms()
+	switch {
+	case err != nil:
+		return err
+	case len(votes) != int(terms.Options):
+		return fmt.Errorf("%w: totals has %d numbers, and the poll has %d options", parley.BadRequest, len(votes), terms.Options)
+	case slices.Max(votes) > voters:
+		return fmt.Errorf("%w: an option has %d votes, but there are only %d voters", parley.BadRequest, slices.Max(votes), voters)
+	}
+	command := rules.Annotate{
+		Target: f.target(parley.UserID{}), Type: parley.AnnotationVote, Terms: terms, Value: rules.AppendTotals(nil, voters, votes),
+	}
+	return s.appendTo(ctx, a.Identity(), c, rules.KindAnnotate, command.AppendTo(nil))
+}
+
+// ConcealRead hides a user's read watermark from the peer until it rises. It is not part of the public API.
+func (s *Service) ConcealRead(key private.Key, ctx context.Context, by parley.Identity, c parley.ConversationID) error {
+	key.Check()
+	if !c.IsDirect() {
+		return fmt.Errorf("%w: a read position can be concealed only in a direct conversation", parley.BadRequest)
+	}
+	if err := s.require(rules.Version2, "concealing a read position"); err != nil {
+		return err
+	}
+	return s.prefer(ctx, by, c, rules.PreferConceal, 1)
+}
+
+// Blocks returns the users whom the user has blocked. It is not part of the public API.
+func (u *UserInfo) Blocks(key private.Key) []parley.UserID {
+	key.Check()
+	return u.blocked
+}

@@ -1,0 +1,41 @@
+package rest
+
+import (
+	"testing"
+
+	"github.com/parleychat/parley"
+)
+
+func TestImportedTotalsNameNobody(t *testing.T) {
+	x := newScene(t, start(t, Options{}), 1)
+	const totals = "PUT /adminGROUP/messages/4/totals"
+	x.do("ann", "POST GROUP/messages", pollWith("")) // seq 4
+	x.do("bob", "PUT GROUP/messages/4/vote", `{"options":[0]}`)
+	for _, bad := range []string{`{"voters":1}`, `{"voters":3,"totals":[1,1,1]}`, `{"voters":2,"totals":[3,0]}`} {
+		x.try("", totals, bad).refused(parley.BadRequest)
+	}
+	x.try("", "PUT /adminGROUP/messages/2/totals", `{"voters":1,"totals":[1,0]}`).refused(parley.BadRequest)
+	for _, body := range []string{`{"voters":5,"totals":[0,4]}`, `{"voters":5,"totals":[0,4]}`, `{"voters":2,"totals":[2,0]}`} {
+		x.do("", totals, body)
+		x.shows("ann", "GROUP/messages", `"poll":{"voters":5,"options":[{"count":1,"users":["bob"]},{"count":4}]}`)
+	}
+	x.do("bob", "PUT GROUP/messages/4/vote", `{"options":[1]}`)
+	x.shows("ann", "GROUP/messages", `"poll":{"voters":5,"options":[{"count":0},{"count":5,"users":["bob"]}]}`)
+	x.do("ann", "POST GROUP/messages/4/close-poll", "")
+	x.do("", totals, `{"voters":5,"totals":[0,5]}`)
+	x.try("", totals, `{"voters":6,"totals":[1,5]}`).refused(parley.TooLate)
+}
+
+func TestHideAsChecksItsRanges(t *testing.T) {
+	x := newScene(t, start(t, Options{}), 1)
+	const hide = "PUT /adminGROUP/members/cem/hidden"
+	for _, bad := range []string{`{}`, `{"messages":[{"from":2}]}`, `{"messages":[{"from":3,"to":2}]}`, `{"conceal_read":true}`} {
+		x.try("", hide, bad).refused(parley.BadRequest)
+	}
+	x.do("ann", "POST GROUP/messages", `{"text":"unwanted"}`) // seq 4
+	x.try("", hide, `{"messages":[{"from":4,"to":4}]}`).refused(parley.NotAllowed)
+	x.do("cem", "PUT GROUP/marks", `{"read":4}`)
+	x.do("", hide, `{"messages":[{"from":4,"to":4}]}`)
+	x.shows("cem", "GROUP/messages", "!unwanted")
+	x.shows("bob", "GROUP/messages", "unwanted")
+}
