@@ -109,6 +109,25 @@ func (c *Client) SetControls(ctx context.Context, conversation string, body SetC
 	return c.do(ctx, call{method: "PATCH", path: "/v1/admin/conversations/{conversation}/controls", repeat: repeatSafe, segments: []any{conversation}, body: body}, nil)
 }
 
+// ExportConversation calls GET /v1/admin/conversations/{conversation}/export.
+// Export a conversation. Requires an API key with the scope `read`. For `parley admin export-tenant`. It also needs the
+// scope `conversations`. The pages have the conversation, then its members, then the messages that it had at the first
+// page. Nothing deleted, expired or erased is in them, even on hold.
+func (c *Client) ExportConversation(ctx context.Context, conversation string, query ExportConversationQuery) (ConversationExport, error) {
+	return fetch[ConversationExport](ctx, c, call{method: "GET", path: "/v1/admin/conversations/{conversation}/export", repeat: repeatSafe, segments: []any{conversation}, query: query})
+}
+
+// ExportConversationPages yields every page of [Client.ExportConversation]. An error ends it.
+func (c *Client) ExportConversationPages(ctx context.Context, conversation string, query ExportConversationQuery) iter.Seq2[ConversationExport, error] {
+	get := func(at ExportConversationQuery) (ConversationExport, error) {
+		return c.ExportConversation(ctx, conversation, at)
+	}
+	return pages(query, get, func(at *ExportConversationQuery, page ConversationExport) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
+}
+
 // ReleaseHold calls DELETE /v1/admin/conversations/{conversation}/hold.
 // Release a conversation's hold. Requires an API key with the scope `holds`. Messages whose timer or retention has run out
 // then expire, and waiting erasures are completed.
@@ -164,6 +183,13 @@ func (c *Client) AdminAddMembers(ctx context.Context, conversation string, body 
 // Remove any member. Requires an API key with the scope `conversations`.
 func (c *Client) AdminRemoveMember(ctx context.Context, conversation string, user string) error {
 	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/members/{user}", repeat: repeatSafe, segments: []any{conversation, user}}, nil)
+}
+
+// HideAs calls PUT /v1/admin/conversations/{conversation}/members/{user}/hidden.
+// Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This
+// cannot be undone.
+func (c *Client) HideAs(ctx context.Context, conversation string, user string, body HideAsRequest) error {
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/members/{user}/hidden", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
 }
 
 // MarkAs calls PUT /v1/admin/conversations/{conversation}/members/{user}/marks.
@@ -284,6 +310,13 @@ func (c *Client) AdminGetThreadPages(ctx context.Context, conversation string, s
 		at.After = page.Replies[len(page.Replies)-1].Seq
 		return true
 	})
+}
+
+// ImportPollTotals calls PUT /v1/admin/conversations/{conversation}/messages/{seq}/totals.
+// Raise the totals of an open poll. Requires an API key with the scope `messages`. For votes that were cast in another
+// system. The numbers include the votes that the poll has, and none falls. Unless voters rises, nothing changes.
+func (c *Client) ImportPollTotals(ctx context.Context, conversation string, seq int64, body ImportPollTotalsRequest) error {
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/messages/{seq}/totals", repeat: repeatSafe, segments: []any{conversation, seq}, body: body}, nil)
 }
 
 // ListMessageVersions calls GET /v1/admin/conversations/{conversation}/messages/{seq}/versions.
@@ -417,6 +450,22 @@ func (c *Client) ListConsumers(ctx context.Context) (ConsumerList, error) {
 // any other key to those that are restricted to its tenant alone.
 func (c *Client) ReplayConsumer(ctx context.Context, consumer string, body ReplayConsumerRequest) error {
 	return c.do(ctx, call{method: "POST", path: "/v1/admin/events/consumers/{consumer}/replay", repeat: repeatNever, segments: []any{consumer}, body: body}, nil)
+}
+
+// ExportUsers calls GET /v1/admin/export/users.
+// List users with their privacy settings, blocks and suspensions. Requires an API key with the scope `read`. For `parley
+// admin export-tenant`. It omits users who are being erased, so a page can be short or empty.
+func (c *Client) ExportUsers(ctx context.Context, query ExportUsersQuery) (UserExport, error) {
+	return fetch[UserExport](ctx, c, call{method: "GET", path: "/v1/admin/export/users", repeat: repeatSafe, query: query})
+}
+
+// ExportUsersPages yields every page of [Client.ExportUsers]. An error ends it.
+func (c *Client) ExportUsersPages(ctx context.Context, query ExportUsersQuery) iter.Seq2[UserExport, error] {
+	get := func(at ExportUsersQuery) (UserExport, error) { return c.ExportUsers(ctx, at) }
+	return pages(query, get, func(at *ExportUsersQuery, page UserExport) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
 }
 
 // AdminPreviewLink calls POST /v1/admin/link-previews.
@@ -591,6 +640,12 @@ func (c *Client) RevokeUserDevice(ctx context.Context, user string, device strin
 // conversation followed by its messages. The last line says whether the export is complete.
 func (c *Client) ExportUserStep(ctx context.Context, user string, query ExportUserQuery) ([]Exported, error) {
 	return fetch[[]Exported](ctx, c, call{method: "GET", path: "/v1/admin/users/{user}/export", repeat: repeatSafe, segments: []any{user}, query: query})
+}
+
+// SetPrivacyAs calls PUT /v1/admin/users/{user}/privacy.
+// Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `messages`.
+func (c *Client) SetPrivacyAs(ctx context.Context, user string, body SetPrivacyAsRequest) error {
+	return c.do(ctx, call{method: "PUT", path: "/v1/admin/users/{user}/privacy", repeat: repeatSafe, segments: []any{user}, body: body}, nil)
 }
 
 // ListReportsAbout calls GET /v1/admin/users/{user}/reports.

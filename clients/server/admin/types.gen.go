@@ -522,6 +522,144 @@ type SetControlsRequest struct {
 	SlowMode *int64 `json:"slow_mode,omitzero"`
 }
 
+// SeqRange is an object of the REST API or of its events.
+type SeqRange struct {
+	From int64 `json:"from"`
+	// Absent if the range has no end.
+	To int64 `json:"to,omitzero"`
+}
+
+// ExportedReaction is an object of the REST API or of its events.
+type ExportedReaction struct {
+	Emoji string `json:"emoji"`
+	Seq   int64  `json:"seq,omitzero"`
+	User  string `json:"user,omitzero"`
+}
+
+// ExportedMember is an object of the REST API or of its events.
+type ExportedMember struct {
+	Archived bool `json:"archived,omitzero"`
+	// The messages from when they were no member, or blocked the peer.
+	Gaps []SeqRange `json:"gaps,omitzero"`
+	// The messages that they have deleted for themselves.
+	Hidden       []SeqRange `json:"hidden,omitzero"`
+	MarkedUnread bool       `json:"marked_unread,omitzero"`
+	MutedUntil   time.Time  `json:"muted_until,omitzero"`
+	Pinned       bool       `json:"pinned,omitzero"`
+	// In a channel: their newest 200.
+	Reactions []ExportedReaction `json:"reactions,omitzero"`
+	Read      int64              `json:"read"`
+	// The peer is not shown read, because hide_reads was on at the time.
+	ReadConcealed bool `json:"read_concealed,omitzero"`
+	// One of: member, admin, owner.
+	Role          string    `json:"role"`
+	SilencedUntil time.Time `json:"silenced_until,omitzero"`
+	User          string    `json:"user"`
+}
+
+// AttachedFile is an object of the REST API or of its events.
+type AttachedFile struct {
+	// Length in seconds.
+	Duration float64 `json:"duration,omitzero"`
+	// Height in pixels.
+	Height int64 `json:"height,omitzero"`
+	// One of: image, video, audio, document.
+	Kind string `json:"kind"`
+	// File name, without a path or control characters.
+	Name string `json:"name,omitzero"`
+	// Size in bytes.
+	Size int64 `json:"size,omitzero"`
+	// Content type.
+	Type string `json:"type,omitzero"`
+	// Width in pixels.
+	Width int64 `json:"width,omitzero"`
+}
+
+// ExportedVote is an object of the REST API or of its events.
+type ExportedVote struct {
+	Options []int64 `json:"options"`
+	User    string  `json:"user"`
+}
+
+// ExportedPoll is an object of the REST API or of its events.
+type ExportedPoll struct {
+	Closed bool `json:"closed,omitzero"`
+	// The votes for each option, in the order of the card's options.
+	Totals []int64 `json:"totals,omitzero"`
+	Voters int64   `json:"voters"`
+	// Absent in an anonymous poll and in a channel.
+	Votes []ExportedVote `json:"votes,omitzero"`
+}
+
+// ExportedEntry is an object of the REST API or of its events.
+type ExportedEntry struct {
+	// When it was sent; for an imported message, in the original system.
+	At time.Time `json:"at"`
+	// The caption of a message with files, decoded from data.
+	Caption string `json:"caption,omitzero"`
+	// An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+	// such as `shop.offer`.
+	Card   Object    `json:"card,omitzero"`
+	Data   []byte    `json:"data,omitzero"`
+	Edited time.Time `json:"edited,omitzero"`
+	// When it expires, by that timer or the server's retention.
+	Expires time.Time `json:"expires,omitzero"`
+	// The files as the sender describes them in data, in the order of the message's media.
+	Files     []AttachedFile `json:"files,omitzero"`
+	Forwarded bool           `json:"forwarded,omitzero"`
+	// The author. Empty if the user was erased.
+	From string `json:"from"`
+	// The users who do not see its last edit, because they block the peer.
+	HiddenFrom []string `json:"hidden_from,omitzero"`
+	// One of: text, image, video, audio, document, ciphertext.
+	Kind             string   `json:"kind"`
+	Markdown         bool     `json:"markdown,omitzero"`
+	Media            []string `json:"media,omitzero"`
+	Mentions         []string `json:"mentions,omitzero"`
+	MentionsEveryone bool     `json:"mentions_everyone,omitzero"`
+	// The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
+	Metadata Object `json:"metadata,omitzero"`
+	Notice   bool   `json:"notice,omitzero"`
+	Pinned   bool   `json:"pinned,omitzero"`
+	// Present on a poll that has votes or was closed.
+	Poll *ExportedPoll `json:"poll,omitzero"`
+	// Also counts those that the export does not list.
+	ReactionCount int64 `json:"reaction_count,omitzero"`
+	// Oldest first. In a channel, the members have them instead.
+	Reactions  []ExportedReaction `json:"reactions,omitzero"`
+	ReplyTo    int64              `json:"reply_to,omitzero"`
+	Seq        int64              `json:"seq"`
+	Text       string             `json:"text,omitzero"`
+	Thread     int64              `json:"thread,omitzero"`
+	ThreadOnly bool               `json:"thread_only,omitzero"`
+	// The conversation's timer when the message was sent, in seconds.
+	Timer int64 `json:"timer,omitzero"`
+}
+
+// ConversationExport is an object of the REST API or of its events.
+type ConversationExport struct {
+	// Those of all users whom the page names; see export-users.
+	Accounts []string `json:"accounts,omitzero"`
+	// On the first page.
+	Bans *Bans `json:"bans,omitzero"`
+	// On the first page, with an empty list of members.
+	Conversation *Inspected `json:"conversation,omitzero"`
+	// Cursor for the next page. Absent on the last page.
+	Cursor string `json:"cursor,omitzero"`
+	// How many records the page leaves out, by a description for people.
+	LeftOut map[string]int64 `json:"left_out,omitzero"`
+	// The current members and followers.
+	Members []ExportedMember `json:"members,omitzero"`
+	// In order, without system messages.
+	Messages []ExportedEntry `json:"messages,omitzero"`
+}
+
+// ExportConversationQuery holds arguments of [Client.ExportConversation].
+type ExportConversationQuery struct {
+	// Cursor from the previous page. Omit it for the first page.
+	Cursor string `json:"cursor,omitzero"`
+}
+
 // ImportRecord is an object of the REST API or of its events.
 type ImportRecord struct {
 	// When the message was originally sent. Absent if it was deleted.
@@ -574,6 +712,14 @@ type AdminAddMembersRequest struct {
 	// Let the new members read the earlier messages. Needs an API key, or an admin who can read all of them.
 	ShareHistory bool     `json:"share_history,omitzero"`
 	Users        []string `json:"users"`
+}
+
+// HideAsRequest holds arguments of [Client.HideAs].
+type HideAsRequest struct {
+	// In a direct conversation, hide the member's read position from the peer until it rises.
+	ConcealRead bool `json:"conceal_read,omitzero"`
+	// Each range needs an end.
+	Messages []SeqRange `json:"messages,omitzero"`
 }
 
 // MarkAsRequest holds arguments of [Client.MarkAs].
@@ -640,24 +786,6 @@ type SystemEvent struct {
 	// frozen, unfrozen, pinned, unpinned.
 	Type  string   `json:"type"`
 	Users []string `json:"users,omitzero"`
-}
-
-// AttachedFile is an object of the REST API or of its events.
-type AttachedFile struct {
-	// Length in seconds.
-	Duration float64 `json:"duration,omitzero"`
-	// Height in pixels.
-	Height int64 `json:"height,omitzero"`
-	// One of: image, video, audio, document.
-	Kind string `json:"kind"`
-	// File name, without a path or control characters.
-	Name string `json:"name,omitzero"`
-	// Size in bytes.
-	Size int64 `json:"size,omitzero"`
-	// Content type.
-	Type string `json:"type,omitzero"`
-	// Width in pixels.
-	Width int64 `json:"width,omitzero"`
 }
 
 // PollOption is an object of the REST API or of its events.
@@ -938,6 +1066,13 @@ type AdminGetThreadQuery struct {
 	// Return the replies immediately after this sequence number.
 	After int64 `json:"after,omitzero"`
 	Limit int64 `json:"limit,omitzero"`
+}
+
+// ImportPollTotalsRequest holds arguments of [Client.ImportPollTotals].
+type ImportPollTotalsRequest struct {
+	// The votes for each option, in the order of the card's options.
+	Totals []int64 `json:"totals,omitzero"`
+	Voters int64   `json:"voters"`
 }
 
 // MessageVersion is an object of the REST API or of its events.
@@ -1414,6 +1549,49 @@ type ReplayConsumerRequest struct {
 	Cursor string `json:"cursor,omitzero"`
 }
 
+// SuspensionTerms is an object of the REST API or of its events.
+type SuspensionTerms struct {
+	// A note for moderators. The user's apps do not get it.
+	Reason string `json:"reason,omitzero"`
+	// When the user is reinstated. Without it, the suspension has no end.
+	Until time.Time `json:"until,omitzero"`
+}
+
+// ExportedUser is an object of the REST API or of its events.
+type ExportedUser struct {
+	// An opaque ID. A new user with the name of an erased one has another.
+	Account string `json:"account"`
+	// The users whom they have blocked.
+	Blocked []string `json:"blocked,omitzero"`
+	// Turns off read receipts in direct conversations, in both directions. Only in the user's own profile.
+	HideReads bool `json:"hide_reads,omitzero"`
+	// Who can see the user's last-seen time. Only in the user's own profile. One of: shared, everybody, nobody.
+	LastSeenTo string `json:"last_seen_to,omitzero"`
+	// Set by the application's backend. Only in the user's own profile.
+	Metadata Object `json:"metadata,omitzero"`
+	Name     string `json:"name,omitzero"`
+	Picture  string `json:"picture,omitzero"`
+	// The user is a service account.
+	Service bool `json:"service,omitzero"`
+	// Present while they are suspended.
+	Suspension *SuspensionTerms `json:"suspension,omitzero"`
+	User       string           `json:"user"`
+}
+
+// UserExport is an object of the REST API or of its events.
+type UserExport struct {
+	// Cursor for the next page. Absent on the last page.
+	Cursor string         `json:"cursor,omitzero"`
+	Users  []ExportedUser `json:"users"`
+}
+
+// ExportUsersQuery holds arguments of [Client.ExportUsers].
+type ExportUsersQuery struct {
+	// Cursor from the previous page. Omit it for the first page.
+	Cursor string `json:"cursor,omitzero"`
+	Limit  int64  `json:"limit,omitzero"`
+}
+
 // AdminPreviewLinkRequest holds arguments of [Client.AdminPreviewLink].
 type AdminPreviewLinkRequest struct {
 	// An http or https URL.
@@ -1820,14 +1998,6 @@ type Device struct {
 	Seen time.Time `json:"seen"`
 }
 
-// SuspensionTerms is an object of the REST API or of its events.
-type SuspensionTerms struct {
-	// A note for moderators. The user's apps do not get it.
-	Reason string `json:"reason,omitzero"`
-	// When the user is reinstated. Without it, the suspension has no end.
-	Until time.Time `json:"until,omitzero"`
-}
-
 // User is an object of the REST API or of its events.
 type User struct {
 	Devices []Device `json:"devices"`
@@ -2035,6 +2205,15 @@ type Exported struct {
 type ExportUserQuery struct {
 	// Cursor from the last line of the previous response.
 	Cursor string `json:"cursor,omitzero"`
+}
+
+// SetPrivacyAsRequest holds arguments of [Client.SetPrivacyAs].
+type SetPrivacyAsRequest struct {
+	Block     []string `json:"block,omitzero"`
+	HideReads bool     `json:"hide_reads,omitzero"`
+	// One of: shared, everybody, nobody.
+	LastSeenTo string   `json:"last_seen_to,omitzero"`
+	Unblock    []string `json:"unblock,omitzero"`
 }
 
 // ReportPage is an object of the REST API or of its events.

@@ -75,6 +75,16 @@ export class Operations extends Transport {
     return this.call({ id: "set-controls", method: "PATCH", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/controls`, repeat: "safe", body }, options);
   }
 
+  /** Export a conversation. Requires an API key with the scope `read`. For `parley admin export-tenant`. It also needs the scope `conversations`. The pages have the conversation, then its members, then the messages that it had at the first page. Nothing deleted, expired or erased is in them, even on hold. */
+  async exportConversation(conversation: string, query: t.ExportConversationQuery = {}, options?: CallOptions): Promise<t.ConversationExport> {
+    return this.call({ id: "export-conversation", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/export`, repeat: "safe", query, parameters: { cursor: "other" } }, options);
+  }
+
+  /** Yields every page of exportConversation. */
+  exportConversationPages(conversation: string, query: t.ExportConversationQuery = {}, options?: CallOptions): AsyncGenerator<t.ConversationExport, void> {
+    return pages.iterate<t.ExportConversationQuery, t.ConversationExport>(query, (at) => this.exportConversation(conversation, at, options), pages.byCursor);
+  }
+
   /** Release a conversation's hold. Requires an API key with the scope `holds`. Messages whose timer or retention has run out then expire, and waiting erasures are completed. */
   async releaseHold(conversation: string, options?: CallOptions): Promise<void> {
     return this.call({ id: "release-hold", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/hold`, repeat: "safe" }, options);
@@ -113,6 +123,11 @@ export class Operations extends Transport {
   /** Remove any member. Requires an API key with the scope `conversations`. */
   async adminRemoveMember(conversation: string, user: string, options?: CallOptions): Promise<void> {
     return this.call({ id: "admin-remove-member", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}`, repeat: "safe" }, options);
+  }
+
+  /** Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This cannot be undone. */
+  async hideAs(conversation: string, user: string, body: t.HideAsRequest = {}, options?: CallOptions): Promise<void> {
+    return this.call({ id: "hide-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}/hidden`, repeat: "safe", body }, options);
   }
 
   /** Mark messages as delivered or read for a member. Requires an API key with the scope `messages`. */
@@ -198,6 +213,11 @@ export class Operations extends Transport {
   /** Yields every page of adminGetThread. */
   adminGetThreadPages(conversation: string, seq: number, query: t.AdminGetThreadQuery = {}, options?: CallOptions): AsyncGenerator<t.ThreadPage, void> {
     return pages.iterate<t.AdminGetThreadQuery, t.ThreadPage>(query, (at) => this.adminGetThread(conversation, seq, at, options), (page) => pages.afterLast(page.replies));
+  }
+
+  /** Raise the totals of an open poll. Requires an API key with the scope `messages`. For votes that were cast in another system. The numbers include the votes that the poll has, and none falls. Unless voters rises, nothing changes. */
+  async importPollTotals(conversation: string, seq: number, body: t.ImportPollTotalsRequest, options?: CallOptions): Promise<void> {
+    return this.call({ id: "import-poll-totals", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages/${segment(seq, "seq")}/totals`, repeat: "safe", body }, options);
   }
 
   /** List every version of a message. Requires an API key with the scope `read`. Returns the original and each edit, oldest first. Fails with `too_late` if the message was deleted for everyone or has expired. */
@@ -288,6 +308,16 @@ export class Operations extends Transport {
   /** Move or resume an event consumer. Requires an API key with the scope `messages`. Moving it back delivers events again, and moving it forward skips them. A suspended consumer resumes. A key of the default tenant has access to all consumers, any other key to those that are restricted to its tenant alone. */
   async replayConsumer(consumer: string, body: t.ReplayConsumerRequest = {}, options?: CallOptions): Promise<void> {
     return this.call({ id: "replay-consumer", method: "POST", path: `/v1/admin/events/consumers/${segment(consumer, "consumer")}/replay`, repeat: "never", body }, options);
+  }
+
+  /** List users with their privacy settings, blocks and suspensions. Requires an API key with the scope `read`. For `parley admin export-tenant`. It omits users who are being erased, so a page can be short or empty. */
+  async exportUsers(query: t.ExportUsersQuery = {}, options?: CallOptions): Promise<t.UserExport> {
+    return this.call({ id: "export-users", method: "GET", path: `/v1/admin/export/users`, repeat: "safe", query, parameters: { cursor: "other", limit: "other" } }, options);
+  }
+
+  /** Yields every page of exportUsers. */
+  exportUsersPages(query: t.ExportUsersQuery = {}, options?: CallOptions): AsyncGenerator<t.UserExport, void> {
+    return pages.iterate<t.ExportUsersQuery, t.UserExport>(query, (at) => this.exportUsers(at, options), pages.byCursor);
   }
 
   /** Build the preview of a link. Requires an API key with the scope `messages`. Fetches a public web page, and returns a card to send with a message. It stores nothing. Fails with `unsupported` without `--link-previews`, and with `bad_request` if the page gives no preview. */
@@ -408,6 +438,11 @@ export class Operations extends Transport {
   /** Export all data visible to a user. Requires an API key with the scope `read`. Returns JSON Lines: the user, then each conversation followed by its messages. The last line says whether the export is complete. */
   async exportUserStep(user: string, query: t.ExportUserQuery = {}, options?: CallOptions): Promise<Array<t.Exported>> {
     return this.call({ id: "export-user", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/export`, repeat: "safe", query, parameters: { cursor: "other" } }, options);
+  }
+
+  /** Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `messages`. */
+  async setPrivacyAs(user: string, body: t.SetPrivacyAsRequest = {}, options?: CallOptions): Promise<void> {
+    return this.call({ id: "set-privacy-as", method: "PUT", path: `/v1/admin/users/${segment(user, "user")}/privacy`, repeat: "safe", body }, options);
   }
 
   /** List the reports about a user's messages, newest first. Requires an API key with the scope `read`. Each request looks through a part of the tenant's reports, so a page can be short or empty before the end. */

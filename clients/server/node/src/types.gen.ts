@@ -390,6 +390,131 @@ export interface SetControlsRequest {
   slow_mode?: number;
 }
 
+export interface SeqRange {
+  from: number;
+  /** Absent if the range has no end. */
+  to?: number;
+}
+
+export interface ExportedReaction {
+  emoji: string;
+  seq?: number;
+  user?: string;
+}
+
+export interface ExportedMember {
+  archived?: boolean;
+  /** The messages from when they were no member, or blocked the peer. */
+  gaps?: Array<SeqRange>;
+  /** The messages that they have deleted for themselves. */
+  hidden?: Array<SeqRange>;
+  marked_unread?: boolean;
+  muted_until?: string;
+  pinned?: boolean;
+  /** In a channel: their newest 200. */
+  reactions?: Array<ExportedReaction>;
+  read: number;
+  /** The peer is not shown read, because hide_reads was on at the time. */
+  read_concealed?: boolean;
+  role: "member" | "admin" | "owner";
+  silenced_until?: string;
+  user: string;
+}
+
+export interface AttachedFile {
+  /** Length in seconds. */
+  duration?: number;
+  /** Height in pixels. */
+  height?: number;
+  kind: "image" | "video" | "audio" | "document";
+  /** File name, without a path or control characters. */
+  name?: string;
+  /** Size in bytes. */
+  size?: number;
+  /** Content type. */
+  type?: string;
+  /** Width in pixels. */
+  width?: number;
+}
+
+export interface ExportedVote {
+  options: Array<number>;
+  user: string;
+}
+
+export interface ExportedPoll {
+  closed?: boolean;
+  /** The votes for each option, in the order of the card's options. */
+  totals?: Array<number>;
+  voters: number;
+  /** Absent in an anonymous poll and in a channel. */
+  votes?: Array<ExportedVote>;
+}
+
+export interface ExportedEntry {
+  /** When it was sent; for an imported message, in the original system. */
+  at: string;
+  /** The caption of a message with files, decoded from data. */
+  caption?: string;
+  /** An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot, such as `shop.offer`. */
+  card?: Record<string, unknown>;
+  data?: string;
+  edited?: string;
+  /** When it expires, by that timer or the server's retention. */
+  expires?: string;
+  /** The files as the sender describes them in data, in the order of the message's media. */
+  files?: Array<AttachedFile>;
+  forwarded?: boolean;
+  /** The author. Empty if the user was erased. */
+  from: string;
+  /** The users who do not see its last edit, because they block the peer. */
+  hidden_from?: Array<string>;
+  kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext";
+  markdown?: boolean;
+  media?: Array<string>;
+  mentions?: Array<string>;
+  mentions_everyone?: boolean;
+  /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */
+  metadata?: Record<string, unknown>;
+  notice?: boolean;
+  pinned?: boolean;
+  /** Present on a poll that has votes or was closed. */
+  poll?: ExportedPoll;
+  /** Also counts those that the export does not list. */
+  reaction_count?: number;
+  /** Oldest first. In a channel, the members have them instead. */
+  reactions?: Array<ExportedReaction>;
+  reply_to?: number;
+  seq: number;
+  text?: string;
+  thread?: number;
+  thread_only?: boolean;
+  /** The conversation's timer when the message was sent, in seconds. */
+  timer?: number;
+}
+
+export interface ConversationExport {
+  /** Those of all users whom the page names; see export-users. */
+  accounts?: Array<string>;
+  /** On the first page. */
+  bans?: Bans;
+  /** On the first page, with an empty list of members. */
+  conversation?: Inspected;
+  /** Cursor for the next page. Absent on the last page. */
+  cursor?: string;
+  /** How many records the page leaves out, by a description for people. */
+  left_out?: Record<string, number>;
+  /** The current members and followers. */
+  members?: Array<ExportedMember>;
+  /** In order, without system messages. */
+  messages?: Array<ExportedEntry>;
+}
+
+export interface ExportConversationQuery {
+  /** Cursor from the previous page. Omit it for the first page. */
+  cursor?: string;
+}
+
 export interface ImportRecord {
   /** When the message was originally sent. Absent if it was deleted. */
   at?: string;
@@ -435,6 +560,13 @@ export interface AdminAddMembersRequest {
   /** Let the new members read the earlier messages. Needs an API key, or an admin who can read all of them. */
   share_history?: boolean;
   users: Array<string>;
+}
+
+export interface HideAsRequest {
+  /** In a direct conversation, hide the member's read position from the peer until it rises. */
+  conceal_read?: boolean;
+  /** Each range needs an end. */
+  messages?: Array<SeqRange>;
 }
 
 export interface MarkAsRequest {
@@ -491,22 +623,6 @@ export interface SystemEvent {
   title?: string;
   type: "created" | "added" | "removed" | "left" | "role" | "renamed" | "described" | "policy" | "joined" | "timer" | "encrypted" | "encryption_reset" | "frozen" | "unfrozen" | "pinned" | "unpinned";
   users?: Array<string>;
-}
-
-export interface AttachedFile {
-  /** Length in seconds. */
-  duration?: number;
-  /** Height in pixels. */
-  height?: number;
-  kind: "image" | "video" | "audio" | "document";
-  /** File name, without a path or control characters. */
-  name?: string;
-  /** Size in bytes. */
-  size?: number;
-  /** Content type. */
-  type?: string;
-  /** Width in pixels. */
-  width?: number;
 }
 
 export interface PollOption {
@@ -758,6 +874,12 @@ export interface AdminGetThreadQuery {
   /** Return the replies immediately after this sequence number. */
   after?: number;
   limit?: number;
+}
+
+export interface ImportPollTotalsRequest {
+  /** The votes for each option, in the order of the card's options. */
+  totals?: Array<number>;
+  voters: number;
 }
 
 export interface MessageVersion {
@@ -1181,6 +1303,45 @@ export interface ReplayConsumerRequest {
   cursor?: string;
 }
 
+export interface SuspensionTerms {
+  /** A note for moderators. The user's apps do not get it. */
+  reason?: string;
+  /** When the user is reinstated. Without it, the suspension has no end. */
+  until?: string;
+}
+
+export interface ExportedUser {
+  /** An opaque ID. A new user with the name of an erased one has another. */
+  account: string;
+  /** The users whom they have blocked. */
+  blocked?: Array<string>;
+  /** Turns off read receipts in direct conversations, in both directions. Only in the user's own profile. */
+  hide_reads?: boolean;
+  /** Who can see the user's last-seen time. Only in the user's own profile. */
+  last_seen_to?: "shared" | "everybody" | "nobody";
+  /** Set by the application's backend. Only in the user's own profile. */
+  metadata?: Record<string, unknown>;
+  name?: string;
+  picture?: string;
+  /** The user is a service account. */
+  service?: boolean;
+  /** Present while they are suspended. */
+  suspension?: SuspensionTerms;
+  user: string;
+}
+
+export interface UserExport {
+  /** Cursor for the next page. Absent on the last page. */
+  cursor?: string;
+  users: Array<ExportedUser>;
+}
+
+export interface ExportUsersQuery {
+  /** Cursor from the previous page. Omit it for the first page. */
+  cursor?: string;
+  limit?: number;
+}
+
 export interface AdminPreviewLinkRequest {
   /** An http or https URL. */
   url: string;
@@ -1549,13 +1710,6 @@ export interface Device {
   seen: string;
 }
 
-export interface SuspensionTerms {
-  /** A note for moderators. The user's apps do not get it. */
-  reason?: string;
-  /** When the user is reinstated. Without it, the suspension has no end. */
-  until?: string;
-}
-
 export interface User {
   devices: Array<Device>;
   /** The user is locked out, and their erasure waits for a hold or is otherwise unfinished. */
@@ -1751,6 +1905,13 @@ export interface Exported {
 export interface ExportUserQuery {
   /** Cursor from the last line of the previous response. */
   cursor?: string;
+}
+
+export interface SetPrivacyAsRequest {
+  block?: Array<string>;
+  hide_reads?: boolean;
+  last_seen_to?: "shared" | "everybody" | "nobody";
+  unblock?: Array<string>;
 }
 
 export interface ReportPage {

@@ -253,6 +253,135 @@ class SetControlsRequestPermissions(TypedDict):
     thread: NotRequired[Literal["member", "admin", "owner", "nobody", "default"]]
 
 
+SeqRange = TypedDict(
+    "SeqRange",
+    {
+        "from": int,
+        # Absent if the range has no end.
+        "to": NotRequired[int],
+    },
+)
+
+
+class ExportedReaction(TypedDict):
+    emoji: str
+    seq: NotRequired[int]
+    user: NotRequired[str]
+
+
+class ExportedMember(TypedDict):
+    archived: NotRequired[bool]
+    # The messages from when they were no member, or blocked the peer.
+    gaps: NotRequired[list[SeqRange]]
+    # The messages that they have deleted for themselves.
+    hidden: NotRequired[list[SeqRange]]
+    marked_unread: NotRequired[bool]
+    muted_until: NotRequired[str]
+    pinned: NotRequired[bool]
+    # In a channel: their newest 200.
+    reactions: NotRequired[list[ExportedReaction]]
+    read: int
+    # The peer is not shown read, because hide_reads was on at the time.
+    read_concealed: NotRequired[bool]
+    role: Literal["member", "admin", "owner"]
+    silenced_until: NotRequired[str]
+    user: str
+
+
+class AttachedFile(TypedDict):
+    # Length in seconds.
+    duration: NotRequired[float]
+    # Height in pixels.
+    height: NotRequired[int]
+    kind: Literal["image", "video", "audio", "document"]
+    # File name, without a path or control characters.
+    name: NotRequired[str]
+    # Size in bytes.
+    size: NotRequired[int]
+    # Content type.
+    type: NotRequired[str]
+    # Width in pixels.
+    width: NotRequired[int]
+
+
+class ExportedVote(TypedDict):
+    options: list[int]
+    user: str
+
+
+class ExportedPoll(TypedDict):
+    closed: NotRequired[bool]
+    # The votes for each option, in the order of the card's options.
+    totals: NotRequired[list[int]]
+    voters: int
+    # Absent in an anonymous poll and in a channel.
+    votes: NotRequired[list[ExportedVote]]
+
+
+ExportedEntry = TypedDict(
+    "ExportedEntry",
+    {
+        # When it was sent; for an imported message, in the original system.
+        "at": str,
+        # The caption of a message with files, decoded from data.
+        "caption": NotRequired[str],
+        # An object of at most 12 KiB whose `type` is `location`, `link`, `poll`, `call`, or the application's own with a dot,
+        # such as `shop.offer`.
+        "card": NotRequired[dict[str, Any]],
+        "data": NotRequired[str],
+        "edited": NotRequired[str],
+        # When it expires, by that timer or the server's retention.
+        "expires": NotRequired[str],
+        # The files as the sender describes them in data, in the order of the message's media.
+        "files": NotRequired[list[AttachedFile]],
+        "forwarded": NotRequired[bool],
+        # The author. Empty if the user was erased.
+        "from": str,
+        # The users who do not see its last edit, because they block the peer.
+        "hidden_from": NotRequired[list[str]],
+        "kind": Literal["text", "image", "video", "audio", "document", "ciphertext"],
+        "markdown": NotRequired[bool],
+        "media": NotRequired[list[str]],
+        "mentions": NotRequired[list[str]],
+        "mentions_everyone": NotRequired[bool],
+        # The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
+        "metadata": NotRequired[dict[str, Any]],
+        "notice": NotRequired[bool],
+        "pinned": NotRequired[bool],
+        # Present on a poll that has votes or was closed.
+        "poll": NotRequired[ExportedPoll],
+        # Also counts those that the export does not list.
+        "reaction_count": NotRequired[int],
+        # Oldest first. In a channel, the members have them instead.
+        "reactions": NotRequired[list[ExportedReaction]],
+        "reply_to": NotRequired[int],
+        "seq": int,
+        "text": NotRequired[str],
+        "thread": NotRequired[int],
+        "thread_only": NotRequired[bool],
+        # The conversation's timer when the message was sent, in seconds.
+        "timer": NotRequired[int],
+    },
+)
+
+
+class ConversationExport(TypedDict):
+    # Those of all users whom the page names; see export-users.
+    accounts: NotRequired[list[str]]
+    # On the first page.
+    bans: NotRequired[Bans]
+    # On the first page, with an empty list of members.
+    conversation: NotRequired[Inspected]
+    # Cursor for the next page. Absent on the last page.
+    cursor: NotRequired[str]
+    # How many records the page leaves out, by a description for people.
+    left_out: NotRequired[dict[str, int]]
+    # The current members and followers.
+    members: NotRequired[list[ExportedMember]]
+    # In order, without system messages.
+    messages: NotRequired[list[ExportedEntry]]
+
+
 ImportRecord = TypedDict(
     "ImportRecord",
     {
@@ -327,22 +456,6 @@ class SystemEvent(TypedDict):
         "unpinned",
     ]
     users: NotRequired[list[str]]
-
-
-class AttachedFile(TypedDict):
-    # Length in seconds.
-    duration: NotRequired[float]
-    # Height in pixels.
-    height: NotRequired[int]
-    kind: Literal["image", "video", "audio", "document"]
-    # File name, without a path or control characters.
-    name: NotRequired[str]
-    # Size in bytes.
-    size: NotRequired[int]
-    # Content type.
-    type: NotRequired[str]
-    # Width in pixels.
-    width: NotRequired[int]
 
 
 class PollOption(TypedDict):
@@ -879,6 +992,39 @@ class ConsumerList(TypedDict):
     consumers: list[EventConsumer]
 
 
+class SuspensionTerms(TypedDict):
+    # A note for moderators. The user's apps do not get it.
+    reason: NotRequired[str]
+    # When the user is reinstated. Without it, the suspension has no end.
+    until: NotRequired[str]
+
+
+class ExportedUser(TypedDict):
+    # An opaque ID. A new user with the name of an erased one has another.
+    account: str
+    # The users whom they have blocked.
+    blocked: NotRequired[list[str]]
+    # Turns off read receipts in direct conversations, in both directions. Only in the user's own profile.
+    hide_reads: NotRequired[bool]
+    # Who can see the user's last-seen time. Only in the user's own profile.
+    last_seen_to: NotRequired[Literal["shared", "everybody", "nobody"]]
+    # Set by the application's backend. Only in the user's own profile.
+    metadata: NotRequired[dict[str, Any]]
+    name: NotRequired[str]
+    picture: NotRequired[str]
+    # The user is a service account.
+    service: NotRequired[bool]
+    # Present while they are suspended.
+    suspension: NotRequired[SuspensionTerms]
+    user: str
+
+
+class UserExport(TypedDict):
+    # Cursor for the next page. Absent on the last page.
+    cursor: NotRequired[str]
+    users: list[ExportedUser]
+
+
 class Profile(TypedDict):
     # Turns off read receipts in direct conversations, in both directions. Only in the user's own profile.
     hide_reads: NotRequired[bool]
@@ -1142,13 +1288,6 @@ class Device(TypedDict):
     push_address: NotRequired[str]
     # When the device was last online. For an online device, when it connected.
     seen: str
-
-
-class SuspensionTerms(TypedDict):
-    # A note for moderators. The user's apps do not get it.
-    reason: NotRequired[str]
-    # When the user is reinstated. Without it, the suspension has no end.
-    until: NotRequired[str]
 
 
 class User(TypedDict):

@@ -402,6 +402,39 @@ class AsyncOperations(AsyncTransport):
             )
         )
 
+    async def export_conversation(self, conversation: str, *, cursor: str | None = None) -> t.ConversationExport:
+        """Export a conversation. Requires an API key with the scope `read`. For `parley admin export-tenant`. It also needs the
+        scope `conversations`. The pages have the conversation, then its members, then the messages that it had at the first
+        page. Nothing deleted, expired or erased is in them, even on hold.
+
+        :param cursor: Cursor from the previous page. Omit it for the first page.
+        """
+        return cast(
+            t.ConversationExport,
+            await self._call(
+                Call(
+                    "export-conversation",
+                    "GET",
+                    path("/v1/admin/conversations/{conversation}/export", conversation=conversation),
+                    "safe",
+                    query={"cursor": cursor},
+                )
+            ),
+        )
+
+    def export_conversation_pages(self, conversation: str, *, cursor: str | None = None) -> AsyncIterator[t.ConversationExport]:
+        """Yield every page of export_conversation."""
+        return self._pages(
+            Call(
+                "export-conversation",
+                "GET",
+                path("/v1/admin/conversations/{conversation}/export", conversation=conversation),
+                "safe",
+                query={"cursor": cursor},
+            ),
+            _pages.by_cursor,
+        )
+
     async def release_hold(self, conversation: str) -> None:
         """Release a conversation's hold. Requires an API key with the scope `holds`. Messages whose timer or retention has run out
         then expire, and waiting erasures are completed."""
@@ -508,6 +541,25 @@ class AsyncOperations(AsyncTransport):
                 "DELETE",
                 path("/v1/admin/conversations/{conversation}/members/{user}", conversation=conversation, user=user),
                 "safe",
+            )
+        )
+
+    async def hide_as(
+        self, conversation: str, user: str, *, conceal_read: bool | None = None, messages: list[t.SeqRange] | None = None
+    ) -> None:
+        """Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This
+        cannot be undone.
+
+        :param conceal_read: In a direct conversation, hide the member's read position from the peer until it rises.
+        :param messages: Each range needs an end.
+        """
+        await self._call(
+            Call(
+                "hide-as",
+                "PUT",
+                path("/v1/admin/conversations/{conversation}/members/{user}/hidden", conversation=conversation, user=user),
+                "safe",
+                body={"conceal_read": conceal_read, "messages": messages},
             )
         )
 
@@ -825,6 +877,22 @@ class AsyncOperations(AsyncTransport):
                 query={"before": before, "after": after, "limit": limit},
             ),
             _pages.after_last("replies"),
+        )
+
+    async def import_poll_totals(self, conversation: str, seq: int, *, totals: list[int] | None = None, voters: int) -> None:
+        """Raise the totals of an open poll. Requires an API key with the scope `messages`. For votes that were cast in another
+        system. The numbers include the votes that the poll has, and none falls. Unless voters rises, nothing changes.
+
+        :param totals: The votes for each option, in the order of the card's options.
+        """
+        await self._call(
+            Call(
+                "import-poll-totals",
+                "PUT",
+                path("/v1/admin/conversations/{conversation}/messages/{seq}/totals", conversation=conversation, seq=seq),
+                "safe",
+                body={"totals": totals, "voters": voters},
+            )
         )
 
     async def list_message_versions(
@@ -1219,6 +1287,23 @@ class AsyncOperations(AsyncTransport):
                 "never",
                 body={"cursor": cursor},
             )
+        )
+
+    async def export_users(self, *, cursor: str | None = None, limit: int | None = None) -> t.UserExport:
+        """List users with their privacy settings, blocks and suspensions. Requires an API key with the scope `read`. For `parley
+        admin export-tenant`. It omits users who are being erased, so a page can be short or empty.
+
+        :param cursor: Cursor from the previous page. Omit it for the first page.
+        """
+        return cast(
+            t.UserExport,
+            await self._call(Call("export-users", "GET", "/v1/admin/export/users", "safe", query={"cursor": cursor, "limit": limit})),
+        )
+
+    def export_users_pages(self, *, cursor: str | None = None, limit: int | None = None) -> AsyncIterator[t.UserExport]:
+        """Yield every page of export_users."""
+        return self._pages(
+            Call("export-users", "GET", "/v1/admin/export/users", "safe", query={"cursor": cursor, "limit": limit}), _pages.by_cursor
         )
 
     async def admin_preview_link(self, *, url: str) -> dict[str, Any]:
@@ -1625,6 +1710,26 @@ class AsyncOperations(AsyncTransport):
             await self._call(
                 Call("export-user", "GET", path("/v1/admin/users/{user}/export", user=user), "safe", query={"cursor": cursor})
             ),
+        )
+
+    async def set_privacy_as(
+        self,
+        user: str,
+        *,
+        block: list[str] | None = None,
+        hide_reads: bool | None = None,
+        last_seen_to: Literal["shared", "everybody", "nobody"] | None = None,
+        unblock: list[str] | None = None,
+    ) -> None:
+        """Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `messages`."""
+        await self._call(
+            Call(
+                "set-privacy-as",
+                "PUT",
+                path("/v1/admin/users/{user}/privacy", user=user),
+                "safe",
+                body={"block": block, "hide_reads": hide_reads, "last_seen_to": last_seen_to, "unblock": unblock},
+            )
         )
 
     async def list_reports_about(self, user: str, *, cursor: str | None = None, limit: int | None = None) -> t.ReportPage:
