@@ -47,7 +47,7 @@ func (p *place) open(b binary) (err error) {
 }
 
 // keep has a process run until ctx ends, and then stops it in good order. Its
-// error says that not even the first one became ready.
+// error says that not even the first one became ready, or that the stop failed.
 func (p *place) keep(ctx context.Context) error {
 	now, pause := p.first, pause{}
 	for {
@@ -62,8 +62,7 @@ func (p *place) keep(ctx context.Context) error {
 		case <-now.ended:
 		}
 		if ctx.Err() != nil {
-			p.end(now)
-			return nil
+			return p.end(now)
 		}
 		if !p.first.wasReady() {
 			return fmt.Errorf("%s: %w: %s", p.name, errNotReady, now.status())
@@ -81,11 +80,15 @@ func (p *place) keep(ctx context.Context) error {
 }
 
 // end stops the process in good order, when none is to follow.
-func (p *place) end(now *process) {
+func (p *place) end(now *process) error {
 	if p.socket != nil {
 		_ = p.socket.Close() // the process is alone with it now
 	}
 	now.last(p.patience)
+	if now.wasReady() && !now.cmd.ProcessState.Success() {
+		return fmt.Errorf("%s: the stop failed (%s); its log lines have the cause", p.name, now.status())
+	}
+	return nil
 }
 
 // pause is the time between two processes of a place. It doubles where they end soon.

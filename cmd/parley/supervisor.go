@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -161,7 +162,11 @@ func (s *supervisor) run(cmd *cobra.Command) error {
 	storeRuns, endStore := context.WithCancel(context.Background())
 	gatewaysRun, endGateways := context.WithCancel(context.Background())
 	var store, gateways sync.WaitGroup
-	store.Go(func() { over <- s.store.keep(storeRuns) })
+	var storeErr error
+	store.Go(func() {
+		storeErr = s.store.keep(storeRuns)
+		over <- storeErr
+	})
 	for _, g := range s.gateways {
 		gateways.Go(func() { over <- g.keep(gatewaysRun) })
 	}
@@ -184,7 +189,7 @@ func (s *supervisor) run(cmd *cobra.Command) error {
 	gateways.Wait()
 	endStore()
 	store.Wait()
-	return err
+	return cmp.Or(err, storeErr) // such as the end of the log, if it was not shipped
 }
 
 // all are the places, the gateways first.

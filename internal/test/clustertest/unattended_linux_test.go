@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -279,4 +280,21 @@ func TestStandaloneRestoresAtStart(t *testing.T) {
 			t.Fatalf("message %d follows message %d", next, last)
 		}
 	}
+}
+
+// A directory that was rolled back cannot ship its log, and the supervisor's exit status must say so.
+func TestSupervisorReportsAFailedStop(t *testing.T) {
+	c, data, older := newCluster(t), filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "older")
+	p := server.Start(t, server.Serve(data, "--gateways", "1", "--partitions", fmt.Sprint(partitions),
+		"--backup-location", t.TempDir(), "--backup-every", "1h"))
+	_, err := p.AwaitLog("made a scheduled backup")
+	c.must(err)
+	c.signIn(p.Address, "ann")
+	room := c.signIn(p.Address, "owner").createIn(evenShards(1)[0], "ann")
+	c.must(errors.Join(p.Stop(), os.CopyFS(older, os.DirFS(data)), p.Start()))
+	c.signIn(p.Address, "owner").say(room, "lost")
+	c.must(errors.Join(p.Stop(), os.RemoveAll(data), os.Rename(older, data), p.Start()))
+	c.must(errors.Join(p.Signal(syscall.SIGTERM), p.Exits(1)))
+	_, err = p.AwaitLog("cannot ship the end of the log")
+	c.must(err)
 }
