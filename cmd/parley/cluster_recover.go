@@ -138,9 +138,10 @@ Repeated afterwards: erasures, blocks and revocations of API keys that other sha
 		}
 		text.WriteString(`  - erasures, suspensions, blocks and revoked devices of the users of these shards
   - bans, leaves, removals, demotions, revoked invitations and deletions in their conversations
+  - deletions of messages by a moderator or the backend
   - stricter policies, timers and privacy settings, and encryption that was turned on
   - revoked API keys, if no other shard has a leader
-Never repeated: deletions of single messages.
+Never repeated: deletions of messages by their authors.
 `)
 	}
 	text.WriteString("All clients of the cluster reconnect and compare their messages. " +

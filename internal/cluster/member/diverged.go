@@ -183,7 +183,7 @@ func (m *Member) holdDiverged(cause error) error {
 		detail = fmt.Sprintf("%v; repair that and restart the node", cause)
 		h.losses.unkept.Add(1)
 	}
-	m.logger.Error("acknowledged messages were lost; see docs/operate/recovery.md", "err", detail)
+	m.logger.Error("acknowledged messages were lost; see docs/operate/rollbacks.md", "err", detail)
 	m.enter(peer.StateStopped, detail)
 	m.bound.Store(uint32(m.id))
 	for signal(h.recheck); timing.Sleep(h.ctx, time.Second); {

@@ -96,7 +96,7 @@ func (l *Log) Run(stop context.Context, every time.Duration) {
 			} else if errors.Is(err, shardlog.ErrNotBegun) {
 				l.logger.Warn(notBegunWarning)
 			} else if errors.Is(err, shardlog.ErrForked) {
-				l.logger.Error("the log is not shipped; see docs/operate/backup.md", "err", err)
+				l.logger.Error("the log is not shipped; see docs/operate/rollbacks.md", "err", err)
 			} else {
 				l.logger.Warn("cannot ship the log to --backup-location; retrying", "err", err)
 			}
