@@ -179,6 +179,10 @@ func (s *Service) deletionOf(by parley.Identity, f *found) []byte {
 // React answers a message with an emoji, of up to 64 bytes, in place of the one that the
 // user gave before. An empty one takes it back.
 func (s *Service) React(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, emoji string) error {
+	return s.react(ctx, by, c, seq, emoji, false)
+}
+
+func (s *Service) react(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, emoji string, imported bool) error {
 	if len(emoji) > rules.EmojiMax || !utf8.ValidString(emoji) {
 		return fmt.Errorf("%w: invalid emoji (%d bytes): must be valid UTF-8 of at most %d bytes", parley.BadRequest, len(emoji), rules.EmojiMax)
 	}
@@ -189,6 +193,9 @@ func (s *Service) React(ctx context.Context, by parley.Identity, c parley.Conver
 	if err != nil {
 		return err
 	}
+	if f.encryptedSince != 0 && imported {
+		return fmt.Errorf("%w: an encrypted conversation accepts no imports", parley.Encrypted)
+	}
 	if f.encryptedSince != 0 {
 		return Groups{s}.reactInPlaintext(ctx, by, &f, emoji)
 	}
@@ -198,7 +205,12 @@ func (s *Service) React(ctx context.Context, by parley.Identity, c parley.Conver
 	if err := s.limitReaction(ctx, by, &f, emoji); err != nil {
 		return err
 	}
-	return s.amendFound(ctx, by, &f, rules.KindReact, func(b []byte) []byte { return rules.AppendText(b, emoji) })
+	return s.amendFound(ctx, by, &f, rules.KindReact, func(b []byte) []byte {
+		if imported {
+			return rules.MarkImported(rules.AppendText(b, emoji))
+		}
+		return rules.AppendText(b, emoji)
+	})
 }
 
 // Hide deletes messages for the user alone, on all his devices. They must not be beyond

@@ -74,8 +74,10 @@ func (s *Service) checkExtras(x *parley.Extras) error {
 		return fmt.Errorf("%w: the time of an imported message must be in the years 1 to 9999 (UTC)", parley.BadRequest)
 	case x.Quiet && !imported:
 		return fmt.Errorf("%w: only an imported message can be quiet", parley.BadRequest)
-	case x.Notice && (imported || x.Streaming):
-		return fmt.Errorf("%w: a notice cannot be imported or streamed", parley.BadRequest)
+	case x.Notice && x.Streaming:
+		return fmt.Errorf("%w: a notice cannot be streamed", parley.BadRequest)
+	case x.Notice && imported && !s.has(rules.Version9):
+		return s.require(rules.Version9, "an imported notice")
 	case (x.Notice || x.Silent || x.MentionsEveryone) && !s.has(rules.Version6):
 		return s.require(rules.Version6, "a notice, a silent message or mentioning everyone")
 	case x.Quiet && !s.has(rules.Version2):

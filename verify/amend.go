@@ -20,6 +20,8 @@ type Amendment struct {
 	hasEntries bool // its reactions are stored with their entries in the group log
 	hasCard    bool // from its newest edit
 
+	imported map[parley.UserID]bool // for a user in Reactions: whether an import has set theirs
+
 	sets map[parley.AnnotationType]*annotationSet
 }
 
@@ -123,6 +125,9 @@ func (t *Target) late(now int64, seconds uint32) bool {
 func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.revision != nil && !m.allows(c, rules6) {
 		return 0, parley.Unsupported
+	}
+	if b.revision != nil && b.revision.imported != 0 && !m.allows(c, rules9) {
+		return 0, parley.BadRequest
 	}
 	if b.finishes {
 		return 0, m.finish(c, b)
@@ -247,12 +252,17 @@ func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.TooLarge
 	case len(b.Emoji) > 64 || len(b.Emoji) > 32 && !m.allows(c, rules2):
 		return 0, parley.BadRequest
+	case b.imported && (b.Conversation.IsChannel() || !m.allows(c, rules9)):
+		return 0, parley.BadRequest
 	case b.Conversation.IsChannel() && !b.encrypted:
 		return 0, m.reactInChannel(c, b)
 	}
-	conv, _, code := m.amends(c, &b.Target)
+	conv, by, code := m.amends(c, &b.Target)
 	if code == parley.OK {
 		code = m.refusal(c, conv, b.Actor, parley.MayReact)
+	}
+	if b.imported && (code == parley.Frozen || code == parley.Silenced) && by.Role >= m.least(c, conv, parley.MayReact) {
+		code = parley.OK
 	}
 	if code != parley.OK {
 		return 0, code
@@ -270,6 +280,9 @@ func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if had == b.Emoji {
 		return 0, parley.OK
 	}
+	if b.imported && had != "" && !conv.Amendments[b.Seq].imported[b.Actor] {
+		return 0, parley.AlreadyExists
+	}
 	switch code := conv.acceptReaction(b); {
 	case code != parley.OK:
 		return 0, code
@@ -277,6 +290,11 @@ func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		delete(conv.Amendments[b.Seq].Reactions, b.Actor)
 	default:
 		conv.amendment(b.Seq).Reactions[b.Actor] = b.Emoji
+	}
+	if a := conv.Amendments[b.Seq]; b.imported && b.Emoji != "" {
+		put(&a.imported, b.Actor, true)
+	} else {
+		delete(a.imported, b.Actor)
 	}
 	return 0, parley.OK
 }

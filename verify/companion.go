@@ -227,7 +227,9 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 		if e.revision.leavesCard() {
 			want.flags |= flagCard
 		}
-		if e.revision == nil || !e.revision.quiet {
+		if e.revision != nil && e.revision.imported != 0 {
+			want.at = e.revision.imported
+		} else if e.revision == nil || !e.revision.quiet {
 			want.at = e.time
 		} else if want.flags&flagStreamed != 0 && len(want.earlier) == 1 { // it is the time of the finish
 			want.at = 0
@@ -261,7 +263,7 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 			j.flaw("%v reacted to message %d but was never a member", u, s)
 		}
 	}
-	j.conv.Amendments[s] = &Amendment{Deleted: a.flags&flagDeleted != 0, Edit: a.edit, Earlier: len(a.earlier), Hash: a.hash, Reactions: a.reactions, Counts: a.counts, hasEntries: a.entries != nil, hasCard: a.flags&flagCard != 0}
+	j.conv.Amendments[s] = &Amendment{Deleted: a.flags&flagDeleted != 0, Edit: a.edit, Earlier: len(a.earlier), Hash: a.hash, Reactions: a.reactions, imported: a.imported, Counts: a.counts, hasEntries: a.entries != nil, hasCard: a.flags&flagCard != 0}
 	j.takeSets(s, a.sets, entries)
 }
 

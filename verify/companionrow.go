@@ -45,6 +45,7 @@ type rowAmendment struct {
 	hash         uint32
 	author       parley.UserID
 	reactions    map[parley.UserID]string
+	imported     map[parley.UserID]bool       // whose reactions are
 	entries      map[parley.UserID]parley.Seq // of the reactions, in the group log
 	counts       map[string]int
 	sets         []storedSet
@@ -82,7 +83,11 @@ func decodeAmendments(b []byte) (list []rowAmendment, gone []expired, err error)
 		}
 		for range reactions {
 			if u := f.user(); !f.short {
-				if a.reactions[u] = f.text(); a.entries != nil {
+				size := f.num(1)
+				if size&0x80 != 0 {
+					put(&a.imported, u, true)
+				}
+				if a.reactions[u] = string(f.next(int(size & 0x7f))); a.entries != nil {
 					a.entries[u] = parley.Seq(f.num(5))
 				}
 			}

@@ -190,6 +190,7 @@ type (
 		Target
 		Emoji string
 
+		imported  bool
 		encrypted bool
 		data      ciphertext
 	}
@@ -405,7 +406,11 @@ func (f *fields) amendment(kind uint8) any {
 		}
 		return b
 	case 23:
-		return &React{Target: f.target(), Emoji: f.text()}
+		b := &React{Target: f.target(), Emoji: f.text()}
+		if len(f.b) == 1 && f.b[0] == 1 {
+			b.imported = f.flag()
+		}
+		return b
 	case 24:
 		return &Hide{f.conv(), f.user(), parley.SeqRange{From: parley.Seq(f.varint()), To: parley.Seq(f.varint())}}
 	case 25:

@@ -75,7 +75,7 @@ func TestGoldenCommands(t *testing.T) {
 		{20, "join", &Join{room, bob, code}},
 		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, false, false, ciphertext{}, nil}},
 		{22, "delete", &Delete{target, 0, false}},
-		{23, "react", &React{target, "👍", false, ciphertext{}}},
+		{23, "react", &React{target, "👍", false, false, ciphertext{}}},
 		{24, "hide", &Hide{room, ann, parley.SeqRange{From: 7, To: 9}}},
 		{25, "follow", &Follow{room, ann, bob}},
 		{29, "timer", &Timer{room, ann, 86400}},
@@ -171,9 +171,9 @@ func TestGoldenCompanions(t *testing.T) {
 	ann, bob := parley.UserID{0: 0xa0, 15: 1}, parley.UserID{0: 0xb0, 15: 2}
 	list, _, err := decodeAmendments(g["companion amendments"])
 	want := []rowAmendment{
-		{3, 4, 0, 9, 1767225601000000, 7, []parley.Seq{2, 5}, 0xdeadbeef, parley.UserID{}, map[parley.UserID]string{ann: "👍", bob: "🎉"}, nil, map[string]int{}, nil},
-		{7, 3, 0, 12, 1767225602000000, 0, nil, 0, bob, map[parley.UserID]string{}, nil, map[string]int{}, nil},
-		{63, 0, 0, 13, 0, 0, nil, 0, parley.UserID{}, map[parley.UserID]string{}, nil, map[string]int{"👍": 70_000}, nil},
+		{3, 4, 0, 9, 1767225601000000, 7, []parley.Seq{2, 5}, 0xdeadbeef, parley.UserID{}, map[parley.UserID]string{ann: "👍", bob: "🎉"}, nil, nil, map[string]int{}, nil},
+		{7, 3, 0, 12, 1767225602000000, 0, nil, 0, bob, map[parley.UserID]string{}, nil, nil, map[string]int{}, nil},
+		{63, 0, 0, 13, 0, 0, nil, 0, parley.UserID{}, map[parley.UserID]string{}, nil, nil, map[string]int{"👍": 70_000}, nil},
 	}
 	if err != nil || !reflect.DeepEqual(list, want) {
 		t.Errorf("amendments: %+v, want %+v (%v)", list, want, err)

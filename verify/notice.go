@@ -27,7 +27,7 @@ func (m *Model) allowsTagged(c *Command, b *Send) bool {
 	switch x := b.tagged; {
 	case x == sendFields{}:
 		return true
-	case b.streaming && (x.notice || x.silent || x.card > 0), x.notice && (b.From.IsZero() || (b.Imported && !b.erased)):
+	case b.streaming && (x.notice || x.silent || x.card > 0), x.notice && (b.From.IsZero() || (b.Imported && !b.erased && !m.allows(c, rules9))):
 		return false
 	}
 	return m.allows(c, rules6)

@@ -282,6 +282,8 @@ type revision struct {
 	after   parley.Seq
 	quiet   bool
 	hasCard bool
+
+	imported int64 // the time of an imported edit, or 0
 }
 
 // flagCard, in an amendment, says that the newest edit has a card.
@@ -290,7 +292,15 @@ const flagCard uint8 = 64
 func (r *revision) leavesCard() bool { return r != nil && r.hasCard }
 
 func (f *fields) revise() *Edit {
-	e := &Edit{Target: f.target(), revision: &revision{after: parley.Seq(f.num(5)), quiet: f.flag()}}
+	e := &Edit{Target: f.target(), revision: &revision{after: parley.Seq(f.num(5))}}
+	if len(f.b) > 0 && f.b[0] == 2 {
+		const lastTime = 253_402_300_799_000_000
+		f.num(1)
+		e.revision.imported = int64(f.num(8))
+		f.require(e.revision.imported > 0 && e.revision.imported <= lastTime && e.Actor.IsZero())
+	} else {
+		e.revision.quiet = f.flag()
+	}
 	hashed := f.b
 	card := f.longText()
 	e.revision.hasCard = card != ""

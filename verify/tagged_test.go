@@ -43,7 +43,7 @@ func TestGoldenFields(t *testing.T) {
 	command(89, "silence", &silence{room, ann, bob, end})
 	command(90, "remind", &remind{Target: Target{room, bob, 7, ann, sent, parley.KindText}})
 	command(91, "revise", &Edit{
-		Target: Target{room, parley.UserID{}, 7, ann, sent, parley.KindText}, revision: &revision{2, true, true},
+		Target: Target{room, parley.UserID{}, 7, ann, sent, parley.KindText}, revision: &revision{2, true, true, 0},
 		Hash: crc32.Checksum([]byte("\x15\x00"+`{"type":"shop.offer"}body`), castagnoli), Size: 25,
 	})
 	command(94, "fail", &Edit{

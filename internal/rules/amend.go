@@ -137,7 +137,7 @@ func (m *Machine) edit(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 		return refuse(parley.BadRequest)
 	}
 	r, ok := RevisionOf(c)
-	if !ok || (r.Quiet && !t.Actor.IsZero()) {
+	if !ok || (r.Quiet && !t.Actor.IsZero()) || (r.Imported != 0 && (!t.Actor.IsZero() || !enabled(tx, Version9))) {
 		return refuse(parley.BadRequest)
 	}
 	if t.Actor.IsZero() && c.Kind != KindEncryptedEdit && enabled(tx, Version5) {
@@ -308,6 +308,9 @@ func uncount(tx *engine.Tx, at *engine.Conversation, t *Target, counted bool) {
 // it back.
 func (m *Machine) react(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	t, emoji := d.Target(), d.Text()
+	if importsReaction(c) && !t.Conversation.IsChannel() && enabled(tx, Version9) {
+		d.U8()
+	}
 	if !d.Whole() || len(emoji) > EmojiMax || (len(emoji) > EmojiMax1 && !enabled(tx, Version2)) {
 		return refuse(parley.BadRequest)
 	}
@@ -320,7 +323,11 @@ func (m *Machine) react(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 // setReaction is react in a direct conversation or a group.
 func (m *Machine) setReaction(tx *engine.Tx, c *engine.Command, t *Target, emoji string) engine.Result {
 	at, by, x, code := amends(tx, c, t)
-	switch code := cmp.Or(code, by.Refusal(parley.MayReact, tx.Time())); {
+	imported, refusal := importsReaction(c), by.Refusal(parley.MayReact, tx.Time())
+	if imported && (refusal == parley.Frozen || refusal == parley.Silenced) && by.May(parley.MayReact) {
+		refusal = parley.OK
+	}
+	switch code := cmp.Or(code, refusal); {
 	case code != parley.OK:
 		return refuse(code)
 	case m.obeyed(tx).RefuseBlocked && by.IsBlocked():
@@ -333,10 +340,13 @@ func (m *Machine) setReaction(tx *engine.Tx, c *engine.Command, t *Target, emoji
 	if unchanged {
 		return engine.Result{Repeat: true, Version: by.Row.Version()}
 	}
+	if imported && i >= 0 && !x.Reactions[i].imported {
+		return refuse(parley.AlreadyExists)
+	}
 	if code := by.Row.checkAmendment(c.Kind, t, c.Body[TargetSize:]); code != parley.OK {
 		return refuse(code)
 	}
-	now := Reaction{User: t.Actor, emoji: emoji}
+	now := Reaction{User: t.Actor, emoji: emoji, imported: imported}
 	if c.Kind == KindEncryptedReact && emoji != "" {
 		x.Flags |= flagEncryptedReactions
 		now.Entry = appendEntry(tx, at)

@@ -90,6 +90,8 @@ type Reaction struct {
 	User  parley.UserID
 	emoji string
 	Entry parley.Seq // of the group log; 0 unless the reaction is encrypted
+
+	imported bool // see importedBit
 }
 
 // Emoji returns the reaction, or the digest of an encrypted one.
@@ -148,7 +150,8 @@ func (list AmendedBlock) encode() []byte {
 		}
 		b = AppendU16(b, uint16(len(a.Reactions)))
 		for _, r := range a.Reactions {
-			b = AppendText(append(b, r.User[:]...), r.emoji)
+			b = append(b, r.User[:]...)
+			b = append(append(b, byte(len(r.emoji))|flagIf(importedBit, r.imported)), r.emoji...)
 			if a.Flags&flagEncryptedReactions != 0 {
 				b = append40(b, uint64(r.Entry))
 			}
@@ -183,7 +186,8 @@ func DecodeAmendments(b []byte) (list AmendedBlock, err error) {
 			if d.Bad {
 				break
 			}
-			r := Reaction{User: d.User(), emoji: d.Text()}
+			user, size := d.User(), d.U8()
+			r := Reaction{User: user, emoji: string(d.take(int(size &^ importedBit))), imported: size&importedBit != 0}
 			if a.Flags&flagEncryptedReactions != 0 {
 				r.Entry = parley.Seq(d.u40())
 			}

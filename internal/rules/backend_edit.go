@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"cmp"
+
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 )
@@ -33,7 +35,7 @@ func (m *Machine) editAny(tx *engine.Tx, c *engine.Command, t *Target, r *Revisi
 	x.hash = hash
 	x.noteCard(r)
 	if !r.Quiet {
-		x.AmendedMessage.at = tx.Time()
+		x.AmendedMessage.at = cmp.Or(r.Imported, tx.Time())
 	} else if x.edits() == 0 { // it may be the time at which a streamed reply was finished
 		x.AmendedMessage.at = 0
 	}

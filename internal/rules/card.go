@@ -9,6 +9,8 @@ import (
 // only a KindRevise leaves the message a card. After the Target, that command has:
 //
 //	after (5)  quiet (1)  card (long text)  body
+//
+// From Version9 on, quiet can be revisionImported. The time of the edit (8) then follows it.
 type Revision struct {
 	// After is the newest edit that the proposer has seen, or 0. The proposer copies the text or the card
 	// from it, so apply refuses the command if another edit has come between.
@@ -17,12 +19,21 @@ type Revision struct {
 	Card  string
 	Body  []byte
 
+	Imported int64 // when the edit was made in another system, or 0; only for the backend
+
 	Failed bool // it ends a streamed reply that is incomplete or empty; the kind of command says so
 }
 
+const revisionImported = 2
+
 // AppendTo completes the body of a revise command.
 func (r *Revision) AppendTo(b []byte) []byte {
-	b = append(append40(b, uint64(r.After)), byte(one(r.Quiet)))
+	b = append40(b, uint64(r.After))
+	if r.Imported != 0 {
+		b = AppendU64(append(b, revisionImported), uint64(r.Imported))
+	} else {
+		b = append(b, byte(one(r.Quiet)))
+	}
 	return append(AppendLongText(b, r.Card), r.Body...)
 }
 
@@ -33,11 +44,16 @@ func RevisionOf(c *engine.Command) (r Revision, ok bool) {
 		endsEmpty := c.Kind == KindFinish && len(d.Rest) == 0
 		return Revision{Body: d.Rest, Failed: c.Kind == KindFail || endsEmpty}, true
 	}
-	after, quiet, card := d.u40(), d.U8(), d.LongText()
-	if d.Bad || quiet > 1 || len(card) > parley.CardMax {
+	after, quiet, imported := d.u40(), d.U8(), int64(0)
+	if quiet == revisionImported {
+		imported = int64(d.U64())
+		d.Bad = d.Bad || imported <= 0 || imported > LastTime.UnixMicro()
+	}
+	card := d.LongText()
+	if d.Bad || quiet > revisionImported || len(card) > parley.CardMax {
 		return r, false
 	}
-	return Revision{After: parley.Seq(after), Quiet: quiet == 1, Card: card, Body: d.Rest}, true
+	return Revision{After: parley.Seq(after), Quiet: quiet == 1, Card: card, Body: d.Rest, Imported: imported}, true
 }
 
 // WithoutCard returns a copy of a valid send that has no card.

@@ -14,6 +14,9 @@ func ScreenImport(v *engine.View, at *engine.Conversation, tenant parley.TenantI
 	if !ok {
 		return refuse(parley.NotMember)
 	}
+	if IsNotice(body) {
+		return screenImportedNotice(v, row, body)
+	}
 	sender := importSender(v, at, body)
 	if sender.None() {
 		return refuse(parley.NotMember)
@@ -46,6 +49,26 @@ func ScreenImport(v *engine.View, at *engine.Conversation, tenant parley.TenantI
 	}
 	if refusal != parley.OK {
 		return refuse(refusal)
+	}
+	return numbered
+}
+
+func screenImportedNotice(v *engine.View, row Conversation, body []byte) engine.Result {
+	extras, content, ok := ContentOf(body)
+	if !ok {
+		return refuse(parley.BadRequest)
+	}
+	_, stream, number, _ := SendOf(body)
+	_, streams := row.Notices()
+	numbered := streams.Decide(stream, number, SendHash(body))
+	switch code := row.NoticeRefusal(); {
+	case numbered.Repeat || (numbered.Code != parley.OK && numbered.Code != parley.RetryInOrder):
+	case len(content)+len(extras.Card) > int(SettingsIn(v).BodyMax):
+		return refuse(parley.TooLarge)
+	case code != parley.OK:
+		return refuse(code)
+	case extras.MentionsEveryone && row.Kind() != parley.Group:
+		return refuse(parley.NotAllowed)
 	}
 	return numbered
 }

@@ -55,7 +55,10 @@ func (m *Machine) notice(tx *engine.Tx, c *engine.Command) engine.Result {
 		return refuse(parley.NotMember)
 	}
 	x, content, ok := ContentOf(c.Body)
-	if !ok || from.IsZero() || !kind.BySender() || number == 0 || x.ReplyTo > at.Last() || x.Streaming || !x.Imported.IsZero() {
+	if !ok || from.IsZero() || !kind.BySender() || number == 0 || x.ReplyTo > at.Last() || x.Streaming {
+		return refuse(parley.BadRequest)
+	}
+	if !x.Imported.IsZero() && !enabled(tx, Version9) {
 		return refuse(parley.BadRequest)
 	}
 	hash := SendHash(c.Body)
@@ -92,11 +95,17 @@ func (m *Machine) notice(tx *engine.Tx, c *engine.Command) engine.Result {
 	if author := row.Member(from); !author.None() { // it is not unread for them
 		author.sent(seq, !x.ThreadOnly)
 	}
+	if x.Quiet {
+		readQuietly(tx, at, from, seq, !x.ThreadOnly)
+	}
 	row = schedule(tx, at, noteMentions(tx, at, from, seq, &x), m.obeyed(tx).Retention)
 	m.changed(tx, id, row)
 	told := Told{Conversation: id, Seq: seq, Ordinal: ordinal, Version: row.Version(), command: c}
 	if x.Thread != 0 {
 		row, told.ThreadReaders = addReply(tx, at, c.Body, &x)
+	}
+	if x.Quiet { // the state alone
+		told = Told{Conversation: id, Version: row.Version(), command: c}
 	}
 	m.tell(tx, told, row)
 	return engine.Result{Seq: seq, Version: row.Version()}

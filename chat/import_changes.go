@@ -1,0 +1,106 @@
+package chat
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/private"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// The log marks imported edits and reactions, so that a later import can replace them without undoing anyone else's change.
+
+var (
+	errEditedHere  = fmt.Errorf("%w: the message was edited in Parley, and an import does not replace that edit", parley.AlreadyExists)
+	errReactedHere = fmt.Errorf("%w: the user's reaction was not imported, and an import does not replace it", parley.AlreadyExists)
+)
+
+// RulesInForce returns the shard's rules version. It is not part of the public API.
+func (a Admin) RulesInForce(key private.Key) uint32 {
+	key.Check()
+	return a.Service.rules.Load()
+}
+
+// ImportEdit gives an imported message the content that it got in another system at a time, which must be after 1970.
+// Without a body, the message only shows as edited. It is not part of the public API.
+func (a Admin) ImportEdit(key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq, at time.Time, to Revision) error {
+	key.Check()
+	s := a.Service
+	if err := s.require(rules.Version9, "an imported edit"); err != nil {
+		return err
+	}
+	f, err := s.targetFor(ctx, a.Identity(), c, seq)
+	if err != nil {
+		return err
+	}
+	if err := s.mayImportEdit(ctx, a.Tenant, &f); err != nil {
+		return err
+	}
+	r := rules.Revision{After: f.edit, Imported: at.UnixMicro(), Body: f.Body, Card: f.Card}
+	if to.Body != nil && to.IsText != (f.Kind == parley.KindText) {
+		return fmt.Errorf("%w: message %d is of kind %v; a text message takes text, and any other data", parley.BadRequest, seq, f.Kind)
+	} else if to.Body != nil {
+		r.Body, r.Card = to.Body, *cmp.Or(to.Card, new(""))
+	}
+	if f.edit != 0 && bytes.Equal(r.Body, f.Body) && r.Card == f.Card {
+		return nil
+	}
+	if err := cmp.Or(s.checkBody(f.Kind, r.Body), s.checkCard(r.Card, f.Kind, r.Body), checkCardEdit(f.Card, r.Card)); err != nil {
+		return err
+	}
+	if f.edits >= editsMax {
+		return fmt.Errorf("%w: edit limit reached: message %d and the messages stored with it were edited %d times",
+			parley.TooLarge, seq, f.edits)
+	}
+	t := f.target(parley.UserID{})
+	code, err := s.apply(ctx, s.engine.Partition(a.Tenant, c), a.Tenant, rules.KindRevise, r.AppendTo(rules.AppendTarget(nil, &t)))
+	if code == parley.Unavailable {
+		return errEditedMeanwhile
+	}
+	return cmp.Or(err, explain(ctx, rules.KindEdit, code))
+}
+
+// mayImportEdit checks the newest edit. Apply refuses the command if another one comes between.
+func (s *Service) mayImportEdit(ctx context.Context, tenant parley.TenantID, f *found) error {
+	switch {
+	case f.Deleted:
+		return fmt.Errorf("%w: message %d was deleted", parley.TooLate, f.Seq)
+	case f.Imported.IsZero():
+		return fmt.Errorf("%w: message %d was not imported", parley.BadRequest, f.Seq)
+	case f.encryptedSince != 0:
+		return fmt.Errorf("%w: the backend cannot edit messages in an encrypted conversation", parley.Encrypted)
+	case f.edit == 0:
+		return nil
+	}
+	o := overlay{service: s, p: s.engine.Partition(tenant, f.Conversation), c: f.Conversation}
+	newest, _, err := o.edited(ctx, f.changes, f.Seq, f.edit)
+	if err == nil && newest.Imported == 0 {
+		return errEditedHere
+	}
+	return err
+}
+
+// ImportReaction is Service.React for a reaction from another system. A channel does not record that it is imported.
+// It is not part of the public API.
+func (a Admin) ImportReaction(
+	key private.Key, ctx context.Context, user parley.UserID, c parley.ConversationID, seq parley.Seq, emoji string,
+) error {
+	key.Check()
+	s := a.Service
+	if err := s.require(rules.Version9, "an imported reaction"); err != nil {
+		return err
+	}
+	if c.IsChannel() && emoji == "" {
+		return fmt.Errorf("%w: a channel does not record which reactions are imported, so an import removes none", parley.BadRequest)
+	}
+	err := s.react(ctx, parley.Identity{Tenant: a.Tenant, User: user}, c, seq, emoji, !c.IsChannel())
+	if errors.Is(err, parley.AlreadyExists) {
+		return errReactedHere
+	}
+	return err
+}
