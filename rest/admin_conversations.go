@@ -87,7 +87,11 @@ func (a *API) mayShareHistory(ctx context.Context, tenant parley.TenantID, c par
 type ConversationList struct {
 	Conversations []Inspected `json:"conversations"`
 	Cursor        string      `json:"cursor,omitempty" doc:"Cursor for the next page. Absent on the last page."`
+
+	RulesVersion uint32 `json:"rules_version,omitempty" doc:"The rules version of the shard that has answered. Absent before release 0.7.0."`
 }
+
+func (a *API) rulesVersion() uint32 { return a.admin(0).RulesInForce(private.NewKey()) }
 
 // listedMembersMax keeps a page of large groups small.
 const listedMembersMax = 100
@@ -101,7 +105,7 @@ func (a *API) listAll(ctx context.Context, tenant parley.TenantID, in *listAllIn
 		return nil, err
 	}
 	list, err := a.inspectAll(ctx, inspection{tenant, ids, in.ExternalID == ""})
-	return answer(ConversationList{list, cursorText(next)}, err)
+	return answer(ConversationList{list, cursorText(next), a.rulesVersion()}, err)
 }
 
 func (a *API) pageOf(ctx context.Context, tenant parley.TenantID, in *listAllInput) (ids []parley.ConversationID, next []byte, err error) {

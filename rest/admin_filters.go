@@ -121,7 +121,7 @@ func (a *API) listByActivity(ctx context.Context, tenant parley.TenantID, in *li
 				return a.filterShard(ctx, r, q)
 			})
 	}
-	list := ConversationList{make([]Inspected, len(page.States)), cursorText(page.Cursor)}
+	list := ConversationList{make([]Inspected, len(page.States)), cursorText(page.Cursor), a.rulesVersion()}
 	for i := range page.States {
 		list.Conversations[i] = page.States[i].Shown
 		if list.Conversations[i].Members == nil { // gob turns an empty list into nil

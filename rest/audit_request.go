@@ -21,8 +21,8 @@ var (
 		"inspect-cluster", "get-stats", "list-consumers", "list-audit", "admin-list-profiles", "admin-download-picture",
 	}
 	sendingOperations = []string{
-		"send-as", "post-message", "upload-as", "import-messages", "start-reply", "append-reply", "finish-reply", "show-typing",
-		"admin-preview-link",
+		"send-as", "post-message", "upload-as", "import-messages", "import-changes",
+		"start-reply", "append-reply", "finish-reply", "show-typing", "admin-preview-link",
 	}
 )
 

@@ -56,6 +56,8 @@ func targetsOf(request huma.Context, input any) targets {
 		add(in.Body.From)
 	case *showTypingInput:
 		add(in.Body.From)
+	case *importChangesInput:
+		add(in.users()...)
 	case *importInput:
 		for i := range in.Body.Messages {
 			add(in.Body.Messages[i].From)

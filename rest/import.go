@@ -13,10 +13,11 @@ import (
 
 func (a *API) registerImport() {
 	history := toConversation.post("/admin/conversations/{conversation}/messages", "import-messages", "Import messages from another system")
-	history.Description = "The authors must be current or former members. The messages are stored in the order given. " +
+	history.Description = "The authors must be current or former members, except for notices. The messages are stored in the order given. " +
 		"To make retries safe, set the `Idempotency-Key` header or `after`."
 	forOperators(a, history, auth.ScopeMessages, a.importMessages)
 	a.registerImportRecords()
+	a.registerImportChanges()
 }
 
 type importInput struct {
@@ -31,6 +32,7 @@ type importInput struct {
 		Partial  bool       `json:"partial,omitempty" doc:"Report an unknown author or an invalid message in that message's outcome and store the others, instead of failing the request."`
 		Quiet    bool       `json:"quiet,omitempty" doc:"Do not push the messages, and mark them as read for members who had nothing unread."`
 		Silent   bool       `json:"silent,omitempty" doc:"Send no notifications. Without quiet, the messages still count as unread."`
+		Stop     bool       `json:"stop,omitempty" doc:"Store no message after one that is refused. The later ones fail with not_allowed."`
 	}
 }
 
@@ -39,6 +41,8 @@ type Imported struct {
 	From string    `json:"from" minLength:"1" maxLength:"128" example:"ann"`
 	At   time.Time `json:"at" doc:"When the message was sent in the original system, in the years 1 to 9999 (UTC)."`
 	Draft
+
+	Notice bool `json:"notice,omitempty" doc:"Store it as a notice. The author must then be a service account, and need not be a member."`
 }
 
 func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *importInput) (*content[Outcomes], error) {
@@ -71,7 +75,7 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 				return nil, unknown
 			}
 		}
-		l.draft.Conversation, l.draft.Silent, l.imported = c, in.Body.Silent, true
+		l.draft.Conversation, l.draft.Silent, l.imported, l.stops = c, in.Body.Silent, true, in.Body.Stop
 	}
 	if unknown != nil {
 		return a.firstImport(ctx, in.Key, all, unknown)
@@ -149,8 +153,13 @@ func (a *API) importedDraft(
 	if err != nil {
 		return from, d, err
 	}
+	if m.Notice {
+		if _, profile := a.service.Person(from.User); !profile.Service {
+			return from, d, fmt.Errorf("%w: the author of an imported notice must be a service account", parley.NotAllowed)
+		}
+	}
 	d, err = a.draft(tenant, c, &m.Draft)
-	d.Imported, d.Quiet = at, quiet
+	d.Imported, d.Quiet, d.Notice = at, quiet, m.Notice
 	return from, d, err
 }
 

@@ -28,8 +28,9 @@ import (
 // A refusal moves the later messages to other sequences than the caller may have counted on, so references to those are refused.
 
 var (
-	errEarlierFailed = fmt.Errorf("%w: an earlier message of the import failed temporarily; retry from that message", parley.Unavailable)
-	errOvertaken     = fmt.Errorf("%w: the conversation changed during the import, and a later message is already stored; "+
+	errEarlierFailed  = fmt.Errorf("%w: an earlier message of the import failed temporarily; retry from that message", parley.Unavailable)
+	errEarlierRefused = fmt.Errorf("%w: an earlier message of the import was refused, and the request has stop", parley.NotAllowed)
+	errOvertaken      = fmt.Errorf("%w: the conversation changed during the import, and a later message is already stored; "+
 		"a new request would store this one out of order", parley.TooLate)
 	errRefusedBefore = fmt.Errorf("%w: an earlier request with this key has refused the message, and stored a later one; "+
 		"a request with a new key would store this one out of order", parley.TooLate)
@@ -238,13 +239,26 @@ func isTemporary(err error) bool {
 	return err != nil && (!ok || code.Retry())
 }
 
-// stopImport fails the unsent messages after one that the caller must retry, because they would overtake it.
+// endsImport returns the error of the later messages if this one's outcome keeps them from being stored, or nil.
+func (l *letter) endsImport() error {
+	switch {
+	case !l.imported || l.again || l.err == nil:
+		return nil
+	case isTemporary(l.err):
+		return errEarlierFailed
+	case l.stops:
+		return errEarlierRefused
+	}
+	return nil
+}
+
+// stopImport fails the unsent messages after one that they must not overtake.
 func stopImport(round []*letter) {
-	stopped := false
+	var stopped error
 	for _, l := range round {
-		if stopped && l.again {
-			l.err, l.again = errEarlierFailed, false
+		if stopped != nil && l.again {
+			l.err, l.again = stopped, false
 		}
-		stopped = stopped || (l.imported && !l.again && isTemporary(l.err))
+		stopped = cmp.Or(stopped, l.endsImport())
 	}
 }

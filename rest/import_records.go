@@ -49,6 +49,10 @@ type ImportRecord struct {
 	At      time.Time `json:"at,omitzero" doc:"When the message was originally sent. Absent if it was deleted."`
 	Digest  []byte    `json:"digest,omitempty" doc:"A 16-byte hash of the kind, text or data, attachment IDs and metadata, in base64. Absent if the message was edited or deleted, and for a key without the scope read."`
 	Deleted bool      `json:"deleted,omitempty"`
+
+	EditedDigest []byte `json:"edited_digest,omitempty" doc:"Replaces digest if the message was edited: the hash of its current content."`
+	HasReactions bool   `json:"has_reactions,omitempty" doc:"Absent for a key without the scope read."`
+	Pinned       bool   `json:"pinned,omitempty" doc:"Absent for a key without the scope read."`
 }
 
 func (a *API) listImports(ctx context.Context, tenant parley.TenantID, in *importRecordsInput) (*content[ImportRecords], error) {
@@ -58,8 +62,8 @@ func (a *API) listImports(ctx context.Context, tenant parley.TenantID, in *impor
 	}
 	records, err := a.importRecords(ctx, tenant, in.id(), in.After)
 	if !key.Allows(auth.ScopeRead) { // a digest confirms a guess of the text
-		for i := range records.Messages {
-			records.Messages[i].Digest = nil
+		for i, r := range records.Messages {
+			records.Messages[i] = ImportRecord{Seq: r.Seq, From: r.From, At: r.At, Deleted: r.Deleted}
 		}
 	}
 	return answer(records, err)
@@ -79,12 +83,16 @@ func (a *API) importRecords(ctx context.Context, tenant parley.TenantID, c parle
 				continue
 			}
 			r := ImportRecord{Seq: uint64(m.Seq), From: a.subject(m.From), At: m.Imported, Deleted: m.Deleted}
-			if !m.Deleted && m.EditedAt.IsZero() {
+			if !m.Deleted {
 				media := make([]string, len(m.Media))
 				for j, id := range m.Media {
 					media[j] = id.String()
 				}
 				r.Digest = digest.Of(m.Kind.String(), m.Body, media, m.Metadata)
+				r.HasReactions, r.Pinned = len(m.Reactions) > 0, annotationOf(&m.Amended, parley.AnnotationPin) != nil
+			}
+			if !m.EditedAt.IsZero() {
+				r.Digest, r.EditedDigest = nil, r.Digest
 			}
 			out.Messages = append(out.Messages, r)
 		}

@@ -97,8 +97,10 @@ func TestImportRecords(t *testing.T) {
 	s.ask(s.operator, "GET "+admin+"/imports", "").into(&got)
 	at := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 	sum := sha256.Sum256([]byte("\x00\x00\x00\x00\x00\x00\x00\x04text\x00\x00\x00\x00\x00\x00\x00\x04kept" + strings.Repeat("\x00", 16)))
+	edited := sha256.Sum256([]byte("\x00\x00\x00\x00\x00\x00\x00\x04text\x00\x00\x00\x00\x00\x00\x00\x03new" + strings.Repeat("\x00", 16)))
 	want := ImportRecords{To: 5, Last: 5, Messages: []ImportRecord{
-		{Seq: 2, From: "ann", At: at, Digest: sum[:16]}, {Seq: 3, From: "ann", At: at}, {Seq: 4, From: "ann", Deleted: true},
+		{Seq: 2, From: "ann", At: at, Digest: sum[:16]}, {Seq: 3, From: "ann", At: at, EditedDigest: edited[:16]},
+		{Seq: 4, From: "ann", Deleted: true},
 	}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -186,6 +186,8 @@ type Inspected struct {
 
 	BackendOwned bool      `json:"backend_owned,omitempty" doc:"The backend created the conversation for itself, and no member needs to own it."`
 	Controls     *Controls `json:"controls,omitempty"`
+
+	RulesVersion uint32 `json:"rules_version,omitempty" doc:"The rules version of the conversation's shard. Absent before release 0.7.0."`
 }
 
 func (a *API) inspect(ctx context.Context, tenant parley.TenantID, in *OfConversation) (*content[Inspected], error) {
@@ -229,6 +231,7 @@ func (a *API) inspectHere(ctx context.Context, q inspection) (list []Inspected, 
 			c.String(), i.Kind.String(), i.Title, i.Description, i.Picture, policyOf(i.Policy),
 			uint64(i.Last), uint64(i.Version), i.Changed, i.Active, a.members(i.Members), i.Followers,
 			int(i.Timer / time.Second), Metadata(i.Metadata), i.ExternalID, i.Encrypted, i.BackendOwned, controlsOf(&i.Controls),
+			a.rulesVersion(),
 		})
 	}
 	return list, nil

@@ -99,6 +99,7 @@ type letter struct {
 	key   keyID        // of the same message when it is sent again; zero for none
 
 	imported bool // it comes from an import request
+	stops    bool // its refusal ends that import
 	backend  bool // it comes with an API key
 
 	known   bool           // it has had its stream and number since it was sent first
@@ -137,6 +138,9 @@ func (o *outboxes) sendAll(ctx context.Context, all []letter) error {
 	}
 	var todo []*letter
 	for i := range all {
+		if i > 0 && all[i].stops {
+			all[i].err = cmp.Or(all[i].err, all[i-1].endsImport())
+		}
 		if all[i].err == nil {
 			todo = append(todo, &all[i])
 		}
@@ -230,6 +234,9 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, all []let
 	full, now := false, o.now()
 	ahead := newForecast(o.service, now, all)
 	for _, l := range todo {
+		if len(sent) > 0 && (l.draft.Notice || sent[0].draft.Notice) { // see store
+			full = true
+		}
 		if l.again = full; full {
 			l.err = parley.Overloaded // until the next round
 			continue
@@ -254,7 +261,7 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, all []let
 			}
 		case errors.Is(l.err, parley.Overloaded): // so many bytes do not go at once, or it would overtake another
 			full, l.again = true, true
-		case l.imported && isTemporary(l.err): // see stopImport
+		case l.endsImport() != nil: // see stopImport
 			full = true
 		}
 	}

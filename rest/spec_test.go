@@ -52,7 +52,8 @@ var bodies = map[string]string{
 
 	"control": `{"frozen":false}`, "set-controls": `{"frozen":false}`, "post-message": `{"from":"ann","text":"x"}`,
 	"silence": `{"until":"2999-01-01T00:00:00Z"}`, "silence-member": `{"until":"2999-01-01T00:00:00Z"}`,
-	"react-as": `{"emoji":"x"}`, "mark-as": `{"read":1}`, "prefer-as": `{"pinned":true}`,
+	"import-changes": `{"changes":[{"type":"read","user":"ann","seq":1}]}`,
+	"react-as":       `{"emoji":"x"}`, "mark-as": `{"read":1}`, "prefer-as": `{"pinned":true}`,
 	"upload-as": `{"from":"ann","size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
 
 	"hide-as": `{"conceal_read":true}`, "set-privacy-as": `{}`, "import-poll-totals": `{"voters":1,"totals":[1,0]}`,

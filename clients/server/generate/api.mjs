@@ -17,6 +17,7 @@ const repeatable = new Set([
   "create-token",
   "edit-any-message",
   "finish-reply",
+  "import-changes",
   "import-users",
   "prefer-as",
   "set-controls",

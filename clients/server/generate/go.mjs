@@ -13,6 +13,7 @@ const zeroMatters = new Set([
   "ImportMessagesRequest.after",
   "InspectMessagesQuery.after",
   "InspectMessagesQuery.before",
+  "ImportedChange.text",
   // The server refuses these when they are empty. Dropping them would widen the result.
   "ListAllConversationsQuery.external_id",
   "AdminSearchMessagesQuery.conversation",

@@ -31,7 +31,7 @@ var needs = map[string]string{
 		withdraw_device follow_thread end-call join-room ban-from-room unban-from-room
 		admin-add-members admin-remove-member admin-set-role ban close-report create-conversation create-conversation-as
 		create-stream create-token delete-any-message delete-conversation delete-message edit-any-message erase-user import-messages
-		import-users mark mark-as prefer-as reinstate-user remove-push-address reopen-report replay-consumer revoke-device
+		import-changes import-users mark mark-as prefer-as reinstate-user remove-push-address reopen-report replay-consumer revoke-device
 		revoke-user-device revoke-user-devices set-controls set-profile set-push-address silence-member suspend-user suspend-user-with
 		take-back-invitation unban unblock unsilence-member update-conversation upload-as upload-picture set-hold release-hold
 		admin-pin-message admin-unpin-message admin-close-poll follow-thread unfollow-thread preview-link admin-preview-link`,

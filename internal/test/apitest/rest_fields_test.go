@@ -179,6 +179,8 @@ func (r route) request(w *world) restRequest {
 		q.body = object{"users": list{object{"user": w.bob.name}}}
 	case "send-as":
 		q.body = object{"from": w.ann.name, "conversation": w.group, "text": "hello"}
+	case "import-changes":
+		q.body = object{"changes": list{object{"type": "reaction", "seq": w.seq, "user": w.bob.name, "emoji": "👍"}}}
 	case "import-messages":
 		q.params["Idempotency-Key"] = fmt.Sprint("import-", unique.Add(1))
 		q.body = object{"messages": list{object{"from": w.bob.name, "at": "2020-01-01T00:00:00Z", "text": "hello"}}}
