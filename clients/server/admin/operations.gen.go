@@ -142,6 +142,14 @@ func (c *Client) SetHold(ctx context.Context, conversation string) error {
 	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/hold", repeat: repeatSafe, segments: []any{conversation}}, nil)
 }
 
+// ImportChanges calls POST /v1/admin/conversations/{conversation}/import-changes.
+// Import edits, reactions and read marks from another system. Requires an API key with the scope `messages`. The changes
+// are applied in order, and a refusal does not stop the others. The request is safe to retry. An edit or a reaction that
+// was not imported is never replaced, except for a reaction in a channel.
+func (c *Client) ImportChanges(ctx context.Context, conversation string, body ImportChangesRequest) (ChangeRefusals, error) {
+	return fetch[ChangeRefusals](ctx, c, call{method: "POST", path: "/v1/admin/conversations/{conversation}/import-changes", repeat: repeatSafe, segments: []any{conversation}, body: body})
+}
+
 // ListImports calls GET /v1/admin/conversations/{conversation}/imports.
 // List a conversation's imported messages, without their content. Requires an API key with the scope `messages`. An
 // importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`.
@@ -243,8 +251,8 @@ func (c *Client) InspectMessagesPages(ctx context.Context, conversation string, 
 
 // ImportMessages calls POST /v1/admin/conversations/{conversation}/messages.
 // Import messages from another system. Requires an API key with the scope `messages`. The authors must be current or
-// former members. The messages are stored in the order given. To make retries safe, set the `Idempotency-Key` header or
-// `after`.
+// former members, except for notices. The messages are stored in the order given. To make retries safe, set the
+// `Idempotency-Key` header or `after`.
 func (c *Client) ImportMessages(ctx context.Context, conversation string, body ImportMessagesRequest, query ImportMessagesQuery) (Outcomes, error) {
 	return fetch[Outcomes](ctx, c, call{method: "POST", path: "/v1/admin/conversations/{conversation}/messages", repeat: repeatKeyed, segments: []any{conversation}, key: body.IdempotencyKey, body: body, query: query})
 }

@@ -306,6 +306,8 @@ type Inspected struct {
 	Metadata Object  `json:"metadata,omitzero"`
 	Picture  string  `json:"picture,omitzero"`
 	Policy   *Policy `json:"policy,omitzero"`
+	// The rules version of the conversation's shard. Absent before release 0.7.0.
+	RulesVersion int64 `json:"rules_version,omitzero"`
 	// Disappearing-message timer in seconds.
 	Timer   int64  `json:"timer,omitzero"`
 	Title   string `json:"title,omitzero"`
@@ -317,6 +319,8 @@ type ConversationList struct {
 	Conversations []Inspected `json:"conversations"`
 	// Cursor for the next page. Absent on the last page.
 	Cursor string `json:"cursor,omitzero"`
+	// The rules version of the shard that has answered. Absent before release 0.7.0.
+	RulesVersion int64 `json:"rules_version,omitzero"`
 }
 
 // ListAllConversationsQuery holds arguments of [Client.ListAllConversations].
@@ -660,6 +664,69 @@ type ExportConversationQuery struct {
 	Cursor string `json:"cursor,omitzero"`
 }
 
+// Flaw is an object of the REST API or of its events.
+type Flaw struct {
+	Message string `json:"message"`
+	Where   string `json:"where,omitzero"`
+}
+
+// Problem is an object of the REST API or of its events.
+type Problem struct {
+	// Error code, the same as on the WebSocket. 1000-1999: retry. 2000-2999: fix the request. 3000 and above: sign in again.
+	Code int64 `json:"code"`
+	// Explanation for developers.
+	Detail string `json:"detail,omitzero"`
+	// For retry_in_order: the next number that the server expects.
+	Expected int64 `json:"expected,omitzero"`
+	// Validation errors in the request, at most 20.
+	Flaws []Flaw `json:"flaws,omitzero"`
+	// Name of the error code.
+	Name string `json:"name"`
+	// For slow_mode: how long the member must wait.
+	RetryAfterMs int64 `json:"retry_after_ms,omitzero"`
+	Status       int64 `json:"status"`
+	// Text of the HTTP status.
+	Title string `json:"title"`
+}
+
+// ChangeRefusal is an object of the REST API or of its events.
+type ChangeRefusal struct {
+	// The position of the change in the request, from 0.
+	Index   int64   `json:"index"`
+	Problem Problem `json:"problem"`
+}
+
+// ChangeRefusals is an object of the REST API or of its events.
+type ChangeRefusals struct {
+	// The changes that were not applied.
+	Refused []ChangeRefusal `json:"refused"`
+}
+
+// ImportedChange is an object of the REST API or of its events.
+type ImportedChange struct {
+	// For an edit: when it was made in the original system, after 1970.
+	At time.Time `json:"at,omitzero"`
+	// With text or data: the card after the edit. Without it, the message has none.
+	Card Object `json:"card,omitzero"`
+	// For an edit of any other kind of message: its whole body, in base64.
+	Data []byte `json:"data,omitzero"`
+	// For a reaction. Omit it to remove an imported reaction.
+	Emoji string `json:"emoji,omitzero"`
+	// The message to change, or the last one that the user has read.
+	Seq int64 `json:"seq"`
+	// For an edit of a text message. Without text and data, the message only shows as edited.
+	Text *string `json:"text,omitzero"`
+	// One of: edit, reaction, read.
+	Type string `json:"type"`
+	// For a reaction or a read mark: the member.
+	User string `json:"user,omitzero"`
+}
+
+// ImportChangesRequest holds arguments of [Client.ImportChanges].
+type ImportChangesRequest struct {
+	Changes []ImportedChange `json:"changes"`
+}
+
 // ImportRecord is an object of the REST API or of its events.
 type ImportRecord struct {
 	// When the message was originally sent. Absent if it was deleted.
@@ -668,9 +735,15 @@ type ImportRecord struct {
 	// A 16-byte hash of the kind, text or data, attachment IDs and metadata, in base64. Absent if the message was edited or
 	// deleted, and for a key without the scope read.
 	Digest []byte `json:"digest,omitzero"`
+	// Replaces digest if the message was edited: the hash of its current content.
+	EditedDigest []byte `json:"edited_digest,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
-	Seq  int64  `json:"seq"`
+	// Absent for a key without the scope read.
+	HasReactions bool `json:"has_reactions,omitzero"`
+	// Absent for a key without the scope read.
+	Pinned bool  `json:"pinned,omitzero"`
+	Seq    int64 `json:"seq"`
 }
 
 // ImportRecords is an object of the REST API or of its events.
@@ -932,31 +1005,6 @@ type InspectMessagesQuery struct {
 	TimelineOnly bool `json:"timeline_only,omitzero"`
 }
 
-// Flaw is an object of the REST API or of its events.
-type Flaw struct {
-	Message string `json:"message"`
-	Where   string `json:"where,omitzero"`
-}
-
-// Problem is an object of the REST API or of its events.
-type Problem struct {
-	// Error code, the same as on the WebSocket. 1000-1999: retry. 2000-2999: fix the request. 3000 and above: sign in again.
-	Code int64 `json:"code"`
-	// Explanation for developers.
-	Detail string `json:"detail,omitzero"`
-	// For retry_in_order: the next number that the server expects.
-	Expected int64 `json:"expected,omitzero"`
-	// Validation errors in the request, at most 20.
-	Flaws []Flaw `json:"flaws,omitzero"`
-	// Name of the error code.
-	Name string `json:"name"`
-	// For slow_mode: how long the member must wait.
-	RetryAfterMs int64 `json:"retry_after_ms,omitzero"`
-	Status       int64 `json:"status"`
-	// Text of the HTTP status.
-	Title string `json:"title"`
-}
-
 // Outcome is an object of the REST API or of its events.
 type Outcome struct {
 	Conversation string `json:"conversation"`
@@ -1002,6 +1050,8 @@ type Imported struct {
 	MentionsEveryone bool `json:"mentions_everyone,omitzero"`
 	// The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
 	Metadata Object `json:"metadata,omitzero"`
+	// Store it as a notice. The author must then be a service account, and need not be a member.
+	Notice bool `json:"notice,omitzero"`
 	// Sequence number of the message that this one replies to.
 	ReplyTo int64 `json:"reply_to,omitzero"`
 	// Body of a text message.
@@ -1025,6 +1075,8 @@ type ImportMessagesRequest struct {
 	Quiet bool `json:"quiet,omitzero"`
 	// Send no notifications. Without quiet, the messages still count as unread.
 	Silent bool `json:"silent,omitzero"`
+	// Store no message after one that is refused. The later ones fail with not_allowed.
+	Stop bool `json:"stop,omitzero"`
 	// Makes a later call a repeat of this one. The default is a new key.
 	IdempotencyKey string `json:"-"`
 }

@@ -95,6 +95,11 @@ export class Operations extends Transport {
     return this.call({ id: "set-hold", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/hold`, repeat: "safe" }, options);
   }
 
+  /** Import edits, reactions and read marks from another system. Requires an API key with the scope `messages`. The changes are applied in order, and a refusal does not stop the others. The request is safe to retry. An edit or a reaction that was not imported is never replaced, except for a reaction in a channel. */
+  async importChanges(conversation: string, body: t.ImportChangesRequest, options?: CallOptions): Promise<t.ChangeRefusals> {
+    return this.call({ id: "import-changes", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/import-changes`, repeat: "safe", body }, options);
+  }
+
   /** List a conversation's imported messages, without their content. Requires an API key with the scope `messages`. An importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`. */
   async listImports(conversation: string, query: t.ListImportsQuery = {}, options?: CallOptions): Promise<t.ImportRecords> {
     return this.call({ id: "list-imports", method: "GET", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/imports`, repeat: "safe", query, parameters: { after: "other" } }, options);
@@ -165,7 +170,7 @@ export class Operations extends Transport {
     return pages.iterate<t.InspectMessagesQuery, t.Messages>(pages.fromStart(query), (at) => this.inspectMessages(conversation, at, options), pages.byRange);
   }
 
-  /** Import messages from another system. Requires an API key with the scope `messages`. The authors must be current or former members. The messages are stored in the order given. To make retries safe, set the `Idempotency-Key` header or `after`. */
+  /** Import messages from another system. Requires an API key with the scope `messages`. The authors must be current or former members, except for notices. The messages are stored in the order given. To make retries safe, set the `Idempotency-Key` header or `after`. */
   async importMessages(conversation: string, body: t.ImportMessagesRequest, query: t.ImportMessagesQuery = {}, options?: KeyedOptions): Promise<t.Outcomes> {
     return this.call({ id: "import-messages", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/messages`, repeat: "keyed", body, query, parameters: { skip_unknown_mentions: "boolean" } }, options);
   }

@@ -225,6 +225,8 @@ export interface Inspected {
   metadata?: Record<string, unknown>;
   picture?: string;
   policy?: Policy;
+  /** The rules version of the conversation's shard. Absent before release 0.7.0. */
+  rules_version?: number;
   /** Disappearing-message timer in seconds. */
   timer?: number;
   title?: string;
@@ -235,6 +237,8 @@ export interface ConversationList {
   conversations: Array<Inspected>;
   /** Cursor for the next page. Absent on the last page. */
   cursor?: string;
+  /** The rules version of the shard that has answered. Absent before release 0.7.0. */
+  rules_version?: number;
 }
 
 export interface ListAllConversationsQuery {
@@ -515,14 +519,76 @@ export interface ExportConversationQuery {
   cursor?: string;
 }
 
+export interface Flaw {
+  message: string;
+  where?: string;
+}
+
+export interface Problem {
+  /** Error code, the same as on the WebSocket. 1000-1999: retry. 2000-2999: fix the request. 3000 and above: sign in again. */
+  code: number;
+  /** Explanation for developers. */
+  detail?: string;
+  /** For retry_in_order: the next number that the server expects. */
+  expected?: number;
+  /** Validation errors in the request, at most 20. */
+  flaws?: Array<Flaw>;
+  /** Name of the error code. */
+  name: string;
+  /** For slow_mode: how long the member must wait. */
+  retry_after_ms?: number;
+  status: number;
+  /** Text of the HTTP status. */
+  title: string;
+}
+
+export interface ChangeRefusal {
+  /** The position of the change in the request, from 0. */
+  index: number;
+  problem: Problem;
+}
+
+export interface ChangeRefusals {
+  /** The changes that were not applied. */
+  refused: Array<ChangeRefusal>;
+}
+
+export interface ImportedChange {
+  /** For an edit: when it was made in the original system, after 1970. */
+  at?: string;
+  /** With text or data: the card after the edit. Without it, the message has none. */
+  card?: Record<string, unknown>;
+  /** For an edit of any other kind of message: its whole body, in base64. */
+  data?: string;
+  /** For a reaction. Omit it to remove an imported reaction. */
+  emoji?: string;
+  /** The message to change, or the last one that the user has read. */
+  seq: number;
+  /** For an edit of a text message. Without text and data, the message only shows as edited. */
+  text?: string;
+  type: "edit" | "reaction" | "read";
+  /** For a reaction or a read mark: the member. */
+  user?: string;
+}
+
+export interface ImportChangesRequest {
+  changes: Array<ImportedChange>;
+}
+
 export interface ImportRecord {
   /** When the message was originally sent. Absent if it was deleted. */
   at?: string;
   deleted?: boolean;
   /** A 16-byte hash of the kind, text or data, attachment IDs and metadata, in base64. Absent if the message was edited or deleted, and for a key without the scope read. */
   digest?: string;
+  /** Replaces digest if the message was edited: the hash of its current content. */
+  edited_digest?: string;
   /** The author. Empty if the user was erased. */
   from: string;
+  /** Absent for a key without the scope read. */
+  has_reactions?: boolean;
+  /** Absent for a key without the scope read. */
+  pinned?: boolean;
   seq: number;
 }
 
@@ -758,29 +824,6 @@ export interface InspectMessagesQuery {
   timeline_only?: boolean;
 }
 
-export interface Flaw {
-  message: string;
-  where?: string;
-}
-
-export interface Problem {
-  /** Error code, the same as on the WebSocket. 1000-1999: retry. 2000-2999: fix the request. 3000 and above: sign in again. */
-  code: number;
-  /** Explanation for developers. */
-  detail?: string;
-  /** For retry_in_order: the next number that the server expects. */
-  expected?: number;
-  /** Validation errors in the request, at most 20. */
-  flaws?: Array<Flaw>;
-  /** Name of the error code. */
-  name: string;
-  /** For slow_mode: how long the member must wait. */
-  retry_after_ms?: number;
-  status: number;
-  /** Text of the HTTP status. */
-  title: string;
-}
-
 export interface Outcome {
   conversation: string;
   message_id?: string;
@@ -820,6 +863,8 @@ export interface Imported {
   mentions_everyone?: boolean;
   /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */
   metadata?: Record<string, unknown>;
+  /** Store it as a notice. The author must then be a service account, and need not be a member. */
+  notice?: boolean;
   /** Sequence number of the message that this one replies to. */
   reply_to?: number;
   /** Body of a text message. */
@@ -840,6 +885,8 @@ export interface ImportMessagesRequest {
   quiet?: boolean;
   /** Send no notifications. Without quiet, the messages still count as unread. */
   silent?: boolean;
+  /** Store no message after one that is refused. The later ones fail with not_allowed. */
+  stop?: boolean;
 }
 
 export interface EditAnyMessageRequest {

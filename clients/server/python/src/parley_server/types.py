@@ -166,6 +166,8 @@ class Inspected(TypedDict):
     metadata: NotRequired[dict[str, Any]]
     picture: NotRequired[str]
     policy: NotRequired[Policy]
+    # The rules version of the conversation's shard. Absent before release 0.7.0.
+    rules_version: NotRequired[int]
     # Disappearing-message timer in seconds.
     timer: NotRequired[int]
     title: NotRequired[str]
@@ -176,6 +178,8 @@ class ConversationList(TypedDict):
     conversations: list[Inspected]
     # Cursor for the next page. Absent on the last page.
     cursor: NotRequired[str]
+    # The rules version of the shard that has answered. Absent before release 0.7.0.
+    rules_version: NotRequired[int]
 
 
 class NewControlsPermissions(TypedDict):
@@ -382,6 +386,58 @@ class ConversationExport(TypedDict):
     messages: NotRequired[list[ExportedEntry]]
 
 
+class Flaw(TypedDict):
+    message: str
+    where: NotRequired[str]
+
+
+class Problem(TypedDict):
+    # Error code, the same as on the WebSocket. 1000-1999: retry. 2000-2999: fix the request. 3000 and above: sign in again.
+    code: int
+    # Explanation for developers.
+    detail: NotRequired[str]
+    # For retry_in_order: the next number that the server expects.
+    expected: NotRequired[int]
+    # Validation errors in the request, at most 20.
+    flaws: NotRequired[list[Flaw]]
+    # Name of the error code.
+    name: str
+    # For slow_mode: how long the member must wait.
+    retry_after_ms: NotRequired[int]
+    status: int
+    # Text of the HTTP status.
+    title: str
+
+
+class ChangeRefusal(TypedDict):
+    # The position of the change in the request, from 0.
+    index: int
+    problem: Problem
+
+
+class ChangeRefusals(TypedDict):
+    # The changes that were not applied.
+    refused: list[ChangeRefusal]
+
+
+class ImportedChange(TypedDict):
+    # For an edit: when it was made in the original system, after 1970.
+    at: NotRequired[str]
+    # With text or data: the card after the edit. Without it, the message has none.
+    card: NotRequired[dict[str, Any]]
+    # For an edit of any other kind of message: its whole body, in base64.
+    data: NotRequired[str]
+    # For a reaction. Omit it to remove an imported reaction.
+    emoji: NotRequired[str]
+    # The message to change, or the last one that the user has read.
+    seq: int
+    # For an edit of a text message. Without text and data, the message only shows as edited.
+    text: NotRequired[str]
+    type: Literal["edit", "reaction", "read"]
+    # For a reaction or a read mark: the member.
+    user: NotRequired[str]
+
+
 ImportRecord = TypedDict(
     "ImportRecord",
     {
@@ -391,8 +447,14 @@ ImportRecord = TypedDict(
         # A 16-byte hash of the kind, text or data, attachment IDs and metadata, in base64. Absent if the message was edited or
         # deleted, and for a key without the scope read.
         "digest": NotRequired[str],
+        # Replaces digest if the message was edited: the hash of its current content.
+        "edited_digest": NotRequired[str],
         # The author. Empty if the user was erased.
         "from": str,
+        # Absent for a key without the scope read.
+        "has_reactions": NotRequired[bool],
+        # Absent for a key without the scope read.
+        "pinned": NotRequired[bool],
         "seq": int,
     },
 )
@@ -592,29 +654,6 @@ Messages = TypedDict(
 )
 
 
-class Flaw(TypedDict):
-    message: str
-    where: NotRequired[str]
-
-
-class Problem(TypedDict):
-    # Error code, the same as on the WebSocket. 1000-1999: retry. 2000-2999: fix the request. 3000 and above: sign in again.
-    code: int
-    # Explanation for developers.
-    detail: NotRequired[str]
-    # For retry_in_order: the next number that the server expects.
-    expected: NotRequired[int]
-    # Validation errors in the request, at most 20.
-    flaws: NotRequired[list[Flaw]]
-    # Name of the error code.
-    name: str
-    # For slow_mode: how long the member must wait.
-    retry_after_ms: NotRequired[int]
-    status: int
-    # Text of the HTTP status.
-    title: str
-
-
 class Outcome(TypedDict):
     conversation: str
     message_id: NotRequired[str]
@@ -652,6 +691,8 @@ Imported = TypedDict(
         "mentions_everyone": NotRequired[bool],
         # The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
         "metadata": NotRequired[dict[str, Any]],
+        # Store it as a notice. The author must then be a service account, and need not be a member.
+        "notice": NotRequired[bool],
         # Sequence number of the message that this one replies to.
         "reply_to": NotRequired[int],
         # Body of a text message.

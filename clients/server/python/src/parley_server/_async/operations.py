@@ -447,6 +447,23 @@ class AsyncOperations(AsyncTransport):
         or expires, and a request to delete one gets `held`. Repeating the request succeeds."""
         await self._call(Call("set-hold", "PUT", path("/v1/admin/conversations/{conversation}/hold", conversation=conversation), "safe"))
 
+    async def import_changes(self, conversation: str, *, changes: list[t.ImportedChange]) -> t.ChangeRefusals:
+        """Import edits, reactions and read marks from another system. Requires an API key with the scope `messages`. The changes
+        are applied in order, and a refusal does not stop the others. The request is safe to retry. An edit or a reaction that
+        was not imported is never replaced, except for a reaction in a channel."""
+        return cast(
+            t.ChangeRefusals,
+            await self._call(
+                Call(
+                    "import-changes",
+                    "POST",
+                    path("/v1/admin/conversations/{conversation}/import-changes", conversation=conversation),
+                    "safe",
+                    body={"changes": changes},
+                )
+            ),
+        )
+
     async def list_imports(self, conversation: str, *, after: int | None = None) -> t.ImportRecords:
         """List a conversation's imported messages, without their content. Requires an API key with the scope `messages`. An
         importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`.
@@ -715,12 +732,13 @@ class AsyncOperations(AsyncTransport):
         partial: bool | None = None,
         quiet: bool | None = None,
         silent: bool | None = None,
+        stop: bool | None = None,
         skip_unknown_mentions: bool | None = None,
         idempotency_key: str | None = None,
     ) -> t.Outcomes:
         """Import messages from another system. Requires an API key with the scope `messages`. The authors must be current or
-        former members. The messages are stored in the order given. To make retries safe, set the `Idempotency-Key` header or
-        `after`.
+        former members, except for notices. The messages are stored in the order given. To make retries safe, set the
+        `Idempotency-Key` header or `after`.
 
         :param after: Store the messages only if the conversation has no imported message after this sequence number. Otherwise
         the request fails with already_exists.
@@ -728,6 +746,7 @@ class AsyncOperations(AsyncTransport):
         of failing the request.
         :param quiet: Do not push the messages, and mark them as read for members who had nothing unread.
         :param silent: Send no notifications. Without quiet, the messages still count as unread.
+        :param stop: Store no message after one that is refused. The later ones fail with not_allowed.
         :param skip_unknown_mentions: Store a message without its mentions of unknown users.
         """
         return cast(
@@ -738,7 +757,7 @@ class AsyncOperations(AsyncTransport):
                     "POST",
                     path("/v1/admin/conversations/{conversation}/messages", conversation=conversation),
                     "keyed",
-                    body={"after": after, "messages": messages, "partial": partial, "quiet": quiet, "silent": silent},
+                    body={"after": after, "messages": messages, "partial": partial, "quiet": quiet, "silent": silent, "stop": stop},
                     query={"skip_unknown_mentions": skip_unknown_mentions},
                     kinds={"skip_unknown_mentions": "boolean"},
                     key=idempotency_key,
