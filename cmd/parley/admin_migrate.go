@@ -34,7 +34,8 @@ The whole export is checked first. If any of it is invalid, nothing is stored. T
 with a list of what was skipped or changed, and notifies nobody.
 
 Run it again after an interruption, or with a later export. Each run removes the members that the
-export does not list, and adds what is missing. See docs/start/migrate.md.`,
+export does not list, applies its edits and deletions, and adds what is missing. See
+docs/start/migrate.md.`,
 		Example: `  parley admin migrate --from slack export.zip --write-users users.csv
   parley admin migrate --from slack export.zip --users users.csv --dry-run
   parley admin migrate --from slack export.zip --users users.csv --files-from files.slack.com`,
@@ -59,6 +60,12 @@ export does not list, and adds what is missing. See docs/start/migrate.md.`,
 			if err := checkMigration(&options); err != nil {
 				return err
 			}
+			switch options.ProgressFile {
+			case "":
+				options.ProgressFile = migrate.DefaultProgressFile(options.URL)
+			case "none":
+				options.ProgressFile = ""
+			}
 			options.FileHeaders, err = readFileHeaders(headers, options.FileHosts)
 			if err != nil {
 				return err
@@ -78,8 +85,8 @@ export does not list, and adds what is missing. See docs/start/migrate.md.`,
 	flags.StringVar(&headers, "file-headers-from", "",
 		"`file` with lines HOST NAME: VALUE, the headers for downloads from each host (default: the lines in $"+fileHeadersVariable+")")
 	flags.StringVar(&template, "write-users", "", "only write a template for --users to this new CSV `file`; needs no server")
-	flags.BoolVar(&options.Access.SkipDirectBots, "skip-direct-bots", false,
-		"skip the messages of bots and the system between two people, instead of making their conversation a group")
+	flags.StringVar(&options.ProgressFile, "progress-file", "",
+		"`file` that lets a later run skip unchanged conversations, or none (default: one in the user's cache directory)")
 	flags.BoolVar(&options.SkipFailedFiles, "skip-failed-files", false,
 		"store a message without an attachment that cannot be copied, instead of stopping its conversation")
 	flags.BoolVar(&options.SkipFailedMessages, "skip-failed-messages", false,

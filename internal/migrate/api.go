@@ -35,13 +35,15 @@ func (k keyless) RoundTrip(r *http.Request) (*http.Response, error) {
 	return k.RoundTripper.RoundTrip(r)
 }
 
-// checkAccess fails quickly for a wrong URL or key. The scope "users" is needed by the first write.
-func (l *loader) checkAccess(ctx context.Context) error {
+// checkAccess fails quickly for a wrong URL or key, and returns the rules version of one shard. A server of 0.6.0 reports none.
+// The scope "users" is needed by the first write.
+func (l *loader) checkAccess(ctx context.Context) (rules int64, _ error) {
 	api := *l.api
 	api.Attempts = 3
+	var list admin.ConversationList
 	_, err := api.ListUsers(ctx, admin.ListUsersQuery{Limit: 1})
 	if err == nil {
-		_, err = api.ListAllConversations(ctx, admin.ListAllConversationsQuery{Limit: 1})
+		list, err = api.ListAllConversations(ctx, admin.ListAllConversationsQuery{Limit: 1})
 	}
 	if err == nil {
 		if _, refusal := api.ListImports(ctx, "external:any", admin.ListImportsQuery{}); failure(refusal).Code == "not_allowed" {
@@ -49,9 +51,9 @@ func (l *loader) checkAccess(ctx context.Context) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w; check --url, and that the API key has the scopes users, conversations, messages and read", err)
+		return 0, fmt.Errorf("%w; check --url, and that the API key has the scopes users, conversations, messages and read", err)
 	}
-	return nil
+	return list.RulesVersion, nil
 }
 
 func (l *loader) lookUp(ctx context.Context, subject string) (name string, exists bool, err error) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/parleychat/parley/clients/server/admin"
@@ -31,6 +30,7 @@ type history struct {
 	records      export.Table[admin.ImportRecord] // stored messages that are not deleted, by sequence
 	unmatched    export.Table[admin.ImportRecord] // stored messages that the plan lacks, by time and sequence
 	hasMarked    bool                             // the export marks one of them as deleted, hidden or truncated
+	hasAmended   bool                             // one of the records is edited or pinned, or has reactions
 	hasTombstone bool                             // it does so by naming that message
 }
 
@@ -45,8 +45,7 @@ func (c *conversation) compare(ctx context.Context, found *admin.Inspected) (*hi
 		joined: map[string]int64{}, memberships: map[string][]span{},
 		records: export.NewTable[admin.ImportRecord](c.export), unmatched: export.NewTable[admin.ImportRecord](c.export),
 	}
-	isNew := found.Last == 0 || (found.Last == 1 && c.Kind != export.Direct) // the first message records the creation
-	if !isNew {
+	if !c.isNew(found) {
 		if err := c.match(ctx, h); err != nil {
 			return nil, err
 		}
@@ -105,7 +104,7 @@ func (c *conversation) checkAuthors(h *history) error {
 			continue
 		}
 		for r := range h.unmatched.All(export.Key{}.Time(m.At)) {
-			if r.From != "" && (len(m.Files) > 0 || slices.Equal(r.Digest, digestOf(m)) || hasFirstDigest(m, r.Digest)) {
+			if r.From != "" && (len(m.Files) > 0 || slices.Equal(currentDigest(r), digestOf(m)) || hasFirstDigest(m, currentDigest(r))) {
 				return conversationError(fmt.Sprintf("an earlier run has stored a message of %q as one of %q; "+
 					"restore the user map, with a row for that user's ID, or delete the conversation in Parley", m.From, r.From))
 			}
@@ -118,16 +117,21 @@ func digestOf(m *export.Message) []byte {
 	return digest.Of(cmp.Or(m.Kind, "text"), append([]byte(m.Text), m.Data...), nil, string(m.Metadata))
 }
 
+// currentDigest is nil for an edited message on a server of 0.6.0.
+func currentDigest(r *admin.ImportRecord) []byte {
+	if r.Digest == nil {
+		return r.EditedDigest
+	}
+	return r.Digest
+}
+
+func isAmended(r *admin.ImportRecord) bool {
+	return r.EditedDigest != nil || r.HasReactions || r.Pinned
+}
+
 // hasFirstDigest reports whether a digest is that of the message as 0.6.0 mapped it.
 func hasFirstDigest(m *export.Message, sum []byte) bool {
 	return m.Remapped && slices.Equal(sum, digestOf(&export.Message{Text: m.FirstText, Metadata: m.Metadata}))
-}
-
-// hasFirstFiles is hasFirstDigest for a message that was stored with files, or with notes about missing ones.
-func (c *conversation) hasFirstFiles(ctx context.Context, m *export.Message, seq int64) (bool, error) {
-	stored, err := c.storedMessage(ctx, seq)
-	rest, found := strings.CutPrefix(stored.Text+stored.Caption, m.FirstText)
-	return found && (rest == "" || strings.HasPrefix(strings.TrimPrefix(rest, "\n"), missingNote)), err
 }
 
 func (c *conversation) match(ctx context.Context, h *history) error {
@@ -137,7 +141,8 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 		}
 		c.After = page.To
 		for _, r := range page.Messages {
-			c.matcher.AddStored(importer.Record{Seq: uint64(r.Seq), From: r.From, At: r.At, Digest: r.Digest, Deleted: r.Deleted})
+			h.hasAmended = h.hasAmended || isAmended(&r)
+			c.matcher.AddStored(importer.Record{Seq: uint64(r.Seq), From: r.From, At: r.At, Digest: currentDigest(&r), Deleted: r.Deleted})
 			h.hasMessages, c.Authors[r.From] = true, true
 			if r.Deleted {
 				h.deletedLast++
@@ -255,60 +260,4 @@ func (c *conversation) compareLimits(h *history) {
 			return true
 		})
 	}
-}
-
-// revisit accounts for a message that the history covers, and adds the reactions and the pin that it lacks.
-func (c *conversation) revisit(ctx context.Context, m *export.Message, past *history) error {
-	seq := int64(c.matcher.Seq(m.Position))
-	changed, deleted := c.matcher.Differs(m.Position)
-	switch {
-	case seq == 0 && m.Remapped && m.FirstText == "" && len(m.Files) == 0:
-		c.skip(m.Counts(), m.Where, "an earlier release took it for empty, and history can only be appended")
-		return nil
-	case seq == 0 && c.firstForm:
-		c.skip(m.Counts(), m.Where, "an earlier release has stored the message in fewer parts")
-		return nil
-	case seq == 0:
-		c.failMessage(m.Counts(), m.Where, "older than messages that are already stored, and history can only be appended")
-		return nil
-	case deleted && m.Position > past.certain:
-		c.failMessage(m.Counts(), m.Where, "may be the message that was deleted in Parley, of which only the author is known")
-		return nil
-	case deleted:
-		c.skip(m.Counts(), m.Where, "deleted in Parley after an earlier run")
-		return nil
-	}
-	var stored admin.Message
-	if len(m.Files)+len(m.Reactions) > 0 {
-		var err error
-		stored, err = c.storedMessage(ctx, seq)
-		if err != nil {
-			return err
-		}
-	}
-	files := min(len(m.Files), len(stored.Media))
-	if len(m.Files) > 0 { // the digest covers the IDs of uploads
-		changed = !strings.HasPrefix(stored.Text+stored.Caption, m.Text)
-		c.skip(export.Counts{export.Files: len(m.Files) - files}, m.Where, "an earlier run stored the message without it")
-	}
-	if changed && m.Remapped {
-		r := cmp.Or(past.records.Get(export.Key{}.Number(uint64(seq))), &admin.ImportRecord{})
-		c.firstForm = hasFirstDigest(m, r.Digest)
-		if !c.firstForm {
-			var err error
-			c.firstForm, err = c.hasFirstFiles(ctx, m, seq)
-			if err != nil {
-				return err
-			}
-		}
-	}
-	if changed && !c.firstForm {
-		how := "edited"
-		if m.OnlyNamesVary {
-			how = "names a user or channel that was renamed"
-		}
-		c.report.Change(export.Messages, m.Where+": "+c.place(seq), how+" since an earlier run: Parley keeps its version")
-	}
-	c.report.Exists(m.Counts()[export.Messages])
-	return c.complete(ctx, m, seq, files, stored.Reactions)
 }

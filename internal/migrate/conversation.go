@@ -11,19 +11,25 @@ import (
 	"github.com/parleychat/parley/internal/migrate/export"
 )
 
+// deferredMax is the length up to which a history is stored at its turn, while other conversations of its members wait.
+const deferredMax = 1000
+
 // conversation brings one conversation of the server in line with its plan.
 type conversation struct {
 	*loader
 	state
 
-	matcher   *importer.Matcher // only in the first pass
-	page      admin.Messages    // the stored messages that were read last
-	batch     []pending
-	size      importer.BatchSize
-	accepted  map[class]bool // see mayBeRefused
-	pins      []pin
-	firstForm bool   // the current message is stored as 0.6.0 mapped it
-	stoppedAt string // the place of the message or file that has failed
+	matcher    *importer.Matcher // only in the first pass
+	page       admin.Messages    // the stored messages that were read last
+	batch      []pending
+	size       importer.BatchSize
+	accepted   map[class]bool // see mayBeRefused
+	changes    []change
+	changeSize importer.BatchSize
+	pins       []pin
+	extraPins  []int64 // pinned messages that the export does not pin
+	firstForm  bool    // the current message is stored as 0.6.0 mapped it
+	stoppedAt  string  // the place of the message or file that has failed
 }
 
 // state is the part of a conversation that waits on disk between the two passes.
@@ -32,9 +38,14 @@ type state struct {
 	Left  export.Counts // records that the report does not account for yet
 	Final *pending      // the last message, unless it is stored
 
+	Deferred bool // the second pass stores all messages
+	Noted    bool // the report lists something about it, other than missing files
+	Lacking  []lack
+
 	// What the server has.
 	ID        string
 	Kind      string // in the terms of package export
+	Batches   bool   // its shard has changesRules
 	Policy    admin.Policy
 	Frozen    bool
 	Public    bool
@@ -57,15 +68,28 @@ func (c *conversation) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.Deferred = c.Batches && c.isNew(&found) && c.Plan.Plain && c.Plan.Length <= deferredMax && !c.Plan.HidesHistory()
+	if c.Deferred {
+		return c.prepare(ctx, &found, &history{})
+	}
 	return c.withHistory(ctx, &found, func(past *history) error {
-		if err := c.setMembers(ctx, past, found.Followers); err != nil {
-			return err
-		}
-		if err := c.describe(ctx, &found); err != nil {
+		if err := c.prepare(ctx, &found, past); err != nil {
 			return err
 		}
 		return c.restrictAfter(ctx, c.storeMessages(ctx, past))
 	})
+}
+
+func (c *conversation) isNew(found *admin.Inspected) bool {
+	return found.Last == 0 || (found.Last == 1 && c.Kind != export.Direct) // the first message records the creation
+}
+
+// prepare does what precedes the messages.
+func (c *conversation) prepare(ctx context.Context, found *admin.Inspected, past *history) error {
+	if err := c.setMembers(ctx, past, found.Followers); err != nil {
+		return err
+	}
+	return c.describe(ctx, found)
 }
 
 // withHistory compares the plan with the server, and deletes messages before next can share them with a new member.
@@ -79,7 +103,9 @@ func (c *conversation) withHistory(ctx context.Context, found *admin.Inspected, 
 	if err != nil {
 		return err
 	}
-	if err := c.deleteMarked(ctx, past); err != nil {
+	if err := c.deleteMarked(ctx, past); affectsOne(err) {
+		return cmp.Or(c.removeUnlisted(ctx), err)
+	} else if err != nil {
 		return err
 	}
 	return next(past)
@@ -88,6 +114,9 @@ func (c *conversation) withHistory(ctx context.Context, found *admin.Inspected, 
 // restrictAfter keeps a conversation that fails from staying without its bans and its freeze, and counts it as created.
 func (c *conversation) restrictAfter(ctx context.Context, err error) error {
 	if !affectsOne(err) {
+		return err
+	}
+	if err := c.sendChanges(ctx); err != nil && !affectsOne(err) {
 		return err
 	}
 	n := export.Counts{export.Conversations: 1}
@@ -106,7 +135,9 @@ func (c *conversation) restrictAfter(ctx context.Context, err error) error {
 
 // finish is the second pass.
 func (c *conversation) finish(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{c.storeFinal, c.storePins, c.finishMembers, c.restrict} {
+	for _, step := range []func(context.Context) error{
+		c.storeDeferred, c.storeFinal, c.storePins, c.finishMembers, c.sendChanges, c.restrict,
+	} {
 		if err := step(ctx); err != nil {
 			return c.restrictAfter(ctx, err)
 		}
@@ -121,7 +152,13 @@ func (c *conversation) done(n export.Counts) {
 	c.advance(n[export.Messages])
 }
 
+func (c *conversation) change(kind export.Kind, where, how string) {
+	c.Noted = true
+	c.report.Change(kind, where, how)
+}
+
 func (c *conversation) skip(n export.Counts, where, why string) {
+	c.Noted = true
 	c.Left.Add(n, -1)
 	c.report.Skip(n, where, why)
 	c.advance(n[export.Messages])
@@ -144,7 +181,7 @@ func (c *conversation) giveUp(err error) bool {
 	c.report.Fail()
 	where := cmp.Or(c.stoppedAt, c.Plan.Where)
 	if c.Left == (export.Counts{}) {
-		c.report.Change(export.Conversations, where, "failed: "+err.Error())
+		c.change(export.Conversations, where, "failed: "+err.Error())
 	}
 	c.skip(c.Left, where, "failed: "+err.Error())
 	return true
@@ -154,8 +191,8 @@ func (c *conversation) giveUp(err error) bool {
 func (c *conversation) open(ctx context.Context) (found admin.Inspected, err error) {
 	create := c.Plan.Kind == export.Group
 	if !create || c.Plan.SharesPair || c.Plan.Pair {
-		found, err = c.api.InspectConversation(ctx, "external:"+c.Plan.ID)
-		create = refused(err)
+		found, err = c.findExternal(ctx)
+		create = err == nil && found.ID == ""
 	}
 	mayBeDirect := c.Plan.SharesPair || (c.Plan.Pair && c.Plan.Kind == export.Group)
 	if create && mayBeDirect && len(c.Plan.Members) == 2 && !c.Plan.HadOthers {
@@ -179,14 +216,14 @@ func (c *conversation) open(ctx context.Context) (found admin.Inspected, err err
 	case c.Kind == export.Room && c.Plan.HidesHistory():
 		err = conversationError("the conversation is stored as a room, which cannot hide history from a member")
 	case c.Kind == export.Group && c.Plan.Kind == export.Room && len(c.Plan.Members) <= export.GroupMax:
-		c.report.Change(export.Conversations, c.Plan.Where, "stays a group, as an earlier run has stored it: to get a room, delete it in Parley")
+		c.change(export.Conversations, c.Plan.Where, "stays a group, as an earlier run has stored it: to get a room, delete it in Parley")
 	}
 	return found, err
 }
 
 // adopt records what the server has.
 func (c *conversation) adopt(found *admin.Inspected) {
-	c.Earlier, c.accepted = found.Last, map[class]bool{}
+	c.Earlier, c.accepted, c.Batches = found.Last, map[class]bool{}, found.RulesVersion >= changesRules
 	controls := cmp.Or(found.Controls, &admin.Controls{})
 	c.ID, c.Kind, c.After, c.Policy, c.Frozen = found.ID, found.Kind, found.Last, *cmp.Or(found.Policy, &admin.Policy{}), controls.Frozen
 	if found.Kind == "channel" {
@@ -229,21 +266,25 @@ func (c *conversation) creation() admin.CreateConversationAsRequest {
 
 // describe updates the settings that do not restrict the import.
 func (c *conversation) describe(ctx context.Context, found *admin.Inspected) error {
-	p := c.Plan
-	if err := c.setPublic(ctx, c.Public && p.Public); err != nil {
+	if err := c.setPublic(ctx, c.Public && c.Plan.Public); err != nil {
 		return err
 	}
-	change := admin.UpdateConversationRequest{
-		Title: ifChanged(found.Title, cmp.Or(p.Title, found.Title)), Description: ifChanged(found.Description, p.Description),
-		Picture: ifChanged(found.Picture, p.Picture),
+	if change, differs := c.description(found); differs {
+		return c.update(ctx, change)
+	}
+	return nil
+}
+
+func (c *conversation) description(found *admin.Inspected) (change admin.UpdateConversationRequest, differs bool) {
+	p := c.Plan
+	if p.Kind != export.Direct { // it may be stored as a group, which keeps these
+		change.Title = ifChanged(found.Title, cmp.Or(p.Title, found.Title))
+		change.Description, change.Picture = ifChanged(found.Description, p.Description), ifChanged(found.Picture, p.Picture)
 	}
 	if metadata := objectOf(p.Metadata); !reflect.DeepEqual(metadata, found.Metadata) {
 		change.Metadata = metadata
 	}
-	if reflect.ValueOf(change).IsZero() {
-		return nil
-	}
-	return c.update(ctx, change)
+	return change, !reflect.ValueOf(change).IsZero()
 }
 
 func (c *conversation) update(ctx context.Context, change admin.UpdateConversationRequest) error {

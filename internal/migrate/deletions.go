@@ -1,7 +1,9 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley/clients/server/admin"
@@ -17,39 +19,80 @@ func (c *conversation) deleteMarked(ctx context.Context, past *history) error {
 	if !past.hasMarked && !past.hasAbsent {
 		return nil
 	}
-	guessed := export.NewTable[bool](c.export) // authors and times for which the content did not decide the match
+	guessed := export.NewTable[bool](c.export) // authors and times for which the content did not decide the match; true if Remapped
 	for m := range c.export.Messages(c.Plan) {
 		if changed, _ := c.matcher.Differs(m.Position); changed {
-			guessed.Set(export.KeyOf(m.From).Time(m.At), new(true))
+			guessed.Set(export.KeyOf(m.From).Time(m.At), &m.Remapped)
 		}
 	}
 	if err := c.matcher.Err(); err != nil {
 		return err
 	}
-	var unclear error
+	var stop error
+	var surplus []int64
 	for r := range past.unmatched.All(nil) {
-		if !c.isMarked(r) {
-			c.report.Change(export.Messages, c.place(r.Seq), "missing from this export, but not marked as deleted: stays in Parley")
-			continue
-		}
-		if guessed.Get(export.KeyOf(r.From).Time(r.At)) != nil {
-			unclear = conversationError("the source has deleted one of the messages with the author and time of " + c.place(r.Seq) +
+		remapped := guessed.Get(export.KeyOf(r.From).Time(r.At))
+		changed := remapped != nil
+		switch isPart, err := c.isSurplusPart(ctx, r, changed && !*remapped && !c.isMarked(r)); {
+		case err != nil:
+			return err
+		case isPart:
+			surplus = append(surplus, r.Seq)
+		case !c.isMarked(r):
+			c.change(export.Messages, c.place(r.Seq), "missing from this export, but not marked as deleted: stays in Parley")
+		case changed:
+			stop = conversationError("the source has deleted one of the messages with the author and time of " + c.place(r.Seq) +
 				"; delete the right one in Parley")
-			continue
+		default:
+			err := c.delete(ctx, r.Seq, "deleted, hidden or truncated in the source")
+			if err != nil && !affectsOne(err) {
+				return err
+			}
+			stop = cmp.Or(stop, err)
 		}
-		if err := c.api.DeleteAnyMessage(ctx, c.ID, r.Seq); err != nil {
+	}
+	for _, seq := range slices.Backward(surplus) { // a part is recognized by the one before it
+		if err := c.delete(ctx, seq, "part of a split message that an edit has shortened"); err != nil {
 			return err
 		}
-		c.report.Change(export.Messages, c.place(r.Seq), "deleted, hidden or truncated in the source: now deleted in Parley")
 	}
-	return unclear
+	return stop
+}
+
+// isSurplusPart reports whether a stored message continues the text of one that the source has changed, and that needs no such part now.
+func (c *conversation) isSurplusPart(ctx context.Context, r *admin.ImportRecord, changed bool) (bool, error) {
+	if !changed || r.Seq == 1 {
+		return false, nil
+	}
+	before, err := c.storedMessage(ctx, r.Seq-1)
+	if err != nil || before.From != r.From || !before.Imported.Equal(r.At) || !export.MayBeCut(before.Text) {
+		return false, err
+	}
+	part, err := c.storedMessage(ctx, r.Seq)
+	return len(part.Media) == 0, err
+}
+
+// delete deletes a message. After a refusal, as under a hold, the conversation stops, so that no new member can read the message.
+func (c *conversation) delete(ctx context.Context, seq int64, why string) error {
+	switch err := c.api.DeleteAnyMessage(ctx, c.ID, seq); {
+	case err == nil:
+		c.change(export.Messages, c.place(seq), why+": now deleted in Parley")
+	case !refused(err):
+		return err
+	case failure(err).Code != "too_late": // with that, it has expired
+		c.failChange(c.place(seq), why+", but still readable in Parley, which has refused the deletion: "+err.Error())
+		if !c.skipFailed {
+			return conversationError("the conversation stops, because the server has refused a deletion")
+		}
+	}
+	return nil
 }
 
 // retire empties and freezes the copy, if there is one, of a conversation that the source has deleted or disabled.
 func (c *conversation) retire(ctx context.Context) error {
-	found, err := c.api.InspectConversation(ctx, "external:"+c.Plan.ID)
+	found, err := c.findExternal(ctx)
 	c.Plan.Truncated = forever
-	if refused(err) {
+	if err == nil && found.ID == "" {
 		c.Plan.Truncated = time.Time{} // a direct conversation can be the copy of another one of the pair
 		if c.Plan.Kind != export.Direct || len(c.Plan.Members) != 2 {
 			return nil

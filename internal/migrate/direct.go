@@ -22,11 +22,10 @@ func (c *conversation) findDirect(ctx context.Context) (admin.Inspected, error) 
 	return admin.Inspected{}, nil
 }
 
-// thirdAuthor is the reason to skip a bot's message between two people. The server imports only those of members.
-const thirdAuthor = "from a bot or the system in a direct conversation, which can import only the messages of its two members"
-
-var errThirdAuthor error = conversationError("an earlier run has stored the conversation as direct, which cannot import the message " +
-	"of a bot or the system; pass --skip-direct-bots to continue without it, or delete the conversation in Parley to get a group")
+// isNotice reports whether a message is that of a bot or the system between two people.
+func (c *conversation) isNotice(m *export.Message) bool {
+	return c.Kind == export.Direct && !c.Plan.HasMember(m.From)
+}
 
 // chooseKind keeps a pair's direct conversation for the plan whose messages it has. Which one is the oldest can change between exports.
 func (c *conversation) chooseKind(ctx context.Context) error {
@@ -42,7 +41,7 @@ func (c *conversation) chooseKind(ctx context.Context) error {
 		}
 		for _, r := range page.Messages {
 			taken, own = taken || !r.Deleted, own || c.export.HasTombstone(p, r.From, r.At)
-			digests.Set(export.KeyOf(r.From).Time(r.At), &r.Digest)
+			digests.Set(export.KeyOf(r.From).Time(r.At), new(currentDigest(&r)))
 		}
 	}
 	for m := range c.export.Messages(p) {

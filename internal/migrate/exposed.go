@@ -88,7 +88,7 @@ func (c *conversation) reportExposedDirect(ctx context.Context) error {
 func (c *conversation) listExposed(id string, last map[string]int64) {
 	for user, seq := range last {
 		where := fmt.Sprintf("%s: %q reads conversation %s up to message %d", c.Plan.Where, user, id, seq)
-		c.report.Change(export.Members, where, "keeps messages of an earlier run, which the source has since hidden from them")
+		c.change(export.Members, where, "keeps messages of an earlier run, which the source has since hidden from them")
 		c.exposed.Do(func() {
 			c.report.Warn(`Some members can still read messages that the source has since hidden from them; see "Changed members", ` +
 				"or --report for all. To hide them, delete each listed conversation in Parley, which loses what the export lacks, and run again.")

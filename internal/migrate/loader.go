@@ -23,7 +23,9 @@ type loader struct {
 	files   *fileSource
 	uploads chan struct{} // a semaphore
 
-	orphans export.Table[orphan] // by time
+	orphans  export.Table[orphan] // by time
+	listing  listing
+	progress *progress
 
 	skipFailed bool // a message that cannot be stored is no failure
 
@@ -39,7 +41,7 @@ func newLoader(e *export.Export, files *fileSource, url, key string) *loader {
 }
 
 // run makes two passes. Lists are ordered by when the server stored a conversation's last message,
-// so the first pass holds that message back, and the second goes by its time.
+// so the first pass holds that message back, or a whole short history, and the second goes by its time.
 func (l *loader) run(ctx context.Context) error {
 	if err := l.findOrphans(ctx); err != nil {
 		return fmt.Errorf("look up the unused subjects of the user map: %w", err)
@@ -49,6 +51,9 @@ func (l *loader) run(ctx context.Context) error {
 	}
 	if err := l.storePictures(ctx); err != nil {
 		return fmt.Errorf("copy pictures: %w", err)
+	}
+	if err := l.list(ctx); err != nil {
+		return fmt.Errorf("list conversations: %w", err)
 	}
 	l.total = uint64(l.report.Total[export.Messages] - l.report.Skipped[export.Messages])
 	ctx, stop := context.WithCancelCause(ctx)
@@ -77,6 +82,9 @@ func (l *loader) run(ctx context.Context) error {
 			break
 		}
 		c := &conversation{loader: l, state: state{Plan: p, Left: p.Counts}}
+		if c.skipUnchanged() {
+			continue
+		}
 		start(c, func() error {
 			err := c.load(ctx)
 			if err == nil {
@@ -101,7 +109,10 @@ func (l *loader) run(ctx context.Context) error {
 			if err == nil || affectsOne(err) { // otherwise the context ends
 				close(turn.done)
 			}
-			return err
+			if err != nil {
+				return err
+			}
+			return c.remember(ctx)
 		})
 		finished++
 		l.export.Progress("ordering", finished, total)

@@ -68,7 +68,7 @@ func testChanges(t *testing.T, to *target) {
 	report := to.failing(t, group(t, `"ann","bob"`,
 		line(1, "ann", "old", ""), a, line(3, "bob", "B", ""), d, line(6, "ann", "e", ""), line(7, "ann", "f", `,"thread":5`)))
 	contains(t, report, "1  failed: older than", "1  edited since", "1  missing from this export", "1  deleted in Parley", "1 new, 3 already")
-	to.wantTexts(t, "bob", "a,b,c,,e,f")
+	to.wantTexts(t, "bob", "a,B,c,,e,f")
 }
 
 // failing returns the report of a run in which something fails.

@@ -15,7 +15,7 @@ import (
 var forever = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
 
 func (c *conversation) changeMember(user, how string) {
-	c.report.Change(export.Members, fmt.Sprintf("%s: %q", c.Plan.Where, user), how)
+	c.change(export.Members, fmt.Sprintf("%s: %q", c.Plan.Where, user), how)
 }
 
 // setMembers leaves the conversation with exactly those who may read the next message.
@@ -243,18 +243,20 @@ func takeWhile(members *[]export.Member, due func(export.Member) bool) (taken []
 
 // markRead marks the messages so far as read.
 func (c *conversation) markRead(ctx context.Context, members []export.Member) error {
+	marked := false
 	for _, m := range members {
 		if c.Roles[m.User] == "" || max(c.Read[m.User], c.ReadByAll) >= c.Newest {
 			continue
 		}
-		if err := c.api.MarkAs(ctx, c.ID, m.User, admin.MarkAsRequest{Read: c.Newest}); refused(err) {
-			c.changeMember(m.User, "read position not set: "+err.Error())
-		} else if err != nil {
+		if err := c.queue(ctx, "", admin.ImportedChange{Type: "read", Seq: c.Newest, User: m.User}); err != nil {
 			return err
 		}
-		c.Read[m.User] = c.Newest
+		c.Read[m.User], marked = c.Newest, true
 	}
-	return nil
+	if !marked {
+		return nil
+	}
+	return c.sendChanges(ctx)
 }
 
 // finishMembers does what follows the last message.

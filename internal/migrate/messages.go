@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/importer"
@@ -25,25 +24,10 @@ type pending struct {
 	refusal string
 }
 
-type pin struct {
-	seq   int64
-	where string
-}
-
 // storeMessages stores all messages but the last.
 func (c *conversation) storeMessages(ctx context.Context, past *history) error {
-	c.Readers = slices.SortedStableFunc(slices.Values(c.Plan.Members), func(a, b export.Member) int {
-		return cmp.Or(a.ReadAt, forever).Compare(cmp.Or(b.ReadAt, forever))
-	})
+	c.sortReaders()
 	for m := range c.export.Messages(c.Plan) {
-		if c.Kind == export.Direct && !c.Plan.HasMember(m.From) {
-			if !c.export.Access.SkipDirectBots {
-				c.stoppedAt = m.Where
-				return cmp.Or(c.flush(ctx), errThirdAuthor)
-			}
-			c.skip(m.Counts(), m.Where, thirdAuthor)
-			continue
-		}
 		if err := c.reach(ctx, m.At); err != nil {
 			return err
 		}
@@ -61,7 +45,36 @@ func (c *conversation) storeMessages(ctx context.Context, past *history) error {
 	if err := c.flush(ctx); err != nil {
 		return err
 	}
+	if err := c.sendChanges(ctx); err != nil {
+		return err
+	}
 	return c.storePins(ctx)
+}
+
+// storeDeferred stores the whole history of a new conversation, whose messages refer to no others.
+func (c *conversation) storeDeferred(ctx context.Context) error {
+	if !c.Deferred {
+		return nil
+	}
+	c.sortReaders()
+	for m := range c.export.Messages(c.Plan) {
+		if err := c.reach(ctx, m.At); err != nil {
+			return err
+		}
+		if err := c.add(ctx, pending{Message: m}); err != nil {
+			return err
+		}
+	}
+	if err := context.Cause(ctx); err != nil { // the messages may have ended early
+		return err
+	}
+	return c.flush(ctx)
+}
+
+func (c *conversation) sortReaders() {
+	c.Readers = slices.SortedStableFunc(slices.Values(c.Plan.Members), func(a, b export.Member) int {
+		return cmp.Or(a.ReadAt, forever).Compare(cmp.Or(b.ReadAt, forever))
+	})
 }
 
 func (c *conversation) enqueue(ctx context.Context, m *export.Message, past *history) error {
@@ -79,9 +92,9 @@ func (c *conversation) enqueue(ctx context.Context, m *export.Message, past *his
 			p.QuoteSeq, p.RootSeq = cmp.Or(p.QuoteSeq, p.RootSeq), 0
 		}
 	} else if m.Root != 0 || (m.Quote != 0 && p.QuoteSeq == 0) {
-		c.report.Change(export.Messages, m.Where, "reply to a message that is not stored: becomes an ordinary message")
+		c.change(export.Messages, m.Where, "reply to a message that is not stored: becomes an ordinary message")
 	}
-	if m.Position == c.Plan.Length || (c.Kind == export.Direct && m.Position == c.Plan.PairLast) {
+	if m.Position == c.Plan.Length {
 		c.Final = &p
 		return nil
 	}
@@ -119,24 +132,31 @@ func (c *conversation) add(ctx context.Context, p pending) error {
 			return err
 		}
 	}
+	if c.isNotice(p.Message) && !c.Batches {
+		if err := c.flush(ctx); err != nil {
+			return err
+		}
+		return c.refuse(&p, len(p.Files), "a bot's message in a direct conversation needs rules version 9")
+	}
 	p.quiet = len(c.Readers) == len(c.Plan.Members)
 	p.draft = admin.Imported{
 		From: p.From, At: p.At, Text: p.Text, Kind: p.Kind, Data: p.Data, Markdown: p.Markdown, Forwarded: p.Forwarded, Mentions: p.Mentions,
 		Metadata: objectOf(p.Metadata), Card: objectOf(p.Card),
-		ReplyTo: p.QuoteSeq, Thread: p.RootSeq, ThreadOnly: p.ThreadOnly && p.RootSeq != 0,
+		ReplyTo: p.QuoteSeq, Thread: p.RootSeq, ThreadOnly: p.ThreadOnly && p.RootSeq != 0, Notice: c.isNotice(p.Message),
 	}
+	ownWrite := p.RootSeq != 0 || p.draft.Notice
 	if err := c.attach(ctx, &p); affectsOne(err) {
 		return cmp.Or(c.flush(ctx), err)
 	} else if err != nil {
 		return err
 	}
 	text, err := export.Marshal(&p.draft)
-	if err == nil && !c.size.Add(text, p.RootSeq != 0) {
+	if err == nil && !c.size.Add(text, ownWrite) {
 		err = c.flush(ctx)
-		c.size.Add(text, p.RootSeq != 0)
+		c.size.Add(text, ownWrite)
 	}
 	c.batch = append(c.batch, p)
-	if err == nil && c.mayBeRefused(&p.draft) {
+	if err == nil && !c.Batches && c.mayBeRefused(&p.draft) {
 		err = c.flush(ctx)
 	}
 	return err
@@ -157,7 +177,7 @@ func (c *conversation) classOf(d *admin.Imported) class {
 }
 
 // mayBeRefused reports whether a message must be the last of its batch, because the server has accepted none like it.
-// The server continues a batch after a permanent refusal, and no later run could fill the gap.
+// Without changesRules, it may continue a batch after a refusal, and no later run could fill the gap.
 func (c *conversation) mayBeRefused(d *admin.Imported) bool {
 	isText := cmp.Or(d.Kind, "text") == "text" && d.Card == nil && d.Data == nil
 	inOldThread := d.Thread != 0 && d.Thread <= c.Earlier
@@ -184,23 +204,20 @@ func (c *conversation) flush(ctx context.Context) error {
 	for i := 0; i < len(batch) && err == nil; i++ {
 		p := &batch[i]
 		if p.seq == 0 {
-			n := p.Counts()
-			n[export.Files] = len(p.draft.Media)
-			c.failMessage(n, p.Where, "refused by the server: "+p.refusal)
-			if !c.skipFailed {
-				c.stoppedAt, stop = p.Where, conversationError("the conversation stops where the server has refused a message")
+			if stop == nil {
+				stop = c.refuse(p, len(p.draft.Media), p.refusal)
 			}
 			continue
 		}
 		if p.seq < c.Newest {
-			c.report.Change(export.Messages, p.Where, "stored before an older message, which had to be sent again")
+			c.change(export.Messages, p.Where, "stored before an older message, which had to be sent again")
 		}
 		if c.matcher != nil {
 			c.matcher.SetSeq(p.Position, uint64(p.seq))
 			c.accepted[c.classOf(&p.draft)] = true
 		}
 		c.largest.Store(max(c.largest.Load(), int64(len(p.draft.Text)))) // a lost update only costs a request
-		err = c.complete(ctx, p.Message, p.seq, len(p.draft.Media), nil)
+		err = c.complete(ctx, p.Message, len(p.draft.Media), &admin.Message{Seq: p.seq})
 	}
 	if advances {
 		c.ReadByAll = c.Newest
@@ -208,12 +225,27 @@ func (c *conversation) flush(ctx context.Context) error {
 	return cmp.Or(err, stop)
 }
 
+// refuse lists a message that the server does not take, and returns the error that stops its conversation, if any.
+func (c *conversation) refuse(p *pending, files int, why string) error {
+	n := p.Counts()
+	n[export.Files] = files
+	c.failMessage(n, p.Where, "refused by the server: "+why)
+	if c.skipFailed {
+		return nil
+	}
+	c.stoppedAt = p.Where
+	return conversationError("the conversation stops where the server has refused a message")
+}
+
 // send makes one attempt to store the messages that have no outcome yet.
 func (c *conversation) send(ctx context.Context, batch []pending) error {
 	var open []*pending
 	request := admin.ImportMessagesRequest{After: new(c.After), Partial: true, Quiet: batch[0].quiet, Silent: true}
+	request.Stop = c.Batches && !c.skipFailed
 	for i := range batch {
-		if p := &batch[i]; p.seq == 0 && p.refusal == "" {
+		if p := &batch[i]; p.refusal != "" && request.Stop {
+			break
+		} else if p.seq == 0 && p.refusal == "" {
 			open, request.Messages = append(open, p), append(request.Messages, p.draft)
 		}
 	}
@@ -272,44 +304,17 @@ func (c *conversation) findStored(ctx context.Context, open []*pending) error {
 	return result
 }
 
-// complete accounts for a stored message, and adds the reactions that it does not have.
-func (c *conversation) complete(ctx context.Context, m *export.Message, seq int64, files int, has []admin.Reaction) error {
-	c.Newest = max(c.Newest, seq)
+// complete accounts for a stored message, and gives it the reactions, the pin and the mark of an edit that it has in the export.
+func (c *conversation) complete(ctx context.Context, m *export.Message, files int, stored *admin.Message) error {
+	c.Newest = max(c.Newest, stored.Seq)
 	c.done(export.Counts{export.Messages: m.Counts()[export.Messages], export.Files: files})
-	if m.Pinned {
-		c.pins = append(c.pins, pin{seq, m.Where})
-	}
-	plain := func(emoji string) string { return strings.ReplaceAll(emoji, "\ufe0f", "") }
-	missing := map[string]int64{} // by count, because the server names only some of the users
-	for _, r := range m.Reactions {
-		missing[plain(r.Emoji)]++
-	}
-	for _, r := range has {
-		missing[plain(r.Emoji)] -= r.Count
-	}
-	for _, r := range m.Reactions {
-		var err error
-		if missing[plain(r.Emoji)] > 0 {
-			err = c.setFrozen(ctx, false)
-			if err == nil {
-				err = c.api.ReactAs(ctx, c.ID, seq, r.User, admin.ReactAsRequest{Emoji: r.Emoji})
-			}
-		}
-		if err := c.account(export.Counts{export.Reactions: 1}, m.Where, err); err != nil {
+	c.comparePin(m, stored)
+	if c.Batches && !m.EditedAt.IsZero() && stored.Edited.IsZero() {
+		if err := c.queue(ctx, m.Where, admin.ImportedChange{Type: "edit", Seq: stored.Seq, At: m.EditedAt}); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-// storePins runs before the last message, so that a pin's system message is not the conversation's preview.
-func (c *conversation) storePins(ctx context.Context) error {
-	for _, p := range c.pins {
-		if err := c.account(export.Counts{export.Pins: 1}, p.where, c.api.AdminPinMessage(ctx, c.ID, p.seq)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.compareReactions(ctx, m, stored)
 }
 
 // account reports the result of a request for records that the conversation can do without.

@@ -2,7 +2,8 @@
 // docs/reference/migration.md describes the behaviour, and decision 0116 the reasons.
 //
 // Package source reads the export, and package export checks it and makes a plan for each conversation. This package
-// compares each plan with the server and stores the difference. The server is the only record of progress.
+// compares each plan with the server and stores the difference. The server is the record of progress: the progress
+// file only saves comparisons.
 //
 // Invariants:
 //   - Nothing is stored unless the whole export is valid.
@@ -39,6 +40,8 @@ type Options struct {
 	SkipFailedFiles    bool
 	SkipFailedMessages bool
 
+	ProgressFile string // or empty for none
+
 	DryRun   bool
 	Convert  string // a directory to write instead of a server
 	URL, Key string
@@ -70,8 +73,14 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 	}
 	var lookup func(string) (string, bool, error)
 	if !o.DryRun && o.Convert == "" { // first, because reading can take minutes
-		if err := l.checkAccess(ctx); err != nil {
+		rules, err := l.checkAccess(ctx)
+		if err != nil {
 			return err
+		}
+		if rules < changesRules {
+			o.Access.NoNotices = true
+			report.Warn("The server lacks rules version 9, so the run was slower, marked no message as edited, " +
+				"applied only first edits, and removed no reactions.")
 		}
 		lookup = func(subject string) (string, bool, error) { return l.lookUp(ctx, subject) }
 	} else if o.Convert != "" { // nothing shows that a deactivated user's address has no new owner
@@ -90,9 +99,12 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 		dryRun(e, files)
 		return e.Err()
 	}
+	l.progress = openProgress(e, o.ProgressFile)
+	defer l.progress.close()
 	if err := cmp.Or(l.run(ctx), e.Err()); err != nil {
 		return fmt.Errorf("the migration stopped; run it again to continue: %w", err)
 	}
+	l.progress.compact()
 	return nil
 }
 
@@ -159,17 +171,11 @@ func dryRun(e *export.Export, files *fileSource) {
 		}
 	}
 	for p := range e.Plans.All(nil) {
-		hasThirdAuthor := p.Kind == export.Direct && len(p.Former) > 0
-		if p.Counts[export.Files] == 0 && !hasThirdAuthor {
+		if p.Counts[export.Files] == 0 {
 			e.Report.Done(p.Counts)
 			continue
 		}
 		for m := range e.Messages(p) {
-			if hasThirdAuthor && !p.HasMember(m.From) {
-				p.Counts.Add(m.Counts(), -1)
-				e.Report.Skip(m.Counts(), m.Where, thirdAuthor)
-				continue
-			}
 			for _, f := range m.Files {
 				if err := files.check(f); err != nil {
 					p.Counts[export.Files]--

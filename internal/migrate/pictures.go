@@ -46,6 +46,10 @@ func reportPicture(report *export.Report, where string, err error) error {
 
 // storePictures copies the pictures of users.
 func (l *loader) storePictures(ctx context.Context) error {
+	uploaded, err := l.listPictures(ctx)
+	if err != nil {
+		return err
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var running sync.WaitGroup
@@ -53,6 +57,9 @@ func (l *loader) storePictures(ctx context.Context) error {
 	for u := range l.export.Users.All(nil) {
 		done++
 		if u.PictureFile == nil || ctx.Err() != nil {
+			continue
+		}
+		if uploaded.Get(export.KeyOf(u.Subject)) != nil && l.files.check(*u.PictureFile) == nil {
 			continue
 		}
 		l.export.Progress("pictures", done, uint64(l.report.Total[export.Users]))
@@ -66,6 +73,31 @@ func (l *loader) storePictures(ctx context.Context) error {
 	}
 	running.Wait()
 	return context.Cause(ctx)
+}
+
+// listPictures finds users who have an uploaded picture, with fewer requests than it would take to ask for each.
+func (l *loader) listPictures(ctx context.Context) (export.Table[bool], error) {
+	uploaded, left := export.NewTable[bool](l.export), 0
+	for u := range l.export.Users.All(nil) {
+		if u.PictureFile != nil && l.files.check(*u.PictureFile) == nil {
+			left++
+		}
+	}
+	if left == 0 {
+		return uploaded, nil
+	}
+	for page, err := range l.api.ListUsersPages(ctx, admin.ListUsersQuery{Limit: listPageSize}) {
+		for _, u := range page.Users {
+			if strings.HasPrefix(u.Picture, uploadedPicture) {
+				uploaded.Set(export.KeyOf(u.User), new(true))
+			}
+		}
+		left--
+		if err != nil || left == 0 {
+			return uploaded, err
+		}
+	}
+	return uploaded, nil
 }
 
 // storePicture acts with the user's token, because only the uploader can make an upload their picture.

@@ -40,7 +40,7 @@ func (l *loader) addOrphans(ctx context.Context, subject, conversation string) e
 			return err
 		}
 		for _, r := range page.Messages {
-			l.orphans.Set(export.Key{}.Time(r.At).Text(conversation).Number(uint64(r.Seq)), &orphan{subject, r.From, r.Digest})
+			l.orphans.Set(export.Key{}.Time(r.At).Text(conversation).Number(uint64(r.Seq)), &orphan{subject, r.From, currentDigest(&r)})
 		}
 	}
 	return nil

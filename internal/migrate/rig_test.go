@@ -18,6 +18,15 @@ import (
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
+// TestMain keeps the command's progress files out of the user's cache directory.
+func TestMain(m *testing.M) {
+	cache := admin.Must(os.MkdirTemp("", "cache-"))
+	admin.Must(server.Binary()) // first, because Go's build cache is in that directory too
+	admin.Must(0, os.Setenv("XDG_CACHE_HOME", cache))
+	m.Run()
+	admin.Must(0, os.RemoveAll(cache))
+}
+
 func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {

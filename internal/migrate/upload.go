@@ -32,7 +32,7 @@ func (c *conversation) attach(ctx context.Context, p *pending) (err error) {
 		id, file, err := c.upload(ctx, p.From, f)
 		switch {
 		case isMissing(err):
-			c.skip(export.Counts{export.Files: 1}, p.Where, err.Error())
+			c.skipFiles(p.Message, 1, err.Error())
 			d.Kind, d.Text = "", strings.TrimPrefix(d.Text+"\n", "\n")+missingNote+textcut.Prefix(f.Name, 100)+"]"
 		case err != nil:
 			c.stoppedAt = fmt.Sprintf("%s: file %.100q", p.Where, f.Name)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/parleychat/parley/clients/server/admin"
 )
 
 func TestWords(t *testing.T) {
@@ -26,21 +28,23 @@ func sendbirdLine(second int, user, text, more string) string {
 func testThirdAuthor(t *testing.T, to *target) {
 	a, notice := sendbirdLine(1, "s1", "a", ""), sendbirdLine(2, "", "notice", `,"type":"ADMM"`)
 	to.succeeds(t, "sendbird", sendbirdPair("s", a))
-	files := sendbirdPair("s", a, notice, sendbirdLine(3, "s2", "b", ""), sendbirdLine(4, "", "last", ""))
-	contains(t, to.cli(t, "sendbird", files), "ERROR", "pass --skip-direct-bots")
-	equal(t, to.list(t, "s1"), "direct:a,")
-	for _, flags := range [][]string{{"--skip-direct-bots", "--dry-run"}, {"--skip-direct-bots"}} {
-		contains(t, to.succeeds(t, "sendbird", files, flags...), "2  from a bot or the system in a direct conversation")
+	for range 2 {
+		to.succeeds(t, "sendbird", sendbirdPair("s", a, notice, sendbirdLine(3, "s2", "b", ""), sendbirdLine(4, "", "last", "")))
+		equal(t, to.list(t, "s1"), "direct:a,notice,b,last,")
 	}
-	equal(t, to.list(t, "s1"), "direct:a,b,")
 
-	files = workspace(t, `{"id":"T1"},{"id":"T2"}`, "", "T1,t1\nT2,t2").
-		with("e/dms.json", `[{"id":"DT","members":["T1","T2"]}]`).
-		with("e/DT/2023-11-14.json", "["+slackLine(1, "", "bot", `,"bot_id":"B9"`)+","+slackLine(2, "T1", "a", "")+"]")
-	for _, flags := range [][]string{nil, nil, {"--skip-direct-bots"}} {
-		to.succeeds(t, "slack", files, flags...)
-		equal(t, to.list(t, "t2"), "group:bot,a,")
-	}
+	files := workspace(t, `{"id":"T1"},{"id":"T2"}`, "", "T1,t1\nT2,t2").with("e/dms.json", `[{"id":"DT","members":["T1","T2"]}]`).
+		with("e/__uploads/F1/f", "content").
+		with("e/DT/2023-11-14.json", "["+slackLine(1, "", "bot", `,"bot_id":"B9","files":[{"id":"F1","name":"f"}]`)+","+slackLine(2, "T1", "a", "")+
+			","+slackLine(3, "", "reply", `,"bot_id":"B9","thread_ts":"1700000002"`)+"]")
+	to.succeeds(t, "slack", files)
+	equal(t, to.list(t, "t2"), "direct:bot,a,reply,")
+	direct := admin.Must(to.api.InspectList(t.Context(), "t2", admin.InspectListQuery{})).Conversations[0]
+	stored := to.visible(t, "t2", direct.ID)
+	equal(t, fmt.Sprintln(stored[0].From, stored[0].Imported.Unix(), stored[2].Thread, direct.TotalUnread), "slack:B9 1700000001 2 0\n")
+	equal(t, to.download(t, direct.ID, stored[0].Media[0]), "content")
+	equal(t, len(to.visible(t, "slack:B9", direct.ID)), 0)
+	equal(t, to.list(t, "slack:B9"), "")
 
 	to.succeeds(t, "sendbird", sendbirdPair("three", sendbirdLine(1, "leaver", "a", "")))
 	equal(t, to.list(t, "three1"), "group:a,")
@@ -106,8 +110,8 @@ func testFirstMapping(t *testing.T, to *target) {
 	files := workspace(t, `{"id":"F1"}`, `"F1"`, "F1,ann", slackLine(1, "F1", "see", appPreview), slackLine(2, "F1", "", long),
 		slackLine(3, "F1", "is", appPreview), slackLine(4, "F1", "x", long+file), slackLine(5, "F1", "new", appPreview))
 	for range 2 {
-		contains(t, to.succeeds(t, "slack", files), "1  edited since", "1  an earlier release took it for empty")
-		to.wantTexts(t, "ann", "see\nIssue\nPage,was\nIssue\nPage,x\n[Missing file: f],new")
+		contains(t, to.succeeds(t, "slack", files), "1  an earlier release took it for empty")
+		to.wantTexts(t, "ann", "see\nIssue\nPage,is,x\n[Missing file: f],new")
 	}
 
 	to.succeeds(t, "parley", tree{

@@ -8,12 +8,12 @@ import (
 // groupNearMax is the size from which a group may outgrow its limit before the last run.
 const groupNearMax = GroupMax * 9 / 10
 
-// Access is what the operator decides about the kinds and the members of conversations.
+// Access is what decides the kinds and the members of conversations.
 type Access struct {
 	OpenChannels bool     // every full member gets the conversations that are public in the source
 	Rooms        []string // IDs or titles of the conversations that become rooms at any size
 
-	SkipDirectBots bool // a conversation of two people is direct at the cost of the messages of bots
+	NoNotices bool // the server imports none, so only a group can have the messages of a bot that is no member
 }
 
 func (e *Export) noteAccess(u *User) {

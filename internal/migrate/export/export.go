@@ -50,6 +50,8 @@ type Export struct {
 	prepared      Table[Message]      // by conversation and position
 	used          Table[Conversation] // the ID and a place of each conversation that has messages
 	tombstones    Table[Tombstone]    // by conversation, time, ID and author
+	edits         Table[Edit]         // by conversation, ID and time
+	hasEdits      bool
 	lastUsed      string
 	serial        uint64
 	cachedUsers   map[string]*User
@@ -76,7 +78,7 @@ func New(ctx context.Context, report *Report, progress func(phase string, done, 
 	e.ctx, e.cancel = context.WithCancelCause(ctx)
 	e.Users, e.Plans, e.conversations, e.used = NewTable[User](e), NewTable[Plan](e), NewTable[Conversation](e), NewTable[Conversation](e)
 	e.messages, e.prepared = NewTable[Message](e), NewTable[Message](e)
-	e.Deleted, e.tombstones = NewTable[Plan](e), NewTable[Tombstone](e)
+	e.Deleted, e.tombstones, e.edits = NewTable[Plan](e), NewTable[Tombstone](e), NewTable[Edit](e)
 	return e, e.ctx, nil
 }
 

@@ -96,6 +96,9 @@ func depth(value any) (deepest int) {
 	return deepest + 1
 }
 
+// MayBeCut reports whether a text is as long as one after which a split message continues.
+func MayBeCut(text string) bool { return len(text) > textMax-parley.CardMax-1<<10 }
+
 // split returns a message as one or more that are within the limits for text and files.
 func split(m *Message) []*Message {
 	text, files, parts := m.Text, m.Files, []*Message{m}

@@ -2,7 +2,9 @@ package export
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
+	"hash"
 	"iter"
 	"slices"
 	"strings"
@@ -20,9 +22,10 @@ type Plan struct {
 	Counts Counts
 	Length uint64 // the last position
 	LastAt time.Time
+	Digest []byte // of all that decides what is stored; see digest.go
+	Plain  bool   // no message has files, is pinned or refers to another
 
 	HadOthers bool   // one of Former is a person, and so has been a member
-	PairLast  uint64 // the last position that a direct conversation can store
 	Unmapped  string // the ID of a member of the pair who is User.Unmapped
 
 	Titled        bool // the title is the source's
@@ -62,7 +65,7 @@ func (e *Export) Prepare(names *UserMap) error {
 		e.Progress("checking", done, uint64(e.Report.Total[Conversations]))
 		p := planner{
 			Export: e, plan: Plan{Conversation: *c, Titled: c.Title != "" && c.Kind != Direct}, userMap: names, targets: targets,
-			members: map[string]Member{}, former: map[string]bool{},
+			members: map[string]Member{}, former: map[string]bool{}, digest: sha256.New(),
 		}
 		if c.Deleted {
 			p.addDeleted()
@@ -83,6 +86,7 @@ func (e *Export) Prepare(names *UserMap) error {
 		p.open(c.Members)
 		p.addMessages()
 		p.describe()
+		p.sealDigest()
 		e.Plans.Set(KeyOf(c.ID), &p.plan)
 	}
 	return e.Err()
@@ -126,6 +130,7 @@ type planner struct {
 	members map[string]Member // by subject
 	former  map[string]bool
 	names   []string // of the first members
+	digest  hash.Hash
 }
 
 func (p *planner) addMembers(all []Member) {
@@ -183,9 +188,9 @@ func (p *planner) describe() {
 		c.Kind = Group
 		change("direct conversation becomes a group: the pair has another one, or it is not between two equal members")
 	}
-	if c.Kind == Direct && len(c.Former) > 0 && !p.Access.SkipDirectBots {
+	if c.Kind == Direct && len(c.Former) > 0 && p.Access.NoNotices {
 		c.Kind = Group
-		change("direct conversation becomes a group, to keep the messages of a bot or the system; --skip-direct-bots keeps it direct")
+		change("direct conversation becomes a group, to keep the messages of a bot or the system: the server lacks rules version 9")
 	}
 	c.Kind = cmp.Or(c.Kind, Group)
 	if c.Kind == Room && c.HidesHistory() {

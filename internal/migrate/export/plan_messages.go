@@ -31,10 +31,14 @@ const (
 
 func (p *planner) addMessages() {
 	c := &p.plan
+	c.Plain = true
 	var previousID string
 	var previousAt time.Time
 	for m := range p.messages.All(KeyOf(c.ID)) {
-		if m.Hidden || !m.At.After(c.Truncated) {
+		p.applyEdits(m)
+		empty := m.Text == "" && len(m.Data)+len(m.Files)+len(m.Card)+len(m.Metadata) == 0
+		emptied := empty && m.Skip == "" && !m.EditedAt.IsZero() && !m.Remapped
+		if m.Hidden || emptied || !m.At.After(c.Truncated) {
 			p.addTombstone(m)
 		}
 		switch {
@@ -43,7 +47,7 @@ func (p *planner) addMessages() {
 		case m.Skip != "":
 		case !m.At.After(c.Truncated):
 			m.Skip = "message before the channel was truncated"
-		case m.Text == "" && len(m.Data)+len(m.Files)+len(m.Card)+len(m.Metadata) == 0:
+		case empty:
 			m.Skip = "empty message"
 		case len(m.Data) > textMax:
 			m.Skip = `"data" is above 60 KiB; put it in "files"`
@@ -75,9 +79,9 @@ func (p *planner) addMessages() {
 		for _, part := range parts {
 			c.Length++
 			part.Position, part.Changes = c.Length, nil
-			if !p.Access.SkipDirectBots || !c.Pair || c.HadOthers || !p.former[m.From] {
-				c.PairLast, c.LastAt = c.Length, m.At
-			}
+			c.LastAt = m.At
+			c.Plain = c.Plain && len(part.Files) == 0 && !part.Pinned && part.Quote+part.Root == 0
+			p.digestMessage(*part)
 			c.Counts.Add(part.Counts(), 1)
 			p.prepared.Set(KeyOf(c.ID).Number(c.Length), part)
 		}
@@ -181,10 +185,13 @@ func (p *planner) fitReactions(m *Message) {
 		}
 	}
 	slices.Reverse(kept)
-	m.Reactions, m.Unlisted = kept, 0
+	m.Reactions, m.SomeReactions, m.Unlisted = kept, m.Unlisted > 0, 0
 }
 
 func (p *planner) fitContent(m *Message) {
+	if !m.EditedAt.IsZero() && (m.EditedAt.Before(m.At) || m.EditedAt.Unix() <= 0 || time.Until(m.EditedAt) > clockSkewMax) {
+		m.EditedAt, m.Changes = time.Time{}, append(m.Changes, "time of the edit dropped: before the message or 1970, or in the future")
+	}
 	m.Metadata = p.fitObject(Messages, m.Where, "metadata", m.Metadata, parley.MetadataMax)
 	m.Card = p.fitObject(Messages, m.Where, "card", m.Card, parley.CardMax)
 	var mentions []string

@@ -73,6 +73,7 @@ type Message struct {
 	ID         string          `json:"id,omitempty"`
 	From       string          `json:"from"`
 	At         time.Time       `json:"at"`
+	EditedAt   time.Time       `json:"edited_at,omitzero"`
 	Text       string          `json:"text"`
 	Kind       string          `json:"kind,omitempty"`
 	Data       []byte          `json:"data,omitempty"`
@@ -99,6 +100,7 @@ type Notes struct {
 	Changes  []string `json:",omitempty"` // for the report
 	Unlisted int      `json:",omitempty"` // reactions that the export only counts
 
+	SomeReactions bool `json:",omitempty"` // the source has more reactions than the export lists
 	OnlyNamesVary bool `json:",omitempty"` // it was never edited, but its text has the current names of users or channels
 
 	// Remapped is set if 0.6.0 made another text of the same record. FirstText is that text, which an earlier run may have stored.

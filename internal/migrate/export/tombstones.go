@@ -29,7 +29,9 @@ func (e *Export) HasTombstone(p *Plan, from string, at time.Time) bool {
 
 func (p *planner) addTombstone(m *Message) {
 	p.plan.HasTombstones = true
-	p.tombstones.Set(KeyOf(p.plan.ID).Time(m.At).Text(m.ID).Text(m.From), &Tombstone{p.subjectOf(m.From), m.At})
+	t := Tombstone{p.subjectOf(m.From), m.At}
+	p.tombstones.Set(KeyOf(p.plan.ID).Time(m.At).Text(m.ID).Text(m.From), &t)
+	p.addToDigest(&t)
 }
 
 // subjectOf also maps a user whom only skipped records name. It returns "" if the map lacks them.

@@ -234,9 +234,11 @@ func (d *directory) message(conversation string, r record) error {
 		reactions          []struct{ User, Emoji scalar }
 		mentions           []scalar
 		pinned, threadOnly boolean
+		editedAt           scalar
 	)
 	extra := map[string]any{
 		"files": &files, "reactions": &reactions, "mentions": &mentions, "pinned": &pinned, "thread_only": &threadOnly, "deleted": new(boolean),
+		"edited_at": &editedAt,
 	}
 	m, err := importer.ParseMessage(r.json, r.line, d.Dates, extra)
 	if err != nil {
@@ -249,6 +251,12 @@ func (d *directory) message(conversation string, r record) error {
 		ID: m.ID, From: m.From, At: m.At, Text: m.Text, Kind: m.Kind, Data: m.Data, Markdown: m.Markdown, Forwarded: m.Forwarded,
 		ReplyTo: m.ReplyTo, Thread: m.Thread, ThreadOnly: bool(threadOnly), Metadata: m.Metadata, Card: m.Card,
 		Files: files, Pinned: bool(pinned), Notes: export.Notes{Where: r.where()},
+	}
+	if editedAt != "" {
+		out.EditedAt, err = d.Dates.Parse(string(editedAt))
+		if err != nil {
+			return r.errorf(`"edited_at" is %.60q: %w`, editedAt, err)
+		}
 	}
 	for i := range files {
 		if err := d.resolveFile(&files[i]); err != nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/parleychat/parley/internal/migrate/export"
 )
@@ -226,6 +227,14 @@ func (s *sendbird) add(c, detailed *sendbirdChannel) {
 	s.AddConversation(&out)
 }
 
+// editedAt returns the zero time unless the message was updated after it was sent.
+func (m *sendbirdMessage) editedAt() time.Time {
+	if m.Updated.After(m.Created.Time) {
+		return m.Updated.Time
+	}
+	return time.Time{}
+}
+
 func (s *sendbird) message(r record) error {
 	var m sendbirdMessage
 	if err := r.decode(&m); err != nil {
@@ -235,7 +244,7 @@ func (s *sendbird) message(r record) error {
 		return r.errorf(`a Sendbird message needs "message_id", "channel_url" and "created_at"; check --from`)
 	}
 	s.reportUnknown(export.Messages, r, sendbirdMessageFields)
-	out := export.Message{ID: string(m.ID), At: m.Created.Time, Text: m.Message, ThreadOnly: !m.ToChannel}
+	out := export.Message{ID: string(m.ID), At: m.Created.Time, EditedAt: m.editedAt(), Text: m.Message, ThreadOnly: !m.ToChannel}
 	out.Where, out.Metadata = r.where(), s.custom(export.Messages, r.where(), m.CustomType, m.Data)
 	switch {
 	case m.Removed:

@@ -48,6 +48,9 @@ type slackMessage struct {
 	Hidden                        bool
 	Ephemeral                     bool   `json:"is_ephemeral"`
 	Deleted                       scalar `json:"deleted_ts"`
+	Original                      scalar `json:"original_ts"`
+	Previous                      *struct{ Text string }
+	Changed                       json.RawMessage `json:"message"`
 	Edited                        struct{ TS timestamp }
 	Comment                       struct{ User, Comment string }
 	File                          *slackFile
@@ -205,20 +208,22 @@ func (s *slack) message(c *slackChannel, r record) error {
 	if err := r.decode(&m); err != nil {
 		return err
 	}
-	if m.Subtype == "message_deleted" && m.Deleted != "" {
-		m.Subtype, m.TS = "tombstone", m.Deleted
+	if deleted := m.deletes(); deleted != "" {
+		m.Subtype, m.TS = "tombstone", deleted
 	}
 	at, err := s.Dates.Parse(string(m.TS))
 	if err != nil {
 		return r.errorf(`"ts" is %.40q: expected a time such as "1434139102.000002"`, m.TS)
 	}
 	out := export.Message{ID: string(m.TS), At: at, Thread: string(m.Thread), ThreadOnly: !strings.HasSuffix(m.Subtype, "_broadcast")}
+	out.EditedAt = m.Edited.TS.Time
 	out.Where, out.Pinned = r.where(), slices.Contains(m.PinnedTo, c.ID) || slices.Contains(c.Pins, struct{ ID string }{out.ID})
 	switch user := cmp.Or(m.User, m.Comment.User); {
 	case m.Subtype == "tombstone":
 		out.Skip, out.Hidden = "deleted message", true
 	case m.Subtype == "message_changed" || m.Subtype == "message_deleted":
 		out.ID, out.Skip = "", "log entry about an edit or a deletion"
+		s.logEdit(c, &m, at)
 	case m.Hidden || m.Ephemeral:
 		out.Skip, out.Hidden = "message for some users only", true
 	case slackEvent.MatchString(m.Subtype):

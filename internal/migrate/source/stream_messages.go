@@ -16,6 +16,7 @@ type streamMessage struct {
 	UserID                    string            `json:"user_id"`
 	Created                   timestamp         `json:"created_at"`
 	Updated                   timestamp         `json:"updated_at"`
+	Edited                    timestamp         `json:"message_text_updated_at"`
 	Deleted                   timestamp         `json:"deleted_at"`
 	PinExpires                timestamp         `json:"pin_expires"`
 	Parent                    string            `json:"parent_id"`
@@ -85,7 +86,7 @@ func (s *stream) message(r record, channel string) (err error) {
 	out := export.Message{
 		ID: m.ID, At: m.Created.Time, Text: m.Text, Markdown: true, ReplyTo: m.Quoted, Thread: m.Parent, ThreadOnly: !m.InChannel,
 		Pinned: m.Pinned && (m.PinExpires.IsZero() || m.PinExpires.After(time.Now())), Notes: export.Notes{Where: r.where()},
-		Metadata: s.metadata(export.Messages, r.where(), customFields(r.json, streamMessageFields)),
+		EditedAt: m.Edited.Time, Metadata: s.metadata(export.Messages, r.where(), customFields(r.json, streamMessageFields)),
 	}
 	switch author := cmp.Or(streamUserID(m.User), m.UserID); {
 	case m.Type == "deleted" || !m.Deleted.IsZero():

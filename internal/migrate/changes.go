@@ -1,0 +1,122 @@
+package migrate
+
+import (
+	"context"
+
+	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/migrate/export"
+)
+
+// changesRules is the rules version with imported edits, reactions and notices. A shard enables it only when all its
+// replicas know it, so it also shows that any future leader has the route import-changes and an import's "stop".
+const changesRules = 9
+
+// changesMax is the server's limit for one request.
+const changesMax = 200
+
+// change is an edit, a reaction or a read mark that waits for its batch.
+type change struct {
+	admin.ImportedChange
+	where string
+}
+
+func (c *conversation) queue(ctx context.Context, where string, x admin.ImportedChange) error {
+	text, err := export.Marshal(&x)
+	if err == nil && (!c.changeSize.Add(text, false) || len(c.changes) == changesMax) {
+		err = c.sendChanges(ctx)
+		c.changeSize.Add(text, false)
+	}
+	c.changes = append(c.changes, change{x, where})
+	return err
+}
+
+func (c *conversation) sendChanges(ctx context.Context) error {
+	batch := c.changes
+	c.changes, c.changeSize = nil, importer.BatchSize{}
+	if c.Batches && len(batch) > 0 {
+		return c.sendBatch(ctx, batch)
+	}
+	for i := range batch {
+		if err := c.settle(&batch[i], c.sendAlone(ctx, &batch[i].ImportedChange)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *conversation) sendBatch(ctx context.Context, batch []change) error {
+	var request admin.ImportChangesRequest
+	for _, x := range batch {
+		request.Changes = append(request.Changes, x.ImportedChange)
+	}
+	response, err := c.api.ImportChanges(ctx, c.ID, request)
+	refusals := map[int]error{}
+	for _, r := range response.Refused {
+		refusals[int(r.Index)] = &admin.Error{Code: r.Problem.Name, Detail: r.Problem.Detail, Status: int(r.Problem.Status)}
+	}
+	for i := 0; i < len(batch) && err == nil; i++ {
+		err = c.settle(&batch[i], refusals[i])
+	}
+	return err
+}
+
+// sendAlone uses the routes of 0.6.0.
+func (c *conversation) sendAlone(ctx context.Context, x *admin.ImportedChange) error {
+	switch x.Type {
+	case "read":
+		return c.api.MarkAs(ctx, c.ID, x.User, admin.MarkAsRequest{Read: x.Seq})
+	case "reaction":
+		return c.api.ReactAs(ctx, c.ID, x.Seq, x.User, admin.ReactAsRequest{Emoji: x.Emoji})
+	}
+	return c.api.EditAnyMessage(ctx, c.ID, x.Seq, admin.EditAnyMessageRequest{Text: x.Text, Data: x.Data, Card: x.Card})
+}
+
+// settle reports the outcome of a change, and returns an error that is no refusal.
+func (c *conversation) settle(x *change, err error) error {
+	if err != nil && !refused(err) {
+		return err
+	}
+	where := x.where + ": " + c.place(x.Seq)
+	foreign := failure(err).Code == "already_exists"
+	switch {
+	case x.Type == "read" && err != nil:
+		c.changeMember(x.User, "read position not set: "+err.Error())
+	case x.Type == "read":
+	case x.Type == "reaction" && x.Emoji != "":
+		return c.account(export.Counts{export.Reactions: 1}, x.where, err)
+	case x.Type == "reaction" && err == nil:
+		c.change(export.Reactions, where, "removed in the source: now removed in Parley")
+	case x.Type == "reaction" && foreign:
+		c.change(export.Reactions, where, extraReaction)
+	case x.Type == "reaction":
+		c.change(export.Reactions, where, "removed in the source, but the server has refused that: "+err.Error())
+	default:
+		c.settleEdit(x, where, err)
+	}
+	return nil
+}
+
+func (c *conversation) settleEdit(x *change, where string, err error) {
+	onlyMark := x.Text == nil && x.Data == nil
+	switch foreign := failure(err).Code == "already_exists"; {
+	case onlyMark && err == nil:
+	case onlyMark:
+		c.change(export.Messages, where, "not marked as edited: "+err.Error())
+	case err == nil:
+		c.change(export.Messages, where, "edited since an earlier run: now edited in Parley")
+	case foreign:
+		c.change(export.Messages, where, "differs from the source, but was edited in Parley: Parley keeps its version")
+	default:
+		c.failChange(where, "edited in the source, but the server has refused the edit: "+err.Error())
+	}
+}
+
+// failChange lists a stored message that keeps content which the source no longer has.
+func (c *conversation) failChange(where, why string) {
+	if !c.skipFailed {
+		c.report.Fail()
+		why = "failed: " + why + "; to continue without that, pass --skip-failed-messages"
+	}
+	c.change(export.Messages, where, why)
+}
