@@ -315,7 +315,7 @@ standalone directory; "parley cluster init" makes that the first node of a new c
 If it has several shards, DIR gets all of them, and only a cluster can serve it;
 "parley cluster restore" spreads them over the nodes, and replays a cluster's log.
 
-Later erasures, revocations, bans, blocks and removals that were uploaded are repeated.
+Later erasures, deletions, revocations, bans, blocks and removals that were uploaded are repeated.
 Each one that cannot be is printed on a line that starts with "undone".`,
 		Example: `  parley backup restore /mnt/backups /var/lib/parley
   parley backup restore /mnt/backups /var/lib/parley --to 2026-12-24T18:00:00Z`,
@@ -376,7 +376,7 @@ Each one that cannot be is printed on a line that starts with "undone".`,
 	cmd.Flags().StringVar(&id, "backup", "", "restore the backup with this `ID` (see \"parley backup list\") and replay no log")
 	cmd.Flags().StringVar(&archive, "archive", "", "`location` of the server's --archive; needed if an erased user has archived messages")
 	cmd.Flags().BoolVar(&skipRevocations, "skip-revocations", false,
-		"do not repeat later revocations of devices and invitations, bans, blocks and removals; "+
+		"do not repeat later deletions of conversations and messages, revocations of devices and invitations, bans, blocks and removals; "+
 			"holds are still repeated, and erased users and revoked API keys stay out")
 	cmd.Flags().StringVar(&moment, "to", "", "replay the log up to this `time`, such as 2026-12-24T18:00:00Z (default: the end of the log)")
 	return cmd

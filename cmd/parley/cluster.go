@@ -115,7 +115,8 @@ func (t *clusterTool) ask(ctx context.Context, request func(context.Context) err
 	defer cancel()
 	err := request(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf(`no result after %s; the change may still take effect, so check "parley cluster status": %w`,
+		return fmt.Errorf(`no result after %s; the change may still take effect, so check "parley cluster status"; `+
+			`if a majority of the nodes is lost, see docs/operate/recovery.md: %w`,
 			formatValue(t.timeout), err)
 	}
 	return err

@@ -45,8 +45,8 @@ See docs/reference/backups.md.`,
 		"replay the log up to this `time`, such as 2026-12-24T18:00:00Z (default: all that was shipped)")
 	f.BoolVar(&c.AllowIncomplete, "allow-incomplete", false, "restore each shard as far as its shipped log goes, although others go further")
 	f.BoolVar(&c.SkipRevocations, "skip-revocations", false,
-		"do not repeat later revocations of devices and invitations, bans, blocks, leaves, removals, demotions and stricter settings; "+
-			"holds are still repeated, and erased users and revoked API keys stay out")
+		"do not repeat later deletions of conversations and messages, revocations of devices and invitations, "+
+			"bans, blocks, leaves, removals, demotions and stricter settings; holds are still repeated, and erased users and revoked API keys stay out")
 	f.DurationVar(&c.Timeout, "timeout", 10*time.Minute, "how long to wait for a node that does not take part")
 	return t.local(withBackupKey(cmd), func(ctx context.Context, args []string) (err error) {
 		if moment != "" {

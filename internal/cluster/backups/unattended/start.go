@@ -86,6 +86,9 @@ func (s *Start) retryAfter(ctx context.Context, pause *time.Duration, err error)
 // logRestored logs the result of a restore, with each decision that it could not repeat.
 func (s *Start) logRestored(id string, until time.Time, revocations int, undone []string) {
 	s.Logger.Info("restored", "backup", id, "until", until.Format(time.RFC3339Nano), "revocations_repeated", revocations)
+	if revocations > 0 {
+		s.Logger.Info("later deletions, bans and revocations were repeated; to undo a deletion, see docs/operate/backup.md#undoing-a-deletion")
+	}
 	for _, what := range undone {
 		// The decision is in the message, because the log limits how often one message is repeated.
 		s.Logger.Warn(fmt.Sprint("undone by the restore: ", what))
