@@ -27,8 +27,10 @@ func (m *Model) allowsTagged(c *Command, b *Send) bool {
 	switch x := b.tagged; {
 	case x == sendFields{}:
 		return true
-	case b.streaming && (x.notice || x.silent || x.card > 0), x.notice && (b.From.IsZero() || (b.Imported && !b.erased && !m.allows(c, rules9))):
+	case b.streaming && (x.notice || x.silent || x.card > 0), x.notice && b.From.IsZero():
 		return false
+	case x.notice && b.Imported && !b.erased:
+		return m.allows(c, rules9)
 	}
 	return m.allows(c, rules6)
 }

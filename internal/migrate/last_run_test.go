@@ -14,7 +14,8 @@ import (
 func (s *target) asUser(t *testing.T, user, method, path, body string) {
 	t.Helper()
 	token := admin.Must(s.api.CreateToken(t.Context(), admin.CreateTokenRequest{User: user})).Token
-	check(t, server.Request(t.Context(), server.Web, method, s.URL()+"/v1/conversations/"+s.group(t).ID+path, token, body, new(strings.Builder)))
+	url := s.URL() + "/v1/conversations/" + s.group(t).ID + path
+	check(t, server.Request(t.Context(), server.Web, method, url, token, body, new(strings.Builder)))
 }
 
 // shown describes the messages of the test's group: text, files, the second of an edit, reactions and the pin.
@@ -74,17 +75,18 @@ func deletionCases() []lastRun {
 	a, b := slackLine(1, "ann", "a", ""), slackLine(2, "bob", "b", "")
 	logged := slackLine(9, "ann", "", `,"subtype":"message_deleted","original_ts":"1700000001","previous":{"text":"a"}`)
 	root := slackLine(9, "", "", `,"subtype":"message_changed","message":{"subtype":"tombstone","ts":"1700000001"}`)
+	next := line(2, "bob", "b", "")
 	const gone = "now deleted"
 	return []lastRun{
 		{name: "logged deletion", format: "slack", exports: [][]string{{a, b}, {b, logged}}, want: ",b", listed: gone},
 		{name: "logged deletion beside its message", format: "slack", exports: [][]string{{a, b}, {a, b, logged}}, want: ",b", listed: gone},
 		{name: "logged deletion of a root", format: "slack", exports: [][]string{{a, b}, {b, root}}, want: ",b", listed: gone},
 		{name: "edit that leaves nothing", want: ",b", listed: gone, exports: [][]string{
-			{line(1, "ann", "a", ""), line(2, "bob", "b", "")}, {line(1, "ann", "", editedAt(5)), line(2, "bob", "b", "")},
+			{line(1, "ann", "a", ""), next}, {line(1, "ann", "", editedAt(5)), next},
 		}},
 		{
 			name: "deletion on hold", want: "a,b", listed: "still readable in Parley", fails: true,
-			exports: [][]string{{line(1, "ann", "a", ""), line(2, "bob", "b", "")}, {line(1, "ann", "", `,"deleted":true`), line(2, "bob", "b", "")}},
+			exports: [][]string{{line(1, "ann", "a", ""), next}, {line(1, "ann", "", `,"deleted":true`), next}},
 			inParley: func(t *testing.T, to *target) {
 				check(t, admin.New(to.URL(), to.newKey(t, "holds,read")).SetHold(t.Context(), to.group(t).ID))
 			},
@@ -125,8 +127,8 @@ func editCases() []lastRun {
 			name: "split extended", exports: [][]string{append(one("a", ""), later), append(one(x+"b", editedAt(5)), later)},
 			want: "x×61440@5,z", listed: "needs more parts", fails: true,
 		},
-		{name: "edited by its author", exports: [][]string{one("a", ""), one("b", editedAt(5))}, inParley: byAuthor, want: "here@now", listed: kept},
-		{name: "edited by the backend", exports: [][]string{one("a", editedAt(5)), one("b", "")}, inParley: byBackend, want: "here@now", listed: kept},
+		{name: "author's edit", exports: [][]string{one("a", ""), one("b", editedAt(5))}, inParley: byAuthor, want: "here@now", listed: kept},
+		{name: "backend's edit", exports: [][]string{one("a", editedAt(5)), one("b", "")}, inParley: byBackend, want: "here@now", listed: kept},
 		{name: "edited only in Parley", exports: [][]string{one("a", ""), one("a", "")}, inParley: byBackend, want: "here@now", listed: kept},
 		{name: "other mention", format: "slack", want: "@Bob@5", exports: [][]string{
 			slack("<@ann>", ""), slack("<@bob>", `,"edited":{"ts":"1700000005"}`),
@@ -148,7 +150,8 @@ func reactionCases() []lastRun {
 		check(t, to.api.ReactAs(t.Context(), to.group(t).ID, 2, "bob", admin.ReactAsRequest{Emoji: "here"}))
 	}
 	pins := func(t *testing.T, to *target) {
-		check(t, to.api.SetControls(t.Context(), to.group(t).ID, admin.SetControlsRequest{Permissions: &admin.SetControlsRequestPermissions{Pin: "member"}}))
+		permissions := admin.SetControlsRequestPermissions{Pin: "member"}
+		check(t, to.api.SetControls(t.Context(), to.group(t).ID, admin.SetControlsRequest{Permissions: &permissions}))
 		to.asUser(t, "ann", http.MethodPut, "/messages/2/pin", "")
 	}
 	counted := func(users string) []string {
@@ -161,7 +164,7 @@ func reactionCases() []lastRun {
 		{name: "reaction when frozen", fields: `,"frozen":true`, exports: [][]string{with(up), with("")}, want: "a"},
 		{name: "reaction in a room", fields: `,"kind":"room"`, exports: [][]string{with(up), with("")}, want: "a up[]", listed: "stays"},
 		{name: "reaction in Parley", exports: [][]string{with(""), with("")}, inParley: reacts, want: "a here[bob]", listed: "stays"},
-		{name: "reaction replaced in Parley", exports: [][]string{with(up), with(down)}, inParley: reacts, want: "a here[bob]", listed: "not imported"},
+		{name: "replaced in Parley", exports: [][]string{with(up), with(down)}, inParley: reacts, want: "a here[bob]", listed: "not imported"},
 		{name: "reaction only counted", format: "slack", exports: [][]string{counted(`"ann","bob"`), counted(`"ann"`)}, want: "a :up1:[ann bob]"},
 		{name: "removed pin", exports: [][]string{with(pinned), with("")}, want: "a", listed: "now unpinned"},
 		{name: "pin in Parley", exports: [][]string{with(""), with("")}, inParley: pins, want: "a pinned", listed: "pinned in Parley: stays"},
@@ -214,7 +217,8 @@ func TestEarlierRules(t *testing.T) {
 	t.Run("overtaking", func(t *testing.T) { testOvertaking(t, to) })
 	t.Run("invalid", func(t *testing.T) { testInvalid(t, to) })
 	load := func(text string) string {
-		return to.succeeds(t, "parley", exportOf(t, "parley", "", []string{line(1, "ann", text, editedAt(5)+`,"reactions":[{"user":"bob","emoji":"up"}]`)}))
+		message := line(1, "ann", text, editedAt(5)+`,"reactions":[{"user":"bob","emoji":"up"}]`)
+		return to.succeeds(t, "parley", exportOf(t, "parley", "", []string{message}))
 	}
 	contains(t, load("a"), "lacks rules version 9")
 	equal(t, to.shown(t), "a up[bob]")

@@ -81,7 +81,9 @@ func TestRequests(t *testing.T) {
 func TestProgressFile(t *testing.T) {
 	t.Parallel()
 	to, other := start(t, 0), start(t, 0)
-	messages := []string{line(1, "ann", "secret", `,"files":[{"name":"lost"}]`), line(2, "bob", "b", `,"reactions":[{"user":"ann","emoji":"up"}]`)}
+	messages := []string{
+		line(1, "ann", "secret", `,"files":[{"name":"lost"}]`), line(2, "bob", "b", `,"reactions":[{"user":"ann","emoji":"up"}]`),
+	}
 	const whole = "secret\n[Missing file: lost],b up[ann]"
 	rewrite := func(t *testing.T, path string, change func(string) string) {
 		check(t, os.WriteFile(path, []byte(change(readFile(t, path))), 0o600))

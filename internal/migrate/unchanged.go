@@ -72,5 +72,6 @@ func (c *conversation) agrees(found *admin.Inspected) bool {
 	}
 	_, differs := c.description(found)
 	frozen := found.Controls != nil && found.Controls.Frozen
-	return !differs && maps.Equal(roles, c.Roles) && frozen == c.Frozen && *cmp.Or(found.Policy, &admin.Policy{}) == c.Policy && !found.Encrypted
+	policy := *cmp.Or(found.Policy, &admin.Policy{})
+	return !differs && maps.Equal(roles, c.Roles) && frozen == c.Frozen && policy == c.Policy && !found.Encrypted
 }

@@ -35,8 +35,8 @@ func testThirdAuthor(t *testing.T, to *target) {
 
 	files := workspace(t, `{"id":"T1"},{"id":"T2"}`, "", "T1,t1\nT2,t2").with("e/dms.json", `[{"id":"DT","members":["T1","T2"]}]`).
 		with("e/__uploads/F1/f", "content").
-		with("e/DT/2023-11-14.json", "["+slackLine(1, "", "bot", `,"bot_id":"B9","files":[{"id":"F1","name":"f"}]`)+","+slackLine(2, "T1", "a", "")+
-			","+slackLine(3, "", "reply", `,"bot_id":"B9","thread_ts":"1700000002"`)+"]")
+		with("e/DT/2023-11-14.json", "["+slackLine(1, "", "bot", `,"bot_id":"B9","files":[{"id":"F1","name":"f"}]`)+","+
+			slackLine(2, "T1", "a", "")+","+slackLine(3, "", "reply", `,"bot_id":"B9","thread_ts":"1700000002"`)+"]")
 	to.succeeds(t, "slack", files)
 	equal(t, to.list(t, "t2"), "direct:bot,a,reply,")
 	direct := admin.Must(to.api.InspectList(t.Context(), "t2", admin.InspectListQuery{})).Conversations[0]

@@ -49,7 +49,7 @@ type slackMessage struct {
 	Ephemeral                     bool   `json:"is_ephemeral"`
 	Deleted                       scalar `json:"deleted_ts"`
 	Original                      scalar `json:"original_ts"`
-	Previous                      *struct{ Text string }
+	Previous                      json.RawMessage
 	Changed                       json.RawMessage `json:"message"`
 	Edited                        struct{ TS timestamp }
 	Comment                       struct{ User, Comment string }

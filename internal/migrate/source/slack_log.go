@@ -27,11 +27,12 @@ func (m *slackMessage) deletes() scalar {
 
 // logEdit records an entry that changes a text. Slack also logs that a link got its preview.
 func (s *slack) logEdit(c *slackChannel, m *slackMessage, at time.Time) {
-	if m.Original == "" || m.Previous == nil || m.Previous.Text == m.Text {
+	var previous struct{ Text string }
+	if m.Original == "" || json.Unmarshal(m.Previous, &previous) != nil || previous.Text == m.Text {
 		return
 	}
 	var edited export.Message
-	edit := export.Edit{At: at, Previous: s.text(m.Previous.Text, &export.Message{}), Text: s.text(m.Text, &edited)}
+	edit := export.Edit{At: at, Previous: s.text(previous.Text, &export.Message{}), Text: s.text(m.Text, &edited)}
 	edit.Mentions = edited.Mentions
 	s.AddEdit(c.ID, string(m.Original), &edit)
 }
