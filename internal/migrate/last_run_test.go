@@ -236,4 +236,6 @@ func TestEarlierRules(t *testing.T) {
 	to.succeeds(t, "sendbird", sendbirdPair("new", a, notice))
 	to.succeeds(t, "sendbird", sendbirdPair("old", notice, sendbirdLine(3, "", "more", "")))
 	equal(t, to.list(t, "new1")+to.list(t, "old1"), "direct:a,notice,group:notice,more,")
+	check(t, to.Stop())
+	admin.Must(server.Run(t.Context(), "verify", to.Data))
 }
