@@ -40,6 +40,7 @@ type world struct {
 	seq                    uint64       // of a message by ann
 	reply                  uint64       // of an open streamed reply by ann
 	poll                   uint64       // of an open poll by ann, which is pinned and has a thread
+	imported               uint64       // of an imported message by ann
 	external, code         string
 	media, picture         string
 	device                 parley.DeviceID
@@ -79,6 +80,9 @@ func newWorld(b backend, routes []route) *world {
 	w.poll = w.reply + 1
 	b.must("PUT "+w.group.admin("messages", fmt.Sprint(w.poll), "pin"), nil)
 	b.must("POST "+w.group.admin("send"), object{"from": w.bob.name, "text": "When?", "thread": w.poll, "thread_only": true})
+	earlier := object{"from": w.ann.name, "at": "2020-01-01T00:00:00Z", "text": "earlier"}
+	b.must("POST "+w.group.admin("messages"), object{"after": 0, "messages": list{earlier}})
+	w.imported = w.poll + 3 // after the pin's system message and the reply
 	w.cem.must("PATCH /profile", object{"picture": "media:" + w.picture})
 	return w
 }
