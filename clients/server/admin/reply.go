@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ const (
 	replySilenceMax = 5 * time.Minute       // how long it does so; then the server's timeout ends the reply
 	replyGrace      = 5 * time.Second       // how long a canceled call may take to end its reply
 	replyBytesMax   = 512 << 10             // more than any server accepts
+	replacementsMax = 3                     // how many new replies can follow a failed one with the same idempotency key
 )
 
 var (
@@ -48,7 +50,10 @@ func (c *Client) StreamReply(ctx context.Context, conversation string, text io.R
 		return sent, err
 	}
 
-	w := replyWriter{client: c, conversation: conversation, seq: sent.Seq}
+	w := replyWriter{client: c, conversation: conversation, message: message, sent: sent}
+	if message.IdempotencyKey != "" {
+		w.replacementsLeft = replacementsMax
+	}
 	open, end := context.WithCancelCause(ctx) // the first cause decides whether the reply has failed
 	finished := make(chan error)
 	go func() {
@@ -64,6 +69,7 @@ func (c *Client) StreamReply(ctx context.Context, conversation string, text io.R
 	defer func() {
 		end(errReadPanicked)
 		err = <-finished
+		sent = w.sent
 	}()
 	end(w.read(open, text))
 	return sent, nil
@@ -73,9 +79,12 @@ func (c *Client) StreamReply(ctx context.Context, conversation string, text io.R
 type replyWriter struct {
 	client       *Client
 	conversation string
-	seq          int64
+	message      StartReplyRequest
 
-	accepted int // parts that the server has accepted; owned by the requests' goroutine
+	// Owned by the requests' goroutine.
+	sent             Sent
+	accepted         int // parts that the server has accepted
+	replacementsLeft int
 
 	mu    sync.Mutex // guards below
 	parts []string
@@ -110,7 +119,8 @@ func (w *replyWriter) partsSoFar() []string {
 // appendAll sends what the server lacks, and returns why it has stopped.
 func (w *replyWriter) appendAll(ctx context.Context) error {
 	offset, pause, heard := int64(0), appendEvery, time.Now()
-	lastPart := heard
+	count, lastPart := 0, heard
+	differs := false // the reply has another run's text, so appends only keep it open
 	for {
 		select {
 		case <-ctx.Done():
@@ -118,19 +128,30 @@ func (w *replyWriter) appendAll(ctx context.Context) error {
 		case <-time.After(pause):
 		}
 		parts := w.partsSoFar()
+		if len(parts) > count {
+			count, lastPart = len(parts), time.Now()
+		}
+		if differs {
+			parts = nil
+		}
 		missing := parts
 		if offset > 0 {
 			missing = parts[w.accepted:]
 		}
-		if len(missing) > 0 {
-			lastPart = time.Now()
-		} else if time.Since(heard) < replyKeepAlive || time.Since(lastPart) > replySilenceMax {
+		if len(missing) == 0 && (time.Since(heard) < replyKeepAlive || time.Since(lastPart) > replySilenceMax) {
 			continue
 		}
-		state, err := w.client.AppendReply(ctx, w.conversation, w.seq, AppendReplyRequest{Offset: offset, Text: strings.Join(missing, "")})
+		text := strings.Join(missing, "")
+		var state Appended
+		err := w.request(ctx, func(seq int64) (err error) {
+			state, err = w.client.AppendReply(ctx, w.conversation, seq, AppendReplyRequest{Offset: offset, Text: text})
+			return err
+		})
 		switch e, refused := errors.AsType[*Error](err); {
 		case refused && e.Code == "wrong_offset" && offset > 0:
 			offset = 0
+		case refused && e.Code == "bad_request" && !differs:
+			differs, w.accepted, offset, heard = true, 0, 0, time.Time{}
 		case refused && e.Temporary():
 			pause = max(replyKeepAlive, e.RetryAfter)
 		case err != nil:
@@ -138,7 +159,7 @@ func (w *replyWriter) appendAll(ctx context.Context) error {
 		case state.Stop:
 			return errReplyComplete
 		default:
-			w.accepted, offset, pause, heard = len(parts), state.Size, appendEvery, time.Now()
+			w.accepted, offset, pause, heard = len(parts), offset+int64(len(text)), appendEvery, time.Now()
 		}
 	}
 }
@@ -147,12 +168,52 @@ func (w *replyWriter) appendAll(ctx context.Context) error {
 // parts that the server has not accepted.
 func (w *replyWriter) finish(ctx context.Context, failure error) error {
 	for parts := w.partsSoFar(); ; parts = parts[:(len(parts)+w.accepted)/2] {
-		err := w.client.FinishReply(ctx, w.conversation, w.seq, FinishReplyRequest{Text: strings.Join(parts, ""), Failed: failure != nil})
+		if failure != nil {
+			w.replacementsLeft = 0
+		}
+		body := FinishReplyRequest{Text: strings.Join(parts, ""), Failed: failure != nil}
+		err := w.request(ctx, func(seq int64) error { return w.client.FinishReply(ctx, w.conversation, seq, body) })
 		failure = cmp.Or(failure, err)
 		if e, ok := errors.AsType[*Error](err); !ok || e.Code != "too_large" || len(parts) == w.accepted {
 			return failure
 		}
 	}
+}
+
+// request makes a request for the reply, or for its replacement.
+func (w *replyWriter) request(ctx context.Context, send func(seq int64) error) error {
+	for {
+		refusal := send(w.sent.Seq)
+		if e, ok := errors.AsType[*Error](refusal); !ok || e.Code != "too_late" {
+			return refusal
+		}
+		replaced, err := w.replace(ctx)
+		if e, ok := errors.AsType[*Error](err); ok && e.Temporary() {
+			return err
+		}
+		if !replaced {
+			return refusal
+		}
+	}
+}
+
+// replace starts a new reply if this one has failed without this call's text. Every run derives the same key for it.
+func (w *replyWriter) replace(ctx context.Context) (bool, error) {
+	if w.replacementsLeft == 0 || w.accepted > 0 {
+		return false, nil
+	}
+	page, err := w.client.InspectMessages(ctx, w.conversation, InspectMessagesQuery{After: new(w.sent.Seq - 1), Limit: 1})
+	if err != nil || !slices.ContainsFunc(page.Messages, func(m Message) bool { return m.Seq == w.sent.Seq && m.Failed }) {
+		return false, err
+	}
+	w.message.IdempotencyKey = "parley.replace " + w.sent.MessageID
+	sent, err := w.client.StartReply(ctx, w.conversation, w.message)
+	if err != nil {
+		return false, err
+	}
+	w.sent = sent
+	w.replacementsLeft--
+	return true, nil
 }
 
 // wholeRunes is a bufio.SplitFunc that takes all that has arrived, except for the start of a character.

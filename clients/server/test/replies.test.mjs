@@ -14,18 +14,19 @@ const { server, key, parley, sdks, startWriter, newChat, lastMessage } = await s
 const replies = new Map();
 
 const proxy = createServer(async (request, response) => {
+  const { method } = request;
   const body = await json(request).catch(() => {});
-  if (!body) return;
-  const path = request.url.split("/");
+  if (!body && method === "POST") return;
+  const path = request.url.split("?")[0].split("/");
   const [reply, route] = [replies.get(path[4]), path.at(-1)];
   const before = reply.before[route];
   delete reply.before[route];
   await before?.(body, response);
   if (response.writableEnded) return;
-  const headers = { Authorization: request.headers.authorization, "Content-Type": "application/json" };
-  const answer = await fetch(server.url + request.url, { method: "POST", headers, body: JSON.stringify(body) });
+  const headers = Object.entries(request.headers).filter(([name]) => ["authorization", "content-type", "idempotency-key"].includes(name));
+  const answer = await fetch(server.url + request.url, { method, headers, body: JSON.stringify(body) });
   response.writeHead(answer.status, { "Content-Type": answer.headers.get("Content-Type") ?? "" }).end(await answer.text());
-  if (route === "append" && answer.ok) reply.appends.push({ text: "", ...body });
+  if (route === "append") (answer.ok ? reply.appends : reply.refused).push({ text: "", ...body });
 });
 proxy.keepAliveTimeout = 0;
 await once(proxy.listen(0, "127.0.0.1"), "listening");
@@ -34,6 +35,7 @@ await once(proxy.listen(0, "127.0.0.1"), "listening");
 class Reply {
   /** The appends that the server has accepted. */
   appends = [];
+  refused = [];
   /** By the last segment of a route: what the proxy does before it forwards the next such request. */
   before = {};
 
@@ -151,6 +153,113 @@ const cases = {
   ],
 };
 
+/** Does what another instance of the bot does with the same key. It appends "Half 👍", and ends the reply if `end` is given. */
+async function otherRun(chat, end, idempotencyKey = "question") {
+  const sent = await parley.startReply(chat, { from: "bot" }, { idempotencyKey });
+  await parley.appendReply(chat, sent.seq, { offset: 0, text: "Half 👍" });
+  if (end) await parley.finishReply(chat, sent.seq, end);
+  return sent;
+}
+
+const finished = { text: "Half 👍 done" };
+const failed = { text: "Half 👍", failed: true };
+
+/** Fails a reply and then its replacements. */
+async function failRuns(chat, count) {
+  let sent = await otherRun(chat, failed);
+  for (let i = 1; i < count; i++) sent = await otherRun(chat, failed, `parley.replace ${sent.message_id}`);
+}
+
+/** Writes a text that the server refuses, and waits for the empty append that keeps the reply open. */
+async function differ(reply) {
+  reply.write("Other");
+  await until("the refusal", () => reply.refused.length, Boolean);
+  await reply.appended("");
+}
+
+/** A bot gets an event again. Each case has what happened before, the steps of the repeat, its outcome, and the bot's messages. */
+const repeats = {
+  "open and empty": [
+    (chat) => parley.startReply(chat, { from: "bot" }, { idempotencyKey: "question" }),
+    (reply) => reply.say("Whole"),
+    "ok",
+    ["Whole"],
+  ],
+  "open, with the same text and more": [
+    otherRun,
+    async (reply) => {
+      const offsets = [];
+      for (const part of ["Hal", "f 👍", " done"]) offsets.push((await reply.say(part)).offset);
+      assert.deepEqual(offsets, [0, 3, 9]);
+    },
+    "ok",
+    ["Half 👍 done"],
+  ],
+  "open, with a shorter text": [otherRun, (reply) => reply.say("Half"), "ok", ["Half"]],
+  "open, with a different text": [otherRun, (reply) => differ(reply).then(() => reply.write(" words")), "ok", ["Other words"]],
+  "open, with a text that differs later": [otherRun, (reply) => reply.say("Half").then(() => differ(reply)), "ok", ["HalfOther"]],
+  "open, and a reader stops it": [
+    otherRun,
+    async (reply, { seq }) => {
+      await differ(reply);
+      await stopReply(server, "ann", reply.chat, seq);
+      await reply.ended();
+      reply.write(" words");
+    },
+    "ok",
+    ["Other"],
+  ],
+  "open, and the other instance finishes first": [
+    otherRun,
+    (reply, { seq }) => differ(reply).then(() => parley.finishReply(reply.chat, seq, finished)),
+    "too_late",
+    [finished.text],
+  ],
+  "open, and the other instance fails": [
+    otherRun,
+    (reply, { seq }) => differ(reply).then(() => parley.finishReply(reply.chat, seq, failed)),
+    "ok",
+    ["failed", "Other"],
+  ],
+  "open, and ended by the backend after the repeat has written to it": [
+    otherRun,
+    (reply, { seq }) => reply.say("Half").then(() => parley.finishReply(reply.chat, seq, failed)),
+    "too_late",
+    ["failed"],
+  ],
+  finished: [(chat) => otherRun(chat, finished), (reply) => reply.write("Other"), "too_late", [finished.text]],
+  deleted: [
+    async (chat) => parley.deleteAnyMessage(chat, (await otherRun(chat)).seq),
+    (reply) => reply.write("Other"),
+    "too_late",
+    [undefined],
+  ],
+  "failed or timed out": [(chat) => failRuns(chat, 1), (reply) => reply.say("Whole"), "ok", ["failed", "Whole"]],
+  "failed three times": [(chat) => failRuns(chat, 3), (reply) => reply.write("Whole"), "ok", ["failed", "failed", "failed", "Whole"]],
+  "failed four times": [(chat) => failRuns(chat, 4), (reply) => reply.write("Whole"), "too_late", Array(4).fill("failed")],
+  "failed and replaced": [
+    async (chat) => otherRun(chat, finished, `parley.replace ${(await otherRun(chat, failed)).message_id}`),
+    (reply) => reply.write("Other"),
+    "too_late",
+    ["failed", finished.text],
+  ],
+  "failed, and the key cannot read": [
+    (chat) => failRuns(chat, 1),
+    (reply) => {
+      reply.before.messages = (_, response) => response.writeHead(403).end();
+      reply.write("Other");
+    },
+    "too_late",
+    ["failed"],
+  ],
+  "failed, and the bot was removed": [
+    (chat) => failRuns(chat, 1).then(() => parley.adminRemoveMember(chat, "bot")),
+    (reply) => reply.write("Other"),
+    "not_member",
+    ["failed"],
+  ],
+};
+
 describe("streamed replies", { concurrency: true }, () => {
   after(() => {
     proxy.close().closeAllConnections();
@@ -171,6 +280,23 @@ describe("streamed replies", { concurrency: true }, () => {
           const stored = await lastMessage(reply.chat);
           assert.deepEqual([Boolean(stored.streaming), Boolean(stored.failed)], [false, outcome !== "ok"]);
           assert.match(stored.text ?? "", text);
+        });
+      }
+      for (const [name, [before, steps, outcome, texts]] of Object.entries(repeats)) {
+        await t.test(`a repeat finds the reply ${name}`, { timeout: late }, async () => {
+          const reply = new Reply(writer, await newChat());
+          const earlier = await before(reply.chat);
+          reply.write(`!start ${reply.chat} question`);
+          let result;
+          try {
+            await steps(reply, earlier);
+          } finally {
+            reply.write("!end");
+            result = await reply.read();
+          }
+          const { messages } = await parley.inspectMessages(reply.chat);
+          const stored = messages.filter((m) => m.kind === "text" && m.from === "bot").map((m) => (m.failed ? "failed" : m.text));
+          assert.deepEqual([result, stored], [outcome, texts]);
         });
       }
     });

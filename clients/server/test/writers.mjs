@@ -1,6 +1,6 @@
 // Runs a program for each server SDK that streams replies from its standard input.
 //
-// The line "!start CONVERSATION" calls the SDK, and each line up to "!end" is a part. At "!throw" the source fails, at "!wrong" it
+// The line "!start CONVERSATION [KEY]" calls the SDK, and each line up to "!end" is a part. At "!throw" the source fails, at "!wrong" it
 // yields what is not text, and at "!echo" it prints "echo". SIGINT cancels the call and prints "signal". Each call prints its outcome.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -14,8 +14,11 @@ const silenceMaxMs = 300_000;
 const graceMs = 5_000;
 /** More than any server accepts. */
 const textMax = 512 << 10;
+/** How many new replies can follow a failed one with the same idempotency key. */
+const replacementsMax = 3;
 
-export type ReplyRoutes = Pick<Operations, "startReply" | "appendReply" | "finishReply">;
+/** Without `inspectMessages`, a failed reply is not replaced. */
+export type ReplyRoutes = Pick<Operations, "startReply" | "appendReply" | "finishReply"> & Partial<Pick<Operations, "inspectMessages">>;
 type Source = AsyncIterable<string> | Iterable<string>;
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -30,6 +33,9 @@ function isSource(value: unknown): boolean {
 export class ReplyWriter {
   readonly #api: ReplyRoutes;
   readonly #conversation: string;
+  #message!: StartReplyRequest;
+  #sent!: Sent;
+  #replacementsLeft = 0;
   readonly #parts: string[] = [];
   /** How many parts the server has accepted. */
   #accepted = 0;
@@ -57,13 +63,15 @@ export class ReplyWriter {
     };
     signal?.addEventListener("abort", abort);
     try {
-      const sent = await this.#api.startReply(this.#conversation, message, { ...options, signal: grace.signal });
+      this.#message = message;
+      this.#replacementsLeft = options.idempotencyKey ? replacementsMax : 0;
+      this.#sent = await this.#api.startReply(this.#conversation, message, { ...options, signal: grace.signal });
       const reading = this.#endAfter(this.#read(source));
-      await this.#endAfter(this.#append(sent.seq));
-      await this.#finish(sent.seq, grace.signal);
+      await this.#endAfter(this.#append());
+      await this.#finish(grace.signal);
       await Promise.race([reading, aborted]);
       if (this.#failure) throw this.#failure.cause;
-      return sent;
+      return this.#sent;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
@@ -104,24 +112,30 @@ export class ReplyWriter {
   }
 
   /** Sends what the server lacks, until the reply ends or a reader stops it. */
-  async #append(seq: number): Promise<void> {
+  async #append(): Promise<void> {
     const { signal } = this.#ended;
     let offset = 0;
     let unavailable = false;
+    let differs = false; // the reply has another run's text, so appends only keep it open
     let due = performance.now() + keepAliveMs;
     for (; !signal.aborted; await pause(appendEveryMs)) {
-      const count = this.#parts.length;
+      const count = differs ? 0 : this.#parts.length;
       if (performance.now() - this.#lastPartAt > silenceMaxMs) continue;
       if ((unavailable || count === this.#accepted) && performance.now() < due) continue;
       try {
-        const text = this.#parts.slice(offset > 0 ? this.#accepted : 0).join("");
-        const { size, stop } = await this.#api.appendReply(this.#conversation, seq, { offset, text }, { signal });
-        [this.#accepted, offset, unavailable] = [count, size, false];
+        const text = this.#parts.slice(offset > 0 ? this.#accepted : 0, count).join("");
+        const append = (seq: number) => this.#api.appendReply(this.#conversation, seq, { offset, text }, { signal });
+        const { size, stop } = await this.#request(append, signal);
+        // The server has more bytes if another run is ahead, and fewer if the text ends within a surrogate pair.
+        const written = new TextEncoder().encode(this.#parts.slice(0, count).join("")).length;
+        [this.#accepted, offset, unavailable] = [count, Math.min(size, written), false];
         if (stop) return;
         due = performance.now() + keepAliveMs;
       } catch (error) {
         if (hasCode(error, "wrong_offset") && offset > 0) {
           offset = 0;
+        } else if (hasCode(error, "bad_request") && !differs) {
+          [differs, this.#accepted, offset, due] = [true, 0, 0, 0];
         } else if (error instanceof ParleyError && error.temporary) {
           unavailable = true;
           due = performance.now() + Math.max(keepAliveMs, 1000 * error.retryAfter);
@@ -133,15 +147,43 @@ export class ReplyWriter {
   }
 
   /** Stores the text. While it is too large, the reply fails with half of the parts that the server has not accepted. */
-  async #finish(seq: number, signal: AbortSignal): Promise<void> {
+  async #finish(signal: AbortSignal): Promise<void> {
     for (let count = this.#parts.length; ; count = (count + this.#accepted) >> 1) {
-      const text = this.#parts.slice(0, count).join("");
+      const body = { text: this.#parts.slice(0, count).join(""), ...(this.#failure && { failed: true }) };
       try {
-        return await this.#api.finishReply(this.#conversation, seq, { text, ...(this.#failure && { failed: true }) }, { signal });
+        return await this.#request((seq) => this.#api.finishReply(this.#conversation, seq, body, { signal }), signal);
       } catch (cause) {
         this.#failure ??= { cause };
         if (!hasCode(cause, "too_large") || count === this.#accepted) return;
       }
     }
+  }
+
+  /** Makes a request for the reply, or for its replacement. */
+  async #request<T>(send: (seq: number) => Promise<T>, signal: AbortSignal): Promise<T> {
+    for (;;) {
+      try {
+        return await send(this.#sent.seq);
+      } catch (error) {
+        if (!hasCode(error, "too_late") || !(await this.#replace(signal))) throw error;
+      }
+    }
+  }
+
+  /** Starts a new reply if this one has failed without this call's text. Every run derives the same key for it. */
+  async #replace(signal: AbortSignal): Promise<boolean> {
+    if (this.#replacementsLeft === 0 || this.#accepted > 0 || this.#failure) return false;
+    const { seq, message_id } = this.#sent;
+    try {
+      const page = await this.#api.inspectMessages?.(this.#conversation, { after: seq - 1, limit: 1 }, { signal });
+      if (!page?.messages.some((message) => message.seq === seq && message.failed)) return false;
+      const idempotencyKey = `parley.replace ${message_id}`;
+      this.#sent = await this.#api.startReply(this.#conversation, this.#message, { idempotencyKey, signal });
+    } catch (error) {
+      if (error instanceof ParleyError && !error.temporary) return false;
+      throw error;
+    }
+    this.#replacementsLeft--;
+    return true;
   }
 }

@@ -35,11 +35,11 @@ func (s source) Read(p []byte) (int, error) {
 	return copy(p, s.lines.Bytes()), nil
 }
 
-func stream(parley *admin.Client, chat string, text io.Reader) string {
+func stream(parley *admin.Client, chat, key string, text io.Reader) string {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	defer context.AfterFunc(ctx, func() { fmt.Println("signal") })()
-	_, err := parley.StreamReply(ctx, chat, text, admin.StartReplyRequest{From: "bot"})
+	_, err := parley.StreamReply(ctx, chat, text, admin.StartReplyRequest{From: "bot", IdempotencyKey: key})
 	switch e, refused := errors.AsType[*admin.Error](err); {
 	case err == nil:
 		return "ok"
@@ -55,8 +55,9 @@ func main() {
 	parley := admin.New(os.Getenv("PARLEY_URL"), os.Getenv("PARLEY_KEY"))
 	parley.Attempts = 1
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		if chat, ok := strings.CutPrefix(lines.Text(), "!start "); ok {
-			fmt.Println(stream(parley, chat, source{lines}))
+		if arguments, ok := strings.CutPrefix(lines.Text(), "!start "); ok {
+			chat, key, _ := strings.Cut(arguments, " ")
+			fmt.Println(stream(parley, chat, key, source{lines}))
 		}
 	}
 }

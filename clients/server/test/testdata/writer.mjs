@@ -22,8 +22,9 @@ process.on("SIGINT", () => {
 for (let line = await next(); line !== undefined; line = await next()) {
   if (!line.startsWith("!start ")) continue;
   call = new AbortController();
+  const [, chat, idempotencyKey] = line.split(" ");
   try {
-    await parley.streamReply(line.split(" ")[1], parts(), { from: "bot" }, { signal: call.signal });
+    await parley.streamReply(chat, parts(), { from: "bot" }, { signal: call.signal, idempotencyKey });
     console.log("ok");
   } catch (error) {
     console.log(error.code ?? error.message);

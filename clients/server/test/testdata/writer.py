@@ -20,6 +20,11 @@ def part_of(line):
     return {} if line == "!wrong\n" else line[:-1]
 
 
+def arguments_of(line):
+    _, chat, *key = line.split()
+    return {"conversation": chat, "from_": "bot", "idempotency_key": key[0] if key else None}
+
+
 @contextmanager
 def reported():
     try:
@@ -43,7 +48,7 @@ def blocking():
     for line in sys.stdin:
         if line.startswith("!start "):
             with reported():
-                parley.stream_reply(line.split()[1], map(part_of, iter(sys.stdin.readline, "!end\n")), from_="bot")
+                parley.stream_reply(parts=map(part_of, iter(sys.stdin.readline, "!end\n")), **arguments_of(line))
 
 
 async def asynchronous():
@@ -60,7 +65,7 @@ async def asynchronous():
     loop.add_signal_handler(signal.SIGINT, interrupt)
     async for line in lines:
         if line.startswith(b"!start "):
-            call = asyncio.create_task(parley.stream_reply(line.decode().split()[1], parts(), from_="bot"))
+            call = asyncio.create_task(parley.stream_reply(parts=parts(), **arguments_of(line.decode())))
             with reported():
                 await call
 

@@ -28,7 +28,7 @@ class AsyncParley(AsyncOperations):
 
         An error or a cancellation ends the reply as failed, with the text so far. Other arguments are those of start_reply.
         """
-        return await AsyncReplyWriter(self, conversation).write(parts, from_=from_, **message)
+        return await AsyncReplyWriter(self, conversation, {"from_": from_, **message}).write(parts)
 
     async def events(self, *, cursor: str | None = None, wait: int | None = None, **query: Any) -> AsyncIterator[FeedPage]:
         """Yield the event feed. Store each page's cursor after its events.

@@ -29,7 +29,7 @@ class Parley(Operations):
 
         An error or a cancellation ends the reply as failed, with the text so far. Other arguments are those of start_reply.
         """
-        return ReplyWriter(self, conversation).write(parts, from_=from_, **message)
+        return ReplyWriter(self, conversation, {"from_": from_, **message}).write(parts)
 
     def events(self, *, cursor: str | None = None, wait: int | None = None, **query: Any) -> Iterator[FeedPage]:
         """Yield the event feed. Store each page's cursor after its events.
