@@ -17,6 +17,7 @@ import (
 type account struct {
 	Counts  []uint64 // of tally
 	Refused map[parley.Code]uint64
+	Causes  map[string]int
 	Seconds []uint32 // of the ledger, as each second counts them
 	Unsent  int      // messages that were never sent
 	Lost    int64    // connections
@@ -59,7 +60,7 @@ func (r *run) account(unsent int) *account {
 	}
 	ack, deliver := r.latencies.merged()
 	w := &account{
-		Refused: t.refused, Unsent: unsent, Lost: r.lost.Load(),
+		Refused: t.refused, Causes: t.causes, Unsent: unsent, Lost: r.lost.Load(),
 		Returners: len(r.returners()), Reread: r.reread, Use: r.clientsUse(),
 	}
 	for _, h := range r.histograms(ack, deliver) {
@@ -134,6 +135,7 @@ func (r *run) add(w *account) error {
 		*n = w.Counts[i]
 	}
 	t.refused = w.Refused
+	t.causes = w.Causes
 	r.others.add(t)
 	for i := range r.ledger.seconds {
 		for j, n := range r.ledger.seconds[i].counts() {

@@ -25,6 +25,17 @@ func TestPaidRunIncludesMerges(t *testing.T) {
 	}
 }
 
+// The server accepts 20 messages a second in the only conversation, which has 30 in flight.
+func TestRefusalsHaveACause(t *testing.T) {
+	t.Parallel()
+	o := bulkOptions()
+	o.Users, o.Messages, o.Serve = 2, 30, []string{"--conversation-rate", "20"}
+	m := gatewayRunOf(t, buildServer(t), o).Metrics
+	if m["cause_send_overloaded"] == 0 || m["cause_send_overloaded"]+m["cause_send_retry_in_order"] != m["refused"] {
+		t.Errorf("got %v", m)
+	}
+}
+
 func TestSinglesAndSerialStages(t *testing.T) {
 	t.Parallel()
 	o := bulkOptions()

@@ -70,6 +70,7 @@ func (o *GatewayOptions) run(ctx context.Context, target string) (*Report, error
 		return nil, err
 	}
 	r.metrics["violations"] = float64(r.count + r.clients.Flaws)
+	addCauses(r.metrics, r.clients.Course.Causes)
 	return &Report{
 		Schema: schema, Command: command(), Commit: commit(), Machine: thisMachine(o.dataParent()), ForeignCPU: r.foreign,
 		Params: o.params(), Metrics: r.metrics, Intervals: r.series, Violations: append(r.clients.Words, r.flaws...),

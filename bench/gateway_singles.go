@@ -38,6 +38,7 @@ func (r *gatewayRun) stopSingles() error {
 	}
 	addPercentiles(r.metrics, "single", h.deliver)
 	r.metrics["single_refused"] = float64(h.Refused)
+	addCauses(r.metrics, h.Course.Causes)
 	r.metrics["single_missed"] = float64(h.Missed)
 	if n := h.Flaws + int(h.Lost); n > 0 {
 		r.flaw(n, "single senders: %d connections were lost; %q", h.Lost, h.Words)

@@ -184,9 +184,8 @@ func (r *overloadRun) finish(command string, load *heard) (course, quietCourse *
 	r.count, r.flaws = load.Flaws+quiet.Flaws, slices.Concat(load.Words, quiet.Words)
 	m := r.metrics
 	m["dials"], m["refused"], m["quiet_refused"] = float64(last.Course.Dials), float64(load.Refused), float64(quiet.Refused)
-	for cause, n := range last.Course.Causes {
-		m[causePrefix+cause] = float64(n)
-	}
+	addCauses(m, last.Course.Causes)
+	addCauses(m, quiet.Course.Causes)
 	m["quiet_lost_connections"] = float64(quiet.Lost)
 	addPercentiles(m, "quiet", quiet.deliver)
 	addPercentiles(m, "late", load.late)

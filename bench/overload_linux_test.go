@@ -95,4 +95,7 @@ func TestRefusalsAreCountedByPhase(t *testing.T) {
 	if m["load_refused"] != 1 || m["read_back_refused"] != 2 {
 		t.Errorf("got %v", m)
 	}
+	if m["cause_receipt_overloaded"] != 1 || m["cause_read_back_overloaded"] != 2 {
+		t.Errorf("got the causes in %v", m)
+	}
 }

@@ -283,7 +283,7 @@ const (
 // refused takes a refusal in. What may be tried again is, in the order of numbers; after
 // a refused message nothing new is sent until then.
 func (u *user) refused(i uint16, e *wire.Error, now time.Duration) {
-	u.countRefusal(e)
+	u.countRefusal(u.slots[i].kind, e)
 	if !parley.Code(e.Code).Retry() {
 		u.run.flaws.add(newFlaw(refused, "user %d: %s (%d) %s", u.index, e.Name, e.Code, e.Message))
 		switch s := &u.slots[i]; s.kind {
@@ -318,16 +318,19 @@ func (u *user) refused(i uint16, e *wire.Error, now time.Duration) {
 // cumulative, so the next ones say it all, and the last ones are sent again when the
 // load is over.
 func (u *user) marksRefused(e *wire.Error) {
-	u.countRefusal(e)
+	u.countRefusal(slotMarks, e)
 	if !parley.Code(e.Code).Retry() {
 		u.run.flaws.add(newFlaw(refused, "user %d: watermarks: %s (%d) %s", u.index, e.Name, e.Code, e.Message))
 	}
 }
 
-func (u *user) countRefusal(e *wire.Error) {
-	u.tally.refuse(parley.Code(e.Code), 1)
+func (u *user) countRefusal(kind slotKind, e *wire.Error) {
+	request, code := slotNames[kind], parley.Code(e.Code)
+	u.tally.refuse(code, 1)
 	u.run.refusals.Add(1)
 	if u.run.drained.Load() {
 		u.tally.refusedReadBack++
+		request = "read_back"
 	}
+	u.tally.addCause(request+"_"+code.String(), 1)
 }

@@ -266,6 +266,7 @@ func (r *run) addTotals(metrics map[string]float64, t *tally) {
 		metrics["refused"] += float64(n)
 		metrics["refused_"+code.String()] = float64(n)
 	}
+	addCauses(metrics, t.causes)
 	metrics["read_back_refused"] = float64(t.refusedReadBack)
 	metrics["load_refused"] = metrics["refused"] - metrics["read_back_refused"]
 	metrics["pushes_lost"] = float64(t.pushesLost)

@@ -32,6 +32,12 @@ const (
 	slotWatch
 )
 
+// slotNames name the requests in a report's causes.
+var slotNames = map[slotKind]string{
+	slotSend: "send", slotPull: "history", slotSync: "sync", slotMarks: "receipt",
+	slotUpload: "upload", slotDownload: "download", slotPresence: "presence", slotWatch: "watch",
+}
+
 // slotsMax bounds the requests of one user that wait for a reply.
 const slotsMax = 1 << 15
 

@@ -89,8 +89,9 @@ type tally struct {
 	acknowledged, delivered uint64 // inside the measured window
 	messages                uint64 // acknowledged in the whole run
 	refused                 map[parley.Code]uint64
-	refusedReadBack         uint64 // those of them that came after the load had drained
-	marks, marksTold        uint64 // watermarks sent, and heard of
+	refusedReadBack         uint64         // those of them that came after the load had drained
+	causes                  map[string]int // the same refusals, by request and error
+	marks, marksTold        uint64         // watermarks sent, and heard of
 	pushesLost              uint64
 	caughtUp                uint64 // messages that came by a page
 	filesPut, filesGot      uint64
@@ -101,7 +102,7 @@ type tally struct {
 	windowWrites            uint64 // writes inside the measured window
 }
 
-// counts are all but refused, always in the same order.
+// counts are all but refused and causes, always in the same order.
 func (t *tally) counts() []*uint64 {
 	return []*uint64{
 		&t.acknowledged, &t.delivered, &t.messages, &t.marks, &t.marksTold, &t.pushesLost, &t.caughtUp, &t.connections,
@@ -117,6 +118,16 @@ func (t *tally) add(o tally) {
 	for code, n := range o.refused {
 		t.refuse(code, n)
 	}
+	for cause, n := range o.causes {
+		t.addCause(cause, n)
+	}
+}
+
+func (t *tally) addCause(cause string, n int) {
+	if t.causes == nil {
+		t.causes = make(map[string]int)
+	}
+	t.causes[cause] += n
 }
 
 func (t *tally) refuse(code parley.Code, n uint64) {

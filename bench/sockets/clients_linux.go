@@ -364,7 +364,9 @@ func (c *clients) obey(command string) error {
 		}
 	case "load":
 		c.loading, c.next = true, c.now
-		c.course = course{began: c.now}
+		if c.SDK {
+			c.course = course{began: c.now}
+		}
 		if c.Away {
 			c.sendAway()
 		}

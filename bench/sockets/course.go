@@ -15,6 +15,7 @@ const TickLength = 100 * time.Millisecond
 const InTime = time.Second
 
 // Course is what clients with Options.SDK have seen since the command "load" or "crowd".
+// Other clients have only Causes, since their start.
 type Course struct {
 	Ticks  []Tick
 	Dials  int

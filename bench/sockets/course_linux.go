@@ -1,6 +1,10 @@
 package sockets
 
-import "time"
+import (
+	"time"
+
+	"github.com/parleychat/parley/wire"
+)
 
 // course records a Course.
 type course struct {
@@ -19,6 +23,11 @@ func (c *course) acknowledged(scheduled, now time.Duration) {
 	if now-scheduled <= InTime {
 		t.Timely++
 	}
+}
+
+func (c *clients) countRefusal(request string, e *wire.Error) {
+	c.tally.Refused++
+	c.course.count(request + "_" + e.Name)
 }
 
 // broken handles a connection that has ended without a close code.

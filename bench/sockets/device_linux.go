@@ -252,9 +252,8 @@ func (c *clients) deviceSent(u *client, d *device) {
 
 // deviceRefused repeats a request after the server's hint or the SDK's backoff, whichever is longer.
 func (c *clients) deviceRefused(u *client, d *device, id uint32, e *wire.Error) {
-	c.tally.Refused++
+	c.countRefusal(requestName(id), e)
 	c.course.at(c.now).Refused++
-	c.course.count(requestName(id) + "_" + e.Name)
 	if code := parley.Code(e.Code); !code.Retry() || code == parley.ResendUnknown {
 		c.flaws.add(refused, "user %d: %s: %s (%d) %s", u.number, requestName(id), e.Name, e.Code, e.Message)
 	}
@@ -306,7 +305,7 @@ func requestName(id uint32) string {
 	switch id {
 	case 0:
 		return "receipt_or_typing"
-	case idCreate:
+	case idCreate, idGather:
 		return "create"
 	case idHistory, idOpen:
 		return "history"

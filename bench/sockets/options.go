@@ -137,7 +137,7 @@ type Tally struct {
 	// Accepted is from the last time that a message was sent to its delivery.
 	Ack, Deliver, Late, Spread, Accepted []byte
 
-	Course Course // with Options.SDK; it is not reset by a tally
+	Course Course // it is not reset by a tally
 
 	Flaws int      // since the beginning
 	Words []string // of the first of them

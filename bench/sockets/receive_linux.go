@@ -105,7 +105,7 @@ func (c *clients) take(u *client, m *wire.ServerMessage) {
 		c.goAway(u, time.Duration(m.GoingAway.RetryAfterMs)*time.Millisecond)
 	case m.Error != nil:
 		u.owes = true // a receipt was refused; another one says it all
-		c.refused(u, m.Error)
+		c.refused(u, idMarks, m.Error)
 	}
 }
 
@@ -196,7 +196,7 @@ func (c *clients) refusedRequest(u *client, id uint32, e *wire.Error) {
 		if e.Expected <= t.acked {
 			c.flaws.add(lost, "conversation %d: the server expects message %d but has acknowledged %d", t.index, e.Expected, t.acked)
 		}
-		c.tally.Refused++
+		c.countRefusal(requestName(id), e)
 		t.sendAgain(e.Expected)
 		c.touch(u)
 		return
@@ -204,12 +204,12 @@ func (c *clients) refusedRequest(u *client, id uint32, e *wire.Error) {
 		t.sendAgain(t.numbered(id))
 		t.holds = c.now + patience(e)
 	}
-	c.refused(u, e)
+	c.refused(u, id, e)
 }
 
 // refused has a client go on after the time that it was told.
-func (c *clients) refused(u *client, e *wire.Error) {
-	c.tally.Refused++
+func (c *clients) refused(u *client, id uint32, e *wire.Error) {
+	c.countRefusal(requestName(id), e)
 	if !parley.Code(e.Code).Retry() || parley.Code(e.Code) == parley.ResendUnknown {
 		c.flaws.add(refused, "user %d: %s (%d) %s", u.number, e.Name, e.Code, e.Message)
 		return

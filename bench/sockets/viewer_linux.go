@@ -40,6 +40,10 @@ const (
 	askState
 )
 
+var viewerRequestNames = map[requests]string{
+	askSync: "sync", askJoin: "join", askPage: "history", askProfile: "profile", askMark: "receipt", askSend: "send", askState: "state",
+}
+
 const (
 	roomPage      = 50
 	roomMarkEvery = 30 * time.Second
@@ -202,7 +206,7 @@ func (c *clients) viewerReply(u *client, m *wire.ServerMessage) {
 }
 
 func (c *clients) viewerRefused(u *client, kind requests, e *wire.Error) {
-	c.tally.Refused++
+	c.countRefusal(viewerRequestNames[kind], e)
 	v, wait := c.viewer(u), patience(e)
 	if code := parley.Code(e.Code); !code.Retry() && code != parley.SlowMode {
 		c.flaws.add(refused, "room: user %d: %s: %s", u.number, e.Name, e.Message)
