@@ -40,16 +40,20 @@ func (p *Plan) WritePage(w io.Writer) error {
 	return err
 }
 
-// pageTemplate returns pageText without the lines that are marked for the other kind of results.
+// smallServer is a result that the page shows if it exists, and that no formula uses.
+const smallServer = "small_server"
+
+// pageTemplate returns pageText without the lines that are marked for other results.
 func (p *Plan) pageTemplate() string {
-	own, other := "[one rate]", "[two rates]"
-	if p.fitted() {
-		own, other = other, own
-	}
+	_, small := p.measured[smallServer]
+	applies := map[string]bool{"[one rate": !p.fitted(), "[two rates": p.fitted(), "[1 GB": small}
 	var text strings.Builder
 	for line := range strings.Lines(pageText) {
-		if !strings.HasPrefix(line, other) {
-			text.WriteString(strings.TrimPrefix(line, own))
+		mark, rest, _ := strings.Cut(line, "]")
+		if shown, marked := applies[mark]; !marked {
+			text.WriteString(line)
+		} else if shown {
+			text.WriteString(rest)
 		}
 	}
 	return text.String()

@@ -118,6 +118,9 @@ func (p *Plan) Sources() (list []Source) {
 			}
 		}
 	}
+	if r, ok := p.measured[smallServer]; ok {
+		list = append(list, Source{smallServer, r.File, r.Command, r.Foreign})
+	}
 	slices.SortFunc(list, func(a, b Source) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-const runTimeout = 15 * time.Minute
+const runTimeout = 30 * time.Minute
 
 // setting matches the environment variables that would change a server's defaults, or a test's size.
 var setting = regexp.MustCompile(`^(PARLEY\w*|GOGC|GOMAXPROCS|GOMEMLIMIT)=`)

@@ -35,10 +35,22 @@ func (s sample) add(row string, metrics map[string]float64) {
 // report parses the JSON of parley bench. Its numeric parameters become metrics too.
 func report(output []byte) (sample, error) {
 	var r bench.Report
-	s := sample{metrics: map[string]float64{}}
-	if err := json.Unmarshal(output, &r); err != nil {
-		return s, err
+	err := json.Unmarshal(output, &r)
+	return sampleOf(&r), err
+}
+
+// stepsReport is report for the steps shape. Its rows are named step1, step2 and so on, whatever their rates.
+func stepsReport(output []byte) (sample, error) {
+	var r bench.Report
+	err := json.Unmarshal(output, &r)
+	for i := range r.Rows {
+		r.Rows[i].Name = fmt.Sprint("step", i+1)
 	}
+	return sampleOf(&r), err
+}
+
+func sampleOf(r *bench.Report) sample {
+	s := sample{metrics: map[string]float64{}}
 	for name, value := range r.Params {
 		if number, ok := value.(float64); ok {
 			s.metrics[name] = number
@@ -51,7 +63,7 @@ func report(output []byte) (sample, error) {
 	for _, row := range r.Rows {
 		s.add(row.Name, row.Metrics)
 	}
-	return s, nil
+	return s
 }
 
 // reportWith returns a parser that also requires metrics to be above zero. The capacity model depends on them.

@@ -68,8 +68,8 @@ func (r *recorder) pages(dir string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if missing := r.missing(results); len(missing) > 0 {
-		return nil, fmt.Errorf("%s has no recording of %s; run: make bench-record", dir, strings.Join(missing, ", "))
+	if err := r.checkResults(dir, results); err != nil {
+		return nil, err
 	}
 	v := &view{origin: results[r.table[0].name].origin, results: results}
 	for name, result := range results {

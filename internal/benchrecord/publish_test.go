@@ -28,7 +28,8 @@ func TestPagesMatchTheResultFiles(t *testing.T) {
 	files, err := os.ReadDir("docs/bench")
 	must(t, err)
 	for _, file := range files {
-		if !slices.ContainsFunc(measurements, func(m measurement) bool { return m.name+".json" == file.Name() }) {
+		writes := func(m measurement) bool { return m.name+".json" == file.Name() }
+		if file.Name() != pendingFile && !slices.ContainsFunc(measurements, writes) {
 			t.Errorf("no measurement writes %s; other results belong in bin/results", file.Name())
 		}
 	}
@@ -43,11 +44,14 @@ func inventedResults(t *testing.T) map[string]result {
 	must(t, err)
 	recorded, err := readResults(filepath.Join("../..", resultsDir), measurements)
 	must(t, err)
+	recorded["small-server"] = recorded["one-server"] // it has the same metrics, and the small one may be pending
 	results := map[string]result{}
 	for _, m := range measurements {
 		s := sample{metrics: map[string]float64{}}
 		for metric, values := range recorded[m.name].Runs {
-			s.metrics[metric] = values[0]
+			if !refusalTotal.MatchString(metric) && !refusalKind.MatchString(metric) {
+				s.metrics[metric] = values[0]
+			}
 		}
 		command, runs := m.form(false)
 		r := result{Command: command, Runs: map[string][]float64{}}
@@ -63,12 +67,7 @@ func inventedResults(t *testing.T) map[string]result {
 }
 
 func TestPublishing(t *testing.T) {
-	results, r := inventedResults(t), recorder{table: measurements}
-	t.Chdir(t.TempDir())
-	must(t, writeFile(readmeFile, []byte("Before\n## Results\n\nOld\n\n## After\n")))
-	for name, result := range results {
-		must(t, result.write(recordDir, name))
-	}
+	r, results := newRecording(t)
 	must(t, r.publish(results))
 	readme := read(t, readmeFile)
 	want := regexp.MustCompile(`(?s)^Before\n## Results\n\n<!--.* 7,000 \(12–350,000\) .* is 1 % of.*\n\n## After\n$`)
@@ -94,6 +93,65 @@ func TestPublishing(t *testing.T) {
 			t.Errorf("with a result of %+v: got %v", other, err)
 		}
 	}
+}
+
+// newRecording works in a new directory, and returns a complete recording that is not published yet.
+func newRecording(t *testing.T) (*recorder, map[string]result) {
+	results := inventedResults(t)
+	t.Chdir(t.TempDir())
+	must(t, writeFile(readmeFile, []byte("Before\n## Results\n\nOld\n\n## After\n")))
+	for name, result := range results {
+		must(t, result.write(recordDir, name))
+	}
+	return &recorder{table: measurements}, results
+}
+
+func wantError(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Fatalf("got %v, want %q", err, want)
+	}
+}
+
+func TestPendingMeasurements(t *testing.T) {
+	r, results := newRecording(t)
+	must(t, r.publish(results))
+	pending := filepath.Join(resultsDir, pendingFile)
+	must(t, writeFile(pending, []byte("overload\nsmall-server\n")))
+	wantError(t, r.writePages(), "overload needs no recording")
+
+	shown := func() (overload, small bool) {
+		return strings.Contains(read(t, benchmarksFile), "\n## Overload\n"), strings.Contains(read(t, capacityFile), "| Peak resident memory |")
+	}
+	must(t, os.Remove(filepath.Join(resultsDir, "overload.json")))
+	must(t, os.Remove(filepath.Join(resultsDir, "small-server.json")))
+	must(t, r.writePages())
+	if overload, small := shown(); overload || small {
+		t.Errorf("without their results, the sections are shown: %v, %v", overload, small)
+	}
+	must(t, writeFile(pending, []byte("overload\n")))
+	wantError(t, r.writePages(), "no recording of small-server")
+
+	must(t, r.publish(results))
+	if overload, small := shown(); !overload || !small {
+		t.Errorf("after a recording, the sections are shown: %v, %v", overload, small)
+	}
+}
+
+func TestRefusalsNeedACause(t *testing.T) {
+	r, results := newRecording(t)
+	publishWith := func(metric string, values ...float64) error {
+		results["room"].Runs[metric] = values
+		must(t, results["room"].write(recordDir, "room"))
+		return r.publish(results)
+	}
+	wantError(t, publishWith("refused", 0, 1200, 34), "room has 1234 refusals without a request")
+	wantError(t, publishWith("cause_session_closed", 1234), "room has 1234 refusals without a request")
+	must(t, publishWith("cause_send_slow_mode", 1200, 34))
+	if page := read(t, benchmarksFile); !strings.Contains(page, "exceed it | room: 1,234 `send_slow_mode` |") {
+		t.Errorf("the page lacks the cause:\n%s", page)
+	}
+	wantError(t, publishWith("cause_send_unavailable", 1), "room has 1 refusals send_unavailable")
 }
 
 func TestTheTemplateHasEverySectionThatIsLinked(t *testing.T) {

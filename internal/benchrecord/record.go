@@ -116,7 +116,7 @@ func (r *recorder) checkOrigin() error {
 func (r *recorder) missing(results map[string]result) (names []string) {
 	for _, m := range r.table {
 		command, runs := m.form(r.smoke)
-		if got := results[m.name]; (got.Command != command && got.Command != superseded[m.name]) || got.runs() != runs {
+		if got := results[m.name]; got.Command != command || got.runs() != runs {
 			names = append(names, m.name)
 		}
 	}

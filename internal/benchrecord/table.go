@@ -41,14 +41,21 @@ var measurements = []measurement{
 	{"everyday", rateRuns, run + "{everyday|" + tiny + "} --tls --duration {30s|1s}", report},
 	{"prompt", rateRuns, run + "{prompt|" + tiny + "} --tls --duration {20s|1s}", report},
 
-	{"bulk-paid", rateRuns, bulk + " --messages {17000000|50000}", report},
+	// 17 million messages fill the 64 heads of one wide merge, with a tenth to spare. A fast machine needs twice as many for rateSeconds.
+	{"bulk-paid", rateRuns, bulk + " --messages {34000000|50000}", report},
+	// These fill eight wide merges, whose segments are then merged again.
+	{"bulk-long", 1, bulk + " --tls --messages {140000000|50000}", report},
+	{"bulk-replicated", rateRuns, bulk + " --tls --replicas 3" + window, report},
 	{"bulk-burst", rateRuns, bulk + " --stages" + window, report},
 	{"bulk-tls", rateRuns, bulk + " --tls --stages" + window, report},
 	{"spread", rateRuns, gateway + "--shape spread --users {1000|100} --stages" + window, report},
 	{"fanout", rateRuns, gateway + "--shape fanout --rate 600 --inflight 64" + window, report},
 	{"singles", 1, bulk + " --singles 100" + window, report},
 	{"recovery", rateRuns, bulk + " --trouble kill --warmup {8s|200ms} --duration 1s", report},
-	{"engine-paid", rateRuns, engine + "--messages {6375000|20000} --conversations {375000|1000} --head-size 24MiB", report},
+	{"engine-paid", rateRuns, engine + "--messages {12750000|20000} --conversations {375000|1000} --head-size 24MiB", report},
+	// The steps span a factor of 64, so that slow and fast machines all keep up with the first, and not with the highest.
+	{"overload", 1, gateway + "--shape steps --cpu 0.25 --users {8000|200} --steps " +
+		"{500:5s,1000:5s,2000:5s,4000:5s,8000:5s,16000:5s,32000:5s,500:25s|50:1s,100:1s,200:1s,400:1s,800:1s,1600:1s,3200:1s,50:2s}", stepsReport},
 
 	{"peer-parley", rateRuns, peer + "parley", peerReport},
 	{"peer-ejabberd", rateRuns, talk + " --users {200|20} --warmup {10s|200ms} --duration {20s|10s} --peers ejabberd", peerReport},
@@ -71,6 +78,8 @@ var measurements = []measurement{
 		// A load during which the leader changed has no costs by role, and one that missed its high rate has no marginal cost.
 		reportWith("nodes4_shards1_redis.gateway_marginal_cpu_us_per_msg", "nodes4_shards1_redis.gateway_marginal_cpu_us_per_return")},
 	{"one-server", 1, run + "{one-server|" + tiny + "} --duration {1m|1s}", report},
+	{"small-server", 1, run + "{small-server|" + tiny + "} --tls --serve=--memory=950MiB --duration {1m|1s}",
+		reportWith("msgs_per_s", "server_cores", "rss_mb", "deliver_ms_p99")},
 	{"gateway-50k", 1, gateway + "--shape spread --users {50000|5000} --clients 4 --gateways 4 --rate {5000|500}" +
 		" --warmup {10s|200ms} --duration {30s|1s}", report},
 	{"gateway-idle", 1, gateway + "--shape idle --users {10000|200} --duration {30s|1s}", report},
@@ -111,12 +120,6 @@ var measurements = []measurement{
 	{"replies", 1, "ROUNDS={5|1} node clients/server/test/replies.bench.mjs",
 		matching(`(?m)^(?P<row>.+?) +median (?P<median_ms>\d+) ms, slowest (?P<slowest_ms>\d+) ms`)},
 	{"mls", 1, "node clients/mls/test/bench.mjs --runs {7|1}", matching(`(?m)^\| (?P<row>[^|]+) \|.* (?P<cpu_ms>[\d.]+) \|$`)},
-}
-
-// superseded has the earlier commands whose results stay published until the next recording, by measurement.
-var superseded = map[string]string{
-	"fleet": "bin/parley bench fleet --json - --tls --layouts 4x1+redis,3x64+redis --rate 683 --return-rate 50" +
-		" --idle 5s --warmup 4s --duration 20s",
 }
 
 var choice = regexp.MustCompile(`\{([^{|}]*)\|([^{|}]*)\}`)

@@ -36,6 +36,9 @@ func (v *view) render() (section, benchmarks string, err error) {
 		"median":   v.median,
 		"value":    func(source, metric string) string { return round(v.median(source, metric)) },
 		"count":    func(source, metric string) string { return withCommas(v.median(source, metric)) },
+		"optional": v.optional,
+		"recorded": v.recorded,
+		"refusals": v.refusalRows,
 		"ranged":   v.ranged,
 		"latency":  v.latency,
 		"commands": v.commands,
@@ -80,6 +83,17 @@ func (v *view) median(source, metric string) float64 {
 	return values[len(values)/2]
 }
 
+// optional returns a metric of a single run, or "" if the run lacks it.
+func (v *view) optional(name, metric string) string {
+	if values := v.results[name].Runs[metric]; len(values) > 0 {
+		return round(values[0])
+	}
+	return ""
+}
+
+// recorded is false for a pending measurement without a result. It is true for neededMetrics, which has no results at all.
+func (v *view) recorded(name string) bool { return v.results == nil || v.results[name].runs() > 0 }
+
 // ranged returns the median and the range.
 func (v *view) ranged(source, metric string) string {
 	values := v.sorted(source, metric)
@@ -94,6 +108,9 @@ func (v *view) latency(source string) string {
 func (v *view) commands(names ...string) string {
 	var lines []string
 	for _, name := range names {
+		if !v.recorded(name) {
+			continue
+		}
 		lines = append(lines, "    "+strings.NewReplacer(" --json - ", " ", " --json ", " ").Replace(v.results[name].Command))
 	}
 	return strings.Join(lines, "\n")
