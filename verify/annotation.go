@@ -130,7 +130,7 @@ func (b *annotate) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch {
 	case !m.allows(c, rules6):
 		return 0, parley.Unsupported
-	case b.kind == parley.AnnotationVote && b.Actor.IsZero() && m.allows(c, rules9):
+	case b.kind == parley.AnnotationVote && b.Actor.IsZero() && len(b.value) > 2 && m.allows(c, rules9):
 		return 0, b.raiseTotals(m, c, conv)
 	case !b.valid(), t.version7 && !m.allows(c, rules7):
 		return 0, parley.BadRequest

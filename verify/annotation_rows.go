@@ -107,7 +107,8 @@ func (j *judge) validSet(s parley.Seq, set *storedSet) bool {
 	switch {
 	case set.kind == parley.AnnotationThread:
 		return set.annotationShape == annotationShape{} && len(set.values) == 0
-	case !known, j.conv.IsGone(s), set.encrypted && !t.secret, set.raised && (set.kind != parley.AnnotationVote || j.f.report.Model.recorded < rules9):
+	case !known, j.conv.IsGone(s), set.encrypted && !t.secret,
+		set.raised && (set.kind != parley.AnnotationVote || j.f.report.Model.recorded < rules9):
 		return false
 	case t.personal && j.conv.Kind == parley.Channel:
 		return set.anonymous && len(set.values) == 0

@@ -23,7 +23,10 @@ func AppendTotals(b []byte, voters uint32, votes []uint32) []byte {
 // TotalsMax leaves room for the votes that follow.
 const TotalsMax = 1 << 30
 
-func (a *Annotate) raisesTotals() bool { return a.Type == parley.AnnotationVote && a.Actor.IsZero() }
+// raisesTotals is false for a member's value, which has 2 bytes at most.
+func (a *Annotate) raisesTotals() bool {
+	return a.Type == parley.AnnotationVote && a.Actor.IsZero() && len(a.Value) > 2
+}
 
 // raiseTotals applies such a vote. No count falls, so the members' own votes stay counted. Without more voters it is a repeat.
 func (m *Machine) raiseTotals(tx *engine.Tx, c *engine.Command, w *annotating) engine.Result {

@@ -34,7 +34,8 @@ var needs = map[string]string{
 		import-changes import-users mark mark-as prefer-as reinstate-user remove-push-address reopen-report replay-consumer revoke-device
 		revoke-user-device revoke-user-devices set-controls set-profile set-push-address silence-member suspend-user suspend-user-with
 		take-back-invitation unban unblock unsilence-member update-conversation upload-as upload-picture set-hold release-hold
-		admin-pin-message admin-unpin-message admin-close-poll follow-thread unfollow-thread preview-link admin-preview-link`,
+		admin-pin-message admin-unpin-message admin-close-poll follow-thread unfollow-thread preview-link admin-preview-link
+		hide-as import-poll-totals set-privacy-as`,
 }
 
 func permissionOf(t *testing.T, name string, e effect) string {

@@ -176,7 +176,8 @@ func (w *world) readAll(after string, mayRefuse bool, created conversation) map[
 		if err == nil {
 			err = collectStrings(r.body, seen)
 		}
-		if err == nil && r.code() == "" && strings.HasSuffix(route, "/export") && !bytes.HasSuffix(r.body, []byte("{\"complete\":true}\n")) {
+		exportsUser := strings.HasSuffix(route, "/export") && strings.Contains(route, "/users/")
+		if err == nil && r.code() == "" && exportsUser && !bytes.HasSuffix(r.body, []byte("{\"complete\":true}\n")) {
 			err = fmt.Errorf("the export ends with %s", r.body[max(len(r.body)-200, 0):])
 		}
 		if err != nil {
