@@ -14,7 +14,9 @@ import (
 
 // RaiseTotals raises the number of a poll's voters, and of each option's votes, without naming anyone.
 // It is not part of the public API.
-func (a Admin) RaiseTotals(key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq, voters uint32, votes []uint32) error {
+func (a Admin) RaiseTotals(
+	key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq, voters uint32, votes []uint32,
+) error {
 	key.Check()
 	s := a.Service
 	if err := s.require(rules.Version9, "importing the totals of a poll"); err != nil {

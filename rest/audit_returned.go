@@ -44,7 +44,10 @@ func (r *openRecord) takesMore() bool {
 
 // coversExport reports whether a request can share the record of an export. One page can name files that take long to download.
 func (r *openRecord) coversExport(operation string) bool {
-	return (operation == exportOperation && r.takesMore()) || (operation == "download-any-media" && time.Since(r.begun) < auditExportFilesFor)
+	if operation == "download-any-media" {
+		return time.Since(r.begun) < auditExportFilesFor
+	}
+	return operation == exportOperation && r.takesMore()
 }
 
 // run runs an operation, and withholds its response unless the conversations in it are recorded.

@@ -21,7 +21,7 @@ func (a *API) registerTenantExport() {
 	one := toConversation.get("/admin/conversations/{conversation}/export", exportOperation, "Export a conversation")
 	one.Description = "For `parley admin export-tenant`. It also needs the scope `conversations`. The pages have the conversation, then " +
 		"its members, then the messages that it had at the first page. Nothing deleted, expired or erased is in them, even on hold."
-	forOperators(a, one, auth.ScopeRead, a.exportConversationPage)
+	forOperators(a, one, auth.ScopeRead, a.exportPageOf)
 	a.registerPersonalState()
 }
 

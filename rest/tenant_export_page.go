@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"time"
 
@@ -44,7 +45,7 @@ type pageExport struct {
 	out            ConversationExport
 }
 
-func (a *API) exportConversationPage(ctx context.Context, tenant parley.TenantID, in *exportPageInput) (*content[ConversationExport], error) {
+func (a *API) exportPageOf(ctx context.Context, tenant parley.TenantID, in *exportPageInput) (*content[ConversationExport], error) {
 	key, err := a.keyOf(ctx)
 	if err == nil {
 		err = key.authorize(exportOperation, auth.ScopeConversations) // for the bans and the settings
@@ -124,10 +125,10 @@ func (p *pageExport) begin(ctx context.Context) error {
 		return nil
 	}
 	ends, err := p.api.admin(p.tenant).BanEnds(ctx, p.id)
+	if err == nil {
+		err = p.names.load(ctx, slices.Collect(maps.Keys(ends))...)
+	}
 	for u, end := range ends {
-		if err := p.names.load(ctx, u); err != nil {
-			return err
-		}
 		name := p.names.of(u)
 		if name == "" {
 			continue

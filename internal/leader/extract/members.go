@@ -3,10 +3,11 @@ package extract
 import (
 	"context"
 	"iter"
-	"slices"
+	"sort"
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -28,15 +29,16 @@ type Member struct {
 // Members yields the members and followers whose IDs are above one, in ascending order.
 func (c *Conversation) Members(ctx context.Context, after parley.UserID) iter.Seq2[*Member, error] {
 	return func(yield func(*Member, error) bool) {
-		users, err := c.users(ctx)
+		var followers []engine.Listed
+		var err error
+		if c.id.IsChannel() {
+			followers, err = c.engine.Conversations(ctx, parley.UserID(c.id))
+		}
 		if err != nil {
 			yield(nil, err)
 			return
 		}
-		for _, u := range users {
-			if rules.CompareUsers(u, after) <= 0 {
-				continue
-			}
+		for u, more := c.nextUser(followers, after); more; u, more = c.nextUser(followers, u) {
 			m, err := c.member(ctx, u)
 			if (m != nil || err != nil) && !yield(m, err) {
 				return
@@ -45,25 +47,26 @@ func (c *Conversation) Members(ctx context.Context, after parley.UserID) iter.Se
 	}
 }
 
-func (c *Conversation) users(ctx context.Context) (users []parley.UserID, err error) {
-	if c.id.IsChannel() {
-		followers, err := c.engine.Conversations(ctx, parley.UserID(c.id))
-		if err != nil {
-			return nil, err
+// nextUser returns the lowest ID above one, of those who have a role or follow. Both lists are sorted.
+func (c *Conversation) nextUser(followers []engine.Listed, after parley.UserID) (next parley.UserID, found bool) {
+	i := sort.Search(len(followers), func(i int) bool { return rules.CompareUsers(parley.UserID(followers[i].Conversation), after) > 0 })
+	for ; i < len(followers) && !found; i++ {
+		next, found = parley.UserID(followers[i].Conversation), !followers[i].Left
+	}
+	_, place, isPlaced := c.Row.Find(after)
+	if isPlaced {
+		place++
+	}
+	for ; place < c.Row.Members(); place++ {
+		m := c.Row.Place(place)
+		if found && rules.CompareUsers(next, m.User()) <= 0 {
+			break
 		}
-		for _, line := range followers {
-			if !line.Left {
-				users = append(users, parley.UserID(line.Conversation))
-			}
+		if m.Role() != 0 {
+			return m.User(), true
 		}
 	}
-	for i := range c.Row.Members() {
-		if m := c.Row.Place(i); m.Role() != 0 {
-			users = append(users, m.User())
-		}
-	}
-	slices.SortFunc(users, rules.CompareUsers)
-	return slices.Compact(users), nil
+	return next, found
 }
 
 // member returns nil for a follower who has just left.
@@ -99,10 +102,7 @@ func (c *Conversation) ifFuture(micros int64) time.Time {
 // gaps returns the sequences from next on that no interval has.
 func gaps(intervals []parley.SeqRange, next parley.Seq) (list []parley.SeqRange) {
 	for _, r := range intervals {
-		if r.To != 0 && (r.Empty() || r.To < next) {
-			continue
-		}
-		if r.From == rules.NoSeq {
+		if r.From == rules.NoSeq || (r.To != 0 && (r.Empty() || r.To < next)) {
 			continue
 		}
 		if r.From > next {
