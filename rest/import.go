@@ -42,7 +42,7 @@ type Imported struct {
 	At   time.Time `json:"at" doc:"When the message was sent in the original system, in the years 1 to 9999 (UTC)."`
 	Draft
 
-	Notice bool `json:"notice,omitempty" doc:"Store it as a notice. The author must then be a service account, and need not be a member."`
+	Notice bool `json:"notice,omitempty" doc:"Store it as a notice, whose author need not be a member."`
 }
 
 func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *importInput) (*content[Outcomes], error) {
@@ -152,11 +152,6 @@ func (a *API) importedDraft(
 	from, err = a.known(tenant, m.From)
 	if err != nil {
 		return from, d, err
-	}
-	if m.Notice {
-		if _, profile := a.service.Person(from.User); !profile.Service {
-			return from, d, fmt.Errorf("%w: the author of an imported notice must be a service account", parley.NotAllowed)
-		}
 	}
 	d, err = a.draft(tenant, c, &m.Draft)
 	d.Imported, d.Quiet, d.Notice = at, quiet, m.Notice

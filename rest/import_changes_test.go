@@ -13,7 +13,7 @@ func TestImportStops(t *testing.T) {
 	const at = `"at":"2020-01-01T00:00:00Z","text":"x"`
 	for name, refused := range map[string]string{
 		"unknown author": `"from":"zed"`, "no member": `"from":"cat"`, "invalid card": `"from":"bob","card":{"type":"odd"}`,
-		"missing root": `"from":"bob","thread":1`, "notice of a person": `"from":"cat","notice":true`,
+		"missing root": `"from":"bob","thread":1`, "notice of an unknown author": `"from":"zed","notice":true`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := start(t, Options{})
