@@ -68,7 +68,7 @@ or any item in it, fails.`,
 		o.getCommand("conversation ID", "Show a conversation, without its messages", "a conversation ID", "/conversations/%s"),
 		o.exportCommand(), o.reportsCommand(), o.eventsCommand(),
 	)
-	cmd.AddCommand(o.searchCommand(), o.usageCommand(), o.eraseTenantCommand())
+	cmd.AddCommand(o.searchCommand(), o.usageCommand(), o.exportTenantCommand(), o.eraseTenantCommand())
 	cmd.AddCommand(o.manageCommands()...)
 	cmd.AddCommand(o.replyCommands()...)
 	return cmd

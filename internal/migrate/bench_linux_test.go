@@ -55,7 +55,8 @@ func BenchmarkMigrate(b *testing.B) {
 }
 
 // BenchmarkSwitch loads direct conversations of 50 messages, and then an export with a new message in 1 % of them.
-// Meanwhile, two users exchange 20 messages a second. PARLEY_TEST_BINARY can name any release. Use -benchtime 1x.
+// It then exports the tenant. Meanwhile, two users exchange 20 messages a second.
+// PARLEY_TEST_BINARY can name any release. Use -benchtime 1x.
 func BenchmarkSwitch(b *testing.B) {
 	for _, conversations := range []int{1000, 2000, 20_000} {
 		b.Run(fmt.Sprint("conversations=", conversations), func(b *testing.B) {
@@ -65,7 +66,13 @@ func BenchmarkSwitch(b *testing.B) {
 				to := start(b, shards, "--head-size", "64MiB")
 				for run, name := range []string{"first", "second"} {
 					writeDirectExport(b, dir, conversations, run)
-					measureRun(b, to, dir, name, conversations*50+run*conversations/100)
+					counts := fmt.Sprintf(`messages +%d +%[1]d +0\n`, conversations*50+run*conversations/100)
+					measureRun(b, to, to.command(to.URL(), dir), name, counts)
+				}
+				if strings.Contains(admin.Must(server.Run(b.Context(), "admin", "--help")), "export-tenant") { // from release 0.7.0 on
+					command := to.command(to.URL(), dir)
+					command.Args = []string{"admin", "export-tenant", filepath.Join(b.TempDir(), "export"), "--url", to.URL()}
+					measureRun(b, to, command, "export", fmt.Sprintf(` %d  conversations\n`, conversations+3)) // with those of the live users
 				}
 				to.Kill()
 			}
@@ -73,14 +80,14 @@ func BenchmarkSwitch(b *testing.B) {
 	}
 }
 
-func measureRun(b *testing.B, to *target, dir, name string, messages int) {
+func measureRun(b *testing.B, to *target, process *server.Process, name, counts string) {
 	const metric = "parley_rest_requests_total"
 	stop := to.chat(b)
 	before, began := admin.Must(to.Metric(metric)), time.Now()
-	command := to.command(to.URL(), dir).Command(b.Context())
+	command := process.Command(b.Context())
 	out, err := server.Output(command)
 	took, delays := time.Since(began), stop()
-	if err != nil || !regexp.MustCompile(fmt.Sprintf(`messages +%d +%[1]d +0\n`, messages)).MatchString(out) {
+	if err != nil || !regexp.MustCompile(counts).MatchString(out) {
 		b.Fatal(err, out)
 	}
 	slices.Sort(delays)

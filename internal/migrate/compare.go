@@ -36,7 +36,7 @@ type history struct {
 
 // covers reports whether a message is stored, or would belong before one that is.
 func (h *history) covers(m *export.Message) bool {
-	return m.Position <= h.matched || m.At.Before(h.newest)
+	return m.Position <= h.matched || (m.Seq == 0 && m.At.Before(h.newest))
 }
 
 // compare matches the plan's messages with those of the server.

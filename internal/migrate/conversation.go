@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/importer"
@@ -47,6 +48,7 @@ type state struct {
 	Kind      string // in the terms of package export
 	Batches   bool   // its shard has changesRules
 	Policy    admin.Policy
+	Settings  export.Settings // without those of Policy
 	Frozen    bool
 	Public    bool
 	StaffOnly bool              // a room's followers cannot send
@@ -60,6 +62,10 @@ type state struct {
 	ReadByAll int64
 	Late      []export.Member // who join later, by HistoryFrom
 	Readers   []export.Member // whose read position comes later, by ReadAt
+
+	WithGaps, WithHidden []export.Member
+	Blocks               map[string]bool             // whether a user of a direct conversation blocks the peer, once this run has set that
+	Hide                 map[string][]admin.SeqRange // the stored messages that each member has deleted for themselves
 }
 
 // load is the first pass.
@@ -89,7 +95,10 @@ func (c *conversation) prepare(ctx context.Context, found *admin.Inspected, past
 	if err := c.setMembers(ctx, past, found.Followers); err != nil {
 		return err
 	}
-	return c.describe(ctx, found)
+	if err := c.describe(ctx, found); err != nil {
+		return err
+	}
+	return c.storeOwnPicture(ctx, found)
 }
 
 // withHistory compares the plan with the server, and deletes messages before next can share them with a new member.
@@ -136,7 +145,7 @@ func (c *conversation) restrictAfter(ctx context.Context, err error) error {
 // finish is the second pass.
 func (c *conversation) finish(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
-		c.storeDeferred, c.storeFinal, c.storePins, c.finishMembers, c.sendChanges, c.restrict,
+		c.storeDeferred, c.storeFinal, c.storePins, c.finishMembers, c.sendChanges, c.restrict, c.seal,
 	} {
 		if err := step(ctx); err != nil {
 			return c.restrictAfter(ctx, err)
@@ -211,9 +220,9 @@ func (c *conversation) open(ctx context.Context) (found admin.Inspected, err err
 	}
 	c.adopt(&found)
 	switch {
-	case found.Encrypted:
+	case found.Encrypted && (c.Plan.Settings == nil || !c.Plan.Settings.Encrypted):
 		err = conversationError("the conversation is end-to-end encrypted, so it accepts no imports")
-	case c.Kind == export.Room && c.Plan.HidesHistory():
+	case c.Kind == export.Room && (c.Plan.HidesHistory() || c.Plan.HasGaps()):
 		err = conversationError("the conversation is stored as a room, which cannot hide history from a member")
 	case c.Kind == export.Group && c.Plan.Kind == export.Room && len(c.Plan.Members) <= export.GroupMax:
 		c.change(export.Conversations, c.Plan.Where, "stays a group, as an earlier run has stored it: to get a room, delete it in Parley")
@@ -236,6 +245,9 @@ func (c *conversation) adopt(found *admin.Inspected) {
 			c.Roles[m.User], c.Read[m.User] = m.Role, m.Read
 		}
 	}
+	c.Settings, c.Blocks, c.Hide = settingsOf(found), map[string]bool{}, map[string][]admin.SeqRange{}
+	c.WithGaps = slices.DeleteFunc(slices.Clone(c.Plan.Members), func(m export.Member) bool { return len(m.Gaps) == 0 })
+	c.WithHidden = slices.DeleteFunc(slices.Clone(c.Plan.Members), func(m export.Member) bool { return len(m.Hidden) == 0 })
 }
 
 func (c *conversation) creation() admin.CreateConversationAsRequest {
@@ -250,9 +262,9 @@ func (c *conversation) creation() admin.CreateConversationAsRequest {
 			Permissions: &admin.NewControlsPermissions{Send: "member", Attach: "member", Edit: "member", Delete: "member"},
 		}
 	default:
-		r.OpenHistory = !p.HidesHistory()
+		r.OpenHistory = p.OpensHistory(false)
 		for _, m := range p.Members {
-			if m.HistoryFrom.IsZero() {
+			if !m.IsLimited() {
 				r.Members = append(r.Members, m.User)
 			}
 		}
@@ -280,6 +292,9 @@ func (c *conversation) description(found *admin.Inspected) (change admin.UpdateC
 	if p.Kind != export.Direct { // it may be stored as a group, which keeps these
 		change.Title = ifChanged(found.Title, cmp.Or(p.Title, found.Title))
 		change.Description, change.Picture = ifChanged(found.Description, p.Description), ifChanged(found.Picture, p.Picture)
+	}
+	if p.PictureFile != nil { // storeOwnPicture sets it
+		change.Picture = nil
 	}
 	if metadata := objectOf(p.Metadata); !reflect.DeepEqual(metadata, found.Metadata) {
 		change.Metadata = metadata
@@ -317,7 +332,7 @@ func (c *conversation) setFrozen(ctx context.Context, on bool) error {
 }
 
 func (c *conversation) setAdminsSend(ctx context.Context, on bool) error {
-	if c.Kind != export.Room || c.StaffOnly == on {
+	if c.Kind != export.Room || c.StaffOnly == on || c.Plan.Settings != nil { // a room's settings have the permission
 		return c.setPolicy(ctx, &c.Policy.AdminsSend, on)
 	}
 	c.StaffOnly = on
@@ -330,8 +345,10 @@ func (c *conversation) setAdminsSend(ctx context.Context, on bool) error {
 
 // restrict comes last, because these settings also refuse what the backend does in a member's name.
 func (c *conversation) restrict(ctx context.Context) error {
-	if err := c.setBans(ctx); err != nil {
-		return err
+	for _, step := range []func(context.Context) error{c.setBans, c.storeHidden, c.setSilences, c.storeSettings} {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
 	if err := c.setPublic(ctx, c.Plan.Public); err != nil {
 		return err

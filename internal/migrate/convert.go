@@ -29,6 +29,9 @@ func convert(ctx context.Context, e *export.Export, files *fileSource, dir strin
 	if err := c.writeLines("conversations.jsonl", func(out *json.Encoder) error { return c.conversations(ctx, out) }); err != nil {
 		return err
 	}
+	if err := outputDir(dir).writeFormat(); err != nil {
+		return err
+	}
 	// Last, so that an incomplete directory does not load.
 	return c.writeLines("users.jsonl", func(out *json.Encoder) error { return c.users(ctx, out) })
 }
@@ -56,9 +59,11 @@ func (c converter) writeLines(name string, fill func(*json.Encoder) error) error
 
 func (c converter) users(ctx context.Context, out *json.Encoder) error {
 	for u := range c.Users.All(nil) {
-		if err := c.picture(ctx, u); err != nil {
+		picture, err := c.picture(ctx, export.Users, u.Where, u.PictureFile)
+		if err != nil {
 			return err
 		}
+		u.PictureFile = picture
 		u.ID, u.Where, u.Email, u.Subject, u.Outsider = u.Subject, "", "", "", false
 		if err := out.Encode(u); err != nil {
 			return err
@@ -77,9 +82,14 @@ func (c converter) conversations(ctx context.Context, out *json.Encoder) error {
 			line := export.Conversation{
 				ID: p.ID, Kind: p.Kind, Title: p.Title, Description: p.Description, Picture: p.Picture, Metadata: p.Metadata,
 				Public: p.Public, Frozen: p.Frozen, AdminsSend: p.AdminsSend, Members: append(slices.Clip(p.Members), p.Banned...),
-				Messages: fmt.Sprintf("messages/%d.jsonl", n), Truncated: p.Truncated, Deleted: p.Deleted,
+				Messages: fmt.Sprintf("messages/%d.jsonl", n), Truncated: p.Truncated, Deleted: p.Deleted, Settings: p.Settings,
 			}
-			err := c.writeLines(line.Messages, func(out *json.Encoder) error { return c.messages(ctx, p, out) })
+			var err error
+			line.PictureFile, err = c.picture(ctx, export.Conversations, p.Where, p.PictureFile)
+			if err != nil {
+				return err
+			}
+			err = c.writeLines(line.Messages, func(out *json.Encoder) error { return c.messages(ctx, p, out) })
 			if err := errors.Join(err, out.Encode(line)); err != nil {
 				return err
 			}
@@ -121,18 +131,17 @@ func (c converter) file(ctx context.Context, f *export.File) error {
 	return c.keep(local, f)
 }
 
-// picture replaces a user's picture with its copy, or drops it.
-func (c converter) picture(ctx context.Context, u *export.User) error {
-	if u.PictureFile == nil {
-		return nil
+// picture returns the copy of a picture, or nil if it has none.
+func (c converter) picture(ctx context.Context, kind export.Kind, where string, f *export.File) (*export.File, error) {
+	if f == nil {
+		return nil, nil
 	}
-	local, err := c.files.fetchPicture(ctx, *u.PictureFile)
+	local, err := c.files.fetchPicture(ctx, *f)
 	if err != nil {
-		u.PictureFile = nil
-		return reportPicture(c.Report, u.Where, err)
+		return nil, reportPicture(c.Report, kind, where, err)
 	}
-	u.PictureFile = &export.File{Type: local.contentType}
-	return c.keep(local, u.PictureFile)
+	f = &export.File{Type: local.contentType}
+	return f, c.keep(local, f)
 }
 
 func (c converter) keep(local *localFile, f *export.File) error {

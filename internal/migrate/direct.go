@@ -22,9 +22,9 @@ func (c *conversation) findDirect(ctx context.Context) (admin.Inspected, error) 
 	return admin.Inspected{}, nil
 }
 
-// isNotice reports whether a message is that of a bot or the system between two people.
+// isNotice reports whether a message is marked as a notice, or is that of a bot or the system between two people.
 func (c *conversation) isNotice(m *export.Message) bool {
-	return c.Kind == export.Direct && !c.Plan.HasMember(m.From)
+	return m.Notice || (c.Kind == export.Direct && !c.Plan.HasMember(m.From))
 }
 
 // chooseKind keeps a pair's direct conversation for the plan whose messages it has. Which one is the oldest can change between exports.

@@ -52,6 +52,9 @@ func (l *loader) run(ctx context.Context) error {
 	if err := l.storePictures(ctx); err != nil {
 		return fmt.Errorf("copy pictures: %w", err)
 	}
+	if err := l.restrictUsers(ctx); err != nil {
+		return fmt.Errorf("store suspensions and privacy settings: %w", err)
+	}
 	if err := l.list(ctx); err != nil {
 		return fmt.Errorf("list conversations: %w", err)
 	}
@@ -118,7 +121,13 @@ func (l *loader) run(ctx context.Context) error {
 		l.export.Progress("ordering", finished, total)
 	}
 	running.Wait()
-	return context.Cause(ctx)
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	if err := l.storeBlocks(ctx); err != nil {
+		return fmt.Errorf("store blocks: %w", err)
+	}
+	return nil
 }
 
 // advance shows the progress of the first pass.

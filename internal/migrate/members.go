@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -30,7 +31,7 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 	var unlimited []export.Member
 	for _, m := range c.Plan.Members {
 		stays[m.User] = !next.Before(m.HistoryFrom)
-		if m.HistoryFrom.IsZero() {
+		if !m.IsLimited() { // reach and crossGaps add the others
 			unlimited = append(unlimited, m)
 			c.reportNewcomer(m.User, past)
 		}
@@ -49,7 +50,7 @@ func (c *conversation) setMembers(ctx context.Context, past *history, followers 
 	if err := c.admitFormerMembers(ctx, past); err != nil {
 		return err
 	}
-	if err := c.setPolicy(ctx, &c.Policy.OpenHistory, !c.Plan.HidesHistory()); err != nil {
+	if err := c.setPolicy(ctx, &c.Policy.OpenHistory, c.Plan.OpensHistory(c.Policy.OpenHistory)); err != nil {
 		return err
 	}
 	if err := c.join(ctx, unlimited, c.Kind == export.Group); err != nil || followers == 0 {
@@ -215,11 +216,11 @@ func (c *conversation) join(ctx context.Context, members []export.Member, shareH
 	return nil
 }
 
-// reach does what must precede a message of a time. It marks the messages so far for those who have not read that
+// reach does what must precede a message. It marks the messages so far for those who have not read that
 // one, and adds the members whose history starts there. A later mark would not clear a thread that is partly read.
-func (c *conversation) reach(ctx context.Context, at time.Time) error {
-	readers := takeWhile(&c.Readers, func(m export.Member) bool { return !m.HasRead(at) })
-	joiners := takeWhile(&c.Late, func(m export.Member) bool { return !at.Before(m.HistoryFrom) })
+func (c *conversation) reach(ctx context.Context, next *export.Message) error {
+	readers := takeWhile(&c.Readers, func(m export.Member) bool { return !m.HasRead(next) })
+	joiners := takeWhile(&c.Late, func(m export.Member) bool { return !next.At.Before(m.HistoryFrom) })
 	if len(readers)+len(joiners) == 0 {
 		return nil
 	}
@@ -267,12 +268,21 @@ func (c *conversation) finishMembers(ctx context.Context) error {
 	if err := c.join(ctx, c.Late, false); err != nil {
 		return err
 	}
+	if err := c.crossGaps(ctx, math.MaxInt64); err != nil {
+		return err
+	}
 	for _, m := range c.Plan.Members {
 		r := admin.PreferAsRequest{Archived: ifChanged(false, m.Archived), Pinned: ifChanged(false, m.Pinned)}
-		if m.Muted {
+		r.MarkedUnread = ifChanged(false, m.MarkedUnread)
+		switch {
+		case m.Muted:
 			r.MutedUntil = &forever
+		case !m.MutedUntil.IsZero():
+			r.MutedUntil = &m.MutedUntil
+		case c.Kind == export.Room && c.Plan.Settings != nil: // its followers start muted
+			r.MutedUntil = new(time.Unix(0, 0).UTC())
 		}
-		if m.Archived || m.Pinned || m.Muted {
+		if r != (admin.PreferAsRequest{}) && c.Roles[m.User] != "" {
 			if err := c.api.PreferAs(ctx, c.ID, m.User, r); err != nil {
 				return err
 			}

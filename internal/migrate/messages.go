@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 
@@ -28,7 +29,7 @@ type pending struct {
 func (c *conversation) storeMessages(ctx context.Context, past *history) error {
 	c.sortReaders()
 	for m := range c.export.Messages(c.Plan) {
-		if err := c.reach(ctx, m.At); err != nil {
+		if err := c.reach(ctx, m); err != nil {
 			return err
 		}
 		var err error
@@ -58,7 +59,7 @@ func (c *conversation) storeDeferred(ctx context.Context) error {
 	}
 	c.sortReaders()
 	for m := range c.export.Messages(c.Plan) {
-		if err := c.reach(ctx, m.At); err != nil {
+		if err := c.reach(ctx, m); err != nil {
 			return err
 		}
 		if err := c.add(ctx, pending{Message: m}); err != nil {
@@ -73,7 +74,9 @@ func (c *conversation) storeDeferred(ctx context.Context) error {
 
 func (c *conversation) sortReaders() {
 	c.Readers = slices.SortedStableFunc(slices.Values(c.Plan.Members), func(a, b export.Member) int {
-		return cmp.Or(a.ReadAt, forever).Compare(cmp.Or(b.ReadAt, forever))
+		all := new(int64(math.MaxInt64))
+		bySeq := cmp.Compare(*cmp.Or(a.ReadTo, all), *cmp.Or(b.ReadTo, all))
+		return cmp.Or(bySeq, cmp.Or(a.ReadAt, forever).Compare(cmp.Or(b.ReadAt, forever)))
 	})
 }
 
@@ -126,8 +129,14 @@ func (c *conversation) storeFinal(ctx context.Context) error {
 
 // add appends a message to the batch. reach has ended the batch where its messages stop being quiet.
 func (c *conversation) add(ctx context.Context, p pending) error {
+	if err := c.crossGaps(ctx, p.Seq); err != nil {
+		return err
+	}
+	if err := c.useTimer(ctx, p.Message); err != nil {
+		return err
+	}
 	// A room's history is always open, so a former member joins only here, where it has nothing newer than their message.
-	if c.Kind == export.Room && c.Roles[p.From] == "" && !c.Authors[p.From] {
+	if c.Kind == export.Room && c.Roles[p.From] == "" && !c.Authors[p.From] && !p.Notice {
 		if err := c.addAndRemove(ctx, p.From); err != nil {
 			return err
 		}
@@ -193,7 +202,7 @@ func (c *conversation) flush(ctx context.Context) error {
 	}
 	// A quiet import advances the members who have nothing unread, but not a room's followers.
 	advances := batch[0].quiet && c.Kind != export.Room
-	err := c.setAdminsSend(ctx, false)
+	err := cmp.Or(c.setAdminsSend(ctx, false), c.liftSettings(ctx))
 	if err == nil && advances {
 		err = c.markRead(ctx, c.Readers)
 	}
@@ -309,6 +318,12 @@ func (c *conversation) complete(ctx context.Context, m *export.Message, files in
 	c.Newest = max(c.Newest, stored.Seq)
 	c.done(export.Counts{export.Messages: m.Counts()[export.Messages], export.Files: files})
 	c.comparePin(m, stored)
+	c.noteHidden(m, stored.Seq)
+	if m.Poll != nil {
+		if err := c.storePoll(ctx, m, stored); err != nil {
+			return err
+		}
+	}
 	if c.Batches && !m.EditedAt.IsZero() && stored.Edited.IsZero() {
 		if err := c.queue(ctx, m.Where, admin.ImportedChange{Type: "edit", Seq: stored.Seq, At: m.EditedAt}); err != nil {
 			return err

@@ -5,6 +5,8 @@
 // compares each plan with the server and stores the difference. The server is the record of progress: the progress
 // file only saves comparisons.
 //
+// ExportTenant goes the other way, and writes a tenant in the directory format; see docs/backend/export.md.
+//
 // Invariants:
 //   - Nothing is stored unless the whole export is valid.
 //   - A message is stored only while every member of the conversation may read it.

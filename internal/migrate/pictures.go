@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 
@@ -36,11 +37,11 @@ func (s *fileSource) fetchPicture(ctx context.Context, f export.File) (*localFil
 }
 
 // reportPicture lists a picture that is not copied, and returns the errors that concern more than the picture.
-func reportPicture(report *export.Report, where string, err error) error {
+func reportPicture(report *export.Report, kind export.Kind, where string, err error) error {
 	if !isMissing(err) && !refused(err) {
 		return err
 	}
-	report.Change(export.Users, where, "picture not copied: "+err.Error())
+	report.Change(kind, where, "picture not copied: "+err.Error())
 	return nil
 }
 
@@ -65,7 +66,7 @@ func (l *loader) storePictures(ctx context.Context) error {
 		l.export.Progress("pictures", done, uint64(l.report.Total[export.Users]))
 		slots <- struct{}{}
 		running.Go(func() {
-			if err := reportPicture(l.report, u.Where, l.storePicture(ctx, u)); err != nil {
+			if err := reportPicture(l.report, export.Users, u.Where, l.storePicture(ctx, u)); err != nil {
 				stop(err)
 			}
 			<-slots
@@ -108,26 +109,31 @@ func (l *loader) storePicture(ctx context.Context, u *export.User) error {
 	if stored, err := l.api.InspectUser(ctx, u.Subject); err != nil || strings.HasPrefix(stored.Picture, uploadedPicture) {
 		return err
 	}
-	token, err := l.api.CreateToken(ctx, admin.CreateTokenRequest{User: u.Subject, TTL: tokenSeconds})
+	return l.uploadPicture(ctx, u.Subject, *u.PictureFile, "/v1/me/picture", "/v1/profile", uploadedPicture)
+}
+
+// uploadPicture uploads an image to one route of the users' API, and makes it the picture at another.
+func (l *loader) uploadPicture(ctx context.Context, user string, f export.File, uploads, owner, prefix string) error {
+	token, err := l.api.CreateToken(ctx, admin.CreateTokenRequest{User: user, TTL: tokenSeconds})
 	if err != nil && !failure(err).Temporary() && ctx.Err() == nil {
 		return missingFile("it needs an API key with the scope tokens, and a server that can sign tokens")
 	} else if err != nil {
 		return err
 	}
-	local, err := l.files.fetchPicture(ctx, *u.PictureFile)
+	local, err := l.files.fetchPicture(ctx, f)
 	if err != nil {
 		return err
 	}
 	defer local.discard()
 	var ticket admin.Ticket
 	upload := admin.Object{"size": local.size, "type": local.contentType, "sha256": local.sha256}
-	if err := l.callAs(ctx, token.Token, http.MethodPost, "/v1/me/picture", upload, &ticket); err != nil {
+	if err := l.callAs(ctx, token.Token, http.MethodPost, uploads, upload, &ticket); err != nil {
 		return err
 	}
 	if err := retry(ctx, attemptsMax, func() error { return l.put(ctx, ticket.URL, local) }); err != nil {
 		return err
 	}
-	return l.callAs(ctx, token.Token, http.MethodPatch, "/v1/profile", admin.Object{"picture": uploadedPicture + ticket.Media}, new(any))
+	return l.callAs(ctx, token.Token, http.MethodPatch, owner, admin.Object{"picture": prefix + ticket.Media}, new(any))
 }
 
 // callAs sends a request of the users' API, which the server SDK lacks.
@@ -159,4 +165,24 @@ func (l *loader) callAs(ctx context.Context, token, method, path string, body ad
 		}
 		return nil
 	})
+}
+
+// storeOwnPicture copies a conversation's picture with the token of its highest member, for the same reason as storePicture.
+func (c *conversation) storeOwnPicture(ctx context.Context, found *admin.Inspected) error {
+	if c.Plan.PictureFile == nil || c.Kind == export.Direct || strings.HasPrefix(found.Picture, uploadedPicture) {
+		return nil
+	}
+	var err error = missingFile("no member may change it")
+	for _, role := range []string{"owner", "admin"} {
+		if i := slices.IndexFunc(c.Plan.Members, func(m export.Member) bool { return c.Roles[m.User] == role }); i >= 0 {
+			path := "/v1/conversations/" + c.ID
+			err = c.uploadPicture(ctx, c.Plan.Members[i].User, *c.Plan.PictureFile, path+"/media", path, uploadedPicture+c.ID+"/")
+			break
+		}
+	}
+	if isMissing(err) || refused(err) {
+		c.change(export.Conversations, c.Plan.Where, "picture not copied: "+err.Error())
+		return nil
+	}
+	return err
 }

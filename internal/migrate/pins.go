@@ -33,6 +33,7 @@ func (c *conversation) storePins(ctx context.Context) error {
 			return err
 		}
 	}
+	c.pins, c.extraPins = nil, nil
 	return nil
 }
 

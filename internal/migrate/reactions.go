@@ -54,6 +54,9 @@ func (c *conversation) compareReactions(ctx context.Context, m *export.Message, 
 func (c *conversation) marksReactions() bool { return c.Batches && c.Kind != export.Room }
 
 func (c *conversation) react(ctx context.Context, m *export.Message, seq int64, r export.Reaction) error {
+	if err := c.liftSettings(ctx); err != nil {
+		return err
+	}
 	if !c.marksReactions() {
 		if err := c.setFrozen(ctx, false); err != nil {
 			return err

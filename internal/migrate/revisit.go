@@ -63,7 +63,7 @@ func (c *conversation) storedState(ctx context.Context, m *export.Message, seq i
 	if past.hasAmended {
 		r = cmp.Or(past.records.Get(export.Key{}.Number(uint64(seq))), r)
 	}
-	if changed || r.HasReactions || len(m.Files)+len(m.Reactions) > 0 {
+	if changed || r.HasReactions || m.Poll != nil || len(m.Files)+len(m.Reactions) > 0 {
 		stored, err := c.storedMessage(ctx, seq)
 		stored.Seq = seq
 		return stored, err
@@ -129,6 +129,8 @@ func (c *conversation) edit(ctx context.Context, m *export.Message, stored *admi
 		x.Text = &text
 	case len(stored.Media) == 0:
 		x.Data = m.Data
+	case m.Body != nil:
+		x.Data = m.Body.Data
 	default:
 		var body struct {
 			Files json.RawMessage `json:"files"`

@@ -41,7 +41,12 @@ func (c *conversation) attach(ctx context.Context, p *pending) (err error) {
 			d.Media, files = append(d.Media, id), append(files, file)
 		}
 	}
-	if files != nil {
+	if p.Body != nil && len(files) == len(p.Files) {
+		d.Kind, d.Data = p.Body.Kind, p.Body.Data
+		if d.Kind != "text" {
+			d.Text = ""
+		}
+	} else if files != nil {
 		d.Data, err = export.Marshal(admin.Object{"caption": d.Text, "files": files})
 		d.Kind, d.Text, d.Markdown = files[0].Kind, "", false
 	}

@@ -165,7 +165,7 @@ func (e *Export) AddVersion(conversation string, m *Message, updated time.Time) 
 	e.add(conversation, m, KeyOf(m.ID).Number(^version).Number(^e.serial))
 }
 
-// AddMessage adds a message. Those with the same time keep their order.
+// AddMessage adds a message. They are sorted by Seq or by time, and otherwise keep their order.
 func (e *Export) AddMessage(conversation string, m *Message) {
 	e.add(conversation, m, Key{}.Number(e.serial))
 }
@@ -177,6 +177,10 @@ func (e *Export) add(conversation string, m *Message, order Key) {
 	}
 	e.serial++
 	e.Report.Found(m.Counts())
-	e.messages.Set(append(KeyOf(conversation).Time(m.At), order...), m)
+	place := KeyOf(conversation).Time(m.At)
+	if m.Seq != 0 {
+		place = KeyOf(conversation).Number(uint64(m.Seq))
+	}
+	e.messages.Set(append(place, order...), m)
 	e.Progress("reading", e.serial, 0)
 }

@@ -102,10 +102,14 @@ func MayBeCut(text string) bool { return len(text) > textMax-parley.CardMax-1<<1
 // split returns a message as one or more that are within the limits for text and files.
 func split(m *Message) []*Message {
 	text, files, parts := m.Text, m.Files, []*Message{m}
+	if m.Body != nil { // Parley has accepted it as it is
+		return parts
+	}
 	next := func() *Message {
 		parts = append(parts, &Message{
 			From: m.From, At: m.At, Markdown: m.Markdown, Thread: m.Thread, ThreadOnly: m.ThreadOnly,
-			Notes: Notes{Where: m.Where, Root: m.Root, Continued: true},
+			MessageState: MessageState{Seq: m.Seq, Notice: m.Notice, Timer: m.Timer},
+			Notes:        Notes{Where: m.Where, Root: m.Root, Continued: true},
 		})
 		return parts[len(parts)-1]
 	}

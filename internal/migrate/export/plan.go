@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash"
 	"iter"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +51,7 @@ func (e *Export) Messages(p *Plan) iter.Seq[*Message] { return e.prepared.All(Ke
 // Prepare checks the export and makes the plans. Without a map, the source's IDs are the subjects.
 func (e *Export) Prepare(names *UserMap) error {
 	e.prepareUsers(names)
+	e.mapBlocks()
 	e.chooseRooms()
 	for c := range e.used.All(nil) {
 		if e.conversations.Get(KeyOf(c.ID)) == nil {
@@ -86,6 +88,7 @@ func (e *Export) Prepare(names *UserMap) error {
 		p.open(c.Members)
 		p.addMessages()
 		p.describe()
+		p.checkOrder()
 		p.sealDigest()
 		e.Plans.Set(KeyOf(c.ID), &p.plan)
 	}
@@ -131,6 +134,9 @@ type planner struct {
 	former  map[string]bool
 	names   []string // of the first members
 	digest  hash.Hash
+
+	numbered   int    // the messages with a Seq
+	unnumbered string // the place of the first without one
 }
 
 func (p *planner) addMembers(all []Member) {
@@ -147,7 +153,7 @@ func (p *planner) addMembers(all []Member) {
 		switch {
 		case !slices.Contains([]string{"member", "admin", "owner"}, m.Role):
 			p.Invalid(c.Where, "the role of %.60q is %.60q: expected member, admin or owner", u.ID, m.Role)
-		case twice && other != m:
+		case twice && !reflect.DeepEqual(other, m):
 			p.Invalid(c.Where, "the member %.60q is listed twice, with different fields; remove one", u.ID)
 		case twice:
 			skip("listed twice")
@@ -197,7 +203,9 @@ func (p *planner) describe() {
 		p.Invalid(c.Where, "%.60q hides history from a member, which a room cannot do; remove that member or their limit", c.ID)
 	}
 	p.limitAccess()
-	if c.Kind != Direct {
+	if c.Kind != Direct && c.Settings != nil {
+		c.Title = oneLine(c.Title)
+	} else if c.Kind != Direct {
 		c.Title = cmp.Or(oneLine(c.Title), strings.Join(p.names, ", "), c.ID)
 	} else if c.Title+c.Description+c.Picture != "" {
 		c.Title, c.Description, c.Picture = "", "", ""

@@ -19,6 +19,7 @@ type target struct {
 	ID       string
 	Position uint64
 	At       time.Time
+	Seq      int64  `json:",omitempty"`
 	Thread   string `json:",omitempty"`
 	Replaces string `json:",omitempty"` // the ID of a root that did not precede this reply
 	Replies  int    `json:",omitempty"`
@@ -36,6 +37,7 @@ func (p *planner) addMessages() {
 	var previousAt time.Time
 	for m := range p.messages.All(KeyOf(c.ID)) {
 		p.applyEdits(m)
+		p.noteState(m)
 		empty := m.Text == "" && len(m.Data)+len(m.Files)+len(m.Card)+len(m.Metadata) == 0
 		emptied := empty && m.Skip == "" && !m.EditedAt.IsZero() && !m.Remapped
 		if m.Hidden || emptied || !m.At.After(c.Truncated) {
@@ -57,17 +59,18 @@ func (p *planner) addMessages() {
 			p.Report.Skip(m.Counts(), m.Where, m.Skip)
 			continue
 		}
-		if time.Until(m.At) > clockSkewMax { // a later run could not store the messages before it
+		if m.Seq == 0 && time.Until(m.At) > clockSkewMax { // a later run could not store the messages before it
 			p.Invalid(m.Where, "the message is dated %s, in the future; correct that, or check --timezone", m.At.Format(time.RFC3339))
 		}
 		author := p.requireUser(m.From, m.Where)
 		m.From = author.Subject
-		if !p.reads(m.From, m.At) && !p.former[m.From] {
+		if !m.Notice && !p.reads(m.From, m.At, m.Seq) && !p.former[m.From] {
 			p.former[m.From], c.Former = true, append(c.Former, m.From)
 			c.HadOthers = c.HadOthers || !author.Service
 		}
 		p.link(m)
 		p.fitReactions(m)
+		p.fitPoll(m)
 		p.fitContent(m)
 		parts := split(m)
 		if len(parts) > 1 {
@@ -88,10 +91,10 @@ func (p *planner) addMessages() {
 	}
 }
 
-// reads reports whether a user is a member who can read a message of a time.
-func (p *planner) reads(user string, at time.Time) bool {
+// reads reports whether a user is a member who can read the message with a time and a Seq.
+func (p *planner) reads(user string, at time.Time, seq int64) bool {
 	m, ok := p.members[user]
-	return ok && !at.Before(m.HistoryFrom)
+	return ok && !at.Before(m.HistoryFrom) && !m.Gaps.Has(seq)
 }
 
 func (p *planner) targetKey(id string) Key { return KeyOf(p.plan.ID).Text(id) }
@@ -111,7 +114,7 @@ func (p *planner) link(m *Message) {
 		}
 	}
 	p.checkID(m)
-	self := target{ID: m.ID, Position: p.plan.Length + 1, At: m.At}
+	self := target{ID: m.ID, Position: p.plan.Length + 1, At: m.At, Seq: m.Seq}
 	if m.Thread != "" && m.Thread != m.ID {
 		p.joinThread(m, &self)
 	}
@@ -153,7 +156,7 @@ func (p *planner) joinThread(m *Message, self *target) {
 		root, m.Changes = self, append(m.Changes, "reply starts a thread of its own: its root is missing or dated later")
 	case root.Replies == parley.ThreadRepliesMax:
 		root, m.Changes = self, append(m.Changes, "starts a new thread after 10,000 replies")
-	case p.reads(m.From, m.At) && !p.reads(m.From, root.At):
+	case !m.Notice && p.reads(m.From, m.At, m.Seq) && !p.reads(m.From, root.At, root.Seq):
 		m.Changes = append(m.Changes, "moved out of a thread whose root is hidden from the author")
 	default:
 		root.Replies++
@@ -174,7 +177,7 @@ func (p *planner) fitReactions(m *Message) {
 	skip := func(why string) { p.Report.Skip(Counts{Reactions: 1}, m.Where, why) }
 	for _, r := range slices.Backward(m.Reactions) {
 		switch u := p.User(r.User); {
-		case u == nil || !p.reads(u.Subject, m.At):
+		case u == nil || !p.reads(u.Subject, m.At, m.Seq):
 			skip("from a user who is no longer a member, or cannot read the message")
 		case !shortCode.MatchString(r.Emoji) && uniseg.GraphemeClusterCount(r.Emoji) != 1:
 			skip("neither an emoji nor a short code of up to 40 ASCII characters")

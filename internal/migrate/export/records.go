@@ -15,6 +15,7 @@ type User struct {
 	Service     bool            `json:"service,omitempty"`
 	Deactivated bool            `json:"deactivated,omitempty"`
 	Guest       bool            `json:"guest,omitempty"` // they may read only the conversations that list them
+	UserState
 
 	Where    string `json:",omitempty"` // file and line
 	Email    string `json:",omitempty"` // for the user map
@@ -43,6 +44,8 @@ type Conversation struct {
 	AdminsSend  bool            `json:"admins_send,omitempty"`
 	Truncated   time.Time       `json:"truncated_at,omitzero"` // the source shows no message up to this time
 	Deleted     bool            `json:"deleted,omitempty"`     // or disabled
+	PictureFile *File           `json:"picture_file,omitempty"`
+	Settings    *Settings       `json:"settings,omitempty"`
 	Members     []Member        `json:"members"`
 	Messages    string          `json:"messages,omitempty"` // path of their file
 
@@ -61,12 +64,21 @@ type Member struct {
 	Archived    bool      `json:"archived,omitempty"`
 	Pinned      bool      `json:"pinned,omitempty"`
 	Muted       bool      `json:"muted,omitempty"`
+	MemberState
 
 	Skip string `json:",omitempty"`
 }
 
-// HasRead reports whether the member has read a message of a time.
-func (m *Member) HasRead(at time.Time) bool { return m.ReadAt.IsZero() || !at.After(m.ReadAt) }
+// HasRead reports whether the member has read a message.
+func (m *Member) HasRead(message *Message) bool {
+	if m.ReadTo != nil {
+		return message.Seq <= *m.ReadTo
+	}
+	return m.ReadAt.IsZero() || !message.At.After(m.ReadAt)
+}
+
+// IsLimited reports whether the member cannot read every message, other than by their own choice.
+func (m *Member) IsLimited() bool { return !m.HistoryFrom.IsZero() || len(m.Gaps) > 0 }
 
 // Message is a line of a conversation's file.
 type Message struct {
@@ -88,6 +100,7 @@ type Message struct {
 	Files      []File          `json:"files,omitempty"`
 	Reactions  []Reaction      `json:"reactions,omitempty"` // oldest first
 	Pinned     bool            `json:"pinned,omitempty"`
+	MessageState
 
 	Notes
 }

@@ -27,6 +27,9 @@ const (
 
 var kindNames = [...]string{"users", "conversations", "members", "messages", "files", "reactions", "pins"}
 
+// String returns the plural noun.
+func (k Kind) String() string { return kindNames[k] }
+
 // Counts has a number for each Kind.
 type Counts [len(kindNames)]int
 

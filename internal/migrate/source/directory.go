@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,6 +22,8 @@ type directory struct {
 	*Input
 	dir  string
 	read export.Table[bool] // the names of files
+
+	version int
 }
 
 func readDirectory(ctx context.Context, in *Input) error {
@@ -38,7 +41,11 @@ func readDirectory(ctx context.Context, in *Input) error {
 		return err
 	}
 	if d.dir == "" {
-		return fmt.Errorf("%s: contains no conversations.jsonl; pass its directory, or change --from", in.Archive.roots[0].name)
+		return fmt.Errorf("%s: contains no conversations.jsonl; pass its directory, change --from, or finish its export",
+			in.Archive.roots[0].name)
+	}
+	if err := d.readVersion(ctx); err != nil {
+		return err
 	}
 	if err := d.file(ctx, "users.jsonl", d.user); err != nil {
 		return err
@@ -101,14 +108,21 @@ func (d *directory) decode(kind export.Kind, r record, into any) error {
 }
 
 func (d *directory) user(r record) error {
-	var u struct {
+	type first struct {
 		ID, Name                    scalar
 		Picture                     string
 		PictureFile                 *export.File `json:"picture_file"`
 		Metadata                    json.RawMessage
 		Service, Deactivated, Guest boolean
 	}
-	if err := d.decode(export.Users, r, &u); err != nil {
+	var u struct {
+		first
+		export.UserState
+	}
+	if err := d.decode(export.Users, r, d.fields(&u, &u.first)); err != nil {
+		return err
+	}
+	if err := checkUserState(r, &u.UserState); err != nil {
 		return err
 	}
 	if other := d.User(string(u.ID)); other != nil && u.ID != "" {
@@ -119,13 +133,13 @@ func (d *directory) user(r record) error {
 	}
 	d.SetUser(export.User{
 		ID: string(u.ID), Name: string(u.Name), Picture: u.Picture, PictureFile: u.PictureFile, Metadata: u.Metadata,
-		Service: bool(u.Service), Deactivated: bool(u.Deactivated), Guest: bool(u.Guest), Where: r.where(),
+		Service: bool(u.Service), Deactivated: bool(u.Deactivated), Guest: bool(u.Guest), UserState: u.UserState, Where: r.where(),
 	})
 	return nil
 }
 
 func (d *directory) conversation(ctx context.Context, r record) error {
-	var c struct {
+	type first struct {
 		ID, Title                            scalar
 		Kind, Description, Picture, Messages string
 		Metadata                             json.RawMessage
@@ -134,8 +148,19 @@ func (d *directory) conversation(ctx context.Context, r record) error {
 		AdminsSend                           boolean `json:"admins_send"`
 		Members                              []json.RawMessage
 	}
-	if err := d.decode(export.Conversations, r, &c); err != nil {
+	var c struct {
+		first
+		Settings    *export.Settings
+		PictureFile *export.File `json:"picture_file"`
+	}
+	if err := d.decode(export.Conversations, r, d.fields(&c, &c.first)); err != nil {
 		return err
+	}
+	if err := d.checkSettings(r, c.Settings); err != nil {
+		return err
+	}
+	if err := d.resolveFile(c.PictureFile); err != nil {
+		return r.errorf("%w", err)
 	}
 	if c.Members == nil {
 		return r.errorf(`"members" is missing; for a conversation without members, write []`)
@@ -143,6 +168,7 @@ func (d *directory) conversation(ctx context.Context, r record) error {
 	out := export.Conversation{
 		ID: string(c.ID), Kind: c.Kind, Title: string(c.Title), Description: c.Description, Picture: c.Picture, Metadata: c.Metadata,
 		Public: bool(c.Public), Frozen: bool(c.Frozen), AdminsSend: bool(c.AdminsSend), Deleted: bool(c.Deleted), Where: r.where(),
+		Settings: c.Settings, PictureFile: c.PictureFile,
 	}
 	if c.Truncated != "" {
 		at, err := d.Dates.Parse(string(c.Truncated))
@@ -172,7 +198,7 @@ func (d *directory) member(r record) (out export.Member, err error) {
 	if id, err := importer.Scalar(r.json); err == nil {
 		return export.Member{User: id}, nil
 	}
-	var m struct {
+	type first struct {
 		User                            scalar
 		Role                            string
 		Banned, Archived, Pinned, Muted boolean
@@ -180,10 +206,15 @@ func (d *directory) member(r record) (out export.Member, err error) {
 		HistoryFrom                     scalar `json:"history_from"`
 		BannedUntil                     scalar `json:"banned_until"`
 	}
-	if err := r.decode(&m); err != nil {
+	var m struct {
+		first
+		export.MemberState
+	}
+	into := d.fields(&m, &m.first)
+	if err := r.decode(into); err != nil {
 		return out, err
 	}
-	if err := unknownField(r.json, &m); err != nil { // a misspelled restriction would open the history
+	if err := unknownField(r.json, into); err != nil { // a misspelled restriction would open the history
 		return out, r.errorf("the member %.60q has the %w; correct or remove it", m.User, err)
 	}
 	date := func(field string, text scalar) time.Time {
@@ -198,10 +229,10 @@ func (d *directory) member(r record) (out export.Member, err error) {
 	}
 	out = export.Member{
 		User: string(m.User), Role: m.Role, Banned: bool(m.Banned) || m.BannedUntil != "",
-		Archived: bool(m.Archived), Pinned: bool(m.Pinned), Muted: bool(m.Muted),
+		Archived: bool(m.Archived), Pinned: bool(m.Pinned), Muted: bool(m.Muted), MemberState: m.MemberState,
 		ReadAt: date("read_at", m.ReadAt), HistoryFrom: date("history_from", m.HistoryFrom), BannedUntil: date("banned_until", m.BannedUntil),
 	}
-	return out, err
+	return out, cmp.Or(err, checkMemberState(r, &out))
 }
 
 // tombstone reads a message if it is marked as deleted. Such a message needs no content.
@@ -240,6 +271,8 @@ func (d *directory) message(conversation string, r record) error {
 		"files": &files, "reactions": &reactions, "mentions": &mentions, "pinned": &pinned, "thread_only": &threadOnly, "deleted": new(boolean),
 		"edited_at": &editedAt,
 	}
+	var state export.MessageState
+	d.messageFields(extra, &state)
 	m, err := importer.ParseMessage(r.json, r.line, d.Dates, extra)
 	if err != nil {
 		return err
@@ -250,7 +283,7 @@ func (d *directory) message(conversation string, r record) error {
 	out := export.Message{
 		ID: m.ID, From: m.From, At: m.At, Text: m.Text, Kind: m.Kind, Data: m.Data, Markdown: m.Markdown, Forwarded: m.Forwarded,
 		ReplyTo: m.ReplyTo, Thread: m.Thread, ThreadOnly: bool(threadOnly), Metadata: m.Metadata, Card: m.Card,
-		Files: files, Pinned: bool(pinned), Notes: export.Notes{Where: r.where()},
+		Files: files, Pinned: bool(pinned), MessageState: state, Notes: export.Notes{Where: r.where()},
 	}
 	if editedAt != "" {
 		out.EditedAt, err = d.Dates.Parse(string(editedAt))
@@ -271,6 +304,9 @@ func (d *directory) message(conversation string, r record) error {
 	}
 	for _, name := range m.Unknown {
 		out.Changes = append(out.Changes, fmt.Sprintf("ignored the field %.60q, which is unknown or has the wrong type", name))
+	}
+	if err := checkMessageState(r, &out); err != nil {
+		return err
 	}
 	d.AddMessage(conversation, &out)
 	return nil
