@@ -1050,7 +1050,7 @@ type Imported struct {
 	MentionsEveryone bool `json:"mentions_everyone,omitzero"`
 	// The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
 	Metadata Object `json:"metadata,omitzero"`
-	// Store it as a notice. The author must then be a service account, and need not be a member.
+	// Store it as a notice, whose author need not be a member.
 	Notice bool `json:"notice,omitzero"`
 	// Sequence number of the message that this one replies to.
 	ReplyTo int64 `json:"reply_to,omitzero"`

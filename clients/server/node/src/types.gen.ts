@@ -863,7 +863,7 @@ export interface Imported {
   mentions_everyone?: boolean;
   /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */
   metadata?: Record<string, unknown>;
-  /** Store it as a notice. The author must then be a service account, and need not be a member. */
+  /** Store it as a notice, whose author need not be a member. */
   notice?: boolean;
   /** Sequence number of the message that this one replies to. */
   reply_to?: number;

@@ -691,7 +691,7 @@ Imported = TypedDict(
         "mentions_everyone": NotRequired[bool],
         # The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
         "metadata": NotRequired[dict[str, Any]],
-        # Store it as a notice. The author must then be a service account, and need not be a member.
+        # Store it as a notice, whose author need not be a member.
         "notice": NotRequired[bool],
         # Sequence number of the message that this one replies to.
         "reply_to": NotRequired[int],
