@@ -33,6 +33,10 @@ func (c *conversation) crossGaps(ctx context.Context, seq int64) error {
 			return err
 		}
 	}
+	readFurther := slices.DeleteFunc(slices.Clone(leavers), func(m export.Member) bool { return m.ReadTo == nil || *m.ReadTo < seq })
+	if err := c.markRead(ctx, readFurther); err != nil { // a mark during a block is ignored
+		return err
+	}
 	for _, m := range leavers {
 		if err := c.leave(ctx, m.User); err != nil {
 			return err

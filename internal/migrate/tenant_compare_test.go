@@ -106,6 +106,9 @@ func normalised(t *testing.T, dir string) map[string]string {
 		}
 		for _, m := range c.Members {
 			read, _ := slices.BinarySearch(seqs, *cmp.Or(m.ReadTo, new(int64))+1)
+			for read > 0 && m.Gaps.Has(seqs[read-1]) {
+				read--
+			}
 			limits := fmt.Sprintln("read", read, "gaps", numbered(m.Gaps, nil), "hidden", numbered(m.Hidden, m.Gaps))
 			m.ReadTo, m.Gaps, m.Hidden = nil, nil, nil
 			records[name+", member "+m.User] = limits + jsonLines(m)
