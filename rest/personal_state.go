@@ -15,8 +15,8 @@ import (
 // fields of older routes, so that an older server refuses them instead of dropping a restriction.
 func (a *API) registerPersonalState() {
 	const conversation = "/admin/conversations/{conversation}"
-	asMember(a, toUser.put("/admin/users/{user}/privacy", "set-privacy-as", "Change a user's privacy settings, and block or unblock others"),
-		a.setPrivacyAs)
+	privacy := toUser.put("/admin/users/{user}/privacy", "set-privacy-as", "Change a user's privacy settings, and block or unblock others")
+	forOperators(a, privacy, auth.ScopeTokens, a.setPrivacyAs) // no other scope can lift a user's protection
 	hide := toConversation.put(conversation+"/members/{user}/hidden", "hide-as", "Delete messages only for a member")
 	hide.Description = "The member must have read them. This cannot be undone."
 	asMember(a, hide, a.hideAs)
@@ -43,7 +43,11 @@ type privacyAsInput struct {
 	}
 }
 
-func (a *API) setPrivacyAs(ctx context.Context, who parley.Identity, in *privacyAsInput) (*nothing, error) {
+func (a *API) setPrivacyAs(ctx context.Context, tenant parley.TenantID, in *privacyAsInput) (*nothing, error) {
+	who, err := a.known(tenant, in.subject())
+	if err != nil {
+		return nil, err
+	}
 	change := chat.ProfileChange{HideReads: in.Body.HideReads}
 	if to := slices.Index(audiences, in.Body.LastSeenTo); to >= 0 {
 		change.LastSeenTo = new(parley.Privacy(to))
