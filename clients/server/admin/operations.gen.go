@@ -651,7 +651,7 @@ func (c *Client) ExportUserStep(ctx context.Context, user string, query ExportUs
 }
 
 // SetPrivacyAs calls PUT /v1/admin/users/{user}/privacy.
-// Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `messages`.
+// Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `tokens`.
 func (c *Client) SetPrivacyAs(ctx context.Context, user string, body SetPrivacyAsRequest) error {
 	return c.do(ctx, call{method: "PUT", path: "/v1/admin/users/{user}/privacy", repeat: repeatSafe, segments: []any{user}, body: body}, nil)
 }

@@ -445,7 +445,7 @@ export class Operations extends Transport {
     return this.call({ id: "export-user", method: "GET", path: `/v1/admin/users/${segment(user, "user")}/export`, repeat: "safe", query, parameters: { cursor: "other" } }, options);
   }
 
-  /** Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `messages`. */
+  /** Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `tokens`. */
   async setPrivacyAs(user: string, body: t.SetPrivacyAsRequest = {}, options?: CallOptions): Promise<void> {
     return this.call({ id: "set-privacy-as", method: "PUT", path: `/v1/admin/users/${segment(user, "user")}/privacy`, repeat: "safe", body }, options);
   }

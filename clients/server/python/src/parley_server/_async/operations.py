@@ -1740,7 +1740,7 @@ class AsyncOperations(AsyncTransport):
         last_seen_to: Literal["shared", "everybody", "nobody"] | None = None,
         unblock: list[str] | None = None,
     ) -> None:
-        """Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `messages`."""
+        """Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `tokens`."""
         await self._call(
             Call(
                 "set-privacy-as",

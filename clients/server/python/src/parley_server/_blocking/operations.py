@@ -1716,7 +1716,7 @@ class Operations(Transport):
         last_seen_to: Literal["shared", "everybody", "nobody"] | None = None,
         unblock: list[str] | None = None,
     ) -> None:
-        """Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `messages`."""
+        """Change a user's privacy settings, and block or unblock others. Requires an API key with the scope `tokens`."""
         self._call(
             Call(
                 "set-privacy-as",
