@@ -45,7 +45,7 @@ func (c *conversation) crossGaps(ctx context.Context, seq int64) error {
 	return c.comeBack(ctx, joiners)
 }
 
-// isAbsent and isPresent are both false in a direct conversation until this run has set or lifted the block.
+// isAbsent and isPresent are both false in a direct conversation while it is unknown whether a load has left a block.
 func (c *conversation) isAbsent(user string) bool {
 	if c.Kind == export.Direct {
 		return c.Blocks[user]
@@ -77,12 +77,35 @@ func (c *conversation) comeBack(ctx context.Context, members []export.Member) er
 		return c.join(ctx, members, false)
 	}
 	for _, m := range members {
-		c.Blocks[m.User] = false
-		if err := c.api.SetPrivacyAs(ctx, m.User, admin.SetPrivacyAsRequest{Unblock: c.peerOf(m.User)}); err != nil {
+		if err := c.unblock(ctx, m.User); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// unblock lifts a block that a load has set, and keeps one that the user has set since.
+func (c *conversation) unblock(ctx context.Context, user string) (err error) {
+	byLoad := c.Blocks[user]
+	c.Blocks[user] = false
+	if !byLoad && c.Newest > 0 { // a run may have stopped in the gap; see noteHidden
+		byLoad, err = c.blockCovers(ctx, user, c.Newest)
+	}
+	if err != nil || !byLoad {
+		return err
+	}
+	return c.api.SetPrivacyAs(ctx, user, admin.SetPrivacyAsRequest{Unblock: c.peerOf(user)})
+}
+
+// blockCovers reports whether a user has been blocking the peer since before a stored message.
+func (c *conversation) blockCovers(ctx context.Context, user string, stored int64) (bool, error) {
+	page, err := c.api.ExportConversation(ctx, c.ID, admin.ExportConversationQuery{})
+	for _, m := range page.Members {
+		if n := len(m.Gaps); m.User == user && n > 0 {
+			return m.Gaps[n-1].To == 0 && m.Gaps[n-1].From <= stored, nil
+		}
+	}
+	return false, err
 }
 
 func (c *conversation) peerOf(user string) []string {
@@ -92,8 +115,17 @@ func (c *conversation) peerOf(user string) []string {
 	return []string{c.Plan.Members[1].User}
 }
 
-// noteHidden records a stored message for the members who have deleted it for themselves.
+// noteHidden records a stored message for the members who cannot read it.
 func (c *conversation) noteHidden(m *export.Message, stored int64) {
+	for _, member := range c.WithGaps {
+		switch {
+		case c.Kind != export.Direct || stored > c.Earlier:
+		case member.Gaps.Has(m.Seq): // a run that stopped here has left its block
+			delete(c.Blocks, member.User)
+		default:
+			c.Blocks[member.User] = false
+		}
+	}
 	for _, member := range c.WithHidden {
 		if !member.Hidden.Has(m.Seq) || member.Gaps.Has(m.Seq) {
 			continue
@@ -124,19 +156,10 @@ func (c *conversation) storeHidden(ctx context.Context) error {
 }
 
 func (c *conversation) hide(ctx context.Context, user string, list []admin.SeqRange) error {
-	if c.Kind == export.Room && c.Roles[user] == "member" { // they have hidden the messages as staff; a follower cannot
-		if err := c.join(ctx, []export.Member{{User: user, Role: "admin"}}, false); err != nil {
-			return err
-		}
-		if err := c.hideRead(ctx, user, list); err != nil {
-			return err
-		}
-		return c.join(ctx, []export.Member{{User: user, Role: "member"}}, false)
+	if c.Kind == export.Room && c.Roles[user] == "member" {
+		c.changeMember(user, "hidden messages are shown again: a follower cannot hide messages")
+		return nil
 	}
-	return c.hideRead(ctx, user, list)
-}
-
-func (c *conversation) hideRead(ctx context.Context, user string, list []admin.SeqRange) error {
 	if last := list[len(list)-1].To; last > max(c.Read[user], c.ReadByAll) { // the conversation has stopped before their mark
 		if err := c.api.MarkAs(ctx, c.ID, user, admin.MarkAsRequest{Read: last}); err != nil {
 			return err

@@ -40,7 +40,8 @@ func readLines[T any](t *testing.T, dir, name string) (lines []T) {
 	return lines
 }
 
-// checkFiles looks for the canary in every file and in the bodies that are in base64, and checks that the files are private.
+// checkFiles looks for the canary in every file and in the bodies that are in base64, and for anonymous voters.
+// It also checks that the files are private.
 func checkFiles(t *testing.T, dir string) {
 	t.Helper()
 	check(t, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
@@ -55,6 +56,9 @@ func checkFiles(t *testing.T, dir string) {
 			_ = json.Unmarshal(line, &m) // other lines have no body
 			if bytes.Contains(slices.Concat(line, m.Data, cmp.Or(m.Body, &export.Body{}).Data), []byte(canary)) {
 				t.Errorf("%s has the canary: %q", path, line)
+			}
+			if m.Poll != nil && len(m.Poll.Votes) > 0 && bytes.Contains(m.Card, []byte(`"anonymous":true`)) {
+				t.Errorf("%s names anonymous voters: %q", path, line)
 			}
 		}
 		return nil
@@ -173,23 +177,25 @@ func (s *target) readable(t *testing.T, users []string) map[fact]bool {
 	return facts
 }
 
-// checkAccess requires that nobody reads more, and that each lost message has a cause that the export lists.
+// checkAccess requires that nobody reads more or less, except for a cause that the export lists.
 func checkAccess(t *testing.T, dir string, before, after map[fact]bool) {
 	t.Helper()
-	for f := range after {
-		if _, could := before[f]; !could {
-			t.Errorf("only after the load: %+v", f)
-		}
-	}
-	names, members, listed := map[string]string{}, map[fact]bool{}, map[string]string{}
+	names, members, followers, listed := map[string]string{}, map[fact]bool{}, map[fact]bool{}, map[string]string{}
 	for _, c := range readLines[export.Conversation](t, dir, "conversations.jsonl") {
 		names[c.ID] = nameOf(&c)
 		for _, m := range c.Members {
 			members[fact{m.User, nameOf(&c), ""}] = !m.Banned
+			followers[fact{m.User, nameOf(&c), ""}] = c.Kind == export.Room && m.Role == "member"
 		}
 	}
 	for _, line := range readLines[struct{ Conversation, What string }](t, dir, export.LeftOutFile) {
 		listed[names[line.Conversation]] += line.What
+	}
+	for f := range after {
+		shownAgain := followers[fact{f.user, f.conversation, ""}] && strings.Contains(listed[f.conversation], "a follower's deletions")
+		if _, could := before[f]; !could && !shownAgain {
+			t.Errorf("only after the load: %+v", f)
+		}
 	}
 	for f, isMessage := range before {
 		cause := "edited during a block"
@@ -203,6 +209,27 @@ func checkAccess(t *testing.T, dir string, before, after map[fact]bool) {
 		}
 		if !strings.Contains(listed[f.conversation], cause) {
 			t.Errorf("only before the load, and not listed: %+v", f)
+		}
+	}
+}
+
+// checkStopped requires that a stopped load shows nobody a message of a group or direct conversation that they never had.
+func checkStopped(t *testing.T, dir string, before, during map[fact]bool) {
+	t.Helper()
+	rooms, hidden := map[string]bool{}, map[fact]bool{}
+	for _, c := range readLines[export.Conversation](t, dir, "conversations.jsonl") {
+		rooms[c.ID] = c.Kind == export.Room
+		for _, m := range readLines[export.Message](t, dir, c.Messages) {
+			for _, member := range c.Members {
+				if member.Hidden.Has(m.Seq) && !member.Gaps.Has(m.Seq) {
+					hidden[fact{member.User, nameOf(&c), m.Text}] = true
+				}
+			}
+		}
+	}
+	for f, isMessage := range during {
+		if isMessage && !before[f] && !hidden[f] && !rooms[f.conversation] {
+			t.Errorf("only while the load is stopped: %+v", f)
 		}
 	}
 }

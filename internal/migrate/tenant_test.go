@@ -68,6 +68,7 @@ func roundTrip(t *testing.T, seed uint64, from, to *target) map[string]string {
 	checkFiles(t, first)
 	records, before := normalised(t, first), from.readable(t, w.users)
 	to.loadPartly(t, first, 1+w.random.Int64N(300))
+	checkStopped(t, first, before, to.readable(t, w.users))
 	for range 2 { // the second load must change nothing
 		report, err := run(t, to.options(first))
 		check(t, err)

@@ -42,7 +42,8 @@ func (l *loader) restrictUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	hasPrivacy := func(u *export.User) bool { return u.LastSeenTo != "" || u.HideReads }
+	// For a user who only has blocks, the request changes nothing. It stops a run that could not store them at its end.
+	hasPrivacy := func(u *export.User) bool { return u.LastSeenTo != "" || u.HideReads || len(u.Blocked) > 0 }
 	return l.eachUser(ctx, hasPrivacy, func(ctx context.Context, u *export.User) error {
 		return l.api.SetPrivacyAs(ctx, u.Subject, admin.SetPrivacyAsRequest{LastSeenTo: u.LastSeenTo, HideReads: u.HideReads})
 	})

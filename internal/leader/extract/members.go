@@ -102,6 +102,9 @@ func (c *Conversation) ifFuture(micros int64) time.Time {
 // gaps returns the sequences from next on that no interval has.
 func gaps(intervals []parley.SeqRange, next parley.Seq) (list []parley.SeqRange) {
 	for _, r := range intervals {
+		if r.From == rules.NoSeq && r.To >= next { // one block has ended after r.To, and another has begun
+			list, next = append(list, parley.SeqRange{From: next, To: r.To}), r.To+1
+		}
 		if r.From == rules.NoSeq || (r.To != 0 && (r.Empty() || r.To < next)) {
 			continue
 		}
