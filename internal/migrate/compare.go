@@ -30,8 +30,9 @@ type history struct {
 	records      export.Table[admin.ImportRecord] // stored messages that are not deleted, by sequence
 	unmatched    export.Table[admin.ImportRecord] // stored messages that the plan lacks, by time and sequence
 	hasMarked    bool                             // the export marks one of them as deleted, hidden or truncated
-	hasAmended   bool                             // one of the records is edited or pinned, or has reactions
 	hasTombstone bool                             // it does so by naming that message
+	hasAmended   bool                             // one of the records is edited or pinned, or has reactions
+	ambiguous    export.Table[bool]               // authors and times for which an unmatched message may be the right match
 }
 
 // covers reports whether a message is stored, or would belong before one that is.
@@ -44,6 +45,7 @@ func (c *conversation) compare(ctx context.Context, found *admin.Inspected) (*hi
 	h := &history{
 		joined: map[string]int64{}, memberships: map[string][]span{},
 		records: export.NewTable[admin.ImportRecord](c.export), unmatched: export.NewTable[admin.ImportRecord](c.export),
+		ambiguous: export.NewTable[bool](c.export),
 	}
 	if !c.isNew(found) {
 		if err := c.match(ctx, h); err != nil {

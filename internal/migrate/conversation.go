@@ -40,7 +40,7 @@ type state struct {
 	Final *pending      // the last message, unless it is stored
 
 	Deferred bool // the second pass stores all messages
-	Noted    bool // the report lists something about it, other than missing files
+	Noted    bool // the next run must compare it: the report lists more than missing files, or a message may be another run's
 	Lacking  []lack
 
 	// What the server has.
@@ -55,6 +55,7 @@ type state struct {
 	Roles     map[string]string // of the current members
 	Authors   map[string]bool   // users who are known to be accepted as authors without being members
 	Earlier   int64             // the last sequence before this run
+	Version   int64             // before this run
 	After     int64             // this run knows every imported message up to this sequence
 	Newest    int64             // sequence of the last message that this run has stored or passed
 
@@ -233,6 +234,7 @@ func (c *conversation) open(ctx context.Context) (found admin.Inspected, err err
 // adopt records what the server has.
 func (c *conversation) adopt(found *admin.Inspected) {
 	c.Earlier, c.accepted, c.Batches = found.Last, map[class]bool{}, found.RulesVersion >= changesRules
+	c.Version = found.Version
 	controls := cmp.Or(found.Controls, &admin.Controls{})
 	c.ID, c.Kind, c.After, c.Policy, c.Frozen = found.ID, found.Kind, found.Last, *cmp.Or(found.Policy, &admin.Policy{}), controls.Frozen
 	if found.Kind == "channel" {

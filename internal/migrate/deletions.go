@@ -39,6 +39,7 @@ func (c *conversation) deleteMarked(ctx context.Context, past *history) error {
 		case isPart:
 			surplus = append(surplus, r.Seq)
 		case !c.isMarked(r):
+			past.ambiguous.Set(export.KeyOf(r.From).Time(r.At), new(true))
 			c.change(export.Messages, c.place(r.Seq), "missing from this export, but not marked as deleted: stays in Parley")
 		case changed:
 			stop = conversationError("the source has deleted one of the messages with the author and time of " + c.place(r.Seq) +

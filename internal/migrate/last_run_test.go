@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/test/server"
@@ -127,6 +128,9 @@ func editCases() []lastRun {
 			name: "split extended", exports: [][]string{append(one("a", ""), later), append(one(x+"b", editedAt(5)), later)},
 			want: "x×61440@5,z", listed: "needs more parts", fails: true,
 		},
+		{name: "two with one time", want: "a+file,b+file", listed: "the same author and time", exports: [][]string{
+			{line(1, "ann", "a", file), strings.Replace(line(1, "ann", "b", file), `"id":1`, `"id":2`, 1)}, one("b", file),
+		}},
 		{name: "author's edit", exports: [][]string{one("a", ""), one("b", editedAt(5))}, inParley: byAuthor, want: "here@now", listed: kept},
 		{name: "backend's edit", exports: [][]string{one("a", editedAt(5)), one("b", "")}, inParley: byBackend, want: "here@now", listed: kept},
 		{name: "edited only in Parley", exports: [][]string{one("a", ""), one("a", "")}, inParley: byBackend, want: "here@now", listed: kept},
@@ -167,6 +171,8 @@ func reactionCases() []lastRun {
 		{name: "replaced in Parley", exports: [][]string{with(up), with(down)}, inParley: reacts, want: "a here[bob]", listed: "not imported"},
 		{name: "reaction only counted", format: "slack", exports: [][]string{counted(`"ann","bob"`), counted(`"ann"`)}, want: "a :up1:[ann bob]"},
 		{name: "removed pin", exports: [][]string{with(pinned), with("")}, want: "a", listed: "now unpinned"},
+		{name: "pin when frozen", fields: `,"frozen":true`, exports: [][]string{with(pinned), with("")}, want: "a"},
+		{name: "pin in a room", fields: `,"kind":"room"`, exports: [][]string{with(pinned), with("")}, want: "a"},
 		{name: "pin in Parley", exports: [][]string{with(""), with("")}, inParley: pins, want: "a pinned", listed: "pinned in Parley: stays"},
 	}
 }
@@ -238,4 +244,26 @@ func TestEarlierRules(t *testing.T) {
 	equal(t, to.list(t, "new1")+to.list(t, "old1"), "direct:a,notice,group:notice,more,")
 	check(t, to.Stop())
 	admin.Must(server.Run(t.Context(), "verify", to.Data))
+}
+
+func TestEditLimit(t *testing.T) {
+	t.Parallel()
+	to := start(t, 0)
+	first := line(1, "ann", "a", "")
+	to.succeeds(t, "parley", exportOf(t, "parley", "", []string{first}))
+	const editsMax, batch = 4096, 128
+	for i := 0; i < editsMax; i += batch {
+		var request admin.ImportChangesRequest
+		for n := range batch {
+			edit := admin.ImportedChange{Type: "edit", Seq: 2, At: time.Unix(1700000005, 0), Text: new(fmt.Sprint(i + n))}
+			request.Changes = append(request.Changes, edit)
+		}
+		equal(t, len(admin.Must(to.api.ImportChanges(t.Context(), to.group(t).ID, request)).Refused), 0)
+	}
+	files := exportOf(t, "parley", "", []string{line(1, "ann", "b", editedAt(6)), line(2, "bob", "c", "")})
+	for range 2 {
+		contains(t, to.cli(t, "parley", files), "ERROR", "edit limit reached")
+		equal(t, to.shown(t), "4095@5,c")
+	}
+	to.succeeds(t, "parley", files, "--skip-failed-messages")
 }

@@ -293,6 +293,7 @@ var errOtherImport = errors.New("another import is writing to the conversation")
 
 // findStored learns the outcomes of an attempt whose response was lost. It finds at least one, or fails.
 func (c *conversation) findStored(ctx context.Context, open []*pending) error {
+	c.Noted = true // author and time do not show that the content is this run's
 	result := errOtherImport
 	for page, err := range c.api.ListImportsPages(ctx, c.ID, admin.ListImportsQuery{After: c.After}) {
 		if err != nil {

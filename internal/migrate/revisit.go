@@ -30,7 +30,7 @@ func (c *conversation) revisit(ctx context.Context, m *export.Message, past *his
 	files := min(len(m.Files), len(stored.Media))
 	c.skipFiles(m, len(m.Files)-files, storedWithoutFile)
 	if changed && stored.From != "" { // it may have expired just now
-		if err := c.compareContent(ctx, m, &stored); err != nil {
+		if err := c.compareContent(ctx, m, &stored, past); err != nil {
 			return err
 		}
 	}
@@ -93,7 +93,7 @@ func hasFirstText(m *export.Message, stored *admin.Message) bool {
 
 // compareContent edits a message whose digest differs, if the source has changed its text or data.
 // The digest also covers the IDs of uploads, and the metadata.
-func (c *conversation) compareContent(ctx context.Context, m *export.Message, stored *admin.Message) error {
+func (c *conversation) compareContent(ctx context.Context, m *export.Message, stored *admin.Message, past *history) error {
 	where := m.Where + ": " + c.place(stored.Seq)
 	words, notes := wordsOf(stored, len(m.Files)-len(stored.Media))
 	hasData := stored.Kind != "text" && len(stored.Media) == 0
@@ -112,6 +112,8 @@ func (c *conversation) compareContent(ctx context.Context, m *export.Message, st
 		c.firstForm = true
 	case m.OnlyNamesVary && stored.Edited.IsZero():
 		c.change(export.Messages, where, "names a user or channel that was renamed since an earlier run: Parley keeps its version")
+	case past.ambiguous.Get(export.KeyOf(m.From).Time(m.At)) != nil:
+		c.change(export.Messages, where, "differs from the source, but may be another message with the same author and time: not edited")
 	default:
 		return c.edit(ctx, m, stored, notes)
 	}

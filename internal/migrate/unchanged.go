@@ -55,7 +55,13 @@ func (c *conversation) remember(ctx context.Context) error {
 		return nil
 	}
 	found, err := c.api.InspectConversation(ctx, c.ID)
-	if err == nil && c.agrees(&found) {
+	agrees := err == nil && c.agrees(&found)
+	if agrees && found.Last > c.After { // another run may have written
+		var later admin.ImportRecords
+		later, err = c.api.ListImports(ctx, c.ID, admin.ListImportsQuery{After: c.After})
+		agrees = err == nil && len(later.Messages) == 0 && later.To >= found.Last
+	}
+	if agrees {
 		c.progress.add(c.Plan.Digest, stateOf(&found), c.Lacking)
 	}
 	if refused(err) { // it was deleted just now
@@ -64,8 +70,11 @@ func (c *conversation) remember(ctx context.Context) error {
 	return err
 }
 
-// agrees reports whether the members and the settings are still those that this run has set.
+// agrees reports whether the members and the settings are still those that this run has set, and no restore has gone back.
 func (c *conversation) agrees(found *admin.Inspected) bool {
+	if found.Version < c.Version || found.Last < c.After {
+		return false
+	}
 	roles := map[string]string{}
 	for _, m := range found.Members {
 		roles[m.User] = m.Role
