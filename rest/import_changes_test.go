@@ -59,3 +59,62 @@ func TestImportChangesRefusals(t *testing.T) {
 		t.Errorf("stored %q", got)
 	}
 }
+
+// outcomesOf describes the outcomes of an import with the key "k".
+func (s *server) outcomesOf(conversation, body string) (all []string) {
+	var out Outcomes
+	s.ask(s.operator, "POST /admin/conversations/"+conversation+"/messages", body, "Idempotency-Key", "k").into(&out)
+	for _, m := range out.Messages {
+		if m.Problem != nil {
+			all = append(all, m.Problem.Name)
+		} else {
+			all = append(all, fmt.Sprint(m.Seq))
+		}
+	}
+	return all
+}
+
+// A caller who took a stored message for a stopped one would send it again.
+func TestImportStopRepeated(t *testing.T) {
+	s := start(t, Options{})
+	group := s.group("ann", "bob")
+	body := importBody(`"partial":true,"stop":true,`, "ann:a", "bob:b", "ann:c")
+	s.outcomesOf(group, body)
+	s.ask(s.operator, "DELETE /admin/users/bob", "").into(nil)
+	if got := s.outcomesOf(group, body); !slices.Equal(got, []string{"2", "unknown_user", "4"}) {
+		t.Errorf("outcomes %q", got)
+	}
+}
+
+// The notices of a conversation share a few streams, however many authors they have.
+func TestImportNoticesOfManyAuthors(t *testing.T) {
+	s := start(t, Options{})
+	group := s.group("ann", "bob")
+	var messages, want []string
+	for i := range 100 {
+		author := fmt.Sprint("bot", i%25)
+		s.ask(s.operator, "POST /admin/users", `{"users":[{"user":"`+author+`"}]}`).into(nil)
+		messages, want = append(messages, author+":x"), append(want, fmt.Sprint(i+2))
+	}
+	body := strings.ReplaceAll(importBody("", messages...), `"text"`, `"notice":true,"text"`)
+	for range 2 {
+		if got := s.outcomesOf(group, body); !slices.Equal(got, want) {
+			t.Fatalf("outcomes %q", got)
+		}
+		s.restart()
+	}
+}
+
+func TestImportNoticeAndMessageOfOneAuthor(t *testing.T) {
+	s := start(t, Options{})
+	group := s.group("ann", "bob")
+	body := strings.Replace(importBody("", "ann:a", "ann:b"), `"text"`, `"notice":true,"text"`, 1)
+	for range 2 {
+		if got := s.outcomesOf(group, body); !slices.Equal(got, []string{"2", "3"}) {
+			t.Errorf("outcomes %q", got)
+		}
+	}
+	if got := texts(s.history(s.as("ann"), group, "?after=1")); !slices.Equal(got, []string{"a", "b"}) {
+		t.Errorf("stored %q", got)
+	}
+}

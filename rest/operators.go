@@ -257,8 +257,9 @@ func (a *API) sendAll(ctx context.Context, key, what string, all []letter) (*con
 	for i := range all {
 		all[i].backend = true
 		if l := &all[i]; key != "" {
-			l.key = newKeyID(key, []byte(what), l.from.User[:], l.draft.Conversation[:], strconv.AppendInt(nil, before[l.place()], 10))
-			before[l.place()]++
+			p := place{from: l.from, conversation: l.draft.Conversation} // the key does not say whether it is a notice
+			l.key = newKeyID(key, []byte(what), l.from.User[:], l.draft.Conversation[:], strconv.AppendInt(nil, before[p], 10))
+			before[p]++
 		}
 	}
 	err := a.outboxes.sendAll(ctx, all)

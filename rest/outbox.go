@@ -109,7 +109,11 @@ type letter struct {
 }
 
 func (l *letter) place() place {
-	return place{l.from, l.draft.Conversation, l.imported, l.draft.Notice}
+	p := place{l.from, l.draft.Conversation, l.imported, l.draft.Notice}
+	if p.imported && p.notice { // a conversation remembers few streams of notices, so all authors share one
+		p.from.User = parley.UserID{}
+	}
+	return p
 }
 
 // send sends one message.
