@@ -346,17 +346,20 @@ func (c *conversation) setAdminsSend(ctx context.Context, on bool) error {
 }
 
 // restrict comes last, because these settings also refuse what the backend does in a member's name.
+// If the server refuses one, it still gets the others, but a room does not become public, because a ban may be missing.
 func (c *conversation) restrict(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{c.setBans, c.storeHidden, c.setSilences, c.storeSettings} {
-		if err := step(ctx); err != nil {
+	var refusal error
+	for _, step := range []func(context.Context) error{
+		c.setBans, c.storeHidden, c.setSilences, c.storeSettings,
+		func(ctx context.Context) error { return c.setPublic(ctx, c.Plan.Public && (c.Public || refusal == nil)) },
+		func(ctx context.Context) error { return c.setAdminsSend(ctx, c.Plan.AdminsSend) },
+		func(ctx context.Context) error { return c.setFrozen(ctx, c.Plan.Frozen) },
+	} {
+		err := step(ctx)
+		if err != nil && !affectsOne(err) {
 			return err
 		}
+		refusal = cmp.Or(refusal, err)
 	}
-	if err := c.setPublic(ctx, c.Plan.Public); err != nil {
-		return err
-	}
-	if err := c.setAdminsSend(ctx, c.Plan.AdminsSend); err != nil {
-		return err
-	}
-	return c.setFrozen(ctx, c.Plan.Frozen)
+	return refusal
 }

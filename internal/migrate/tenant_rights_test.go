@@ -3,10 +3,14 @@ package migrate_test
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/clients/server/admin"
 )
 
@@ -91,4 +95,28 @@ func TestLoadPromotesNoFollower(t *testing.T) {
 	check(t, err)
 	equal(t, promoted.Load(), false)
 	contains(t, report.String(), "a follower cannot hide messages")
+}
+
+func TestRefusedRestrictionKeepsTheOthers(t *testing.T) {
+	t.Parallel()
+	s := start(t, 0)
+	forward := httputil.NewSingleHostReverseProxy(admin.Must(url.Parse(s.URL())))
+	p := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasSuffix(r.URL.Path, "/hidden") {
+			forward.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusRequestEntityTooLarge) // as for a member with more than 10,000 ranges
+		fmt.Fprint(w, jsonLines(object{"status": http.StatusRequestEntityTooLarge, "code": uint16(parley.TooLarge), "name": "too_large"}))
+	}))
+	defer p.Close()
+	group := `{"id":"c","kind":"group","messages":"m.jsonl","frozen":true,"members":["ann",{"user":"bob","hidden":[{"from":1,"to":1}]}]}`
+	o := s.options(withGap(1).with("conversations.jsonl", group).write(t))
+	o.URL = p.URL
+	report, err := run(t, o)
+	check(t, err)
+	contains(t, report.String(), "failed")
+	controls := admin.Must(s.api.InspectConversation(t.Context(), "external:c")).Controls
+	equal(t, controls != nil && controls.Frozen, true)
 }
