@@ -351,7 +351,9 @@ func (c *conversation) restrict(ctx context.Context) error {
 	var refusal error
 	for _, step := range []func(context.Context) error{
 		c.setBans, c.storeHidden, c.setSilences, c.storeSettings,
-		func(ctx context.Context) error { return c.setPublic(ctx, c.Plan.Public && (c.Public || refusal == nil)) },
+		func(ctx context.Context) error {
+			return c.setPublic(ctx, c.Plan.Public && (c.Public || refusal == nil))
+		},
 		func(ctx context.Context) error { return c.setAdminsSend(ctx, c.Plan.AdminsSend) },
 		func(ctx context.Context) error { return c.setFrozen(ctx, c.Plan.Frozen) },
 	} {
