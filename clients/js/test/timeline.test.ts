@@ -102,7 +102,7 @@ test("what happens while a page is in flight is applied to it", async (t) => {
   assert.equal(timeline.state.rows[0]!.text, "edited");
   during(() => ann.send(id, "new"), "messages");
   await timeline.jumpTo();
-  await eventually(() => timeline.state.rows.at(-1)!.text, "new");
+  assert.equal(timeline.state.rows.at(-1)!.text, "new");
   timeline.close();
 });
 

@@ -86,7 +86,9 @@ export class MessageWindow {
         this.loaded = true;
         if (partial && items.length === 0) return;
         this.hasNewer = after && around !== undefined;
-        this.#set(items, "newest");
+        // A message that arrived during the read is already shown, and must not vanish until the next read.
+        const next = items.length > 0 && !this.hasNewer ? endOf(items.at(-1)!) + 1 : Infinity;
+        this.#set(this.from <= next ? [...items, ...within(this.items, next, this.to)] : items, "newest");
       });
     });
   }
