@@ -46,7 +46,8 @@ See docs/reference/backups.md.`,
 	f.BoolVar(&c.AllowIncomplete, "allow-incomplete", false, "restore each shard as far as its shipped log goes, although others go further")
 	f.BoolVar(&c.SkipRevocations, "skip-revocations", false,
 		"do not repeat later deletions of conversations and messages, revocations of devices and invitations, "+
-			"bans, blocks, leaves, removals, demotions and stricter settings; holds are still repeated, and erased users and revoked API keys stay out")
+			"bans, blocks, leaves, removals, demotions and stricter settings; "+
+			"holds are still repeated, and erased users and revoked API keys stay out")
 	f.DurationVar(&c.Timeout, "timeout", 10*time.Minute, "how long to wait for a node that does not take part")
 	return t.local(withBackupKey(cmd), func(ctx context.Context, args []string) (err error) {
 		if moment != "" {

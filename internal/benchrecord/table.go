@@ -55,7 +55,8 @@ var measurements = []measurement{
 	{"engine-paid", rateRuns, engine + "--messages {12750000|20000} --conversations {375000|1000} --head-size 24MiB", report},
 	// The steps span a factor of 64, so that slow and fast machines all keep up with the first, and not with the highest.
 	{"overload", 1, gateway + "--shape steps --cpu 0.25 --users {8000|200} --steps " +
-		"{500:5s,1000:5s,2000:5s,4000:5s,8000:5s,16000:5s,32000:5s,500:25s|50:1s,100:1s,200:1s,400:1s,800:1s,1600:1s,3200:1s,50:2s}", stepsReport},
+		"{500:5s,1000:5s,2000:5s,4000:5s,8000:5s,16000:5s,32000:5s,500:25s|" +
+		"50:1s,100:1s,200:1s,400:1s,800:1s,1600:1s,3200:1s,50:2s}", stepsReport},
 
 	{"peer-parley", rateRuns, peer + "parley", peerReport},
 	{"peer-ejabberd", rateRuns, talk + " --users {200|20} --warmup {10s|200ms} --duration {20s|10s} --peers ejabberd", peerReport},
