@@ -216,8 +216,16 @@ func (s *Service) react(ctx context.Context, by parley.Identity, c parley.Conver
 // Hide deletes messages for the user alone, on all his devices. They must not be beyond
 // his read watermark.
 func (s *Service) Hide(ctx context.Context, by parley.Identity, c parley.ConversationID, r parley.SeqRange) error {
+	return s.hide(ctx, by, c, r, hideCommand(by, c, r))
+}
+
+func hideCommand(by parley.Identity, c parley.ConversationID, r parley.SeqRange) []byte {
 	b := rules.AppendActor(nil, c, by.User)
-	err := s.appendTo(ctx, by, c, rules.KindHide, rules.AppendVarint(rules.AppendVarint(b, uint64(r.From)), uint64(r.To)))
+	return rules.AppendVarint(rules.AppendVarint(b, uint64(r.From)), uint64(r.To))
+}
+
+func (s *Service) hide(ctx context.Context, by parley.Identity, c parley.ConversationID, r parley.SeqRange, command []byte) error {
+	err := s.appendTo(ctx, by, c, rules.KindHide, command)
 	if err != nil {
 		return err
 	}

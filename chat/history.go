@@ -269,9 +269,7 @@ func (s *Service) lookPlace(ctx context.Context, by parley.Identity, c parley.Co
 		case known && was.Role() != 0:
 			f(was, x.last)
 		case x.follower != nil && x.follower.Follows():
-			m := x.row.Following(by.User, x.follower)
-			m.SetFlag(rules.FlagHides, known && was.Flag(rules.FlagHides)) // from when they had a role
-			f(m, x.last)
+			f(x.row.Following(by.User, x.follower), x.last)
 		}
 	})
 }

@@ -104,3 +104,28 @@ func (a Admin) ImportReaction(
 	}
 	return err
 }
+
+// ImportHidden is Hide, which in a channel also works for a follower. It is not part of the public API.
+func (s *Service) ImportHidden(key private.Key, ctx context.Context, by parley.Identity, c parley.ConversationID, r parley.SeqRange) error {
+	key.Check()
+	if !c.IsChannel() || !s.has(rules.Version9) {
+		return s.Hide(ctx, by, c, r)
+	}
+	return s.hide(ctx, by, c, r, rules.MarkImported(hideCommand(by, c, r)))
+}
+
+// ImportDeletion is Service.DeleteAny for an imported message that was deleted in the other system, which is no act of
+// moderation. It reports whether the message may have files, and is not part of the public API.
+func (a Admin) ImportDeletion(key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq) (files bool, err error) {
+	key.Check()
+	s := a.Service
+	f, err := s.targetFor(ctx, a.Identity(), c, seq)
+	if err != nil {
+		return false, err
+	}
+	if !f.Deleted && f.Imported.IsZero() {
+		return false, fmt.Errorf("%w: message %d was not imported", parley.BadRequest, seq)
+	}
+	t := f.target(parley.UserID{})
+	return f.Deleted || len(f.Media) > 0, s.appendTo(ctx, a.Identity(), c, rules.KindDelete, rules.AppendDelete(nil, &t, f.Thread))
+}

@@ -18,6 +18,19 @@ func (a *API) registerImportChanges() {
 	op.Description = "The changes are applied in order, and a refusal does not stop the others. The request is safe to retry. " +
 		"An edit or a reaction that was not imported is never replaced, except for a reaction in a channel."
 	forOperators(a, op, auth.ScopeMessages, a.importChanges)
+	remove := toConversation.delete("/admin/conversations/{conversation}/imports/{seq}", "import-deletion",
+		"Delete an imported message that was deleted in the other system")
+	remove.Description = "Members see an ordinary deleted message, and not that a moderator removed it."
+	forOperators(a, remove, auth.ScopeMessages, a.importDeletion)
+}
+
+// importDeletion is no type of import-changes, because the audit log omits that route by default.
+func (a *API) importDeletion(ctx context.Context, tenant parley.TenantID, in *OfMessage) (*nothing, error) {
+	files, err := a.admin(tenant).ImportDeletion(private.NewKey(), ctx, in.id(), parley.Seq(in.Seq))
+	if err != nil || !files {
+		return done(err)
+	}
+	return a.deleteAny(ctx, tenant, in) // as a repeat, it only deletes the files
 }
 
 type importChangesInput struct {

@@ -118,3 +118,23 @@ func TestImportNoticeAndMessageOfOneAuthor(t *testing.T) {
 		t.Errorf("stored %q", got)
 	}
 }
+
+func TestImportedDeletionIsNoModeration(t *testing.T) {
+	s := start(t, Options{})
+	group := s.group("ann", "bob")
+	admin := " /admin/conversations/" + group
+	s.ask(s.operator, "POST"+admin+"/messages", importBody(`"after":1,`, "ann:a", "ann:b")).into(nil)
+	s.ask(s.as("ann"), "POST /conversations/"+group+"/messages", `{"text":"live"}`).into(nil)
+	for range 2 {
+		s.ask(s.operator, "DELETE"+admin+"/imports/2", "").into(nil)
+	}
+	s.ask(s.operator, "DELETE"+admin+"/messages/3", "").into(nil)
+	s.ask(s.operator, "DELETE"+admin+"/imports/4", "").refused(parley.BadRequest)
+	var got []string
+	for _, m := range s.history(s.as("bob"), group, "?after=1").Messages {
+		got = append(got, fmt.Sprint(m.Deleted, m.Moderated))
+	}
+	if !slices.Equal(got, []string{"true false", "true true", "false false"}) {
+		t.Errorf("deleted and moderated: %q", got)
+	}
+}

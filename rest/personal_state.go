@@ -18,7 +18,8 @@ func (a *API) registerPersonalState() {
 	privacy := toUser.put("/admin/users/{user}/privacy", "set-privacy-as", "Change a user's privacy settings, and block or unblock others")
 	forOperators(a, privacy, auth.ScopeTokens, a.setPrivacyAs) // no other scope can lift a user's protection
 	hide := toConversation.put(conversation+"/members/{user}/hidden", "hide-as", "Delete messages only for a member")
-	hide.Description = "The member must have read them. This cannot be undone."
+	hide.Description = "The member must have read them. This cannot be undone. From rules version 9, it also works for " +
+		"a channel's follower, whose devices may keep the messages that they have already loaded."
 	asMember(a, hide, a.hideAs)
 	totals := toConversation.put(conversation+"/messages/{seq}/totals", "import-poll-totals", "Raise the totals of an open poll")
 	totals.Description = "For votes that were cast in another system. The numbers include the votes that the poll has, and none falls. " +
@@ -84,7 +85,8 @@ func (a *API) hideAs(ctx context.Context, who parley.Identity, in *hideAsInput) 
 		}
 	}
 	for _, r := range in.Body.Messages {
-		if err := a.service.Hide(ctx, who, in.id(), parley.SeqRange{From: parley.Seq(r.From), To: parley.Seq(r.To)}); err != nil {
+		hidden := parley.SeqRange{From: parley.Seq(r.From), To: parley.Seq(r.To)}
+		if err := a.service.ImportHidden(private.NewKey(), ctx, who, in.id(), hidden); err != nil {
 			return nil, err
 		}
 	}

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/parleychat/parley"
@@ -38,4 +39,44 @@ func TestHideAsChecksItsRanges(t *testing.T) {
 	x.do("", hide, `{"messages":[{"from":4,"to":4}]}`)
 	x.shows("cem", "GROUP/messages", "!unwanted")
 	x.shows("bob", "GROUP/messages", "unwanted")
+}
+
+func TestHideAsForAFollower(t *testing.T) {
+	s := start(t, Options{})
+	s.ask(s.operator, "POST /admin/users", `{"users":[{"user":"ann"},{"user":"bob"},{"user":"cem"}]}`).into(nil)
+	var channel Inspected
+	s.ask(s.operator, "POST /admin/conversations", `{"kind":"channel","title":"News","as":"ann"}`).into(&channel)
+	path := "/conversations/" + channel.ID
+	backend := func(method, tail, body string) {
+		t.Helper()
+		s.ask(s.operator, method+" /admin"+path+tail, body).into(nil)
+	}
+	sees := func(user string, want ...string) {
+		t.Helper()
+		got := slices.DeleteFunc(texts(s.history(s.as(user), channel.ID, "?after=1")), func(text string) bool { return text == "" })
+		if !slices.Equal(got, want) {
+			t.Fatalf("%s sees %q, want %q", user, got, want)
+		}
+	}
+	s.ask(s.as("ann"), "POST "+path+"/messages", `{"text":"a"}`).into(nil)
+	s.ask(s.as("ann"), "POST "+path+"/messages", `{"text":"b"}`).into(nil)
+	const first = `{"messages":[{"from":2,"to":2}]}`
+	s.ask(s.operator, "PUT /admin"+path+"/members/bob/hidden", first).refused(parley.NotMember)
+	backend("POST", "/members", `{"users":["bob","cem"]}`)
+	s.ask(s.operator, "PUT /admin"+path+"/members/bob/hidden", `{"messages":[{"from":2,"to":4}]}`).refused(parley.NotAllowed)
+
+	backend("PUT", "/members/bob/hidden", first)
+	sees("bob", "b")
+	sees("cem", "a", "b")
+	backend("DELETE", "/members/bob", "")
+	backend("POST", "/members", `{"users":["bob"]}`)
+	s.restart()
+	sees("bob", "b")
+	for _, role := range []string{"admin", "member"} {
+		backend("PUT", "/members/bob/role", `{"role":"`+role+`"}`)
+		backend("PUT", "/members/cem/role", `{"role":"`+role+`"}`)
+		sees("bob", "b")
+	}
+	backend("PUT", "/members/cem/hidden", `{"messages":[{"from":3,"to":4}]}`)
+	sees("cem", "a")
 }

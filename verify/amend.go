@@ -299,16 +299,31 @@ func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	return 0, parley.OK
 }
 
+// readBy returns the highest read watermark that a user has as a member or a follower.
+func (conv *Conversation) readBy(u parley.UserID) (read parley.Seq) {
+	if who := conv.Members[u]; who != nil {
+		read = who.Read
+	}
+	if w := conv.Followers[u]; w != nil {
+		read = max(read, w.Read)
+	}
+	return read
+}
+
 func (b *Hide) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, who := m.conversation(c, b.Conversation, b.Actor)
+	conv, _ := m.conversation(c, b.Conversation, b.Actor)
+	if conv == nil && b.imported {
+		conv, _ = m.following(c, b.Conversation, b.Actor)
+	}
 	switch {
-	case b.From == 0 || b.Empty():
+	case b.From == 0 || b.Empty(), b.imported && (!b.Conversation.IsChannel() || !m.allows(c, rules9)):
 		return 0, parley.BadRequest
 	case conv == nil:
 		return 0, parley.NotMember
-	case b.To > who.Read:
+	case b.To > conv.readBy(b.Actor):
 		return 0, parley.NotAllowed
 	}
+	who := conv.streamsOf(b.Actor)
 	list := hide(who.Hidden, b.SeqRange)
 	if len(list) > 10_000 {
 		return 0, parley.TooLarge

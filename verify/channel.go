@@ -21,6 +21,7 @@ type Follower struct {
 
 	sends  rowMember // as a row has them: own, lastOwn and the streams
 	erased bool
+	hides  bool  // as a row has it
 	joined int64 // the time of their first join, or 0
 }
 

@@ -85,6 +85,7 @@ func (f *folder) checkCompanions() {
 			j.followerSends()
 			j.reactions()
 		}
+		j.hiddenLists()
 		j.annotationTotals()
 		j.listings()
 	}
@@ -271,9 +272,6 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 // mentions.
 func (j *judge) members() {
 	for u, who := range j.conv.Members {
-		if who.claims.flags&flagHides != 0 {
-			j.hidden(u, who)
-		}
 		if who.Role == 0 {
 			continue
 		}
@@ -302,6 +300,24 @@ func within(part, all []parley.Seq) bool {
 	return i == len(part)
 }
 
+// hiddenLists checks the hidden messages of those whose place or follower row announces any.
+func (j *judge) hiddenLists() {
+	for u, who := range j.conv.Members {
+		if who.claims.flags&flagHides != 0 {
+			j.hidden(u, who)
+		}
+	}
+	for u, w := range j.conv.Followers {
+		if !w.hides {
+			continue
+		}
+		if version := j.f.report.Model.recorded; j.conv.Members[u] != nil || version < rules9 {
+			j.flaw("the follower row of %v announces hidden messages, but they have a place or the rules version is only %d", u, version)
+		}
+		j.hidden(u, j.conv.streamsOf(u))
+	}
+}
+
 func (j *judge) hidden(u parley.UserID, who *Member) {
 	x := j.take(companionID(isHidden, j.id, u), isHidden)
 	if x == nil {
@@ -309,8 +325,8 @@ func (j *judge) hidden(u parley.UserID, who *Member) {
 		return
 	}
 	list, err := decodeHidden(x.row)
-	if err != nil || len(list) == 0 || list[len(list)-1].To > who.Read {
-		j.flaw("%v has read up to %d but has an invalid list of hidden messages %v: %v", u, who.Read, list, err)
+	if read := j.conv.readBy(u); err != nil || len(list) == 0 || list[len(list)-1].To > read {
+		j.flaw("%v has read up to %d but has an invalid list of hidden messages %v: %v", u, read, list, err)
 	}
 	who.Hidden = list
 }

@@ -199,6 +199,7 @@ type (
 		Conversation parley.ConversationID
 		Actor        parley.UserID
 		parley.SeqRange
+		imported bool
 	}
 	// Follow has a user follow a channel.
 	Follow struct {
@@ -412,7 +413,11 @@ func (f *fields) amendment(kind uint8) any {
 		}
 		return b
 	case 24:
-		return &Hide{f.conv(), f.user(), parley.SeqRange{From: parley.Seq(f.varint()), To: parley.Seq(f.varint())}}
+		b := &Hide{f.conv(), f.user(), parley.SeqRange{From: parley.Seq(f.varint()), To: parley.Seq(f.varint())}, false}
+		if len(f.b) == 1 && f.b[0] == 1 {
+			b.imported = f.flag()
+		}
+		return b
 	case 25:
 		return &Follow{f.conv(), f.user(), f.user()}
 	case 27:

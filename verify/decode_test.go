@@ -76,7 +76,7 @@ func TestGoldenCommands(t *testing.T) {
 		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, false, false, ciphertext{}, nil}},
 		{22, "delete", &Delete{target, 0, false}},
 		{23, "react", &React{target, "👍", false, false, ciphertext{}}},
-		{24, "hide", &Hide{room, ann, parley.SeqRange{From: 7, To: 9}}},
+		{24, "hide", &Hide{room, ann, parley.SeqRange{From: 7, To: 9}, false}},
 		{25, "follow", &Follow{room, ann, bob}},
 		{29, "timer", &Timer{room, ann, 86400}},
 		{30, "expire", &Expire{room, 65, 70, []expired{{bob, 0b1000110}, {ann, 0b10000}}, 0}},
@@ -186,7 +186,7 @@ func TestGoldenCompanions(t *testing.T) {
 		t.Errorf("hidden: %v, %v", hidden, err)
 	}
 	w, err := decodeFollower(g["companion follower"])
-	if want := (Follower{12, 1767225600000000, flagFollows | flagPinned, 11, 2, map[parley.Seq]string{5: "👍", 9: "🎉"}, ownAnnotations{}, rowMember{}, false, 0}); err != nil || !reflect.DeepEqual(*w, want) {
+	if want := (Follower{12, 1767225600000000, flagFollows | flagPinned, 11, 2, map[parley.Seq]string{5: "👍", 9: "🎉"}, ownAnnotations{}, rowMember{}, false, false, 0}); err != nil || !reflect.DeepEqual(*w, want) {
 		t.Errorf("follower: %+v, want %+v (%v)", w, want, err)
 	}
 	for name, decode := range map[string]func(b []byte) error{

@@ -176,6 +176,7 @@ func (f *folder) checkPurges() {
 			f.excuse(companionID(isFollower, line.conversation, line.user))
 		} else if id := parley.ConversationID(line.user); f.deleted[id] != nil { // also a member who was erased
 			f.excuse(companionID(isFollower, id, line.conversation))
+			f.excuse(companionID(isHidden, id, line.conversation))
 		}
 	}
 }

@@ -168,11 +168,12 @@ func (b *Ban) staffRefusal(m *Model, c *Command, conv *Conversation) parley.Code
 
 // followerFields reads the fields of a follower row, if its flags announce any.
 func (f *fields) followerFields(w *Follower) {
-	const hasFields, tagSends, tagRemoved, tagErased, tagJoined, streamSize = 0x40, 1, 2, 3, 4, 8 + 4 + 5 + 4
+	const hasFields, tagSends, tagRemoved, tagErased, tagJoined, tagHides, streamSize = 0x40, 1, 2, 3, 4, 5, 8 + 4 + 5 + 4
 	if w.flags&hasFields == 0 {
 		return
 	}
-	v := f.tagged(tagJoined)
+	v := f.tagged(tagHides)
+	w.hides = f.marker(v[tagHides])
 	w.joined = int64((&fields{b: v[tagJoined]}).num(8))
 	f.require(v[tagJoined] == nil || (len(v[tagJoined]) == 8 && w.joined != 0))
 	w.flags, w.erased = w.flags&^hasFields, f.marker(v[tagErased])

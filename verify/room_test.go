@@ -17,7 +17,7 @@ import (
 func (x *lockstep) roomStep(id parley.ConversationID) {
 	actor, user := pick(x, x.people...), pick(x, x.people[1:]...)
 	backend, own := rules.AppendActor(nil, id, parley.UserID{}), rules.AppendActor(nil, id, user)
-	switch x.IntN(17) {
+	switch x.IntN(18) {
 	case 0:
 		change := rules.ControlChange(nil).WithPublic(x.IntN(5) > 0)
 		for _, p := range []parley.Permission{parley.MaySend, parley.MayAttach, parley.MayEdit, parley.MayDelete} {
@@ -35,6 +35,9 @@ func (x *lockstep) roomStep(id parley.ConversationID) {
 		before := pick(x, time.Time{}, time.UnixMicro(1), time.UnixMicro(x.clock.Load()))
 		change := rules.ControlChange(nil).WithMaxLength(x.IntN(2)).WithJoinedBefore(before)
 		x.apply(rules.KindControl, change.AppendTo(pick(x, backend, own)))
+	case 10:
+		from := byte(1 + x.IntN(60))
+		x.apply(rules.KindHide, own, []byte{from, from + byte(x.IntN(3))}, pick(x, nil, []byte{1}, []byte{1}))
 	case 5, 6, 7, 8:
 		x.send(id, user, 0)
 	default:

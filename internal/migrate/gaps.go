@@ -156,10 +156,6 @@ func (c *conversation) storeHidden(ctx context.Context) error {
 }
 
 func (c *conversation) hide(ctx context.Context, user string, list []admin.SeqRange) error {
-	if c.Kind == export.Room && c.Roles[user] == "member" {
-		c.changeMember(user, "hidden messages are shown again: a follower cannot hide messages")
-		return nil
-	}
 	if last := list[len(list)-1].To; last > max(c.Read[user], c.ReadByAll) { // the conversation has stopped before their mark
 		if err := c.api.MarkAs(ctx, c.ID, user, admin.MarkAsRequest{Read: last}); err != nil {
 			return err

@@ -71,6 +71,10 @@ func testTombstones(t *testing.T, to *target) {
 			to.migrateFrom(t, "slack", files.with("c/2023-11-14.json", day))
 		}
 		to.wantTexts(t, "ann", ",,c")
+		group := to.group(t)
+		for _, m := range admin.Must(to.api.InspectMessages(t.Context(), group.ID, admin.InspectMessagesQuery{})).Messages {
+			equal(t, m.Moderated, m.Deleted && group.RulesVersion < 9)
+		}
 	})
 	t.Run("sendbird", func(t *testing.T) {
 		for i, want := range []string{"a", ""} {

@@ -180,20 +180,18 @@ func (s *target) readable(t *testing.T, users []string) map[fact]bool {
 // checkAccess requires that nobody reads more or less, except for a cause that the export lists.
 func checkAccess(t *testing.T, dir string, before, after map[fact]bool) {
 	t.Helper()
-	names, members, followers, listed := map[string]string{}, map[fact]bool{}, map[fact]bool{}, map[string]string{}
+	names, members, listed := map[string]string{}, map[fact]bool{}, map[string]string{}
 	for _, c := range readLines[export.Conversation](t, dir, "conversations.jsonl") {
 		names[c.ID] = nameOf(&c)
 		for _, m := range c.Members {
 			members[fact{m.User, nameOf(&c), ""}] = !m.Banned
-			followers[fact{m.User, nameOf(&c), ""}] = c.Kind == export.Room && m.Role == "member"
 		}
 	}
 	for _, line := range readLines[struct{ Conversation, What string }](t, dir, export.LeftOutFile) {
 		listed[names[line.Conversation]] += line.What
 	}
 	for f := range after {
-		shownAgain := followers[fact{f.user, f.conversation, ""}] && strings.Contains(listed[f.conversation], "a follower's deletions")
-		if _, could := before[f]; !could && !shownAgain {
+		if _, could := before[f]; !could {
 			t.Errorf("only after the load: %+v", f)
 		}
 	}

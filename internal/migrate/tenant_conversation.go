@@ -129,10 +129,6 @@ func (c *conversationExport) addMember(from *admin.ExportedMember) {
 		ReadTo: &from.Read, Gaps: rangesOf(from.Gaps), Hidden: rangesOf(from.Hidden),
 		ReadConcealed: from.ReadConcealed, MarkedUnread: from.MarkedUnread, SilencedUntil: from.SilencedUntil,
 	}
-	if c.Line.Kind == export.Room && m.Role == "member" && len(m.Hidden) > 0 {
-		m.Hidden = nil
-		c.leaveOut(1, "a follower's deletions for themselves, from when they were staff: after a load they see those messages again")
-	}
 	m.Muted = !from.MutedUntil.Before(forever)
 	if !m.Muted {
 		m.MutedUntil = from.MutedUntil

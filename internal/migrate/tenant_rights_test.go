@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/migrate/export"
 )
 
 // withGap is a direct conversation in which Bob has blocked Ann during one of three messages.
@@ -91,10 +92,16 @@ func TestLoadPromotesNoFollower(t *testing.T) {
 	room := `{"id":"c","kind":"room","messages":"m.jsonl","members":["ann",{"user":"bob","hidden":[{"from":1,"to":1}]}]}`
 	o := s.options(withGap(1).with("conversations.jsonl", room).write(t))
 	o.URL = p.URL
-	report, err := run(t, o)
+	_, err := run(t, o)
 	check(t, err)
 	equal(t, promoted.Load(), false)
-	contains(t, report.String(), "a follower cannot hide messages")
+	var hidden []string
+	for _, m := range readLines[export.Conversation](t, s.exportTenant(t), "conversations.jsonl")[0].Members {
+		if len(m.Hidden) > 0 {
+			hidden = append(hidden, m.User)
+		}
+	}
+	equal(t, strings.Join(hidden, ","), "bob")
 }
 
 func TestRefusedRestrictionKeepsTheOthers(t *testing.T) {

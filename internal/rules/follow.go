@@ -35,6 +35,7 @@ type Follower struct {
 
 	sends           sends
 	removed, erased bool
+	hides           bool  // they have hidden messages, and no place
 	joined          int64 // when they first followed the channel, if that was under Version8; otherwise 0
 }
 
@@ -269,12 +270,15 @@ func (m *Machine) staff(
 		target.setMuted(f.muted)
 		target.setRole(role)
 		target.SetFlag(f.Flags&flagsKept, true)
+		if f.hides {
+			target.SetFlag(FlagHides, true)
+		}
 		if row.Present() == 1 { // the backend repairs a channel without an owner
 			row.handOver()
 		}
 		row.setFollowers(row.Followers() - 1)
 		row.setVersion(row.Version() + f.Version) // his own does not fall
-		f.Flags, f.Version, f.sends = 0, 0, sends{}
+		f.Flags, f.Version, f.sends, f.hides = 0, 0, sends{}, false
 		f.store(tx)
 		tx.Leave(parley.UserID(id), parley.ConversationID(who))
 	case role == parley.RoleMember:
@@ -448,6 +452,9 @@ func (c Conversation) Following(u parley.UserID, f *Follower) Member {
 	m := alone.Member(u)
 	m.setLeft(f.Version)
 	m.Row[m.At+atFlags] = f.Flags &^ FlagFollows
+	if place, _, ok := c.Find(u); f.hides || (ok && place.Flag(FlagHides)) {
+		m.SetFlag(FlagHides, true)
+	}
 	m.setMuted(f.muted)
 	m.setDelivered(f.read)
 	m.setRead(f.read, f.ordinal, 0)

@@ -17,6 +17,7 @@ const (
 	followerRemoved uint8 = 2 // no value
 	followerErased  uint8 = 3 // no value
 	followerJoined  uint8 = 4 // time (8)
+	followerHides   uint8 = 5 // no value; since Version9
 )
 
 // sends is what a channel remembers of one user's messages. It is stored in their place in the channel's row if they
@@ -78,6 +79,9 @@ func (f *Follower) appendFields(row []byte) []byte {
 	if f.joined != 0 {
 		list = list.with(followerJoined, AppendU64(nil, uint64(f.joined)))
 	}
+	if f.hides {
+		list = list.with(followerHides, present)
+	}
 	if list == nil {
 		return row
 	}
@@ -91,7 +95,7 @@ func (f *Follower) readFields(d *Decoder) {
 	}
 	f.Flags &^= followerHasFields
 	list := d.fields(validFollowerField)
-	f.removed, f.erased = list.has(followerRemoved), list.has(followerErased)
+	f.removed, f.erased, f.hides = list.has(followerRemoved), list.has(followerErased), list.has(followerHides)
 	if b := list.get(followerJoined); b != nil {
 		f.joined = int64(binary.LittleEndian.Uint64(b))
 	}
@@ -107,5 +111,5 @@ func validFollowerField(tag uint8, value []byte) bool {
 	if tag == followerSends {
 		return len(value) > 10 && u40(value[5:]) != 0 && engine.Streams(value[10:]).Check() == nil
 	}
-	return (tag == followerRemoved || tag == followerErased) && len(value) == 0
+	return (tag == followerRemoved || tag == followerErased || tag == followerHides) && len(value) == 0
 }

@@ -62,13 +62,22 @@ func (h Hidden) With(r parley.SeqRange) Hidden {
 	return slices.Concat(h[:i], Hidden{r}, h[j:])
 }
 
-// hide deletes messages for the actor alone, which he has read.
+// hide deletes messages for the actor alone, which he has read. From Version9 on, the command can be
+// imported in a channel. Its actor may then be a follower.
 func (m *Machine) hide(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, r := d.Conversation(), d.User(), parley.SeqRange{From: parley.Seq(d.Varint()), To: parley.Seq(d.Varint())}
+	imported := id.IsChannel() && len(d.Rest) == 1 && enabled(tx, Version9) && d.Rest[0] == 1
+	if imported {
+		d.U8()
+	}
 	if !d.Whole() || r.From == 0 || r.Empty() {
 		return refuse(parley.BadRequest)
 	}
 	at, by := conversationOf(tx, c, id, actor)
+	var follower *following
+	if by.None() && imported {
+		follower, by = followerIn(tx, c, id, actor)
+	}
 	switch {
 	case by.None():
 		return refuse(parley.NotMember)
@@ -93,7 +102,30 @@ func (m *Machine) hide(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	} else {
 		copy(tx.Resize(beside, len(row)), row)
 	}
+	if follower != nil {
+		return m.hiddenByFollower(tx, c, id, actor, follower)
+	}
 	by = by.in(tx.Alter(at))
 	by.SetFlag(FlagHides, true)
 	return m.preferred(tx, id, by, c)
+}
+
+// followerIn returns the row and the place of a user who follows a channel, or none.
+func followerIn(tx *engine.Tx, c *engine.Command, id parley.ConversationID, u parley.UserID) (*following, Member) {
+	at, row := conversationIn(tx, c, id)
+	if f := followingOf(tx, id, u); at != nil && f.Follows() {
+		return f, row.Following(u, &f.Follower)
+	}
+	return nil, Member{}
+}
+
+// hiddenByFollower records that a follower has hidden messages. Like their sends, that is in their place if they ever had a role.
+func (m *Machine) hiddenByFollower(tx *engine.Tx, c *engine.Command, id parley.ConversationID, u parley.UserID, f *following) engine.Result {
+	row := Conversation(tx.Alter(tx.Conversation(id)))
+	if place, _, ok := row.Find(u); ok {
+		place.SetFlag(FlagHides, true)
+	} else {
+		f.hides = true
+	}
+	return m.followed(tx, c, id, u, row, f)
 }

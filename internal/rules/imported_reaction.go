@@ -8,7 +8,7 @@ import "github.com/parleychat/parley/engine"
 // importedBit is set in the stored length of an imported reaction's emoji.
 const importedBit = 0x80
 
-// MarkImported completes the body of a react command for an imported reaction.
+// MarkImported completes the body of a react or hide command that is imported.
 func MarkImported(body []byte) []byte { return append(body, 1) }
 
 func importsReaction(c *engine.Command) bool {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 )
 
@@ -27,4 +28,19 @@ func TestImportedReactionBytes(t *testing.T) {
 	list, err := DecodeAmendments(row)
 	same(t, err, nil)
 	same(t, list[0].Reactions, reactions)
+}
+
+func TestImportedHide(t *testing.T) {
+	for version, want := range map[uint32]parley.Code{Version8: parley.BadRequest, Version9: parley.OK} {
+		r := newRigAt(t, parley.Channel, version)
+		hideFirst := func(u parley.UserID) []byte { return append(AppendActor(nil, r.id, u), 1, 1) }
+		r.expect(parley.NotMember, r.try(KindHide, hideFirst(bob)))
+		r.expect(want, r.try(KindHide, MarkImported(hideFirst(bob))))
+		r.crash()
+		f, err := DecodeFollower(r.look(FollowerOf(r.id, bob)))
+		same(t, err, nil)
+		same(t, f.hides, want == parley.OK)
+	}
+	r := newRig(t, parley.Group)
+	r.expect(parley.BadRequest, r.try(KindHide, MarkImported(append(AppendActor(nil, r.id, ann), 1, 1))))
 }

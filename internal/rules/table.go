@@ -159,7 +159,7 @@ func init() {
 		KindDelete: {name: "delete", load: loadRow | loadTarget | loadOwnFollower | loadGroupLog | loadThread,
 			apply: (*Machine).delete, event: deleted},
 		KindReact:  {name: "react", load: loadRow | loadTarget | loadOwnFollower, apply: (*Machine).react, event: reactionChanged},
-		KindHide:   {name: "hide", load: loadRow | loadHidden, apply: (*Machine).hide},
+		KindHide:   {name: "hide", load: loadRow | loadOwnFollower | loadHidden, apply: (*Machine).hide},
 		KindFollow: {name: "follow", load: loadRow | loadFollower | loadBans, apply: (*Machine).follow, event: withUser(MemberAdded)},
 		KindBlock:  {name: "block", apply: (*Machine).shun, changesUser: true},
 		KindReport: {name: "report", load: loadInternal, apply: (*Machine).report, event: reported, stays: reportHeaderSize},

@@ -18,3 +18,10 @@ test("hidden messages get a line only before the user's own arrival", () => {
     [false, false, false],
   );
 });
+
+test("a deleted message starts no day, because an imported one has lost its original time", () => {
+  const imported = (seq) => ({ type: "message", kind: "text", seq, at: new Date(2027, 0, 5), importedAt: new Date(2023, 10, 14) });
+  const deleted = (seq) => ({ ...imported(seq), importedAt: undefined, deleted: true });
+  const rows = rowsOf([deleted(1), imported(2), deleted(3), imported(4), deleted(5)], [], undefined, []);
+  assert.deepEqual(rows.map((row) => (row.type === "day" ? new Date(row.at).getFullYear() : row.key)), ["m1", 2023, "m2", "m3", "m4", "m5"]);
+});

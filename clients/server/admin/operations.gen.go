@@ -166,6 +166,13 @@ func (c *Client) ListImportsPages(ctx context.Context, conversation string, quer
 	})
 }
 
+// ImportDeletion calls DELETE /v1/admin/conversations/{conversation}/imports/{seq}.
+// Delete an imported message that was deleted in the other system. Requires an API key with the scope `messages`. Members
+// see an ordinary deleted message, and not that a moderator removed it.
+func (c *Client) ImportDeletion(ctx context.Context, conversation string, seq int64) error {
+	return c.do(ctx, call{method: "DELETE", path: "/v1/admin/conversations/{conversation}/imports/{seq}", repeat: repeatSafe, segments: []any{conversation, seq}}, nil)
+}
+
 // UploadAs calls POST /v1/admin/conversations/{conversation}/media.
 // Start an attachment upload in a user's name. Requires an API key with the scope `messages`. Returns a signed URL. Upload
 // the file to it with PUT. The user's daily quota does not apply.
@@ -195,7 +202,8 @@ func (c *Client) AdminRemoveMember(ctx context.Context, conversation string, use
 
 // HideAs calls PUT /v1/admin/conversations/{conversation}/members/{user}/hidden.
 // Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This
-// cannot be undone.
+// cannot be undone. From rules version 9, it also works for a channel's follower, whose devices may keep the messages that
+// they have already loaded.
 func (c *Client) HideAs(ctx context.Context, conversation string, user string, body HideAsRequest) error {
 	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/members/{user}/hidden", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
 }

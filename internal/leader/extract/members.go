@@ -83,7 +83,7 @@ func (c *Conversation) member(ctx context.Context, u parley.UserID) (_ *Member, 
 		}
 		out.Reactions = follower.Reacted
 	}
-	if place, _, found := c.Row.Find(u); found && place.Flag(rules.FlagHides) { // a follower keeps that from when they had a role
+	if m.Flag(rules.FlagHides) {
 		out.Hidden, err = companion(ctx, c, rules.HiddenOf(c.id, u), rules.DecodeHidden)
 	}
 	out.Role, out.Read, out.MutedUntil = m.Role(), m.Read(), c.ifFuture(m.Muted())

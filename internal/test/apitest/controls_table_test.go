@@ -35,7 +35,7 @@ var needs = map[string]string{
 		revoke-user-device revoke-user-devices set-controls set-profile set-push-address silence-member suspend-user suspend-user-with
 		take-back-invitation unban unblock unsilence-member update-conversation upload-as upload-picture set-hold release-hold
 		admin-pin-message admin-unpin-message admin-close-poll follow-thread unfollow-thread preview-link admin-preview-link
-		hide-as import-poll-totals set-privacy-as`,
+		hide-as import-deletion import-poll-totals set-privacy-as`,
 }
 
 func permissionOf(t *testing.T, name string, e effect) string {

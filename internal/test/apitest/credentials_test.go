@@ -97,7 +97,7 @@ var accessTable = []access{
 		weakest: apiKey, scope: auth.ScopeMessages,
 		routes: `admin-preview-link append-reply edit-any-message end-call finish-reply import-messages list-imports mark-as post-message
 			import-changes prefer-as react-as replay-consumer send-as show-typing start-reply unreact-as upload-as vote-as
-			hide-as import-poll-totals`,
+			hide-as import-deletion import-poll-totals`,
 	},
 	{weakest: apiKey, scope: auth.ScopeTokens, routes: `create-token set-privacy-as`},
 	{weakest: apiKey, scope: auth.ScopeHolds, routes: `set-hold release-hold`},

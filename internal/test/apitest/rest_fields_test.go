@@ -181,6 +181,8 @@ func (r route) request(w *world) restRequest {
 		q.body = object{"from": w.ann.name, "conversation": w.group, "text": "hello"}
 	case "import-changes":
 		q.body = object{"changes": list{object{"type": "edit", "seq": w.imported, "at": "2020-01-01T00:00:00Z", "text": "corrected"}}}
+	case "import-deletion":
+		q.params["seq"] = w.imported
 	case "import-messages":
 		q.params["Idempotency-Key"] = fmt.Sprint("import-", unique.Add(1))
 		q.body = object{"messages": list{object{"from": w.bob.name, "at": "2020-01-01T00:00:00Z", "text": "hello"}}}

@@ -173,12 +173,13 @@ type MetaProps = Pick<Props, "conversation" | "receipts" | "act"> & { message: M
 function Meta({ message: m, conversation: c, receipts, act }: MetaProps) {
   const tick = m.own && !m.notice ? tickOf(c, m) : undefined;
   const { clock, exact } = timesOf(m);
-  const time = (
+  // The time of a deleted message can be that of its import.
+  const time = !m.deleted && (
     <>
       <time dir="auto" title={exact}>
         {clock}
       </time>
-      {tick && !m.deleted && <Ticks mark={tick} />}
+      {tick && <Ticks mark={tick} />}
     </>
   );
   return (

@@ -19,8 +19,9 @@ export interface DateResult {
 
 export const offline = () => Object.assign(new Error("the device does not hold these messages, and is offline"), { code: "network" });
 
-/** System messages are left out, because those of an imported conversation are newer than the messages after them. */
-const messagesOf = (page: Page) => page.items.filter((item): item is Message => item.type === "message" && item.kind !== "system");
+/** System and deleted messages are left out, because those of an imported conversation are newer than the messages after them. */
+const messagesOf = (page: Page) =>
+  page.items.filter((item): item is Message => item.type === "message" && item.kind !== "system" && !item.deleted);
 
 /** Finds the first message that was sent at `time` or later, by binary search. */
 export function firstSince(read: ReadPage, last: number, time: number): Promise<DateResult> {

@@ -73,7 +73,7 @@ export function rowsOf(
       continue;
     }
     const at = sentAt(i);
-    dayLine(at, "");
+    if (!i.deleted) dayLine(at, ""); // a deleted message has lost its original time, if it was imported
     if (!marked && unread !== undefined && i.seq >= unread && !i.own && i.kind !== "system") {
       marked = true;
       before = null;

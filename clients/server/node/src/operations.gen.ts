@@ -110,6 +110,11 @@ export class Operations extends Transport {
     return pages.iterate<t.ListImportsQuery, t.ImportRecords>(pages.fromStart(query), (at) => this.listImports(conversation, at, options), pages.byRange);
   }
 
+  /** Delete an imported message that was deleted in the other system. Requires an API key with the scope `messages`. Members see an ordinary deleted message, and not that a moderator removed it. */
+  async importDeletion(conversation: string, seq: number, options?: CallOptions): Promise<void> {
+    return this.call({ id: "import-deletion", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/imports/${segment(seq, "seq")}`, repeat: "safe" }, options);
+  }
+
   /** Start an attachment upload in a user's name. Requires an API key with the scope `messages`. Returns a signed URL. Upload the file to it with PUT. The user's daily quota does not apply. */
   async uploadAs(conversation: string, body: t.UploadAsRequest, options?: CallOptions): Promise<t.Ticket> {
     return this.call({ id: "upload-as", method: "POST", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/media`, repeat: "safe", body }, options);
@@ -130,7 +135,7 @@ export class Operations extends Transport {
     return this.call({ id: "admin-remove-member", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}`, repeat: "safe" }, options);
   }
 
-  /** Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This cannot be undone. */
+  /** Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This cannot be undone. From rules version 9, it also works for a channel's follower, whose devices may keep the messages that they have already loaded. */
   async hideAs(conversation: string, user: string, body: t.HideAsRequest = {}, options?: CallOptions): Promise<void> {
     return this.call({ id: "hide-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}/hidden`, repeat: "safe", body }, options);
   }

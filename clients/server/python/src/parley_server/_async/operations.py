@@ -497,6 +497,18 @@ class AsyncOperations(AsyncTransport):
             _pages.by_range,
         )
 
+    async def import_deletion(self, conversation: str, seq: int) -> None:
+        """Delete an imported message that was deleted in the other system. Requires an API key with the scope `messages`. Members
+        see an ordinary deleted message, and not that a moderator removed it."""
+        await self._call(
+            Call(
+                "import-deletion",
+                "DELETE",
+                path("/v1/admin/conversations/{conversation}/imports/{seq}", conversation=conversation, seq=seq),
+                "safe",
+            )
+        )
+
     async def upload_as(self, conversation: str, *, from_: str, sha256: str, size: int, type: str) -> t.Ticket:
         """Start an attachment upload in a user's name. Requires an API key with the scope `messages`. Returns a signed URL. Upload
         the file to it with PUT. The user's daily quota does not apply.
@@ -565,7 +577,8 @@ class AsyncOperations(AsyncTransport):
         self, conversation: str, user: str, *, conceal_read: bool | None = None, messages: list[t.SeqRange] | None = None
     ) -> None:
         """Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This
-        cannot be undone.
+        cannot be undone. From rules version 9, it also works for a channel's follower, whose devices may keep the messages that
+        they have already loaded.
 
         :param conceal_read: In a direct conversation, hide the member's read position from the peer until it rises.
         :param messages: Each range needs an end.
