@@ -28,7 +28,7 @@ func (o *operator) migrateCommand() *cobra.Command {
 		Use: "migrate --from FORMAT PATH...", Short: "Move users, conversations and history from another chat service",
 		Long: `Store the export of Slack, Sendbird, Stream (preview) or your own database. A PATH is a ZIP
 file, a directory or a JSON file. The API key needs the scopes users, conversations, messages
-and read, and tokens to copy the pictures of users.
+and read. It needs tokens for pictures, blocks and privacy settings, and holds for holds.
 
 The whole export is checked first. If any of it is invalid, nothing is stored. The command ends
 with a list of what was skipped or changed, and notifies nobody.
@@ -91,6 +91,9 @@ docs/start/migrate.md.`,
 		"store a message without an attachment that cannot be copied, instead of stopping its conversation")
 	flags.BoolVar(&options.SkipFailedMessages, "skip-failed-messages", false,
 		"list a message that cannot be stored as skipped and continue its conversation; a later run cannot insert it")
+	flags.StringSliceVar(&options.Access.Erased, "erased-users", nil,
+		"`subjects` of users who were erased in Parley: leave out them, their messages and their direct conversations")
+	flags.BoolVar(&options.IgnoreErasures, "ignore-erasures", false, "store users and their messages although they seem to be erased in Parley")
 	flags.BoolVar(&options.DryRun, "dry-run", false, "only list what would be stored, skipped or changed; needs no server")
 	flags.StringVar(&options.Convert, "convert", "", "write the export to this `directory` in the format parley, instead of storing it")
 	flags.StringVar(&details, "report", "", "write each skipped or changed record to this `file`, as JSON Lines")

@@ -84,7 +84,7 @@ func retry(ctx context.Context, attempts int, request func() error) error {
 			return err
 		}
 		select {
-		case <-time.After(time.Second / 8 << min(attempt, 5)):
+		case <-time.After(max(time.Second/8<<min(attempt, 5), min(failure(err).RetryAfter, time.Minute))):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

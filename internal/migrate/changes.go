@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"net/http"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/importer"
@@ -45,12 +46,34 @@ func (c *conversation) sendChanges(ctx context.Context) error {
 	return nil
 }
 
+// sendBatch halves its requests after a failure, because on a slow disk a long one exceeds the server's time limit each time.
 func (c *conversation) sendBatch(ctx context.Context, batch []change) error {
+	for len(batch) > 0 {
+		n := 0
+		err := retry(ctx, attemptsMax, func() error {
+			n = min(len(batch), changesMax-c.changesCut)
+			err := c.sendOnce(ctx, batch[:n])
+			if e := failure(err); e.Temporary() && e.Status != http.StatusTooManyRequests {
+				c.changesCut = changesMax - max(n/2, 1)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		batch, c.changesCut = batch[n:], max(c.changesCut-1, 0)
+	}
+	return nil
+}
+
+func (c *conversation) sendOnce(ctx context.Context, batch []change) error {
 	var request admin.ImportChangesRequest
 	for _, x := range batch {
 		request.Changes = append(request.Changes, x.ImportedChange)
 	}
-	response, err := c.api.ImportChanges(ctx, c.ID, request)
+	api := *c.api
+	api.Attempts = 1
+	response, err := api.ImportChanges(ctx, c.ID, request)
 	refusals := map[int]error{}
 	for _, r := range response.Refused {
 		refusals[int(r.Index)] = &admin.Error{Code: r.Problem.Name, Detail: r.Problem.Detail, Status: int(r.Problem.Status)}

@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -28,6 +29,8 @@ type history struct {
 	memberships map[string][]span
 
 	records      export.Table[admin.ImportRecord] // stored messages that are not deleted, by sequence
+	deleted      export.Table[admin.ImportRecord] // the others
+	hasDeleted   bool
 	unmatched    export.Table[admin.ImportRecord] // stored messages that the plan lacks, by time and sequence
 	hasMarked    bool                             // the export marks one of them as deleted, hidden or truncated
 	hasTombstone bool                             // it does so by naming that message
@@ -45,7 +48,7 @@ func (c *conversation) compare(ctx context.Context, found *admin.Inspected) (*hi
 	h := &history{
 		joined: map[string]int64{}, memberships: map[string][]span{},
 		records: export.NewTable[admin.ImportRecord](c.export), unmatched: export.NewTable[admin.ImportRecord](c.export),
-		ambiguous: export.NewTable[bool](c.export),
+		ambiguous: export.NewTable[bool](c.export), deleted: export.NewTable[admin.ImportRecord](c.export),
 	}
 	if !c.isNew(found) {
 		if err := c.match(ctx, h); err != nil {
@@ -57,6 +60,11 @@ func (c *conversation) compare(ctx context.Context, found *admin.Inspected) (*hi
 				return nil, err
 			}
 		}
+	}
+	if err := c.checkErasedAuthors(ctx); affectsOne(err) {
+		return nil, cmp.Or(c.removeUnlisted(ctx), err)
+	} else if err != nil {
+		return nil, err
 	}
 	if err := c.checkAuthors(h); err != nil { // a message with its time and content shows that it is the right conversation
 		return nil, cmp.Or(c.removeUnlisted(ctx), err)
@@ -144,10 +152,15 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 		c.After = page.To
 		for _, r := range page.Messages {
 			h.hasAmended = h.hasAmended || isAmended(&r)
-			c.matcher.AddStored(importer.Record{Seq: uint64(r.Seq), From: r.From, At: r.At, Digest: currentDigest(&r), Deleted: r.Deleted})
 			h.hasMessages, c.Authors[r.From] = true, true
+			if r.Deleted && r.From == "" { // an erased author's matches nothing
+				continue
+			}
+			c.addStored(&r)
 			if r.Deleted {
 				h.deletedLast++
+				h.hasDeleted = true
+				h.deleted.Set(export.Key{}.Number(uint64(r.Seq)), &r)
 				continue
 			}
 			h.deletedLast = 0
@@ -160,9 +173,7 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 	if !h.hasMessages {
 		return nil
 	}
-	for m := range c.export.Messages(c.Plan) {
-		c.matcher.AddExported(m.Position, m.From, m.At, digestOf(m))
-	}
+	c.addExported()
 	c.matcher.Match(func(seq uint64) {
 		if r := h.records.Get(export.Key{}.Number(seq)); r != nil {
 			h.unmatched.Set(export.Key{}.Time(r.At).Number(seq), r)
@@ -171,6 +182,11 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 			h.hasTombstone = h.hasTombstone || c.export.HasTombstone(c.Plan, r.From, r.At)
 		}
 	})
+	if h.hasDeleted && (h.hasMarked || h.hasAbsent) {
+		if err := c.matchAgain(h); err != nil {
+			return err
+		}
+	}
 	for position := c.Plan.Length; position > 0 && h.certain == 0; position-- {
 		if c.matcher.Seq(position) != 0 {
 			h.matched = max(h.matched, position)
@@ -183,6 +199,37 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 		return nil
 	}
 	return c.checkDeleted(ctx, h)
+}
+
+func (c *conversation) addStored(r *admin.ImportRecord) {
+	c.matcher.AddStored(importer.Record{Seq: uint64(r.Seq), From: r.From, At: r.At, Digest: currentDigest(r), Deleted: r.Deleted})
+}
+
+func (c *conversation) addExported() {
+	for m := range c.export.Messages(c.Plan) {
+		c.matcher.AddExported(m.Position, m.From, m.At, digestOf(m))
+	}
+}
+
+// matchAgain omits the stored messages that the plan lacks, because a deleted message matches only next to a matched one.
+func (c *conversation) matchAgain(h *history) error {
+	next, err := c.export.NewMatcher()
+	if err != nil {
+		return err
+	}
+	first := c.matcher
+	c.matcher = next
+	for r := range h.records.All(nil) {
+		if h.unmatched.Get(export.Key{}.Time(r.At).Number(uint64(r.Seq))) == nil {
+			c.addStored(r)
+		}
+	}
+	for r := range h.deleted.All(nil) {
+		c.addStored(r)
+	}
+	c.addExported()
+	c.matcher.Match(func(uint64) {})
+	return errors.Join(first.Err(), first.Close())
 }
 
 // checkDeleted undoes the last matches where a message was written after its match was stored, or where tombstones

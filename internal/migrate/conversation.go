@@ -27,6 +27,7 @@ type conversation struct {
 	accepted   map[class]bool // see mayBeRefused
 	changes    []change
 	changeSize importer.BatchSize
+	changesCut int // by how much a request has fewer changes than changesMax
 	pins       []pin
 	extraPins  []int64 // pinned messages that the export does not pin
 	firstForm  bool    // the current message is stored as 0.6.0 mapped it

@@ -26,14 +26,14 @@ func convert(ctx context.Context, e *export.Export, files *fileSource, dir strin
 		return fmt.Errorf("%s is not empty; pass a new directory to --convert", dir)
 	}
 	c := converter{e, files, dir}
-	if err := c.writeLines("conversations.jsonl", func(out *json.Encoder) error { return c.conversations(ctx, out) }); err != nil {
+	if err := c.writeLines(conversationsFile, func(out *json.Encoder) error { return c.conversations(ctx, out) }); err != nil {
 		return err
 	}
-	if err := outputDir(dir).writeFormat(); err != nil {
+	if err := outputDir(dir).writeFormat(export.Format{Version: export.Version}); err != nil {
 		return err
 	}
 	// Last, so that an incomplete directory does not load.
-	return c.writeLines("users.jsonl", func(out *json.Encoder) error { return c.users(ctx, out) })
+	return c.writeLines(usersFile, func(out *json.Encoder) error { return c.users(ctx, out) })
 }
 
 func (c converter) write(name string, fill func(*bufio.Writer) error) error {
@@ -50,11 +50,7 @@ func (c converter) write(name string, fill func(*bufio.Writer) error) error {
 }
 
 func (c converter) writeLines(name string, fill func(*json.Encoder) error) error {
-	return c.write(name, func(w *bufio.Writer) error {
-		out := json.NewEncoder(w)
-		out.SetEscapeHTML(false)
-		return fill(out)
-	})
+	return c.write(name, func(w *bufio.Writer) error { return fill(newLineEncoder(w)) })
 }
 
 func (c converter) users(ctx context.Context, out *json.Encoder) error {

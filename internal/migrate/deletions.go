@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/parleychat/parley/clients/server/admin"
@@ -19,10 +20,11 @@ func (c *conversation) deleteMarked(ctx context.Context, past *history) error {
 	if !past.hasMarked && !past.hasAbsent {
 		return nil
 	}
-	guessed := export.NewTable[bool](c.export) // authors and times for which the content did not decide the match; true if Remapped
+	guessed := export.NewTable[export.Message](c.export) // the first of each author and time whose content did not decide the match
 	for m := range c.export.Messages(c.Plan) {
-		if changed, _ := c.matcher.Differs(m.Position); changed {
-			guessed.Set(export.KeyOf(m.From).Time(m.At), &m.Remapped)
+		key := export.KeyOf(m.From).Time(m.At)
+		if changed, _ := c.matcher.Differs(m.Position); changed && guessed.Get(key) == nil {
+			guessed.Set(key, m)
 		}
 	}
 	if err := c.matcher.Err(); err != nil {
@@ -31,13 +33,21 @@ func (c *conversation) deleteMarked(ctx context.Context, past *history) error {
 	var stop error
 	var surplus []int64
 	for r := range past.unmatched.All(nil) {
-		remapped := guessed.Get(export.KeyOf(r.From).Time(r.At))
-		changed := remapped != nil
-		switch isPart, err := c.isSurplusPart(ctx, r, changed && !*remapped && !c.isMarked(r)); {
+		m := guessed.Get(export.KeyOf(r.From).Time(r.At))
+		changed := m != nil
+		if changed && m.Remapped && !c.isMarked(r) {
+			if isPart, err := c.isFirstFormPart(ctx, r, m); err != nil {
+				return err
+			} else if isPart {
+				continue
+			}
+		}
+		switch isPart, err := c.isSurplusPart(ctx, r, changed && !m.Remapped && !c.isMarked(r)); {
 		case err != nil:
 			return err
 		case isPart:
 			surplus = append(surplus, r.Seq)
+		case !c.isMarked(r) && r.From == "" && c.Plan.HasErased: // the plan has reported it
 		case !c.isMarked(r):
 			past.ambiguous.Set(export.KeyOf(r.From).Time(r.At), new(true))
 			c.change(export.Messages, c.place(r.Seq), "missing from this export, but not marked as deleted: stays in Parley")
@@ -58,6 +68,19 @@ func (c *conversation) deleteMarked(ctx context.Context, past *history) error {
 		}
 	}
 	return stop
+}
+
+// isFirstFormPart reports whether a stored message is a further part of one as 0.6.0 mapped it: more of its text, or its files.
+func (c *conversation) isFirstFormPart(ctx context.Context, r *admin.ImportRecord, m *export.Message) (bool, error) {
+	part, err := c.storedMessage(ctx, r.Seq)
+	if err != nil || r.Seq < int64(c.matcher.Seq(m.Position)) {
+		return false, err
+	}
+	words, notes := wordsOf(&part, len(m.Files))
+	if words == "" {
+		return len(m.Files) > 0 && len(part.Media)+len(notes) > 0, nil
+	}
+	return export.MayBeCut(m.FirstText) && strings.Contains(m.FirstText, words), nil
 }
 
 // isSurplusPart reports whether a stored message continues the text of one that the source has changed, and that needs no such part now.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate/export"
@@ -17,8 +18,15 @@ const (
 
 // listing has the state of each conversation of the tenant at the start of a run.
 type listing struct {
-	complete           bool
-	byExternal, byPair export.Table[[]byte]
+	complete, isEmpty  bool
+	byExternal, byPair export.Table[listed]
+	closed             export.Table[string] // the IDs of direct conversations with an erased user, by the other user and ID
+}
+
+type listed struct {
+	ID, Kind  string
+	State     []byte
+	HasRoster bool
 }
 
 // stateOf returns a digest that changes with any change of a conversation. The time of the last change
@@ -32,25 +40,41 @@ func stateOf(found *admin.Inspected) []byte {
 	return sum.Sum(nil)
 }
 
+func (all *listing) add(conversations []admin.Inspected) {
+	for i := range conversations {
+		found := &conversations[i]
+		all.isEmpty = false
+		users := slices.DeleteFunc(slices.Clone(found.Members), func(m admin.Member) bool { return m.User == "" })
+		entry := &listed{ID: found.ID, Kind: found.Kind, State: stateOf(found), HasRoster: found.RulesVersion >= changesRules}
+		if found.Kind == "channel" {
+			entry.Kind = export.Room
+		}
+		switch {
+		case found.ExternalID != "":
+			all.byExternal.Set(export.KeyOf(found.ExternalID), entry)
+		case found.Kind == export.Direct && len(users) == 2:
+			all.byPair.Set(pairKey(users[0].User, users[1].User), entry)
+		case found.Kind == export.Direct && len(users) == 1:
+			all.closed.Set(export.KeyOf(users[0].User).Text(found.ID), &found.ID)
+		}
+	}
+}
+
 func pairKey(a, b string) export.Key { return export.KeyOf(min(a, b)).Text(max(a, b)) }
 
 // list gives up when it has made more requests than the export has conversations, because comparing those is then cheaper.
 func (l *loader) list(ctx context.Context) error {
-	l.listing = listing{byExternal: export.NewTable[[]byte](l.export), byPair: export.NewTable[[]byte](l.export)}
+	l.listing = listing{byExternal: export.NewTable[listed](l.export), byPair: export.NewTable[listed](l.export)}
+	l.listing.closed, l.listing.isEmpty = export.NewTable[string](l.export), true
 	left := l.report.Total[export.Conversations]
 	for page, err := range l.api.ListAllConversationsPages(ctx, admin.ListAllConversationsQuery{Limit: listPageSize}) {
 		if refused(err) { // a conversation was deleted while its page was read
+			l.listing.isEmpty = false
 			return nil
 		} else if err != nil {
 			return err
 		}
-		for _, found := range page.Conversations {
-			if found.ExternalID != "" {
-				l.listing.byExternal.Set(export.KeyOf(found.ExternalID), new(stateOf(&found)))
-			} else if found.Kind == export.Direct && len(found.Members) == 2 {
-				l.listing.byPair.Set(pairKey(found.Members[0].User, found.Members[1].User), new(stateOf(&found)))
-			}
-		}
+		l.listing.add(page.Conversations)
 		left--
 		if left < 0 && page.Cursor != "" {
 			return nil
@@ -60,13 +84,13 @@ func (l *loader) list(ctx context.Context) error {
 	return nil
 }
 
-// stateFor returns the state of the conversation that a run would compare with a plan, or nil.
-func (all *listing) stateFor(p *export.Plan) *[]byte {
+// find returns the conversation that a run would compare with a plan, or nil.
+func (all *listing) find(p *export.Plan) *listed {
 	if !all.complete {
 		return nil
 	}
-	if state := all.byExternal.Get(export.KeyOf(p.ID)); state != nil || len(p.Members) != 2 {
-		return state
+	if found := all.byExternal.Get(export.KeyOf(p.ID)); found != nil || len(p.Members) != 2 {
+		return found
 	}
 	return all.byPair.Get(pairKey(p.Members[0].User, p.Members[1].User))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -27,7 +28,8 @@ type loader struct {
 	listing  listing
 	progress *progress
 
-	skipFailed bool // a message that cannot be stored is no failure
+	skipFailed     bool // a message that cannot be stored is no failure
+	ignoreErasures bool
 
 	largest atomic.Int64 // the size of a long text that the server has accepted
 	exposed sync.Once    // the warning about hidden messages that stay readable
@@ -38,6 +40,24 @@ type loader struct {
 
 func newLoader(e *export.Export, files *fileSource, url, key string) *loader {
 	return &loader{export: e, report: e.Report, api: newClient(url, key), files: files, uploads: make(chan struct{}, uploadsMax)}
+}
+
+// checkTenant refuses an export that would duplicate the tenant's own data, or undo an erasure.
+func (l *loader) checkTenant(ctx context.Context) error {
+	if len(l.export.Accounts) > 0 {
+		page, err := l.api.ExportUsers(ctx, admin.ExportUsersQuery{Limit: listPageSize})
+		if err != nil {
+			return fmt.Errorf("read the users: %w", err)
+		}
+		if slices.ContainsFunc(page.Users, func(u admin.ExportedUser) bool { return slices.Contains(l.export.Accounts, u.Account) }) {
+			return errors.New("this is the tenant that the export came from, and would get its conversations twice; " +
+				"pass the --url and the API key of another server or tenant")
+		}
+	}
+	if err := l.list(ctx); err != nil {
+		return fmt.Errorf("list conversations: %w", err)
+	}
+	return l.checkErasures(ctx)
 }
 
 // run makes two passes. Lists are ordered by when the server stored a conversation's last message,
@@ -54,9 +74,6 @@ func (l *loader) run(ctx context.Context) error {
 	}
 	if err := l.restrictUsers(ctx); err != nil {
 		return fmt.Errorf("store suspensions and privacy settings: %w", err)
-	}
-	if err := l.list(ctx); err != nil {
-		return fmt.Errorf("list conversations: %w", err)
 	}
 	l.total = uint64(l.report.Total[export.Messages] - l.report.Skipped[export.Messages])
 	ctx, stop := context.WithCancelCause(ctx)
@@ -85,10 +102,10 @@ func (l *loader) run(ctx context.Context) error {
 			break
 		}
 		c := &conversation{loader: l, state: state{Plan: p, Left: p.Counts}}
-		if c.skipUnchanged() {
-			continue
-		}
 		start(c, func() error {
+			if skipped, err := c.skipUnchanged(ctx); skipped || err != nil {
+				return err
+			}
 			err := c.load(ctx)
 			if err == nil {
 				unfinished.Set(export.Key{}.Time(p.LastAt).Text(p.ID), &c.state)

@@ -271,6 +271,18 @@ func (c *conversation) finishMembers(ctx context.Context) error {
 	if err := c.crossGaps(ctx, math.MaxInt64); err != nil {
 		return err
 	}
+	return c.storePreferences(ctx)
+}
+
+// storePreferences reads a room's followers first, because most have the mute with which they start, and each change is a request.
+func (c *conversation) storePreferences(ctx context.Context) (err error) {
+	stored := &roster{}
+	if c.Kind == export.Room && c.Plan.Settings != nil {
+		stored, err = c.readRoster(ctx, c.ID)
+		if err != nil {
+			return err
+		}
+	}
 	for _, m := range c.Plan.Members {
 		r := admin.PreferAsRequest{Archived: ifChanged(false, m.Archived), Pinned: ifChanged(false, m.Pinned)}
 		r.MarkedUnread = ifChanged(false, m.MarkedUnread)
@@ -281,6 +293,12 @@ func (c *conversation) finishMembers(ctx context.Context) error {
 			r.MutedUntil = &m.MutedUntil
 		case c.Kind == export.Room && c.Plan.Settings != nil: // its followers start muted
 			r.MutedUntil = new(time.Unix(0, 0).UTC())
+		}
+		if has, known := stored.members[m.User]; known && r.MutedUntil != nil {
+			unmuted := has.MutedUntil.IsZero() && r.MutedUntil.Before(time.Now())
+			if unmuted || has.MutedUntil.Equal(*r.MutedUntil) {
+				r.MutedUntil = nil
+			}
 		}
 		if r != (admin.PreferAsRequest{}) && c.Roles[m.User] != "" {
 			if err := c.api.PreferAs(ctx, c.ID, m.User, r); err != nil {

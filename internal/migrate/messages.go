@@ -89,11 +89,14 @@ func (c *conversation) enqueue(ctx context.Context, m *export.Message, past *his
 	}
 	p := pending{Message: m, QuoteSeq: int64(c.matcher.Seq(m.Quote)), RootSeq: int64(c.matcher.Seq(m.Root))}
 	if p.RootSeq != 0 {
-		if open, err := c.canReply(ctx, m.From, p.RootSeq, past); err != nil {
+		root, err := c.threadFor(ctx, m, p.RootSeq, past)
+		if err != nil {
 			return err
-		} else if !open {
-			p.QuoteSeq, p.RootSeq = cmp.Or(p.QuoteSeq, p.RootSeq), 0
 		}
+		if root == 0 {
+			p.QuoteSeq = cmp.Or(p.QuoteSeq, p.RootSeq)
+		}
+		p.RootSeq = root
 	} else if m.Root != 0 || (m.Quote != 0 && p.QuoteSeq == 0) {
 		c.change(export.Messages, m.Where, "reply to a message that is not stored: becomes an ordinary message")
 	}
@@ -104,17 +107,23 @@ func (c *conversation) enqueue(ctx context.Context, m *export.Message, past *his
 	return c.add(ctx, p)
 }
 
-// canReply reports whether a user can reply in a message's thread. The plan does not know what earlier runs have stored.
-func (c *conversation) canReply(ctx context.Context, user string, seq int64, past *history) (bool, error) {
-	if c.Kind == export.Room || seq > c.Earlier {
-		return c.Kind != export.Room, nil
+// threadFor returns the root of the thread for a reply to a stored message, or 0. The plan does not know what earlier runs have stored.
+func (c *conversation) threadFor(ctx context.Context, reply *export.Message, seq int64, past *history) (int64, error) {
+	switch {
+	case c.Kind == export.Room:
+		return 0, nil
+	case seq > c.Earlier:
+		return seq, nil
 	}
+	stored, err := c.storedMessage(ctx, seq)
+	root := cmp.Or(stored.Thread, seq) // the replacement of a deleted root is stored as a reply
+	user := reply.From
 	limited := slices.ContainsFunc(c.Plan.Members, func(m export.Member) bool { return m.User == user && !m.HistoryFrom.IsZero() })
-	if joined := past.joined[user]; limited && c.Roles[user] != "" && (joined == 0 || joined > seq) {
-		return false, nil
+	if joined := past.joined[user]; limited && c.Roles[user] != "" && (joined == 0 || joined > root) {
+		c.change(export.Messages, reply.Where, "reply becomes a quote: an earlier run has stored its root, which its author cannot read")
+		return 0, err
 	}
-	root, err := c.storedMessage(ctx, seq)
-	return !root.Deleted && root.Thread == 0, err // the replacement of a deleted root is stored as a reply
+	return root, err
 }
 
 func (c *conversation) storeFinal(ctx context.Context) error {

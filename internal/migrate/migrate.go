@@ -41,6 +41,7 @@ type Options struct {
 	FileHeaders        Headers
 	SkipFailedFiles    bool
 	SkipFailedMessages bool
+	IgnoreErasures     bool
 
 	ProgressFile string // or empty for none
 
@@ -66,7 +67,7 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 	defer archive.Close()
 	files := &fileSource{archive: archive, temp: e.Dir, hosts: o.FileHosts, headers: o.FileHeaders, skipFailed: o.SkipFailedFiles}
 	l := newLoader(e, files, o.URL, o.Key)
-	l.skipFailed = o.SkipFailedMessages
+	l.skipFailed, l.ignoreErasures = o.SkipFailedMessages, o.IgnoreErasures
 	if o.Tenant != nil {
 		l.api, err = l.api.ForTenant(*o.Tenant)
 		if err != nil {
@@ -100,6 +101,9 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 	if o.DryRun {
 		dryRun(e, files)
 		return e.Err()
+	}
+	if err := cmp.Or(l.checkTenant(ctx), e.Err()); err != nil {
+		return fmt.Errorf("nothing was stored: %w", err)
 	}
 	l.progress = openProgress(e, o.ProgressFile)
 	defer l.progress.close()

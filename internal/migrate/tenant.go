@@ -196,11 +196,12 @@ func (x *exporter) assemble(users *exportedUsers) (*ExportSummary, error) {
 		summary.Counts[export.Users]++
 		err = x.out.appendLine(usersFile, placeholder)
 	}
-	return summary, cmp.Or(err, x.out.removeStale(x.run), x.out.writeFormat())
+	format := export.Format{Version: export.Version, Users: summary.Counts[export.Users], Conversations: found, Accounts: users.first}
+	return summary, cmp.Or(err, x.out.removeStale(x.run), x.out.writeFormat(format))
 }
 
-func (d outputDir) writeFormat() error {
-	return d.writeLines(export.FormatFile, func(out *json.Encoder) error { return out.Encode(export.Format{Version: export.Version}) })
+func (d outputDir) writeFormat(format export.Format) error {
+	return d.writeLines(export.FormatFile, func(out *json.Encoder) error { return out.Encode(format) })
 }
 
 func newLineEncoder(w *bufio.Writer) *json.Encoder {

@@ -168,6 +168,7 @@ func (c *conversationExport) copyOwnPicture(ctx context.Context) (err error) {
 // finishLine adds the members, whom the messages have completed.
 func (c *conversationExport) finishLine() {
 	line := &c.Line
+	line.MessageCount = c.Counts[export.Messages]
 	lacksPeer := line.Kind == export.Direct && len(c.members) < 2
 	if lacksPeer {
 		line.Kind, line.Title, line.Frozen = export.Group, placeholder.Name, true

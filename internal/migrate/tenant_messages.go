@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -91,15 +92,36 @@ func (c *conversationExport) addReactions(m *export.Message, from *admin.Exporte
 	for _, r := range from.Reactions {
 		if c.reads(r.User, from.Seq) {
 			m.Reactions = append(m.Reactions, export.Reaction{User: r.User, Emoji: r.Emoji})
+		} else {
+			c.leaveOut(1, "reactions of users who have left, or cannot read the message")
 		}
 	}
-	if c.Line.Kind == export.Room && from.ReactionCount > 0 {
+	unnamed := from.ReactionCount - int64(len(from.Reactions))
+	switch {
+	case unnamed == 0:
+	case c.Line.Kind == export.Room:
 		for r := range c.reactions.All(export.Key{}.Number(uint64(from.Seq))) {
 			m.Reactions = append(m.Reactions, *r)
+			unnamed--
+		}
+		c.leaveOut(unnamed, "reactions in a channel whose users the server does not name: it names each current follower's newest 200")
+	case c.hasBlock():
+		c.leaveOut(unnamed, "reactions that a block hides from one user")
+	case c.source.Encrypted:
+		c.leaveOut(unnamed, "encrypted reactions")
+	default:
+		c.leaveOut(unnamed, "reactions of erased users")
+	}
+}
+
+// hasBlock reports whether a user of a direct conversation blocks the peer.
+func (c *conversationExport) hasBlock() bool {
+	for _, m := range c.members {
+		if m.Gaps.Has(math.MaxInt64) {
+			return c.source.Kind == export.Direct
 		}
 	}
-	c.leaveOut(from.ReactionCount-int64(len(m.Reactions)),
-		"reactions of users who have left, encrypted ones, those that a block hides, and in a channel those before a user's newest 200")
+	return false
 }
 
 // addCardState handles the cards that have state: polls and calls.

@@ -237,7 +237,8 @@ func TestFormatVersion(t *testing.T) {
 	for want, files := range map[string]tree{
 		"the format's version is 2":        valid.with("format.json", `{"version":2}`),
 		"the format's version is 0":        valid.with("format.json", `{}`),
-		`has the unknown field "gaps"`:     unversioned,
+		"needs the file format.json":       unversioned,
+		": read_to is a JSON string":       conversation(member(`"read_to":"7"`)),
 		`has the unknown field "until"`:    conversation(member(`"gaps":[{"from":1,"until":2}]`)),
 		"in order and without overlap":     conversation(member(`"hidden":[{"from":3},{"from":5}]`)),
 		`with "seq", use "gaps"`:           conversation(member(`"history_from":1700000000`)),

@@ -16,6 +16,7 @@ var placeholder = export.User{ID: "migration:erased", Name: "Deleted user", Serv
 // exportedUsers describes the file of users.
 type exportedUsers struct {
 	accounts       export.Table[bool]
+	first          []string // the accounts on the first page
 	count          int
 	hasPlaceholder bool
 	leftOut        map[string]int64
@@ -61,6 +62,9 @@ func (x *exporter) exportUsers(ctx context.Context) (*exportedUsers, error) {
 
 func (u *exportedUsers) add(user *admin.ExportedUser, line *export.User) {
 	u.accounts.Set(export.KeyOf(user.Account), new(true))
+	if len(u.first) < listPageSize {
+		u.first = append(u.first, user.Account)
+	}
 	u.count++
 	u.hasPlaceholder = u.hasPlaceholder || user.User == placeholder.ID
 	if user.Picture != "" && line.Picture == "" && line.PictureFile == nil {

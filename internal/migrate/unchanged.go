@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate/export"
@@ -25,14 +26,24 @@ func (c *conversation) skipFiles(m *export.Message, files int, why string) {
 }
 
 // skipUnchanged accounts for a conversation as a comparison would, if neither its plan nor the server's copy has changed since they agreed.
-func (c *conversation) skipUnchanged() bool {
-	state := c.listing.stateFor(c.Plan)
-	if state == nil {
-		return false
+func (c *conversation) skipUnchanged(ctx context.Context) (bool, error) {
+	listed := c.listing.find(c.Plan)
+	if listed == nil {
+		return false, nil
 	}
-	known := c.progress.find(c.Plan.Digest, *state)
+	state := listed.State
+	if listed.HasRoster && needsRoster(c.Plan, listed.Kind) {
+		r, err := c.readRoster(ctx, listed.ID)
+		if refused(err) { // it was deleted just now
+			return false, nil
+		} else if err != nil {
+			return false, err
+		}
+		state = slices.Concat(state, r.digest)
+	}
+	known := c.progress.find(c.Plan.Digest, state)
 	if known == nil {
-		return false
+		return false, nil
 	}
 	if len(known.Lacking) > 0 {
 		files := map[uint64]int{}
@@ -45,24 +56,35 @@ func (c *conversation) skipUnchanged() bool {
 	}
 	c.report.Exists(c.Left[export.Messages])
 	c.done(c.Left)
-	return true
+	return true, nil
 }
 
-// remember records a finished conversation for the next run. A list does not show a room's followers or anyone's bans,
-// so conversations with those are always compared.
+// remember records a finished conversation for the next run.
 func (c *conversation) remember(ctx context.Context) error {
-	if !c.progress.writable() || c.Noted || c.Kind == export.Room || len(c.Plan.Banned) > 0 {
+	if !c.progress.writable() || c.Noted || (needsRoster(c.Plan, c.Kind) && !c.Batches) {
 		return nil
 	}
 	found, err := c.api.InspectConversation(ctx, c.ID)
-	agrees := err == nil && c.agrees(&found)
+	state, agrees := stateOf(&found), err == nil
+	if agrees && needsRoster(c.Plan, c.Kind) {
+		var r *roster
+		r, err = c.readRoster(ctx, c.ID)
+		agrees = err == nil && r.hasBans(c.Plan)
+		if agrees {
+			state, found.Members = slices.Concat(state, r.digest), nil
+			for user, m := range r.members {
+				found.Members = append(found.Members, admin.Member{User: user, Role: m.Role})
+			}
+		}
+	}
+	agrees = agrees && c.agrees(&found)
 	if agrees && found.Last > c.After { // another run may have written
 		var later admin.ImportRecords
 		later, err = c.api.ListImports(ctx, c.ID, admin.ListImportsQuery{After: c.After})
 		agrees = err == nil && len(later.Messages) == 0 && later.To >= found.Last
 	}
 	if agrees {
-		c.progress.add(c.Plan.Digest, stateOf(&found), c.Lacking)
+		c.progress.add(c.Plan.Digest, state, c.Lacking)
 	}
 	if refused(err) { // it was deleted just now
 		return nil
@@ -80,7 +102,8 @@ func (c *conversation) agrees(found *admin.Inspected) bool {
 		roles[m.User] = m.Role
 	}
 	_, differs := c.description(found)
-	frozen := found.Controls != nil && found.Controls.Frozen
+	controls := cmp.Or(found.Controls, &admin.Controls{})
 	policy := *cmp.Or(found.Policy, &admin.Policy{})
-	return !differs && maps.Equal(roles, c.Roles) && frozen == c.Frozen && policy == c.Policy && !found.Encrypted
+	return !differs && maps.Equal(roles, c.Roles) && controls.Frozen == c.Frozen && controls.Public == c.Public &&
+		policy == c.Policy && !found.Encrypted
 }

@@ -30,6 +30,7 @@ type Export struct {
 	Report   *Report
 	Progress func(phase string, done, total uint64)
 	Access   Access
+	Accounts []string // see Format
 
 	// The results of Prepare.
 	Unused []string // subjects in the map that no user has; only if a user is Unmapped
@@ -55,6 +56,7 @@ type Export struct {
 	lastUsed      string
 	serial        uint64
 	cachedUsers   map[string]*User
+	erased        map[string]bool // the IDs of Access.Erased, who are not in Users
 	problems      []error
 	guest         *User    // the first one
 	fullMembers   []string // the IDs of the active people who are no guests; only with Access.OpenChannels
@@ -75,6 +77,7 @@ func New(ctx context.Context, report *Report, progress func(phase string, done, 
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	e := &Export{Dir: dir, Report: report, Progress: progress, db: db, cipher: aead, cachedUsers: map[string]*User{}}
+	e.erased = map[string]bool{}
 	e.ctx, e.cancel = context.WithCancelCause(ctx)
 	e.Users, e.Plans, e.conversations, e.used = NewTable[User](e), NewTable[Plan](e), NewTable[Conversation](e), NewTable[Conversation](e)
 	e.messages, e.prepared = NewTable[Message](e), NewTable[Message](e)

@@ -31,6 +31,7 @@ type Plan struct {
 
 	Titled        bool // the title is the source's
 	HasTombstones bool
+	HasErased     bool // messages of Access.Erased are left out
 	SharesPair    bool // the export has several direct conversations of its two users
 	Incomplete    bool // the source may have more members than the export lists
 }
@@ -71,6 +72,10 @@ func (e *Export) Prepare(names *UserMap) error {
 		}
 		if c.Deleted {
 			p.addDeleted()
+			continue
+		}
+		if pairOf(c) != nil && (e.erased[c.Members[0].User] || e.erased[c.Members[1].User]) { // the server has closed it
+			p.skipAll(erasedUser)
 			continue
 		}
 		if pair := pairOf(c); pair != nil {
@@ -145,6 +150,10 @@ func (p *planner) addMembers(all []Member) {
 	p.Report.Skip(Counts{Members: max(c.MemberCount-len(all), 0)}, c.Where, "counted, but not listed in the export")
 	seen := map[string]Member{}
 	for _, m := range all {
+		if p.erased[m.User] {
+			p.Report.Skip(Counts{Members: 1}, c.Where, erasedUser)
+			continue
+		}
 		u := p.requireUser(m.User, c.Where)
 		m.User, m.Role = u.Subject, cmp.Or(m.Role, "member")
 		other, twice := seen[m.User]

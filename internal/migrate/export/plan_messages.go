@@ -49,6 +49,8 @@ func (p *planner) addMessages() {
 		case m.Skip != "":
 		case !m.At.After(c.Truncated):
 			m.Skip = "message before the channel was truncated"
+		case p.erased[m.From]:
+			m.Skip, c.HasErased = erasedUser, true
 		case empty:
 			m.Skip = "empty message"
 		case len(m.Data) > textMax:
@@ -153,7 +155,7 @@ func (p *planner) joinThread(m *Message, self *target) {
 	case root == nil:
 		m.ID = cmp.Or(m.ID, thread)
 		self.ID, self.Replaces = m.ID, thread
-		root, m.Changes = self, append(m.Changes, "reply starts a thread of its own: its root is missing or dated later")
+		root, m.Changes = self, append(m.Changes, "reply starts a thread of its own, unless it is stored in one: its root is missing or later")
 	case root.Replies == parley.ThreadRepliesMax:
 		root, m.Changes = self, append(m.Changes, "starts a new thread after 10,000 replies")
 	case !m.Notice && p.reads(m.From, m.At, m.Seq) && !p.reads(m.From, root.At, root.Seq):

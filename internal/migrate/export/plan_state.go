@@ -26,13 +26,15 @@ func (m *Member) namesSeqs() bool { return m.ReadTo != nil || len(m.Gaps)+len(m.
 // mapBlocks follows prepareUsers.
 func (e *Export) mapBlocks() {
 	for u := range e.Users.All(nil) {
+		hasBlocks := len(u.Blocked) > 0
+		u.Blocked = slices.DeleteFunc(u.Blocked, func(id string) bool { return e.erased[id] })
 		for i, id := range u.Blocked {
 			u.Blocked[i] = e.requireUser(id, u.Where).Subject
 			if id == u.ID {
 				e.Invalid(u.Where, "the user %.60q blocks themselves; remove that", id)
 			}
 		}
-		if len(u.Blocked) > 0 {
+		if hasBlocks {
 			e.SetUser(*u)
 		}
 	}

@@ -33,21 +33,22 @@ const (
 
 // Conversation is a line of conversations.jsonl.
 type Conversation struct {
-	ID          string          `json:"id"`
-	Kind        string          `json:"kind,omitempty"`
-	Title       string          `json:"title,omitempty"`
-	Description string          `json:"description,omitempty"`
-	Picture     string          `json:"picture,omitempty"`
-	Metadata    json.RawMessage `json:"metadata,omitempty"`
-	Public      bool            `json:"public,omitempty"`
-	Frozen      bool            `json:"frozen,omitempty"`
-	AdminsSend  bool            `json:"admins_send,omitempty"`
-	Truncated   time.Time       `json:"truncated_at,omitzero"` // the source shows no message up to this time
-	Deleted     bool            `json:"deleted,omitempty"`     // or disabled
-	PictureFile *File           `json:"picture_file,omitempty"`
-	Settings    *Settings       `json:"settings,omitempty"`
-	Members     []Member        `json:"members"`
-	Messages    string          `json:"messages,omitempty"` // path of their file
+	ID           string          `json:"id"`
+	Kind         string          `json:"kind,omitempty"`
+	Title        string          `json:"title,omitempty"`
+	Description  string          `json:"description,omitempty"`
+	Picture      string          `json:"picture,omitempty"`
+	Metadata     json.RawMessage `json:"metadata,omitempty"`
+	Public       bool            `json:"public,omitempty"`
+	Frozen       bool            `json:"frozen,omitempty"`
+	AdminsSend   bool            `json:"admins_send,omitempty"`
+	Truncated    time.Time       `json:"truncated_at,omitzero"` // the source shows no message up to this time
+	Deleted      bool            `json:"deleted,omitempty"`     // or disabled
+	PictureFile  *File           `json:"picture_file,omitempty"`
+	Settings     *Settings       `json:"settings,omitempty"`
+	Members      []Member        `json:"members"`
+	Messages     string          `json:"messages,omitempty"` // path of their file
+	MessageCount int             `json:"message_count,omitempty"`
 
 	Where       string `json:",omitempty"`
 	MemberCount int    `json:",omitempty"` // as the source states it

@@ -22,6 +22,11 @@ const (
 // Format is the content of FormatFile.
 type Format struct {
 	Version int `json:"version"`
+
+	// The export of a tenant also has these.
+	Users         int      `json:"users,omitempty"`
+	Conversations int      `json:"conversations,omitempty"`
+	Accounts      []string `json:"accounts,omitempty"` // of its first users, by which a load recognizes the tenant
 }
 
 // UserState is a user's privacy settings and suspension.

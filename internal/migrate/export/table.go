@@ -49,6 +49,8 @@ func (t Table[T]) Set(k Key, value *T) {
 	}
 }
 
+func (t Table[T]) delete(k Key) { t.e.check(t.e.db.Delete(slices.Concat(t.prefix, k), pebble.NoSync)) }
+
 func (t Table[T]) decode(sealed []byte, value *T) error {
 	text, err := t.e.cipher.Open(nil, nil, sealed, nil)
 	if err != nil {

@@ -14,13 +14,13 @@ type Tombstone struct {
 // Tombstones returns those of a plan, the oldest first.
 func (e *Export) Tombstones(p *Plan) iter.Seq[*Tombstone] { return e.tombstones.All(KeyOf(p.ID)) }
 
-// HasTombstone reports whether a plan has one for an author and a time.
+// HasTombstone reports whether a plan has one for an author, who is empty if erased, and a time.
 func (e *Export) HasTombstone(p *Plan, from string, at time.Time) bool {
 	if !p.HasTombstones {
 		return false
 	}
 	for t := range e.tombstones.All(KeyOf(p.ID).Time(at)) {
-		if t.From == "" || t.From == from {
+		if t.From == "" || from == "" || t.From == from {
 			return true
 		}
 	}
@@ -45,15 +45,19 @@ func (p *planner) subjectOf(id string) string {
 	return p.mapUser(&User{ID: id}, p.userMap).Subject
 }
 
-// addDeleted skips a conversation, and keeps what identifies the copy of an earlier run.
-func (p *planner) addDeleted() {
-	const why = "deleted or disabled conversation"
+func (p *planner) skipAll(why string) {
 	c := &p.plan
 	p.Report.Skip(Counts{Conversations: 1, Members: max(len(c.Members), c.MemberCount)}, c.Where, why)
 	for m := range p.messages.All(KeyOf(c.ID)) {
 		p.Report.Skip(m.Counts(), m.Where, why)
 		p.addTombstone(m)
 	}
+}
+
+// addDeleted skips a conversation, and keeps what identifies the copy of an earlier run.
+func (p *planner) addDeleted() {
+	c := &p.plan
+	p.skipAll("deleted or disabled conversation")
 	if c.Members == nil {
 		c.Members = []Member{}
 	}

@@ -3,6 +3,7 @@ package export
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/parleychat/parley"
@@ -62,6 +63,10 @@ func (e *Export) prepareUsers(names *UserMap) {
 			e.Invalid(to.Where, "the users %.60q and %.60q both map to %q, and would read each other's messages", *other, u.ID, to.Subject)
 		}
 		owners.Set(KeyOf(to.Subject), &u.ID)
+		if slices.Contains(e.Access.Erased, to.Subject) {
+			e.leaveOut(u)
+			continue
+		}
 		u.Subject = to.Subject
 		u.Name = e.fitText(Users, u.Where, "name", oneLine(u.Name), nameMax)
 		u.Picture = e.fitPicture(Users, u.Where, u.Picture)
@@ -81,6 +86,16 @@ func (e *Export) prepareUsers(names *UserMap) {
 			e.Unused = append(e.Unused, to.Subject)
 		}
 	}
+}
+
+const erasedUser = "names a user who was erased in Parley"
+
+func (e *Export) leaveOut(u *User) {
+	e.Report.Skip(Counts{Users: 1}, u.Where, "erased in Parley")
+	e.erased[u.ID] = true
+	e.Users.delete(KeyOf(u.ID))
+	delete(e.cachedUsers, u.ID)
+	e.fullMembers = slices.DeleteFunc(e.fullMembers, func(id string) bool { return id == u.ID })
 }
 
 func (e *Export) mapUser(u *User, names *UserMap) Mapping {

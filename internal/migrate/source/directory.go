@@ -23,7 +23,7 @@ type directory struct {
 	dir  string
 	read export.Table[bool] // the names of files
 
-	version int
+	format export.Format
 }
 
 func readDirectory(ctx context.Context, in *Input) error {
@@ -47,10 +47,11 @@ func readDirectory(ctx context.Context, in *Input) error {
 	if err := d.readVersion(ctx); err != nil {
 		return err
 	}
-	if err := d.file(ctx, "users.jsonl", d.user); err != nil {
+	if err := d.file(ctx, "users.jsonl", d.format.Users, d.user); err != nil {
 		return err
 	}
-	if err := d.file(ctx, "conversations.jsonl", func(r record) error { return d.conversation(ctx, r) }); err != nil {
+	conversation := func(r record) error { return d.conversation(ctx, r) }
+	if err := d.file(ctx, "conversations.jsonl", d.format.Conversations, conversation); err != nil {
 		return err
 	}
 	return in.Archive.walk(false, func(e entry) error {
@@ -79,12 +80,22 @@ func (d *directory) resolveFile(f *export.File) (err error) {
 	return err
 }
 
-func (d *directory) file(ctx context.Context, name string, h handler) error {
+// file reads a file that the export says to have at least so many records.
+func (d *directory) file(ctx context.Context, name string, stated int, h handler) error {
 	name, err := d.resolve(name)
 	if err != nil {
 		return err
 	}
-	return d.records(ctx, entry{name, func() (io.ReadCloser, error) { return d.Archive.Open(name) }}, nil, h)
+	found := 0
+	err = d.records(ctx, entry{name, func() (io.ReadCloser, error) { return d.Archive.Open(name) }}, nil, func(r record) error {
+		found++
+		return h(r)
+	})
+	if err == nil && found < stated {
+		d.Invalid(name, `has %d records, and the export counts %d; copy it again, or correct the count in %s or in "message_count"`,
+			found, stated, export.FormatFile)
+	}
+	return err
 }
 
 // unknownField returns an error that names the first field of a valid object that into does not have.
@@ -150,8 +161,9 @@ func (d *directory) conversation(ctx context.Context, r record) error {
 	}
 	var c struct {
 		first
-		Settings    *export.Settings
-		PictureFile *export.File `json:"picture_file"`
+		Settings     *export.Settings
+		PictureFile  *export.File `json:"picture_file"`
+		MessageCount int          `json:"message_count"`
 	}
 	if err := d.decode(export.Conversations, r, d.fields(&c, &c.first)); err != nil {
 		return err
@@ -188,7 +200,8 @@ func (d *directory) conversation(ctx context.Context, r record) error {
 	if c.Messages == "" {
 		return nil
 	}
-	if err := d.file(ctx, c.Messages, func(r record) error { return d.message(out.ID, r) }); err != nil && ctx.Err() == nil {
+	message := func(r record) error { return d.message(out.ID, r) }
+	if err := d.file(ctx, c.Messages, c.MessageCount, message); err != nil && ctx.Err() == nil {
 		return r.errorf("%w", err)
 	}
 	return nil
@@ -215,6 +228,9 @@ func (d *directory) member(r record) (out export.Member, err error) {
 		return out, err
 	}
 	if err := unknownField(r.json, into); err != nil { // a misspelled restriction would open the history
+		if unknownField(r.json, &m) == nil {
+			return out, r.errorf("the member %.60q has the %w, which needs the file %s; copy it from the export", m.User, err, export.FormatFile)
+		}
 		return out, r.errorf("the member %.60q has the %w; correct or remove it", m.User, err)
 	}
 	date := func(field string, text scalar) time.Time {

@@ -24,22 +24,22 @@ func (d *directory) readVersion(ctx context.Context) error {
 		return err
 	}
 	_ = file.Close() // it was only read
-	var format export.Format
-	if err := d.file(ctx, export.FormatFile, func(r record) error { return d.decode(export.Files, r, &format) }); err != nil {
+	format := &d.format
+	if err := d.file(ctx, export.FormatFile, 0, func(r record) error { return d.decode(export.Files, r, format) }); err != nil {
 		return err
 	}
 	if format.Version != export.Version {
 		return fmt.Errorf("%s: the format's version is %d, and this release reads version %d, or a directory without that file; "+
 			"use the release that wrote it", name, format.Version, export.Version)
 	}
-	d.version = format.Version
+	d.Accounts = format.Accounts
 	_, err = d.resolve(export.LeftOutFile) // it is for people
 	return err
 }
 
 // fields returns what to decode a record into: all of its fields, or those of version 0.
 func (d *directory) fields(all, first any) any {
-	if d.version == 0 {
+	if d.format.Version == 0 {
 		return first
 	}
 	return all
@@ -77,7 +77,7 @@ func checkMemberState(r record, m *export.Member) error {
 
 // messageFields adds those of version 1 to the fields that importer.ParseMessage decodes.
 func (d *directory) messageFields(fields map[string]any, s *export.MessageState) {
-	if d.version > 0 {
+	if d.format.Version > 0 {
 		maps.Copy(fields, map[string]any{
 			"seq": &s.Seq, "notice": &s.Notice, "poll": &s.Poll, "timer": &s.Timer, "expires_at": &s.ExpiresAt, "body": &s.Body,
 		})

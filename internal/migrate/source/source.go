@@ -44,7 +44,15 @@ func (r record) where() string { return r.file + ": line " + strconv.Itoa(r.line
 // part returns an object inside the record.
 func (r record) part(object []byte) record { return record{object, r.file, r.line} }
 
-func (r record) decode(into any) error { return importer.Unmarshal(r.json, r.line, into) }
+// embedded has the structs that readers embed. The path of a field in a decoding error includes their names.
+var embedded = strings.NewReplacer(": first.", ": ", ": UserState.", ": ", ": MemberState.", ": ", ": streamShape.", ": ")
+
+func (r record) decode(into any) error {
+	if err := importer.Unmarshal(r.json, r.line, into); err != nil {
+		return errors.New(embedded.Replace(err.Error()))
+	}
+	return nil
+}
 
 func (r record) errorf(format string, args ...any) error {
 	return fmt.Errorf("line %d: %w", r.line, fmt.Errorf(format, args...))
