@@ -20,7 +20,7 @@ var causes = []cause{
 		"After the load, the generator checks what its users have, many at once. That fills the workers' queue. It is outside the measured time"},
 	{`bulk-.*|spread|fanout|singles|recovery|prompt|overload|room-overload`, `(send|receipt|receipt_or_typing)_overloaded`,
 		"The load is as high as the server allows, or higher. " +
-		"The server sheds sends and receipts while its sockets, log or flushes are behind, " +
+			"The server sheds sends and receipts while its sockets, log or flushes are behind, " +
 			"and above a session's rate limit"},
 	{`recovery|room-failover`, `.*_(overloaded|unavailable|stopping)|http_503|close_4102`,
 		"The test has killed the server or the leader. Nothing is served until a new one is ready, and then all clients return at once"},

@@ -68,7 +68,8 @@ func TestOnlyScopeTokensLiftsBlocks(t *testing.T) {
 	s := start(t, 0)
 	newWorld(t, s, 1, "ann", "bob").must("bob", "PUT /blocks/ann", nil)
 	key := s.newKey(t, "users,conversations,messages,read")
-	err := admin.New(s.URL(), key).SetPrivacyAs(t.Context(), "bob", admin.SetPrivacyAsRequest{Unblock: []string{"ann"}, LastSeenTo: "everybody"})
+	request := admin.SetPrivacyAsRequest{Unblock: []string{"ann"}, LastSeenTo: "everybody"}
+	err := admin.New(s.URL(), key).SetPrivacyAs(t.Context(), "bob", request)
 	contains(t, fmt.Sprint(err), `lacks the scope "tokens"`)
 	equal(t, s.blocks(t), "bob blocks ann")
 
@@ -115,7 +116,7 @@ func TestRefusedRestrictionKeepsTheOthers(t *testing.T) {
 		}
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusRequestEntityTooLarge) // as for a member with more than 10,000 ranges
-		fmt.Fprint(w, jsonLines(object{"status": http.StatusRequestEntityTooLarge, "code": uint16(parley.TooLarge), "name": "too_large"}))
+		_, _ = fmt.Fprint(w, jsonLines(object{"status": http.StatusRequestEntityTooLarge, "code": uint16(parley.TooLarge), "name": "too_large"}))
 	}))
 	defer p.Close()
 	group := `{"id":"c","kind":"group","messages":"m.jsonl","frozen":true,"members":["ann",{"user":"bob","hidden":[{"from":1,"to":1}]}]}`
