@@ -1,1 +1,0 @@
-import"./index-CZ2zF-8U.js";function e(e,t){let n=e.slice(0,8);return t.some(t=>t!==e&&t.startsWith(n))?e:n}export{e as t};
