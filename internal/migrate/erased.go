@@ -20,15 +20,21 @@ const erasedNamesMax = 100
 
 // traces are the imported messages of conversations with an erased user.
 type traces struct {
-	authors export.Table[bool]   // of the messages that are not deleted, by time and author, who is empty if erased
-	known   map[string]bool      // the authors who are not erased
-	until   map[string]time.Time // by conversation: no deleted message of an erased author is later
+	authors export.Table[bool] // of the messages that are not deleted, by time and author, who is empty if erased
+	known   map[string]bool    // the authors who are not erased
+	holes   []hole
+}
+
+// hole counts the deleted messages of erased authors between two times. Such a message has no date of its own.
+type hole struct {
+	from, until time.Time // from is zero at the start of a conversation
+	count       int
 }
 
 func (l *loader) readTraces(ctx context.Context, conversations ...string) (*traces, error) {
-	t := &traces{authors: export.NewTable[bool](l.export), known: map[string]bool{}, until: map[string]time.Time{}}
+	t := &traces{authors: export.NewTable[bool](l.export), known: map[string]bool{}}
 	for _, id := range conversations {
-		last := int64(0) // a deleted message of an erased author that no dated one follows
+		open, last := hole{}, int64(0)
 		for page, err := range l.api.ListImportsPages(ctx, id, admin.ListImportsQuery{}) {
 			if err != nil {
 				return nil, err
@@ -37,24 +43,25 @@ func (l *loader) readTraces(ctx context.Context, conversations ...string) (*trac
 				t.known[r.From] = true
 				switch {
 				case r.Deleted && r.From == "":
-					last = r.Seq
+					open.count, last = open.count+1, r.Seq
 				case !r.Deleted:
 					t.authors.Set(export.Key{}.Time(r.At).Text(r.From), new(true))
-					if last != 0 {
-						t.until[id], last = r.At, 0
+					if open.count > 0 {
+						t.holes = append(t.holes, hole{open.from, r.At, open.count})
 					}
+					open = hole{from: r.At}
 				}
 			}
 		}
-		if last == 0 {
+		if open.count == 0 {
 			continue
 		}
 		page, err := l.api.InspectMessages(ctx, id, admin.InspectMessagesQuery{After: new(last - 1), Limit: 1})
 		if err != nil {
 			return nil, err
 		}
-		if len(page.Messages) > 0 {
-			t.until[id] = page.Messages[0].At
+		if len(page.Messages) > 0 { // it was written before it was stored
+			t.holes = append(t.holes, hole{open.from, page.Messages[0].At, open.count})
 		}
 	}
 	return t, nil
@@ -64,14 +71,20 @@ func (t *traces) has(from string, at time.Time) bool {
 	return t.authors.Get(export.Key{}.Time(at).Text(from)) != nil
 }
 
-// mayHaveDeleted reports whether an erasure may have deleted a message of that time.
-func (t *traces) mayHaveDeleted(at time.Time) bool {
-	for _, until := range t.until {
-		if !at.After(until) {
-			return true
-		}
+// claim reports whether a message of that time can be an erased author's. A deleted one matches only once, so callers
+// pass the oldest message first: later ones may have been written between an export and its load.
+func (t *traces) claim(at time.Time) bool {
+	if t.has("", at) {
+		return true
 	}
-	return false
+	for len(t.holes) > 0 && t.holes[0].count == 0 {
+		t.holes = t.holes[1:]
+	}
+	i := slices.IndexFunc(t.holes, func(h hole) bool { return h.count > 0 && !at.Before(h.from) && !at.After(h.until) })
+	if i >= 0 {
+		t.holes[i].count--
+	}
+	return i >= 0
 }
 
 // erasedAuthors returns the authors of a plan whose messages a group or room seems to have without an author.
@@ -80,9 +93,12 @@ func (l *loader) erasedAuthors(ctx context.Context, p *export.Plan, conversation
 	if err != nil || !t.known[""] {
 		return nil, err
 	}
-	authors := map[string]bool{}
+	authors, leftOut := map[string]bool{}, l.export.ErasedMessages(p)
 	for m := range l.export.Messages(p) {
-		if !t.known[m.From] && (t.has("", m.At) || t.mayHaveDeleted(m.At)) {
+		for ; len(leftOut) > 0 && !leftOut[0].After(m.At); leftOut = leftOut[1:] {
+			t.claim(leftOut[0])
+		}
+		if !t.known[m.From] && t.claim(m.At) {
 			authors[m.From] = true
 		}
 	}
@@ -91,7 +107,7 @@ func (l *loader) erasedAuthors(ctx context.Context, p *export.Plan, conversation
 
 // checkErasedAuthors finds an erased author whose name has a new user, which checkErasures cannot do without reading every group.
 func (c *conversation) checkErasedAuthors(ctx context.Context) error {
-	if c.ignoreErasures || !c.Authors[""] || c.Plan.HasErased {
+	if c.ignoreErasures || !c.Authors[""] {
 		return nil
 	}
 	authors, err := c.erasedAuthors(ctx, c.Plan, c.ID)
@@ -113,8 +129,15 @@ type erasureSearch struct {
 	existing export.Table[bool] // by subject; see exists
 	listed   bool               // existing has all users of the tenant
 	closed   map[string]*traces // of each user's closed direct conversations
+	guesses  map[string][]guess // by the user who has those
 	erased   map[string]bool
 	created  map[string]bool // new users in stored conversations
+}
+
+// guess is the first message of a direct conversation, which can be the deleted first message of a closed one.
+type guess struct {
+	from string // empty if the user is already left out
+	at   time.Time
 }
 
 // checkErasures follows list. It fails if the export seems to have an erased user.
@@ -123,7 +146,8 @@ func (l *loader) checkErasures(ctx context.Context) error {
 		return nil
 	}
 	s := &erasureSearch{
-		loader: l, existing: export.NewTable[bool](l.export), closed: map[string]*traces{}, erased: map[string]bool{}, created: map[string]bool{},
+		loader: l, existing: export.NewTable[bool](l.export), closed: map[string]*traces{}, guesses: map[string][]guess{},
+		erased: map[string]bool{}, created: map[string]bool{},
 	}
 	if err := s.listUsers(ctx); err != nil {
 		return err
@@ -132,6 +156,9 @@ func (l *loader) checkErasures(ctx context.Context) error {
 		if err := s.checkPlan(ctx, p); err != nil && !refused(err) { // a conversation can be deleted meanwhile
 			return err
 		}
+	}
+	for user := range s.guesses {
+		s.checkGuesses(user)
 	}
 	if len(s.erased) > 0 {
 		return conversationError(l.erasedAdvice(s.erased))
@@ -214,7 +241,12 @@ func (s *erasureSearch) checkDirect(ctx context.Context, c *conversation, missin
 		if err != nil {
 			return err
 		}
-		if t == nil || !s.isClosedCopy(c.Plan, t, peer) {
+		if t == nil {
+			continue
+		}
+		isCopy, first := s.isClosedCopy(c.Plan, t, peer), s.firstMessage(c.Plan)
+		mayBeCopy := first.from == peer && slices.ContainsFunc(t.holes, first.fits)
+		if !isCopy && !mayBeCopy {
 			continue
 		}
 		if len(missing) == 0 {
@@ -222,19 +254,51 @@ func (s *erasureSearch) checkDirect(ctx context.Context, c *conversation, missin
 				return err
 			}
 		}
-		s.erased[peer] = true
+		if isCopy {
+			s.erased[peer] = true
+		}
+		if mayBeCopy {
+			s.guesses[m.User] = append(s.guesses[m.User], first)
+		}
 	}
 	return nil
 }
 
-// isClosedCopy reports whether the traces have one of a plan's messages, or may have had its first one, by the peer.
+// isClosedCopy reports whether the traces have one of a plan's messages.
 func (s *erasureSearch) isClosedCopy(p *export.Plan, t *traces, peer string) bool {
 	for m := range s.export.Messages(p) {
-		if t.has(m.From, m.At) || (m.From == peer && (t.has("", m.At) || (m.Position == 1 && t.mayHaveDeleted(m.At)))) {
+		if t.has(m.From, m.At) || (m.From == peer && t.has("", m.At)) {
 			return true
 		}
 	}
 	return false
+}
+
+func (s *erasureSearch) firstMessage(p *export.Plan) guess {
+	for m := range s.export.Messages(p) {
+		return guess{m.From, m.At}
+	}
+	return guess{}
+}
+
+func (g guess) fits(h hole) bool { return h.from.IsZero() && !g.at.After(h.until) }
+
+// checkGuesses matches each closed conversation of a user with one guess at most, the oldest that fits.
+func (s *erasureSearch) checkGuesses(user string) {
+	holes, guesses := s.closed[user].holes, s.guesses[user]
+	for _, at := range s.export.ErasedOpenings(user) {
+		guesses = append(guesses, guess{at: at})
+	}
+	slices.SortFunc(holes, func(a, b hole) int { return a.until.Compare(b.until) })
+	slices.SortStableFunc(guesses, func(a, b guess) int { return a.at.Compare(b.at) })
+	for _, g := range guesses {
+		if i := slices.IndexFunc(holes, g.fits); i >= 0 {
+			holes = holes[i+1:]
+			if g.from != "" {
+				s.erased[g.from] = true
+			}
+		}
+	}
 }
 
 // closedOf returns nil if a user has no closed direct conversation.

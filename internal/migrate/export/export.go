@@ -51,6 +51,7 @@ type Export struct {
 	prepared      Table[Message]      // by conversation and position
 	used          Table[Conversation] // the ID and a place of each conversation that has messages
 	tombstones    Table[Tombstone]    // by conversation, time, ID and author
+	erasedTimes   Table[time.Time]    // see ErasedMessages and ErasedOpenings
 	edits         Table[Edit]         // by conversation, ID and time
 	hasEdits      bool
 	lastUsed      string
@@ -77,11 +78,11 @@ func New(ctx context.Context, report *Report, progress func(phase string, done, 
 		return nil, nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	e := &Export{Dir: dir, Report: report, Progress: progress, db: db, cipher: aead, cachedUsers: map[string]*User{}}
-	e.erased = map[string]bool{}
 	e.ctx, e.cancel = context.WithCancelCause(ctx)
 	e.Users, e.Plans, e.conversations, e.used = NewTable[User](e), NewTable[Plan](e), NewTable[Conversation](e), NewTable[Conversation](e)
 	e.messages, e.prepared = NewTable[Message](e), NewTable[Message](e)
 	e.Deleted, e.tombstones, e.edits = NewTable[Plan](e), NewTable[Tombstone](e), NewTable[Edit](e)
+	e.erased, e.erasedTimes = map[string]bool{}, NewTable[time.Time](e)
 	return e, e.ctx, nil
 }
 

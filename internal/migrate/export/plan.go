@@ -75,7 +75,7 @@ func (e *Export) Prepare(names *UserMap) error {
 			continue
 		}
 		if pairOf(c) != nil && (e.erased[c.Members[0].User] || e.erased[c.Members[1].User]) { // the server has closed it
-			p.skipAll(erasedUser)
+			p.skipClosed()
 			continue
 		}
 		if pair := pairOf(c); pair != nil {

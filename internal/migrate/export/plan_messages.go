@@ -43,6 +43,9 @@ func (p *planner) addMessages() {
 		if m.Hidden || emptied || !m.At.After(c.Truncated) {
 			p.addTombstone(m)
 		}
+		if p.erased[m.From] {
+			p.erasedTimes.Set(KeyOf(c.ID).Time(m.At).Text(m.ID).Text(m.Where), &m.At)
+		}
 		switch {
 		case m.ID != "" && m.ID == previousID && m.At.Equal(previousAt):
 			m.Skip = "another copy of a message"
