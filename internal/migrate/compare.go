@@ -179,7 +179,7 @@ func (c *conversation) match(ctx context.Context, h *history) error {
 			h.unmatched.Set(export.Key{}.Time(r.At).Number(seq), r)
 			marked := c.isMarked(r)
 			h.hasMarked, h.hasAbsent = h.hasMarked || marked, h.hasAbsent || !marked
-			h.hasTombstone = h.hasTombstone || c.export.HasTombstone(c.Plan, r.From, r.At)
+			h.hasTombstone = h.hasTombstone || c.hasTombstone(r)
 		}
 	})
 	if h.hasDeleted && (h.hasMarked || h.hasAbsent) {

@@ -12,7 +12,13 @@ import (
 )
 
 func (c *conversation) isMarked(r *admin.ImportRecord) bool {
-	return !r.At.After(c.Plan.Truncated) || c.export.HasTombstone(c.Plan, r.From, r.At)
+	return !r.At.After(c.Plan.Truncated) || c.hasTombstone(r)
+}
+
+// hasTombstone takes an erased author for anyone without a stored message.
+func (c *conversation) hasTombstone(r *admin.ImportRecord) bool {
+	matches := func(author string) bool { return author == r.From || (r.From == "" && !c.Authors[author]) }
+	return c.export.HasTombstoneFunc(c.Plan, r.At, matches)
 }
 
 // deleteMarked deletes the stored messages that the export marks as deleted, hidden or truncated, and reports those that it only lacks.

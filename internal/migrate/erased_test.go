@@ -73,3 +73,19 @@ func testSecondErasure(t *testing.T, to *target) {
 	contains(t, to.cli(t, "parley", files, "--erased-users", "c2"), "--erased-users c2,c3;")
 	equal(t, to.list(t, "c1"), "group:a,,,")
 }
+
+func TestKeptMessageOfErasedUser(t *testing.T) {
+	t.Parallel()
+	to := start(t, 0)
+	load := func(ofAnn, ofBob string, flags ...string) {
+		sameTime := strings.Replace(line(2, "bob", "b", ofBob), `"id":2`, `"id":3`, 1)
+		messages := line(1, "ann", "first", "") + line(2, "ann", "a", ofAnn) + sameTime
+		to.succeeds(t, "parley", exportWith(map[string]string{"group ann bob": messages}), flags...)
+	}
+	load("", "")
+	to.erase(t, "bob", false)
+	load(isDeleted, "", "--erased-users", "bob")
+	equal(t, to.list(t, "ann"), "group:first,,b,")
+	load(isDeleted, isDeleted, "--erased-users", "bob")
+	equal(t, to.list(t, "ann"), "group:first,,,")
+}

@@ -14,13 +14,18 @@ type Tombstone struct {
 // Tombstones returns those of a plan, the oldest first.
 func (e *Export) Tombstones(p *Plan) iter.Seq[*Tombstone] { return e.tombstones.All(KeyOf(p.ID)) }
 
-// HasTombstone reports whether a plan has one for an author, who is empty if erased, and a time.
+// HasTombstone reports whether a plan has one for an author and a time.
 func (e *Export) HasTombstone(p *Plan, from string, at time.Time) bool {
+	return e.HasTombstoneFunc(p, at, func(author string) bool { return author == from })
+}
+
+// HasTombstoneFunc reports whether a plan has one for a time, without an author or with one that matches.
+func (e *Export) HasTombstoneFunc(p *Plan, at time.Time, matches func(author string) bool) bool {
 	if !p.HasTombstones {
 		return false
 	}
 	for t := range e.tombstones.All(KeyOf(p.ID).Time(at)) {
-		if t.From == "" || from == "" || t.From == from {
+		if t.From == "" || matches(t.From) {
 			return true
 		}
 	}
