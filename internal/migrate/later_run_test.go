@@ -23,7 +23,7 @@ const isDeleted = `,"deleted":true`
 func TestLaterRun(t *testing.T) {
 	eachCase(t, map[string]func(*testing.T, *target){
 		"deleted root": testDeletedRoot, "deleted between unmatched": testDeletedBetweenUnmatched, "files in a part": testFilesInPart,
-		"unchanged room": testUnchangedRoom, "slow changes": testSlowChanges,
+		"unchanged room": testUnchangedRoom, "slow changes": testSlowChanges, "deleted thread": testDeletedThread,
 	})
 }
 
@@ -41,6 +41,23 @@ func testDeletedRoot(t *testing.T, to *target) {
 				got += fmt.Sprint(m.Text, m.Thread, " ")
 			}
 			equal(t, got, "0 a2 b2 c2 ")
+		})
+	}
+}
+
+// testDeletedThread has a deleted root whose replies, if any, are deleted too.
+func testDeletedThread(t *testing.T, to *target) {
+	root, reply := line(1, "ann", "root", ""), line(2, "bob", "a", `,"thread":1`)
+	for name, stored := range map[string][]string{"no reply": {root}, "deleted reply": {root, reply}} {
+		t.Run(name, func(t *testing.T) {
+			last := line(3, "ann", "b", "")
+			to.migrate(t, group(t, `"ann","bob"`, strings.Join(stored, ""), last))
+			for i := range stored {
+				check(t, to.api.DeleteAnyMessage(t.Context(), to.group(t).ID, int64(2+i)))
+			}
+			report := to.migrate(t, group(t, `"ann","bob"`, strings.Join(stored, ""), last, line(4, "bob", "c", `,"thread":1`)))
+			contains(t, report.String(), "reply becomes a quote")
+			to.wantTexts(t, "ann", strings.Repeat(",", len(stored))+"b,c")
 		})
 	}
 }

@@ -123,6 +123,13 @@ func (c *conversation) threadFor(ctx context.Context, reply *export.Message, seq
 		c.change(export.Messages, reply.Where, "reply becomes a quote: an earlier run has stored its root, which its author cannot read")
 		return 0, err
 	}
+	if err == nil && stored.Deleted && root != seq {
+		stored, err = c.storedMessage(ctx, root)
+	}
+	if stored.Deleted && (stored.Replies == nil || stored.Replies.Count == 0) { // the server starts no thread there
+		c.change(export.Messages, reply.Where, "reply becomes a quote: its root was deleted in Parley, and has no replies")
+		return 0, err
+	}
 	return root, err
 }
 
