@@ -40,9 +40,9 @@ export const readableCss = {
       const { selectors } = d.parent;
       const name = /^var\(--([\w-]+)\)$/.exec(d.value)?.[1];
       if (!d.prop.startsWith("background")) {
-        const [colour] = textColour.exec(d.value) ?? [];
-        const prop = d.prop === "outline" ? "outline-color" : d.prop;
-        if (colour) d.parent.after(supported(selectors, d.clone({ prop, value: givingWay(colour) })));
+        const [variable] = textColour.exec(d.value) ?? [];
+        const [prop, colour] = d.prop === "outline" ? ["outline-color", variable] : [d.prop, d.value]; // which can be a mix
+        if (variable) d.parent.after(supported(selectors, d.clone({ prop, value: givingWay(colour) })));
       } else if (backgrounds.includes(name)) {
         d.cloneAfter({ prop: "--on", value: `var(--on-${name})` });
         painted.push(...selectors.filter((selector) => !/::|:root/.test(selector)));
