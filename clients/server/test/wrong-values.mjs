@@ -18,7 +18,7 @@ function wrongValues({ kind }) {
 }
 
 /** Go cannot tell these from a value: 0, an empty list, and a reply without text. */
-const zeroIsValid = ({ name, type }) => type.kind === "list" || ["offset", "option", "text"].includes(name);
+const zeroIsValid = ({ name, type }) => type.kind === "list" || ["offset", "option", "text", "voters"].includes(name);
 
 /** Returns a valid value, with only the required fields. */
 function sample({ name, type }, conversation) {
