@@ -87,7 +87,7 @@ async function openDevice(t, user) {
   t.after(() => context.close());
   const page = await context.newPage();
   page.on("pageerror", (error) => errors.push(String(error)));
-  await page.routeWebSocket(/\/ws$/, (socket) => {
+  await page.routeWebSocket(/\/ws\?/, (socket) => {
     const upstream = socket.connectToServer();
     let sent;
     socket.onMessage((frame) => (sent = Promise.all([sent, held]).then(() => upstream.send(frame))));
