@@ -83,7 +83,10 @@ func TestUpgradeOfWhatHangs(t *testing.T) {
 		}
 		hangUp(t, s, `(upgraded;)`)
 	}
-	if err := s.Stop(); err != nil {
+	if err := s.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Exits(1); err != nil { // a killed store may not have shipped the end of its log
 		t.Error(err)
 	}
 }
