@@ -93,7 +93,8 @@ docs/start/migrate.md.`,
 		"list a message that cannot be stored as skipped and continue its conversation; a later run cannot insert it")
 	flags.StringSliceVar(&options.Access.Erased, "erased-users", nil,
 		"`subjects` of users who were erased in Parley: leave them out, with their messages and direct conversations")
-	flags.BoolVar(&options.IgnoreErasures, "ignore-erasures", false, "store users and their messages although they seem to be erased in Parley")
+	flags.BoolVar(&options.IgnoreErasures, "ignore-erasures", false,
+		"store users and their messages although they seem to be erased in Parley")
 	flags.BoolVar(&options.DryRun, "dry-run", false, "only list what would be stored, skipped or changed; needs no server")
 	flags.StringVar(&options.Convert, "convert", "", "write the export to this `directory` in the format parley, instead of storing it")
 	flags.StringVar(&details, "report", "", "write each skipped or changed record to this `file`, as JSON Lines")

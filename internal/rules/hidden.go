@@ -120,7 +120,9 @@ func followerIn(tx *engine.Tx, c *engine.Command, id parley.ConversationID, u pa
 }
 
 // hiddenByFollower records that a follower has hidden messages. Like their sends, that is in their place if they ever had a role.
-func (m *Machine) hiddenByFollower(tx *engine.Tx, c *engine.Command, id parley.ConversationID, u parley.UserID, f *following) engine.Result {
+func (m *Machine) hiddenByFollower(
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, u parley.UserID, f *following,
+) engine.Result {
 	row := Conversation(tx.Alter(tx.Conversation(id)))
 	if place, _, ok := row.Find(u); ok {
 		place.SetFlag(FlagHides, true)
