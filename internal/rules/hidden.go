@@ -62,7 +62,7 @@ func (h Hidden) With(r parley.SeqRange) Hidden {
 	return slices.Concat(h[:i], Hidden{r}, h[j:])
 }
 
-// hide deletes messages for the actor alone, which he has read. From Version9 on, the command can be
+// hide deletes messages for the actor alone, who has read them. From Version9 on, the command can be
 // imported in a channel. Its actor may then be a follower.
 func (m *Machine) hide(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, r := d.Conversation(), d.User(), parley.SeqRange{From: parley.Seq(d.Varint()), To: parley.Seq(d.Varint())}
