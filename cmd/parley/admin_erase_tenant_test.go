@@ -44,7 +44,9 @@ func fillTenant(all *adminClient, tenant, mark string, size int) string {
 		all.request(author, "POST "+path+"/messages", `{"text":"`+mark+`-text","metadata":`+object+`}`, &sent)
 		all.request(author, fmt.Sprint("PATCH ", path, "/messages/", sent.Seq), `{"text":"`+mark+`-edit"}`, nil)
 		all.request(author, "POST "+path+"/messages", fmt.Sprintf(`{"text":"%s-reply","thread":%d,"thread_only":true}`, mark, sent.Seq), nil)
-		all.request(as(ann), "POST "+path+"/reports", fmt.Sprintf(`{"messages":[%d],"reason":"%s-reason"}`, sent.Seq, mark), nil)
+		if i < 20 { // a user can make 30 reports an hour
+			all.request(as(ann), "POST "+path+"/reports", fmt.Sprintf(`{"messages":[%d],"reason":"%s-reason"}`, sent.Seq, mark), nil)
+		}
 		if i > 0 {
 			continue
 		}
