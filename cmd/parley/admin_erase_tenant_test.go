@@ -156,7 +156,7 @@ func TestEraseTenant(t *testing.T) {
 	}
 	leaving := map[string]string{"7": "LEAVING-ann"}
 	before, whole := state(others), state(leaving)
-	if found, code := search("LEAVING"); code != 1 || !strings.Contains(found, ".seg") {
+	if found, code := search("LEAVING-post"); code != 1 || !strings.Contains(found, ".seg") {
 		t.Fatalf("before the erasure: %s", found)
 	}
 
