@@ -45,7 +45,10 @@ func TestSmallVolumeIsFreedByDeletions(t *testing.T) {
 	s.must(admin("DELETE", "/conversations/"+k.room.String(), ""))
 	eventually(t, 3*patience, "sends to be accepted", sends)
 
-	s.disk.fill(t, 42<<20)
-	s.awaitStatus(`"disk_full"`)
+	eventually(t, patience, "the disk to be full again", func() bool {
+		s.disk.fill(t, 42<<20) // repeatedly, because the deletions go on freeing space
+		_, status := health(t, s.Process, "/readyz")
+		return strings.Contains(status, `"disk_full"`)
+	})
 	s.must(admin("DELETE", "/users/cem?messages=true", ""))
 }
