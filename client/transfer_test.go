@@ -34,7 +34,7 @@ type fileServer struct {
 	file   []byte
 	id     parley.MediaID
 
-	dropEvery int64        // bytes in either direction, after which the link drops
+	dropEvery atomic.Int64 // bytes in either direction, after which the link drops
 	moved     atomic.Int64 // bytes in both directions
 	ahead     atomic.Int64 // the server's clock, as a time.Duration
 
@@ -88,7 +88,7 @@ func (c *droppingConn) Read(b []byte) (int, error) {
 func (c *droppingConn) Write(b []byte) (int, error) { return c.count(c.Conn.Write(b)) }
 
 func (c *droppingConn) count(n int, err error) (int, error) {
-	if all, every := c.s.moved.Add(int64(n)), c.s.dropEvery; every > 0 && all/every != (all-int64(n))/every {
+	if all, every := c.s.moved.Add(int64(n)), c.s.dropEvery.Load(); every > 0 && all/every != (all-int64(n))/every {
 		_ = c.Close()
 		return n, net.ErrClosed
 	}
@@ -266,7 +266,7 @@ func TestUploadGivesUp(t *testing.T) {
 func TestTransfersKeepTheirProgress(t *testing.T) {
 	for name, every := range map[string]int64{"drops every 3 MB": 3_000_000, "drops more often than a transfer may fail": 400_000} {
 		serveFile(t, name, 5_000_000, passOn, func(t *testing.T, s *fileServer) {
-			s.dropEvery = every
+			s.dropEvery.Store(every)
 			for _, transfer := range []func(){s.upload, s.download} {
 				before := s.moved.Load()
 				transfer()
@@ -286,7 +286,7 @@ func TestPiecesShrinkBehindABufferingProxy(t *testing.T) {
 		}
 	}
 	serveFile(t, "drops every 200 kB", 1_500_000, buffering, func(_ *testing.T, s *fileServer) {
-		s.dropEvery = 200_000
+		s.dropEvery.Store(200_000)
 		s.upload()
 	})
 }
@@ -305,7 +305,7 @@ func TestDownloadContinues(t *testing.T) {
 	} {
 		serveFile(t, name, 500_000, box, func(_ *testing.T, s *fileServer) {
 			s.upload()
-			s.dropEvery = 800_000
+			s.dropEvery.Store(800_000)
 			s.download()
 		})
 	}
