@@ -151,6 +151,7 @@ const completing = 16
 // complete finds previews and settles counts.
 func (s *Service) complete(ctx context.Context, by parley.Identity, list []Entry) error {
 	var next atomic.Int64
+	var previews previewBudget
 	errs := make([]error, completing)
 	var work sync.WaitGroup
 	for w := range min(completing, len(list)) {
@@ -160,6 +161,7 @@ func (s *Service) complete(ctx context.Context, by parley.Identity, list []Entry
 				if errs[w] = s.settle(ctx, by, &e.State); errs[w] == nil {
 					e.Preview, errs[w] = s.preview(ctx, by, e.Conversation, e.Last)
 					e.Preview.Card, e.Preview.Annotations, e.Preview.Summary = "", nil, nil
+					previews.fit(&e.Preview)
 				}
 				s.veilState(by, &e.State)
 			}

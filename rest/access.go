@@ -62,7 +62,7 @@ func (a *API) asUser(ctx huma.Context, next func(huma.Context)) {
 		}
 		ctx = huma.WithContext(ctx, readonly.With(ctx.Context()))
 	}
-	ctx = huma.WithValue(ctx, tokenKey{}, device)
+	ctx = huma.WithValue(a.withResponseBudget(ctx, who.User), tokenKey{}, device)
 	a.admit(huma.WithValue(ctx, identityKey{}, who), a.users, who.User, next)
 }
 

@@ -163,8 +163,9 @@ type API struct {
 	polls   *longPolls
 	audit   auditor
 
-	previews previewLimits
-	bodies   bodyBudgets
+	previews  previewLimits
+	bodies    bodyBudgets
+	responses *responseBudget
 
 	// Nil unless there are other shards.
 	peers  *shard.Peers
@@ -218,6 +219,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.polls = newLongPolls(a.closing, o.RequestsMax)
 	a.previews = newPreviewLimits()
 	a.bodies = newBodyBudgets(o.Memory)
+	a.responses = newResponseBudget(o.Memory)
 	a.startAudit()
 	if err := a.joinShards(); err != nil {
 		return nil, errors.Join(err, a.Close())

@@ -52,7 +52,7 @@ type Conversation struct {
 	UnreadThreads  *[]UnreadThread `json:"unread_threads,omitempty" doc:"The followed threads with unread thread-only replies, which unread does not count."`
 	TotalUnread    uint64          `json:"total_unread,omitempty" doc:"Unread messages plus the unread replies of those threads."`
 
-	Preview *Message `json:"preview,omitempty" doc:"The newest message that the user can see. Returned only in lists."`
+	Preview *Message `json:"preview,omitempty" doc:"The newest message that the user can see. Returned only in lists. If a page has over 512 KiB of previews, some have only the first 400 bytes of their text, and no data."`
 }
 
 // Policy is what a group allows beyond the roles.

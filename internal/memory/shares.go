@@ -18,6 +18,7 @@ var (
 	SendBuffers     = Share{divisor: 16, least: 16, usual: 256}
 	PartialMessages = Share{divisor: 64, least: 8, usual: 64}
 	RequestBodies   = Share{divisor: 64, least: 4, usual: 512} // of the REST API, for users and for API keys each
+	Responses       = Share{divisor: 32, least: 8, usual: 512} // of the REST API, that users have not received yet
 	WaitingSends    = Share{divisor: 64, least: 4, usual: 512} // for the moderation hook or for attachments
 	QueuedRequests  = Share{divisor: 64, least: 4, usual: 128} // that wait for a worker
 	ParkedRequests  = Share{divisor: 32, least: 8, usual: 128} // that have given up their worker to wait

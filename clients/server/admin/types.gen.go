@@ -2129,7 +2129,8 @@ type Conversation struct {
 	// Sequence numbers of the pinned messages, the newest pin first.
 	PinnedMessages []int64 `json:"pinned_messages,omitzero"`
 	Policy         *Policy `json:"policy,omitzero"`
-	// The newest message that the user can see. Returned only in lists.
+	// The newest message that the user can see. Returned only in lists. If a page has over 512 KiB of previews, some have only
+	// the first 400 bytes of their text, and no data.
 	Preview *Message `json:"preview,omitzero"`
 	Read    int64    `json:"read"`
 	// One of: member, admin, owner.

@@ -25,13 +25,17 @@ var inputs = []input{
 	{"large-requests", largeRequests},
 	{"rest-bodies", unfinishedBodies},
 	{"rest-pages", unreadRESTPages},
+	{"rest-lists", unreadRESTLists},
 	{"large-sends", func(s *target) func() { return largeSends(s, "sender", 0) }},
 	{"held-sends", func(s *target) func() { return largeSends(s, "replier", 1) }},
 	{"streamed-replies", streamedReplies},
 	{"conversations", manyConversations},
 }
 
-var longText = strings.Repeat("0123456789", 6000)
+var (
+	longText    = strings.Repeat("0123456789", 6000)
+	escapedText = strings.Repeat("\x01", len(longText)) // six times as long in JSON
+)
 
 func unfinishedHeaders(s *target) func() {
 	header := []byte("GET /ws HTTP/1.1\r\nHost: chat\r\n")
@@ -59,10 +63,10 @@ func unfinishedMessages(s *target) func() {
 }
 
 // longHistory returns a conversation with a full page of history.
-func longHistory(c *session) []byte {
+func longHistory(c *session, body string) []byte {
 	conversation := c.create()
 	for n := range uint32(5) {
-		c.must(&wire.Request{Send: text(conversation, c.stream, n+1, longText)})
+		c.must(&wire.Request{Send: text(conversation, c.stream, n+1, body)})
 	}
 	return conversation
 }
@@ -71,7 +75,7 @@ func unreadHistory(s *target, name string, count, pages int) func() {
 	const devices = 16
 	sessions := s.connectMany(name, count, devices)
 	conversations := make([][]byte, count/devices)
-	parallel(len(conversations), func(i int) { conversations[i] = longHistory(sessions[i*devices]) })
+	parallel(len(conversations), func(i int) { conversations[i] = longHistory(sessions[i*devices], longText) })
 	return func() {
 		for range pages {
 			parallel(count, func(i int) {
@@ -108,10 +112,24 @@ func unreadRESTPages(s *target) func() {
 	requests := make([]string, 8)
 	for i := range requests {
 		user := fmt.Sprint("reader", i)
-		id := parley.ConversationID(longHistory(s.connect(user)))
+		id := parley.ConversationID(longHistory(s.connect(user), escapedText))
 		requests[i] = s.restHead("GET /v1/conversations/"+id.String()+"/messages", user) + "\r\n"
 	}
 	return func() { parallel(256, func(i int) { offer(s.dial(true), []byte(requests[i/32])) }) }
+}
+
+// unreadRESTLists have a hundred long previews each.
+func unreadRESTLists(s *target) func() {
+	requests := make([]string, 4)
+	parallel(len(requests), func(i int) {
+		user := fmt.Sprint("lister", i)
+		c := s.connect(user)
+		for n := range uint64(100) {
+			c.must(&wire.Request{Send: text(c.create(), c.stream+n, 1, escapedText)})
+		}
+		requests[i] = s.restHead("GET /v1/conversations", user) + "\r\n"
+	})
+	return func() { parallel(128, func(i int) { offer(s.dial(true), []byte(requests[i/32])) }) }
 }
 
 // largeSends fill the heads. Those in a thread wait in a queue first.

@@ -1832,7 +1832,7 @@ export interface Conversation {
   /** Sequence numbers of the pinned messages, the newest pin first. */
   pinned_messages?: Array<number>;
   policy?: Policy;
-  /** The newest message that the user can see. Returned only in lists. */
+  /** The newest message that the user can see. Returned only in lists. If a page has over 512 KiB of previews, some have only the first 400 bytes of their text, and no data. */
   preview?: Message;
   read: number;
   role?: "member" | "admin" | "owner";

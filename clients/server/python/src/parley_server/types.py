@@ -1406,7 +1406,8 @@ class Conversation(TypedDict):
     # Sequence numbers of the pinned messages, the newest pin first.
     pinned_messages: NotRequired[list[int]]
     policy: NotRequired[Policy]
-    # The newest message that the user can see. Returned only in lists.
+    # The newest message that the user can see. Returned only in lists. If a page has over 512 KiB of previews, some have only
+    # the first 400 bytes of their text, and no data.
     preview: NotRequired[Message]
     read: int
     role: NotRequired[Literal["member", "admin", "owner"]]
