@@ -148,10 +148,12 @@ func (r *recorder) measure(ctx context.Context, m measurement) (s sample, err er
 	if err == nil {
 		s, err = m.parse(output)
 	}
+	if err == nil {
+		s.add("", map[string]float64{elapsed: time.Since(began).Seconds(), "others_cpu_pct": d.others, "stolen_cpu_pct": d.stolen})
+	}
 	if err := cmp.Or(err, watchErr, s.check(r.needed[m.name], runs)); err != nil {
 		return s, fmt.Errorf("%w; see %s", err, logFile)
 	}
-	s.add("", map[string]float64{elapsed: time.Since(began).Seconds(), "others_cpu_pct": d.others, "stolen_cpu_pct": d.stolen})
 	if r.smoke {
 		return s, nil
 	}

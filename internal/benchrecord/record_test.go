@@ -87,6 +87,16 @@ func TestRecordingResumes(t *testing.T) {
 	wantRuns(t, r, nil, 2, 3, 4, 6)
 }
 
+func TestPagesMayShowTheRecordersOwnMetrics(t *testing.T) {
+	r := newRecorder(t)
+	r.needed = map[string][]string{"b": {"n", "stolen_cpu_pct"}}
+	wantRuns(t, r, []string{"b"}, 1)
+	r.needed["b"] = []string{"absent"}
+	if _, err := r.record(t.Context(), []string{"b"}); err == nil || !strings.Contains(err.Error(), "no absent") {
+		t.Errorf("a run without a needed metric: %v", err)
+	}
+}
+
 func TestDisturbedRunsAreDiscarded(t *testing.T) {
 	busy := disturbance{others: othersMax + 1}
 	r := newRecorder(t, disturbance{}, busy, disturbance{stolen: stolenMax + 1}, busy, busy)

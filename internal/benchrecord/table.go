@@ -52,7 +52,7 @@ var measurements = []measurement{
 	{"fanout", rateRuns, gateway + "--shape fanout --rate 600 --inflight 64" + window, report},
 	{"singles", 1, bulk + " --singles 100" + window, report},
 	{"recovery", rateRuns, bulk + " --trouble kill --warmup {8s|200ms} --duration 1s", report},
-	{"engine-paid", rateRuns, engine + "--messages {12750000|20000} --conversations {375000|1000} --head-size 24MiB", report},
+	{"engine-paid", rateRuns, engine + "--messages {25500000|20000} --conversations {375000|1000} --head-size 24MiB", report},
 	// The steps span a factor of 64, so that slow and fast machines all keep up with the first, and not with the highest.
 	{"overload", 1, gateway + "--shape steps --cpu 0.25 --users {8000|200} --steps " +
 		"{500:5s,1000:5s,2000:5s,4000:5s,8000:5s,16000:5s,32000:5s,500:25s|" +
