@@ -34,6 +34,7 @@ func (v *view) render() (section, benchmarks string, err error) {
 	v.used = map[string][]string{}
 	t, err := template.New("").Funcs(template.FuncMap{
 		"median":   v.median,
+		"first":    v.first,
 		"value":    func(source, metric string) string { return round(v.median(source, metric)) },
 		"count":    func(source, metric string) string { return withCommas(v.median(source, metric)) },
 		"optional": v.optional,
@@ -81,6 +82,15 @@ func (v *view) sorted(source, metric string) []float64 {
 func (v *view) median(source, metric string) float64 {
 	values := v.sorted(source, metric)
 	return values[len(values)/2]
+}
+
+// first returns a metric of a measurement's first run, which is in the same round as all single runs.
+func (v *view) first(name, metric string) float64 {
+	v.used[name] = append(v.used[name], metric)
+	if values := v.results[name].Runs[metric]; len(values) > 0 {
+		return values[0]
+	}
+	return math.NaN()
 }
 
 // optional returns a metric of a single run, or "" if the run lacks it.
