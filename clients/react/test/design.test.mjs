@@ -146,7 +146,7 @@ test("nothing offers to start a conversation that the server would refuse", long
   await page.getByText("2 members").waitFor();
   assert.equal(await button(/New conversation|Options for/).count(), 0);
   await button(/^Menu$/).click();
-  assert.deepEqual(await page.getByRole("menuitem").allTextContents(), ["Your profile"]);
+  assert.deepEqual(await page.getByRole("menuitem").allTextContents(), ["Select chats", "Your profile"]);
 });
 
 test("a message is no longer offered for editing or deleting after the server's windows", longOnly, async () => {
@@ -164,7 +164,7 @@ test("a message is no longer offered for editing or deleting after the server's 
 test("switches hide their controls, and a misspelt one is reported", longOnly, async () => {
   const names =
     "attachments deleting details editing emojiPicker forwarding profile reactions replies reporting search voiceMessages voice " +
-    "linkPreviews pins polls threads";
+    "linkPreviews pins polls threads listFilters";
   await startInGroup({ features: Object.fromEntries(names.split(" ").map((name) => [name, false])) }, "theirs");
   await write(page, "mine");
   for (const text of ["theirs", "mine"]) {
