@@ -16,7 +16,8 @@ const [root, ios] = [join(app, "node_modules", name), join(app, "ios")];
 const output = join(ios, "build/generated/autolinking");
 
 try {
-  for (const file of ["package.json", ...files].filter((file) => file !== "dist")) {
+  const generated = ["dist", "AGENTS.md"]; // by npm pack
+  for (const file of ["package.json", ...files].filter((file) => !generated.includes(file))) {
     cpSync(join(source, file), join(root, file), { recursive: true });
   }
   mkdirSync(output, { recursive: true });
