@@ -164,7 +164,7 @@ test("the screens are accessible in light, dark, a brand's colour and Arabic", a
     for (const peer of [bob, cem]) await Promise.all([peer.react(id, last, "❤️"), peer.markRead(id, last)]);
     await cem.send(id, "مكان رائع!", { replyTo: last });
   });
-  await shown("مكان رائع!").waitFor();
+  await shown("\u200fمكان رائع!").waitFor(); // a mark sets the direction
   await write("Saturday at nine, then");
   await choose("Saturday at nine, then");
   await review("menu");
