@@ -46,6 +46,7 @@ func (c *Client) callAs(ctx context.Context, request func() *wire.Request, repea
 		}
 		select {
 		case <-time.After(pause):
+		case <-c.stopping.Done(): // the next attempt returns the reason
 		case <-ctx.Done():
 			return errors.Join(context.Cause(ctx), err)
 		}
@@ -59,6 +60,7 @@ func (c *Client) callOnce(ctx context.Context, request func() *wire.Request, tak
 	}
 	answered := make(chan error, 1)
 	abandoned := false // guarded by c.mu
+	var taken *pending // the change that holds the answer
 	q := request()
 	if r := c.unsupportedCall(q); r != nil {
 		c.mu.Unlock()
@@ -77,6 +79,7 @@ func (c *Client) callOnce(ctx context.Context, request func() *wire.Request, tak
 			answered <- refusalOf(m.Error)
 		default:
 			take(m)
+			taken = c.change()
 			answered <- nil
 		}
 	})
@@ -86,7 +89,7 @@ func (c *Client) callOnce(ctx context.Context, request func() *wire.Request, tak
 		if err != nil {
 			return err
 		}
-		return c.committed()
+		return c.await(taken)
 	case <-ctx.Done():
 		c.mu.Lock()
 		abandoned = true

@@ -366,14 +366,18 @@ func (c *Client) committed() error {
 	return c.await(p)
 }
 
+// await waits until p is durable. It returns ErrClosed if p began after the last write of Close.
 func (c *Client) await(p *pending) error {
 	<-p.done
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.applied < p.generation {
+	switch {
+	case c.applied >= p.generation:
+		return nil
+	case c.storeErr != nil:
 		return c.storeErr
 	}
-	return nil
+	return ErrClosed
 }
 
 // giveUp stops the client for good. c.mu is held.
@@ -431,6 +435,9 @@ func (c *Client) Close() error {
 	}
 	c.mu.Unlock()
 	c.apply() // what came meanwhile
+	c.mu.Lock()
+	close(c.pending.done) // later changes are never written
+	c.mu.Unlock()
 	c.notes.end()
 	var err error
 	if c.loggedOut {

@@ -256,12 +256,7 @@ func (o owner) Hide(messages map[parley.ConversationID][]parley.Seq) error {
 	}
 	p := c.change()
 	c.mu.Unlock()
-	select {
-	case <-p.done:
-		return c.await(p)
-	case <-c.closed:
-		return ErrClosed
-	}
+	return c.await(p)
 }
 
 func (o owner) Fail(err error) {

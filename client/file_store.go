@@ -298,6 +298,9 @@ func (s *FileStore) Messages(c parley.ConversationID, r parley.SeqRange, max int
 		}
 		return nil
 	})
+	if errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
+		return nil, ErrClosed
+	}
 	if err != nil {
 		return nil, fmt.Errorf("client: read store: %w", err)
 	}

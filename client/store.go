@@ -9,7 +9,8 @@ import (
 // Store keeps what a device must not lose: its outbox, and what it holds of its
 // conversations. FileStore is for people, MemoryStore for tools and tests.
 //
-// A client is its only user. Messages may be called while Apply runs.
+// A client is its only user. Messages may be called while Apply runs, and after
+// Close, when it may return ErrClosed.
 type Store interface {
 	// Load returns everything but the messages.
 	Load() (*Saved, error)

@@ -33,11 +33,12 @@ func (c *Client) MarkThreadRead(id parley.ConversationID, root, seq parley.Seq) 
 	default:
 		c.markThread(v, root, min(seq, v.Last))
 	}
+	p := c.change()
 	c.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	return c.committed()
+	return c.await(p)
 }
 
 // markThreads reads the threads that have no unread reply after seq, and reports whether there were any. They get marks of
