@@ -32,19 +32,13 @@ func checkChanged(changed map[string]float64) error {
 	return nil
 }
 
-// checkFigures refuses values that contradict each other, or that a formula cannot use.
+// rounding is the factor by which a computed value may exceed a limit.
+const rounding = 1 + 1e-9
+
+// checkFigures refuses values that a formula cannot use.
 func (p *Plan) checkFigures() error {
-	const rounding = 1 + 1e-9
-	groups, mean := p.Figure("groups_10")+p.Figure("groups_50")+p.Figure("groups_500"), p.figures["daily"].value
-	switch {
-	case groups > 100*rounding:
+	if groups := p.Figure("groups_10") + p.Figure("groups_50") + p.Figure("groups_500"); groups > 100*rounding {
 		return fmt.Errorf("%w: groups_10, groups_50 and groups_500 add up to %s %% of the messages", ErrInput, round(groups))
-	case p.Figure("connections") > p.Figure("users")*devicesMax*rounding:
-		return fmt.Errorf("%w: connections (%s) must not exceed users (%s) times their limit of %d devices; set both",
-			ErrInput, round(p.Figure("connections")), round(p.Figure("users")), devicesMax)
-	case mean > p.Figure("peak")*rounding:
-		return fmt.Errorf("%w: peak (%s) must be at least the mean rate of daily, which is %s messages/s; set both",
-			ErrInput, p.say("peak"), round(mean))
 	}
 	all, _ := lines() // they have been computed
 	for i := range all {
@@ -53,4 +47,18 @@ func (p *Plan) checkFigures() error {
 		}
 	}
 	return nil
+}
+
+// contradictions describes inputs that no real load has together. They are not errors, because a caller who
+// sets one of them may read only the results that depend on it.
+func (p *Plan) contradictions() []string {
+	var all []string
+	if p.Figure("connections") > p.Figure("users")*devicesMax*rounding {
+		all = append(all, fmt.Sprintf("connections (%s) exceed users (%s) times their limit of %d devices, so set both",
+			round(p.Figure("connections")), round(p.Figure("users")), devicesMax))
+	}
+	if mean := p.figures["daily"].value; mean > p.Figure("peak")*rounding {
+		all = append(all, fmt.Sprintf("peak (%s) is below the mean rate of daily (%s messages/s), so set both", p.say("peak"), round(mean)))
+	}
+	return all
 }

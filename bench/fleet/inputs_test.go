@@ -16,8 +16,6 @@ func TestImpossibleInputsAreRefused(t *testing.T) {
 		"users=NaN: it must be a": {"users": math.NaN()},
 		"peak=+Inf: it must be a": {"peak": math.Inf(1)},
 		"add up to 107 %":         {"groups_10": 100},
-		"must not exceed users":   {"users": 1000},
-		"at least the mean rate":  {"peak": 1000},
 		"whole number from 1 to":  {"copies": 2.5},
 		"at least 1":              {"spare": 0.5},
 		"/ busy * spare) has no":  {"busy": 0},
@@ -46,6 +44,18 @@ func TestLimitsOfOneServer(t *testing.T) {
 		if err := errors.Join(err, p.WriteFormulas(&text)); err != nil || !strings.Contains(text.String(), want) {
 			t.Errorf("%v: got %q, want %q: %v", changed, p.serverVerdict(), want, err)
 		}
+	}
+}
+
+func TestContradictoryInputsGetAWarning(t *testing.T) {
+	for want, changed := range map[string]map[string]float64{"exceed users": {"users": 1000}, "below the mean rate": {"peak": 1000}} {
+		if got := plan(t, changed).Warning(); !strings.Contains(got, want) {
+			t.Errorf("%v: got %q, want %q", changed, got, want)
+		}
+	}
+	edges := map[string]float64{"connections": 17 * 500e6, "daily": 700e3 * 86400}
+	if got := plan(t, edges).Warning(); strings.Contains(got, "set both") {
+		t.Errorf("%v: %s", edges, got)
 	}
 }
 

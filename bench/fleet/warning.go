@@ -16,9 +16,10 @@ const (
 	gatewaysMax = 8191 // with each node's own
 )
 
-// Warning says why the measured costs do not fit this fleet, and which limits of a cluster it exceeds, or returns "".
+// Warning says which inputs contradict each other, which limits of a cluster this fleet exceeds, and why the
+// measured costs do not fit it, or returns "".
 func (p *Plan) Warning() string {
-	var warnings []string
+	warnings := p.contradictions()
 	if exceeded := p.exceeded(); exceeded != "" {
 		warnings = append(warnings, "one cluster cannot carry this load, which is "+exceeded)
 	}
