@@ -195,8 +195,22 @@ func (b *Bus) open(ctx context.Context, address string) (_ net.Conn, err error) 
 		}
 		ours, theirs := net.Pipe()
 		t.start(m.Reply, ours)
-		return theirs, nil
+		return pipeEnd{theirs}, nil
 	}
+}
+
+// pipeEnd accepts a deadline after the other end has closed, as a TCP connection does. A reader such as TLS
+// may still have the last bytes in its buffer then. Nothing blocks on a closed pipe, so it needs no deadline.
+type pipeEnd struct{ net.Conn }
+
+func (p pipeEnd) SetDeadline(t time.Time) error {
+	_ = p.Conn.SetDeadline(t)
+	return nil
+}
+
+func (p pipeEnd) SetReadDeadline(t time.Time) error {
+	_ = p.Conn.SetReadDeadline(t)
+	return nil
 }
 
 // newTunnel returns a tunnel that receives frames until it is cancelled.

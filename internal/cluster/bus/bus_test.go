@@ -3,6 +3,7 @@ package bus
 import (
 	"bytes"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -92,6 +93,17 @@ func TestTunnel(t *testing.T) {
 	_, _ = conn.Write([]byte("after the gap"))
 	if got, _ := io.ReadAll(conn); len(got) > 0 {
 		t.Errorf("the tunnel went on after a loss: %q", got)
+	}
+}
+
+func TestDeadlineAfterTheOtherEndHasClosed(t *testing.T) {
+	_, buses, _ := start(t)
+	conn := dial(t, buses[1])
+	buses[1].Close()
+	must(io.ReadAll(conn))
+	soon := time.Now().Add(time.Minute)
+	if err := errors.Join(conn.SetReadDeadline(soon), conn.SetDeadline(soon)); err != nil {
+		t.Error("a reader with a buffer would lose its last bytes:", err)
 	}
 }
 
