@@ -33,8 +33,15 @@ func resentSample() *ArchiveRecord {
 	return &ArchiveRecord{Message: &ArchiveMessage{Seq: 41, Confirmed: true, Content: &Content{Type: ContentType_CONTENT_NOTE, Note: note}}}
 }
 
+// copySample sets the field that version 0.6 does not have.
+func copySample() *ArchiveRecord {
+	return &ArchiveRecord{Message: &ArchiveMessage{Seq: 41, LateUsers: [][]byte{{1, 2}, {3, 4}}}}
+}
+
 func TestGoldenArchive(t *testing.T) {
-	for name, sample := range map[string]*ArchiveRecord{"encrypted/archive": archiveSample(), "encrypted/resent": resentSample()} {
+	for name, sample := range map[string]*ArchiveRecord{
+		"encrypted/archive": archiveSample(), "encrypted/resent": resentSample(), "encrypted/copy": copySample(),
+	} {
 		b, err := sample.MarshalVT()
 		if err != nil {
 			t.Fatal(err)

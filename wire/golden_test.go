@@ -300,6 +300,7 @@ func TestGoldenHoldsEveryField(t *testing.T) {
 	note(held, cardContentSample().ProtoReflect())
 	note(held, archiveSample().ProtoReflect())
 	note(held, resentSample().ProtoReflect())
+	note(held, copySample().ProtoReflect())
 	note(held, archivedPollSample().ProtoReflect())
 	request, vote := responseSamples()
 	note(held, request.ProtoReflect())

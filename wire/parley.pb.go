@@ -11233,13 +11233,14 @@ type ArchiveMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
-	Sender        []byte                 `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`           // the user hash
-	Digest        []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`           // of its ciphertext; empty if it was sent before encryption
-	Content       *Content               `protobuf:"bytes,5,opt,name=content,proto3" json:"content,omitempty"`         // absent if it was sent before encryption
-	Audience      []byte                 `protobuf:"bytes,6,opt,name=audience,proto3" json:"audience,omitempty"`       // of the user's own message: the ID of its audience in the ledger
-	Amendments    []*ArchiveAmendment    `protobuf:"bytes,7,rep,name=amendments,proto3" json:"amendments,omitempty"`   // edits, the oldest first, and reactions
-	Confirmed     bool                   `protobuf:"varint,8,opt,name=confirmed,proto3" json:"confirmed,omitempty"`    // in a resend: the author did not count it as lacking for the recipient's user
-	Annotations   []*ArchiveAmendment    `protobuf:"bytes,9,rep,name=annotations,proto3" json:"annotations,omitempty"` // votes and a poll's closing; version 0.3 would reject them among amendments
+	Sender        []byte                 `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`                         // the user hash
+	Digest        []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`                         // of its ciphertext; empty if it was sent before encryption
+	Content       *Content               `protobuf:"bytes,5,opt,name=content,proto3" json:"content,omitempty"`                       // absent if it was sent before encryption
+	Audience      []byte                 `protobuf:"bytes,6,opt,name=audience,proto3" json:"audience,omitempty"`                     // of the user's own message: the ID of its audience in the ledger
+	Amendments    []*ArchiveAmendment    `protobuf:"bytes,7,rep,name=amendments,proto3" json:"amendments,omitempty"`                 // edits, the oldest first, and reactions
+	Confirmed     bool                   `protobuf:"varint,8,opt,name=confirmed,proto3" json:"confirmed,omitempty"`                  // in a resend: the author did not count it as lacking for the recipient's user
+	Annotations   []*ArchiveAmendment    `protobuf:"bytes,9,rep,name=annotations,proto3" json:"annotations,omitempty"`               // votes and a poll's closing; version 0.3 would reject them among amendments
+	LateUsers     [][]byte               `protobuf:"bytes,10,rep,name=late_users,json=lateUsers,proto3" json:"late_users,omitempty"` // in an archive: the hashes of the users in the audience whose key was pinned after the message was sent
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11333,6 +11334,13 @@ func (x *ArchiveMessage) GetConfirmed() bool {
 func (x *ArchiveMessage) GetAnnotations() []*ArchiveAmendment {
 	if x != nil {
 		return x.Annotations
+	}
+	return nil
+}
+
+func (x *ArchiveMessage) GetLateUsers() [][]byte {
+	if x != nil {
+		return x.LateUsers
 	}
 	return nil
 }
@@ -14323,7 +14331,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12'\n" +
 	"\x0fencrypted_since\x18\x02 \x01(\x04R\x0eencryptedSince\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\fR\x04peer\x12\x16\n" +
-	"\x06ledger\x18\x04 \x01(\fR\x06ledger\"\xc6\x02\n" +
+	"\x06ledger\x18\x04 \x01(\fR\x06ledger\"\xe5\x02\n" +
 	"\x0eArchiveMessage\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12\x16\n" +
@@ -14335,7 +14343,10 @@ const file_wire_parley_proto_rawDesc = "" +
 	"amendments\x18\a \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\n" +
 	"amendments\x12\x1c\n" +
 	"\tconfirmed\x18\b \x01(\bR\tconfirmed\x12=\n" +
-	"\vannotations\x18\t \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\vannotations\"\x9c\x01\n" +
+	"\vannotations\x18\t \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\vannotations\x12\x1d\n" +
+	"\n" +
+	"late_users\x18\n" +
+	" \x03(\fR\tlateUsers\"\x9c\x01\n" +
 	"\x10ArchiveAmendment\x12\x16\n" +
 	"\x06sender\x18\x01 \x01(\fR\x06sender\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12,\n" +

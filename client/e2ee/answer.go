@@ -123,6 +123,9 @@ func (t *txn) decide(seq uint64, p *plaintext, key []byte, r *request) (mls.Deci
 // pinnedLate reports whether a message's audience may have a thief's key for a user. A relayed message
 // got its audience when this device read it, and so with any key that was pinned after it was sent.
 func (t *txn) pinnedLate(p *plaintext, user []byte) bool {
+	if len(p.LateUsers) > 0 { // this device's own pins are all later
+		return slices.ContainsFunc(p.LateUsers, func(late []byte) bool { return bytes.Equal(late, user) })
+	}
 	var pinnedAt int64
 	return p.Relayed && t.get(pinnedAtKey(user), &pinnedAt) && pinnedAt > p.At
 }
@@ -159,7 +162,7 @@ func (c *change) verdict(seq uint64, p *plaintext, key []byte, r *request) (mls.
 		m.Amendments = []*wire.ArchiveAmendment{{Sender: edit.Sender, Digest: p.Edit, Content: content}}
 	}
 	if bytes.Equal(r.User, p.Sender) {
-		m.Audience, err = c.sharedAudience(p)
+		m.Audience = c.sharedAudience(p)
 	} else {
 		var lacking []mls.UserHash
 		lacking, err = c.mls.Lacking(c.id, mls.Audience(p.Audience), seq)
@@ -173,15 +176,11 @@ func (c *change) verdict(seq uint64, p *plaintext, key []byte, r *request) (mls.
 
 // sharedAudience returns a message's audience for another device of the user, or nil if it may have
 // a thief's key. That device could not know, and would resend without asking.
-func (t *txn) sharedAudience(p *plaintext) ([]byte, error) {
-	if !p.Relayed || p.Audience == nil {
-		return p.Audience, nil
+func (t *txn) sharedAudience(p *plaintext) []byte {
+	if len(pinTimes{}.lateUsers(t, p)) > 0 {
+		return nil
 	}
-	users, _, err := t.mls.Addressees(t.id, mls.Audience(p.Audience))
-	if slices.ContainsFunc(users, func(user mls.UserHash) bool { return t.pinnedLate(p, user[:]) }) {
-		return nil, err
-	}
-	return p.Audience, err
+	return p.Audience
 }
 
 // acceptRecords stores the wanted messages of an answer. The caller has authenticated its sender's user and signature key.
@@ -215,6 +214,7 @@ func (c *change) fillWanted(user mls.UserHash, m *wire.ArchiveMessage) bool {
 	m.Amendments = slices.DeleteFunc(m.Amendments, func(a *wire.ArchiveAmendment) bool {
 		return a.Content.Type != wire.ContentType_CONTENT_EDIT || !bytes.Equal(a.Sender, x.Sender)
 	})
+	dropAudiences(m)
 	if x.Edit {
 		c.takeEdit(m, x)
 		return false

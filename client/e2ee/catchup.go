@@ -289,7 +289,9 @@ func (c *change) readMessage(m *wire.Message) error {
 		p, content = &plaintext{}, nil
 	case bytes.Equal(p.Sender, c.w.s.hash[:]):
 		p.Relayed = true
-		p.Audience, err = c.audience(c.w.membership.addressees(m.Seq))
+		if !c.predatesImport(m.At) {
+			p.Audience, err = c.audience(c.w.membership.addressees(m.Seq))
+		}
 	default:
 		c.state.Untold = true
 	}

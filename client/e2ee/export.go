@@ -191,13 +191,14 @@ func (x *export) collect(t *txn, b *batch) (err error) {
 		}
 	}
 	b.records, b.size, b.left[t.id] = append(b.records, &wire.ArchiveRecord{Conversation: head}), b.size+head.SizeVT(), nil
+	pins := pinTimes{}
 	for seq := range t.sequences(left.Spans) {
 		if b.size >= partSize {
 			b.left[t.id] = left.Spans.within(seq, everything[0].To)
 			break
 		}
 		b.seen++
-		if m := t.record(seq); m != nil {
+		if m := t.record(seq, pins); m != nil {
 			b.records, b.size, b.messages = append(b.records, &wire.ArchiveRecord{Message: m}), b.size+m.SizeVT(), b.messages+1
 		}
 	}
@@ -227,7 +228,7 @@ func (t *txn) sequences(in spans) iter.Seq[uint64] {
 }
 
 // record returns what is stored for a sequence, or nil if it is invalid or has a timer.
-func (t *txn) record(seq uint64) *wire.ArchiveMessage {
+func (t *txn) record(seq uint64, pins pinTimes) *wire.ArchiveMessage {
 	m := &wire.ArchiveMessage{Seq: seq}
 	p, content := t.plaintext(seq, nil)
 	var latest []*wire.ArchiveAmendment
@@ -236,6 +237,7 @@ func (t *txn) record(seq uint64) *wire.ArchiveMessage {
 			return nil
 		}
 		m.At, m.Sender, m.Digest, m.Content, m.Audience = p.At, p.Sender, p.Digest, content, p.Audience
+		m.LateUsers = pins.lateUsers(t, p)
 	}
 	size := 0
 	for key := range t.scanFrom(t.key(tableMessage, seqField(seq)), t.key(tableMessage, seqField(seq), []byte{0})) {

@@ -252,6 +252,7 @@ func (im *importer) importIdentity(indexes []*index) error {
 				replaced = users
 			}
 		}
+		t.put(pinsImportedKey, s.now().UnixMicro())
 		for _, user := range replaced {
 			s.noticeIdentity(t, user)
 		}
@@ -361,9 +362,13 @@ func (w *worker) importStretch(s stretch, backedUp bool) error {
 		var filled, touched spans
 		for _, m := range s.messages {
 			// A later sequence is from before the server was restored, and will be another message's.
-			if m.Seq <= st.Seq && c.fill(m) {
+			if m.Seq > st.Seq {
+				continue
+			}
+			if c.fill(m) {
 				filled.push(m.Seq, false)
 			}
+			c.importAudiences(m)
 		}
 		touched = spans(nil).with(c.kept)
 		if backedUp {
@@ -401,27 +406,29 @@ func (c *change) fill(m *wire.ArchiveMessage) (filled bool) {
 		plain, err := m.Content.MarshalVT()
 		c.fail(err)
 		p, filled = &plaintext{Sender: m.Sender, Content: plain, At: m.At, Digest: m.Digest}, true
-		if len(m.Audience) > 0 && bytes.Equal(m.Sender, c.w.s.hash[:]) {
-			p.Audience = m.Audience
+		if bytes.Equal(m.Sender, c.w.s.hash[:]) {
+			p.takeAudience(m)
 		}
 		c.keepMessage(m.Seq, p, m.Content, false)
 	}
 	c.keepAnnotations(m.Seq, m.Annotations...)
 	var edit []byte
 	for _, a := range m.Amendments {
-		fresh := c.getBytes(c.key(tableMessage, seqField(m.Seq), a.Digest)) == nil
-		if fresh {
+		if c.getBytes(c.key(tableMessage, seqField(m.Seq), a.Digest)) == nil {
 			plain, err := a.Content.MarshalVT()
 			c.fail(err)
 			c.keep(m.Seq, a.Digest, &plaintext{Sender: a.Sender, Content: plain, At: a.At, Audience: a.Audience})
 		}
-		if a.Content.Type == wire.ContentType_CONTENT_EDIT && (fresh || filled) {
+		if a.Content.Type == wire.ContentType_CONTENT_EDIT {
 			edit = a.Digest
 		}
 	}
-	if p != nil && edit != nil && (filled || p.Edit == nil || slices.ContainsFunc(m.Amendments, func(a *wire.ArchiveAmendment) bool {
+	if p == nil || edit == nil || bytes.Equal(edit, p.Edit) {
+		return filled
+	}
+	if p.Edit == nil || slices.ContainsFunc(m.Amendments, func(a *wire.ArchiveAmendment) bool {
 		return bytes.Equal(a.Digest, p.Edit) // otherwise this device has seen a later edit
-	})) {
+	}) {
 		p.Edit = edit
 		c.keep(m.Seq, nil, p)
 	}

@@ -23,6 +23,15 @@ func (w *worker) askForEdits() error {
 		if len(edits) == 0 {
 			return nil
 		}
+		err := w.update(func(c *change) error { // before the group log brings edits that are newer than the page
+			for _, a := range edits {
+				c.followEdit(a.Seq, digest(authorsChange(a)))
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
 		if err := w.catchUp(); err != nil { // the group log may have some of them
 			return err
 		}
@@ -49,6 +58,19 @@ func authorsChange(a *wire.Amendment) []byte {
 	}
 	d := digestOf(a.Body.Data)
 	return d[:]
+}
+
+// followEdit makes the server's latest edit the latest here too, if it is stored. An archive may have given another order.
+func (c *change) followEdit(seq uint64, d digest) {
+	p, content := c.plaintext(seq, nil)
+	edit, edited := c.plaintext(seq, d[:])
+	if content == nil || edited.GetType() != wire.ContentType_CONTENT_EDIT || bytes.Equal(p.Edit, d[:]) {
+		return
+	}
+	if edited.Kind == content.Kind && bytes.Equal(edited.Target, p.Digest) && bytes.Equal(edit.Sender, p.Sender) {
+		p.Edit = d[:]
+		c.keep(seq, nil, p)
+	}
 }
 
 // wantEdit asks for a readable message unless it has the edit with a digest.

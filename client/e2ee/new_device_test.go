@@ -1,6 +1,7 @@
 package e2ee
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -101,6 +102,38 @@ func TestVotesAndReactionsAreResent(t *testing.T) {
 	}
 }
 
+func TestLinkedDeviceResendsResponsesThatCameBeforeItsHistory(t *testing.T) {
+	w := newWorld(t)
+	ann, lost, cem := w.device("ann"), w.device("bob"), w.device("cem")
+	id := ann.group("bob", "cem")
+	agree(id, ann, lost, cem)
+	code := lost.enableBackup()
+	lost.stop()
+	seq := ann.poll(id)
+	cem.showsTotals(id, seq, "0 0 of 0")
+	check(t, cem.Vote(w.ctx, id, seq, 1))
+	check(t, cem.React(w.ctx, id, seq, "👍"))
+	check(t, ann.Vote(w.ctx, id, seq, 0))
+
+	laptop := w.device("cem")
+	check(t, cem.enc.Link(w.ctx, laptop.linkCode(), nil))
+	ctx, cancel := context.WithCancel(w.ctx)
+	defer cancel()
+	fails(t, "the import", laptop.enc.AwaitLink(ctx, func(p Progress) {
+		if p.Step == StepImport {
+			cancel()
+		}
+	}), context.Canceled)
+	laptop.showsTotals(id, seq, "1 1* of 2")
+	laptop.showsReactions(id, seq, "👍[cem]")
+	cem.stop()
+	phone := w.device("bob").restoreWith(code)
+	phone.showsTotals(id, seq, "1 0 of 1 incomplete")
+	check(t, laptop.enc.AwaitLink(w.ctx, nil))
+	phone.showsTotals(id, seq, "1 1 of 2")
+	phone.showsReactions(id, seq, "👍[cem]")
+}
+
 func (d *device) inChange(id parley.ConversationID, f func(*change) error) {
 	d.t.Helper()
 	worker := d.session().worker(id)
@@ -137,6 +170,79 @@ func TestWhoGetsAndGivesResponses(t *testing.T) {
 			if p, _ := c.plaintext(seq, d[:]); (p != nil) != (x.from == "bob" && x.named == "bob") {
 				t.Errorf("bob's vote from %s in the name of %s is stored: %v", x.from, x.named, p != nil)
 			}
+		}
+		return nil
+	})
+}
+
+func TestOnlyTheUserSuppliesAnAudience(t *testing.T) {
+	w := newWorld(t)
+	ann := w.device("ann")
+	id := ann.group(w.device("bob").user)
+	seq := uint64(ann.poll(id))
+	ann.inChange(id, func(c *change) error {
+		me, bob := mlswire.UserHash("ann"), mlswire.UserHash("bob")
+		record := func(sender []byte, name string) *wire.ArchiveMessage {
+			d := digestOf([]byte(name))
+			vote := &wire.Content{Type: wire.ContentType_CONTENT_VOTE, Data: []byte{1, 0}, Target: c.digestAt(seq)}
+			votes := []*wire.ArchiveAmendment{{Sender: sender, Digest: d[:], Content: vote, At: 1, Audience: d[:]}}
+			return &wire.ArchiveMessage{Seq: seq, Annotations: votes}
+		}
+		for name, sender := range map[string][]byte{"own": me[:], "other": bob[:]} {
+			d := digestOf([]byte(name))
+			c.put(c.key(tableMissed, seqField(seq), d[:]), missed{Sender: sender})
+			c.takeResponses([16]byte(sender), record(sender, name))
+			c.importAudiences(record(bob[:], name))
+			if p, _ := c.plaintext(seq, d[:]); p == nil || p.Audience != nil {
+				t.Errorf("the %s vote is stored as %+v, want no audience", name, p)
+			}
+		}
+		return nil
+	})
+}
+
+func TestArchiveAfterAResendAddsTheAudience(t *testing.T) {
+	w := newWorld(t)
+	ann := w.device("ann")
+	id := ann.group(w.device("bob").user)
+	seq := uint64(ann.say(id, "one"))
+	ann.reads(id, "one")
+	ann.inChange(id, func(c *change) error {
+		m := c.record(seq, pinTimes{})
+		p, _ := c.plaintext(seq, nil)
+		p.Audience, p.Relayed = nil, true
+		c.keep(seq, nil, p)
+		c.importAudiences(m)
+		p, _ = c.plaintext(seq, nil)
+		if p.Audience == nil || p.Relayed {
+			t.Errorf("the message has audience %x, and Relayed is %v", p.Audience, p.Relayed)
+		}
+		return nil
+	})
+}
+
+// editedTwice returns a device with a message whose latest text is "three".
+func editedTwice(t *testing.T) (*device, parley.ConversationID, parley.Seq) {
+	w := newWorld(t)
+	ann := w.device("ann")
+	id := ann.group()
+	seq := ann.say(id, "one")
+	check(t, ann.EditText(w.ctx, id, seq, "two"))
+	check(t, ann.EditText(w.ctx, id, seq, "three"))
+	ann.reads(id, "three")
+	ann.idle(id)
+	return ann, id, seq
+}
+
+func TestArchiveAfterAResendKeepsTheLatestEdit(t *testing.T) {
+	ann, id, seq := editedTwice(t)
+	ann.inChange(id, func(c *change) error {
+		m := c.record(uint64(seq), pinTimes{})
+		c.remove(c.key(tableMessage, seqField(m.Seq), m.Amendments[0].Digest)) // a resend has only the latest
+		c.fill(m)
+		p, _ := c.plaintext(m.Seq, nil)
+		if _, edit := c.plaintext(m.Seq, p.Edit); edit.GetText() != "three" {
+			t.Errorf("the latest edit is %q", edit.GetText())
 		}
 		return nil
 	})
@@ -220,4 +326,67 @@ func TestResentReplyIsUnreadInItsThread(t *testing.T) {
 			ann.lacks(id, reply)
 		})
 	}
+}
+
+// An exporter that has not read its own last edit from the log yet lists it before the one that it shows.
+func TestArchiveDoesNotUndoAnEdit(t *testing.T) {
+	ann, id, seq := editedTwice(t)
+	ann.inChange(id, func(c *change) error {
+		m := c.record(uint64(seq), pinTimes{})
+		slices.Reverse(m.Amendments)
+		c.fill(m)
+		c.state.Imported = true
+		return nil
+	})
+	eventually(t, func() (fault string) {
+		ann.inChange(id, func(c *change) error {
+			p, _ := c.plaintext(uint64(seq), nil)
+			if _, edit := c.plaintext(uint64(seq), p.Edit); edit.GetText() != "three" {
+				fault = "the latest edit is " + edit.GetText()
+			}
+			return nil
+		})
+		return fault
+	})
+}
+
+func TestImportKeepsTheAudienceOfEarlierCopies(t *testing.T) {
+	w := newWorld(t)
+	ann, bob := w.device("ann"), w.device("bob")
+	laptop := ann.link(w.device("ann"))
+	id := ann.group("bob")
+	agree(id, ann, laptop, bob)
+	check(t, laptop.enc.Wait(w.ctx, id))
+	seq := uint64(ann.say(id, "one"))
+	laptop.reads(id, "one")
+	ann.link(laptop)
+	laptop.inChange(id, func(c *change) error {
+		if m := c.record(seq, pinTimes{}); m.Audience == nil || len(m.LateUsers) > 0 {
+			t.Errorf("the message has audience %x and %d late users", m.Audience, len(m.LateUsers))
+		}
+		return nil
+	})
+}
+
+func TestImportedMessageWithoutAudienceIsNotDeclined(t *testing.T) {
+	w := newWorld(t)
+	ann, bob := w.device("ann"), w.device("bob")
+	id := ann.group("bob")
+	agree(id, ann, bob)
+	seq := uint64(ann.say(id, "one"))
+	ann.reads(id, "one")
+	ann.inChange(id, func(c *change) error { // as after a resend from another device
+		p, _ := c.plaintext(seq, nil)
+		p.Audience, p.Relayed = nil, true
+		c.keep(seq, nil, p)
+		return nil
+	})
+	laptop := ann.link(w.device("ann"))
+	laptop.reads(id, "one")
+	laptop.inChange(id, func(c *change) error {
+		if p, _ := c.plaintext(seq, nil); p.Audience != nil || !p.Relayed {
+			t.Errorf("the message has audience %x, and Relayed is %v", p.Audience, p.Relayed)
+		}
+		return nil
+	})
 }

@@ -132,6 +132,8 @@ type plaintext struct {
 	// Of a message of the user's own. Their reactions and votes have Audience too.
 	Audience []byte `json:",omitempty"`
 	Relayed  bool   `json:",omitempty"` // another device sent it, so the audience may be incomplete
+	// LateUsers are those for whom pinnedLate held on the device that exported the message.
+	LateUsers [][]byte `json:",omitempty"`
 }
 
 // opened reports whether a message has its content, or had it until its timer ended.

@@ -271,7 +271,7 @@ func TestForgedResend(t *testing.T) {
 			recipient = r.Recipient
 		}
 		for _, seq := range []parley.Seq{one, two} {
-			m := tx.record(uint64(seq))
+			m := tx.record(uint64(seq), pinTimes{})
 			m.Content.Text, m.Digest, m.Sender = "forged", bytes.Clone(m.Digest), bytes.Clone(m.Sender)
 			records = append(records, &wire.ArchiveRecord{Message: m})
 		}
@@ -398,13 +398,21 @@ func TestRelayedMessageAndLaterKey(t *testing.T) {
 	check(t, worker.do(w.ctx, func() error {
 		return worker.update(func(c *change) error {
 			p, _ := c.plaintext(uint64(secret), nil)
-			shared, err := c.sharedAudience(p)
+			shared := c.sharedAudience(p)
 			if p.Audience == nil || shared != nil {
 				t.Errorf("of audience %x, another device of the user would get %x; want none", p.Audience, shared)
 			}
-			return err
+			return nil
 		})
 	}))
+
+	tablet := laptop.link(w.device("ann"))
+	agree(id, laptop, tablet, thief)
+	laptop.stop()
+	tablet.asked(id, "dora", secret)
+	if thief.idle(id); thief.stores("secret") {
+		t.Error("a linked device resent the message without approval")
+	}
 }
 
 // The ticks can rise before a device has looked up a member whom it has only just read about.
@@ -426,4 +434,55 @@ func TestNewMemberLacks(t *testing.T) {
 		}
 		return err
 	}))
+}
+
+func TestLateKeyOfOneMemberDoesNotAffectOthers(t *testing.T) {
+	w := newWorld(t)
+	ann, bob, dora := w.device("ann"), w.device("bob"), w.device("dora")
+	laptop := ann.link(w.device("ann"))
+	id := ann.group("bob", "dora")
+	agree(id, ann, laptop, bob, dora)
+	check(t, laptop.enc.Wait(w.ctx, id))
+	code := bob.enableBackup()
+	bob.stop()
+	ann.say(id, "one")
+	laptop.reads(id, "one")
+	ann.stop()
+	check(t, dora.enc.ResetIdentity(w.ctx))
+	laptop.warned(id, "dora", NoticeIdentity)
+
+	laptop.link(w.device("ann"))
+	laptop.stop()
+	w.device("bob").restoreWith(code).reads(id, "one")
+}
+
+func TestRelayedMessageAndImportedKey(t *testing.T) {
+	w := newWorld(t)
+	var lags atomic.Bool
+	ann, dora, tablet := w.device("ann"), w.device("dora"), w.lagging("ann", &lags)
+	id := ann.direct("dora")
+	agree(id, ann, tablet, dora)
+	check(t, tablet.enc.Wait(w.ctx, id))
+	dora.stop()
+	lags.Store(true)
+	secret := ann.say(id, "secret")
+
+	thief := w.device("dora")
+	check(t, thief.enc.ResetIdentity(w.ctx))
+	agree(id, ann, thief)
+	ann.asked(id, "dora", secret)
+	check(t, ann.enc.Link(w.ctx, tablet.linkCode(), nil))
+	ann.stop()
+	check(t, tablet.enc.AwaitLink(w.ctx, func(p Progress) {
+		if p.Step == StepImport { // it has the thief's key from the archive, and has not read the message
+			lags.Store(false)
+		}
+	}))
+	agree(id, tablet, thief)
+	thief.beg(id)
+	tablet.idle(id)
+	if thief.idle(id); thief.stores("secret") {
+		t.Fatal("the message was resent without approval")
+	}
+	tablet.asked(id, "dora", secret)
 }

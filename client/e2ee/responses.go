@@ -131,6 +131,7 @@ func (c *change) takeResponses(user mls.UserHash, m *wire.ArchiveMessage) {
 	if len(m.Amendments)+len(m.Annotations) == 0 {
 		return
 	}
+	dropAudiences(m)
 	c.fill(m)
 	c.outdate(span(m.Seq, m.Seq))
 	c.state.Untold = c.state.Untold || !c.any(c.key(tableMissed, seqField(m.Seq)))
@@ -139,12 +140,12 @@ func (c *change) takeResponses(user mls.UserHash, m *wire.ArchiveMessage) {
 // addressResponse records when an own response was stored and, if another device has sent it, whom it was for.
 func (c *change) addressResponse(e *wire.Entry, p *plaintext) error {
 	p.At = e.At
-	if p.Audience != nil || !c.w.inEpoch(e.Data) {
+	if p.Audience != nil || !c.w.inEpoch(e.Data) || c.predatesImport(e.At) {
 		return nil
 	}
 	audience, err := c.audience(c.w.membership.at(e.After))
 	if err == nil {
-		p.Audience, err = c.sharedAudience(&plaintext{At: e.At, Audience: audience, Relayed: true})
+		p.Audience = c.sharedAudience(&plaintext{At: e.At, Audience: audience, Relayed: true})
 	}
 	return err
 }

@@ -99,6 +99,39 @@ describe("votes and reactions are resent", { concurrency: 3 }, () => {
   }
 });
 
+test("a linked device resends the votes and reactions that it got before its history", async () => {
+  const [ann, lost, voter] = [await device(), await device(), await device()];
+  const id = await group(ann, lost, voter);
+  const code = await lost.c.encryption.enableBackup();
+  await lost.c.close();
+  const seq = await sent(ann, id, ann.c.sendPoll(id, "where", ["a", "b"]));
+  await eventually(async () => (await messages(voter.c, id)).some((m) => m.poll), true);
+  await voter.c.vote(id, seq, [1]);
+  await voter.c.react(id, seq, "👍");
+  await ann.c.vote(id, seq, [0]);
+  const poll = async (d: Device) => {
+    const { poll, reactions } = (await messages(d.c, id)).at(-1)!;
+    return [poll?.options.map((o) => o.count), reactions.map((r) => r.emoji)];
+  };
+
+  const laptop = await device(voter.user);
+  await voter.c.encryption.link(await laptop.c.encryption.linkCode());
+  const stop = new AbortController();
+  const interrupted = laptop.c.encryption.awaitLink({
+    signal: stop.signal,
+    onProgress({ done, total }) {
+      if (done === total) stop.abort(); // after the check, so it stops with the account key but no messages
+    },
+  });
+  await assert.rejects(interrupted, { name: "AbortError" });
+  await eventually(() => poll(laptop), [[1, 1], ["👍"]]);
+  await voter.c.close();
+  const phone = await restored(lost.user, code);
+  await eventually(() => poll(phone), [[1, 0], []]);
+  await laptop.c.encryption.awaitLink();
+  await eventually(() => poll(phone), [[1, 1], ["👍"]]);
+});
+
 test("a message before a hidden one is not read while a member waits for it", async () => {
   const [ann, gone] = [await device(), await device()];
   const code = await gone.c.encryption.enableBackup();
@@ -159,4 +192,39 @@ describe("a resent reply is unread in its thread", { concurrency: 3 }, () => {
       await eventually(() => ann.c.encryption.lacking(id, reply), []);
     });
   }
+});
+
+test("a device that can read nothing repeats its request for the author's new device", async () => {
+  const [ann, lost] = [await device(), await device()];
+  const { id } = await ann.c.createDirect(lost.user, { encrypted: true });
+  await ann.say(id, "one");
+  const code = await ann.c.encryption.enableBackup();
+  await lost.c.close();
+  await ann.say(id, "two");
+  await ann.c.logOut();
+  const phone = await device(lost.user);
+  await eventually(async () => (await messages(phone.c, id)).map((m) => m.waiting), [true, true]);
+  await eventually(() => phone.requests.some((q) => q.sendNote), true);
+  const laptop = await restored(ann.user, code);
+  await eventually(async () => (await laptop.c.encryption.resendRequests(id)).map(({ user }) => user), [lost.user]);
+});
+
+test("one member's new account key does not keep a linked device from resending to another", async () => {
+  const [ann, bob, dora] = [await device(), await device(), await device()];
+  const laptop = await link(ann, await device(ann.user));
+  const id = await group(ann, bob, dora);
+  await agree(id, ann, laptop);
+  await laptop.c.encryption.safetyNumber(id, bob.user); // which pins that key
+  const code = await bob.c.encryption.enableBackup();
+  await bob.c.close();
+  await ann.say(id, "one");
+  await eventually(() => shown(laptop.c, id), ["one"]);
+  await ann.c.close();
+  await dora.c.encryption.resetIdentity();
+  await laptop.c.encryption.safetyNumber(id, dora.user);
+
+  await link(laptop, await device(ann.user));
+  await laptop.c.close();
+  const phone = await restored(bob.user, code);
+  await eventually(() => shown(phone.c, id), ["one"]);
 });

@@ -6,6 +6,7 @@ import { Mls } from "../src/encryption/mls.js";
 import { MemoryStore } from "../src/index.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
+import { link } from "./accounts.js";
 import { agree, Device, messages, wasm } from "./encrypted.js";
 import { record } from "./fake.js";
 import { Parley } from "./parley.js";
@@ -131,7 +132,7 @@ describe("resends", { concurrency: 4 }, () => {
 
   test("a device that reads its user's message late does not trust an account key that came in between", async () => {
     const [ann, dora, id] = await pair("late");
-    const laptop = await device(ann.user);
+    const laptop = await link(ann, await device(ann.user));
     const { id: group } = await ann.c.createGroup("g", [dora.user], { encrypted: true });
     await ann.say(group, "hello");
     await agree(id, ann, dora, laptop);
@@ -147,6 +148,12 @@ describe("resends", { concurrency: 4 }, () => {
     laptop.incoming = (m) => [m];
     await laptop.online();
     await eventually(() => asked(laptop, id), [[dora.user, [3]]]);
+    assert.doesNotMatch(await thief.stored(), /marker/);
+
+    const tablet = await link(laptop, await device(ann.user));
+    await laptop.c.close();
+    await agree(id, tablet, thief);
+    await eventually(() => asked(tablet, id), [[dora.user, [3]]]);
     assert.doesNotMatch(await thief.stored(), /marker/);
   });
 

@@ -57,6 +57,8 @@ export interface AccountRecord {
   code?: ShownCode | undefined;
   /** This device has shown a link code while it was unlinked, and has not finished a link or restore since. */
   awaitsHistory?: boolean;
+  /** When this device last merged an archive's pins into its own, in the server's microseconds. */
+  pinsImported?: number;
   /** The history that this device is uploading for a new one. */
   link?: Export | undefined;
   /** The signature keys of the devices that this one has linked, by device ID. */

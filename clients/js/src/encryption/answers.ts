@@ -72,6 +72,7 @@ export async function accept(c: Context, room: Room, sender: string, records: re
   const own = sender === room.vault.hash(c.me);
   for (const { conversation, message: m } of records) {
     if (own && conversation) takeLedger(room, conversation);
+    for (const a of m ? [...m.amendments, ...m.annotations] : []) a.audience = NONE; // only an archive may supply these
     if (m && !m.content) {
       await takeResponses(c, room, sender, m);
       continue;

@@ -3,6 +3,7 @@ import { size, within } from "../ranges.js";
 import type { Span } from "../store.js";
 import { fromHex, randomHex } from "../wire/bytes.js";
 import type { Export } from "./account.js";
+import { lateUserFinder } from "./archive-audiences.js";
 import { encodeRecord, recordMax, seal } from "./archive.js";
 import { authorOf, type Authored } from "./authors.js";
 import type { WriteKeys } from "./codes.js";
@@ -78,6 +79,7 @@ class Part {
     }
     // An archive cannot say that a sender was no member.
     const valid = (x: Authored) => authorOf(room, me, x, "") !== undefined;
+    const lateUsersOf = lateUserFinder(room);
     let [end, count] = [Infinity, 0];
     for await (const [seq, p] of recordsIn(room, r.since > 0 ? spans : [])) {
       if (this.bytes >= partSize || count++ === batchMax) {
@@ -85,7 +87,8 @@ class Part {
         break;
       }
       if (p.content ? p.content.timer > 0 || !valid(p) : p.digest !== "" || p.reactions.length === 0) continue;
-      this.add(encodeMessage(seq, { ...p, reactions: p.reactions.filter(valid), annotations: p.annotations?.filter(valid) }));
+      const lateUsers = await lateUsersOf(p);
+      this.add(encodeMessage(seq, { ...p, lateUsers, reactions: p.reactions.filter(valid), annotations: p.annotations?.filter(valid) }));
       this.messages++;
     }
     this.covers.set(id, end);

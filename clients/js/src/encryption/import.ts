@@ -2,6 +2,7 @@
 import { isDirect } from "../ids.js";
 import { fromHex, sameBytes, toHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
+import { asCopy, importAudiences, ownAudiences } from "./archive-audiences.js";
 import { damaged, fileMax, older, oversized, unseal } from "./archive.js";
 import { pin } from "./boundary.js";
 import { hashOf, type ReadKeys, type WriteKeys } from "./codes.js";
@@ -107,6 +108,7 @@ export async function importAccounts(c: Context, indexes: readonly Index[], sour
   const { vault, account, identity, server } = c;
   await c.keys.published(); // a listed key that the server does not report counts as revoked
   await identity.refresh();
+  account.r.pinsImported = server.now * 1000;
   let replaced: string[] | undefined;
   for (const { accounts } of [...indexes].sort((a, b) => b.number - a.number)) {
     try {
@@ -117,6 +119,7 @@ export async function importAccounts(c: Context, indexes: readonly Index[], sour
     }
   }
   for (const hash of replaced ?? []) account.replaced(hash, server.now);
+  await account.save();
   await identity.refresh();
 }
 
@@ -213,8 +216,13 @@ async function importBatch(c: Context, room: Room, messages: wire.ArchiveMessage
     messages.map((m) => m.seq),
   );
   const { unsaved } = r;
-  // Another timestamp means that a restored server has given the sequence to another message.
-  const filled = messages.filter((m, i) => (records[i]?.at ?? m.at) === m.at && fill(room, records[i], m));
+  const me = room.vault.hash(c.me);
+  const filled = messages.filter((m, i) => {
+    const known = records[i];
+    if (known && known.at !== m.at) return false; // a restored server has given the sequence to another message
+    const addressed = known && importAudiences(room, me, known, m);
+    return fill(room, addressed ?? known, m, toHex(m.sender) === me ? asCopy(m) : {}) || !!addressed;
+  });
   if (saved) r.unsaved = unsaved;
   if (filled.length === 0) return;
   mark(
@@ -224,7 +232,7 @@ async function importBatch(c: Context, room: Room, messages: wire.ArchiveMessage
   );
   owe(room, BATCHED);
   r.amended = 0; // the sweep deletes again what was deleted since
-  const own = filled.filter((m) => m.audience.length > 0);
+  const own = filled.filter((m) => ownAudiences(me, m).size > 0);
   if (own.length === 0) return;
   r.checked = Math.min(r.checked, ...own.map((m) => m.seq - 1));
   for (const q of room.requests.values()) room.putRequest({ ...q, rest: q.want, tries: [] });

@@ -64,6 +64,11 @@ export class Lists {
     if (hash === vault.hash(me)) this.updateStanding();
   }
 
+  /** Whether an archive has brought pins since a time, in microseconds. Such a key may be a thief's. */
+  importedSince(at: number): boolean {
+    return at < (this.#c.account.r.pinsImported ?? 0);
+  }
+
   #pinned(hash: string, outcome: "first" | "updated" | "replaced"): void {
     const { vault, account, rooms, server } = this.#c;
     if (outcome !== "updated") vault.put(PINNED + hash, { at: server.now * 1000 });

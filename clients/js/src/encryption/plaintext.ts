@@ -34,6 +34,8 @@ export interface Plaintext extends Authored {
   /** Of an own message: whom it was for, as the module's ledger names them; and whether another device sent it. */
   readonly audience?: string | undefined;
   readonly copied?: boolean;
+  /** Of an imported copy: the users whose key the exporting device pinned after the message was sent. Never stored empty. */
+  readonly lateUsers?: readonly string[];
   /**
    * Of one that cannot be read: whether it is requested from its author, and how many sequences before it need nothing.
    * `waiting` is absent if it was never requested. A readable message is requested for an edit that it lacks.

@@ -210,7 +210,7 @@ export class Reader {
     keep(room, seq, {
       ...p,
       expires: expiryOf(room, p.content, p.at),
-      ...(own && !p.audience && { audience: this.#audience(seq), copied: true }),
+      ...(own && !p.audience && { audience: this.#audience(seq, p.at), copied: true }),
     });
     pin(room, seq);
     gain(room, seq, seq);
@@ -219,14 +219,15 @@ export class Reader {
   }
 
   /** Returns whom a message of another own device was for. */
-  #audience(seq: number): string | undefined {
+  #audience(seq: number, at: number): string | undefined {
     const room = this.#room;
-    return room.r.joined ? room.vault.mls.audience(room.id, addresseesAt(room, seq), this.#server.now) : undefined;
+    if (!room.r.joined || this.#lists.importedSince(at)) return undefined; // the archive can supply it
+    return room.vault.mls.audience(room.id, addresseesAt(room, seq), this.#server.now);
   }
 
   /** Returns whom a reaction or vote of another own device was for, unless a key was pinned since, which may be a thief's. */
   async #copiedAudience({ after, at }: wire.Entry): Promise<string | undefined> {
-    const audience = this.#audience(after);
+    const audience = this.#audience(after, at);
     return audience && (await lastPinnedAt(this.#room, audience)) <= at ? audience : undefined;
   }
 

@@ -50,6 +50,7 @@ export function encodeMessage(seq: number, p: Plaintext, confirmed = false): Uin
       amendments,
       annotations,
       confirmed,
+      lateUsers: p.lateUsers?.map(fromHex),
     },
   });
   return record.length > messageMax && p.edits.length > 1
@@ -76,7 +77,7 @@ export function fill(
   room: Room,
   known: Plaintext | undefined,
   m: wire.ArchiveMessage,
-  extra: Pick<Plaintext, "stranger" | "copied"> = {},
+  extra: Pick<Plaintext, "stranger" | "copied" | "lateUsers"> = {},
 ): boolean {
   const [sender, digest] = [toHex(m.sender), toHex(m.digest)];
   if (known?.content && known.digest !== digest) return false;

@@ -6,10 +6,11 @@ import type { Span } from "../store.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
+import { lateUserFinder } from "./archive-audiences.js";
 import { encodeRecord, encryptRecords } from "./archive.js";
 import { loadAge } from "./codes.js";
 import type { Context } from "./context.js";
-import { lastPinnedAt, pinnedAt } from "./lists.js";
+import { pinnedAt } from "./lists.js";
 import { isIncomplete } from "./membership.js";
 import { partMax, partsMax } from "./notes.js";
 import { hasExpired, isYoung, recordsIn, type Plaintext } from "./plaintext.js";
@@ -36,7 +37,8 @@ async function decide(room: Room, q: Request, seq: number, p: Plaintext, serverN
 }
 
 /** A copy got its audience when this device read it. A key that was pinned after the message was sent may be a thief's. */
-const pinnedLater = async (room: Room, hash: string, p: Plaintext): Promise<boolean> => !!p.copied && (await pinnedAt(room, hash)) > p.at;
+const pinnedLater = async (room: Room, hash: string, p: Plaintext): Promise<boolean> =>
+  p.lateUsers?.includes(hash) ?? (!!p.copied && (await pinnedAt(room, hash)) > p.at);
 
 const isOwn = (room: Room, me: string, p: Plaintext): boolean => !!p.content && p.sender === room.vault.hash(me) && !hasExpired(room, p);
 
@@ -239,7 +241,7 @@ function addResponses(c: Context, room: Room, q: Request, seq: number, p: Plaint
 
 function encodeResent(seq: number, p: Plaintext, audience: string | undefined, confirmed: boolean): Uint8Array {
   const annotations = p.annotations?.filter((entry) => entry.sender === p.sender).map((entry) => ({ ...entry, audience: undefined }));
-  return encodeMessage(seq, { ...p, audience, edits: p.edits.slice(-1), reactions: [], annotations }, confirmed);
+  return encodeMessage(seq, { ...p, audience, lateUsers: [], edits: p.edits.slice(-1), reactions: [], annotations }, confirmed);
 }
 
 /** Plans for another device of the own user. It also gets the audiences, so that it can answer the other members. */
@@ -248,9 +250,9 @@ async function planForSibling(c: Context, room: Room, q: Request, spans: readonl
   const files = new Files((partsMax * partMax) / 2); // the other half is for the ledger
   const pass: Pass = { end: Infinity, asked: [], declined: [], resent: [], refused: !mls.isSibling(fromHex(q.key)), files: files.all };
   if (pass.refused) return pass;
-  /** The audiences in each file, and when this device last pinned a key of each audience. */
+  /** The audiences in each file. */
   const audiences: Set<string>[] = [];
-  const pinned = new Map<string, number>();
+  const lateUsersOf = lateUserFinder(room);
   let scanned = 0;
   for await (const [seq, p] of recordsIn(room, spans)) {
     if (scanned++ >= scanMax || files.bytes >= bytesMax) {
@@ -259,12 +261,8 @@ async function planForSibling(c: Context, room: Room, q: Request, spans: readonl
     }
     addResponses(c, room, q, seq, p, pass, files);
     if (run(q.held ?? [], seq) || !isOwn(room, c.me, p) || !isYoung(p.at, c.server.now)) continue;
-    let { audience } = p;
-    if (audience && p.copied) {
-      // The other device would trust an audience for which `pinnedLater` holds.
-      if (!pinned.has(audience)) pinned.set(audience, await lastPinnedAt(room, audience));
-      if (pinned.get(audience)! > p.at) audience = undefined;
-    }
+    // The other device would trust an audience for which `pinnedLater` holds.
+    const audience = (await lateUsersOf(p)).length > 0 ? undefined : p.audience;
     if (!files.add(encodeResent(seq, p, audience, false))) continue;
     append(pass.resent, seq);
     if (audience) (audiences[files.all.length - 1] ??= new Set()).add(audience);

@@ -360,7 +360,7 @@ export class Room {
     // A new leaf has read none of the earlier notes.
     const mayAnswer =
       r.wantResponses.length > 0 || (r.want.length > 0 && (!r.wantsOwnOnly || gained.includes(this.vault.mls.device()!.userHash)));
-    if (gained.length > 0 && r.have.length > 0 && r.reportedAt > 0) owe(this, mayAnswer ? URGENT : BATCHED);
+    if (gained.length > 0 && (mayAnswer || r.have.length > 0) && r.reportedAt > 0) owe(this, mayAnswer ? URGENT : BATCHED);
     if (gained.length > 0) r.disputed = Math.max(r.disputed, r.seq); // if it restores a backup, it must hear what is read later
     r.membersStale ||= !r.joined || !!people.unlisted?.length || changed.some((hash) => this.nameOf(hash) === undefined);
     r.joined = true;

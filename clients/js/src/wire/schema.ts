@@ -1815,6 +1815,8 @@ export interface ArchiveMessage {
   confirmed: boolean;
   /** votes and a poll's closing; version 0.3 would reject them among amendments */
   annotations: ArchiveAmendment[];
+  /** in an archive: the hashes of the users in the audience whose key was pinned after the message was sent */
+  lateUsers: Uint8Array[];
 }
 
 /** ArchiveAmendment is a decrypted edit or reaction. */
@@ -2297,7 +2299,7 @@ export const messages: readonly string[] = [
   "recipient s,secret y", // 126 ArchiveBackup
   "name s,sha256 y,size l,messages l", // 127 ArchivePart
   "conversation y,encryptedSince l,peer y,ledger y", // 128 ArchiveConversation
-  "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b,annotations *m130", // 129 ArchiveMessage
+  "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b,annotations *m130,lateUsers *y", // 129 ArchiveMessage
   "sender y,digest y,content ?m119,at l,audience y", // 130 ArchiveAmendment
   "conversation y,frozen ?b,slowMode ?u,permissions *m134,public ?b,maxLength ?u,joinedBefore ?l", // 131 Control
   "conversation y,user s,until l", // 132 Silence
