@@ -185,8 +185,14 @@ func (s *scene) shown() (author string, content, file bool) {
 	var ticket struct{ URL string }
 	if status, answer := s.play("backend GET /admin{c}/media/{file}"); status == http.StatusOK {
 		s.check(json.Unmarshal([]byte(answer), &ticket))
-		_, body := get(s.t, s.server.URL()+ticket.URL)
-		file = strings.HasSuffix(body, s.expand("file of {bob}"))
+		testenv.Eventually(s.t, "a download", func() bool { // the jump of the test's clock can make a leader step down
+			status, body := get(s.t, s.server.URL()+ticket.URL)
+			file = strings.HasSuffix(body, s.expand("file of {bob}"))
+			if !file {
+				s.t.Logf("a download gives %d %s", status, body)
+			}
+			return status != http.StatusServiceUnavailable
+		})
 	}
 	return author, content, file
 }
