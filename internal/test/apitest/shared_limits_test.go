@@ -131,7 +131,25 @@ func (x *shortage) refusals() int {
 
 // hold starts a request whose body is late, and reports whether the server has admitted it.
 func (x *shortage) hold(c caller, route, body string) bool {
-	q := c.begin(route, body)
+	return x.keep(c.begin(route, body))
+}
+
+// holdUntilRefused starts requests in batches. One at a time, a busy machine would reach the
+// limit only after the server's timeout for the first body.
+func (x *shortage) holdUntilRefused(c caller, route, body string) {
+	for admitted := true; admitted; {
+		var batch [64]*heldRequest
+		for i := range batch {
+			batch[i] = c.begin(route, body)
+		}
+		for _, q := range batch {
+			admitted = x.keep(q) && admitted
+		}
+	}
+}
+
+// keep adds a request to those held if the server admits it.
+func (x *shortage) keep(q *heldRequest) bool {
 	r := q.response()
 	if r.status != http.StatusContinue {
 		x.admitted(r)
@@ -162,8 +180,7 @@ func (x *shortage) requestsOfUsers(manyTokens bool) {
 
 func (x *shortage) requestsOfKeys() {
 	for _, b := range []backend{x.greedy, newBackend(x.t, x.greedy.server)} {
-		for x.hold(b.caller, "POST /v1/admin/tokens", `{"user":"greedy"}`) {
-		}
+		x.holdUntilRefused(b.caller, "POST /v1/admin/tokens", `{"user":"greedy"}`)
 	}
 	if len(x.held) != 256 {
 		x.t.Errorf("two keys have %d requests in progress, want 256", len(x.held))
@@ -178,8 +195,7 @@ func (b backend) openReply() string {
 
 func (x *shortage) appends() {
 	own, others := x.greedy.openReply(), x.other.openReply()
-	for x.hold(x.greedy.caller, "POST /v1"+own, `{"offset":0,"text":"Hello"}`) {
-	}
+	x.holdUntilRefused(x.greedy.caller, "POST /v1"+own, `{"offset":0,"text":"Hello"}`)
 	x.greedy.once("POST /admin/tokens", object{"user": "ann"}).ok()
 	x.other.once("POST "+others, object{"offset": 0, "text": "Hello"}).ok()
 }
