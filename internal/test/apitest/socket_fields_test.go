@@ -169,6 +169,7 @@ type socketProber struct {
 	prober
 	example, turn int
 	writers       [2]*socket
+	redialed      bool
 }
 
 // probeFields varies every field of a message, which the path leads to from the request.
@@ -332,6 +333,14 @@ func (p *socketProber) try(what, field string, value any, must bool, change func
 		*writer = nil
 	case err != nil:
 		p.t.Fatalf("%s: %v", what, err)
+	case must && m.Error.GetName() == "resend_unknown" && !p.redialed:
+		// The values of "stream" have made the server forget one that is as young as this writer's. A client then takes a later one.
+		check(p.t, s.conn.Close())
+		*writer, p.redialed = nil, true
+		time.Sleep(time.Second)
+		p.turn--
+		p.try(what, field, value, must, change)
+		p.redialed = false
 	case m.Error != nil:
 		p.refused(what, must, m.Error.Name, strings.TrimPrefix(m.Error.Message, m.Error.Name))
 	default:
