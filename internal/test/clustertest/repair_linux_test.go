@@ -44,8 +44,7 @@ func TestSelfRepairAndReturn(t *testing.T) {
 	c.must(err)
 	c.await("the node to hold and lead shards again", func() bool {
 		r := c.plan()
-		return r != nil && len(r.Repair.Jobs) == 0 && holds(r, away) == 3 &&
-			slices.ContainsFunc(r.Shards, func(s placement.State) bool { return slices.Index(s.Replicas, away.Peer) == 0 })
+		return r != nil && len(r.Repair.Jobs) == 0 && holds(r, away) == 3 && leadsItsShare(r, away)
 	})
 	c.mustTool("cluster", "repair", "pause")
 	away.broken.Store(false)
@@ -75,6 +74,21 @@ func (c *cluster) lose(n *node) {
 
 func holds(r *placement.Report, n *node) int {
 	return len(slices.DeleteFunc(slices.Clone(r.Shards), func(s placement.State) bool { return !slices.Contains(s.Replicas, n.Peer) }))
+}
+
+// leadsItsShare reports whether a node leads a shard, or holds none that it could take from a node that leads two.
+// The leader of shard 0 never moves.
+func leadsItsShare(r *placement.Report, n *node) bool {
+	leads := make(map[string]int)
+	for _, s := range r.Shards {
+		if len(s.Replicas) == 0 {
+			return false
+		}
+		leads[s.Replicas[0]]++
+	}
+	return leads[n.Peer] > 0 || !slices.ContainsFunc(r.Shards[1:], func(s placement.State) bool {
+		return slices.Contains(s.Replicas, n.Peer) && leads[s.Replicas[0]] > 1
+	})
 }
 
 // settleCopies waits until every shard has three working voters, none of them on some nodes.
