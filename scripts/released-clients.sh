@@ -41,6 +41,9 @@ func main() {
 GO
 	# This scenario expects a name of 51 characters in 101 bytes to be too long. The limit is 100 characters.
 	sed -i -E 's/"((é)+)x", "fails"/"\1\1x", "fails"/' "$dir/clients/scenarios/profiles.json"
+	# This one cuts the sender's connection when the recipient has a message, which the sender may not have yet.
+	sed -i '/"actor": "bob", "in": "talk", "are": \["ann: before"\]}/{p;s/"messages", "actor": "bob"/"received", "actor": "ann"/}' \
+		"$dir/clients/scenarios/closed-then-back.json"
 	# For a cluster, the runners use the current stage, which starts the servers, and play two
 	# scenarios at a time.
 	sed -i -E -e 's/^\tcontrol = server.URL$/\tif control = os.Getenv("RELEASED_CLIENTS_CONTROL"); control == "" { control = server.URL }/' \

@@ -115,6 +115,7 @@ test("the mouse selects chats to archive and to bring back", async () => {
   await page.getByRole("checkbox", { name: "Select all" }).click();
   await button("Unarchive").click();
   await stored(ids, (c) => !c.archived);
+  await page.getByRole("heading", { name: "Chats", exact: true }).waitFor(); // the empty archive closes, and its menu with it
 });
 
 test("the keyboard selects chats to mute, and cancels a selection", async () => {
