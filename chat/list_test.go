@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -241,6 +242,7 @@ func testSyncOfMany(t *testing.T, conversations, limit int) {
 		x.live(conversations / 2)
 		if round == 6 {
 			d.cursor = nil
+			clear(d.listed)
 		}
 		for n := 0; ; n++ {
 			page, err := x.Sync(t.Context(), x.ann.Identity, d.cursor, limit)
@@ -250,6 +252,9 @@ func testSyncOfMany(t *testing.T, conversations, limit int) {
 				continue // as if the answer had been lost behind the states
 			}
 			d.cursor = page.Cursor
+			if page.Authoritative { // a full listing omits the conversations that the user left before it
+				maps.DeleteFunc(d.holds, func(c parley.ConversationID, _ State) bool { return !d.listed[c] })
+			}
 			if !page.More {
 				break
 			}
