@@ -19,7 +19,7 @@ var (
 
 // reviewedGo is the release in whose crypto/tls only plainField refers to the memory of recordsField. With any other release no field is
 // touched. Sessions then take more memory, which a test reports.
-const reviewedGo = "go1.26"
+const reviewedGo = "go1.27"
 
 // tlsField is the offset of a T in a tls.Conn, or -1.
 type tlsField[T any] int

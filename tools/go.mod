@@ -2,13 +2,11 @@
 // dependencies.
 module github.com/parleychat/parley/tools
 
-go 1.26.0
+go 1.27.0
 
 tool golang.org/x/perf/cmd/benchstat
 
-require (
-	golang.org/x/tools v0.54.0
-)
+require golang.org/x/tools v0.54.0
 
 require (
 	github.com/aclements/go-moremath v0.0.0-20210112150236-f10218a38794 // indirect

@@ -63,8 +63,8 @@ func TestChatTextOfPeople(t *testing.T) {
 		}
 	}
 	for want, d := range map[string]client.DeviceState{
-		"0123abcd: ph�ne (linux), online, this one":       {ID: parley.DeviceID{1, 0x23, 0xab, 0xcd, 9}, Device: client.Device{Name: "ph\x1bne", Platform: "linux"}, Online: true, Current: true},
-		"nameless: online":                                {Online: true},
+		"0123abcd: ph�ne (linux), online, this one": {ID: parley.DeviceID{1, 0x23, 0xab, 0xcd, 9}, Device: client.Device{Name: "ph\x1bne", Platform: "linux"}, Online: true, Current: true},
+		"nameless: online": {Online: true},
 		"ff000000: tablet, last seen 2026-05-04 03:02:01": {ID: parley.DeviceID{0xff}, Device: client.Device{Name: "tablet"}, LastSeen: at},
 	} {
 		if got := chatDevice(&d); got != want {
