@@ -73,7 +73,7 @@ react: $(WEB_DEPS) ## build the React package
 web: $(WEB_DEPS) ## rebuild the messenger's bundle, web/dist
 	cd web && npm run --silent build
 
-mls: ## rebuild the MLS module, internal/mls/mls.wasm; needs micromamba
+mls: ## rebuild the MLS module, internal/mls/mls.wasm; needs rustup
 	scripts/mls.sh
 
 screenshots: build livekit react ## retake docs/screenshots

@@ -8,20 +8,19 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$(pwd -P)
 
-rust=1.94.0
+export RUSTUP_TOOLCHAIN=1.100.1
 target=wasm32-unknown-unknown
-toolchain=$root/bin/rust-$rust
 
-if [ ! -d "$toolchain/lib/rustlib/$target" ]; then
-	if ! command -v micromamba >/dev/null; then
-		echo "Building the MLS module needs micromamba, to install Rust $rust from conda-forge into bin/." >&2
-		echo "Install it (https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html) and try again." >&2
-		exit 1
-	fi
-	micromamba create --quiet --yes --prefix "$toolchain" --override-channels --channel conda-forge "rust=$rust" "rust-std-$target=$rust"
+if ! command -v rustup >/dev/null; then
+	echo "Building the MLS module needs rustup, to install Rust $RUSTUP_TOOLCHAIN. Install it (https://rustup.rs) and try again." >&2
+	exit 1
+fi
+if ! rustup target list --installed 2>/dev/null | grep -qx $target; then
+	rustup toolchain install $RUSTUP_TOOLCHAIN --no-self-update --profile minimal --component clippy,rustfmt --target $target
 fi
 
-export PATH=$toolchain/bin:$PATH CARGO_TARGET_DIR=$root/bin/mls-target
+export CARGO_TARGET_DIR=$root/bin/mls-target
+PATH=$(dirname "$(rustup which cargo)"):$PATH
 unset RUSTC RUSTC_WRAPPER "${!CARGO_PROFILE_@}"
 cd mls
 cargo fetch --quiet --locked

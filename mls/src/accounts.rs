@@ -281,7 +281,7 @@ pub fn export(device: &Device) -> Result<Vec<u8>> {
         (size <= MAX_EXPORT).then_some(pin)
     });
     let export = Export { secret: seed(&device.records, SECRET), pins: fitting.collect() };
-    Ok(postcard::to_allocvec(&(export, handover::export(&device.records)?))?)
+    Ok(postcard::to_vec(&(export, handover::export(&device.records)?))?)
 }
 
 /// Reports whether an export has the secret of one of the user's account keys, or of one to which that was handed over.

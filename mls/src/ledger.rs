@@ -87,7 +87,7 @@ fn lacks(records: &Records, user: Id, addressee: &Addressee, seq: u64) -> Result
 }
 
 fn store(records: &mut Records, audience: &Audience) -> Result<Id> {
-    let id = digest(&postcard::to_allocvec(&audience.users)?);
+    let id = digest(&postcard::to_vec(&audience.users)?);
     let record = name(AUDIENCES, id);
     if records.get(&record).is_none() || records.decode::<Audience>(&record)?.used < audience.used {
         records.encode(&record, audience);
@@ -229,14 +229,14 @@ pub fn rewind(records: &mut Records, last: u64) -> Result<()> {
 
 pub fn export(records: &Records) -> Result<Vec<u8>> {
     let audiences = records.with_prefix(AUDIENCES).map(|(record, _)| records.decode(record)).collect::<Result<_>>()?;
-    Ok(postcard::to_allocvec(&(Export { audiences, readers: readers(records)? }, Unseen::load_all(records)?))?)
+    Ok(postcard::to_vec(&(Export { audiences, readers: readers(records)? }, Unseen::load_all(records)?))?)
 }
 
 /// Exports some audiences, without what was reported.
 pub fn export_audiences(records: &Records, ids: &[Id]) -> Result<Vec<u8>> {
     let known = ids.iter().map(|id| name(AUDIENCES, *id)).filter(|record| records.get(record).is_some());
     let audiences = known.map(|record| records.decode(&record)).collect::<Result<_>>()?;
-    Ok(postcard::to_allocvec(&Export { audiences, readers: Vec::new() })?)
+    Ok(postcard::to_vec(&Export { audiences, readers: Vec::new() })?)
 }
 
 /// Merges the export of another of the user's devices. For a backup, `last` is the conversation's last sequence; otherwise 0.

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::io::{Error, ErrorKind, Result};
 
 use openmls_rust_crypto::RustCrypto;
 use openmls_traits::OpenMlsProvider;
@@ -12,8 +13,6 @@ use crate::group::config;
 
 pub const RATCHETS: &str = "ratchets";
 pub const PACKAGE: &str = "package";
-
-type Result<T> = postcard::Result<T>;
 
 /// Stores one value of each kind, because it serves one group in one epoch.
 #[derive(Default)]
@@ -27,13 +26,13 @@ pub struct Provider {
 impl Provider {
     fn write(&self, name: &str, value: &(impl Serialize + ?Sized)) -> Result<()> {
         if name != RATCHETS || self.write_ratchets.get() {
-            self.values.borrow_mut().insert(name.to_owned(), postcard::to_allocvec(value)?);
+            self.values.borrow_mut().insert(name.to_owned(), postcard::to_vec(value).map_err(Error::other)?);
         }
         Ok(())
     }
 
     fn read<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>> {
-        self.values.borrow().get(name).map(|value| postcard::from_bytes(value)).transpose()
+        self.values.borrow().get(name).map(|value| postcard::from_bytes(value)).transpose().map_err(Error::other)
     }
 }
 
@@ -78,7 +77,7 @@ macro_rules! fixed {
 }
 
 impl StorageProvider<V> for Provider {
-    type Error = postcard::Error;
+    type Error = Error;
 
     parts! {
         "tree", write_tree, tree, TreeSync;
@@ -96,7 +95,7 @@ impl StorageProvider<V> for Provider {
         &self,
         _: &G,
     ) -> Result<Option<T>> {
-        serde_json::to_value(config()).and_then(serde_json::from_value).map_err(|_| postcard::Error::SerdeDeCustom)
+        serde_json::to_value(config()).and_then(serde_json::from_value).map_err(Error::other)
     }
 
     fn write_group_state<T: traits::GroupState<V>, G: traits::GroupId<V>>(&self, _: &G, state: &T) -> Result<()> {
@@ -135,7 +134,7 @@ impl StorageProvider<V> for Provider {
     }
 
     // Parley uses no separate proposals and no pre-shared keys, and the device keeps its own key.
-    fixed! { Err(postcard::Error::WontImplement) =>
+    fixed! { Err(ErrorKind::Unsupported.into()) =>
         append_own_leaf_node<G: GroupId, T: LeafNode>(&G, &T) -> ();
         queue_proposal<G: GroupId, R: ProposalRef, T: QueuedProposal>(&G, &R, &T) -> ();
         write_signature_key_pair<K: SignaturePublicKey, T: SignatureKeyPair>(&K, &T) -> ();

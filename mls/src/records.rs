@@ -62,7 +62,7 @@ impl Records {
     }
 
     pub fn encode(&mut self, key: &str, value: &impl Serialize) {
-        self.set(key, postcard::to_allocvec(value).expect("plain data always serializes"));
+        self.set(key, postcard::to_vec(value).expect("plain data always serializes"));
     }
 
     pub fn flush(&mut self, scope: &Id, out: &mut Writer) {

@@ -118,7 +118,7 @@ fn digits(label: &[u8], mut users: [(Id, Vec<Key>); 2]) -> String {
         hash.update((keys.len() as u32).to_be_bytes());
         hash.update(keys.as_flattened());
     }
-    hash.finalize().chunks_exact(5).map(|bytes| decimal(bytes, 5)).collect()
+    hash.finalize().as_chunks::<5>().0.iter().map(|bytes| decimal(bytes, 5)).collect()
 }
 
 /// The safety number of this device's user and another one.
