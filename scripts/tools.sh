@@ -12,15 +12,15 @@ all=
 
 digest() { git hash-object --stdin | cut -c1-12; }
 
-# The clients in TypeScript are built and tested with Node 20.19 or later. Where the
+# The clients in TypeScript are built and tested with Node 26 or later. Where the
 # system's is older, one comes from npm, into bin/node, where the Makefile looks first.
 current_node() {
-	node -e 'const [a, b] = process.versions.node.split("."); process.exit(a > 20 || a == 20 && b >= 19 ? 0 : 1)' 2>/dev/null
+	node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' 2>/dev/null
 }
 npm_install() { npm install --prefix "$dir" --no-save --silent "$1"; }
 node_of_npm() {
 	if [[ " $* " == *" node "* ]] && ! current_node; then
-		cached node 22 npm_install node@22
+		cached node 26 npm_install node@26
 		link node "$dir"
 	fi
 }
@@ -28,6 +28,7 @@ node_of_npm() {
 # python_packages NAME REQUIREMENTS installs Python packages as bin/NAME. Some are built for one version of Python.
 pip_install() { pip3 install --quiet --disable-pip-version-check --root-user-action ignore --no-compile --target "$dir" -r "$1"; }
 python_packages() {
+	python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' || { echo "python3 on the PATH must be Python 3.15 or later" >&2; exit 1; }
 	command -v pip3 >/dev/null || scripts/apt.sh python3-pip
 	cached "$1" "$({ python3 --version && cat "$2"; } | digest)" pip_install "$2"
 	link "$1" "$dir"
@@ -43,27 +44,25 @@ libraries() {
 	)
 }
 
-# The Kafka broker's jars, into bin/kafka, where internal/test/kafkatest looks. The broker needs Java 17 or later.
-current_java() {
-	[[ $(java -version 2>&1) =~ version\ \"([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge 17 ]
-}
+# The Kafka broker's jars, into bin/kafka, where internal/test/kafkatest looks.
 kafka() {
-	current_java || scripts/apt.sh default-jre-headless
-	current_java || { echo "Kafka needs Java 17 or later as \"java\" on the PATH" >&2; exit 1; }
+	jdk
 	cached kafka "$(digest <scripts/kafka/pom.xml)" kafka_jars
 	link kafka "$dir"
 }
 kafka_jars() {
-	command -v mvn >/dev/null || scripts/apt.sh maven
 	mvn --batch-mode --quiet --file scripts/kafka/pom.xml -DoutputDirectory="$dir" \
-		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+		org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
 	cp scripts/kafka/pom.xml "$dir/"
 }
 
-# The Kotlin SDK is built with Maven and a JDK of version 17 or later.
+# The Kotlin SDK and the Kafka broker need Maven and a JDK. Debian has the JDK's package from version 13.
+current_jdk() {
+	[[ $(javac -version 2>&1) =~ javac\ ([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge 25 ]
+}
 jdk() {
-	{ current_java && command -v javac >/dev/null; } || scripts/apt.sh default-jdk-headless
-	current_java || { echo "the Kotlin SDK needs JDK 17 or later as \"java\" on the PATH" >&2; exit 1; }
+	current_jdk || scripts/apt.sh openjdk-25-jdk-headless || true
+	current_jdk || { echo "the Kotlin SDK and Kafka need JDK 25 or later on the PATH" >&2; exit 1; }
 	command -v mvn >/dev/null || scripts/apt.sh maven
 }
 
@@ -78,9 +77,9 @@ declare -A conda_package=([helm]=kubernetes-helm [actionlint]=actionlint [syft]=
 declare -A go_package=(
 	[helm]=helm.sh/helm/v4/cmd/helm@v4.2.0
 	[actionlint]=github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-	[syft]=github.com/anchore/syft/cmd/syft@v1.44.0
-	[golangci-lint]=github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
-	[versitygw]=github.com/versity/versitygw/cmd/versitygw@v1.8.0
+	[syft]=github.com/anchore/syft/cmd/syft@v1.58.0
+	[golangci-lint]=github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
+	[versitygw]=github.com/versity/versitygw/cmd/versitygw@v1.12.0
 	[minio]=github.com/minio/minio@v0.0.0-20260212201848-7aac2a2c5b7c
 )
 go_install() {

@@ -16,13 +16,17 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container: # as for test-all in test.yml
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --privileged --shm-size 2g
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: {node-version: 20, package-manager-cache: false}
+        with: {node-version: 26, package-manager-cache: false}
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        with: {python-version: "3.15"}
+      - uses: actions/setup-java@d1374f8ac74474200d16ef8ecee22c7ae7a51880 # v6.3.0
+        with: {distribution: temurin, java-version: 25}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # The cache's format depends on whether zstd is installed, so that must not change between the restore and the save.
       - run: scripts/apt.sh zstd

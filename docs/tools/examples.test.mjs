@@ -38,7 +38,7 @@ await test("the examples print what their pages say", async (t) => {
   for (const name of ["ai", "zod"]) symlinkSync(join(docs, "../examples/assistant/node_modules", name), join(cwd, "node_modules", name));
   symlinkSync(binary, join(cwd, "parley"));
   writeFileSync(join(cwd, "setup.mjs"), block("start/examples.md", "2. The set-up file", "js").replaceAll(":8080", `:${server.port}`));
-  const env = { PATH: cwd, NODE_OPTIONS: "WebSocket" in globalThis ? "" : "--experimental-websocket" };
+  const env = { PATH: cwd };
 
   for (const name of readdirSync(join(docs, "features"))) {
     const page = `features/${name}`;

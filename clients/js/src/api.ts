@@ -864,7 +864,7 @@ export type AnyEvent = Events[EventName];
 /** An event about one conversation, as `Client.subscribe` delivers it. */
 export type ConversationEvent = Extract<AnyEvent, { readonly id: ConversationId }>;
 
-/** What a WebSocket must be able to do: that of browsers, of Node 22, or of `ws`. */
+/** What a WebSocket must be able to do: that of browsers, of Node, or of `ws`. */
 export interface WebSocketLike {
   binaryType: string;
   readonly readyState: number;
@@ -905,7 +905,7 @@ export interface Options {
    * shared by its tabs; memory elsewhere, and where a browser has no IndexedDB or
    * no locks. */
   store?: import("./store.js").Store;
-  /** Default `globalThis.WebSocket`. Node 20 has none: give it that of `ws`. */
+  /** Default `globalThis.WebSocket`. */
   webSocket?: WebSocketConstructor;
   /** How many messages the device keeps. Beyond that, it drops the oldest of the least recently used conversations. Default 100,000. */
   messagesMax?: number;

@@ -22,7 +22,7 @@ interface Prepared {
 
 /** Options of `nodeStore`. */
 export interface NodeStoreOptions extends Pick<SqliteOptions, "markerDirectory"> {
-  /** Default: `node:sqlite`, which needs Node 22.13 or later. */
+  /** Default: `node:sqlite`. */
   readonly database?: SqliteClass | undefined;
   /** If it changes, the store counts as a copy. Default: the directory's real path. Set a constant if you move the directory. */
   readonly installation?: string | undefined;
@@ -49,10 +49,7 @@ export function nodeStore(directory: string, options: NodeStoreOptions = {}): Sq
 export function nodeSqlite(database?: SqliteClass): SqlDriver {
   const Class = database ?? (process.getBuiltinModule("node:sqlite") as { DatabaseSync: SqliteClass } | undefined)?.DatabaseSync;
   if (!Class)
-    throw new ParleyError(
-      "unsupported",
-      `Node ${process.versions.node} has no node:sqlite; use Node 22.13 or later, or pass a SQLite class`,
-    );
+    throw new ParleyError("unsupported", `Node ${process.versions.node} has no node:sqlite; use Node 26 or later, or pass a SQLite class`);
   return {
     openDatabase: (path) =>
       coded(() => {

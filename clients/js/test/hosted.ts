@@ -1,7 +1,7 @@
 // Clients on the Node host, for tests against a real server.
 import { mkdtempSync } from "node:fs";
 import { pathToFileURL } from "node:url";
-import { DatabaseSync } from "@photostructure/sqlite";
+import { DatabaseSync } from "node:sqlite";
 import { build } from "esbuild";
 import type { Host, HostClient, HostOptions } from "../src/host/index.js";
 import { nodeHost } from "../src/host/node.js";

@@ -25,7 +25,7 @@ async function serve(t: TestContext, ...flags: string[]): Promise<Parley> {
 }
 
 function chat(t: TestContext, url: string, token: string, peer: string) {
-  const env = { TOKEN: token, PEER: peer, NODE_OPTIONS: "WebSocket" in globalThis ? "" : "--experimental-websocket --no-warnings" };
+  const env = { TOKEN: token, PEER: peer };
   const child = spawn(process.execPath, ["--input-type=module", "--eval", source.replace("ws://127.0.0.1:8080/ws", url)], { env });
   t.after(() => child.kill());
   const printed: string[] = [];

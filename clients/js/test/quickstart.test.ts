@@ -28,7 +28,6 @@ await test("the quick start's JavaScript example", async () => {
     const env = {
       ...process.env,
       PATH: `${parley.dir}:${process.env.PATH ?? ""}`,
-      NODE_OPTIONS: "WebSocket" in globalThis ? "" : "--experimental-websocket",
       npm_config_offline: "true",
     };
     const { stdout } = await run("sh", ["-euc", blocks("sh")], { cwd: parley.dir, env, timeout: timeout(240_000) });

@@ -2,23 +2,16 @@
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import * as fs from "node:fs";
-import { createRequire } from "node:module";
+import { DatabaseSync } from "node:sqlite";
 import { createContext, runInContext, Script, type Context } from "node:vm";
 import { WebSocket } from "ws";
 import type { CallError, ClientState } from "../src/embedded/native-types.js";
 import type { MlsInstance, Transfer } from "../src/host/host.js";
 import { nodeHost } from "../src/host/node.js";
-import type { SqlStatement, SqlValue } from "../src/sqlite/driver.js";
-
-interface Database {
-  prepare(sql: string): { all(...params: SqlValue[]): Record<string, SqlValue>[] };
-  exec(sql: string): void;
-  close(): void;
-}
+import type { SqlStatement } from "../src/sqlite/driver.js";
 
 const dist = process.env.PARLEY_JS + "dist/";
-const { DatabaseSync } = createRequire(dist)("@photostructure/sqlite") as { DatabaseSync: new (path: string) => Database };
-const node = nodeHost({ webSocket: WebSocket as never, database: DatabaseSync, wasm: dist + "mls.wasm" });
+const node = nodeHost({ webSocket: WebSocket as never, wasm: dist + "mls.wasm" });
 const core = new Script(fs.readFileSync(dist + "parley-core.js", "utf8"), { filename: "parley-core.js" });
 const pump = new Script("__parley.pump()");
 
@@ -74,7 +67,7 @@ export class ReferenceHost {
   inspect: (op: string, method: string, value: unknown) => void = () => {};
   /** Tests replace operations to inject faults. */
   readonly ops: Record<string, (r: Request) => unknown>;
-  readonly databases = new Map<number, Database>();
+  readonly databases = new Map<number, DatabaseSync>();
   readonly sockets = new Map<number, WebSocket>();
   readonly instances = new Map<number, MlsInstance>();
   readonly #context: Context;
@@ -279,7 +272,7 @@ export class ReferenceHost {
   }
 }
 
-function transact(db: Database, statements: readonly SqlStatement[]): void {
+function transact(db: DatabaseSync, statements: readonly SqlStatement[]): void {
   db.exec("BEGIN IMMEDIATE");
   try {
     for (const { sql, params } of statements) db.prepare(sql).all(...params);

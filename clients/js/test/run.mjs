@@ -66,7 +66,7 @@ await build({
   packages: "external",
   format: "esm",
   platform: "node",
-  target: "node20",
+  target: "node26",
   sourcemap: "external",
   sourcesContent: false,
   define: { "process.env.PARLEY_JS": JSON.stringify(root) },

@@ -7,7 +7,7 @@ import type { Client, Options } from "../src/index.js";
 import { nodeStore } from "../src/sqlite-node.js";
 import { agree, Device, messages, shown, wasm } from "./encrypted.js";
 import { Parley, texts } from "./parley.js";
-import { database, detached, noNetwork } from "./sqlite.js";
+import { database, noNetwork } from "./sqlite.js";
 import { eventually, until } from "./wait.js";
 
 let parley: Parley;
@@ -77,7 +77,7 @@ test("keys survive restarts and a repair, and a restored copy joins with new one
   await cat.c.close();
   copy("cat", "cat copy");
 
-  writeFileSync(detached(pathOf("cat/messages.db")), "damaged".repeat(1000));
+  writeFileSync(pathOf("cat/messages.db"), "damaged".repeat(1000));
   await assert.rejects(cat.open(encrypted("cat")), { code: "store_broken" });
   await storeOf("cat").repair();
   await cat.online(encrypted("cat"));

@@ -12,7 +12,7 @@ import { SqliteEncryptionStore, SqliteStore, type SqliteOptions } from "../src/s
 import { textOf, utf8 } from "../src/wire/bytes.js";
 import { wasm } from "./encrypted.js";
 import { room, tokenOf } from "./fake.js";
-import { changes, database, detached, draft, fill, message, meta, onDisk, openOffline, strictDriver, type Hooks } from "./sqlite.js";
+import { changes, database, draft, fill, message, meta, onDisk, openOffline, strictDriver, type Hooks } from "./sqlite.js";
 import { eventually } from "./wait.js";
 
 const root = mkdtempSync(tmpdir() + "/parley-js-");
@@ -297,7 +297,7 @@ for (const [name, damage] of Object.entries(damages)) {
     for (const file of ["messages.db", "keys.db"]) {
       const directory = await used();
       const [path, store] = [`${directory}/${file}`, storeIn(directory)];
-      await damage(detached(path));
+      await damage(path);
       const contents = () => readFileSync(path, { flag: "a+" });
       const before = contents();
       await assert.rejects(openOffline({ store }), (e) => e instanceof StoreError && e.code === "store_broken" && e.message.includes(path));
@@ -306,7 +306,7 @@ for (const [name, damage] of Object.entries(damages)) {
       const { drafts } = await store.load();
       assert.deepEqual([drafts.map((d) => d.status), await keysOf(store)], file === "keys.db" ? [["queued"], []] : [[], allKeys]);
       await store.close();
-      await damage(detached(path));
+      await damage(path);
       await store.erase();
       assert.deepEqual(readdirSync(directory), []);
     }
@@ -323,7 +323,7 @@ test("repair keeps the outbox and the pins if only messages are damaged, and lea
     const directory = await used();
     const store = storeIn(directory);
     assert.deepEqual(await store.repair(), []);
-    await damage(detached(directory + "/messages.db"));
+    await damage(directory + "/messages.db");
     const before = await store.load();
     await assert.rejects(store.messages(room(), 1, 300, 300), { code: "store_broken" });
     assert.deepEqual(await store.repair(), [directory + "/messages.db"]);
@@ -346,7 +346,7 @@ async function* stopped(original: string, task: (store: SqliteStore) => Promise<
   }
 }
 
-const damageMessage = (directory: string) => sql(detached(directory + "/messages.db"), "UPDATE messages SET value = '{' WHERE key = 7");
+const damageMessage = (directory: string) => sql(directory + "/messages.db", "UPDATE messages SET value = '{' WHERE key = 7");
 
 test("a stop at any point of a repair keeps the outbox, the device and the keys", async () => {
   const original = await used();
@@ -368,7 +368,7 @@ test("a stop at any point of a repair keeps the outbox, the device and the keys"
 
 test("a stop while damaged keys are replaced keeps the outbox and the device", async () => {
   const original = await used();
-  await sql(detached(original + "/keys.db"), "UPDATE records SET value = x'7b' WHERE key = 'device'");
+  await sql(original + "/keys.db", "UPDATE records SET value = x'7b' WHERE key = 'device'");
   await assert.rejects(storeIn(original).load(), { code: "store_broken" });
   for await (const directory of stopped(original, (store) => store.repair())) {
     const store = storeIn(directory);
@@ -410,7 +410,7 @@ test("another user's token is refused without a connection, also if only the key
   const open = (user: string, tenant?: number) => openOffline({ store: storeIn(directory), token: () => tokenOf(user, tenant) });
   await assert.rejects(open("bob"), { code: "other_user" });
   await assert.rejects(open("ann", 2), { code: "other_user" });
-  writeFileSync(detached(directory + "/messages.db"), randomBytes(20_000));
+  writeFileSync(directory + "/messages.db", randomBytes(20_000));
   await storeIn(directory).repair();
   await assert.rejects(open("bob"), { code: "other_user" });
   const ann = await open("ann");
@@ -479,7 +479,7 @@ test("every kind of copy starts once as a new device", async () => {
     await store.encryptionStore.open();
     await Promise.all([store.apply(changes({ meta })), store.encryptionStore.write(new Map([["mls/x", utf8("next")]]))]);
     await Promise.all([store.close(), store.encryptionStore.close()]);
-    writeFileSync(detached(`${directory}/${file}`), old);
+    writeFileSync(`${directory}/${file}`, old);
     return {};
   };
   const copies: [keysKept: boolean, copy: (directory: string, markerDirectory: string) => Promise<Partial<SqliteOptions>>][] = [
@@ -491,7 +491,7 @@ test("every kind of copy starts once as a new device", async () => {
     [
       true,
       async (_, markers) => {
-        writeFileSync(detached(markers + "/messages-marker.db"), randomBytes(9_000));
+        writeFileSync(markers + "/messages-marker.db", randomBytes(9_000));
         return {};
       },
     ],

@@ -1,6 +1,6 @@
 // Directories, drivers and records for the tests of the SQLite stores.
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { blankRecord } from "../src/core/conversation.js";
 import { roomRecord } from "../src/encryption/room.js";
@@ -12,8 +12,8 @@ import { noChanges, type Changes, type DraftRecord, type MessageRecord, type Met
 import { utf8 } from "../src/wire/bytes.js";
 import { room, tokenOf } from "./fake.js";
 
-// Node 20 has no node:sqlite, so the default is a package with its API. PARLEY_SQLITE can name node:sqlite or better-sqlite3.
-const loaded = createRequire(process.env.PARLEY_JS!)(process.env["PARLEY_SQLITE"] ?? "@photostructure/sqlite") as SqliteClass & {
+// PARLEY_SQLITE can name better-sqlite3.
+const loaded = createRequire(process.env.PARLEY_JS!)(process.env["PARLEY_SQLITE"] ?? "node:sqlite") as SqliteClass & {
   DatabaseSync?: SqliteClass;
 };
 export const database = loaded.DatabaseSync ?? loaded;
@@ -113,17 +113,6 @@ export const draft = (id: string, text: string): DraftRecord => ({
   reason: "",
   createdAt: 1,
 });
-
-/**
- * Gives a closed database a new file, and returns its path. Call it before changing the file's bytes:
- * the default package keeps a closed connection's file open until its statements are garbage collected.
- */
-export function detached(path: string): string {
-  const bytes = readFileSync(path);
-  for (const suffix of ["", "-wal", "-shm"]) rmSync(path + suffix, { force: true });
-  writeFileSync(path, bytes);
-  return path;
-}
 
 /** Whether a file in a directory has a text. */
 export const onDisk = (directory: string, text: string): boolean =>

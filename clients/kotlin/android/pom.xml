@@ -116,7 +116,7 @@
         <dependency>
           <groupId>org.robolectric</groupId>
           <artifactId>robolectric</artifactId>
-          <version>4.18.1</version>
+          <version>4.19</version>
           <scope>test</scope>
         </dependency>
       </dependencies>
@@ -187,12 +187,12 @@
           <plugin>
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>animal-sniffer-maven-plugin</artifactId>
-            <version>1.28</version>
+            <version>1.30.0</version>
             <configuration>
               <signature>
                 <groupId>com.toasttab.android</groupId>
                 <artifactId>gummy-bears-api-26</artifactId>
-                <version>0.12.0</version>
+                <version>0.15.0</version>
               </signature>
               <!-- Otherwise every class of android-all would count as available. -->
               <excludeDependencies>

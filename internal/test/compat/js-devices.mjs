@@ -92,7 +92,7 @@ export async function devices(checkout, dir, url) {
     async function open(online) {
       await c?.close();
       // With another installation, the unpacked store would count as a copy.
-      const options = { database: require("@photostructure/sqlite").DatabaseSync, installation: "fixture" };
+      const options = { installation: "fixture" };
       const store = nodeStore(join(dir, "devices", user), options);
       c = await connect(user, { store, encryption: encryption(), ...(online ? {} : { webSocket: Offline }) });
     }
@@ -102,12 +102,12 @@ export async function devices(checkout, dir, url) {
 
   /** The core of the phone SDKs, which also keeps queued and downloaded files on disk. The device starts offline. */
   async function phone(user) {
-    const [token, database] = [await tokenOf(user), require("@photostructure/sqlite").DatabaseSync];
+    const token = await tokenOf(user);
     const options = { url: `ws://${host}/ws`, token: () => token, directory: join(dir, "devices", user), installation: "fixture" };
     let c;
     async function open(online) {
       await c?.close();
-      c = await openClient(nodeHost({ database, wasm: join(sdk, "mls.wasm"), webSocket: online ? require("ws") : Offline }), options);
+      c = await openClient(nodeHost({ wasm: join(sdk, "mls.wasm"), webSocket: online ? require("ws") : Offline }), options);
     }
     await open(false);
     return { user, isPhone: true, open, run: (f, ...args) => f(c, ...args), close: () => c.close() };

@@ -16,9 +16,9 @@ import type { Host, HostFiles, HostRequest, MlsInstance, Transfer } from "./host
 
 /** Options of `nodeHost`. */
 export interface NodeHostOptions {
-  /** Default: `globalThis.WebSocket`. Node 20 has none: pass that of `ws`. */
+  /** Default: `globalThis.WebSocket`. */
   readonly webSocket?: WebSocketConstructor | undefined;
-  /** Default: `node:sqlite`, which needs Node 22.13 or later. Otherwise pass the class of `better-sqlite3`. */
+  /** Default: `node:sqlite`. The class of `better-sqlite3` also works. */
   readonly database?: SqliteClass | undefined;
   /** The path of `mls.wasm`. Default: the file in this package. */
   readonly wasm?: string | undefined;

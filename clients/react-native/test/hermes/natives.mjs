@@ -3,10 +3,10 @@ import { createCipheriv, createDecipheriv, createHash, randomBytes } from "node:
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { buildPipe, openPipe } from "../../../mls/test/pipe.mjs";
 
 const require = createRequire(new URL("../../../js/", import.meta.url));
-const { DatabaseSync } = require("@photostructure/sqlite");
 const { WebSocket } = require("ws");
 
 /** `post(target, value)` queues an event for the listener that the VM has under that number. */

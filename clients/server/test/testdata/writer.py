@@ -34,7 +34,7 @@ def reported():
         print(error.code)
     except RuntimeError as error:
         print(error)
-    except (KeyboardInterrupt, asyncio.CancelledError):
+    except KeyboardInterrupt, asyncio.CancelledError:
         print("cancelled")
 
 

@@ -37,7 +37,7 @@ def sign_token(
         raise wrong("kid", "a string", kid)
     try:
         algorithm, key, kid = load_key(keys.encode() if isinstance(keys, str) else keys, kid)
-    except (ValueError, TypeError, KeyError, jwt.PyJWTError):
+    except ValueError, TypeError, KeyError, jwt.PyJWTError:
         detail = "found no signing key; pass the content of a file from `parley keygen`, or a PEM private key"
         raise ParleyError("bad_request", detail) from None  # the cause can hold the key
     payload = {

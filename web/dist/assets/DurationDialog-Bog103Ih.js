@@ -1,1 +1,0 @@
-import{Vn as e,Wt as t,ni as n}from"./index-fGItwx9Y.js";import{n as r}from"./Dialog-CucO6az8.js";function i({title:i,text:a,choices:o,choose:s,close:c}){return n(r,{title:i,close:c},n(`p`,{className:`lead`},a),n(`div`,null,o.map(r=>n(`button`,{key:r,className:`option`,onClick:()=>{c(),s(r)}},r?t(r):e(`Off`)))))}export{i as t};
