@@ -3,6 +3,7 @@ package hook
 import (
 	"bytes"
 	"encoding/json"
+	"iter"
 	"slices"
 	"strings"
 )
@@ -13,28 +14,51 @@ func attachmentText(body []byte) string { return fieldText(body, "caption", "nam
 
 // fieldText returns the values of some fields of a JSON text, one on each line.
 //
-// It finds what any client may show: every such field, at any depth, in any case, and before a
-// syntax error. Unmarshal would let a sender hide one behind a duplicate key or deep nesting.
+// It finds what any client may show: every such field, at any depth, in any case, and despite a
+// syntax error. Unmarshal would let a sender hide one behind a duplicate key, and a Decoder behind deep nesting.
 func fieldText(body []byte, names ...string) string {
-	body = bytes.TrimPrefix(body, []byte(byteOrderMark))
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.UseNumber()
 	var lines []string
-	for shown := false; ; {
-		token, err := d.Token()
-		if err != nil {
-			return strings.Join(lines, "\n")
-		}
-		text, _ := token.(string)
+	shown := false
+	for text, rest := range jsonStrings(body) {
 		if shown && text != "" {
 			lines = append(lines, text)
 		}
-		shown = slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(text, name) }) &&
-			followsKey(body[d.InputOffset():])
+		value, isKey := cutColon(rest)
+		shown = isKey && bytes.HasPrefix(value, []byte(`"`)) &&
+			slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(text, name) })
+	}
+	return strings.Join(lines, "\n")
+}
+
+// jsonStrings yields each string of a JSON text, with all that follows it. It ends at the first invalid string.
+func jsonStrings(rest []byte) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		for {
+			start := bytes.IndexByte(rest, '"')
+			if start < 0 {
+				return
+			}
+			end := start + 1
+			for ; end < len(rest) && rest[end] != '"'; end++ {
+				if rest[end] == '\\' {
+					end++
+				}
+			}
+			var text string
+			if end >= len(rest) || json.Unmarshal(rest[start:end+1], &text) != nil {
+				return
+			}
+			rest = rest[end+1:]
+			if !yield(text, rest) {
+				return
+			}
+		}
 	}
 }
 
-// followsKey reports whether the JSON text after a string makes that string a key.
-func followsKey(rest []byte) bool {
-	return bytes.HasPrefix(bytes.TrimLeft(rest, " \t\r\n"), []byte(":"))
+// cutColon reports whether the JSON text after a string makes that string a key, and returns the text from its value on.
+func cutColon(rest []byte) (value []byte, isKey bool) {
+	const space = " \t\r\n"
+	value, isKey = bytes.CutPrefix(bytes.TrimLeft(rest, space), []byte(":"))
+	return bytes.TrimLeft(value, space), isKey
 }

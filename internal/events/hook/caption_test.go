@@ -12,6 +12,8 @@ func TestAttachmentText(t *testing.T) {
 		`{"caption":"a","caption":"b","Caption" : "c"}`:                  "a\nb\nc",
 		`{"c\u0061ption":"c\u0061sino"}`:                                 "casino",
 		`{"x":"name","y":"z","caption":7,"n":1e999,"name":"a"}`:          "a",
+		`{"x":"\\","y":"\"name\":","caption":"a\"b"}`:                    `a"b`,
+		`{"caption":["a"],"name":"b\`:                                    "",
 		`{"x":` + deep + `,"caption":"a"}`:                               "a",
 		byteOrderMark + "{\"caption\":\"a\xff\"":                         "a\ufffd",
 		"GIF89a":                                                         "",

@@ -1,7 +1,6 @@
 package hook
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
 )
@@ -48,15 +47,10 @@ func (m *message) addText(lines string) {
 
 // stringValues returns the strings of a JSON value at any depth, without the keys of objects.
 func stringValues(value []byte) (values []string) {
-	d := json.NewDecoder(bytes.NewReader(value))
-	d.UseNumber()
-	for {
-		token, err := d.Token()
-		if err != nil {
-			return values
-		}
-		if text, ok := token.(string); ok && !followsKey(value[d.InputOffset():]) {
+	for text, rest := range jsonStrings(value) {
+		if _, isKey := cutColon(rest); !isKey {
 			values = append(values, text)
 		}
 	}
+	return values
 }
