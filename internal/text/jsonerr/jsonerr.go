@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -15,8 +16,17 @@ func Explain(err error) (string, bool) {
 	if !ok || wrong.Field == "" {
 		return "", false
 	}
-	field := wrong.Field[strings.LastIndex(wrong.Field, ".")+1:] // the rest can name Go's embedded structs
-	return fmt.Sprintf("%s: expected %s, got %.40s", field, expected(wrong.Type), wrong.Value), true
+	return fmt.Sprintf("%.40s: expected %s, got %.40s", lastName(wrong.Field), expected(wrong.Type), wrong.Value), true
+}
+
+// lastName returns the last step of a path that is not an array index.
+func lastName(path string) string {
+	for _, step := range slices.Backward(strings.Split(path, ".")) {
+		if strings.Trim(step, "0123456789") != "" {
+			return step
+		}
+	}
+	return path
 }
 
 func expected(t reflect.Type) string {
