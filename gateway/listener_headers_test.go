@@ -15,10 +15,12 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
+// tinyFields returns nearly as many fields as net/http accepts, with about size bytes in all.
 func tinyFields(size int) string {
+	const count = http.DefaultMaxHeaderValueCount - 10
 	var b strings.Builder
-	for i := 0; b.Len() < size; i++ {
-		fmt.Fprintf(&b, "%x:\n", i)
+	for i := range count {
+		fmt.Fprintf(&b, "%0*x:\n", size/count-1, i)
 	}
 	return b.String()
 }
@@ -64,6 +66,14 @@ func TestUnfinishedHeadersTakeLittleMemory(t *testing.T) {
 			eventually(t, "their memory to be freed", func() bool { return liveHeap()-before < unfinishedMax+8<<20 })
 			enter(t, connect(), "ann", wire.Binary)
 		})
+	}
+}
+
+func TestTooManyFieldsAreRefusedBeforeTheHeaderEnds(t *testing.T) {
+	_, _, l := newListening(t, Options{}, ListenerOptions{HeaderTimeout: time.Minute})
+	conn := via(t, l.Addr().String(), "GET / HTTP/1.1\r\nHost: a\r\n"+strings.Repeat("x:\n", 510))
+	if reply, err := io.ReadAll(conn); !strings.HasPrefix(string(reply), "HTTP/1.1 431 ") {
+		t.Errorf("got %q, %v", reply, err)
 	}
 }
 
