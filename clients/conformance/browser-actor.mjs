@@ -2,8 +2,8 @@
 // Its argument is the directory of the SDK's modules; the default is clients/js/dist.
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { lines } from "./lines.mjs";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const sdk = process.argv[2] ?? here("../js/dist");
@@ -61,7 +61,7 @@ async function openPage(client, url) {
 }
 
 let page;
-for await (const line of createInterface(process.stdin)) {
+for await (const line of lines(process.stdin)) {
   const { id, client, method, args } = JSON.parse(line);
   if (method === "open") page = await openPage(client, args[0].url);
   if (method === "closePage") {

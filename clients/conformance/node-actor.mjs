@@ -1,11 +1,11 @@
 // The reference actor: the TypeScript SDK on the Node host, with SQLite.
-import { createInterface } from "node:readline";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { eraseClient, notificationOf, repairClient } from "../js/dist/host.js";
 import { ParleyError } from "../js/dist/index.js";
 import { host, openOnNode } from "../js/scenario/node-host.mjs";
 import { createActor } from "./js-actor.mjs";
+import { eachLine } from "./lines.mjs";
 
 function memory() {
   setFlagsFromString("--expose-gc");
@@ -26,6 +26,5 @@ const receive = createActor({
     repairDirectory: (directory) => repairClient(host, { directory }),
   },
 });
-createInterface(process.stdin)
-  .on("line", receive)
-  .on("close", () => process.exit());
+await eachLine(process.stdin, receive);
+process.exit();

@@ -3,9 +3,9 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import { createActor } from "./js-actor.mjs";
+import { eachLine } from "./lines.mjs";
 
 const sdk = process.argv[2];
 const load = (name) => import(pathToFileURL(join(sdk, name)).href);
@@ -29,6 +29,5 @@ const receive = createActor({
   ParleyError,
   statics: { memory: () => ({}) },
 });
-createInterface(process.stdin)
-  .on("line", receive)
-  .on("close", () => process.exit());
+await eachLine(process.stdin, receive);
+process.exit();

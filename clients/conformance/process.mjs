@@ -1,8 +1,8 @@
 // An actor's process, and the driver's side of the protocol in README.md.
 import { spawn } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
-import { createInterface } from "node:readline";
 import { patience, timeout } from "../js/scenario/wait.mjs";
+import { eachLine } from "./lines.mjs";
 
 const linesKept = 25;
 const stderrKept = 6000;
@@ -60,7 +60,7 @@ export class ActorProcess {
     if (child.pid !== undefined) running.add(child.pid);
     child.stdin.on("error", () => {}); // the exit is reported
     child.stderr.setEncoding("utf8").on("data", (text) => (this.#stderr = (this.#stderr + text).slice(-stderrKept)));
-    createInterface(child.stdout).on("line", (line) => this.#receive(line));
+    void eachLine(child.stdout, (line) => this.#receive(line));
     child.on("error", (error) => this.#fail(`cannot start the actor: ${error.message}`));
     child.on("exit", () => killGroup(child.pid));
     // The pipes close when the last process of the group has ended.

@@ -3,8 +3,8 @@
 // Hermes cannot read its input from a script, but its debugger shell can: at a `debugger` statement, hdb reads
 // commands until it gets `continue`. That makes a synchronous call, which MLS and random bytes need.
 import { spawn } from "node:child_process";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { eachLine } from "../../../conformance/lines.mjs";
 import { createNatives } from "./natives.mjs";
 import { decode, encode, escaped } from "./wire.mjs";
 
@@ -47,7 +47,7 @@ export function startHermes(write) {
     void outcome.then((message) => (id === undefined ? reply(message) : id !== 0 && post(id, message)));
   }
 
-  createInterface({ input: hdb.stdout }).on("line", (line) => {
+  void eachLine(hdb.stdout, (line) => {
     if (line.startsWith('{"op"')) serve(decode(line));
     else if (!chatter.test(line)) console.error(line);
   });
