@@ -8,7 +8,7 @@ import contextvars
 import threading
 import time
 from collections.abc import AsyncIterable, Awaitable, Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 import anyio
 
@@ -17,9 +17,9 @@ from ._error import ParleyError
 from ._reply_state import ReplyState
 from ._values import wrong
 
-if TYPE_CHECKING:
-    from ._async.operations import AsyncOperations
-    from ._blocking.operations import Operations
+# Lazy, because those two packages import this module.
+lazy from ._async.operations import AsyncOperations
+lazy from ._blocking.operations import Operations
 
 APPEND_EVERY_SECONDS = 0.05  # the pause after each append; the parts of a request and its pause are joined
 GRACE_SECONDS = 5  # how long an interrupted call may take to end its reply
@@ -30,7 +30,7 @@ T = TypeVar("T")
 class ReplyWriter:
     """Writes one reply with the blocking client."""
 
-    def __init__(self, api: "Operations", conversation: str, message: dict[str, Any]) -> None:
+    def __init__(self, api: Operations, conversation: str, message: dict[str, Any]) -> None:
         self._api, self._conversation, self._state = api, conversation, ReplyState(message)
         self._started, self._done = threading.Event(), threading.Event()
 
@@ -113,7 +113,7 @@ class ReplyWriter:
 class AsyncReplyWriter:
     """Writes one reply with the async client."""
 
-    def __init__(self, api: "AsyncOperations", conversation: str, message: dict[str, Any]) -> None:
+    def __init__(self, api: AsyncOperations, conversation: str, message: dict[str, Any]) -> None:
         self._api, self._conversation, self._state = api, conversation, ReplyState(message)
         self._started, self._done = anyio.Event(), anyio.Event()
         self._sending, self._appending = anyio.CancelScope(shield=True), anyio.CancelScope()
