@@ -36,6 +36,10 @@ linters:
       - path: ^(gateway|client|bench)/|_test\.go$
         linters: [errcheck]
         text: Close
+      # Released archives and backup key files have X25519 keys, which must stay usable.
+      - path: ^(client/internal/archive|internal/cluster/backups/encrypted)/
+        linters: [staticcheck]
+        text: "SA1019: filippo.io/age.*X25519"
 
 formatters:
   enable:

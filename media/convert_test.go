@@ -23,7 +23,8 @@ func TestAConversionRefusesACorruptAttachment(t *testing.T) {
 	if err := conversion.Copy(t.Context(), nil); err == nil || !strings.Contains(err.Error(), id.String()) {
 		t.Errorf("the conversion ended with %v", err)
 	}
-	for info := range store.List(t.Context(), "") {
+	for info, err := range store.List(t.Context(), "") {
+		h.check(err)
 		t.Errorf("%s was uploaded", info.Name)
 	}
 }

@@ -126,7 +126,9 @@ func killEraser(all *adminClient, below string) {
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	<-ended
+	if err := <-ended; err == nil {
+		t.Fatalf("the command succeeded before it was killed: %s", said)
+	}
 }
 
 func TestEraseTenant(t *testing.T) {

@@ -38,7 +38,7 @@ func TestHelpAllListsEveryFlag(t *testing.T) {
 			t.Fatalf("%v: %v", args, err)
 		}
 		serveCommand().Flags().VisitAll(func(f *pflag.Flag) {
-			if !f.Hidden && !strings.Contains(help, "--"+f.Name+" ") {
+			if !f.Hidden && !strings.Contains(help, "--"+f.Name+" ") && !strings.Contains(help, "--"+f.Name+"[=") {
 				t.Errorf("%v lacks --%s", args, f.Name)
 			}
 		})

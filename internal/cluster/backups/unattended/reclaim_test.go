@@ -24,8 +24,10 @@ type smallDisk struct {
 }
 
 func (d *smallDisk) used(ctx context.Context) (size int64) {
-	for info := range d.List(ctx, "") {
-		size += info.Size
+	for info, err := range d.List(ctx, "") {
+		if err == nil {
+			size += info.Size
+		}
 	}
 	return size
 }
