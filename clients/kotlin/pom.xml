@@ -41,7 +41,7 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>11</maven.compiler.release>
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
-    <kotlin.version>2.4.21</kotlin.version>
+    <kotlin.version>2.5.0</kotlin.version>
     <!-- Apps may compile with Kotlin 2.2, which the Android Gradle Plugin 9 brings. It reads libraries up to 2.3. -->
     <kotlin.compiler.languageVersion>2.2</kotlin.compiler.languageVersion>
     <kotlin.compiler.apiVersion>2.2</kotlin.compiler.apiVersion>
@@ -51,6 +51,7 @@
     <!-- OkHttp 5.5 demands compileSdk 37 of every app. android/metadata.mjs checks each AAR. -->
     <okhttp.version>5.4.0</okhttp.version>
     <quickjs.version>1.0.14</quickjs.version>
+    <!-- From 1.12 it needs the standard library of Kotlin 2.4. -->
     <serialization.version>1.11.0</serialization.version>
   </properties>
 
@@ -78,6 +79,7 @@
                 <args>
                   <arg>-Xexplicit-api=strict</arg>
                   <arg>-Werror</arg>
+                  <arg>-Xsuppress-version-warnings</arg>
                 </args>
               </configuration>
             </execution>

@@ -30,7 +30,7 @@
     <dependency>
       <groupId>com.squareup.okio</groupId>
       <artifactId>okio-jvm</artifactId>
-      <version>3.18.1</version>
+      <version>3.19.0</version>
     </dependency>
     <!-- Gradle resolves these two to their Android variants. -->
     <dependency>
