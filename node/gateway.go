@@ -412,9 +412,9 @@ func (g *Gateway) proxy(t http.RoundTripper) http.Handler {
 		},
 		ErrorHandler: answerProxyError,
 	}
-	var handler http.Handler = proxy
+	var handler http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { proxy.ServeHTTP(w, handover.DetachBody(r)) })
 	if t == g.api {
-		handler = g.api.queued(proxy)
+		handler = g.api.queued(handler)
 	}
 	if g.cluster != nil {
 		proxy.Transport = &handover.Transport{Next: handover.RefuseUnsent{Next: t}, Hold: electionHold, Stream: t != g.api}

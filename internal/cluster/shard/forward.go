@@ -51,6 +51,6 @@ func (p *Peers) Forward(w http.ResponseWriter, r *http.Request, partition parley
 		},
 		ErrorLog: discard, // it logs only that a client or the other leader has gone
 	}
-	proxy.ServeHTTP(w, r)
+	proxy.ServeHTTP(w, handover.DetachBody(r))
 	return failed
 }
