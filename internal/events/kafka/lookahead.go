@@ -78,7 +78,8 @@ func (l *lookahead) prepare(ctx context.Context, batch []*kgo.Record) error {
 // read reads some partitions up to their ends.
 func (l *lookahead) read(ctx context.Context, from map[int32]kgo.Offset) error {
 	topic := l.cluster.notificationsTopic().name
-	c, err := l.cluster.newClient(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}), kgo.FetchMaxBytes(4<<20))
+	c, err := l.cluster.newClient(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}), kgo.FetchMaxBytes(4<<20),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())) // the default would wait at the end of a truncated partition
 	if err != nil {
 		return err
 	}
