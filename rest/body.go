@@ -11,9 +11,8 @@ import (
 	"github.com/parleychat/parley/internal/text/jsonerr"
 )
 
-// valuesMax bounds the values in the body of a request. The library looks for all flaws
-// before it refuses any, at a kilobyte and some microseconds for each: without a bound, one
-// request could take half a gigabyte.
+// valuesMax bounds the values in the body of a request. The library decodes and validates all of
+// them before a handler runs, which takes many times the memory of their text.
 const valuesMax = 20_000
 
 // formats are JSON, of which nothing is read that has too many values.
