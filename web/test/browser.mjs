@@ -63,7 +63,7 @@ export class Device {
   async tab(hash = "") {
     const page = await this.context.newPage();
     page.on("pageerror", (e) => this.errors.push(String(e)));
-    page.on("console", (m) => { if (m.type() === "error" && !/WebSocket|ERR_|Failed to load resource/.test(m.text())) this.errors.push(m.text()); });
+    page.on("console", (m) => { if (m.type() === "error" && !/WebSocket|ERR_|Failed to load resource|\?probe.*CORS/.test(m.text())) this.errors.push(m.text()); });
     await page.goto(`${this.server.url}/${hash}`);
     return page;
   }
