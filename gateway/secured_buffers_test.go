@@ -44,7 +44,13 @@ func newBorrower(t *testing.T, s *Server, l *Listener, name string, config *tls.
 	eventually(t, "the takeover", func() bool { return nbioOf(s, name) != nil })
 	b := borrower{conn, nbioOf(s, name)}
 	b.server.poller.barrier()
-	t.Cleanup(b.server.poller.barrier)
+	// Ending a session changes the counters of its lane, so it must not overlap with the reads of the next subtest.
+	t.Cleanup(func() {
+		b.server.poller.barrier()
+		_ = conn.NetConn().Close()
+		eventually(t, "the end of the session", func() bool { return nbioOf(s, name) == nil })
+		b.server.poller.barrier()
+	})
 	return b
 }
 
