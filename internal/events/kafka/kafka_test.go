@@ -35,6 +35,7 @@ func TestBroker(t *testing.T) {
 	t.Run("offsets", func(t *testing.T) { testOffsets(t, b) })
 	t.Run("notifiers", func(t *testing.T) { testNotifiers(t, b) })
 	t.Run("late notifier", func(t *testing.T) { testLateNotifier(t, b) })
+	t.Run("lost records", func(t *testing.T) { testLookaheadAfterLostRecords(t, b) })
 	t.Run("outage", func(t *testing.T) { testOutage(t, b) })
 }
 

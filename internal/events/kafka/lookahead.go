@@ -67,7 +67,7 @@ func (l *lookahead) prepare(ctx context.Context, batch []*kgo.Record) error {
 		return nil
 	}
 	for partition := range from {
-		from[partition] = kgo.NewOffset().At(l.partitions[partition].read) // that record exists, so the fetch does not wait
+		from[partition] = kgo.NewOffset().At(l.partitions[partition].read)
 	}
 	if err := l.read(ctx, from); err != nil {
 		return fmt.Errorf("look for later changes of push addresses: %w", err)
@@ -77,14 +77,18 @@ func (l *lookahead) prepare(ctx context.Context, batch []*kgo.Record) error {
 
 // read reads some partitions up to their ends.
 func (l *lookahead) read(ctx context.Context, from map[int32]kgo.Offset) error {
-	topic := l.cluster.notificationsTopic().name
-	c, err := l.cluster.newClient(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}), kgo.FetchMaxBytes(4<<20),
+	topic := l.cluster.notificationsTopic()
+	c, err := l.cluster.newClient(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic.name: from}), kgo.FetchMaxBytes(4<<20),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())) // the default would wait at the end of a truncated partition
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	for done := make(map[int32]bool); len(done) < len(from); {
+	done, err := l.finished(ctx, c, slices.Collect(maps.Keys(from)))
+	if err != nil {
+		return err
+	}
+	for len(done) < len(from) {
 		wait, cancel := context.WithTimeout(ctx, l.cluster.attemptMax)
 		fetches := c.PollFetches(wait)
 		cancel()
@@ -102,6 +106,30 @@ func (l *lookahead) read(ctx context.Context, from map[int32]kgo.Offset) error {
 		})
 	}
 	return nil
+}
+
+// finished returns the partitions that have no unread record. If Kafka has lost or deleted the last record that was read, a
+// fetch from such a partition would wait for the next write.
+func (l *lookahead) finished(ctx context.Context, c *client, partitions []int32) (map[int32]bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.cluster.attemptMax)
+	defer cancel()
+	topic := l.cluster.notificationsTopic()
+	starts, err := topic.offsets(ctx, c, partitions, startOffset)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := topic.offsets(ctx, c, partitions, endOffset)
+	if err != nil {
+		return nil, err
+	}
+	done := make(map[int32]bool)
+	for partition, end := range ends {
+		if p := l.partitions[partition]; end <= max(starts[partition], p.read+1) {
+			done[partition] = true
+			p.readAt = time.Now()
+		}
+	}
+	return done, nil
 }
 
 func (p *partitionAhead) note(record *kgo.Record) {

@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/events/push"
@@ -57,4 +59,57 @@ func testLateNotifier(t *testing.T, b *kafkatest.Broker) {
 	if n := len(local.received); n != 2 || (<-local.received).Address.Address != "tablet" {
 		t.Errorf("queued %d notifications, want those for the tablet and the new phone", n)
 	}
+}
+
+// testLookaheadAfterLostRecords prepares late batches whose records Kafka no longer has. No further record arrives, so a
+// lookahead that waits for one would stop the notifier.
+func testLookaheadAfterLostRecords(t *testing.T, b *kafkatest.Broker) {
+	k, bob := open(t, plainConfig(b, "lost")), parley.UserID{1}
+	topic := k.notificationsTopic()
+	c, err := k.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	check(t, err)
+	defer c.close()
+	_, err = topic.ensure(t.Context(), c)
+	check(t, err)
+	for partition, want := range []struct {
+		name             string
+		start, end, late int64
+		cancelled        bool
+	}{
+		{name: "empty", late: 5},
+		{name: "ends at the batch", end: 5, late: 5},
+		{name: "ends before the batch", end: 3, late: 5},
+		{name: "all expired", start: 5, end: 5, late: 1},
+		{name: "some expired", start: 4, end: 5, late: 1, cancelled: true},
+	} {
+		late := &kgo.Record{Partition: int32(partition), Offset: want.late, Timestamp: time.Now().Add(-time.Hour)}
+		for range want.end {
+			r, err := retainRecord(push.Registered{User: bob})
+			check(t, err)
+			r.Topic = topic.name
+			r.Partition = late.Partition
+			check(t, c.ProduceSync(t.Context(), &r).FirstErr())
+		}
+		deleteRecords(t, c, topic.name, late.Partition, want.start)
+		ahead := &lookahead{k, make(map[int32]*partitionAhead)}
+		if err := ahead.prepare(t.Context(), []*kgo.Record{late}); err != nil {
+			t.Errorf("%s: %v", want.name, err)
+		} else if got := ahead.cancels(late, &notificationRecord{User: userID(bob), Address: "phone"}); got != want.cancelled {
+			t.Errorf("%s: cancelled is %v, want %v", want.name, got, want.cancelled)
+		}
+	}
+}
+
+// deleteRecords deletes the records before an offset, as retention does.
+func deleteRecords(t *testing.T, c *client, topic string, partition int32, before int64) {
+	if before == 0 {
+		return
+	}
+	request := kmsg.NewPtrDeleteRecordsRequest()
+	request.Topics = []kmsg.DeleteRecordsRequestTopic{
+		{Topic: topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: partition, Offset: before}}},
+	}
+	response, err := request.RequestWith(t.Context(), c)
+	check(t, err)
+	check(t, kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode))
 }

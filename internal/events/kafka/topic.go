@@ -56,6 +56,39 @@ func (t topic) describe(ctx context.Context, c *client) (int, error) {
 	return len(response.Topics[0].Partitions), kerr.ErrorForCode(response.Topics[0].ErrorCode)
 }
 
+// The timestamps with which ListOffsets asks for a partition's first offset, and for the one after its last record.
+const (
+	startOffset = -2
+	endOffset   = -1
+)
+
+// offsets returns the startOffset or endOffset of some partitions.
+func (t topic) offsets(ctx context.Context, c *client, partitions []int32, which int64) (map[int32]int64, error) {
+	asked := kmsg.ListOffsetsRequestTopic{Topic: t.name}
+	for _, partition := range partitions {
+		p := kmsg.NewListOffsetsRequestTopicPartition()
+		p.Partition = partition
+		p.Timestamp = which
+		asked.Partitions = append(asked.Partitions, p)
+	}
+	request := kmsg.NewPtrListOffsetsRequest()
+	request.Topics = append(request.Topics, asked)
+	response, err := request.RequestWith(ctx, c)
+	if err != nil {
+		return nil, fmt.Errorf("list offsets: %w", err)
+	}
+	offsets := make(map[int32]int64)
+	for _, answered := range response.Topics {
+		for _, p := range answered.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return nil, fmt.Errorf("list the offsets of partition %d: %w", p.Partition, err)
+			}
+			offsets[p.Partition] = p.Offset
+		}
+	}
+	return offsets, nil
+}
+
 func (t topic) create(ctx context.Context, c *client) error {
 	spec := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: t.partitions, ReplicationFactor: -1} // the broker's default
 	if t.retention > 0 {
