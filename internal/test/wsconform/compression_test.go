@@ -95,7 +95,8 @@ func compressed(t *testing.T, section, offer, agreed, data string, binary bool) 
 			if p.extensions != agreed {
 				t.Fatalf("%s is answered %q, want %q", offer, p.extensions, agreed)
 			}
-			for n := range testenv.Size(2, 2, 5) {
+			// 63 KiB that do not compress count as 4,041 requests, so a fifth would exceed a session's burst of 20,000.
+			for n := range testenv.Size(2, 2, 4) {
 				name := letters(data[n*1000:], size[0]-min(size[0], 60))
 				payload := deflated(ask(protocol, name), flate.DefaultCompression)
 				step := size[1]
