@@ -19,6 +19,20 @@ const (
 	importMark parley.StreamID = 0x1d7a
 )
 
+// importStream turns a new stream into that of an import, which differs from the outbox's last one.
+//
+// The mark leaves 16 bits beside the second of the stream's birth. If they were random, a retry could get the ID of an earlier
+// stream, and the log would take its messages for repeats. They are the fraction of that second, so they differ after a restart too.
+func importStream(fresh parley.StreamID, now time.Time, last parley.StreamID) parley.StreamID {
+	const step = importMask + 1
+	fraction := parley.StreamID(time.Duration(now.Nanosecond()) << 16 / time.Second) //nolint:gosec // from 0 to 65,535
+	id := parley.StreamID(fresh.Birth())<<32 | fraction*step | importMark
+	if id.Birth() == last.Birth() {
+		return max(id, last+step)
+	}
+	return id
+}
+
 // importScanPages limits the history pages that one list of import records covers.
 const importScanPages = 25
 

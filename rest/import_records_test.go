@@ -2,6 +2,7 @@ package rest
 
 import (
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
@@ -17,5 +18,29 @@ func TestImportDigestsNeedTheReadScope(t *testing.T) {
 	var got ImportRecords
 	if s.ask(writer, "GET "+admin+"/imports", "").into(&got); len(got.Messages) != 1 || got.Messages[0].Digest != nil {
 		t.Errorf("a key that cannot read messages gets %+v", got)
+	}
+}
+
+// The log would take the messages of a stream with an earlier one's ID for repeats, and not store them.
+func TestImportStreamsOfOneSecondDiffer(t *testing.T) {
+	second := time.Unix(1_800_000_000, 0)
+	fresh := parley.StreamID(1_800_000_000)<<32 | 0x12345678 // the same random bits each time
+	seen := map[parley.StreamID]bool{}
+	var last parley.StreamID
+	begin := func(after time.Duration) {
+		t.Helper()
+		last = importStream(fresh, second.Add(after), last)
+		if seen[last] || last&importMask != importMark || last.Birth() != fresh.Birth() {
+			t.Fatalf("the stream after %v is %x, want a new one with the mark and the birth %x", after, uint64(last), fresh.Birth())
+		}
+		seen[last] = true
+	}
+	for range 100 {
+		begin(time.Millisecond) // the clock stands still
+	}
+	begin(0) // it goes back
+	for after := 10 * time.Millisecond; after < time.Second; after += time.Millisecond {
+		last = 0 // a restart, or the outbox was dropped
+		begin(after)
 	}
 }

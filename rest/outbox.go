@@ -46,6 +46,8 @@ type outbox struct {
 	mu     sync.Mutex // held while a message is on its way
 	stream parley.StreamID
 	next   parley.Number
+
+	lastImport parley.StreamID // see importStream
 }
 
 // outboxesMax bounds the outboxes. One that nobody uses makes room for another, whose
@@ -251,7 +253,8 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, all []let
 			if b.stream == 0 {
 				b.stream, b.next = o.service.NewStream(), 1
 				if l.imported {
-					b.stream = b.stream&^importMask | importMark
+					b.stream = importStream(b.stream, o.now(), b.lastImport)
+					b.lastImport = b.stream
 				}
 			}
 			l.draft.Stream, l.draft.Number = b.stream, b.next
