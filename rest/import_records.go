@@ -22,11 +22,18 @@ const (
 // importStream turns a new stream into that of an import, which differs from the outbox's last one.
 //
 // The mark leaves 16 bits beside the second of the stream's birth. If they were random, a retry could get the ID of an earlier
-// stream, and the log would take its messages for repeats. They are the fraction of that second, so they differ after a restart too.
-func importStream(fresh parley.StreamID, now time.Time, last parley.StreamID) parley.StreamID {
-	const step = importMask + 1
-	fraction := parley.StreamID(time.Duration(now.Nanosecond()) << 16 / time.Second) //nolint:gosec // from 0 to 65,535
+// stream, and the log would take its messages for repeats. So 15 are the fraction of that second, which differs after a restart too.
+// The other is set for notices: they have their own outbox, and a repeat is looked up by its stream among all that its author has sent.
+func importStream(fresh parley.StreamID, notice bool, now time.Time, last parley.StreamID) parley.StreamID {
+	const (
+		noticeBit parley.StreamID = 1 << 16
+		step      parley.StreamID = 1 << 17
+	)
+	fraction := parley.StreamID(time.Duration(now.Nanosecond()) << 15 / time.Second) //nolint:gosec // from 0 to 32,767
 	id := parley.StreamID(fresh.Birth())<<32 | fraction*step | importMark
+	if notice {
+		id |= noticeBit
+	}
 	if id.Birth() == last.Birth() {
 		return max(id, last+step)
 	}

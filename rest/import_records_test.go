@@ -26,21 +26,24 @@ func TestImportStreamsOfOneSecondDiffer(t *testing.T) {
 	second := time.Unix(1_800_000_000, 0)
 	fresh := parley.StreamID(1_800_000_000)<<32 | 0x12345678 // the same random bits each time
 	seen := map[parley.StreamID]bool{}
-	var last parley.StreamID
+	last := map[bool]parley.StreamID{} // of an author's outbox, and of that for notices
 	begin := func(after time.Duration) {
 		t.Helper()
-		last = importStream(fresh, second.Add(after), last)
-		if seen[last] || last&importMask != importMark || last.Birth() != fresh.Birth() {
-			t.Fatalf("the stream after %v is %x, want a new one with the mark and the birth %x", after, uint64(last), fresh.Birth())
+		for _, notice := range []bool{false, true} {
+			id := importStream(fresh, notice, second.Add(after), last[notice])
+			if seen[id] || id&importMask != importMark || id.Birth() != fresh.Birth() {
+				t.Fatalf("the stream after %v is %x, want a new one with the mark and the birth %x", after, uint64(id), fresh.Birth())
+			}
+			seen[id] = true
+			last[notice] = id
 		}
-		seen[last] = true
 	}
 	for range 100 {
 		begin(time.Millisecond) // the clock stands still
 	}
 	begin(0) // it goes back
 	for after := 10 * time.Millisecond; after < time.Second; after += time.Millisecond {
-		last = 0 // a restart, or the outbox was dropped
+		clear(last) // a restart, or the outbox was dropped
 		begin(after)
 	}
 }

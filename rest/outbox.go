@@ -253,7 +253,7 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, all []let
 			if b.stream == 0 {
 				b.stream, b.next = o.service.NewStream(), 1
 				if l.imported {
-					b.stream = importStream(b.stream, o.now(), b.lastImport)
+					b.stream = importStream(b.stream, l.draft.Notice, o.now(), b.lastImport)
 					b.lastImport = b.stream
 				}
 			}
