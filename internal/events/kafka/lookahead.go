@@ -124,7 +124,11 @@ func (l *lookahead) finished(ctx context.Context, c *client, partitions []int32)
 	}
 	done := make(map[int32]bool)
 	for partition, end := range ends {
-		if p := l.partitions[partition]; end <= max(starts[partition], p.read+1) {
+		p := l.partitions[partition]
+		if end <= p.read { // Kafka has lost records, so others may have their offsets now
+			p.read = p.handled
+		}
+		if end <= max(starts[partition], p.read+1) {
 			done[partition] = true
 			p.readAt = time.Now()
 		}

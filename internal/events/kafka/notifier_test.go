@@ -74,6 +74,7 @@ func testLookaheadAfterLostRecords(t *testing.T, b *kafkatest.Broker) {
 	for partition, want := range []struct {
 		name             string
 		start, end, late int64
+		read             int64 // by an earlier lookahead
 		cancelled        bool
 	}{
 		{name: "empty", late: 5},
@@ -81,6 +82,7 @@ func testLookaheadAfterLostRecords(t *testing.T, b *kafkatest.Broker) {
 		{name: "ends before the batch", end: 3, late: 5},
 		{name: "all expired", start: 5, end: 5, late: 1},
 		{name: "some expired", start: 4, end: 5, late: 1, cancelled: true},
+		{name: "written again", end: 5, late: 1, read: 9, cancelled: true},
 	} {
 		late := &kgo.Record{Partition: int32(partition), Offset: want.late, Timestamp: time.Now().Add(-time.Hour)}
 		for range want.end {
@@ -91,7 +93,9 @@ func testLookaheadAfterLostRecords(t *testing.T, b *kafkatest.Broker) {
 			check(t, c.ProduceSync(t.Context(), &r).FirstErr())
 		}
 		deleteRecords(t, c, topic.name, late.Partition, want.start)
-		ahead := &lookahead{k, make(map[int32]*partitionAhead)}
+		ahead := &lookahead{k, map[int32]*partitionAhead{
+			late.Partition: {handled: late.Offset - 1, read: want.read, used: time.Now(), retained: map[userID]retention{}},
+		}}
 		if err := ahead.prepare(t.Context(), []*kgo.Record{late}); err != nil {
 			t.Errorf("%s: %v", want.name, err)
 		} else if got := ahead.cancels(late, &notificationRecord{User: userID(bob), Address: "phone"}); got != want.cancelled {
