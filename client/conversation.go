@@ -132,7 +132,21 @@ func (v *conversation) fold() bool {
 		if t.names && v.Counted > v.Marks.Read {
 			v.Mentions = min(v.Mentions+1, mentionsMax)
 		}
+		v.clearIfRead()
 	}
+}
+
+// clearIfRead clears the unread counts if the read mark is at the last counted message. Call it whenever either moves: a mark
+// can be ahead of the counts, and the server pushes no state to the session that has read to the end.
+func (v *conversation) clearIfRead() {
+	if v.Counted != v.Marks.Read {
+		return
+	}
+	v.Counts.ReadOrdinal = v.Counts.Ordinal
+	v.Counts.OwnAtRead = v.Counts.Own
+	v.Counts.Gone = 0
+	v.UnreadBlocked = 0
+	v.setMentions(0)
 }
 
 // mentionsMax is up to where mentions are counted, here and at the server.
@@ -200,6 +214,9 @@ func (v *conversation) adopt(w *wire.State) {
 			if seq <= last {
 				delete(v.after, seq)
 			}
+		}
+		if parley.Seq(w.Read) < v.Marks.Read {
+			v.clearIfRead()
 		}
 	}
 	v.Last = max(v.Last, parley.Seq(w.Last))

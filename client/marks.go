@@ -67,10 +67,7 @@ func (c *Client) markRead(id parley.ConversationID, seq parley.Seq, timelineOnly
 	// The server takes the flag away as well, and does not always tell this device.
 	v.Marks.Read, v.MarkedUnread = seq, false
 	v.TimelineOnly = timelineOnly
-	if seq == v.Counted { // nothing is unread, whatever happens before the rest is counted
-		v.Counts.ReadOrdinal, v.Counts.OwnAtRead, v.Counts.Gone, v.UnreadBlocked = v.Counts.Ordinal, v.Counts.Own, 0, 0
-		v.setMentions(0)
-	}
+	v.clearIfRead()
 	messages := ranges(v.Held).within(parley.SeqRange{From: seq + 1, To: v.Counted})
 	c.put(v)
 	p := c.change()

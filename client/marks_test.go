@@ -300,3 +300,27 @@ func TestWatchedConversationSendsOneMark(t *testing.T) {
 	r.markRead(1, 51)
 	wantReads(t, r.next(false).Acknowledge, map[int]uint64{1: 51})
 }
+
+// The server pushes no state to the session that has read to the end.
+func TestReadMarkBeyondAGapClearsTheCounts(t *testing.T) {
+	mentioned := func(w *wire.State) *wire.ServerMessage {
+		w.Mentions = 2
+		return &wire.ServerMessage{State: w}
+	}
+	for name, late := range map[string][]*wire.ServerMessage{
+		"a state from before the mark": {mentioned(state(1, 53, 54, 50, 0, 0))},
+		"the missing messages":         {push(message(1, 51)), push(message(1, 52))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := openReader(t, nil)
+			r.remote.push(mentioned(state(1, 50, 51, 50, 0, 0)), push(message(1, 53)))
+			r.until("the message after the gap", func() bool { return r.conversation(room(1)).Last == 53 })
+			r.markRead(1, 53)
+			r.remote.push(append(late, push(message(1, 54)))...)
+			r.until("the next message", func() bool { return r.conversation(room(1)).Counted == 54 })
+			if v := r.conversation(room(1)); v.Unread() != 1 || v.Mentions != 0 {
+				t.Errorf("%d are unread with %d mentions, want 1 with 0", v.Unread(), v.Mentions)
+			}
+		})
+	}
+}

@@ -294,3 +294,21 @@ test("a full request confirms", async (t) => {
   pass(1_000);
   await expectMarks(s, "unanswered", { 257: 7 });
 });
+
+// The server pushes no state to the session that has read to the end.
+for (const source of ["a state from before the mark", "the missing messages"]) {
+  test(`a read mark beyond a gap clears the counts with ${source}`, async (t) => {
+    const fake = Fake.start(t);
+    const c = await fake.open();
+    const s = await accept(fake, c, [state({ last: 50, ordinal: 50, delivered: 50, mentions: 2 })]);
+    s.auto.state = false;
+    s.say({ message: message(53) });
+    await until("the message after the gap", () => c.conversation(room())?.last === 53);
+    await c.markRead(room(), 53);
+    if (source === "the missing messages") s.say({ message: message(51) }, { message: message(52) });
+    else s.say({ state: state({ last: 53, ordinal: 53, version: 54, delivered: 50, mentions: 2 }) });
+    s.say({ message: message(54) });
+    await until("the next message", () => c.conversation(room())?.last === 54);
+    assert.deepEqual([c.conversation(room())?.unread, c.conversation(room())?.mentions], [1, 0]);
+  });
+}

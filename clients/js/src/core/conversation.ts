@@ -235,7 +235,20 @@ export class Conv {
       if (t.counts) r.ordinal++;
       if (t.ordinal > 0) r.ordinal = t.ordinal;
       if (t.own && t.counts) r.own++;
+      this.clearIfRead();
     }
+  }
+
+  /**
+   * Clears the unread counts if the read mark is at the last counted message. Call it whenever either moves: a mark can be
+   * ahead of the counts, and the server pushes no state to the session that has read to the end.
+   */
+  clearIfRead(): void {
+    const { r } = this;
+    if (r.counted !== r.read) return;
+    r.readOrdinal = r.ordinal;
+    r.ownAtRead = r.own;
+    for (const what of tallied) r[what] = 0; // what came after the mark is in `since`
   }
 
   /** Takes what came after the state into the counts that it brought. It returns false when
@@ -309,6 +322,7 @@ export class Conv {
     if (w.last >= r.counted && w.version >= r.version) {
       [r.counted, r.ordinal, r.own] = [w.last, w.ordinal, w.own];
       for (const seq of this.#after.keys()) if (seq <= w.last) this.#after.delete(seq);
+      if (w.read < r.read) this.clearIfRead();
     }
     r.last = Math.max(r.last, w.last);
     if (w.read >= r.read && w.version >= r.tallied.version) {

@@ -65,10 +65,7 @@ export class Marks {
     if (r.preferred?.markUnread) r.preferred = { ...r.preferred, markUnread: false };
     const flag = this.flags.get(r.id);
     if (flag) flag.next = false; // this mark may reach the server before the flag that it must clear
-    if (seq === r.counted) { // nothing is unread, whatever else is not known
-      [r.readOrdinal, r.ownAtRead] = [r.ordinal, r.own];
-      v.recount([]);
-    }
+    v.clearIfRead();
     const behind = ranges.within(r.held, seq + 1, r.counted);
     // In a room, more messages arrive before the mark is stored, and every state is behind the mark.
     if (v.room) r.since = r.since.filter((t) => t.seq > seq);
