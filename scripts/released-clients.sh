@@ -66,6 +66,9 @@ build() {
 	else
 		git archive "$commit" -- . ':!*.md' | tar -xC "$dir"
 	fi
+	# Up to 0.6.0, an SDK keeps its unread count if it marks messages as read that it has heard of but not received. So ann waits for hers.
+	sed -i '/"expect": "unread", "actor": "ann", "in": "talk", "is": 1}/i {"expect": "same", "actor": "ann", "in": "talk", "of": "bob"},' \
+		"$dir/clients/scenarios/single-bytes-everywhere.json"
 	[ ! -f "$(scenario_package)/scenario_test.go" ] || go test -C "$(scenario_package)" -c
 	(cd "$dir/clients/js" && npm ci --loglevel error >/dev/null && npm run --silent build)
 	echo "$commit" >"$dir/built"
