@@ -50,7 +50,7 @@ func (l *lookahead) prepare(ctx context.Context, batch []*kgo.Record) error {
 	if l == nil {
 		return nil
 	}
-	now, from := time.Now(), make(map[int32]kgo.Offset)
+	now, late := time.Now(), make(map[int32]bool)
 	maps.DeleteFunc(l.partitions, func(_ int32, p *partitionAhead) bool { return now.Sub(p.used) > aheadIdle })
 	for _, r := range batch {
 		p := l.partitions[r.Partition]
@@ -60,35 +60,32 @@ func (l *lookahead) prepare(ctx context.Context, batch []*kgo.Record) error {
 		}
 		p.handled, p.read, p.used = r.Offset, max(p.read, r.Offset), now
 		if now.Sub(r.Timestamp) > behindAfter && now.Sub(p.readAt) > aheadLife {
-			from[r.Partition] = kgo.Offset{}
+			late[r.Partition] = true
 		}
 	}
-	if len(from) == 0 {
+	if len(late) == 0 {
 		return nil
 	}
-	for partition := range from {
-		from[partition] = kgo.NewOffset().At(l.partitions[partition].read)
-	}
-	if err := l.read(ctx, from); err != nil {
+	if err := l.read(ctx, slices.Collect(maps.Keys(late))); err != nil {
 		return fmt.Errorf("look for later changes of push addresses: %w", err)
 	}
 	return nil
 }
 
 // read reads some partitions up to their ends.
-func (l *lookahead) read(ctx context.Context, from map[int32]kgo.Offset) error {
-	topic := l.cluster.notificationsTopic()
-	c, err := l.cluster.newClient(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic.name: from}), kgo.FetchMaxBytes(4<<20),
+func (l *lookahead) read(ctx context.Context, partitions []int32) error {
+	c, err := l.cluster.newClient(kgo.FetchMaxBytes(4<<20),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())) // the default would wait at the end of a truncated partition
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	done, err := l.finished(ctx, c, slices.Collect(maps.Keys(from)))
+	from, err := l.unread(ctx, c, partitions)
 	if err != nil {
 		return err
 	}
-	for len(done) < len(from) {
+	c.AddConsumePartitions(map[string]map[int32]kgo.Offset{l.cluster.notificationsTopic().name: from})
+	for done := make(map[int32]bool); len(done) < len(from); {
 		wait, cancel := context.WithTimeout(ctx, l.cluster.attemptMax)
 		fetches := c.PollFetches(wait)
 		cancel()
@@ -108,9 +105,9 @@ func (l *lookahead) read(ctx context.Context, from map[int32]kgo.Offset) error {
 	return nil
 }
 
-// finished returns the partitions that have no unread record. If Kafka has lost or deleted the last record that was read, a
-// fetch from such a partition would wait for the next write.
-func (l *lookahead) finished(ctx context.Context, c *client, partitions []int32) (map[int32]bool, error) {
+// unread returns where to fetch from, for those partitions that have unread records. If Kafka has lost or deleted the last
+// record that was read, a fetch from one of the others would wait for the next write.
+func (l *lookahead) unread(ctx context.Context, c *client, partitions []int32) (map[int32]kgo.Offset, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cluster.attemptMax)
 	defer cancel()
 	topic := l.cluster.notificationsTopic()
@@ -122,18 +119,19 @@ func (l *lookahead) finished(ctx context.Context, c *client, partitions []int32)
 	if err != nil {
 		return nil, err
 	}
-	done := make(map[int32]bool)
+	from := make(map[int32]kgo.Offset)
 	for partition, end := range ends {
 		p := l.partitions[partition]
 		if end <= p.read { // Kafka has lost records, so others may have their offsets now
 			p.read = p.handled
 		}
-		if end <= max(starts[partition], p.read+1) {
-			done[partition] = true
+		if next := max(starts[partition], p.read+1); next < end {
+			from[partition] = kgo.NewOffset().At(next)
+		} else {
 			p.readAt = time.Now()
 		}
 	}
-	return done, nil
+	return from, nil
 }
 
 func (p *partitionAhead) note(record *kgo.Record) {

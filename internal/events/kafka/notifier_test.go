@@ -83,6 +83,7 @@ func testLookaheadAfterLostRecords(t *testing.T, b *kafkatest.Broker) {
 		{name: "all expired", start: 5, end: 5, late: 1},
 		{name: "some expired", start: 4, end: 5, late: 1, cancelled: true},
 		{name: "written again", end: 5, late: 1, read: 9, cancelled: true},
+		{name: "written again up to the last read", end: 5, late: 1, read: 5, cancelled: true},
 	} {
 		late := &kgo.Record{Partition: int32(partition), Offset: want.late, Timestamp: time.Now().Add(-time.Hour)}
 		for range want.end {
