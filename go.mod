@@ -15,13 +15,13 @@ require (
 	github.com/golang-jwt/jwt/v5 v5.5.0
 	github.com/google/pprof v0.0.0-20261213200306-ca7c90aa472b
 	github.com/klauspost/compress v1.21.1
-	github.com/kyokomi/emoji/v2 v2.2.15
+	github.com/kyokomi/emoji/v2 v2.2.18
 	github.com/lesismal/nbio v1.6.12
 	github.com/mholt/acmez/v3 v3.2.0
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nuid v1.0.1
-	github.com/planetscale/vtprotobuf v0.6.1
+	github.com/planetscale/vtprotobuf v0.6.2
 	github.com/prometheus/client_golang v1.25.0
 	github.com/redis/rueidis v1.0.80
 	github.com/rivo/uniseg v0.4.7
