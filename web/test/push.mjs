@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import ece from "http_ece";
+import { decrypt } from "http_ece";
 import { chromium } from "playwright-core";
 import { Device, flags } from "./browser.mjs";
 import { late, until } from "./wait.mjs";
@@ -22,7 +22,7 @@ export async function startReceiver() {
   await new Promise((done) => {
     server.listen(0, "127.0.0.1", done);
   });
-  const payloads = () => bodies.map((body) => ece.decrypt(body, { version: "aes128gcm", privateKey, authSecret: auth }).toString());
+  const payloads = () => bodies.map((body) => decrypt(body, { version: "aes128gcm", privateKey, authSecret: auth }).toString());
   return {
     subscription: { endpoint: `http://127.0.0.1:${server.address().port}/push`, p256dh: [...p256dh], auth: [...auth] },
     /** Waits for a payload whose content matches, and returns its text. */

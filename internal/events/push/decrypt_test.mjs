@@ -4,7 +4,7 @@ import { createECDH, createPublicKey, verify } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { Buffer } from "node:buffer";
 import process from "node:process";
-import ece from "http_ece";
+import { decrypt } from "http_ece";
 
 const request = JSON.parse(readFileSync(0, "utf8"));
 const bytes = (text) => Buffer.from(text, "base64");
@@ -22,7 +22,7 @@ if (!verify("sha256", Buffer.from(signed), { key, dsaEncoding: "ieee-p1363" }, b
 
 const privateKey = createECDH("prime256v1");
 privateKey.setPrivateKey(bytes(request.privateKey));
-const payload = ece.decrypt(bytes(request.body), { version: "aes128gcm", privateKey, authSecret: bytes(request.auth) });
+const payload = decrypt(bytes(request.body), { version: "aes128gcm", privateKey, authSecret: bytes(request.auth) });
 
 const claims = JSON.parse(bytes(signed.split(".")[1]));
 process.stdout.write(JSON.stringify({ ...claims, key: bytes(k).toString("base64"), content: JSON.parse(payload) }));
