@@ -49,8 +49,9 @@ func (g *stallGuard) failed() {
 	}
 }
 
-// limit counts the bytes of a write, and returns how long the next read or write may take.
-func (g *stallGuard) limit(writing int) time.Duration {
+// moveDeadline counts the bytes of a write, and sets the deadline of the next read or write. It holds
+// the lock for both, or a read could replace the deadline of a concurrent write with an earlier one.
+func (g *stallGuard) moveDeadline(conn net.Conn, writing int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.written == 0 {
@@ -59,7 +60,8 @@ func (g *stallGuard) limit(writing int) time.Duration {
 	if writing > 0 {
 		g.written, g.sending = g.written+int64(writing), time.Since(g.began)
 	}
-	return stallLimits[min(int(g.stalls.Load()), len(stallLimits)-1)] + g.sending + time.Duration(min(g.written, bufferedMax))*slowByteTime
+	limit := stallLimits[min(int(g.stalls.Load()), len(stallLimits)-1)] + g.sending + time.Duration(min(g.written, bufferedMax))*slowByteTime
+	_ = conn.SetDeadline(time.Now().Add(limit)) // the read or write reports a closed connection
 }
 
 // transport returns the transport for the requests of one guard.
@@ -80,14 +82,12 @@ type guardedConn struct {
 	guard *stallGuard
 }
 
-func (c *guardedConn) Read(b []byte) (int, error) { return c.move(c.Conn.Read, b, c.guard.limit(0)) }
+func (c *guardedConn) Read(b []byte) (int, error) { return c.move(c.Conn.Read, b, 0) }
 
-func (c *guardedConn) Write(b []byte) (int, error) {
-	return c.move(c.Conn.Write, b, c.guard.limit(len(b)))
-}
+func (c *guardedConn) Write(b []byte) (int, error) { return c.move(c.Conn.Write, b, len(b)) }
 
-func (c *guardedConn) move(transfer func([]byte) (int, error), b []byte, limit time.Duration) (int, error) {
-	_ = c.SetDeadline(time.Now().Add(limit)) // transfer reports a closed connection
+func (c *guardedConn) move(transfer func([]byte) (int, error), b []byte, writing int) (int, error) {
+	c.guard.moveDeadline(c.Conn, writing)
 	n, err := transfer(b)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		c.guard.stalled.Store(true)
