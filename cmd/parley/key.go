@@ -3,7 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -136,6 +138,9 @@ func keyListCommand(at *keyLocation) *cobra.Command {
 		Short: "List API keys, without their secrets",
 		Args:  exactly(0, "no arguments"),
 		RunE: at.run(func(cmd *cobra.Command, client *node.APIKeyClient, _ []string) error {
+			if _, err := os.Stat(at.data); len(at.peers) == 0 && errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("%q does not exist; pass the server's data directory with --data", at.data)
+			}
 			keys, err := client.List(cmd.Context())
 			if err != nil {
 				return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -20,5 +21,16 @@ func TestKeyCreateSaysThatAddingMembersGivesAccess(t *testing.T) {
 		if strings.Contains(note.String(), "the past of a channel") != want || len(strings.Fields(key.String())) != 1 {
 			t.Errorf("--scope %s prints %q and the note %q; want a note: %t", scopes, &key, &note, want)
 		}
+	}
+}
+
+func TestKeyListRefusesAMissingDataDirectory(t *testing.T) {
+	empty := t.TempDir()
+	if list := mustOutput(t, "key", "list", "--data", empty); !strings.HasPrefix(list, "ID") {
+		t.Errorf("a directory without keys lists %q", list)
+	}
+	missing := filepath.Join(empty, "missing")
+	if list, code := output(t, "key", "list", "--data", missing); code == 0 || list != "" {
+		t.Errorf("a missing directory lists %q, and exits with %d", list, code)
 	}
 }
