@@ -75,6 +75,9 @@ type Conn struct {
 	keys    *rand.ChaCha8
 	writeBy time.Time // deadline of the socket, for writing
 	closed  bool
+
+	deadlineMu  sync.Mutex // orders changes of the deadline for writing, without waiting for a write
+	interrupted bool       // the connection is ending, and writes no longer move the deadline
 }
 
 // Welcome is what the server said at the beginning. It must not be changed.
@@ -103,7 +106,7 @@ func (c *Conn) Write(requests ...*wire.Request) error {
 	if limit := int(c.welcome.FrameMax); limit > 0 && size > limit || len(requests) > wire.RequestsPerFrameMax {
 		return fmt.Errorf("client: batch of %d requests (%d bytes) exceeds the limit for one WebSocket message: %w", len(requests), size, parley.TooLarge)
 	}
-	return c.writeFrame(c.subprotocol.Opcode(), b, writeMax)
+	return c.writeFrame(c.subprotocol.Opcode(), b)
 }
 
 // keep has the next Write use this memory, unless it is large.
@@ -115,7 +118,7 @@ func (c *Conn) keep(b []byte) {
 
 // writeFrame masks and writes a frame whose payload stands behind HeaderMax
 // bytes of room. c.mu is held.
-func (c *Conn) writeFrame(op wire.Opcode, b []byte, within time.Duration) error {
+func (c *Conn) writeFrame(op wire.Opcode, b []byte) error {
 	payload := b[wire.HeaderMax:]
 	h := wire.Header{Fin: true, Opcode: op, Masked: true, Length: len(payload)}
 	k := uint32(c.keys.Uint64())
@@ -125,9 +128,9 @@ func (c *Conn) writeFrame(op wire.Opcode, b []byte, within time.Duration) error 
 	header := wire.AppendHeader(room[:0], h)
 	start := wire.HeaderMax - len(header)
 	copy(b[start:], header)
-	if now := time.Now(); c.writeBy.Sub(now) < within*3/4 { // not at every write
-		c.writeBy = now.Add(within)
-		if err := c.socket.SetWriteDeadline(c.writeBy); err != nil {
+	if now := time.Now(); c.writeBy.Sub(now) < writeMax*3/4 { // not at every write
+		c.writeBy = now.Add(writeMax)
+		if err := c.extendWrites(c.writeBy); err != nil {
 			return fmt.Errorf("client: %w", err)
 		}
 	}
@@ -135,6 +138,24 @@ func (c *Conn) writeFrame(op wire.Opcode, b []byte, within time.Duration) error 
 		return fmt.Errorf("client: %w", err)
 	}
 	return nil
+}
+
+// extendWrites moves the deadline for writing, unless the connection is ending.
+func (c *Conn) extendWrites(until time.Time) error {
+	c.deadlineMu.Lock()
+	defer c.deadlineMu.Unlock()
+	if c.interrupted {
+		return nil
+	}
+	return c.socket.SetWriteDeadline(until)
+}
+
+// interruptWrites sets the last deadline for writing, so that a blocked write releases c.mu.
+func (c *Conn) interruptWrites(at time.Time) {
+	c.deadlineMu.Lock()
+	defer c.deadlineMu.Unlock()
+	c.interrupted = true
+	_ = c.socket.SetWriteDeadline(at) // a closed socket needs none
 }
 
 // Read returns the server messages of the next WebSocket message. They are
@@ -263,7 +284,7 @@ func (c *Conn) control(op wire.Opcode, payload []byte) error {
 	if c.closed {
 		return ErrClosed
 	}
-	return c.writeFrame(op, append(make([]byte, wire.HeaderMax, wire.HeaderMax+len(payload)), payload...), writeMax)
+	return c.writeFrame(op, append(make([]byte, wire.HeaderMax, wire.HeaderMax+len(payload)), payload...))
 }
 
 // ended ends the connection after an error of reading: with the close frame that
@@ -302,7 +323,8 @@ func (c *Conn) abort() bool {
 	if tcp, ok := tcpOf(c.socket); ok {
 		_ = tcp.SetLinger(0)
 	}
-	_ = c.socket.SetDeadline(time.Unix(1, 0)) // ends a Write that is stuck
+	c.interruptWrites(time.Unix(1, 0))
+	_ = c.socket.SetReadDeadline(time.Unix(1, 0))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -327,7 +349,7 @@ func tcpOf(socket net.Conn) (*net.TCPConn, bool) {
 // shut writes a close frame and closes the socket. It reports false if that was
 // done before.
 func (c *Conn) shut(code wire.CloseCode) bool {
-	_ = c.socket.SetWriteDeadline(time.Now().Add(goodbyeMax)) // ends a Write that is stuck
+	c.interruptWrites(time.Now().Add(goodbyeMax))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -335,7 +357,7 @@ func (c *Conn) shut(code wire.CloseCode) bool {
 	}
 	c.closed = true
 	b := wire.AppendClose(make([]byte, wire.HeaderMax), code, "")
-	_ = c.writeFrame(wire.OpClose, b, goodbyeMax) // best effort: the socket may be gone
+	_ = c.writeFrame(wire.OpClose, b) // best effort: the socket may be gone
 	_ = c.socket.Close()
 	return true
 }

@@ -197,6 +197,42 @@ func TestConnCloseEndsRead(t *testing.T) {
 	}
 }
 
+// reportingConn reports the deadlines for writing that it is given.
+type reportingConn struct {
+	net.Conn
+	deadlines chan time.Time
+}
+
+func (c reportingConn) SetWriteDeadline(at time.Time) error {
+	c.deadlines <- at
+	return c.Conn.SetWriteDeadline(at)
+}
+
+func TestConnWriteDoesNotPostponeItsEnd(t *testing.T) {
+	for name, end := range map[string]func(*Conn){
+		"close": func(c *Conn) { _ = c.Close() },
+		"abort": func(c *Conn) { c.abort() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, _ := dialed(t, wire.Binary)
+			deadlines := make(chan time.Time, 8)
+			c.socket = reportingConn{c.socket, deadlines}
+			var ending sync.WaitGroup
+			c.mu.Lock() // as a Write does that has just begun
+			ending.Go(func() { end(c) })
+			<-deadlines
+			_ = c.writeFrame(wire.OpPing, make([]byte, wire.HeaderMax))
+			c.mu.Unlock()
+			ending.Wait()
+			for len(deadlines) > 0 {
+				if wait := time.Until(<-deadlines); wait > goodbyeMax {
+					t.Errorf("the end can wait for %v", wait)
+				}
+			}
+		})
+	}
+}
+
 func TestDialRefusals(t *testing.T) {
 	t.Run("status", func(t *testing.T) {
 		s := newServer(t)

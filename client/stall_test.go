@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// deadlineConn records its last deadline. Before it does, it runs a function that waits in beforeSet.
+// deadlineConn records its last deadline. SetDeadline first runs the function queued in beforeSet, if any.
 type deadlineConn struct {
 	net.Conn
 	beforeSet chan func()
