@@ -139,7 +139,7 @@ func keyListCommand(at *keyLocation) *cobra.Command {
 		Args:  exactly(0, "no arguments"),
 		RunE: at.run(func(cmd *cobra.Command, client *node.APIKeyClient, _ []string) error {
 			if _, err := os.Stat(at.data); len(at.peers) == 0 && errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("%q does not exist; pass the server's data directory with --data", at.data)
+				return fmt.Errorf("data directory %q does not exist; pass the server's with --data", at.data)
 			}
 			keys, err := client.List(cmd.Context())
 			if err != nil {
