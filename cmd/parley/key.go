@@ -55,6 +55,9 @@ func (l *keyLocation) run(f func(cmd *cobra.Command, keys *node.APIKeyClient, ar
 			return f(cmd, keys, args)
 		}
 		if len(l.peers) == 0 {
+			if _, err := os.Stat(l.data); errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("data directory %q does not exist; pass the server's with --data", l.data)
+			}
 			keys, err := node.OpenAPIKeyClient(cmd.Context(), l.data)
 			if err != nil {
 				return err
@@ -138,12 +141,12 @@ func keyListCommand(at *keyLocation) *cobra.Command {
 		Short: "List API keys, without their secrets",
 		Args:  exactly(0, "no arguments"),
 		RunE: at.run(func(cmd *cobra.Command, client *node.APIKeyClient, _ []string) error {
-			if _, err := os.Stat(at.data); len(at.peers) == 0 && errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("data directory %q does not exist; pass the server's with --data", at.data)
-			}
 			keys, err := client.List(cmd.Context())
 			if err != nil {
 				return err
+			}
+			if len(keys) == 0 && len(at.peers) == 0 { // any directory can be a new data directory
+				cmd.PrintErrf("%q has no API keys; if you expected some, check --data\n", at.data)
 			}
 			out := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
 			_, err = fmt.Fprintln(out, "ID\tNAME\tTENANT\tCREATED\tSCOPES")
@@ -166,7 +169,11 @@ func keyRevokeCommand(at *keyLocation) *cobra.Command {
 		Short: "Revoke an API key; takes effect within a second",
 		Args:  exactly(1, `a key ID from "parley key list"`),
 		RunE: at.run(func(cmd *cobra.Command, keys *node.APIKeyClient, args []string) error {
-			return keys.Revoke(cmd.Context(), args[0])
+			err := keys.Revoke(cmd.Context(), args[0])
+			if err != nil && len(at.peers) == 0 {
+				return fmt.Errorf("data directory %q: %w", at.data, err)
+			}
+			return err
 		}),
 	}
 }

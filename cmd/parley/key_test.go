@@ -2,6 +2,7 @@ package main
 
 import (
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -24,13 +25,24 @@ func TestKeyCreateSaysThatAddingMembersGivesAccess(t *testing.T) {
 	}
 }
 
-func TestKeyListRefusesAMissingDataDirectory(t *testing.T) {
+func TestKeyCommandsNameAWrongDataDirectory(t *testing.T) {
 	empty := t.TempDir()
-	if list := mustOutput(t, "key", "list", "--data", empty); !strings.HasPrefix(list, "ID") {
-		t.Errorf("a directory without keys lists %q", list)
-	}
 	missing := filepath.Join(empty, "missing")
-	if list, code := output(t, "key", "list", "--data", missing); code == 0 || list != "" {
-		t.Errorf("a missing directory lists %q, and exits with %d", list, code)
+	for _, c := range []struct {
+		command, data string
+		fails         bool
+	}{
+		{"list", missing, true}, {"revoke abc", missing, true}, {"create backend --scope users", missing, true},
+		{"list", empty, false}, {"revoke abc", empty, true},
+	} {
+		var out, note strings.Builder
+		cmd := keyCommand()
+		cmd.SetOut(&out)
+		cmd.SetErr(&note)
+		cmd.SetArgs(append(strings.Fields(c.command), "--data", c.data))
+		err := cmd.ExecuteContext(t.Context())
+		if (err != nil) != c.fails || !strings.Contains(note.String(), strconv.Quote(c.data)) {
+			t.Errorf("key %s --data %s prints the note %q, and returns %v", c.command, c.data, &note, err)
+		}
 	}
 }
