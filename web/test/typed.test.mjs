@@ -102,6 +102,37 @@ for (const [sender, ending] of [
   });
 }
 
+test("a text stays when its tab hears late that another tab has sent a different one", async () => {
+  const busy = await ann.sameUserTab();
+  await busy.addInitScript(() => {
+    addEventListener("storage", (event) => {
+      if (!globalThis.delayed || !event.key?.includes(".begun.")) return;
+      event.stopImmediatePropagation();
+      globalThis.delayed.push({ key: event.key, oldValue: event.oldValue, newValue: event.newValue });
+    });
+  });
+  await busy.reload();
+  await group("Late", two, busy);
+  await busy.evaluate(() => (globalThis.delayed = []));
+  await write(two, "Sent first");
+  await until(
+    "the sent text leaves the storage",
+    () => busy.evaluate(() => globalThis.delayed),
+    (events) => events.some(({ newValue }) => newValue === null),
+  );
+  await input(busy).fill("Typed second");
+  await busy.evaluate(() => {
+    const events = globalThis.delayed;
+    globalThis.delayed = null;
+    for (const event of events) dispatchEvent(new StorageEvent("storage", event));
+  });
+  await input(busy).pressSequentially("!");
+  assert.equal(await input(busy).inputValue(), "Typed second!");
+  await input(busy).press("Enter");
+  await bubble(two, "Typed second!").waitFor();
+  await busy.close();
+});
+
 test("a thread's input follows the same rules", async () => {
   const say = await group("Thread", one, two);
   await say("The root");
