@@ -102,7 +102,7 @@ for (const [sender, ending] of [
   });
 }
 
-test("a text stays when its tab hears late that another tab has sent a different one", async () => {
+test("a late storage event from another tab does not erase typed text", async () => {
   const busy = await ann.sameUserTab();
   await busy.addInitScript(() => {
     addEventListener("storage", (event) => {

@@ -74,7 +74,7 @@ export class InputTexts {
     if (!key?.startsWith(prefix)) return;
     const [input, slot = "0"] = key.slice(prefix.length).split("~") as [string, string?];
     const held = this.held.get(input);
-    // An event can arrive after this tab has overwritten the change that it reports.
+    // Ignore a late event: this tab has since read or written a newer value.
     if (held?.seen && held.slot === Number(slot) && kept.get(this.key(input, held.slot)) === held.seen) return;
     const typedHere = tabKept.get(this.key(input)) === slot;
     if (typedHere && oldValue && newValue?.includes(oldValue.trim()) === false) {
