@@ -1,5 +1,5 @@
 import type { Prepared } from "../uploads/prepare.ts";
-import { withoutRepeatedBoxes } from "./repair-mp4.ts";
+import { repairMp4 } from "./repair-mp4.ts";
 
 /** In order of preference: every phone plays AAC in MP4. */
 const types = ["audio/mp4;codecs=mp4a.40.2", "audio/mp4", "audio/webm;codecs=opus", "audio/ogg;codecs=opus"];
@@ -55,7 +55,7 @@ export async function record(stop: AbortSignal, progress: (seconds: number, leve
     await stopped;
 
     const type = (chunks[0]?.type || mimeType).split(";")[0]!;
-    const blob = new Blob(type === "audio/mp4" ? withoutRepeatedBoxes(await new Blob(chunks).arrayBuffer()) : chunks, { type });
+    const blob = new Blob(type === "audio/mp4" ? repairMp4(await new Blob(chunks).arrayBuffer()) : chunks, { type });
     if (blob.size === 0) throw new RangeError("the recording is empty");
     const name = `Voice message${extensions[type] ?? ""}`;
     return {
