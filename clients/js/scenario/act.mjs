@@ -11,12 +11,13 @@ export async function act(player, step) {
   let timer;
   const actMax = player.sdk.patience;
   try {
-    const late = new Promise((_, reject) => (timer = setTimeout(() => reject(new Error(`not done after ${actMax} ms`)), actMax)));
-    await Promise.race([perform(player, player.actors.get(step.actor), step), late]);
+    const late = new Promise((_, reject) => (timer = setTimeout(() => reject(new Error(`no progress for ${actMax} ms`)), actMax)));
+    await Promise.race([perform(player, player.actors.get(step.actor), step, () => timer?.refresh()), late]);
   } catch (error) {
     failed = error;
   } finally {
     clearTimeout(timer);
+    timer = undefined;
   }
   if (step.fails === undefined) {
     if (failed !== undefined) throw failed;
@@ -25,7 +26,8 @@ export async function act(player, step) {
   }
 }
 
-async function perform(player, actor, step) {
+/** `progressed` starts the time limit again, so that each of a step's many sends has all of it. */
+async function perform(player, actor, step, progressed) {
   if (step.do === "open") return actor.open(step.fresh === true);
   if (step.do === "close") return actor.close();
   const c = actor.client;
@@ -64,7 +66,7 @@ async function perform(player, actor, step) {
   const id = player.room(step.in);
   switch (step.do) {
     case "send":
-      return send(player, c, id, step);
+      return send(player, c, id, step, progressed);
     case "sendPoll":
       return c.sendPoll(id, step.question, step.options, { maxChoices: step.maxChoices, anonymous: step.anonymous });
     case "sendFile":
@@ -118,12 +120,13 @@ function name(names, as, id) {
 }
 
 /** Sends a message, or several: then {i} in its text is their number. */
-async function send(player, c, id, step) {
+async function send(player, c, id, step, progressed) {
   const more = await extras(c, id, step);
   for (let i = 1; i <= (step.count ?? 1); i++) {
     let text = step.text.replaceAll("{i}", String(i));
     if (step.size > 0) text = text.repeat(step.size / text.length + 1).slice(0, step.size);
     name(player.drafts, step.as, (await c.send(id, text, more)).id);
+    progressed();
   }
 }
 

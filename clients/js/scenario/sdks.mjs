@@ -31,7 +31,7 @@ export const inMemory = {
 /** A client on a host, with its stores in SQLite, and attachments by path. */
 export const onHost = {
   name: "SQLite",
-  patience, // one action can be hundreds of sends, each of which waits for the disk
+  patience, // an expectation can wait for hundreds of sends, each of which waits for the disk
   newStore: newDirectory,
   open: (directory, options) => openOnNode({ ...options, directory }),
   file(directory, content) {
