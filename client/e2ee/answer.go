@@ -133,8 +133,7 @@ func (t *txn) pinnedLate(p *plaintext, user []byte) bool {
 // allows decides about one message, with the user's approvals applied.
 func (c *change) allows(seq uint64, p *plaintext, key []byte, r *request) (mls.Decision, error) {
 	s := c.w.s
-	expired := p.Expires > 0 && p.Expires <= s.e.timerClock.now().UnixMicro()
-	if !bytes.Equal(p.Sender, s.hash[:]) || len(p.Content) == 0 || s.tooOld(p.At) || expired {
+	if !bytes.Equal(p.Sender, s.hash[:]) || len(p.Content) == 0 || s.tooOld(p.At) || s.e.timerClock.expired(p) {
 		return mls.Decline, nil
 	}
 	if bytes.Equal(r.User, s.hash[:]) {

@@ -22,11 +22,11 @@ type reader struct {
 	roll
 	w     *worker
 	since uint64
-	now   int64 // by the device's clock
+	clock *timerClock
 }
 
 func (w *worker) reader(t *txn) reader {
-	return reader{t.roll(w.s.login.Welcome.User, w.state.Other), w, w.since(), w.s.e.timerClock.now().UnixMicro()}
+	return reader{t.roll(w.s.login.Welcome.User, w.state.Other), w, w.since(), w.s.e.timerClock}
 }
 
 func (r reader) message(m *wire.Message, preview bool) {
@@ -54,7 +54,7 @@ func (r reader) message(m *wire.Message, preview bool) {
 	case kind == wire.Kind_KIND_CIPHERTEXT && p == nil:
 		m.Text = string(r.whyMissing(m))
 		return
-	case p != nil && p.Expires > 0 && (p.Expires <= r.now || c == nil):
+	case p != nil && p.Expires > 0 && (c == nil || r.clock.expired(p)):
 		m.Deleted, m.EditedAt, m.Reactions = true, 0, nil
 		return
 	case kind != wire.Kind_KIND_CIPHERTEXT || c == nil || (!preview && m.EditedAt == 0 && !bytes.Equal(d[:], p.Digest)):

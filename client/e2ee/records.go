@@ -127,7 +127,8 @@ type plaintext struct {
 	Digest []byte `json:",omitempty"`
 	Edit   []byte `json:",omitempty"` // the digest of its latest valid edit
 
-	Expires int64 `json:",omitempty"` // when its timer ends, by the timerClock
+	Expires int64  `json:",omitempty"` // the earliest end of its timer, by the timerClock
+	Ahead   *ahead `json:",omitempty"`
 
 	// Of a message of the user's own. Their reactions and votes have Audience too.
 	Audience []byte `json:",omitempty"`

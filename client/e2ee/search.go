@@ -39,11 +39,11 @@ func (h hook) Decrypted(id parley.ConversationID, in parley.SeqRange, names []st
 		hash := mlswire.UserHash(name)
 		byHash[string(hash[:])] = name
 	}
-	since, now := h.since(id), h.timerClock.now().UnixMicro()
+	since := h.since(id)
 	err = h.vault.view(id, func(t *txn) error {
 		var s state
 		t.get(t.key(tableState), &s)
-		r := reader{roll: t.roll(user, s.Other), since: since, now: now}
+		r := reader{roll: t.roll(user, s.Other), since: since, clock: h.timerClock}
 		for key := range t.scanFrom(t.key(tableMessage), t.key(tableMessage, seqField(max(uint64(in.From), since)))) {
 			seq := binary.BigEndian.Uint64(key[keyFields:])
 			if seq > uint64(in.To) {

@@ -95,11 +95,11 @@ func (s *session) Close() {
 func (s *session) now() time.Time { return time.UnixMicro(s.offset.Load()).Add(time.Since(s.began)) }
 
 func (s *session) setClock(now int64) {
-	s.offset.Store(now - time.Since(s.began).Microseconds())
-	s.clockKnown.Store(true)
-	if s.e.timerClock.heard(now) {
+	if s.e.timerClock.heard(now) { // first, or keepMessage could count the jump both as age and as time on the timer
 		signal(s.e.timers)
 	}
+	s.offset.Store(now - time.Since(s.began).Microseconds())
+	s.clockKnown.Store(true)
 }
 
 // report stops the client if the key store has failed, and logs unexpected errors.

@@ -31,15 +31,14 @@ func expiryOf(key []byte) expiry {
 }
 
 // keepMessage stores a message with its file keys, and starts its timer. The server can make the
-// timer end early, as it can delete any message, but not later than a full period from now.
+// timer end early, as it can delete any message, but not later than after a full period of running time.
 func (c *change) keepMessage(seq uint64, p *plaintext, content *wire.Content, own bool) {
 	if timer := time.Duration(content.GetTimer()) * time.Second; timer > 0 {
-		age := min(max(c.w.s.now().Sub(time.UnixMicro(p.At)), 0), timer)
-		if !c.w.s.clockKnown.Load() {
-			age = 0
-			c.w.s.e.timerClock.reached(p.At)
+		var age time.Duration
+		if c.w.s.clockKnown.Load() {
+			age = min(max(c.w.s.now().Sub(time.UnixMicro(p.At)), 0), timer)
 		}
-		p.Expires = c.w.s.e.timerClock.now().Add(timer - age).UnixMicro()
+		c.w.s.e.timerClock.start(p, timer-age)
 		c.w.s.e.timerClock.save(c.txn)
 		c.putBytes(expiry{p.Expires, c.id, seq}.key(), []byte{1})
 		signal(c.w.s.e.timers) // its transaction waits for this one
@@ -104,10 +103,33 @@ func (e *Encryption) expire(owner layer.Owner) (time.Duration, error) {
 		if err != nil || len(due) == 0 {
 			return pause, err
 		}
+		if due, err = e.postpone(due); err != nil {
+			return 0, err
+		}
 		if err := e.deleteExpired(owner, due); err != nil {
 			return 0, err
 		}
 	}
+}
+
+// postpone moves the entries of messages whose timer a jump of the clock has postponed, and returns the others.
+func (e *Encryption) postpone(entries []expiry) (due []expiry, err error) {
+	err = e.vault.write(parley.ConversationID{}, func(t *txn) error {
+		for _, x := range entries {
+			t.id = x.id
+			p, _ := t.plaintext(x.seq, nil)
+			at, ended := e.timerClock.end(p)
+			if ended || at <= x.at {
+				due = append(due, x)
+				continue
+			}
+			t.remove(x.key())
+			t.putBytes(expiry{at, x.id, x.seq}.key(), []byte{1})
+			e.timerClock.save(t)
+		}
+		return nil
+	})
+	return due, err
 }
 
 // deleteExpired deletes the client's copy first, so that a crash cannot leave it without a timer.

@@ -8,12 +8,23 @@ import (
 // clockSlack is how far the server's clock may go back before that counts as a change. Shards differ a little.
 const clockSlack = time.Minute
 
+// jumpMin is how far the server's clock may be ahead before that counts as a jump.
+const jumpMin = time.Second
+
 var timerClockKey = []byte("timerclock") // timerClockRecord
 
 // timerClockRecord is what the key store keeps of a timerClock, in microseconds.
 type timerClockRecord struct {
-	Time int64
-	Lead int64 // Time minus the server's time
+	Time    int64
+	Lead    int64 // Time minus the server's time
+	Skipped int64
+}
+
+// ahead describes a message that was dated after the timerClock when its timer started, in microseconds.
+// The clock may skip to that date later, and doing so must not use up the timer.
+type ahead struct {
+	By      int64
+	Skipped int64 // what the clock had skipped until then
 }
 
 // timerClock is the time by which messages expire. It advances with the server's clock and with the running time of this process,
@@ -21,10 +32,11 @@ type timerClockRecord struct {
 type timerClock struct {
 	uptime func() time.Duration // monotonic
 
-	mu    sync.Mutex // guards below
-	base  int64      // the time at an uptime of 0
-	lead  int64
-	fresh bool // it has started from the device's clock, and lead is not known
+	mu      sync.Mutex // guards below
+	base    int64      // the time at an uptime of 0
+	lead    int64
+	skipped int64 // the sum of its jumps forward
+	fresh   bool  // it has started from the device's clock, and lead is not known
 }
 
 // newTimerClock starts at the device's time, by which releases up to 0.6.0 have stored their timers.
@@ -37,7 +49,7 @@ func newTimerClock() *timerClock {
 func (c *timerClock) load(r timerClockRecord) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.base, c.lead, c.fresh = r.Time-c.uptime().Microseconds(), r.Lead, false
+	c.base, c.lead, c.skipped, c.fresh = r.Time-c.uptime().Microseconds(), r.Lead, r.Skipped, false
 }
 
 func (c *timerClock) now() time.Time {
@@ -58,17 +70,38 @@ func (c *timerClock) save(t *txn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.fresh {
-		t.put(timerClockKey, timerClockRecord{c.base + c.uptime().Microseconds(), c.lead})
+		t.put(timerClockKey, timerClockRecord{c.base + c.uptime().Microseconds(), c.lead, c.skipped})
 	}
 }
 
-// reached takes a time that the server's clock has passed.
-func (c *timerClock) reached(server int64) {
+// start starts a message's timer, of which left remains.
+func (c *timerClock) start(p *plaintext, left time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.fresh {
-		c.base = max(c.base, server+c.lead-c.uptime().Microseconds())
+	now := c.base + c.uptime().Microseconds()
+	p.Expires = now + left.Microseconds()
+	if by := p.At + c.lead - now; by > jumpMin.Microseconds() && !c.fresh {
+		p.Ahead = &ahead{By: by, Skipped: c.skipped}
 	}
+}
+
+// end returns when a message's timer ends, and whether it has. A jump of the clock can postpone an end that has not come.
+func (c *timerClock) end(p *plaintext) (at int64, ended bool) {
+	if p == nil || p.Expires == 0 {
+		return 0, false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at = p.Expires
+	if p.Ahead != nil {
+		at += min(p.Ahead.By, c.skipped-p.Ahead.Skipped)
+	}
+	return at, at <= c.base+c.uptime().Microseconds()
+}
+
+func (c *timerClock) expired(p *plaintext) bool {
+	_, ended := c.end(p)
+	return ended
 }
 
 // heard takes the server's time, and reports whether the clock has jumped forward.
@@ -80,6 +113,7 @@ func (c *timerClock) heard(server int64) bool {
 		c.lead, c.fresh = c.lead+behind, false
 		return false
 	}
-	c.base -= min(behind, 0)
-	return behind < -time.Second.Microseconds()
+	skip := max(-behind, 0)
+	c.base, c.skipped = c.base+skip, c.skipped+skip
+	return skip > jumpMin.Microseconds()
 }

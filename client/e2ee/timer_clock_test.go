@@ -37,3 +37,61 @@ func TestOnlyTheServersClockEndsATimerEarly(t *testing.T) {
 	})
 	bob.forgets("goes")
 }
+
+// During a jump of its clock, the server dates messages by the new time, and reports the old one until the jump is confirmed.
+func TestTimerSurvivesAJumpBeforeItsMessage(t *testing.T) {
+	const jump = 3 * time.Hour
+	w := newWorld(t)
+	ann, bob := w.device("ann"), w.device("bob")
+	id := ann.direct("bob")
+	check(t, ann.SetTimer(w.ctx, id, time.Hour))
+	before := ann.say(id, "before")
+	bob.reads(id, "before")
+	reconnect := func(reported time.Duration) {
+		bob.stop()
+		bob.filtered(func(_ *wire.Request, m *wire.ServerMessage) {
+			for message := range messagesOf(m) {
+				if message.Seq > uint64(before) {
+					message.At += jump.Microseconds()
+				}
+			}
+			if m.KeyStatus != nil {
+				m.KeyStatus.Now += reported.Microseconds()
+			}
+			if m.Group != nil {
+				m.Group.Now += reported.Microseconds()
+			}
+		})
+	}
+	reconnect(0)
+	ann.say(id, "after")
+	bob.reads(id, "before", "after")
+
+	for _, passed := range []time.Duration{0, 30 * time.Minute} {
+		reconnect(jump + passed)
+		bob.forgets("before")
+		bob.reads(id, "after")
+	}
+	reconnect(jump + 61*time.Minute)
+	bob.forgets("after")
+}
+
+func TestRunningTimeEndsAPostponedTimer(t *testing.T) {
+	var uptime time.Duration
+	c := &timerClock{uptime: func() time.Duration { return uptime }}
+	p := &plaintext{At: (48 * time.Hour).Microseconds()}
+	c.start(p, time.Hour)
+	uptime = 59 * time.Minute
+	c.heard((24 * time.Hour).Microseconds())
+
+	var restarted timerClock
+	restarted.uptime = c.uptime
+	restarted.load(timerClockRecord{Time: c.now().UnixMicro(), Lead: c.lead, Skipped: c.skipped})
+	if restarted.expired(p) {
+		t.Error("the timer has ended after 59 minutes")
+	}
+	uptime = time.Hour
+	if !restarted.expired(p) {
+		t.Error("the timer still runs after an hour")
+	}
+}

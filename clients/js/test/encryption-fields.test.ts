@@ -291,6 +291,48 @@ test("a wrong clock destroys no message under a timer", async (t) => {
   await eventually(async () => / hours/.test(await bob.stored()), false);
 });
 
+// During a jump of its clock, the server dates messages by the new time, and reports the old one until the jump is confirmed.
+for (const end of ["the server's clock", "running time"]) {
+  test(`a timer survives a jump before its message, and ends by ${end}`, async () => {
+    const [jump, minute] = [3 * 3600e6, 60e6];
+    const [ann, bob, id] = await pair(`jump-${end.length}`);
+    await ann.c.setTimer(id, 3600);
+    await until("the timer", () => ann.c.conversation(id)!.timer === 3600);
+    await ann.say(id, "marker-before");
+    await reads(bob, id, ["first", "marker-before"]);
+    const before = bob.c.conversation(id)!.last;
+    const reconnect = async (reported: number): Promise<void> => {
+      await bob.c.close();
+      bob.incoming = (m) => {
+        for (const w of messagesIn(m)) if (w.seq > before) w.at += jump;
+        for (const reply of [m.keyStatus, m.group]) if (reply) reply.now += reported;
+        return [m];
+      };
+      await bob.online();
+    };
+    await reconnect(0);
+    await ann.say(id, "marker-after");
+    await reads(bob, id, ["first", "marker-before", "marker-after"]);
+
+    for (const passed of [0, 30 * minute]) {
+      await reconnect(jump + passed);
+      await eventually(async () => /marker-before/.test(await bob.stored()), false);
+      assert.match(await bob.stored(), /marker-after/);
+      await reads(bob, id, ["first", "marker-after"]);
+    }
+    if (end === "running time") {
+      await bob.c.close();
+      const [[, stored] = assert.fail("no clock")] = await bob.keys.read("clock", "clock\0", 1);
+      const clock = JSON.parse(Buffer.from(stored).toString()) as { time: number };
+      await bob.keys.write(new Map([["clock", Buffer.from(JSON.stringify({ ...clock, time: clock.time + 31 * 60_000 }))]]));
+      await bob.open({ url: `ws://${parley.address}/nowhere` });
+    } else {
+      await reconnect(jump + 61 * minute);
+    }
+    await eventually(async () => /marker-after/.test(await bob.stored()), false);
+  });
+}
+
 test("a device that returns after 125 days reads its welcome before it deletes old key packages", async () => {
   const [ann, bob] = [await device("ann-away"), await device("bob-away")];
   await bob.c.close();

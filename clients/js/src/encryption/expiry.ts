@@ -2,6 +2,7 @@
 import type { Core } from "../core/core.js";
 import type * as wire from "../wire/schema.js";
 import type { Room } from "./room.js";
+import type { Timer } from "./timer-clock.js";
 import { endOf, padded, type Vault } from "./vault.js";
 
 const PREFIX = "expiry/";
@@ -9,12 +10,13 @@ const PREFIX = "expiry/";
 const checkEvery = 30_000;
 const batchMax = 500;
 
-/** Returns when a message that was decrypted now expires, by the `TimerClock`; undefined if it never does. */
-export function expiryOf({ vault: { clock } }: Room, content: wire.Content, at: number): number | undefined {
-  return content.timer > 0 ? Math.floor(Math.min(clock.of(at / 1000), clock.likely)) + content.timer * 1000 : undefined;
+/** Returns the timer of a message that was decrypted now; undefined if it has none. */
+export function timerOf({ vault: { clock } }: Room, content: wire.Content, at: number): Timer | undefined {
+  return content.timer > 0 ? clock.start(at / 1000, content.timer * 1000) : undefined;
 }
 
-export function schedule(room: Room, seq: number, expires: number): void {
+export function schedule(room: Room, seq: number, timer: Timer): void {
+  const expires = room.vault.clock.endOf(timer);
   room.vault.put(`${PREFIX}${padded(expires)}/${room.id}/${seq}`, {});
   room.vault.saveClock();
   room.vault.onExpiry(expires);
@@ -26,7 +28,7 @@ export function hide(core: Core, id: string, seq: number): void {
   if (v) core.amender.hide(v, seq, seq);
 }
 
-/** Deletes those messages of a conversation that have expired. */
+/** Deletes those messages of a conversation that have expired, and schedules those whose end was postponed. */
 export type Expire = (id: string, seqs: readonly number[]) => Promise<void>;
 
 /** Expirer follows the stored schedule for as long as the layer is open. */

@@ -17,7 +17,7 @@ import type { Rooms } from "./base-context.js";
 import { Context, type Choices } from "./context.js";
 import { Devices } from "./devices.js";
 import { DirectInbox } from "./direct-inbox.js";
-import { Expirer, hide } from "./expiry.js";
+import { Expirer, hide, schedule } from "./expiry.js";
 import { downloadFile, encryptFile, fileKeysOf, keepUpload, needsKey, typeMax } from "./files.js";
 import * as incoming from "./incoming.js";
 import { reportMarked } from "./marked.js";
@@ -103,7 +103,12 @@ export class MlsLayer implements Layer {
   #expire(id: string, seqs: readonly number[]): Promise<void> {
     return this.#within(id, async (room) => {
       const records = await recordsAt(room, seqs);
-      const expired = seqs.filter((_, i) => hasExpired(room, records[i]));
+      const expired: number[] = [];
+      for (const [i, seq] of seqs.entries()) {
+        const p = records[i];
+        if (hasExpired(room, p)) expired.push(seq);
+        else if (p?.ahead) schedule(room, seq, p);
+      }
       for (const seq of expired) hide(this.#core, id, seq);
       await this.#core.committed();
       for (const seq of expired) await forget(room, seq, seq);

@@ -10,6 +10,7 @@ import { DAY } from "./keys.js";
 import { changesFixedCard, lacksPollEntry, shownCard, translateVotes, type PollEntry } from "./poll-count.js";
 import { mark } from "./progress.js";
 import type { Room } from "./room.js";
+import type { Timer } from "./timer-clock.js";
 import { dropUnseen } from "./unseen.js";
 import { endOf, padded } from "./vault.js";
 
@@ -21,7 +22,7 @@ interface Body {
 }
 
 /** What this device knows of one message. */
-export interface Plaintext extends Authored {
+export interface Plaintext extends Authored, Timer {
   /** The message's timestamp, which distinguishes it from one that a restore replaced. */
   readonly at: number;
   /** Of its original ciphertext; empty if it was sent before encryption. */
@@ -29,8 +30,6 @@ export interface Plaintext extends Authored {
   /** Absent if it cannot be read. */
   readonly content?: wire.Content | undefined;
   readonly invalid?: boolean;
-  /** When this device deletes it, in milliseconds since 1970. */
-  readonly expires?: number | undefined;
   /** Of an own message: whom it was for, as the module's ledger names them; and whether another device sent it. */
   readonly audience?: string | undefined;
   readonly copied?: boolean;
@@ -122,7 +121,7 @@ export function isMessage(c: wire.Content): boolean {
 }
 
 /** Whether a message's timer has certainly ended. */
-export const hasExpired = (room: Room, p: Plaintext | undefined): boolean => !!p?.expires && p.expires <= room.vault.clock.certain;
+export const hasExpired = (room: Room, p: Plaintext | undefined): boolean => !!p && room.vault.clock.endOf(p) <= room.vault.clock.certain;
 
 /** Returns the sequence of the message that a reply names by its digest, or 0 if the server has put another in its place. */
 export async function replyTarget(room: Room, seq: number, { replyTo, replyDigest }: wire.Content): Promise<number> {
@@ -145,7 +144,7 @@ export function keep(room: Room, seq: number, p: Plaintext): void {
   // An edit can arrive before its message, so it is checked here.
   p.edits = p.edits.filter((edit) => !changesFixedCard(p.content?.card, edit.card));
   room.vault.put(keyOf(room, seq), p);
-  if (p.expires) schedule(room, seq, p.expires);
+  if (p.expires) schedule(room, seq, p);
   else if (p.content || p.digest === "") mark(room, "unsaved", [[seq, seq]]);
   for (const file of p.content?.files ?? []) room.vault.put(fileKeyOf(room, file, seq), file);
   if (p.content?.thread) room.vault.put(replyKeyOf(room, p.content.thread, seq), { threadOnly: p.content.threadOnly });

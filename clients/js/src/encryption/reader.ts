@@ -4,7 +4,7 @@ import { unmarshal } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { authored, belongs, followEvent, type Authored } from "./authors.js";
 import { pin } from "./boundary.js";
-import { expiryOf } from "./expiry.js";
+import { timerOf } from "./expiry.js";
 import { lastPinnedAt, type Lists } from "./lists.js";
 import { addresseesAt, fetchMembership, followMembers, hidesEvents, membersAt } from "./membership.js";
 import { isBadInput } from "./mls-errors.js";
@@ -209,7 +209,7 @@ export class Reader {
     const own = p.sender === room.vault.hash(this.#me);
     keep(room, seq, {
       ...p,
-      expires: expiryOf(room, p.content, p.at),
+      ...timerOf(room, p.content, p.at),
       ...(own && !p.audience && { audience: this.#audience(seq, p.at), copied: true }),
     });
     pin(room, seq);

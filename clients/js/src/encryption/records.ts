@@ -3,7 +3,7 @@ import { fromHex, toHex, utf8 } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { encodeRecord } from "./archive.js";
-import { expiryOf } from "./expiry.js";
+import { timerOf } from "./expiry.js";
 import { unmark } from "./marked.js";
 import { editsMax, emojiMax, isMessage, keep, type Plaintext } from "./plaintext.js";
 import { isPollEntry, withEntries } from "./poll-count.js";
@@ -109,8 +109,8 @@ export function fill(
   const readable = m.content && !old?.content;
   if (!readable && earlier.length + edits.length + reactions.length + annotations.length === 0) return false;
   const at = known?.at ?? m.at;
-  const [expires, audience] = [m.content && expiryOf(room, m.content, at), toHex(m.audience) || undefined];
-  const base = readable || !old ? { at, sender, digest, content: m.content, expires, audience, ...extra } : old;
+  const [timer, audience] = [m.content && timerOf(room, m.content, at), toHex(m.audience) || undefined];
+  const base = readable || !old ? { at, sender, digest, content: m.content, ...timer, audience, ...extra } : old;
   // Edits that were decrypted while the message was missing are newer than the record's.
   const own = old?.sender === sender ? old.edits : [];
   keep(room, m.seq, {

@@ -24,7 +24,7 @@ export async function decrypted(room: Room, me: string, spans: readonly Span[], 
   for await (const [seq, p] of recordsIn(room, spans)) {
     const c = p.content;
     const from = authorOf(room, me, p, byHash.get(p.sender) ?? "");
-    const expired = !!p.expires && p.expires <= room.vault.clock.likely;
+    const expired = room.vault.clock.endOf(p) <= room.vault.clock.likely;
     if (!c || from === undefined || !isSecret(room, seq) || expired || (await contradicts(room, c.files))) continue;
     const { text, data, card } = p.edits.at(-1) ?? c;
     all.push({

@@ -2,11 +2,25 @@ import { now, type ServerClock } from "../core/clock.js";
 
 /** How far the server's clock may go back before that counts as a change. Shards differ a little. */
 const slack = 60_000;
+/** How far a message may be dated after the clock before that counts as a jump. */
+const jumpMin = 1_000;
 
 /** What a store keeps of the clock. */
 export interface TimerClockRecord {
   readonly time: number;
   readonly lead: number;
+  readonly skipped?: number;
+}
+
+/** The timer of a message, by the `TimerClock`. */
+export interface Timer {
+  /** Its earliest end. */
+  readonly expires?: number | undefined;
+  /**
+   * Of a message that was dated after the clock when it was decrypted: by how much, and what the clock had skipped until then.
+   * The clock may skip to that date later, and doing so must not use up the timer.
+   */
+  readonly ahead?: { readonly by: number; readonly skipped: number } | undefined;
 }
 
 /**
@@ -19,18 +33,20 @@ export class TimerClock {
   #base = -now();
   /** How far the server's clock has gone back in all. */
   #lead = 0;
+  /** The sum of its jumps forward. */
+  #skipped = 0;
 
   constructor(server: ServerClock) {
     this.#server = server;
   }
 
   /** Continues from a record. Nobody knows how long the client did not run. */
-  load({ time, lead }: TimerClockRecord): void {
-    [this.#base, this.#lead] = [time - now(), lead];
+  load({ time, lead, skipped = 0 }: TimerClockRecord): void {
+    [this.#base, this.#lead, this.#skipped] = [time - now(), lead, skipped];
   }
 
   get record(): TimerClockRecord {
-    return { time: this.certain, lead: this.#lead };
+    return { time: this.certain, lead: this.#lead, skipped: this.#skipped };
   }
 
   /** The earliest that it can be: the server's last report, and the running time since. Plaintext is deleted only by this. */
@@ -48,10 +64,24 @@ export class TimerClock {
     return serverTime + this.#lead;
   }
 
+  /** Starts the timer of a message that is dated `serverTime`, and was decrypted now. */
+  start(serverTime: number, period: number): Timer {
+    const { certain, likely } = this;
+    const by = this.of(serverTime) - likely;
+    const expires = Math.floor(likely + Math.min(by, 0)) + period;
+    return by > jumpMin ? { expires, ahead: { by, skipped: this.#skipped + likely - certain } } : { expires };
+  }
+
+  /** Returns when a timer ends, or Infinity without one. A jump of the clock can postpone an end that has not come. */
+  endOf({ expires, ahead }: Timer): number {
+    if (!expires) return Infinity;
+    return ahead ? expires + Math.floor(Math.min(ahead.by, Math.max(this.#skipped - ahead.skipped, 0))) : expires;
+  }
+
   /** Takes the server's time from a reply that took `delay` milliseconds. Returns whether either clock has jumped. */
   heard(serverTime: number, delay: number): boolean {
     const behind = this.certain - this.of(serverTime);
-    if (behind < 0) this.#base -= behind;
+    if (behind < 0) [this.#base, this.#skipped] = [this.#base - behind, this.#skipped - behind];
     else if (behind > delay + slack) this.#lead += behind;
     return Math.abs(behind) > slack;
   }
