@@ -128,7 +128,7 @@ type plaintext struct {
 	Edit   []byte `json:",omitempty"` // the digest of its latest valid edit
 
 	Expires int64  `json:",omitempty"` // the earliest end of its timer, by the timerClock
-	Ahead   *ahead `json:",omitempty"`
+	Ahead   *ahead `json:",omitempty"` // if a jump of that clock can postpone the end
 
 	// Of a message of the user's own. Their reactions and votes have Audience too.
 	Audience []byte `json:",omitempty"`

@@ -95,7 +95,8 @@ func (s *session) Close() {
 func (s *session) now() time.Time { return time.UnixMicro(s.offset.Load()).Add(time.Since(s.began)) }
 
 func (s *session) setClock(now int64) {
-	if s.e.timerClock.heard(now) { // first, or keepMessage could count the jump both as age and as time on the timer
+	// The timer clock comes first, or keepMessage could subtract a jump from a timer twice.
+	if s.e.timerClock.heard(now) {
 		signal(s.e.timers)
 	}
 	s.offset.Store(now - time.Since(s.began).Microseconds())

@@ -8,8 +8,10 @@ import (
 // clockSlack is how far the server's clock may go back before that counts as a change. Shards differ a little.
 const clockSlack = time.Minute
 
-// jumpMin is how far the server's clock may be ahead before that counts as a jump.
-const jumpMin = time.Second
+const (
+	aheadMin = time.Second                // a report or a message may be this far ahead of the clock without notice
+	aheadMax = 100 * 365 * 24 * time.Hour // limits a postponement, so that an extreme date cannot make it overflow
+)
 
 var timerClockKey = []byte("timerclock") // timerClockRecord
 
@@ -36,6 +38,7 @@ type timerClock struct {
 	base    int64      // the time at an uptime of 0
 	lead    int64
 	skipped int64 // the sum of its jumps forward
+	back    int64 // the server's last step back, until it is undone
 	fresh   bool  // it has started from the device's clock, and lead is not known
 }
 
@@ -80,8 +83,8 @@ func (c *timerClock) start(p *plaintext, left time.Duration) {
 	defer c.mu.Unlock()
 	now := c.base + c.uptime().Microseconds()
 	p.Expires = now + left.Microseconds()
-	if by := p.At + c.lead - now; by > jumpMin.Microseconds() && !c.fresh {
-		p.Ahead = &ahead{By: by, Skipped: c.skipped}
+	if by := p.At + c.lead - now; by > aheadMin.Microseconds() && !c.fresh {
+		p.Ahead = &ahead{By: min(by, aheadMax.Microseconds()), Skipped: c.skipped}
 	}
 }
 
@@ -109,11 +112,18 @@ func (c *timerClock) heard(server int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	behind := c.base + c.uptime().Microseconds() - server - c.lead
-	if c.fresh || behind > clockSlack.Microseconds() {
+	switch {
+	case c.fresh:
 		c.lead, c.fresh = c.lead+behind, false
 		return false
+	case behind > clockSlack.Microseconds():
+		c.lead, c.back = c.lead+behind, behind
+		return false
+	case behind+c.back <= clockSlack.Microseconds():
+		// Shards accept a jump at different moments, so their reports alternate. The jump must count only once.
+		c.lead, behind, c.back = c.lead-c.back, behind+c.back, 0
 	}
 	skip := max(-behind, 0)
 	c.base, c.skipped = c.base+skip, c.skipped+skip
-	return skip > jumpMin.Microseconds()
+	return skip > aheadMin.Microseconds()
 }

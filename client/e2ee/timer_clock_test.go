@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -84,14 +85,33 @@ func TestRunningTimeEndsAPostponedTimer(t *testing.T) {
 	uptime = 59 * time.Minute
 	c.heard((24 * time.Hour).Microseconds())
 
-	var restarted timerClock
-	restarted.uptime = c.uptime
-	restarted.load(timerClockRecord{Time: c.now().UnixMicro(), Lead: c.lead, Skipped: c.skipped})
+	restarted := &timerClock{uptime: c.uptime}
+	check(t, NewMemory().vault.write(parley.ConversationID{}, func(t *txn) error {
+		var r timerClockRecord
+		c.save(t)
+		t.get(timerClockKey, &r)
+		restarted.load(r)
+		return nil
+	}))
 	if restarted.expired(p) {
 		t.Error("the timer has ended after 59 minutes")
 	}
 	uptime = time.Hour
 	if !restarted.expired(p) {
 		t.Error("the timer still runs after an hour")
+	}
+}
+
+func TestAlternatingReportsCountAJumpOnce(t *testing.T) {
+	c := &timerClock{uptime: func() time.Duration { return 0 }}
+	jump := (3 * time.Hour).Microseconds()
+	for _, reported := range []int64{jump, 0, 0, jump, 0, jump} {
+		c.heard(reported)
+		if got := c.now().UnixMicro(); got != jump {
+			t.Fatalf("the clock is at %d after a report of %d, want %d", got, reported, jump)
+		}
+	}
+	if got := c.server().UnixMicro(); got != jump {
+		t.Errorf("the server's time is %d, want %d", got, jump)
 	}
 }

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
+import { ServerClock } from "../src/core/clock.js";
 import { DEVICE_SCOPE, Mls } from "../src/encryption/mls.js";
+import { TimerClock } from "../src/encryption/timer-clock.js";
 import type { Message } from "../src/index.js";
 import { fromHex, randomHex } from "../src/wire/bytes.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
@@ -292,10 +294,13 @@ test("a wrong clock destroys no message under a timer", async (t) => {
 });
 
 // During a jump of its clock, the server dates messages by the new time, and reports the old one until the jump is confirmed.
-for (const end of ["the server's clock", "running time"]) {
+for (const [end, datedHours] of [
+  ["the server's clock", 3],
+  ["running time", 300],
+] as const) {
   test(`a timer survives a jump before its message, and ends by ${end}`, async () => {
     const [jump, minute] = [3 * 3600e6, 60e6];
-    const [ann, bob, id] = await pair(`jump-${end.length}`);
+    const [ann, bob, id] = await pair(`ahead-${datedHours}`);
     await ann.c.setTimer(id, 3600);
     await until("the timer", () => ann.c.conversation(id)!.timer === 3600);
     await ann.say(id, "marker-before");
@@ -304,7 +309,7 @@ for (const end of ["the server's clock", "running time"]) {
     const reconnect = async (reported: number): Promise<void> => {
       await bob.c.close();
       bob.incoming = (m) => {
-        for (const w of messagesIn(m)) if (w.seq > before) w.at += jump;
+        for (const w of messagesIn(m)) if (w.seq > before) w.at += datedHours * 3600e6;
         for (const reply of [m.keyStatus, m.group]) if (reply) reply.now += reported;
         return [m];
       };
@@ -324,7 +329,7 @@ for (const end of ["the server's clock", "running time"]) {
       await bob.c.close();
       const [[, stored] = assert.fail("no clock")] = await bob.keys.read("clock", "clock\0", 1);
       const clock = JSON.parse(Buffer.from(stored).toString()) as { time: number };
-      await bob.keys.write(new Map([["clock", Buffer.from(JSON.stringify({ ...clock, time: clock.time + 31 * 60_000 }))]]));
+      await bob.keys.write(new Map([["clock", Buffer.from(JSON.stringify({ ...clock, time: clock.time + 61 * 60_000 }))]]));
       await bob.open({ url: `ws://${parley.address}/nowhere` });
     } else {
       await reconnect(jump + 61 * minute);
@@ -332,6 +337,16 @@ for (const end of ["the server's clock", "running time"]) {
     await eventually(async () => /marker-after/.test(await bob.stored()), false);
   });
 }
+
+test("alternating reports count a jump once", () => {
+  const clock = new TimerClock(new ServerClock());
+  const jump = 3 * 3_600_000;
+  for (const reported of [jump, 0, 0, jump, 0, jump]) {
+    clock.heard(reported, 0);
+    assert.equal(Math.round(clock.certain / jump), 1);
+  }
+  assert.equal(clock.of(jump), jump);
+});
 
 test("a device that returns after 125 days reads its welcome before it deletes old key packages", async () => {
   const [ann, bob] = [await device("ann-away"), await device("bob-away")];

@@ -102,8 +102,8 @@ export class Expirer {
       const v = core.conversations.get(id);
       if (v && Number(at) > this.#lapsedTo) core.expiry.lapse(v, Number(seq), Number(seq));
     }
-    if (next > certain && next < Infinity && !core.session) {
-      this.#lapsedTo = Math.max(this.#lapsedTo, likely);
+    if (next > certain && next < Infinity) {
+      if (!core.session) this.#lapsedTo = Math.max(this.#lapsedTo, likely);
       this.#vault.saveClock(); // so that the running time adds up over restarts
     }
     for (const [id, seqs] of due) await this.#expire(id, seqs);

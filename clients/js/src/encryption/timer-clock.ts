@@ -2,8 +2,10 @@ import { now, type ServerClock } from "../core/clock.js";
 
 /** How far the server's clock may go back before that counts as a change. Shards differ a little. */
 const slack = 60_000;
-/** How far a message may be dated after the clock before that counts as a jump. */
-const jumpMin = 1_000;
+/** A message may be dated this far after the clock without notice. */
+const aheadMin = 1_000;
+/** Limits a postponement to 100 years, so that an extreme date cannot make it overflow. */
+const aheadMax = 100 * 365 * 86_400_000;
 
 /** What a store keeps of the clock. */
 export interface TimerClockRecord {
@@ -35,6 +37,8 @@ export class TimerClock {
   #lead = 0;
   /** The sum of its jumps forward. */
   #skipped = 0;
+  /** The server's last step back, until it is undone. */
+  #back = 0;
 
   constructor(server: ServerClock) {
     this.#server = server;
@@ -67,9 +71,9 @@ export class TimerClock {
   /** Starts the timer of a message that is dated `serverTime`, and was decrypted now. */
   start(serverTime: number, period: number): Timer {
     const { certain, likely } = this;
-    const by = this.of(serverTime) - likely;
+    const by = Math.min(this.of(serverTime) - likely, aheadMax);
     const expires = Math.floor(likely + Math.min(by, 0)) + period;
-    return by > jumpMin ? { expires, ahead: { by, skipped: this.#skipped + likely - certain } } : { expires };
+    return by > aheadMin ? { expires, ahead: { by, skipped: this.#skipped + likely - certain } } : { expires };
   }
 
   /** Returns when a timer ends, or Infinity without one. A jump of the clock can postpone an end that has not come. */
@@ -81,8 +85,17 @@ export class TimerClock {
   /** Takes the server's time from a reply that took `delay` milliseconds. Returns whether either clock has jumped. */
   heard(serverTime: number, delay: number): boolean {
     const behind = this.certain - this.of(serverTime);
-    if (behind < 0) [this.#base, this.#skipped] = [this.#base - behind, this.#skipped - behind];
-    else if (behind > delay + slack) this.#lead += behind;
+    if (behind > delay + slack) {
+      this.#lead += behind;
+      this.#back = behind;
+    } else if (behind + this.#back <= delay + slack) {
+      // Shards accept a jump at different moments, so their reports alternate. The jump must count only once.
+      this.#lead -= this.#back;
+      this.#back = 0;
+    }
+    const skip = Math.max(this.of(serverTime) - this.certain, 0);
+    this.#base += skip;
+    this.#skipped += skip;
     return Math.abs(behind) > slack;
   }
 }
