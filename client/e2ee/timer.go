@@ -103,7 +103,8 @@ func (e *Encryption) expire(owner layer.Owner) (time.Duration, error) {
 		if err != nil || len(due) == 0 {
 			return pause, err
 		}
-		if due, err = e.postpone(due); err != nil {
+		due, err = e.postpone(due)
+		if err != nil {
 			return 0, err
 		}
 		if err := e.deleteExpired(owner, due); err != nil {
