@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/benchtls"
@@ -225,9 +227,14 @@ func (c *changers) join(ctx context.Context, n int, answered func()) error {
 	if !bytes.Equal(m.GetState().GetConversation(), group.conversation) || m.GetState().GetLeft() {
 		c.violated("%s joined group %x, and got the state %v", changerName(i), group.conversation, m.GetState())
 	}
+	refused := u.session.refused.Load()
 	_, err = u.member.next(ctx, u.session, func(int64) *wire.Request {
 		return &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: group.conversation, Remove: []string{changerName(i)}}}
 	})
+	if errors.Is(err, parley.NotMember) && u.session.refused.Load() > refused+1 {
+		u.member.acknowledged.Add(1) // an earlier attempt was answered with unavailable, but took effect
+		return nil
+	}
 	return err
 }
 

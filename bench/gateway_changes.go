@@ -18,7 +18,10 @@ const (
 	changesGrace = 5 * time.Second
 )
 
-var errGaveUp = errors.New("the load is over")
+var (
+	errGaveUp        = errors.New("the load is over")
+	errLeaderChanged = errors.New("the leader changed, so history was not measured at the leader; repeat the run")
+)
 
 func (o *GatewayOptions) changing() bool { return o.Reactions != 0 || o.Edits != 0 || o.Joins != 0 }
 
@@ -129,11 +132,12 @@ func (r *gatewayRun) stopChangers(ctx context.Context) error {
 	if err := c.readBack(ctx); err != nil {
 		return fmt.Errorf("read the changes back: %w", err)
 	}
-	if len(r.nodes) > 1 && c.leader.metrics(ctx)["parley_replica_leader"] == 0 {
-		return errors.New("the leader changed, so history was not measured at the leader; repeat the run")
-	}
 	if c.violations > 0 {
 		r.flaw(c.violations, "changes: %d violations; the first: %s", c.violations, c.firstViolation)
+		return nil // an error would hide them
+	}
+	if len(r.nodes) > 1 && c.leader.metrics(ctx)["parley_replica_leader"] == 0 {
+		return errLeaderChanged
 	}
 	return nil
 }

@@ -32,6 +32,10 @@ func gatewayRunOf(t *testing.T, executable string, o GatewayOptions) *Report {
 	o.Executable, o.Data = executable, t.TempDir()
 	o.Warmup = 200 * time.Millisecond
 	r, err := Gateway(t.Context(), o)
+	for try := 1; errors.Is(err, errLeaderChanged) && try < 4; try++ { // a machine that stands still causes an election
+		t.Log(err)
+		r, err = Gateway(t.Context(), o)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
