@@ -149,9 +149,13 @@ func TestClusterArchiveInS3(t *testing.T) {
 	go func() { settled <- first.Settle(t.Context()) }()
 	testenv.Eventually(t, "an attempt to upload", uploading.Load)
 	readOn(0)
-	if w.kill(0); <-settled == nil {
-		t.Fatal("no error although the archive is down")
+	for i, r := range w.nodes {
+		if s := r.Stats().Engine; s.Pages != 1 || s.Archive.Segments != 0 {
+			t.Fatalf("node %d has %d local and %d archived segments, although the archive is down", i, s.Pages, s.Archive.Segments)
+		}
 	}
+	w.kill(0)
+	t.Log("Settle returned", <-settled) // nil if the attempt was the background worker's, and the node stopped before the next
 	w.check(server.Restart())
 	archived := func(r *Replica) bool { s := r.Stats().Engine; return s.Pages == 0 && s.Archive.Segments == 1 }
 	w.settleUntil("the upload", archived)
