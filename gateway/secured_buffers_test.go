@@ -43,6 +43,9 @@ func newBorrower(t *testing.T, s *Server, l *Listener, name string, config *tls.
 	enter(t, conn, name, wire.Binary)
 	eventually(t, "the takeover", func() bool { return nbioOf(s, name) != nil })
 	b := borrower{conn, nbioOf(s, name)}
+	// The takeover ends by asking for a flush, which can be queued behind the first barrier.
+	b.server.poller.barrier()
+	eventually(t, "the first flush", func() bool { return !b.server.poller.lane.flusher.waits() })
 	b.server.poller.barrier()
 	// Ending a session changes the counters of its lane, so it must not overlap with the reads of the next subtest.
 	t.Cleanup(func() {
@@ -52,6 +55,14 @@ func newBorrower(t *testing.T, s *Server, l *Listener, name string, config *tls.
 		b.server.poller.barrier()
 	})
 	return b
+}
+
+// suspendFlushes keeps the poller from writing to its connections until the test ends. No client can sign in meanwhile.
+func (b borrower) suspendFlushes(t *testing.T) {
+	f, ignore := &b.server.poller.lane.flusher, func() {}
+	wake := f.wake.Swap(&ignore)
+	b.server.poller.barrier()
+	t.Cleanup(func() { f.start(*wake) })
 }
 
 func (b borrower) read(room *tlsRoom, records ...[]byte) error {
@@ -89,6 +100,7 @@ func TestFailedTLSConnectionReadsNothingOfAnother(t *testing.T) {
 		t.Run(suite, func(t *testing.T) {
 			s, l := newSecured(t, Options{Pollers: 1})
 			ann, bob := newBorrower(t, s, l, "ann", tlsSuites[suite]), newBorrower(t, s, l, "bob", tlsSuites[suite])
+			ann.suspendFlushes(t)
 			room, own := new(tlsRoom), longFrame("ann's")
 			if ann.read(room, ann.seal(dataRecord, own...), ann.seal(handshakeRecord, 1), ann.seal(dataRecord, make([]byte, 64)...)) == nil {
 				t.Fatal("data inside a handshake message was accepted")
@@ -123,6 +135,7 @@ func TestLentMemoryComesBackEmpty(t *testing.T) {
 		for name, input := range inputs {
 			t.Run(suite+"/"+name, func(t *testing.T) {
 				b, room := newBorrower(t, s, l, name, config), new(tlsRoom)
+				b.suspendFlushes(t)
 				start := b.seal(dataRecord, longFrame("")...)
 				for _, part := range [][]byte{start[:9], start[9:]} {
 					if err := b.read(room, part); err != nil {
@@ -140,6 +153,7 @@ func TestLentMemoryComesBackEmpty(t *testing.T) {
 func TestLentMemoryComesBackAfterAPanic(t *testing.T) {
 	s, l := newSecured(t, Options{})
 	b, room := newBorrower(t, s, l, "ann", tlsSuites["1.2 AES"]), new(tlsRoom)
+	b.suspendFlushes(t)
 	c := b.server.session
 	lane := c.lane
 	defer func() {
