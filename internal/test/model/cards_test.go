@@ -57,6 +57,9 @@ func (p *play) changeCard(q *wire.Edit) {
 func (x *message) edited(q *wire.Edit) (body, card string, repeat bool) {
 	now := x.bodies[len(x.bodies)-1]
 	body, card = bodyOf(q), x.card
+	if q.Text != "" && hasFiles(x.kind) && (now == "" || strings.HasPrefix(now, `{"caption":`)) {
+		body = string(captioned(q.Text))
+	}
 	if q.Card != nil {
 		body, card = cmp.Or(body, now), *q.Card
 	}

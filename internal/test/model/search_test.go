@@ -34,13 +34,19 @@ func (p *play) data(d *device) []byte {
 	if strings.HasPrefix(words, "x") || strings.HasPrefix(words, "yes") {
 		return []byte(words)
 	}
-	return fmt.Appendf(nil, `{"caption":"%s"}`, words)
+	return captioned(words)
+}
+
+func captioned(words string) []byte { return fmt.Appendf(nil, `{"caption":"%s"}`, words) }
+
+func hasFiles(kind wire.Kind) bool {
+	return kind >= wire.Kind_KIND_IMAGE && kind <= wire.Kind_KIND_DOCUMENT
 }
 
 // searchable is what a search looks at.
 func searchable(m *wire.Message) string {
 	var attached struct{ Caption string }
-	if m.Kind >= wire.Kind_KIND_IMAGE && m.Kind <= wire.Kind_KIND_DOCUMENT && json.Unmarshal(m.Data, &attached) == nil {
+	if hasFiles(m.Kind) && json.Unmarshal(m.Data, &attached) == nil {
 		return attached.Caption
 	}
 	return m.Text
