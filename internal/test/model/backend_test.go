@@ -205,12 +205,12 @@ func (v *inspected) owner() string {
 }
 
 // inspect returns the backend's view of a conversation, which must have an owner unless it
-// is direct, empty or the backend's.
+// is direct, empty, abandoned or the backend's.
 func (p *play) inspect(c *conversation) (v inspected, err error) {
 	if err := p.server.decode(backend, &call{method: "GET", path: in(c.id, "")}, &v); err != nil {
 		return v, err
 	}
-	if v.Kind != "direct" && len(v.Members)+v.Followers > 0 && v.owner() == "" && !c.backendOwned {
+	if v.Kind != "direct" && len(v.Members)+v.Followers > 0 && v.owner() == "" && !c.abandoned && !c.backendOwned {
 		return v, fmt.Errorf("%s has the members %v and %d followers, but no owner", c.name, v.Members, v.Followers)
 	}
 	return v, nil

@@ -12,7 +12,7 @@ type episode struct {
 
 var episodes = []func(*episode){
 	(*episode).abandon, (*episode).rejoin, (*episode).blockPeer, (*episode).blockStranger, (*episode).banMember, (*episode).eraseMember,
-	(*episode).restrict, (*episode).restrict, (*episode).discuss, (*episode).discuss, (*episode).discuss,
+	(*episode).restrict, (*episode).restrict, (*episode).discuss, (*episode).discuss, (*episode).discuss, (*episode).leaveAfterBlock,
 }
 
 // twoUsers returns connected devices of two users, or nil if it drew the same user twice.
@@ -101,6 +101,22 @@ func (e *episode) abandon() {
 	e.do(e.b, &wire.Request{Join: &wire.Join{Code: e.newestCode()}})
 	e.then(func() error { return e.backendBans(c, e.a.user, e.oneIn(2)) })
 	e.then(func() error { return e.backendDoes(c, adding(c, e.a.user, e.b.user)) })
+}
+
+// leaveAfterBlock makes b a channel's last admin, who can leave only after blocking the former owner.
+func (e *episode) leaveAfterBlock() {
+	c := e.create(true)
+	e.do(e.a, &wire.Request{SetRole: &wire.SetRole{Conversation: c.id, User: e.b.user, Role: wire.Role_ROLE_OWNER}})
+	e.do(e.a, &wire.Request{SetRole: &wire.SetRole{Conversation: c.id, User: e.a.user, Role: wire.Role_ROLE_MEMBER}})
+	e.maybe(e.b, blocking(e.a.user, true))
+	if e.oneIn(4) {
+		e.then(func() error { return e.erase(e.b) })
+		return
+	}
+	e.do(e.b, removing(c, e.b.user))
+	if e.oneIn(2) {
+		e.then(func() error { return e.backendDoes(c, adding(c, e.b.user)) })
+	}
 }
 
 // rejoin adds a former member again, whose presence is then private until they take part.

@@ -47,7 +47,7 @@ func (w *world) erase(name string, messages bool, owners map[*conversation]strin
 
 // handOver makes a follower the owner of a channel that needs a user who is being erased.
 func (w *world) handOver(c *conversation, name, heir string) error {
-	if !c.needs(name) {
+	if !c.needs(name) || w.mayAbandon(c, name) {
 		return nil
 	}
 	if !c.isFollower(heir) {
@@ -55,6 +55,11 @@ func (w *world) handOver(c *conversation, name, heir string) error {
 	}
 	w.setRole(backend, &wire.SetRole{Conversation: c.id, User: heir, Role: wire.Role_ROLE_OWNER})
 	return nil
+}
+
+// mayAbandon reports whether a block lets a channel's last admin leave it without an owner.
+func (w *world) mayAbandon(c *conversation, name string) bool {
+	return c.needs(name) && w.blocksStaff(name, c) && len(c.against(name, "leave")) == 0
 }
 
 func (c *conversation) deleteAllBy(name string) {
@@ -248,6 +253,7 @@ func (p *play) followErasure(name string, messages bool, sends []*asked) error {
 		if c.members[name] == nil {
 			continue
 		}
+		c.abandoned = c.abandoned || p.world.mayAbandon(c, name)
 		v, err := p.inspect(c)
 		if err != nil {
 			return err

@@ -145,6 +145,7 @@ func (w *world) remove(by string, c *conversation, m *member, names []string) re
 		if len(no) > 0 {
 			return no
 		}
+		c.abandoned = c.abandoned || c.needs(u)
 		w.regroup(c, func() {
 			e := &wire.Event{Type: wire.EventType_EVENT_REMOVED, Users: []string{u}}
 			if u == by {
@@ -194,6 +195,7 @@ func (c *conversation) isFollower(name string) bool {
 // member of the highest role who has been there longest. Of several the server chooses.
 func (w *world) regroup(c *conversation, change func()) {
 	change()
+	c.abandoned = c.abandoned && c.staff() == 0
 	var heirs []string
 	for name, m := range c.members {
 		switch {
@@ -362,7 +364,7 @@ func (w *world) invite(by string, q *wire.Invite, got *wire.ServerMessage) *wire
 func (w *world) invited(code string) (*conversation, *wire.InviteCode) {
 	for _, c := range w.conversations {
 		for _, i := range c.invites {
-			if i.Code == code && (c.count() > 0 || c.backendOwned) {
+			if i.Code == code && !c.abandoned && (c.count() > 0 || c.backendOwned) {
 				return c, i
 			}
 		}

@@ -80,6 +80,7 @@ type conversation struct {
 	heirs []string
 
 	backendOwned bool
+	abandoned    bool // a block let the channel's last admin leave, and nobody has had a role since
 	controls
 
 	pins      []uint64 // the latest first, including messages that are gone
