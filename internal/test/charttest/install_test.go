@@ -147,7 +147,7 @@ func installEverything(t *testing.T, n namespace) {
 	n.await("pods", "{.items[*].spec.containers[0].args[0]}", "serve serve serve serve serve serve gateway gateway")
 }
 
-// replaceManifest follows docs/operate/upgrade-notes.md from the manifest of release 0.3.0 to the chart.
+// replaceManifest takes over the pods and volumes of the manifest of release 0.3.0 with the chart.
 func replaceManifest(t *testing.T, n namespace) {
 	manifest, err := server.Output(exec.Command("git", "show", "b3caf14e:deploy/cluster/kubernetes.yaml"))
 	check(t, err)
