@@ -21,7 +21,7 @@ const module = "github.com/parleychat/parley"
 var layers = [][]string{
 	// The shared vocabulary, and other packages that import nothing of this module.
 	{
-		".", "internal/invariant", "internal/mutant", "internal/handover", "internal/expiring", "internal/fair", "internal/private",
+		".", "internal/invariant", "internal/mutant", "internal/handover", "internal/expiring", "internal/fair",
 		"internal/yield", "clients/server/admin",
 	},
 	// Utilities and plain data types.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // AllTenants among the scopes of a new key makes a key whose requests each name their tenant. It allows nothing
@@ -42,9 +41,8 @@ func checkKeyTenant(tenant parley.TenantID, scopes []Scope) error {
 	return nil
 }
 
-// CheckAny is Check that also accepts a key for all tenants. It is not part of the public API.
-func (a *APIKeys) CheckAny(key private.Key, text string) (APIKey, error) {
-	key.Check()
+// CheckAny is Check that also accepts a key for all tenants.
+func (a *APIKeys) CheckAny(text string) (APIKey, error) {
 	rest, forAll := strings.CutPrefix(text, allTenantsPrefix)
 	if !forAll {
 		return a.Check(text)

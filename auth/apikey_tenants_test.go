@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 )
 
 func TestKeyForAllTenantsIsNeverOneOfTenantZero(t *testing.T) {
@@ -17,7 +16,7 @@ func TestKeyForAllTenantsIsNeverOneOfTenantZero(t *testing.T) {
 		t.Fatal(err)
 	}
 	keys := OpenAPIKeys(dir)
-	stored, err := keys.CheckAny(private.NewKey(), text)
+	stored, err := keys.CheckAny(text)
 	if err != nil || !stored.Allows(AllTenants) || !strings.HasPrefix(text, "parley_all_") {
 		t.Fatalf("%s: %+v, %v", text, stored, err)
 	}
@@ -29,7 +28,7 @@ func TestKeyForAllTenantsIsNeverOneOfTenantZero(t *testing.T) {
 		apiKeyPrefix + stored.ID + "_" + secret, apiKeyPrefix + stored.ID + "_" + hashOf(secret), text + "x", allTenantsPrefix,
 		strings.Replace(ordinary, apiKeyPrefix, allTenantsPrefix, 1),
 	} {
-		if k, err := keys.CheckAny(private.NewKey(), other); !errors.Is(err, parley.BadToken) {
+		if k, err := keys.CheckAny(other); !errors.Is(err, parley.BadToken) {
 			t.Errorf("%s: %+v, %v", other, k, err)
 		}
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // inspection is the result of reading a file once. The hash of a copy proves only that it equals what was read, so the
@@ -41,7 +40,7 @@ func inspect(name string, r io.Reader, size int64) (found inspection, err error)
 	case name == keysFile:
 		err = readJSON(content, new(json.RawMessage))
 	default:
-		err = engine.CheckSnapshotFile(private.NewKey(), name, content, size)
+		err = engine.CheckSnapshotFile(name, content, size)
 	}
 	if errors.Is(err, engine.ErrCorrupt) {
 		found.damage, err = err, nil

@@ -12,7 +12,6 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -58,7 +57,7 @@ func (u *Uploader) Do(ctx context.Context, file io.ReaderAt, size int64, q Uploa
 		return q.SHA256, err
 	}
 	found, err := inspect(q.Path, io.NewSectionReader(body, 0, size), size)
-	if err == nil && !engine.IsExpendable(private.NewKey(), q.Path) { // Verify reports the damage of such a file
+	if err == nil && !engine.IsExpendable(q.Path) { // Verify reports the damage of such a file
 		err = found.damage
 	}
 	if err != nil {

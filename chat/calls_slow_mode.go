@@ -5,7 +5,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/callstate"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -16,15 +15,13 @@ const (
 	callCiphertextMax = 1024
 )
 
-// CallState returns what the leader's calls share with slow mode and notifications. It is not part of the public API.
-func (s *Service) CallState(key private.Key) *callstate.State {
-	key.Check()
+// CallState returns what the leader's calls share with slow mode and notifications.
+func (s *Service) CallState() *callstate.State {
 	return &s.slow.calls
 }
 
-// LastSlowSend returns when slow mode last counted a member's message, or the zero time. It is not part of the public API.
-func (s *Service) LastSlowSend(key private.Key, m callstate.Member) time.Time {
-	key.Check()
+// LastSlowSend returns when slow mode last counted a member's message, or the zero time.
+func (s *Service) LastSlowSend(m callstate.Member) time.Time {
 	s.slow.mu.Lock()
 	defer s.slow.mu.Unlock()
 	return s.slow.last(slowSender{conversation: m.Conversation, user: m.User}).at

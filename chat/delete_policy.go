@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/internal/timing"
 )
@@ -17,9 +16,8 @@ import (
 var errBackendDeletes = fmt.Errorf("%w: only the application's backend can delete messages for everyone or set a timer", parley.NotAllowed)
 
 // CheckDeletes returns an error if Options.BackendDeletes keeps an actor from destroying messages. A request
-// with several parts calls it before the first, so that a refusal changes nothing. It is not part of the public API.
-func (s *Service) CheckDeletes(key private.Key, by parley.Identity) error {
-	key.Check()
+// with several parts calls it before the first, so that a refusal changes nothing.
+func (s *Service) CheckDeletes(by parley.Identity) error {
 	return s.checkDeletes(by)
 }
 
@@ -47,9 +45,8 @@ func (f *found) isSpareCall() bool {
 
 // EndUserTimers turns off the timers that users set before Options.BackendDeletes was, and returns their number.
 // It reads the rows of all conversations, and of those with a timer the messages since it was set. It continues
-// after an error, and returns the first. It is not part of the public API.
-func (s *Service) EndUserTimers(key private.Key, ctx context.Context) (ended int, first error) {
-	key.Check()
+// after an error, and returns the first.
+func (s *Service) EndUserTimers(ctx context.Context) (ended int, first error) {
 	if !s.opts.BackendDeletes {
 		return 0, nil
 	}

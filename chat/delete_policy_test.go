@@ -7,7 +7,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/access/revocation"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -64,7 +63,7 @@ func TestEndUserTimers(t *testing.T) {
 	ann, bob, backend := w.user("ann"), w.user("bob"), parley.Identity{}
 	end := func(want int) {
 		t.Helper()
-		if n, err := w.EndUserTimers(private.NewKey(), ctx); n != want || err != nil {
+		if n, err := w.EndUserTimers(ctx); n != want || err != nil {
 			t.Fatalf("ended %d timers (%v), want %d", n, err, want)
 		}
 	}
@@ -118,7 +117,7 @@ func TestVersionsOmitsNone(t *testing.T) {
 	w.flush()
 	n := 0
 	for more := true; more; {
-		page, next, err := Admin{Service: w.Service}.Versions(private.NewKey(), ctx, c, seq, n, 64)
+		page, next, err := Admin{Service: w.Service}.Versions(ctx, c, seq, n, 64)
 		w.check(err)
 		for _, v := range page {
 			if string(v.Body) != fmt.Sprint(n) {

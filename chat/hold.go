@@ -8,7 +8,6 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -72,16 +71,14 @@ func (s *Service) settleHere(_ context.Context, wait bool) error {
 	return s.require(rules.Version9, "a hold")
 }
 
-// BeginDestroying delays the acknowledgement of new holds until end is called. It is not part of the public API.
-func (s *Service) BeginDestroying(key private.Key) (end func()) {
-	key.Check()
+// BeginDestroying delays the acknowledgement of new holds until end is called.
+func (s *Service) BeginDestroying() (end func()) {
 	return s.destroying.enter(nil).Done
 }
 
 // RefuseIfHeld returns parley.Held if a conversation of this shard is on hold, and the actor is the backend or has a role
-// in it. It lets a request that deletes in a later step fail before its first. It is not part of the public API.
-func (s *Service) RefuseIfHeld(key private.Key, ctx context.Context, by parley.Identity, c parley.ConversationID) error {
-	key.Check()
+// in it. It lets a request that deletes in a later step fail before its first.
+func (s *Service) RefuseIfHeld(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
 	held := false
 	err := s.lookStored(ctx, by.Tenant, c, func(row rules.Conversation) {
 		held = row.Held() && (by.User.IsZero() || !row.Member(by.User).None())
@@ -98,12 +95,11 @@ func (s *Service) isHeld(ctx context.Context, c conversationRef) (held bool, err
 		return callIsHeld.Call(ctx, s.peers, p, c)
 	}
 	err = s.lookStored(ctx, c.Tenant, c.Conversation, func(row rules.Conversation) { held = row.Held() })
-	return held || s.MayLackHolds(private.NewKey()), err
+	return held || s.MayLackHolds(), err
 }
 
-// MayLackHolds reports whether the shard's recovery is unfinished. Nothing must expire then. It is not part of the public API.
-func (s *Service) MayLackHolds(key private.Key) bool {
-	key.Check()
+// MayLackHolds reports whether the shard's recovery is unfinished. Nothing must expire then.
+func (s *Service) MayLackHolds() bool {
 	if engine.ReplicaOf(s.engine) == nil {
 		return false
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -180,9 +179,8 @@ func (s *Service) deleteReleased(
 }
 
 // ResumeErasures continues each waiting erasure one of whose holds has ended, and reports whether any was waiting.
-// Call it regularly while it does, and otherwise after commands. It is not part of the public API.
-func (s *Service) ResumeErasures(key private.Key, ctx context.Context) (waiting bool, failed error) {
-	key.Check()
+// Call it regularly while it does, and otherwise after commands.
+func (s *Service) ResumeErasures(ctx context.Context) (waiting bool, failed error) {
 	all, err := s.loadWaiting()
 	if err != nil {
 		return true, err

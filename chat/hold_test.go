@@ -10,7 +10,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
@@ -114,13 +113,13 @@ func TestErasureWaitsForItsLastHold(t *testing.T) {
 	w.check(w.Erase(ctx, u[1].Identity, false)) // it does not undo the first request
 	for i, c := range both {
 		w.hold(c, false)
-		_, err := w.ResumeErasures(private.NewKey(), ctx)
+		_, err := w.ResumeErasures(ctx)
 		w.check(err)
 		if _, named := w.Subject(u[1].User); named != (i == 0) || strings.Contains(w.items(u[0], c), "secret") {
 			t.Errorf("after release %d: named: %v; messages: %s", i, named, w.items(u[0], c))
 		}
 	}
-	if waiting, err := w.ResumeErasures(private.NewKey(), ctx); waiting || err != nil {
+	if waiting, err := w.ResumeErasures(ctx); waiting || err != nil {
 		t.Errorf("still waiting: %v, %v", waiting, err)
 	}
 }
@@ -130,7 +129,7 @@ func TestHoldIsAcknowledgedAfterDeletionsInFlight(t *testing.T) {
 		w := open(t, Options{})
 		u := w.users(2)
 		c := w.group(u[0], u[1])
-		end, acknowledged := w.BeginDestroying(private.NewKey()), make(chan error, 1)
+		end, acknowledged := w.BeginDestroying(), make(chan error, 1)
 		go func() { acknowledged <- Admin{Service: w.Service}.Hold(t.Context(), c, true) }()
 		time.Sleep(time.Minute)
 		if len(acknowledged) > 0 {
@@ -155,13 +154,13 @@ func TestErasureAfterAHoldOutlastsAFailover(t *testing.T) {
 	x.check(x.on[0].Erase(ctx, x.ann.Identity, true))
 	x.on[1].hold(x.groups[1], false)
 	perform(x.on[2].shards, callForget, func(context.Context, parley.UserID) error { return parley.Unavailable })
-	_, err := x.on[0].ResumeErasures(private.NewKey(), ctx)
+	_, err := x.on[0].ResumeErasures(ctx)
 	want(t, err, parley.Unavailable)
 
 	x.on[2].shards.serveErasure()
 	x.failOver(0)
 	x.hook()
-	_, err = x.on[0].ResumeErasures(private.NewKey(), ctx)
+	_, err = x.on[0].ResumeErasures(ctx)
 	x.check(errors.Join(err, x.finish()))
 	x.wantErased()
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -20,16 +19,14 @@ var (
 	errReactedHere = fmt.Errorf("%w: the user's reaction was not imported, and an import does not replace it", parley.AlreadyExists)
 )
 
-// RulesInForce returns the shard's rules version. It is not part of the public API.
-func (a Admin) RulesInForce(key private.Key) uint32 {
-	key.Check()
+// RulesInForce returns the shard's rules version.
+func (a Admin) RulesInForce() uint32 {
 	return a.Service.rules.Load()
 }
 
 // ImportEdit gives an imported message the content that it got in another system at a time, which must be after 1970.
-// Without a body, the message only shows as edited. It is not part of the public API.
-func (a Admin) ImportEdit(key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq, at time.Time, to Revision) error {
-	key.Check()
+// Without a body, the message only shows as edited.
+func (a Admin) ImportEdit(ctx context.Context, c parley.ConversationID, seq parley.Seq, at time.Time, to Revision) error {
 	s := a.Service
 	if err := s.require(rules.Version9, "an imported edit"); err != nil {
 		return err
@@ -86,11 +83,7 @@ func (s *Service) mayImportEdit(ctx context.Context, tenant parley.TenantID, f *
 }
 
 // ImportReaction is Service.React for a reaction from another system. A channel does not record that it is imported.
-// It is not part of the public API.
-func (a Admin) ImportReaction(
-	key private.Key, ctx context.Context, user parley.UserID, c parley.ConversationID, seq parley.Seq, emoji string,
-) error {
-	key.Check()
+func (a Admin) ImportReaction(ctx context.Context, user parley.UserID, c parley.ConversationID, seq parley.Seq, emoji string) error {
 	s := a.Service
 	if err := s.require(rules.Version9, "an imported reaction"); err != nil {
 		return err
@@ -105,9 +98,8 @@ func (a Admin) ImportReaction(
 	return err
 }
 
-// ImportHidden is Hide, which in a channel also works for a follower. It is not part of the public API.
-func (s *Service) ImportHidden(key private.Key, ctx context.Context, by parley.Identity, c parley.ConversationID, r parley.SeqRange) error {
-	key.Check()
+// ImportHidden is Hide, which in a channel also works for a follower.
+func (s *Service) ImportHidden(ctx context.Context, by parley.Identity, c parley.ConversationID, r parley.SeqRange) error {
 	if !c.IsChannel() || !s.has(rules.Version9) {
 		return s.Hide(ctx, by, c, r)
 	}
@@ -115,9 +107,8 @@ func (s *Service) ImportHidden(key private.Key, ctx context.Context, by parley.I
 }
 
 // ImportDeletion is Service.DeleteAny for an imported message that was deleted in the other system, which is no act of
-// moderation. It reports whether the message may have files, and is not part of the public API.
-func (a Admin) ImportDeletion(key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq) (files bool, err error) {
-	key.Check()
+// moderation. It reports whether the message may have files.
+func (a Admin) ImportDeletion(ctx context.Context, c parley.ConversationID, seq parley.Seq) (files bool, err error) {
 	s := a.Service
 	f, err := s.targetFor(ctx, a.Identity(), c, seq)
 	if err != nil {

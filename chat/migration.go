@@ -6,18 +6,13 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
 // This file has what only the export of a tenant and its load need.
 
 // RaiseTotals raises the number of a poll's voters, and of each option's votes, without naming anyone.
-// It is not part of the public API.
-func (a Admin) RaiseTotals(
-	key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq, voters uint32, votes []uint32,
-) error {
-	key.Check()
+func (a Admin) RaiseTotals(ctx context.Context, c parley.ConversationID, seq parley.Seq, voters uint32, votes []uint32) error {
 	s := a.Service
 	if err := s.require(rules.Version9, "importing the totals of a poll"); err != nil {
 		return err
@@ -41,9 +36,8 @@ func (a Admin) RaiseTotals(
 	return s.appendTo(ctx, a.Identity(), c, rules.KindAnnotate, command.AppendTo(nil))
 }
 
-// ConcealRead hides a user's read watermark from the peer until it rises. It is not part of the public API.
-func (s *Service) ConcealRead(key private.Key, ctx context.Context, by parley.Identity, c parley.ConversationID) error {
-	key.Check()
+// ConcealRead hides a user's read watermark from the peer until it rises.
+func (s *Service) ConcealRead(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
 	if !c.IsDirect() {
 		return fmt.Errorf("%w: a read position can be concealed only in a direct conversation", parley.BadRequest)
 	}
@@ -53,8 +47,7 @@ func (s *Service) ConcealRead(key private.Key, ctx context.Context, by parley.Id
 	return s.prefer(ctx, by, c, rules.PreferConceal, 1)
 }
 
-// Blocks returns the users whom the user has blocked. It is not part of the public API.
-func (u *UserInfo) Blocks(key private.Key) []parley.UserID {
-	key.Check()
+// Blocks returns the users whom the user has blocked.
+func (u *UserInfo) Blocks() []parley.UserID {
 	return u.blocked
 }

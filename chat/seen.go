@@ -6,14 +6,11 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
 // SeenSince reports whether a user of the view's partition is online, or has been at or after a time.
-// It is not part of the public API.
-func (s *Service) SeenSince(key private.Key, v *engine.View, u parley.UserID, since time.Time) bool {
-	key.Check()
+func (s *Service) SeenSince(v *engine.View, u parley.UserID, since time.Time) bool {
 	a := rules.AccountOf(v, u)
 	if a == nil {
 		return false

@@ -7,7 +7,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -21,11 +20,10 @@ type messageVersion struct {
 }
 
 // Versions returns a page of the versions of any message of a tenant, oldest first and without the first skip. Unlike
-// Edits it omits none. A deleted or expired message is parley.TooLate. It is not part of the public API.
+// Edits it omits none. A deleted or expired message is parley.TooLate.
 func (a Admin) Versions(
-	key private.Key, ctx context.Context, c parley.ConversationID, seq parley.Seq, skip, limit int,
+	ctx context.Context, c parley.ConversationID, seq parley.Seq, skip, limit int,
 ) (page []messageVersion, more bool, err error) {
-	key.Check()
 	s := a.Service
 	sees, err := s.operatorSight(ctx, a.Tenant, c)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/events/hook"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // Stats tells what a router has done, and how near its limits are.
@@ -92,8 +91,7 @@ func (r *Router) Stats() Stats {
 }
 
 // Overloaded reports whether the log's queue and the workers' queue were overloaded in the last few seconds. It takes no lock.
-func (r *Router) Overloaded(key private.Key) (log, workers bool) {
-	key.Check()
+func (r *Router) Overloaded() (log, workers bool) {
 	if !r.started.Load() {
 		return false, false
 	}

@@ -13,16 +13,14 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley/internal/pebblecheck"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"
 )
 
 // CheckSnapshotFile verifies a file of a snapshot by its own checksums. Whatever copies such a file calls it, because the hash of
 // a copy proves only that it equals its original. It reads r in order, and at most once. The name is a path with slashes,
-// and files that are not a store's pass unread. It returns an ErrCorrupt or the error of r. It is not part of the public API.
-func CheckSnapshotFile(key private.Key, name string, r io.Reader, size int64) error {
-	key.Check()
+// and files that are not a store's pass unread. It returns an ErrCorrupt or the error of r.
+func CheckSnapshotFile(name string, r io.Reader, size int64) error {
 	var err error
 	switch dir, base := path.Base(path.Dir(name)), path.Base(name); {
 	case dir == catalogueDir:
@@ -40,9 +38,8 @@ func CheckSnapshotFile(key private.Key, name string, r io.Reader, size int64) er
 
 // IsExpendable reports whether a file of a snapshot is an events file or an index. A store works with a corrupt one, and its
 // checksums still show the damage in a copy. Every replica may have the same damage, so refusing such a file could leave a shard
-// without snapshots and backups. It is not part of the public API.
-func IsExpendable(key private.Key, name string) bool {
-	key.Check()
+// without snapshots and backups.
+func IsExpendable(name string) bool {
 	return strings.HasSuffix(name, eventsSuffix) || strings.HasSuffix(name, directorySuffix)
 }
 
@@ -54,9 +51,9 @@ func checkSegment(name string, r io.Reader, size int64) error {
 	case !ok:
 		return nil
 	case isIndex:
-		return segment.CheckDirectorySums(private.NewKey(), name, id, r, size)
+		return segment.CheckDirectorySums(name, id, r, size)
 	}
-	return segment.CheckSums(private.NewKey(), name, r, size)
+	return segment.CheckSums(name, r, size)
 }
 
 // checkEvents also finds a file that has lost whole blocks, because its name is the position of its last event.

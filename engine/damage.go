@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/kv"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -63,11 +62,11 @@ func (r *Replica) CheckFile(ctx context.Context, snapshot, name string) error {
 	if err != nil {
 		return err
 	}
-	err = CheckSnapshotFile(private.NewKey(), name, cancellable{ctx, file}, info.Size())
+	err = CheckSnapshotFile(name, cancellable{ctx, file}, info.Size())
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if errors.Is(err, ErrCorrupt) && IsExpendable(private.NewKey(), name) {
+	if errors.Is(err, ErrCorrupt) && IsExpendable(name) {
 		e.opts.Logger.Error("file is corrupt; copying it as it is", "file", e.fs.PathJoin(e.dir, name), "err", err)
 		return nil
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -93,7 +92,7 @@ func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure
 		return nil, nil, err
 	}
 	if l.role == young {
-		out.UseShortBlocks(private.NewKey(), r.segments.cache, readersOf(from))
+		out.UseShortBlocks(r.segments.cache, readersOf(from))
 	}
 	purges := r.catalogue.hasForeign(o)
 	erased, rows, err := r.merger.mergeSegments(pace, out.Writer, []*segment.Reader{in}, nil)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -28,7 +27,7 @@ func TestCloseStopsWaitingForALogThatCannotBeRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, stuck := stuckFolder(vfs.NewMem(), "wal")
 		opts := Options{HeadSize: 64 << 10, MergeRaw: true}
-		opts.SetEmbedded(private.NewKey())
+		opts.SetEmbedded()
 		stuck.Store(false)
 		e := open(t, fs, testDir, erasing{}, opts)
 		send(t, e, room(1), born(1, 1), 1, "secret")
@@ -74,7 +73,7 @@ func TestCloseStopsWaitingForAnArchiveThatHangs(t *testing.T) {
 					t.Fatal(err)
 				}
 				opts := Options{HeadSize: 64 << 10, Archive: store, ArchiveAlone: true}
-				opts.SetEmbedded(private.NewKey())
+				opts.SetEmbedded()
 				store.hangs.Store(true)
 				e := open(t, fs, testDir, erasing{}, opts)
 				synctest.Wait()

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/parleychat/parley/internal/private"
 )
 
 // A server looks for erasures once an hour, and need not run as long.
@@ -41,7 +39,7 @@ func (s slowSegments) Create(name string, c vfs.DiskWriteCategory) (vfs.File, er
 func TestCloseWaitsForOverdueRewritesOfAnyLength(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, opts := vfs.NewMem(), Options{HeadSize: 64 << 10, MergeRaw: true}
-		opts.SetEmbedded(private.NewKey())
+		opts.SetEmbedded()
 		for n := range 6 {
 			e := open(t, fs, testDir, erasing{}, opts)
 			send(t, e, room(n), born(1, 1), 1, "secret")

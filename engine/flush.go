@@ -14,7 +14,6 @@ import (
 	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"
 )
@@ -205,7 +204,7 @@ func (e *Engine) writeSegment(h *head) (*listed, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.UseShortBlocks(private.NewKey(), e.segments.cache, nil)
+	w.UseShortBlocks(e.segments.cache, nil)
 	pace := &flushPacer{e: e}
 	if err := e.writeRows(w, h, order, pace); err != nil {
 		return nil, errors.Join(err, w.Abort(), e.unwrite(h))

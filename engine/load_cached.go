@@ -5,7 +5,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/direct"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -56,7 +55,7 @@ func (s *segments) cachedRow(k segment.Key, buf []byte) ([]byte, *segmentSet) {
 		return nil, set
 	}
 	for n := range set.all {
-		if image, known := set.newest(n).reader.CachedRow(private.NewKey(), k, buf); image != nil || !known {
+		if image, known := set.newest(n).reader.CachedRow(k, buf); image != nil || !known {
 			return image, set
 		}
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -30,7 +29,7 @@ func openLocalLog(fs vfs.FS, dir string, opts Options) OpenLog {
 			Progress: opts.progress("log"),
 		}
 		if opts.embedded {
-			o.SetEmbedded(private.NewKey())
+			o.SetEmbedded()
 		}
 		w, err := wal.Open(fs, dir, o)
 		if err != nil {

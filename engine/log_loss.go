@@ -11,7 +11,6 @@ import (
 
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -78,9 +77,8 @@ type storedCut struct {
 	Unlisted []string // segments that the catalogue does not have
 }
 
-// ReadCut returns the checkpoint of a closed standalone store with any machine. It changes nothing, and is not part of the public API.
-func ReadCut(key private.Key, fs vfs.FS, dir string) (none storedCut, err error) {
-	key.Check()
+// ReadCut returns the checkpoint of a closed standalone store with any machine. It changes nothing.
+func ReadCut(fs vfs.FS, dir string) (none storedCut, err error) {
 	if err := CheckCatalogue(fs, dir); err != nil {
 		return none, err
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/timing"
 )
 
@@ -49,7 +48,7 @@ func (e *Engine) watchLog(ctx context.Context) {
 	if consensus != nil {
 		gone = consensus.CheckLog()
 	} else if l, ok := e.log.(*localLog); ok {
-		gone = l.CheckFiles(private.NewKey())
+		gone = l.CheckFiles()
 	}
 	if gone != nil && !e.logGone.Swap(true) {
 		e.opts.Logger.Error("refusing all writes, and saving the acknowledged ones; find the cause, then restart", "err", gone)
@@ -72,8 +71,7 @@ func (e *Engine) watchLog(ctx context.Context) {
 }
 
 // LogGone reports whether the store refuses all batches because files of its log were deleted or replaced while it was
-// open. It is not part of the public API.
-func (e *Engine) LogGone(key private.Key) bool {
-	key.Check()
+// open.
+func (e *Engine) LogGone() bool {
 	return e.logGone.Load()
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -41,7 +40,7 @@ func (m *merger) merge(from []*openSegment) error {
 	if err != nil {
 		return err
 	}
-	out.UseShortBlocks(private.NewKey(), m.segments.cache, readersOf(from))
+	out.UseShortBlocks(m.segments.cache, readersOf(from))
 	erased, _, err := m.mergeSegments(&pacer{m: m}, out.Writer, readersOf(from), nil)
 	if err != nil {
 		return errors.Join(err, out.abort())

@@ -3,7 +3,6 @@ package engine
 import (
 	"slices"
 
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -14,5 +13,5 @@ func (e *Engine) preload() {
 	defer e.segments.release(set)
 	readers := readersOf(set.all)
 	slices.Reverse(readers)
-	segment.Preload(private.NewKey(), e.upkeep.ctx, readers, int64(e.opts.RowMemory+e.opts.BlockCache))
+	segment.Preload(e.upkeep.ctx, readers, int64(e.opts.RowMemory+e.opts.BlockCache))
 }

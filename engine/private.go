@@ -1,36 +1,29 @@
 package engine
 
-import (
-	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
-)
+import "github.com/parleychat/parley"
 
 // SetEmbedded marks a store as part of a program that may run only briefly: Open and Close finish merges, few of
-// them wait during a peak, and Close finishes erasures. It is not part of the public API.
-func (o *Options) SetEmbedded(key private.Key) {
-	key.Check()
+// them wait during a peak, and Close finishes erasures.
+func (o *Options) SetEmbedded() {
 	o.embedded = true
 }
 
-// FreeRowMemory returns the unused bytes of Options.RowMemory, which can be negative. It is not part of the public API.
-func (e *Engine) FreeRowMemory(key private.Key) int64 {
-	key.Check()
+// FreeRowMemory returns the unused bytes of Options.RowMemory, which can be negative.
+func (e *Engine) FreeRowMemory() int64 {
 	return e.rowLimit.Load() - e.rowBytes.Load()
 }
 
 // SetConversations gives a batch the ID that Machine.Conversation would return for each of its commands, so that Append
 // need not ask. The IDs apply until they are set again. Append then also loads rows from the page cache itself, so its
-// caller must be free to wait for the disk. It is not part of the public API.
-func (b *Batch) SetConversations(key private.Key, ids []parley.ConversationID) {
-	key.Check()
+// caller must be free to wait for the disk.
+func (b *Batch) SetConversations(ids []parley.ConversationID) {
 	b.conversations = ids
 	b.mayWait = true
 }
 
 // KeepRows starts to load rows of a partition, and keeps them in memory until release is called. Once Look has shown them, a
-// command that needs no other row never waits, so it reaches the log in the order of its batch. It is not part of the public API.
-func (e *Engine) KeepRows(key private.Key, at parley.PartitionID, ids []parley.ConversationID) (release func()) {
-	key.Check()
+// command that needs no other row never waits, so it reaches the log in the order of its batch.
+func (e *Engine) KeepRows(at parley.PartitionID, ids []parley.ConversationID) (release func()) {
 	p, kept := e.partitions[at], make([]*Conversation, 0, len(ids))
 	p.mu.Lock()
 	defer p.mu.Unlock()

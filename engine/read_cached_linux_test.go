@@ -17,7 +17,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/direct"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -272,7 +271,7 @@ func TestPreloadStaysWithinTheCacheSize(t *testing.T) {
 	s.dropPages()
 	all := s.segments.current.Load().all
 	limit := all[0].size
-	if n := s.diskBytes(func() { segment.Preload(private.NewKey(), t.Context(), readersOf(all), limit) }); n < limit/2 || n > 2*limit {
+	if n := s.diskBytes(func() { segment.Preload(t.Context(), readersOf(all), limit) }); n < limit/2 || n > 2*limit {
 		t.Errorf("read %d bytes with a limit of %d", n, limit)
 	}
 	s.preload()

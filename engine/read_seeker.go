@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -39,7 +38,7 @@ type seeker struct {
 
 var seekers = sync.Pool{New: func() any {
 	s := new(seeker)
-	s.blockSeeker = segment.NewSeeker(private.NewKey(), s.prefetchOlder)
+	s.blockSeeker = segment.NewSeeker(s.prefetchOlder)
 	return s
 }}
 

@@ -4,7 +4,6 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -75,9 +74,8 @@ func newEntry(size int) []byte {
 	return append(entry, entryVersion, 0, 0, 0, 0)
 }
 
-// Recycle takes back an entry that Take has returned and that nothing refers to any more. It is not part of the public API.
-func (*Replica) Recycle(key private.Key, entry []byte) {
-	key.Check()
+// Recycle takes back an entry that Take has returned and that nothing refers to any more.
+func (*Replica) Recycle(entry []byte) {
 	clear(entry[:entryHeaderSize]) // Feed refuses it, should somebody have kept it
 	if cap(entry) <= 2*entryTarget {
 		spareEntries.Put(&entry)

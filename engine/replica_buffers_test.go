@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // poisonHeadBuffers overwrites the released buffers of a replica's heads, and returns their number.
@@ -65,7 +64,7 @@ func TestEntryIsReusedOnlyAfterRecycle(t *testing.T) {
 	kept := take('k')
 	want, reused := bytes.Clone(kept), false
 	for previous := take('a'); !reused; { // a pool may drop any buffer
-		l.Recycle(private.NewKey(), previous)
+		l.Recycle(previous)
 		if previous[0] == entryVersion {
 			t.Fatal("a recycled entry can be fed")
 		}

@@ -16,7 +16,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -142,7 +141,7 @@ func (s *segments) openOne(l listed) (*openSegment, error) {
 	}
 	o.reader = r
 	if l.role == young {
-		r.ChargeIndex(private.NewKey())
+		r.ChargeIndex()
 	}
 	if l.role == pages {
 		if o.directory, err = s.openDirectory(r, files[1]); err != nil {

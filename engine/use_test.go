@@ -16,7 +16,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // use calls a method of an Engine. late is what it answers after Close: nil where it tells only what it knows without
@@ -53,7 +52,7 @@ var uses = []use{
 	{"Err", ErrClosed, func(_ context.Context, e *Engine) error { return e.Err() }},
 	{"Floor", nil, func(_ context.Context, e *Engine) error { e.Floor(); return nil }},
 	{"FreeRowMemory", nil, func(_ context.Context, e *Engine) error {
-		e.FreeRowMemory(private.NewKey())
+		e.FreeRowMemory()
 		return nil
 	}},
 	{"Hash", ErrClosed, func(_ context.Context, e *Engine) error { _, err := e.Hash(); return err }},
@@ -61,11 +60,11 @@ var uses = []use{
 	{"Incarnation", nil, func(_ context.Context, e *Engine) error { e.Incarnation(); return nil }},
 	{"KeepSummary", nil, func(_ context.Context, e *Engine) error { e.KeepSummary(parley.UserID{2}, []byte("two")); return nil }},
 	{"KeepRows", nil, func(_ context.Context, e *Engine) error {
-		e.KeepRows(private.NewKey(), e.Partition(0, room(0)), []parley.ConversationID{room(0)})()
+		e.KeepRows(e.Partition(0, room(0)), []parley.ConversationID{room(0)})()
 		return nil
 	}},
 	{"Leaving", ErrClosed, func(_ context.Context, e *Engine) error { _, err := e.Leaving(); return err }},
-	{"LogGone", nil, func(_ context.Context, e *Engine) error { e.LogGone(private.NewKey()); return nil }},
+	{"LogGone", nil, func(_ context.Context, e *Engine) error { e.LogGone(); return nil }},
 	{"Look", ErrClosed, func(ctx context.Context, e *Engine) error {
 		return e.Look(ctx, e.Partition(0, room(0)), room(0), func(*View, *Conversation) {})
 	}},

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/shed"
 	"github.com/parleychat/parley/wire"
 )
@@ -90,7 +89,7 @@ func (l *lane) wrote(frames, bytes int) {
 
 // addLaneStats adds what each lane counts for itself.
 func (s *Server) addLaneStats(stats *Stats) {
-	stats.Pollers, stats.Overloaded = len(s.lanes), s.Overloaded(private.NewKey())
+	stats.Pollers, stats.Overloaded = len(s.lanes), s.Overloaded()
 	for i, l := range s.lanes {
 		stats.Requests += l.requests.Load()
 		stats.Frames += l.frames.Load()
@@ -106,7 +105,6 @@ func (s *Server) addLaneStats(stats *Stats) {
 }
 
 // Overloaded returns Stats.Overloaded without a lock or a system call.
-func (s *Server) Overloaded(key private.Key) bool {
-	key.Check()
+func (s *Server) Overloaded() bool {
 	return slices.ContainsFunc(s.lanes, func(l *lane) bool { return l.input.Overload.Raised() })
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -68,7 +67,7 @@ func open(fs vfs.FS, dir string, o engine.Options) (*Store, error) {
 	s := &Store{fs: fs, dir: dir, cold: o.Archive, backingUp: make(chan struct{}, 1)}
 	s.machine.id = hashName
 	s.cache.pages = make(map[pageKey]cachedPage)
-	s.cache.limit = func() int64 { return s.engine.FreeRowMemory(private.NewKey()) }
+	s.cache.limit = func() int64 { return s.engine.FreeRowMemory() }
 	s.writers.New = func() any { return newWriter() }
 	s.running, s.stop = context.WithCancelCause(context.Background())
 	o.Failed = func(err error) { s.stop(translate(err)) }

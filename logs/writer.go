@@ -9,7 +9,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 )
 
 const (
@@ -93,7 +92,7 @@ func (s *Store) commit(ctx context.Context, w *writer, commands []command, resul
 		if err := cmp.Or(context.Cause(s.running), ctx.Err()); err != nil {
 			return err
 		}
-		w.batch.SetConversations(private.NewKey(), w.ids)
+		w.batch.SetConversations(w.ids)
 		if err := s.engine.Append(&w.batch); errors.Is(err, parley.Overloaded) {
 			continue
 		} else if err != nil {

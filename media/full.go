@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // fullError says why there is no space for an attachment. It matches parley.DiskFull.
@@ -30,9 +29,8 @@ func (e fullError) problem() *problem {
 }
 
 // OnFull sets a function that is told of each upload that finds no space: why, and how many free bytes
-// in the folder it needed, or 0 if those would not help. It must not wait. OnFull is not part of the public API.
-func (o *Options) OnFull(key private.Key, report func(cause string, need int64)) {
-	key.Check()
+// in the folder it needed, or 0 if those would not help. It must not wait.
+func (o *Options) OnFull(report func(cause string, need int64)) {
 	o.onFull = report
 }
 

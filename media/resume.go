@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // An upload ticket's URL speaks the core of tus 1.0: HEAD returns the offset, and PATCH appends. PUT is a PATCH of the whole
@@ -138,9 +137,8 @@ func (f *Folder) outlast(request context.Context) (context.Context, context.Canc
 	return ctx, cancel
 }
 
-// Stop ends the storing of files whose clients have disconnected, now and later. It is not part of the public API.
-func (f *Folder) Stop(key private.Key) {
-	key.Check()
+// Stop ends the storing of files whose clients have disconnected, now and later.
+func (f *Folder) Stop() {
 	f.stopOnce.Do(func() { close(f.stopped) })
 }
 
@@ -187,9 +185,8 @@ func (b heldBody) Read(p []byte) (int, error) {
 }
 
 // DropParts deletes the unfinished uploads, and keeps no further ones. It is for a cluster node that does not lead, which no
-// expiry or erasure reaches. The folder need not be open. DropParts is not part of the public API.
-func (f *Folder) DropParts(key private.Key) {
-	key.Check()
+// expiry or erasure reaches. The folder need not be open.
+func (f *Folder) DropParts() {
 	if err := f.parts.close(); err != nil {
 		f.opts.Logger.Warn("cannot delete unfinished uploads", "err", err)
 	}

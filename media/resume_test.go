@@ -23,7 +23,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -320,7 +319,7 @@ func TestStoringOutlastsTheConnection(t *testing.T) {
 					t.Fatal(err)
 				}
 				if c.stopped {
-					f.Stop(private.NewKey())
+					f.Stop()
 				}
 				f.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "PUT", ticket.URL, bytes.NewReader(b)))
 				if _, err := f.Find(ticket.Media); (err == nil) != c.stored {
@@ -344,7 +343,7 @@ func (o openingFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, op
 
 func TestPartDeletedBeforeItIsOpened(t *testing.T) {
 	var h *house
-	h = open(t, openingFS{vfs.NewMem(), func() { h.DropParts(private.NewKey()) }}, newClock(), Options{})
+	h = open(t, openingFS{vfs.NewMem(), func() { h.DropParts() }}, newClock(), Options{})
 	b := append([]byte("PK"), bytes.Repeat([]byte{1}, 200)...)
 	ticket := h.ticketFor(fileOf(b, "application/zip"))
 	h.patch(ticket, b, 0, 100)
@@ -417,7 +416,7 @@ func TestPartsAreDeleted(t *testing.T) {
 		"deleted conversation": {func(h *house) error {
 			return h.EraseDeleted(t.Context(), map[parley.ConversationID]parley.TenantID{room: 0}, nil, noneShown)
 		}, 0},
-		"end of a term": {func(h *house) error { h.DropParts(private.NewKey()); return nil }, 0},
+		"end of a term": {func(h *house) error { h.DropParts(); return nil }, 0},
 		"new term":      {func(h *house) error { return New(h.fs, h.dir, Options{Shared: shardtest.NewTable()}).Open() }, 0},
 		"limit of a user": {func(h *house) error {
 			for i := range 2 * userPartsMax {

@@ -8,7 +8,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/fair"
 	"github.com/parleychat/parley/internal/handover"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/rest"
 )
 
@@ -88,7 +87,7 @@ func (t *apiTransport) queued(proxy http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		whole := apiCaller{credential: fair.CredentialOf(r), host: hostOf(r)}
 		l, c := t.ordinary, apiCaller{whole.credential, whole.host, r.Header.Get("Parley-Tenant")}
-		if rest.IsAppend(private.NewKey(), r) {
+		if rest.IsAppend(r) {
 			l = t.appends
 		}
 		if r.Body != http.NoBody { // a deadline that has passed cannot be renewed on every kind of connection

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // hangsAfter is how long a write may take until the disk is taken for one that
@@ -40,7 +39,7 @@ func (n *Node) health() health {
 		return because(reason{"starting", "the store is replaying its log", true})
 	case n.service.Engine().Err() != nil:
 		return because(reason{"store_failed", "a write to the store failed; the node is shutting down", true})
-	case n.service.Engine().LogGone(private.NewKey()):
+	case n.service.Engine().LogGone():
 		return because(reason{"wal_missing", "files of the write-ahead log were deleted or replaced: all writes are rejected", true})
 	}
 	why := append(diskReasons(n.service.Engine().Health(), n.config.SlowSync), n.stores.stats().reasons()...)

@@ -22,7 +22,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/internal/memory"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/presence"
@@ -127,7 +126,7 @@ func (l *leader) start() (err error) {
 
 // stop ends the layers between the service and the sockets or the REST API.
 func (l *leader) stop() error {
-	l.media.Stop(private.NewKey())
+	l.media.Stop()
 	defer l.hook.close()
 	defer l.consumers.close()
 	return errors.Join(l.router.Close(), l.presence.Close())

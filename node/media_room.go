@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/cluster/datadir"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/media"
 )
@@ -33,7 +32,7 @@ type mediaRoom struct {
 // wrap has the media folders of c report to m.
 func (m *mediaRoom) wrap(c *Config) {
 	m.data, m.reserve = c.Data, media.New(vfs.Default, "", c.Media).Reserve()
-	c.Media.OnFull(private.NewKey(), func(cause string, need int64) {
+	c.Media.OnFull(func(cause string, need int64) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.cause, m.need, m.refused = cause, need, time.Now()

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley/gateway"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // overload says which queues were overloaded in the last few seconds.
@@ -12,7 +11,7 @@ type overload struct{ connections, sockets, log, workers bool }
 
 // overloadOf returns that of this process's sockets.
 func overloadOf(p *ports, sockets *gateway.Server) overload {
-	return overload{connections: p.stats().Front.Overloaded, sockets: sockets.Overloaded(private.NewKey())}
+	return overload{connections: p.stats().Front.Overloaded, sockets: sockets.Overloaded()}
 }
 
 // withSockets adds that of another process's sockets.
@@ -24,7 +23,7 @@ func (o overload) withSockets(s *SocketStats) overload {
 // withLeader adds the queues of a shard's leader, which may be nil.
 func (o overload) withLeader(l *leader) overload {
 	if l != nil {
-		log, workers := l.router.Overloaded(private.NewKey())
+		log, workers := l.router.Overloaded()
 		o.log, o.workers = o.log || log, o.workers || workers
 	}
 	return o

@@ -21,7 +21,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/survivor"
 	"github.com/parleychat/parley/internal/cluster/term"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -155,6 +154,6 @@ func (l *layers) Drain() error {
 
 // Close implements term.Layers.
 func (l *layers) Close() error {
-	defer l.media.DropParts(private.NewKey())
+	defer l.media.DropParts()
 	return errors.Join(l.rest.Close(), l.stop())
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shared"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/media"
 )
 
@@ -70,7 +69,7 @@ func (r *Replica) openStore(id shard.ID, dir string) (member.Store, error) {
 	if err := r.secrets.Adopt(id, service.Engine()); err != nil {
 		return nil, errors.Join(err, service.Close())
 	}
-	media.New(vfs.Default, filepath.Join(dir, datadir.Media), c.Media).DropParts(private.NewKey()) // of a leader that was killed
+	media.New(vfs.Default, filepath.Join(dir, datadir.Media), c.Media).DropParts() // of a leader that was killed
 	return r.replicas.Add(id, service), nil
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/usecase"
-	"github.com/parleychat/parley/internal/private"
 )
 
 func (a *API) registerAdminConversations() {
@@ -91,7 +90,7 @@ type ConversationList struct {
 	RulesVersion uint32 `json:"rules_version,omitempty" doc:"The rules version of the shard that has answered. Absent before release 0.7.0."`
 }
 
-func (a *API) rulesVersion() uint32 { return a.admin(0).RulesInForce(private.NewKey()) }
+func (a *API) rulesVersion() uint32 { return a.admin(0).RulesInForce() }
 
 // listedMembersMax keeps a page of large groups small.
 const listedMembersMax = 100
@@ -163,7 +162,7 @@ func (a *API) ban(ctx context.Context, backend parley.Identity, in *banInput) (*
 			err = key.authorize("delete-any-message", auth.ScopeMessages)
 		}
 		if err == nil {
-			err = a.service.RefuseIfHeld(private.NewKey(), ctx, backend, in.id())
+			err = a.service.RefuseIfHeld(ctx, backend, in.id())
 		}
 		if err != nil {
 			return nil, err
@@ -181,7 +180,7 @@ func (a *API) ban(ctx context.Context, backend parley.Identity, in *banInput) (*
 
 // banUser bans a user for the backend or for staff.
 func (a *API) banUser(ctx context.Context, by parley.Identity, u parley.UserID, in *banInput) error {
-	if err := a.service.CheckDeletes(private.NewKey(), by); err != nil && in.Body != nil && in.Body.DeleteMessages {
+	if err := a.service.CheckDeletes(by); err != nil && in.Body != nil && in.Body.DeleteMessages {
 		return err
 	}
 	c, until := in.id(), time.Time{}

@@ -13,7 +13,6 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/leader/tenants"
-	"github.com/parleychat/parley/internal/private"
 )
 
 const (
@@ -64,7 +63,7 @@ type countedTenant struct {
 }
 
 func (a *API) seenSince(v *engine.View, u parley.UserID, since time.Time) bool {
-	return a.service.SeenSince(private.NewKey(), v, u, since)
+	return a.service.SeenSince(v, u, since)
 }
 
 func (a *API) usageHere(ctx context.Context, q usageQuery) (out shardUsage, _ error) {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/internal/private"
 )
 
 func (a *API) registerVersions() {
@@ -46,7 +45,7 @@ func (a *API) versions(ctx context.Context, tenant parley.TenantID, in *versions
 	case len(cursor) != 0:
 		skip = int(binary.LittleEndian.Uint32(cursor))
 	}
-	page, more, err := a.admin(tenant).Versions(private.NewKey(), ctx, in.id(), parley.Seq(in.Seq), skip, in.Limit)
+	page, more, err := a.admin(tenant).Versions(ctx, in.id(), parley.Seq(in.Seq), skip, in.Limit)
 	out := messageVersions{Versions: make([]messageVersion, len(page))}
 	for i, v := range page {
 		text, data := textOrData(v.Kind, v.Body)

@@ -8,7 +8,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -26,7 +25,7 @@ func (a *API) registerImportChanges() {
 
 // importDeletion is no type of import-changes, because the audit log omits that route by default.
 func (a *API) importDeletion(ctx context.Context, tenant parley.TenantID, in *OfMessage) (*nothing, error) {
-	files, err := a.admin(tenant).ImportDeletion(private.NewKey(), ctx, in.id(), parley.Seq(in.Seq))
+	files, err := a.admin(tenant).ImportDeletion(ctx, in.id(), parley.Seq(in.Seq))
 	if err != nil || !files {
 		return done(err)
 	}
@@ -115,14 +114,14 @@ func (a *API) importChanges(ctx context.Context, tenant parley.TenantID, in *imp
 
 func (a *API) importChange(ctx context.Context, tenant parley.TenantID, of OfConversation, x *importedChange) error {
 	if x.Type == "edit" {
-		return a.admin(tenant).ImportEdit(private.NewKey(), ctx, of.id(), parley.Seq(x.Seq), x.At, x.revision())
+		return a.admin(tenant).ImportEdit(ctx, of.id(), parley.Seq(x.Seq), x.At, x.revision())
 	}
 	who, err := a.known(tenant, x.User)
 	if err != nil {
 		return err
 	}
 	if x.Type == "reaction" {
-		return a.admin(tenant).ImportReaction(private.NewKey(), ctx, who.User, of.id(), parley.Seq(x.Seq), x.Emoji)
+		return a.admin(tenant).ImportReaction(ctx, who.User, of.id(), parley.Seq(x.Seq), x.Emoji)
 	}
 	_, err = a.mark(ctx, who, &markInput{of, markBody{Read: x.Seq}})
 	return err

@@ -11,7 +11,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -49,7 +48,7 @@ func keepRows(ctx context.Context, e *engine.Engine, t parley.TenantID, c parley
 		}
 	}
 	partition := e.Partition(t, c)
-	release = e.KeepRows(private.NewKey(), partition, rows)
+	release = e.KeepRows(partition, rows)
 	for _, id := range rows {
 		if err := e.Look(ctx, partition, id, func(*engine.View, *engine.Conversation) {}); err != nil {
 			release()

@@ -13,7 +13,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	replicated "github.com/parleychat/parley/internal/cluster/values"
 	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/private"
 )
 
 var (
@@ -208,5 +207,5 @@ func (a *API) checkKey(text string) (auth.APIKey, error) {
 			return auth.APIKey{}, errKeysStale
 		}
 	}
-	return a.keys.CheckAny(private.NewKey(), text)
+	return a.keys.CheckAny(text)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley/internal/fair"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // DefaultKeyRate is the default of Options.KeyRate. It is about what one core can serve.
@@ -68,8 +67,7 @@ var appendRoute = func() *http.ServeMux {
 }()
 
 // IsAppend reports whether a request counts against the limits on appends to streamed replies. It is for gateways.
-func IsAppend(key private.Key, r *http.Request) bool {
-	key.Check()
+func IsAppend(r *http.Request) bool {
 	if !isShort(r) || !strings.HasSuffix(r.URL.Path, "/append") { // a mux is slow to find that it has no route
 		return false
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // registerPersonalState adds the routes that store what an export has, and otherwise only a user can set. They are not
@@ -25,7 +24,7 @@ func (a *API) registerPersonalState() {
 	totals.Description = "For votes that were cast in another system. The numbers include the votes that the poll has, and none falls. " +
 		"Unless voters rises, nothing changes."
 	forOperators(a, totals, auth.ScopeMessages, func(ctx context.Context, tenant parley.TenantID, in *totalsInput) (*nothing, error) {
-		return done(a.admin(tenant).RaiseTotals(private.NewKey(), ctx, in.id(), parley.Seq(in.Seq), in.Body.Voters, in.Body.Totals))
+		return done(a.admin(tenant).RaiseTotals(ctx, in.id(), parley.Seq(in.Seq), in.Body.Voters, in.Body.Totals))
 	})
 }
 
@@ -86,12 +85,12 @@ func (a *API) hideAs(ctx context.Context, who parley.Identity, in *hideAsInput) 
 	}
 	for _, r := range in.Body.Messages {
 		hidden := parley.SeqRange{From: parley.Seq(r.From), To: parley.Seq(r.To)}
-		if err := a.service.ImportHidden(private.NewKey(), ctx, who, in.id(), hidden); err != nil {
+		if err := a.service.ImportHidden(ctx, who, in.id(), hidden); err != nil {
 			return nil, err
 		}
 	}
 	if in.Body.ConcealRead {
-		return done(a.service.ConcealRead(private.NewKey(), ctx, who, in.id()))
+		return done(a.service.ConcealRead(ctx, who, in.id()))
 	}
 	return done(nil)
 }

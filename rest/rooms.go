@@ -6,7 +6,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/private"
 )
 
 func (a *API) registerRooms() {
@@ -36,7 +35,7 @@ func (a *API) joinRoom(ctx context.Context, who parley.Identity, in *joinRoomInp
 func (a *API) banAsStaff(ctx context.Context, by parley.Identity, in *banInput) (*nothing, error) {
 	who, err := a.known(by.Tenant, in.User)
 	if err == nil && in.Body != nil && in.Body.DeleteMessages {
-		err = a.service.RefuseIfHeld(private.NewKey(), ctx, by, in.id())
+		err = a.service.RefuseIfHeld(ctx, by, in.id())
 	}
 	if err != nil {
 		return nil, err

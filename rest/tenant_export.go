@@ -9,7 +9,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/private"
 )
 
 const exportOperation = "export-conversation"
@@ -106,10 +105,10 @@ func (a *API) exportUsersHere(ctx context.Context, q userSelection) ([]exportedA
 		u := ExportedUser{Profile: ownProfile(info.Subject, profile), Account: accountOf(info.ID)}
 		u.Suspension = a.suspensionOf(parley.Identity{Tenant: q.Tenant, User: info.ID})
 		blocked := a.newNames()
-		if err := blocked.load(ctx, info.Blocks(private.NewKey())...); err != nil {
+		if err := blocked.load(ctx, info.Blocks()...); err != nil {
 			return nil, err
 		}
-		for _, other := range info.Blocks(private.NewKey()) {
+		for _, other := range info.Blocks() {
 			if name := blocked.of(other); name != "" {
 				u.Blocked = append(u.Blocked, name)
 			}

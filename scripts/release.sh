@@ -52,7 +52,6 @@ build() {
 }
 
 record_interfaces() {
-	git archive "$commit" -- . ':!bench/peers' ':!*test/*' | go run -C tools ./apistub | gzip -9n >"$recorded/go-api.txtar.gz"
 	gzip -9n <"$(find "$tree/docs" -name openapi.json)" >"$recorded/openapi.json.gz"
 	for dir in "${packages[@]}"; do
 		node tools/js/record-sdk.mjs "$tree/$dir" "$recorded/$(tr / - <<<"${dir#clients/}")-sdk"
@@ -106,11 +105,6 @@ stage_edits() {
 		awk 'NR == FNR {released[$1]; next} !($1 in released)' {"$recorded",$compat/testdata/unreleased}/calls.txt >"$work/unreleased"
 	fi
 	mkdir -p "$staged/$compat/testdata"
-	# The Go names that the commit lists as additions are now released.
-	local additions=$compat/testdata/go-additions.txt
-	if [ -s "$tree/$additions" ]; then
-		awk -F: 'NR == FNR {released[$1]; next} /^#/ || !($1 in released)' {"$tree",.}/"$additions" >"$staged/$additions"
-	fi
 	mv "$recorded" "$staged/$compat/testdata/"
 }
 

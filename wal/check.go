@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // identify notes which file has f's name now. Only the operating system's files have an identity.
@@ -22,9 +21,8 @@ func (l *Log) identify(f *file) (err error) {
 }
 
 // CheckFiles returns a logend.ErrGone if a file that has needed records, or will get some, was deleted, replaced or truncated.
-// Writes to such a file still succeed, but no start would find them. It costs a stat for each file, and is not part of the public API.
-func (l *Log) CheckFiles(key private.Key) error {
-	key.Check()
+// Writes to such a file still succeed, but no start would find them. It costs a stat for each file.
+func (l *Log) CheckFiles() error {
 	for _, f := range l.needed() {
 		if f.identity == nil {
 			continue

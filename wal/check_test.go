@@ -13,7 +13,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/private"
 )
 
 func openChecked(t *testing.T, dir string) *Log {
@@ -34,7 +33,7 @@ func TestCheckFilesIgnoresRecycling(t *testing.T) {
 	defer stop()
 	checking.Go(func() {
 		for ctx.Err() == nil {
-			if err := l.CheckFiles(private.NewKey()); err != nil {
+			if err := l.CheckFiles(); err != nil {
 				t.Error(err)
 				return
 			}
@@ -60,10 +59,10 @@ func TestCheckFilesCoversReplayedFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	l = openChecked(t, dir)
-	if err := errors.Join(l.CheckFiles(private.NewKey()), os.Remove(filepath.Join(dir, fileName(1)))); err != nil {
+	if err := errors.Join(l.CheckFiles(), os.Remove(filepath.Join(dir, fileName(1)))); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.CheckFiles(private.NewKey()); !errors.Is(err, logend.ErrGone) {
+	if err := l.CheckFiles(); !errors.Is(err, logend.ErrGone) {
 		t.Errorf("without the file of the first run: %v", err)
 	}
 }

@@ -1,14 +1,9 @@
 package wal
 
-import (
-	"runtime"
+import "runtime"
 
-	"github.com/parleychat/parley/internal/private"
-)
-
-// SetEmbedded marks the log of a store that is part of a program which may run only briefly. It is not part of the public API.
-func (o *Options) SetEmbedded(key private.Key) {
-	key.Check()
+// SetEmbedded marks the log of a store that is part of a program which may run only briefly.
+func (o *Options) SetEmbedded() {
 	o.embedded = true
 }
 

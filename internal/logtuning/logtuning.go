@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // Options returns the engine's options for the sizes in logs.Options. Zero selects the default.
@@ -23,6 +22,6 @@ func Options(writeBufferSize, cacheSize int) engine.Options {
 		// records of a batch, and let later ones of the same log pass them.
 		WaitingMax: math.MaxInt32,
 	}
-	o.SetEmbedded(private.NewKey())
+	o.SetEmbedded()
 	return o
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -49,7 +48,7 @@ func Log(fs vfs.FS, data string, confirm bool) (r Report, err error) {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	at, err := engine.ReadCut(private.NewKey(), fs, data)
+	at, err := engine.ReadCut(fs, data)
 	if err != nil {
 		return r, err
 	}

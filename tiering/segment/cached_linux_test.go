@@ -12,7 +12,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/direct"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // openDiverged opens a segment whose bytes on the disk and in the page cache can differ. The kernel keeps those of one
@@ -95,7 +94,7 @@ func TestDamagedCachedBlock(t *testing.T) {
 			if got, err := messages(r, 0, conversation(0), parley.SeqRange{From: 1, To: 99}); !errors.Is(err, ErrCorrupt) {
 				t.Errorf("%d messages: %v", len(got), err)
 			}
-			if image, known := r.CachedRow(private.NewKey(), s.rows[0].Key, make([]byte, sector)); known || image != nil {
+			if image, known := r.CachedRow(s.rows[0].Key, make([]byte, sector)); known || image != nil {
 				t.Errorf("the cached row is %q", image)
 			}
 			if image, err := findImage(r, s.rows[0].Key); !errors.Is(err, ErrCorrupt) {

@@ -6,15 +6,11 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
-
-	"github.com/parleychat/parley/internal/private"
 )
 
 // CheckSums verifies the checksums of a segment, which cover all its bytes. Unlike Verify, it decodes nothing and reads each
 // byte once and in order, so it can check a file while that is copied. It returns a *CorruptError or the error of r.
-// It is not part of the public API.
-func CheckSums(key private.Key, name string, r io.Reader, size int64) error {
-	key.Check()
+func CheckSums(name string, r io.Reader, size int64) error {
 	file := &Reader{named: named{name: name}}
 	if size < headerSize+footerSize {
 		return file.corrupt(size, "file too short (%d bytes)", size)
@@ -80,9 +76,7 @@ func skipBlocks(r io.Reader, id uint64, footerAt int64) (end int64, ahead []byte
 }
 
 // CheckDirectorySums is CheckSums for the file that WriteDirectory has made of the segment with an ID.
-// It is not part of the public API.
-func CheckDirectorySums(key private.Key, name string, id uint64, r io.Reader, size int64) error {
-	key.Check()
+func CheckDirectorySums(name string, id uint64, r io.Reader, size int64) error {
 	file := named{name: name}
 	leaves := (size - directoryFooterSize) / (leafSize + leafStartSize)
 	if size < directoryFooterSize || leaves*(leafSize+leafStartSize)+directoryFooterSize != size {

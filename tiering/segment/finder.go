@@ -4,7 +4,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/direct"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // Finder finds rows in many segments at the same time. It is used by the goroutine
@@ -96,9 +95,8 @@ func (a *asked) find(b []byte, err error) (image []byte, ok bool, _ error) {
 }
 
 // CachedRow looks for a row in the page cache. image is in buf, or nil if the segment has no such row. known is false
-// if a Finder must look, because the block is not cached, is larger than buf, or is damaged. It is not part of the public API.
-func (r *Reader) CachedRow(access private.Key, k Key, buf []byte) (image []byte, known bool) {
-	access.Check()
+// if a Finder must look, because the block is not cached, is larger than buf, or is damaged.
+func (r *Reader) CachedRow(k Key, buf []byte) (image []byte, known bool) {
 	if !r.filter.has(keyHash(k)) {
 		return nil, true
 	}

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 )
 
 const (
@@ -38,9 +37,8 @@ type seeker struct {
 	body     []byte
 }
 
-// NewSeeker returns a seeker that calls missed before a read that may wait for the disk. It is not part of the public API.
-func NewSeeker(key private.Key, missed func()) *seeker {
-	key.Check()
+// NewSeeker returns a seeker that calls missed before a read that may wait for the disk.
+func NewSeeker(missed func()) *seeker {
 	return &seeker{missed: missed}
 }
 

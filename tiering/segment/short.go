@@ -1,7 +1,5 @@
 package segment
 
-import "github.com/parleychat/parley/internal/private"
-
 // A short block ends with a run, before it reaches blockTarget, so that a read decodes little of other conversations.
 // Each one adds an entry to the index in memory. Those entries are charged to the block cache, and can take half of it.
 const (
@@ -21,9 +19,7 @@ type shortBlocks struct {
 
 // UseShortBlocks has the writer end blocks early while the cache can pay for their index. inputs are the segments that
 // the new one replaces. Merges leave a quarter of the limit to flushes, whose messages are read most.
-// It is not part of the public API.
-func (w *Writer) UseShortBlocks(key private.Key, c *BlockCache, inputs []*Reader) {
-	key.Check()
+func (w *Writer) UseShortBlocks(c *BlockCache, inputs []*Reader) {
 	s, raw := shortBlocks{cache: c, limit: c.indexLimit()}, uint64(0)
 	for _, r := range inputs {
 		s.credit += r.charged
@@ -60,9 +56,8 @@ func (s *shortBlocks) release() {
 }
 
 // ChargeIndex charges the reader's cache, until Close, for the index entries that full blocks would not need.
-// Call it before the reader is shared, if the segment can have short blocks. It is not part of the public API.
-func (r *Reader) ChargeIndex(key private.Key) {
-	key.Check()
+// Call it before the reader is shared, if the segment can have short blocks.
+func (r *Reader) ChargeIndex() {
 	if r.cache != nil && r.info.Raw <= shortSegmentMax+shortSegmentMax/8 { // an output can have more headers than its inputs
 		r.charged = max(int64(r.info.Blocks)-int64(r.info.Raw/blockTarget)-1, 0) * blockEntrySize
 		r.cache.index.Add(r.charged)

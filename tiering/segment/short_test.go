@@ -8,7 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 )
 
 func noError(t *testing.T, err error) {
@@ -43,7 +42,7 @@ func rewritten(t *testing.T, from *Reader, c *BlockCache, prepare func(*Writer))
 	noError(t, err)
 	r, err := OpenWith(fs, "s", ReaderOptions{Cache: c})
 	noError(t, err)
-	r.ChargeIndex(private.NewKey())
+	r.ChargeIndex()
 	return r
 }
 
@@ -73,7 +72,7 @@ func TestShortBlocksShareOneLimit(t *testing.T) {
 		most   int
 	}{{[]*Reader{full}, limit * 3 / 4}, {nil, limit}} {
 		for range 5 {
-			r := rewritten(t, full, c, func(w *Writer) { w.UseShortBlocks(private.NewKey(), c, step.inputs) })
+			r := rewritten(t, full, c, func(w *Writer) { w.UseShortBlocks(c, step.inputs) })
 			all, extra = append(all, r), extra+r.messageBlocks()-full.messageBlocks()
 			for _, run := range s.runs {
 				noError(t, readsBack(r, run))
@@ -96,7 +95,7 @@ func TestShortBlocksAreNotInherited(t *testing.T) {
 	c := NewBlockCache(1 << 20)
 	full, err := openBytes(t, encode(t, 1, manyRuns(20, 100), WriterOptions{}))
 	noError(t, err)
-	short := rewritten(t, full, c, func(w *Writer) { w.UseShortBlocks(private.NewKey(), c, nil) })
+	short := rewritten(t, full, c, func(w *Writer) { w.UseShortBlocks(c, nil) })
 	sealed := rewritten(t, short, c, func(*Writer) {})
 	if short.messageBlocks() != 20 || sealed.messageBlocks() != full.messageBlocks() {
 		t.Errorf("%d short blocks became %d, want 20 and %d", short.messageBlocks(), sealed.messageBlocks(), full.messageBlocks())

@@ -19,7 +19,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/timing"
 )
 
@@ -171,7 +170,7 @@ func (m *Member) retire(cause error) error {
 // its node keeps running, to say so.
 func (m *Member) LogGone() bool {
 	s := m.Store()
-	return m.logGone.Load() || (s != nil && s.Engine().LogGone(private.NewKey()))
+	return m.logGone.Load() || (s != nil && s.Engine().LogGone())
 }
 
 // alone reports whether the member is all that its node has, in a cluster of one shard.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -46,7 +45,7 @@ func (g *Group) Status() *Status { return g.status.Load() }
 func (g *Group) LogStats() wal.Stats { return g.storage.log.Stats() }
 
 // CheckLog lets the engine notice that files of the raft log are gone.
-func (c consensus) CheckLog() error { return c.storage.log.CheckFiles(private.NewKey()) }
+func (c consensus) CheckLog() error { return c.storage.log.CheckFiles() }
 
 // HasOtherVoters reports whether the shard could go on without this member.
 func (c consensus) HasOtherVoters() bool {

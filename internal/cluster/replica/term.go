@@ -12,7 +12,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // Term is one period in which this member leads.
@@ -172,7 +171,7 @@ func (g *Group) lead() {
 		if t.entry == nil || g.raft.Propose(t.entry) != nil { // refused during a transfer, which may fail
 			return
 		}
-		g.replica.Recycle(private.NewKey(), t.entry) // raft has made a copy; see TestRaftCopiesProposals
+		g.replica.Recycle(t.entry) // raft has made a copy; see TestRaftCopiesProposals
 		t.entry = nil
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/media"
 )
@@ -84,7 +83,7 @@ const (
 )
 
 func (f *Files) sweep() (pause time.Duration) {
-	if f.service.MayLackHolds(private.NewKey()) {
+	if f.service.MayLackHolds() {
 		return sweepFirst
 	}
 	sweep := func(shown media.Shown) error { return f.store.Sweep(f.pool.Context(), shown) }

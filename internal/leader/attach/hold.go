@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/media"
 )
 
@@ -22,7 +21,7 @@ func (f *Files) beforeHolds(shown media.Shown, deletion func(media.Shown) error)
 	defer leave()
 	return deletion(func(ctx context.Context, r *media.Record) (bool, error) {
 		leave()
-		end = f.service.BeginDestroying(private.NewKey())
+		end = f.service.BeginDestroying()
 		referenced, err := shown(ctx, r)
 		if referenced || (err != nil && !errors.Is(err, media.ErrHeld)) {
 			leave()
@@ -33,10 +32,10 @@ func (f *Files) beforeHolds(shown media.Shown, deletion func(media.Shown) error)
 
 // unlessHeld calls erase, which deletes a file whatever refers to it, unless the file's conversation is on hold.
 func (f *Files) unlessHeld(ctx context.Context, id parley.MediaID, erase func() error) error {
-	defer f.service.BeginDestroying(private.NewKey())()
+	defer f.service.BeginDestroying()()
 	r, err := f.store.Find(id)
 	if err == nil {
-		err = f.service.RefuseIfHeld(private.NewKey(), ctx, parley.Identity{Tenant: r.Tenant}, r.Conversation)
+		err = f.service.RefuseIfHeld(ctx, parley.Identity{Tenant: r.Tenant}, r.Conversation)
 	}
 	switch {
 	case errors.Is(err, parley.NoMedia) || errors.Is(err, parley.Held):

@@ -11,7 +11,6 @@ import (
 	"github.com/parleychat/parley/internal/access/ratelimit"
 	"github.com/parleychat/parley/internal/expiring"
 	"github.com/parleychat/parley/internal/leader/usecase"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -75,7 +74,7 @@ func (r *request) checkSlowMode() error {
 	if interval == 0 || r.member.Role() >= parley.RoleAdmin {
 		return nil
 	}
-	last := r.opts.Service.LastSlowSend(private.NewKey(), r.id.member(r.who.User))
+	last := r.opts.Service.LastSlowSend(r.id.member(r.who.User))
 	return mustWait("slow mode is on", min(last.Add(interval).Sub(r.opts.Now()), interval))
 }
 
@@ -115,7 +114,7 @@ func (r *request) countRings(ctx context.Context) {
 	for _, callee := range callees(r.who.User, r.member.Row) {
 		key, now := pairKey(r.who.User, callee.User()), r.opts.Now()
 		if r.ringWait(ctx, callee) > 0 {
-			r.opts.Service.CallState(private.NewKey()).Unrung.Set(r.id.member(callee.User()), r.id.seq, now, 2*usecase.RingTime)
+			r.opts.Service.CallState().Unrung.Set(r.id.member(callee.User()), r.id.seq, now, 2*usecase.RingTime)
 			continue
 		}
 		r.limits.unanswered.Take(key, 1, now)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/callstate"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -75,7 +74,7 @@ func (r *request) moveToJoin(ctx context.Context, c *call) error {
 	if err := r.conclude(ctx, c, final, row); err != nil {
 		return err
 	}
-	r.opts.Service.CallState(private.NewKey()).DenyPass(c.id.member(r.who.User), c.id.seq, r.opts.Now())
+	r.opts.Service.CallState().DenyPass(c.id.member(r.who.User), c.id.seq, r.opts.Now())
 	return errMoving
 }
 
@@ -84,6 +83,6 @@ func (r *request) moveToJoin(ctx context.Context, c *call) error {
 func (r *request) grantPass(c *call) {
 	now, row := r.opts.Now(), r.member.Row
 	if c.Moved && c.Joined && row.SlowMode() != 0 && now.Sub(time.UnixMicro(c.Ended)) < callstate.PassTime {
-		r.opts.Service.CallState(private.NewKey()).GrantPass(c.id.member(r.who.User), c.id.seq, now)
+		r.opts.Service.CallState().GrantPass(c.id.member(r.who.User), c.id.seq, now)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -50,7 +49,7 @@ func (e *Expirer) Late() time.Duration { return time.Duration(e.late.Load()) }
 // backlog, as after a long downtime, the pause is as long as the round was. It is work.Idle
 // if no message has a timer or a retention period.
 func (e *Expirer) Round() time.Duration {
-	if e.Service.MayLackHolds(private.NewKey()) {
+	if e.Service.MayLackHolds() {
 		return e.Every
 	}
 	ctx, began := e.Pool.Context(), time.Now()
@@ -104,7 +103,7 @@ func (e *Expirer) survey() {
 func (e *Expirer) endUserTimers() {
 	ctx := e.Pool.Context()
 	for wait := e.Every; ; wait = min(2*wait, surveyRetry) {
-		_, err := e.Service.EndUserTimers(private.NewKey(), ctx)
+		_, err := e.Service.EndUserTimers(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
 		}

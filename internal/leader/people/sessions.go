@@ -13,7 +13,6 @@ import (
 	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
@@ -97,7 +96,7 @@ func (s *Sessions) Authenticate(
 	s.adoptProfile(ctx, login.Identity, token)
 	s.connect(login.User, device.ID)
 	settings, features := chat.SettingsOf(s.Service), s.Service.Features()
-	if s.Service.CheckDeletes(private.NewKey(), login.Identity) != nil {
+	if s.Service.CheckDeletes(login.Identity) != nil {
 		features = append(features, "backend_deletes") // a released gateway would drop a new field
 	}
 	return login.Identity, &wire.Welcome{

@@ -13,7 +13,6 @@ import (
 	"github.com/parleychat/parley/internal/leader/people"
 	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -135,10 +134,10 @@ func (h conversations) HandleChangeMembers(ctx context.Context, j *work.Job) (*w
 			parley.BadRequest, len(q.Add), removals, removeMax)
 	}
 	if q.DeleteMessages {
-		if err := h.service.CheckDeletes(private.NewKey(), who); err != nil {
+		if err := h.service.CheckDeletes(who); err != nil {
 			return nil, err
 		}
-		if err := h.service.RefuseIfHeld(private.NewKey(), ctx, who, c); err != nil {
+		if err := h.service.RefuseIfHeld(ctx, who, c); err != nil {
 			return nil, err
 		}
 	}

@@ -22,7 +22,6 @@ import (
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/memory"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -161,7 +160,7 @@ func (x *Replies) AppendPart(
 	if err == nil {
 		err = x.add(id, r, by.User.IsZero(), offset, text)
 	}
-	r.withheld = r.withheld || (len(r.text) > had && x.opts.Service.CheckDeletes(private.NewKey(), by) != nil)
+	r.withheld = r.withheld || (len(r.text) > had && x.opts.Service.CheckDeletes(by) != nil)
 	size, stop = len(r.text), r.stop
 	if err == nil && offset+len(text) == size && part != (Part{}) {
 		r.high = part.High

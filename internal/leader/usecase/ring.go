@@ -8,7 +8,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/callstate"
-	"github.com/parleychat/parley/internal/private"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -70,7 +69,7 @@ func ringsUntil(ctx context.Context, s *chat.Service, who parley.Identity, m *pa
 
 // mayRing reports whether the author of a call's message may ring a user.
 func mayRing(ctx context.Context, s *chat.Service, who parley.Identity, m *parley.Message, now time.Time) (bool, error) {
-	unrung, _ := s.CallState(private.NewKey()).Unrung.Get(callstate.Member{Conversation: m.Conversation, User: who.User}, now)
+	unrung, _ := s.CallState().Unrung.Get(callstate.Member{Conversation: m.Conversation, User: who.User}, now)
 	if m.From == who.User || unrung == m.Seq {
 		return false, nil
 	}

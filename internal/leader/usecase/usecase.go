@@ -9,7 +9,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/private"
 )
 
 // User returns the user with a subject.
@@ -63,7 +62,7 @@ type Settings struct {
 // Apply makes the changes in order. An error stops it, and the earlier changes stay.
 func (to Settings) Apply(ctx context.Context, s *chat.Service, who parley.Identity, c parley.ConversationID) (err error) {
 	if to.Timer != nil {
-		err = s.CheckDeletes(private.NewKey(), who)
+		err = s.CheckDeletes(who)
 	}
 	if err == nil && to.Title != nil {
 		err = s.Rename(ctx, who, c, *to.Title)

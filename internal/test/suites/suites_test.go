@@ -52,7 +52,7 @@ func TestChangesSelectSuites(t *testing.T) {
 		{"web/test/chat.test.mjs", "web-test", "react-test web-check server-sdks-test"},
 		{"web/test/server.mjs", "web-test react-test/design server-sdks-test manual-examples", "kotlin-test"},
 		{"clients/react-native/test/app.test.mjs", "react-native-test", "react-test kotlin-test"},
-		{"tools/apicheck/compare_test.go", "internal/test/compat", "node"},
+		{"tools/go.mod", "internal/test/compat", "node"},
 		{"scripts/rest.sh", "rest-check", "wal node web-test js-test"},
 		{"scripts/released.sh", "lint-go lint-js internal/test/clustertest", "wal web-test"},
 		{"scripts/tools.sh", "wal web-test", ""},

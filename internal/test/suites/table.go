@@ -102,7 +102,7 @@ func buildOf(name string) string {
 var unnamedInputs = map[string][]string{
 	".":                         {everything},
 	"internal/test/suites":      {everything},
-	"internal/test/compat":      {product, "tools/apicheck/*", "tools/apistub/*", "tools/go.*", "bin/released"},
+	"internal/test/compat":      {product, "tools/go.*", "bin/released"},
 	"internal/test/reactions":   {"*_test.go"},
 	"internal/benchrecord":      {"*.md", "*.tmpl"},
 	"internal/mls":              {"mls"},
