@@ -25,13 +25,16 @@ for message in Request Send Acknowledge Mark ServerMessage Sent Message Reaction
 done
 protoc --plugin=bin/protoc-gen-go --plugin=bin/protoc-gen-go-vtproto \
 	--go_out="$out" --go_opt=paths=source_relative \
-	--go-vtproto_out="$out" --go-vtproto_opt=paths=source_relative,features=marshal+unmarshal+unmarshal_unsafe+size+pool \
+	--go-vtproto_out="$out" --go-vtproto_opt=paths=source_relative,features=marshal+unmarshal_unsafe+size+pool \
 	"${pooled[@]}" wire/parley.proto
 
 # What a reader does not know it reads over. The generated code would keep it,
 # which costs memory that strangers choose, and keep it unchecked: a group with a
 # wrong end makes whoever prints the message panic.
 sed -i '/m.unknownFields = append(m.unknownFields, /d' "$out/wire/parley_vtproto.pb.go"
+
+# Fields share one buffer, so an append to a bytes field must not overwrite the next field.
+sed -i -E '/^\s*m\.\w+ = (append\(m\.\w+, )?dAtA\[/s/iNdEx:postIndex/&:postIndex/' "$out/wire/parley_vtproto.pb.go"
 
 # protoc only parses the schema here, so any version of it makes the same code.
 # Its own is not written down, or each machine would make another file.

@@ -97,3 +97,31 @@ func BenchmarkMask(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkUnmarshal measures the decoding of messages that own their memory, such as requests that wait for a worker.
+func BenchmarkUnmarshal(b *testing.B) {
+	page := &Page{}
+	for range 50 {
+		page.Items = append(page.Items, &Item{Message: benchPush().Message})
+	}
+	b.Run("history", func(b *testing.B) { benchUnmarshal(b, requests()["history"]) })
+	b.Run("send", func(b *testing.B) { benchUnmarshal(b, benchSend()) })
+	b.Run("message", func(b *testing.B) { benchUnmarshal(b, benchPush().Message) })
+	b.Run("page", func(b *testing.B) { benchUnmarshal(b, &ServerMessage{Page: page}) })
+}
+
+func benchUnmarshal[M any, P interface {
+	*M
+	MarshalVT() ([]byte, error)
+	UnmarshalVT([]byte) error
+}](b *testing.B, m P) {
+	b.Helper()
+	encoded, err := m.MarshalVT()
+	b.ReportAllocs()
+	for err == nil && b.Loop() {
+		err = P(new(M)).UnmarshalVT(encoded)
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+}

@@ -266,6 +266,20 @@ func TestUnknownFieldsAreNotKept(t *testing.T) {
 	}
 }
 
+func TestUnmarshalOwnsItsMemory(t *testing.T) {
+	want := &Send{Conversation: conversation, Text: "hello", Media: [][]byte{{1}, {2}}}
+	encoded, err := want.MarshalVT()
+	got := &Send{}
+	if err := errors.Join(err, got.UnmarshalVT(encoded)); err != nil {
+		t.Fatal(err)
+	}
+	clear(encoded)
+	_, _ = append(got.Conversation, "1234567"...), append(got.Media[0], "123"...)
+	if !proto.Equal(got, want) {
+		t.Errorf("after changing the input and appending to fields: %v, want %v", got, want)
+	}
+}
+
 func TestBadServerMessages(t *testing.T) {
 	var d ServerMessageDecoder
 	for p, payloads := range map[Subprotocol][]string{

@@ -1,5 +1,5 @@
 // Command generate is a protoc plugin. From the declarations on the fields of Request it writes the table of
-// package requests, the leader's dispatch and the shape checks of package wire.
+// package requests, the leader's dispatch and the shape checks of package wire. It also writes wire's UnmarshalVT methods.
 package main
 
 import (
@@ -45,6 +45,7 @@ func generate(p *protogen.Plugin) error {
 	imports := fmt.Sprintf("import (\n%q\n\n%q\n%q\n)", "context", module+"/internal/leader/work", module+"/wire")
 	writeDispatch(create("internal/leader/request/dispatch.pb.go", "request", imports), all)
 	writeChecks(create("wire/parley_check.pb.go", "wire", ""), all)
+	writeUnmarshal(create("wire/parley_unmarshal.pb.go", "wire", `import "bytes"`), p.FilesByPath["wire/parley.proto"].Messages)
 	return nil
 }
 
