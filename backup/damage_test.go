@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -110,6 +111,7 @@ func forEachLocation(t *testing.T, test func(*testing.T, *filledLocation)) {
 
 func (l *filledLocation) wantSound(t *testing.T) {
 	t.Helper()
+	defer strict.Check(t)
 	noError(t, l.restore())
 	if r, err := Verify(t.Context(), l.store, VerifyOptions{Sample: 1}); err != nil || len(r.Flaws) > 0 {
 		t.Fatalf("verify: %+v, %v", r, err)

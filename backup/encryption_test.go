@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -35,7 +36,7 @@ func TestANewKeyForcesOneFullBackup(t *testing.T) {
 		s.restored(place, first.ID, s.sent)
 		s.restored(keys[len(keys)-1:].Wrap(s.place, ""), "", s.sent)
 		if r, err := Verify(t.Context(), place, VerifyOptions{Sample: 1}); err != nil || len(r.Flaws) > 0 {
-			t.Errorf("verify: %+v, %v", r, err)
+			t.Errorf(strict.Marker+"verify: %+v, %v", r, err)
 		}
 	}
 	keys, err := encrypted.Load(file)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wal"
 )
@@ -120,6 +121,7 @@ func TestRestoreToAnyMoment(t *testing.T) {
 
 // A restore with a log breaks off anywhere, and the power goes: the next one ends it.
 func TestReplayBreaksOffAnywhere(t *testing.T) {
+	strict.Test(t)
 	s := newShop(t)
 	s.mustBack()
 	for range 3 {
@@ -143,6 +145,7 @@ func TestReplayBreaksOffAnywhere(t *testing.T) {
 }
 
 func TestGapIsNotPassedOver(t *testing.T) {
+	strict.Test(t)
 	s := newShop(t)
 	s.mustBack()
 	s.grow()
@@ -232,6 +235,7 @@ func TestPruneLeavesTheLog(t *testing.T) {
 // Who was erased is erased in every store that is restored, whatever is left of the log: also
 // behind an earlier restore, and where there never was a log.
 func TestErasuresOutlast(t *testing.T) {
+	strict.Test(t)
 	s := newShop(t)
 	b := s.mustBack()
 	s.grow()

@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -157,6 +158,7 @@ func (s *shop) restored(place object.Store, id string, messages int) {
 
 func (s *shop) check(disk vfs.FS, messages int) {
 	s.t.Helper()
+	defer strict.Check(s.t)
 	e := openStore(s.t, disk, "new/data")
 	n := 0
 	for m, err := range e.Read(s.t.Context(), e.Partition(parley.DefaultTenant, shopRoom), shopRoom, parley.SeqRange{From: 1, To: 1 << 40}) {
@@ -178,6 +180,7 @@ func (s *shop) check(disk vfs.FS, messages int) {
 // sound verifies the place.
 func (s *shop) sound() {
 	s.t.Helper()
+	defer strict.Check(s.t)
 	r, err := Verify(s.t.Context(), s.place, VerifyOptions{Sample: 1})
 	if err != nil || len(r.Flaws) > 0 {
 		s.t.Fatalf("%v: %q", err, r.Flaws)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -108,6 +109,7 @@ func withoutEnd(s object.Store) *object.Faulty {
 // At each call of Create a whole Prune comes between, while there is much to build upon that is
 // old: the last backup, and what two runs have sent that broke off.
 func TestPruneBesideCreate(t *testing.T) {
+	strict.Test(t)
 	for at := 1; ; at++ {
 		s := newShop(t)
 		s.mustBack()
@@ -160,6 +162,7 @@ func TestOrphansGo(t *testing.T) {
 
 // A run takes so long that Prune forgets an earlier one, on which it builds.
 func TestPruneBesideALongRun(t *testing.T) {
+	strict.Test(t)
 	s := newShop(t)
 	broken := &object.Faulty{Store: s.place, Fault: func(call, name string) object.Fault {
 		if call == "put" && strings.HasPrefix(name, backups) {

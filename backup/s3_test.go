@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -54,7 +55,7 @@ func TestS3(t *testing.T) {
 	}
 	r, err := Verify(t.Context(), place, VerifyOptions{Sample: 1})
 	if err != nil || r.Backups != 2 || r.Read == 0 || len(r.Flaws) > 0 {
-		t.Errorf("verify: %v, %+v", err, r)
+		t.Errorf(strict.Marker+"verify: %v, %+v", err, r)
 	}
 	s.restored(place, "", s.sent)
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // legVariable has this test binary be the process of a leg, or a victim.
@@ -110,7 +112,7 @@ func TestPrices(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Failed() {
-		t.Errorf("%v", r.Violations)
+		t.Errorf(strict.Marker+"%v", r.Violations)
 	}
 	if m := r.Baselines["all-promises"]; m["messages"] < 2900 || m["marks_per_msg"] == 0 || m["ratio"] <= 0 {
 		t.Errorf("with all promises: %v", m)
@@ -164,7 +166,7 @@ func TestEngineRecovery(t *testing.T) {
 			t.Fatal(err)
 		}
 		if r.Failed() || r.Metrics["messages"] < 2900 || r.Metrics["open_s"] <= 0 || (r.Metrics["marks"] > 0) != (c.semantics == SemanticsFull) {
-			t.Errorf("%+v: %v, %v", c, r.Metrics, r.Violations)
+			t.Errorf(strict.Marker+"%+v: %v, %v", c, r.Metrics, r.Violations)
 		}
 	}
 }
@@ -179,7 +181,7 @@ func TestEngineCold(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Failed() || r.Metrics["cold_msgs_per_s"] <= 0 || r.Metrics["loads"] <= 0 || r.Baselines["resident-alone"]["ratio"] <= 0 {
-		t.Errorf("%v, %v, %v", r.Metrics, r.Baselines, r.Violations)
+		t.Errorf(strict.Marker+"%v, %v, %v", r.Metrics, r.Baselines, r.Violations)
 	}
 	t.Log(r.Params["memory_limit"], r.Metrics["limited_memory_mb_max"])
 	if r.Params["memory_limit"] == "" {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestEngineDaily(t *testing.T) {
@@ -22,7 +24,7 @@ func TestEngineDaily(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Failed() || r.Metrics["peak_msgs_per_s"] <= 0 {
-		t.Errorf("violations %v, metrics %v", r.Violations, r.Metrics)
+		t.Errorf(strict.Marker+"violations %v, metrics %v", r.Violations, r.Metrics)
 	}
 	r.Series = append(r.Series, Interval{At: 100, Debt: 12345}) // a stalled machine may have made none
 	var picture strings.Builder

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // brief is a run of a few thousand messages.
@@ -26,7 +28,7 @@ func runEngine(t *testing.T, o EngineOptions) *Report {
 		t.Fatal(err)
 	}
 	if r.Failed() {
-		t.Errorf("%d violations: %v", int(r.Metrics["violations"]), r.Violations)
+		t.Errorf(strict.Marker+"%d violations: %v", int(r.Metrics["violations"]), r.Violations)
 	}
 	return r
 }
@@ -95,7 +97,7 @@ func TestEngineReads(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Failed() {
-		t.Errorf("%v", r.Violations)
+		t.Errorf(strict.Marker+"%v", r.Violations)
 	}
 	for _, name := range []string{"head", "merged", "unmerged"} {
 		if r.Metrics["reads_"+name] < 1 || r.Metrics["read_us_"+name+"_p50"] <= 0 {

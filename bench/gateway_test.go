@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -40,7 +41,7 @@ func gatewayRunOf(t *testing.T, executable string, o GatewayOptions) *Report {
 		t.Fatal(err)
 	}
 	if r.Failed() {
-		t.Fatalf("%d violations: %q", int(r.Metrics["violations"]), r.Violations)
+		t.Fatalf(strict.Marker+"%d violations: %q", int(r.Metrics["violations"]), r.Violations)
 	}
 	checkPicture(t, r)
 	return r

@@ -7,6 +7,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/bench/sockets"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -18,7 +19,7 @@ func overloadRunOf(t *testing.T, o GatewayOptions) *Report {
 		t.Fatal(err)
 	}
 	if r.Failed() || r.Metrics["probes"] == 0 {
-		t.Fatalf("violations %q, metrics %v", r.Violations, r.Metrics)
+		t.Fatalf(strict.Marker+"violations %q, metrics %v", r.Violations, r.Metrics)
 	}
 	return r
 }

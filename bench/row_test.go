@@ -3,6 +3,8 @@ package bench
 import (
 	"strings"
 	"testing"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // TestFanout goes through a few sizes. Lists move where they are to, and nowhere else.
@@ -34,7 +36,7 @@ func TestLists(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Failed() || r.Metrics["sync_msgs_per_s"] <= 0 {
-		t.Errorf("%v, %v", r.Violations, r.Metrics)
+		t.Errorf(strict.Marker+"%v, %v", r.Violations, r.Metrics)
 	}
 	inTextAndPicture(t, r, "250 conversations", "badge cold, ms")
 }

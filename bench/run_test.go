@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -32,11 +33,15 @@ func runOnce(t *testing.T, o RunOptions) *Report {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if r.Failed() {
+		strict.Test(t)
+	}
 	return r
 }
 
 func wantNoViolation(t *testing.T, r *Report) {
 	t.Helper()
+	defer strict.Check(t)
 	if r.Failed() {
 		t.Fatalf("%v violations: %s", r.Metrics["violations"], strings.Join(r.Violations, "\n"))
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestTargetRunsEveryWorkload(t *testing.T) {
@@ -22,7 +24,7 @@ func TestTargetRunsEveryWorkload(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Failed() || len(r.Workloads) != len(o.loads()) || !strings.Contains(text.String(), "a second? Unknown at --scale") {
-		t.Errorf("got:\n%s", &text)
+		t.Errorf(strict.Marker+"got:\n%s", &text)
 	}
 	for _, w := range r.Workloads {
 		// Only the steady state has a number of messages. A stall can leave the others' windows empty.

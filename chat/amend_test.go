@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // everywhere checks what stands: as it is, after a replay of the log, and with all rows
@@ -151,6 +152,7 @@ func TestNobodySendsByAnEdit(t *testing.T) {
 
 // Who was removed sees no change that came after.
 func TestFormerMembersSeeNoLaterChange(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(4)
 	ctx := t.Context()
@@ -538,6 +540,7 @@ func TestAmendmentsInPages(t *testing.T) {
 
 // Who came after a message hears of no change of it.
 func TestNewcomersHearNoOldMessage(t *testing.T) {
+	strict.Test(t)
 	for _, members := range []int{2, rules.ListedOnceMin + 1} { // the latter are listed once for a group of the log
 		heard := &recorder{}
 		w := open(t, Options{Deliverer: heard})

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // attempt is somebody who tries something in a conversation.
@@ -236,6 +237,7 @@ func TestMatrix(t *testing.T) {
 }
 
 func holdToMatrix(t *testing.T, flushed bool) {
+	defer strict.Check(t)
 	w := open(t, Options{Engine: engine.Options{Partitions: 1, HeadSize: 16 << 20}})
 	u := w.users(5)
 	for _, row := range matrix {

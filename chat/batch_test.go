@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // batches is a client of batches: each holds sends to many direct
@@ -137,6 +138,7 @@ func BenchmarkSubject(b *testing.B) {
 
 // A batch is answered item by item, in the order in which they were added.
 func TestBatchAnswersEach(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{BodyMax: 100})
 	u := w.users(3)
 	c := w.direct(u[0], u[1])

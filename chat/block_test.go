@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // seen are the sequences that a user can read.
@@ -23,6 +24,7 @@ func (w *world) seen(u Login, c parley.ConversationID) (list []parley.Seq) {
 }
 
 func TestBlock(t *testing.T) {
+	strict.Test(t)
 	heard := &recorder{}
 	w := open(t, Options{Deliverer: heard})
 	u := w.users(3)

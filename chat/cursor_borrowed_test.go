@@ -8,9 +8,11 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestBorrowedCursor(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(2)
 	c := w.direct(u[0], u[1])

@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // phone is a device with a token of its own.
@@ -178,6 +179,7 @@ func TestLoginOfAnOldUserWhenRowsAreMany(t *testing.T) {
 }
 
 func TestRevokedStaysOut(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	expires := w.clock.now().Add(time.Hour)
 	ann, err := w.loginWith("ann", phone(1, expires))

@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -244,6 +245,7 @@ func TestExpiryAfterAWeek(t *testing.T) {
 
 // What comes between the look at a conversation and its command is looked at, too.
 func TestExpiryBesideSends(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u, ctx := w.users(2), t.Context()
 	c := w.direct(u[0], u[1])

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // channelOf makes a channel with followers.
@@ -25,6 +26,7 @@ func (w *world) channelOf(owner Login, followers ...Login) parley.ConversationID
 }
 
 func TestChannel(t *testing.T) {
+	strict.Test(t)
 	heard := &recorder{}
 	w := open(t, Options{Deliverer: heard})
 	u := w.users(6)
@@ -311,6 +313,7 @@ func (m *channelModel) unread(n int) (unread uint64) {
 
 // Channels are held to a model, whatever their staff and their followers do.
 func TestChannelsAtRandom(t *testing.T) {
+	strict.Test(t)
 	seeds := setting(t, "PARLEY_SEEDS", 12)
 	for seed := uint64(1); seed <= seeds; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 7))
@@ -414,6 +417,7 @@ func (m *channelModel) promote(w *world, u []Login, n, owner int, role parley.Ro
 }
 
 func (m *channelModel) compare(w *world, u []Login) {
+	defer strict.Check(w.t)
 	members := 0
 	for n := range u {
 		if m.users[n].role != 0 {
@@ -437,6 +441,7 @@ func (m *channelModel) compare(w *world, u []Login) {
 }
 
 func (m *channelModel) compareMessages(w *world, u Login, n int) {
+	defer strict.Check(w.t)
 	for _, it := range w.history(u, m.id) {
 		seq := int(it.Message.Seq)
 		if seq == 0 || m.log[seq-1].deleted != it.Message.Deleted {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // shape writes a page as its ranges: 1-3 for messages, (4-6) for what is
@@ -28,6 +29,7 @@ func shape(p Page) string {
 }
 
 func TestHistoryShowsWhatIsYours(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(3)
 	ctx := t.Context()

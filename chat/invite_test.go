@@ -9,9 +9,11 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestInvitations(t *testing.T) {
+	strict.Test(t)
 	heard := &recorder{}
 	w := open(t, Options{Deliverer: heard, GroupMax: 6})
 	u := w.users(9)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // crowd is a user with many conversations, of every kind.
@@ -161,6 +162,7 @@ func (x *crowd) same(what string, got, due []State) {
 // compare holds lists, badge and sync to what each conversation says of itself.
 func (x *crowd) compare(when string) {
 	x.t.Helper()
+	defer strict.Check(x.t)
 	all := x.all()
 	for _, archived := range []bool{false, true} {
 		top := inTurn(all, func(st *State) bool { return st.Archived == archived && st.Pinned })
@@ -236,6 +238,7 @@ func TestSyncOfMany(t *testing.T) {
 }
 
 func testSyncOfMany(t *testing.T, conversations, limit int) {
+	defer strict.Check(t)
 	x := newCrowd(t, conversations)
 	d := newDevice(x.ann)
 	for round := range 12 {

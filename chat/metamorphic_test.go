@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -83,13 +84,13 @@ func runPlan(t *testing.T, seed uint64, users []Login, sum *morphs) error {
 		}
 		hash, users, err := m.run()
 		if err != nil {
-			return fmt.Errorf("run %d, %d partitions, life %d, %s: %w", i, n, m.lives, m.described(), err)
+			return strict.Errorf("run %d, %d partitions, life %d, %s: %w", i, n, m.lives, m.described(), err)
 		}
 		if other, ok := hashes[n]; ok && other != hash {
-			return fmt.Errorf("run %d, %d partitions, %s: another state than before", i, n, m.described())
+			return strict.Errorf("run %d, %d partitions, %s: another state than before", i, n, m.described())
 		}
 		if lists != "" && lists != users {
-			return fmt.Errorf("run %d, %d partitions, %s: other lists than before", i, n, m.described())
+			return strict.Errorf("run %d, %d partitions, %s: other lists than before", i, n, m.described())
 		}
 		hashes[n], lists = hash, users
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // An erased user is unknown by his subject and his id, also after a restart; what he
@@ -63,6 +64,7 @@ func TestEnterWithRevokedToken(t *testing.T) {
 }
 
 func TestInspect(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	ctx := t.Context()
 	ann, bob := w.user("ann"), w.user("bob")

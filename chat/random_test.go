@@ -13,12 +13,14 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // TestRandom does what users do, at random, and holds every answer to the model.
 // PARLEY_SEED runs one seed, PARLEY_SEEDS that many.
 func TestRandom(t *testing.T) {
+	strict.Test(t)
 	seeds := testenv.Depth[uint64](2, 10, 30)
 	first, last := testenv.Seeds(t, seeds)
 	for seed := first; seed <= last; seed++ {
@@ -258,6 +260,7 @@ func message(u Login, d *parley.Draft) modelMessage {
 }
 
 func (x *random) sendResult(u Login, d *parley.Draft, o Outcome) {
+	defer strict.Check(x.t)
 	seq, code := x.model.send(d.Conversation, message(u, d))
 	if code == parley.OK {
 		key := sender{d.Stream, d.Conversation}
@@ -344,6 +347,7 @@ func (x *random) prefer(u Login, c parley.ConversationID) {
 
 // readHistory reads a page and looks at every sequence of it.
 func (x *random) readHistory(u Login, c parley.ConversationID) {
+	defer strict.Check(x.t)
 	from := parley.Seq(x.rng.IntN(40))
 	page, err := x.History(x.t.Context(), u.Identity, c, parley.SeqRange{From: from, To: from + parley.Seq(x.rng.IntN(60))}, x.rng.IntN(2) == 0)
 	r := x.model.rooms[c]
@@ -513,6 +517,7 @@ func (x *random) sync(d *device) (more bool) {
 // converge syncs a device to the end: it holds what the server shows, and so
 // does one that got all its pages in another order, some twice.
 func (x *random) converge(d *device) {
+	defer strict.Check(x.t)
 	for n := 0; x.sync(d); n++ {
 		if n > 200 {
 			x.t.Fatal("a listing does not end, though nothing changes")

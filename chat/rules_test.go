@@ -13,11 +13,13 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/fair"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // A stranger, a member of another tenant and a former member learn nothing of a
 // conversation, not even whether it exists.
 func TestStrangersLearnNothing(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(4)
 	other, err := w.Login(t.Context(), 7, "user-0", Device{})
@@ -86,6 +88,7 @@ func attempts(w *world, s Login, c parley.ConversationID) map[string]error {
 // The rules are apply's too, where the service did not ask or the answer has
 // changed since.
 func TestApplyRefusesStrangers(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(3)
 	c := w.group(u[0], u[1])
@@ -209,6 +212,7 @@ func TestUserCommandsAreHeldToTheirPartition(t *testing.T) {
 
 // A number stands for one message for ever, and is not lost to a refusal.
 func TestNumbers(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{BodyMax: 1000})
 	u := w.users(2)
 	c := w.direct(u[0], u[1])
@@ -262,6 +266,7 @@ func TestNumbers(t *testing.T) {
 
 // A forgotten stream is not taken for a new one: its client is told to look.
 func TestForgottenStreams(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(2)
 	c := w.direct(u[0], u[1])
@@ -613,6 +618,7 @@ func TestInheritance(t *testing.T) {
 
 // A conversation is of one tenant, whatever else fits.
 func TestTenantsAreApart(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{Engine: engine.Options{Partitions: 1}})
 	u := w.users(2)
 	c := w.direct(u[0], u[1])
@@ -631,6 +637,7 @@ func TestTenantsAreApart(t *testing.T) {
 
 // Every number of a long run is found, wherever the search begins.
 func TestEveryNumberIsFound(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(4)
 	for peer, speaks := range map[int]func(seq int) bool{ // whether the peer does
@@ -706,6 +713,7 @@ func TestFarRepeatsAreFew(t *testing.T) {
 // What many sent together is found together, also where much stands between it and what they sent
 // later.
 func TestRepeatsStandTogether(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(251)
 	c := w.group(u[0], u[1:]...)

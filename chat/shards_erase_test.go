@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // erasable is a user of shard 0 with a message on every shard, each reported.
@@ -62,6 +63,7 @@ func (x *erasable) finish() error {
 
 func (x *erasable) wantErased() {
 	x.Helper()
+	defer strict.Check(x)
 	for i, w := range x.on {
 		if subject, known := w.Subject(x.ann.User); known {
 			x.Errorf("shard %d still knows %q", i, subject)

@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -117,6 +118,7 @@ func TestShardsRecordPartitions(t *testing.T) {
 }
 
 func TestShardsCreateOnce(t *testing.T) {
+	strict.Test(t)
 	f, ctx := newFleet(t, Options{}), t.Context()
 	by := f.user(0)
 	for i := range 8 {
@@ -224,6 +226,7 @@ func TestShardStopsDuringBlock(t *testing.T) {
 }
 
 func TestShardsHideReads(t *testing.T) {
+	strict.Test(t)
 	f, ctx := newFleet(t, Options{}), t.Context()
 	ann := f.user(0)
 	bob, c := f.peerOf(ann, 1, 2)
@@ -274,6 +277,7 @@ func TestShardsHideReads(t *testing.T) {
 
 // A conversation that is listed by the hour must not pass the cursor when its peer's home returns.
 func TestShardReturnsDuringSync(t *testing.T) {
+	strict.Test(t)
 	f, ctx := newFleet(t, Options{}), t.Context()
 	ann, w := f.user(2), f.on[2]
 	bob, direct := f.peerOf(ann, 1, 2)
@@ -334,6 +338,7 @@ func TestShardsRevokeKeys(t *testing.T) {
 }
 
 func TestSplitCarriesRows(t *testing.T) {
+	strict.Test(t)
 	f, ctx := newFleet(t, Options{}), t.Context()
 	parent, child := f.on[0], f.on[1]
 	f.check(Outbox{parent.Service}.SetEnabled(ctx, true))

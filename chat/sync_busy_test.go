@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/merge"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // busyAccount has 25 conversations whose last change is known only by the hour, and one that keeps changing.
@@ -52,6 +53,7 @@ func TestSyncEndsWhileMessagesArrive(t *testing.T) {
 // syncBusy treats the accounts as one user's shards, of which the first gets a message before each page.
 func syncBusy(t *testing.T, accounts []busyAccount) {
 	t.Helper()
+	defer strict.Check(t)
 	all := shard.Map{{From: 0, To: 1}, {From: 1, To: 2}}[:len(accounts)]
 	shards := merge.Shards{Map: func() shard.Map { return all }}
 	summary := func(st State) merge.Summary {

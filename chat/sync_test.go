@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // list syncs from a cursor to the end of the listing. Between two pages it calls
@@ -46,6 +47,7 @@ func conversations(states []State) (list []parley.ConversationID) {
 // What moves to the front of a listing while it is under way is still in it, or
 // a device would take it for gone.
 func TestNothingIsMissedBetweenPages(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(8)
 	var rooms []parley.ConversationID
@@ -96,6 +98,7 @@ func TestNothingIsMissedBetweenPages(t *testing.T) {
 // What a user does between two pages is told by those that follow, also where only the hour
 // of it is known: in a conversation with one he has blocked, and where he leaves.
 func TestOwnChangesBetweenPages(t *testing.T) {
+	strict.Test(t)
 	for name, change := range map[string]func(w *world, u Login, c parley.ConversationID) error{
 		"pinned": func(w *world, u Login, c parley.ConversationID) error {
 			return w.Pin(w.t.Context(), u.Identity, c, true)
@@ -145,6 +148,7 @@ func TestOwnChangesBetweenPages(t *testing.T) {
 // A device drops what a listing of everything does not name. So that names also what moves
 // to the front each time before its turn comes.
 func TestAuthoritativeNamesAll(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	u := w.users(4)
 	blocked, a, b := w.direct(u[0], u[1]), w.direct(u[0], u[2]), w.direct(u[0], u[3])

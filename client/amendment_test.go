@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -50,6 +51,7 @@ func (e *remote) check() {
 
 func (d *device) untilTexts(n int, want ...string) {
 	d.t.Helper()
+	defer strict.Check(d.t)
 	d.until("it holds "+strings.Join(want, ", "), func() bool {
 		messages, _, err := d.Messages(room(n), parley.SeqRange{})
 		if err != nil || len(messages) != len(want) {

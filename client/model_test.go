@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -447,6 +448,7 @@ func (m *model) page(user string, h *wire.History) *wire.ServerMessage {
 // devices hold in the end what the server does. PARLEY_CLIENT_SEEDS says how
 // many seeds.
 func TestEachDraftIsStoredOnceOrFails(t *testing.T) {
+	strict.Test(t)
 	seeds := 3
 	if n, err := strconv.Atoi(os.Getenv("PARLEY_CLIENT_SEEDS")); err == nil {
 		seeds = n
@@ -474,6 +476,7 @@ func token(user string) func(context.Context) (string, error) {
 }
 
 func runModel(t *testing.T, seed uint64) *model {
+	defer strict.Check(t)
 	m := newModel(t, seed)
 	r := rand.New(rand.NewPCG(seed, 1))
 	const each = 120

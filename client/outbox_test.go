@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -53,6 +54,7 @@ func TestDraftsWaitForAConnection(t *testing.T) {
 // A pipelined client with a refusal in the middle: the drafts behind it are
 // refused with it, and none overtakes another.
 func TestRefusalInTheMiddleKeepsOrder(t *testing.T) {
+	strict.Test(t)
 	both(t, func(t *testing.T, p wire.Subprotocol) {
 		s := newServer(t)
 		d := start(t, testOptions(s, p, nil))
@@ -425,6 +427,7 @@ func TestForgottenFreshStreamNeedsAnotherLogin(t *testing.T) {
 }
 
 func TestUnansweredIsSentAgainInOrder(t *testing.T) {
+	strict.Test(t)
 	both(t, func(t *testing.T, p wire.Subprotocol) {
 		s := newServer(t)
 		d := start(t, testOptions(s, p, nil))
@@ -447,6 +450,7 @@ func TestUnansweredIsSentAgainInOrder(t *testing.T) {
 
 // The outbox outlives the process: the disk as a kill leaves it.
 func TestOutboxSurvivesAKill(t *testing.T) {
+	strict.Test(t)
 	s := newServer(t)
 	file := filepath.Join(t.TempDir(), "ann.db")
 	first := start(t, testOptions(s, wire.Binary, openFile(t, file)))
@@ -582,6 +586,7 @@ func TestWindowBoundsWhatIsOnItsWay(t *testing.T) {
 // A draft is written to the network only once it is durable: after a crash the
 // number would be given to another.
 func TestNothingIsSentBeforeItIsDurable(t *testing.T) {
+	strict.Test(t)
 	s := newServer(t)
 	store := &slowStore{MemoryStore: NewMemoryStore()}
 	d := start(t, testOptions(s, wire.Binary, store))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -103,6 +104,7 @@ func (d *device) received(id parley.ConversationID) string {
 
 func (d *device) untilReceived(id parley.ConversationID, want string) {
 	d.t.Helper()
+	defer strict.Check(d.t)
 	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		if d.received(id) == want {
 			return
@@ -233,6 +235,7 @@ func (e *remote) expect(what string, fits func(*wire.Request) bool) *wire.Reques
 
 func (e *remote) expectSend(stream uint64, number uint32, text string) *wire.Request {
 	e.t.Helper()
+	defer strict.Check(e.t)
 	q := e.expect("send", func(q *wire.Request) bool { return q.Send != nil })
 	if q.Send.Stream != stream || q.Send.Number != number || q.Send.Text != text {
 		e.t.Fatalf("sent %q as %d of stream %d, want %q as %d of stream %d", q.Send.Text, q.Send.Number, q.Send.Stream, text, number, stream)

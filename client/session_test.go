@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -191,6 +192,7 @@ func TestBrokenClientStops(t *testing.T) {
 }
 
 func TestStoreBelongsToOneUser(t *testing.T) {
+	strict.Test(t)
 	s := newServer(t)
 	store := NewMemoryStore()
 	d := start(t, testOptions(s, wire.Binary, store))
@@ -205,6 +207,7 @@ func TestStoreBelongsToOneUser(t *testing.T) {
 // Users of two tenants may have one name. A store from before that was heeded
 // goes on, and is of the tenant of the next login.
 func TestStoreBelongsToOneTenant(t *testing.T) {
+	strict.Test(t)
 	s := newServer(t)
 	store := NewMemoryStore()
 	if err := store.Apply(&Changes{Meta: &Meta{User: "ann", Incarnation: 5, Amends: true, NextDraft: 1}}); err != nil {
@@ -429,6 +432,7 @@ func TestGroupTicks(t *testing.T) {
 // A consumer that takes no events slows down nothing, and what it takes later is
 // whole.
 func TestSlowConsumerLosesNothing(t *testing.T) {
+	strict.Test(t)
 	s := newServer(t)
 	c, err := Open(testOptions(s, wire.Binary, nil))
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client/internal/journal"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func openFile(t testing.TB, path string) *FileStore {
@@ -135,6 +136,7 @@ func TestStores(t *testing.T) {
 }
 
 func TestFileStoreComesBack(t *testing.T) {
+	strict.Test(t)
 	path := filepath.Join(t.TempDir(), "s.db")
 	s := openFile(t, path)
 	ch := everything()

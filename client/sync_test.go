@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -101,6 +102,7 @@ func TestLeavingKeepsWhatIsHeld(t *testing.T) {
 
 // A push that follows a lost one shows the gap; the events have none.
 func TestGapIsFilled(t *testing.T) {
+	strict.Test(t)
 	both(t, func(t *testing.T, p wire.Subprotocol) {
 		s := newServer(t)
 		d := start(t, testOptions(s, p, nil))
@@ -224,6 +226,7 @@ func TestWithheldIsNoHole(t *testing.T) {
 }
 
 func TestCheckFindsLostPushes(t *testing.T) {
+	strict.Test(t)
 	both(t, func(t *testing.T, p wire.Subprotocol) {
 		s := newServer(t)
 		d := start(t, testOptions(s, p, nil))
@@ -365,6 +368,7 @@ func TestUnknownConversation(t *testing.T) {
 // The server was restored from a copy in which our last two messages, and one of
 // bob's, are not; others have taken their sequences since.
 func TestRestoredServer(t *testing.T) {
+	strict.Test(t)
 	both(t, func(t *testing.T, p wire.Subprotocol) {
 		s := newServer(t)
 		file := filepath.Join(t.TempDir(), "ann.db")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -55,6 +56,7 @@ func (h *house) state(user int, conversation []byte) *wire.State {
 // Whoever belongs hears of each change of a message, and nobody else; and a device that
 // was away finds the same by the versions.
 func TestAmendments(t *testing.T) {
+	strict.Test(t)
 	h := open(t, Options{}, chat.Options{}, "ann", "bob", "carl", "eve")
 	const ann, bob, carl, eve = 0, 1, 2, 3
 	room := h.group(ann, "bob", "carl")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -17,6 +18,7 @@ func acknowledge(conversation []byte, delivered, read uint64) *wire.Request {
 // Who hides what he has read is shown as one to whom it was delivered, in direct
 // conversations, and sees of the other one no more than that. Nothing says when he read.
 func TestHiddenReads(t *testing.T) {
+	strict.Test(t)
 	h := open(t, Options{}, chat.Options{}, "ann", "bob")
 	const ann, bob = 0, 1
 	room, group := h.direct(ann, "bob"), h.group(ann, "bob")

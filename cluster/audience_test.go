@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -47,6 +48,7 @@ func (h *house) texts(user int, conversation []byte) (list []string) {
 // each, and no longer than he does; also when he joins or leaves its staff, and comes and
 // goes himself.
 func TestChannelIsToldToItsFollowers(t *testing.T) {
+	strict.Test(t)
 	h := open(t, Options{}, chat.Options{}, "ann", "bob", "carl", "eve")
 	const ann, bob, carl, eve = 0, 1, 2, 3
 	news := h.channel(ann)

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/request"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -125,7 +126,7 @@ func TestListAndBadge(t *testing.T) {
 		t.Errorf("badge = %v", b)
 	}
 	if got := list(eve, &wire.GetList{}); len(got.States)+len(got.Pinned) > 0 {
-		t.Errorf("a stranger's list: %v", got)
+		t.Errorf(strict.Marker+"a stranger's list: %v", got)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/internal/leak"
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/presence"
 	"github.com/parleychat/parley/wire"
@@ -249,6 +250,7 @@ func (h *house) heard(user int, what string, is func(*wire.ServerMessage) bool) 
 // silent fails if a session has heard something that it should not.
 func (h *house) silent(user int, what string) {
 	h.t.Helper()
+	defer strict.Check(h.t)
 	time.Sleep(30 * time.Millisecond)
 	h.sockets.mu.Lock()
 	defer h.sockets.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/presence"
@@ -44,6 +45,7 @@ func openOn(t *testing.T, fs vfs.FS, now time.Time) *album {
 // the log afterwards the file is there, and stays there.
 func TestPowerCutKeepsFiles(t *testing.T) {
 	testenv.SkipSlow(t)
+	strict.Test(t)
 	shown := 0
 	for seed := range uint64(25) {
 		random := rand.New(rand.NewPCG(seed, 1))

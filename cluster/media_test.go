@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/wire"
 )
@@ -77,6 +78,7 @@ func (a *album) sweepAfter(d time.Duration) {
 }
 
 func TestFilesAreForReaders(t *testing.T) {
+	strict.Test(t)
 	a := openAlbum(t, "ann", "bob", "eve", "cem")
 	group := a.ask(0, &wire.Request{Create: &wire.Create{Title: "lake", Members: []string{"bob"}}}).State.Conversation
 	other := a.direct(0, "bob")

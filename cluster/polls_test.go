@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -80,6 +81,7 @@ func TestVotersComeInPages(t *testing.T) {
 }
 
 func TestOnlyTheVoterSeesAnAnonymousVote(t *testing.T) {
+	strict.Test(t)
 	c := openTalk(t)
 	const ann, bob = 0, 1
 	poll := c.send(ann, &wire.Send{Card: pollCard(`,"anonymous":true`)})

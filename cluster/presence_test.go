@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -66,6 +67,7 @@ func of(subject string, online bool) func(*wire.ServerMessage) bool {
 // Everybody is shown what each user allows, and nothing else: by whether they share
 // a conversation, for who is online and who is not.
 func TestPresenceIsShownByPrivacy(t *testing.T) {
+	strict.Test(t)
 	h := open(t, Options{}, chat.Options{}, "ann", "bob", "eve", "old")
 	const ann, bob, eve, old = 0, 1, 2, 3
 	h.direct(ann, "bob")

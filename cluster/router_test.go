@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -20,6 +21,7 @@ func wantError(t *testing.T, m *wire.ServerMessage, want parley.Code) {
 }
 
 func TestSendIsAnsweredAndDelivered(t *testing.T) {
+	strict.Test(t)
 	h := open(t, Options{}, chat.Options{}, "ann", "bob")
 	room := h.direct(0, "bob")
 	first := h.ask(0, h.text(0, room, 1, "hello"))
@@ -172,6 +174,7 @@ func TestRefusals(t *testing.T) {
 // A pipeline with a refusal in the middle keeps its order: what follows the
 // refused number is not stored before it.
 func TestRefusalInAPipelineKeepsOrder(t *testing.T) {
+	strict.Test(t)
 	h := open(t, Options{}, chat.Options{BodyMax: 100}, "ann", "bob")
 	room := h.direct(0, "bob")
 	var batch []*wire.Request

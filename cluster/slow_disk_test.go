@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -75,6 +76,7 @@ func (s *eagerSender) write(after, last int) {
 
 // collect takes the session's replies, and returns how many were overloaded.
 func (s *eagerSender) collect() (overloaded int) {
+	defer strict.Check(s.t)
 	session := wire.SessionID(s.user + 1) //nolint:gosec // small
 	s.sockets.mu.Lock()
 	told := s.sockets.told[session]
@@ -105,6 +107,7 @@ func (s *eagerSender) drain() {
 
 // finish resends what was refused, and checks that every message is stored once, in order.
 func (s *eagerSender) finish() {
+	defer strict.Check(s.t)
 	for s.drain(); s.acknowledged < s.sent; s.drain() {
 		s.write(s.acknowledged, s.sent)
 	}
@@ -155,7 +158,7 @@ func TestQueuesStayBoundedWhileTheLogIsHeld(t *testing.T) {
 					overloaded += s.collect()
 					held += s.asked - s.answered
 					if s.acknowledged > 0 {
-						t.Fatal("a message was acknowledged before it was written")
+						t.Fatal(strict.Marker + "a message was acknowledged before it was written")
 					}
 				}
 				return held, overloaded

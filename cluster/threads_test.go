@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -48,6 +49,7 @@ func (c *talk) wantUnread(user int, messages uint64, replies uint32) {
 
 func (c *talk) wantReplies(user int, q *wire.GetThread, more bool, want ...uint64) *wire.ThreadPage {
 	c.t.Helper()
+	defer strict.Check(c.t)
 	q.Conversation = c.id
 	m := c.ask(user, &wire.Request{Thread: q})
 	if m.ThreadPage == nil || !slices.Equal(seqsOf(m.ThreadPage.Replies), want) || m.ThreadPage.More != more {
@@ -149,6 +151,7 @@ func TestThreadPages(t *testing.T) {
 }
 
 func TestRepliesKeepTheOrderOfTheirStream(t *testing.T) {
+	strict.Test(t)
 	c := openTalk(t)
 	root := c.send(1, &wire.Send{})
 	var all []*wire.Request

@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/verify"
 )
 
@@ -156,7 +157,7 @@ func TestWorldIsAsAskedFor(t *testing.T) {
 	dir, w := filled(t, o)
 	report, err := verify.Folder(vfs.Default, dir, nil)
 	if err != nil || len(report.Flaws) > 0 {
-		t.Fatalf("%v %v", err, report)
+		t.Fatalf(strict.Marker+"%v %v", err, report)
 	}
 	if n := len(report.Model.Users); n != o.Users {
 		t.Errorf("%d users", n)
@@ -369,7 +370,7 @@ func TestSmallestWorlds(t *testing.T) {
 			dir, _ := filled(t, o)
 			report, err := verify.Folder(vfs.Default, dir, nil)
 			if err != nil || len(report.Flaws) > 0 {
-				t.Fatalf("%v %v", err, report)
+				t.Fatalf(strict.Marker+"%v %v", err, report)
 			}
 		})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // Apply decides each command by itself: a refusal in a batch leaves no gap and
@@ -105,6 +106,7 @@ func TestReadGivesTheCommand(t *testing.T) {
 }
 
 func TestReadRanges(t *testing.T) {
+	strict.Test(t)
 	e := open(t, vfs.NewMem(), testDir, Plain{}, Options{})
 	defer closeEngine(t, e)
 	const last = 3 * readChunk
@@ -157,6 +159,7 @@ func TestReadRanges(t *testing.T) {
 
 // Partitions share segments and nothing else: tenants may use one id in two.
 func TestOneIDInTwoPartitions(t *testing.T) {
+	strict.Test(t)
 	e := open(t, vfs.NewMem(), testDir, Plain{}, Options{Partitions: 2})
 	defer closeEngine(t, e)
 	var next [2]parley.Number

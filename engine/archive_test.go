@@ -20,6 +20,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
@@ -514,6 +515,7 @@ func TestArchiveReadsDirectoriesSlowly(t *testing.T) {
 // all messages, and goes on.
 func TestArchivePowerCut(t *testing.T) {
 	testenv.SkipSlow(t)
+	strict.Test(t)
 	clock := time.Unix(1_800_000_000, 0)
 	whole := vfs.NewCrashableMem()
 	sealedStore(t, whole, &clock)

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // gate is a disk whose segments can be held up.
@@ -53,6 +54,7 @@ func (g *gate) release() {
 // Close finishes what was taken: every batch is done, everything is flushed, and
 // the next Open has nothing to replay.
 func TestCloseFinishes(t *testing.T) {
+	strict.Test(t)
 	fs := vfs.NewMem()
 	e := open(t, fs, testDir, Plain{}, Options{HeadSize: 1 << 20})
 	var done atomic.Int64
@@ -113,6 +115,7 @@ func (f *openFile) Close() error {
 // Whoever reads while the engine is closed gets right messages, and then
 // ErrClosed. No file stays open behind him.
 func TestReadAcrossClose(t *testing.T) {
+	strict.Test(t)
 	fs := &openFiles{FS: vfs.NewMem()}
 	fill(t, fs, testDir, 4)
 	e := open(t, fs, testDir, Plain{}, Options{})
@@ -165,6 +168,7 @@ func TestCheckpointWaitsForEarlierHeads(t *testing.T) {
 
 // Many may close, check and append at once: nobody hangs.
 func TestCloseUnderLoad(t *testing.T) {
+	strict.Test(t)
 	for range 20 {
 		fs := vfs.NewMem()
 		e := open(t, fs, testDir, Plain{}, Options{HeadRowsMax: 3})
@@ -222,6 +226,7 @@ func (m late) Conversation(c *Command) (parley.ConversationID, bool) {
 // Rows are loaded no longer from the second command of a batch on, of which the first
 // waits for one: the batch is the engine's, and is done all the same.
 func TestCloseInTheMiddleOfABatch(t *testing.T) {
+	strict.Test(t)
 	fs := vfs.NewMem()
 	e := open(t, fs, testDir, Plain{}, Options{})
 	for n := range 2 {

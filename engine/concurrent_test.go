@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // Many write and many read, while heads are closed, written and given back
 // below them. Readers see dense sequences and the right bytes at all times.
 func TestReadsBesideWrites(t *testing.T) {
+	strict.Test(t)
 	for _, c := range []struct {
 		name string
 		fs   vfs.FS

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -103,7 +104,7 @@ func (r *crashRun) run() error {
 	partitions := 1 + r.rng.IntN(4)
 	for range 1 + r.rng.IntN(2) {
 		if err := r.untilCut(partitions); err != nil {
-			return fmt.Errorf("cut %d: %w", r.cuts, err)
+			return strict.Errorf("cut %d: %w", r.cuts, err)
 		}
 	}
 	return r.cleanClose(partitions)

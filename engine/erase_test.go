@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -147,6 +148,7 @@ func (x *eraseTest) erase(all bool) {
 // check reads everything.
 func (x *eraseTest) check() {
 	x.Helper()
+	defer strict.Check(x)
 	for n, last := range x.last {
 		all, err := readAll(x, x.e, room(n), 1)
 		if err != nil || len(all) != int(last) {
@@ -368,6 +370,7 @@ func eraseWithPowerCuts(t *testing.T, archive object.Store) {
 // Who reads while messages are erased, and their segments and log files are replaced, finds each
 // in its place, with its body or without.
 func TestEraseBesideReaders(t *testing.T) {
+	strict.Test(t)
 	fs, done := vfs.NewMem(), make(chan struct{})
 	e := open(t, fs, testDir, erasing{}, Options{EraseWithin: 40 * time.Millisecond, MergeRaw: true, HeadRowsMax: 30})
 	var readers sync.WaitGroup
@@ -382,7 +385,7 @@ func TestEraseBesideReaders(t *testing.T) {
 				for i, m := range all {
 					body := string(PlainBody(m))
 					if due := fmt.Sprint(i + 1); m.Seq != parley.Seq(i+1) || !m.Erased && body != due && body != due+secret || m.Erased && (body != "" || i%3 != 0 && i < 269) {
-						t.Errorf("message %d is %d %q, erased: %v", i+1, m.Seq, body, m.Erased)
+						t.Errorf(strict.Marker+"message %d is %d %q, erased: %v", i+1, m.Seq, body, m.Erased)
 						return
 					}
 				}

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wal"
 )
@@ -39,6 +40,7 @@ func TestFailedWrites(t *testing.T) {
 }
 
 func failNth(t *testing.T, nth int64) {
+	defer strict.Check(t)
 	mem := vfs.NewCrashableMem()
 	var count, told atomic.Int64
 	var armed atomic.Bool
@@ -129,6 +131,7 @@ func unflushed(t *testing.T, files int) (*vfs.MemFS, *traffic) {
 // written: the log keeps the records, and after a power cut everything that was
 // acknowledged is there.
 func TestLogOutlastsTheCommit(t *testing.T) {
+	strict.Test(t)
 	mem := vfs.NewCrashableMem()
 	var hold atomic.Pointer[chan struct{}]
 	disk := hooked(mem, func(op errorfs.Op) error {

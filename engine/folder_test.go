@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"
 )
@@ -257,7 +258,7 @@ func TestFolderBelowNewFolders(t *testing.T) {
 	closeEngine(t, e)
 	e = open(t, left, dir, Plain{}, Options{})
 	if got := bodies(t, e, room(1)); got != "kept" {
-		t.Errorf("after the cut: %q, want what was acknowledged", got)
+		t.Errorf(strict.Marker+"after the cut: %q, want what was acknowledged", got)
 	}
 	closeEngine(t, e)
 }

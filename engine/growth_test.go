@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -55,6 +56,7 @@ func (g *growing) fill(files int, pause time.Duration) {
 // check reads everything back, and expects at least the acknowledged messages.
 func (g *growing) check(acknowledged int) {
 	g.t.Helper()
+	defer strict.Check(g.t)
 	for r := range growingRooms {
 		all, err := readAll(g.t, g.Engine, room(1+r), 1)
 		if err != nil || len(all)*growingRooms+r < acknowledged {
@@ -133,6 +135,7 @@ func TestGrownHeadDoesNotDelayErasure(t *testing.T) {
 
 // The power is cut at random while heads grow, and at every operation of the wide merge.
 func TestCrashWithGrownHeads(t *testing.T) {
+	strict.Test(t)
 	type crash struct {
 		fs           *vfs.MemFS
 		acknowledged int

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -86,7 +87,7 @@ func (r *injected) run(t *testing.T) error {
 	left := mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(91), RNG: rng})
 	if e != nil {
 		if failed := e.Close(); err == nil && (failed != nil) != r.ended {
-			err = fmt.Errorf("close: %w; ended: %v", failed, r.ended)
+			err = strict.Errorf("close: %w; ended: %v", failed, r.ended)
 		}
 	}
 	if err != nil {
@@ -128,7 +129,7 @@ func (r *injected) work(t *testing.T, e *Engine, count *atomic.Int64) error {
 func (r *injected) judge(t *testing.T, left *vfs.MemFS) error {
 	e, err := Open(left, testDir, Plain{}, testOptions(Options{HeadRowsMax: 10}))
 	if err != nil {
-		return fmt.Errorf("open after the power cut: %w", err)
+		return strict.Errorf("open after the power cut: %w", err)
 	}
 	err = r.traffic.check(t, e, false)
 	if err == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -65,6 +66,7 @@ func TestManyLoads(t *testing.T) {
 // manyRooms sends the message of a number to every stride-th room, to many rooms
 // in one batch.
 func manyRooms(t *testing.T, e *Engine, from, stride, rooms int, number parley.Number) {
+	defer strict.Check(t)
 	var due []int
 	for n := from; n < rooms; n += stride {
 		due = append(due, n)

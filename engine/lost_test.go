@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -97,6 +98,7 @@ func batch(t *testing.T, e *Engine, told chan *Batch, from, to parley.Number) *B
 // Batches end in the order in which they were appended, those that were lost
 // too, and each once.
 func TestLostBatches(t *testing.T) {
+	strict.Test(t)
 	for _, c := range []struct {
 		what   string
 		commit []int // this many commands, one group after another, then
@@ -151,6 +153,7 @@ func TestLostBatches(t *testing.T) {
 
 // Close does not wait for what will never come.
 func TestCloseWhileLost(t *testing.T) {
+	strict.Test(t)
 	e, l, told := onTape(t)
 	b := batch(t, e, told, 1, 3)
 	closed := make(chan error)

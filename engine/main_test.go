@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // TestMain fails when a test has left a goroutine of ours, or of the catalogue,
@@ -125,6 +126,7 @@ func readAll(t testing.TB, e *Engine, c parley.ConversationID, from parley.Seq) 
 // bodies reads a conversation as text.
 func bodies(t testing.TB, e *Engine, c parley.ConversationID) string {
 	t.Helper()
+	defer strict.Check(t)
 	all, err := readAll(t, e, c, 1)
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -122,7 +123,7 @@ func TestManualIsDeterministic(t *testing.T) {
 			}
 			for n := range 40 {
 				if got := len(strings.Fields(bodies(t, e, room(n)))); got != acked[n] || got != int(next[n]) {
-					t.Fatalf("conversation %d has %d messages; %d were acknowledged, %d taken", n, got, acked[n], next[n])
+					t.Fatalf(strict.Marker+"conversation %d has %d messages; %d were acknowledged, %d taken", n, got, acked[n], next[n])
 				}
 			}
 			s := e.Stats()

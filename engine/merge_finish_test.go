@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -69,6 +70,7 @@ func beforeMerge(t *testing.T, fs vfs.FS) *Engine {
 }
 
 func TestPowerCutsWhileCloseMerges(t *testing.T) {
+	strict.Test(t)
 	var mu sync.Mutex
 	var cuts []*vfs.MemFS
 	disk, closing := vfs.NewCrashableMem(), false

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // newest is what a look from the last message backwards shows, at most n.
@@ -69,6 +70,7 @@ func TestNewest(t *testing.T) {
 // A look shows no message twice and skips none while others are added and heads
 // are flushed.
 func TestNewestBesideTheApplier(t *testing.T) {
+	strict.Test(t)
 	e := open(t, vfs.NewMem(), testDir, Plain{}, Options{HeadRowsMax: 3})
 	defer closeEngine(t, e)
 	stop, ended := make(chan struct{}), make(chan error, 1)

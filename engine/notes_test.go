@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // notes is Plain with rows that come and go and with lists of users: what a
@@ -172,11 +173,11 @@ func (m *notes) sameAsAnew(t testing.TB, e *Engine, opts Options) error {
 		time.Sleep(100 * time.Microsecond)
 	}
 	if stateHash(fresh) != stateHash(e) {
-		return errors.New("the state is not that of the same commands applied anew")
+		return strict.Errorf("the state is not that of the same commands applied anew")
 	}
 	for u := range byte(noteUsers) {
 		if a, b := listOf(fresh, u), listOf(e, u); !slices.Equal(a, b) {
-			return fmt.Errorf("user %d has the list %v, anew %v", u, b, a)
+			return strict.Errorf("user %d has the list %v, anew %v", u, b, a)
 		}
 		if err := checkCommon(e, u, (u+1)%noteUsers); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -56,6 +57,7 @@ func checkpointOutbox(t *testing.T, e *Engine) {
 }
 
 func TestOutboxSurvivesRestarts(t *testing.T) {
+	strict.Test(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4)) // several replayers
 	fs := vfs.NewCrashableMem()
 	e := open(t, fs, testDir, emitter{}, Options{HeadSize: 1 << 20})

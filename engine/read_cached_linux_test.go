@@ -17,6 +17,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -86,12 +87,12 @@ func (s *diskStore) verify(n int, want parley.SeqRange, gone parley.Seq) error {
 			body = ""
 		}
 		if string(PlainBody(m)) != body {
-			return fmt.Errorf("message %d of conversation %d is %q, want %q", want.From, n, PlainBody(m), body)
+			return strict.Errorf("message %d of conversation %d is %q, want %q", want.From, n, PlainBody(m), body)
 		}
 		want.From++
 	}
 	if !want.Empty() {
-		return fmt.Errorf("conversation %d lacks %v", n, want)
+		return strict.Errorf("conversation %d lacks %v", n, want)
 	}
 	return nil
 }

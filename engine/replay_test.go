@@ -9,11 +9,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // A replay gives the same state and the same segments, whatever the number of
 // goroutines that share the partitions.
 func TestReplayByAnyNumber(t *testing.T) {
+	strict.Test(t)
 	mem, full := vfs.NewCrashableMem(), make(chan struct{})
 	unflushed := hooked(mem, func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpCreate && inFolder(op, segmentsDir) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // poisonHeadBuffers overwrites the released buffers of a replica's heads, and returns their number.
@@ -20,6 +21,7 @@ func poisonHeadBuffers(e *Engine) int {
 
 func TestNothingReadsAReleasedHeadBuffer(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	c := newTierCluster(t, 1, nil)
 	e := c.leader.e
 	body := string(bytes.Repeat([]byte{'.'}, e.opts.HeadSize/64))

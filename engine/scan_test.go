@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -105,6 +106,7 @@ func TestScanLimitsItsWork(t *testing.T) {
 }
 
 func TestScanDuringFlushesMergesAndEviction(t *testing.T) {
+	strict.Test(t)
 	e := open(t, vfs.NewMem(), testDir, Plain{}, Options{HeadSize: 1 << 20, RowMemory: 64 << 10})
 	defer closeEngine(t, e)
 	var want []Position

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -76,6 +77,7 @@ func TestSeal(t *testing.T) {
 // checkRoom reads some ranges of a conversation, and all of it.
 func checkRoom(t *testing.T, e *Engine, rng *rand.Rand, n int, last parley.Seq) {
 	t.Helper()
+	defer strict.Check(t)
 	for i := range 20 {
 		want := parley.SeqRange{From: 1, To: last}
 		if i > 0 {
@@ -297,6 +299,7 @@ func TestSettleSeals(t *testing.T) {
 // The power is cut before each thing that a seal does to the disk, also the second, which has a
 // rest and pages before it. Whatever is left opens, has every message, and is sealed then.
 func TestCutDuringSeal(t *testing.T) {
+	strict.Test(t)
 	disk, rng := vfs.NewCrashableMem(), rand.New(rand.NewPCG(1, 7))
 	var mu sync.Mutex // the catalogue writes, too
 	var left []*vfs.MemFS
@@ -437,6 +440,7 @@ func TestDirectoryOfAnother(t *testing.T) {
 // Whoever asks for a conversation that is not in pages reads nothing for it: who looks for what is to be erased asks
 // for many.
 func TestNothingReadOfOthers(t *testing.T) {
+	strict.Test(t)
 	var reads atomic.Int64
 	fs := hooked(vfs.NewMem(), func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileReadAt && inFolder(op, pagesDir) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -153,6 +154,7 @@ func fillAllTiers(t *testing.T) *tierCluster {
 // checkOnlyOwn checks that every way to list data shows the shard's conversations, and no others.
 func (c *tierCluster) checkOnlyOwn(n *tierNode) {
 	c.Helper()
+	defer strict.Check(c)
 	e, ctx, found := n.e, c.Context(), map[string]map[int]bool{}
 	add := func(how string, id parley.ConversationID) {
 		if found[how] == nil {
@@ -375,6 +377,7 @@ func TestSharedObjectsAwaitAnswer(t *testing.T) {
 
 func TestPurgeWithPowerCuts(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	c := fillAllTiers(t)
 	c.split(2)
 	n, split := c.nodes[1], c.nodes[1].disk.CrashClone(vfs.CrashCloneCfg{})

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -73,6 +74,7 @@ func appendEach(t testing.TB, e *Engine, cmds []Command) {
 // and however often the store was opened on the way.
 func TestOneState(t *testing.T) {
 	testenv.SkipSlow(t)
+	strict.Test(t)
 	var want [32]byte
 	var list []Listed
 	for i, opts := range []Options{

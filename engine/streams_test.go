@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // streamsOf is streams that accepted the numbers 1 to last of each id, in order.
@@ -28,6 +29,7 @@ func accept(s Streams, id parley.StreamID, n parley.Number, seq parley.Seq) Stre
 }
 
 func TestDecide(t *testing.T) {
+	strict.Test(t)
 	known, other := born(100, 1), born(100, 2)
 	for _, c := range []struct {
 		what   string

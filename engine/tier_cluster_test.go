@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -247,6 +248,7 @@ func (c *tierCluster) erase(conversation, from, to int) {
 // checkReads reads every message on a node.
 func (c *tierCluster) checkReads(n *tierNode) {
 	c.Helper()
+	defer strict.Check(c)
 	n.catchUp()
 	for conversation, sent := range c.sent {
 		all, err := readAll(c, n.e, room(conversation), 1)
@@ -276,6 +278,7 @@ func pagesOf(n *tierNode) (list []string) {
 // checkEqual checks that all nodes have the same digest and page segments, and all messages.
 func (c *tierCluster) checkEqual() {
 	c.Helper()
+	defer strict.Check(c)
 	for _, n := range c.nodes {
 		c.checkReads(n)
 		if got, want := pagesOf(n), pagesOf(c.leader); !slices.Equal(got, want) {

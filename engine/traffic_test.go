@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // traffic is writers who send at the same time, each with a stream of his own,
@@ -76,7 +76,7 @@ func (tr *traffic) rewind(n int) {
 
 func (tr *traffic) fail(format string, args ...any) {
 	if tr.err == nil {
-		tr.err = fmt.Errorf(format, args...)
+		tr.err = strict.Errorf(format, args...)
 	}
 }
 
@@ -246,16 +246,16 @@ func boxOf(m *Message) (outbox, parley.Number) {
 func (tr *traffic) right(c parley.ConversationID, m *Message) error {
 	box, n := boxOf(m)
 	if box.room != c || !bytes.Equal(PlainBody(*m), bodyOf(box, n, tr.size)) {
-		return fmt.Errorf("sequence %d of %v is not what %v sent as %d", m.Seq, c, box, n)
+		return strict.Errorf("sequence %d of %v is not what %v sent as %d", m.Seq, c, box, n)
 	}
 	if m.Ordinal != parley.Ordinal(m.Seq) {
-		return fmt.Errorf("sequence %d of %v has the ordinal %d", m.Seq, c, m.Ordinal)
+		return strict.Errorf("sequence %d of %v has the ordinal %d", m.Seq, c, m.Ordinal)
 	}
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	p := place{c, m.Seq}
 	if told, ok := tr.at[p]; ok && (told != box || tr.num[p] != n) {
-		return fmt.Errorf("sequence %d of %v is %v's %d, and was acknowledged to %v as %d", m.Seq, c, box, n, told, tr.num[p])
+		return strict.Errorf("sequence %d of %v is %v's %d, and was acknowledged to %v as %d", m.Seq, c, box, n, told, tr.num[p])
 	}
 	return nil
 }
@@ -269,18 +269,18 @@ func (tr *traffic) check(t testing.TB, e *Engine, complete bool) error {
 	for c := range tr.rooms {
 		all, err := readAll(t, e, room(c), 1)
 		if err != nil {
-			return fmt.Errorf("read of %v after %d messages: %w", room(c), len(all), err)
+			return strict.Errorf("read of %v after %d messages: %w", room(c), len(all), err)
 		}
 		for i := range all {
 			if all[i].Seq != parley.Seq(i+1) {
-				return fmt.Errorf("sequence %d of %v at place %d", all[i].Seq, room(c), i+1)
+				return strict.Errorf("sequence %d of %v at place %d", all[i].Seq, room(c), i+1)
 			}
 			if err := tr.right(room(c), &all[i]); err != nil {
 				return err
 			}
 			box, n := boxOf(&all[i])
 			if n != stored[box]+1 {
-				return fmt.Errorf("%v: number %d stands after %d", box, n, stored[box])
+				return strict.Errorf("%v: number %d stands after %d", box, n, stored[box])
 			}
 			stored[box] = n
 		}
@@ -292,12 +292,12 @@ func (tr *traffic) check(t testing.TB, e *Engine, complete bool) error {
 	defer tr.mu.Unlock()
 	for box, last := range tr.last {
 		if stored[box] < last {
-			return fmt.Errorf("%v: number %d was acknowledged, the store ends at %d", box, last, stored[box])
+			return strict.Errorf("%v: number %d was acknowledged, the store ends at %d", box, last, stored[box])
 		}
 	}
 	for box, last := range stored {
 		if complete && tr.last[box] != last {
-			return fmt.Errorf("%v: the store ends at %d, %d was acknowledged", box, last, tr.last[box])
+			return strict.Errorf("%v: the store ends at %d, %d was acknowledged", box, last, tr.last[box])
 		}
 	}
 	return nil
@@ -309,7 +309,7 @@ func (tr *traffic) reaches(c parley.ConversationID, last int) error {
 	defer tr.mu.Unlock()
 	for p := range tr.at {
 		if p.room == c && p.seq > parley.Seq(last) {
-			return fmt.Errorf("sequence %d of %v was acknowledged, the last is %d", p.seq, c, last)
+			return strict.Errorf("sequence %d of %v was acknowledged, the last is %d", p.seq, c, last)
 		}
 	}
 	return nil
@@ -330,10 +330,10 @@ func (tr *traffic) look(t testing.TB, e *Engine, rng *rand.Rand) error {
 	next := want.From
 	for m, err := range e.Read(t.Context(), e.Partition(0, c), c, want) {
 		if err != nil {
-			return fmt.Errorf("read %v of %v: %w", want, c, err)
+			return strict.Errorf("read %v of %v: %w", want, c, err)
 		}
 		if m.Seq != next {
-			return fmt.Errorf("sequence %d of %v where %d was due", m.Seq, c, next)
+			return strict.Errorf("sequence %d of %v where %d was due", m.Seq, c, next)
 		}
 		next++
 		if err := tr.right(c, &m); err != nil {
@@ -341,7 +341,7 @@ func (tr *traffic) look(t testing.TB, e *Engine, rng *rand.Rand) error {
 		}
 	}
 	if next <= min(last, want.To) {
-		return fmt.Errorf("read %v of %v ended at %d, the last was %d", want, c, next-1, last)
+		return strict.Errorf("read %v of %v ended at %d, the last was %d", want, c, next-1, last)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -45,6 +46,7 @@ func TestDeferredPushesShareOneWrite(t *testing.T) {
 }
 
 func TestDeferredPushesKeepTheirOrder(t *testing.T) {
+	strict.Test(t)
 	withDeferred(t, Options{}, func(t *testing.T, s *Server, ann *fake, receipts func(int)) {
 		receipts(1)
 		s.Push([]parley.UserID{user("ann")}, 0, message(2))

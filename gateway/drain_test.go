@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
 // TestDrainLosesNoAnswer drains while requests are with the backend: their
 // answers reach the client before the close frame, later requests are refused.
 func TestDrainLosesNoAnswer(t *testing.T) {
+	strict.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, b := newFakeServer(t, Options{SessionsMax: 16})
 		b.submit = func(wire.SessionID, parley.Identity, []*wire.Request) {} // answered below

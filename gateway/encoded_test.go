@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -85,6 +86,7 @@ func TestEncodedMessagesAreRead(t *testing.T) {
 // After PushesLost every client learns that it lacks a push, and about a thousand a
 // second do, so that not all sync at once.
 func TestLostPushesAreToldInTurn(t *testing.T) {
+	strict.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, b := newFakeServer(t, Options{})
 		const count = 2000

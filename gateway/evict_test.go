@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -152,6 +153,7 @@ func TestIncompleteTLSRecordsCount(t *testing.T) {
 
 // crypto/tls can fail with plain text unread, as when a TLS 1.2 client puts application data inside a handshake message.
 func TestFailedTLSSessionCannotReadThePollersMemory(t *testing.T) {
+	strict.Test(t)
 	var room tlsRoom
 	s, to := &secured{conn: tls.Server(nil, nil)}, new(session)
 	lent := s.lend(&room, to)
@@ -193,6 +195,7 @@ func TestClientThatMakesProgressIsSpared(t *testing.T) {
 }
 
 func TestGracefulCloseKeepsUnsentBytes(t *testing.T) {
+	strict.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, b := newFakeServer(t, Options{Heartbeat: time.Hour})
 		answerWithPages(s, b)

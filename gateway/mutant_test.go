@@ -9,12 +9,14 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
 // TestLostPushesAreTold runs with PARLEY_MUTANT=push-dropped: no push arrives,
 // and the client learns how many there were.
 func TestLostPushesAreTold(t *testing.T) {
+	strict.Test(t)
 	if !mutant.On(mutant.PushDropped) {
 		t.Skip("PARLEY_MUTANT is not push-dropped")
 	}

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // TestRegistryKnowsWhoseSessionsAre has sessions come, leave and be forgotten at random, of users
 // who share their entries in lone: a push must find all of a user's, and nobody else's.
 func TestRegistryKnowsWhoseSessionsAre(t *testing.T) {
+	strict.Test(t)
 	s := &Server{registry: newRegistry(32, 3)}
 	r, random := s.registry, rand.New(rand.NewPCG(1, 1))
 	users := []parley.UserID{{0: 1}, {0: 2}, {0: 3}, {0: 1, 15: 1}, {0: 2, 15: 1}}

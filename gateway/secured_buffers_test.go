@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -96,6 +97,7 @@ func longFrame(text string) []byte {
 // With TLS 1.2, data inside a handshake message fails a read, and stays unread in the lent memory. The poller can read the
 // socket again before it closes the connection.
 func TestFailedTLSConnectionReadsNothingOfAnother(t *testing.T) {
+	strict.Test(t)
 	for _, suite := range []string{"1.2 AES", "1.2 ChaCha"} {
 		t.Run(suite, func(t *testing.T) {
 			s, l := newSecured(t, Options{Pollers: 1})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -30,7 +31,7 @@ func TestRepliesAndPushesLeaveInOneWrite(t *testing.T) {
 				}
 				for i, m := range got[1:] {
 					if m.Message.GetSeq() != uint64(i+1) {
-						t.Fatalf("message %d has sequence %d", i, m.Message.GetSeq())
+						t.Fatalf(strict.Marker+"message %d has sequence %d", i, m.Message.GetSeq())
 					}
 				}
 				if writes := f.writeCount() - before; writes != 1 {
@@ -47,6 +48,7 @@ func TestRepliesAndPushesLeaveInOneWrite(t *testing.T) {
 }
 
 func TestPushReachesEveryDeviceButTheSenders(t *testing.T) {
+	strict.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, b := newFakeServer(t, Options{Heartbeat: time.Hour})
 		phone := connect(t, s, "ann", wire.Binary, time.Time{})
@@ -564,6 +566,7 @@ func TestPingsAreAnsweredAndBounded(t *testing.T) {
 // TestWritesKeepTheirOrder has many goroutines add and flush at once; the fake
 // notices a write while another is not whole.
 func TestWritesKeepTheirOrder(t *testing.T) {
+	strict.Test(t)
 	s, b := newFakeServer(t, Options{PushBytesMax: 64 << 20, OutboxBytesMax: 64 << 20})
 	f := connect(t, s, "ann", wire.Binary, time.Time{})
 	const writers, pushes = 8, 2000
@@ -588,7 +591,7 @@ func TestWritesKeepTheirOrder(t *testing.T) {
 				continue
 			}
 			if m.Message.Seq != last[m.Message.Ordinal]+1 {
-				t.Fatalf("sequence %d after %d", m.Message.Seq, last[m.Message.Ordinal])
+				t.Fatalf(strict.Marker+"sequence %d after %d", m.Message.Seq, last[m.Message.Ordinal])
 			}
 			last[m.Message.Ordinal]++
 			count++

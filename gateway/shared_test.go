@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -48,6 +49,7 @@ func messageOfSize(seq uint64, size int) *wire.ServerMessage {
 
 func (f *fake) wantSequences(want ...uint64) {
 	f.t.Helper()
+	defer strict.Check(f.t)
 	var got []uint64
 	for _, m := range f.unchecked() {
 		got = append(got, m.Message.GetSeq())

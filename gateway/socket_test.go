@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -442,6 +443,7 @@ func TestClientThatNeverReads(t *testing.T) {
 }
 
 func TestSlowReaderGetsEverything(t *testing.T) {
+	strict.Test(t)
 	s, _, addr := newServer(t, Options{PushBytesMax: 64 << 20, ReplyBytesMax: 64 << 20})
 	c := dial(t, addr, "ann", wire.Binary)
 	body := strings.Repeat("y", 10<<10)

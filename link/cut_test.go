@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -88,6 +89,7 @@ func (c *crowd) use(place wire.SessionID, name string) {
 
 // answered waits until each request has had its one answer.
 func (c *crowd) answered(session wire.SessionID, asked int) {
+	defer strict.Check(c.t)
 	testenv.Eventually(c.t, "all answers", func() bool { return under(&c.s.mu, func() bool { return len(c.s.replies[session]) >= asked }) })
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
@@ -103,6 +105,7 @@ func (c *crowd) answered(session wire.SessionID, asked int) {
 // Links are cut at any moment while sessions come, ask and go. Every request has one
 // answer, and in the end the store knows those who are there, and nobody else.
 func TestLinksCutUnderLoad(t *testing.T) {
+	strict.Test(t)
 	path := socketPath(t)
 	p := startProcess(t, path, HubOptions{UserSessionsMax: 1000}, nil)
 	defer p.stop()

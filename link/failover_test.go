@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/access/tokenid"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -138,6 +139,7 @@ func (l *leader) await(n int) (all []received) {
 
 func (l *leader) expect(want string) {
 	l.t.Helper()
+	defer strict.Check(l.t)
 	var got []string
 	for _, r := range l.await(len(strings.Fields(want))) {
 		got = append(got, r.name)
@@ -150,6 +152,7 @@ func (l *leader) expect(want string) {
 // expect waits for a session's replies, given as ID:code. A dash is a request that gets no reply.
 func (s *sockets) expect(t *testing.T, want string) {
 	t.Helper()
+	defer strict.Check(t)
 	var got []string
 	testenv.Eventually(t, "replies "+want, func() bool {
 		s.mu.Lock()
@@ -374,6 +377,7 @@ func TestLoginWaitsForTheNextLeader(t *testing.T) {
 
 // The older session logs in under a leader whose clock is ahead, and both outlive their leaders.
 func TestSessionsAreOrderedAcrossLeaders(t *testing.T) {
+	strict.Test(t)
 	testenv.Simulate(t, func(t *testing.T) {
 		c := newLeaders(t)
 		c.elect(nil)
@@ -465,6 +469,7 @@ func TestRejectedGateways(t *testing.T) {
 
 // Leaders die at random moments under pipelined sends, which they store only in order.
 func TestFailoversUnderLoad(t *testing.T) {
+	strict.Test(t)
 	const sessions, window = 4, 1024
 	var mu sync.Mutex
 	stored := make(map[wire.SessionID]int)

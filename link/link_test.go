@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -242,6 +243,7 @@ func TestSlowGateway(t *testing.T) {
 // Behind a push that was dropped the gateway gets none before it is told so, also where there
 // is room again: a client would take what was lost as known.
 func TestNoPushBeforeWordOfALostOne(t *testing.T) {
+	strict.Test(t)
 	here, there := net.Pipe()
 	defer func() { _ = here.Close(); _ = there.Close() }()
 	p := newPort(NewHub(HubOptions{PushBytesMax: 1000, Logger: quiet}), here, here)

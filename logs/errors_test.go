@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/internal/test/simdisk"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wal"
 )
@@ -72,6 +73,7 @@ func TestBadCalls(t *testing.T) {
 }
 
 func TestAFailedConditionalEntryFailsTheLaterOnes(t *testing.T) {
+	strict.Test(t)
 	fs, ctx := vfs.NewCrashableMem(), t.Context()
 	s := openOn(t, fs, "data", quiet(Options{}))
 	chain := func(log, data string, n uint64) (entries []Entry) {
@@ -127,6 +129,7 @@ func TestBadOptions(t *testing.T) {
 }
 
 func TestNamesWithOneHashShareNoLog(t *testing.T) {
+	strict.Test(t)
 	s, ctx := inMemory(t), t.Context()
 	s.machine.id = func([]byte) parley.ConversationID { return parley.ConversationID{1} }
 	add(t, s, "first", "a")
@@ -137,6 +140,7 @@ func TestNamesWithOneHashShareNoLog(t *testing.T) {
 }
 
 func TestCloseDuringAppendsLeavesNoOutcomeUnknown(t *testing.T) {
+	strict.Test(t)
 	fs := vfs.NewMem()
 	s := openOn(t, fs, "data", tiny(Options{}))
 	var stored atomic.Uint64

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -35,6 +36,7 @@ type modelClient struct {
 
 // TestPowerCuts cuts the power while clients write. The seed decides their calls, but not the scheduling of goroutines.
 func TestPowerCuts(t *testing.T) {
+	strict.Test(t)
 	first, last := testenv.Seeds(t, testenv.Depth[uint64](2, 4, 200))
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("PARLEY_SEED=", seed), func(t *testing.T) { runModel(t, seed) })
@@ -88,6 +90,7 @@ func (c *modelClient) data() []byte {
 }
 
 func (c *modelClient) appended(name string, data []byte, r Result) {
+	defer strict.Check(c.t)
 	l := c.attempted[name]
 	l.records, l.listed = append(l.records, string(data)), true
 	c.attempted[name] = l
@@ -135,6 +138,7 @@ func (c *modelClient) step(s *Store) {
 
 // race makes two concurrent appends that require the same sequence.
 func (c *modelClient) race(s *Store, name string, last uint64) {
+	defer strict.Check(c.t)
 	data := [2][]byte{c.data(), c.data()}
 	var results [2]Result
 	var group sync.WaitGroup
@@ -151,6 +155,7 @@ func (c *modelClient) race(s *Store, name string, last uint64) {
 }
 
 func (c *modelClient) checkRecords(s *Store, name string) {
+	defer strict.Check(c.t)
 	l := c.attempted[name]
 	backward := must(collect(s.ReadBackward(c.t.Context(), name, Newest)))
 	slices.Reverse(backward)
@@ -164,6 +169,7 @@ func (c *modelClient) checkRecords(s *Store, name string) {
 
 // checkRecovered checks a log after a power cut, and adopts the outcome of the interrupted call.
 func (c *modelClient) checkRecovered(s *Store, name string, listed bool) {
+	defer strict.Check(c.t)
 	before, after := c.acknowledged[name], c.attempted[name]
 	last := int(must(s.Last(c.t.Context(), name)))
 	trimmed := last - len(must(collect(s.Read(c.t.Context(), name, Oldest))))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -97,6 +98,7 @@ func TestListOfSeveralPages(t *testing.T) {
 }
 
 func TestFollowersMissNothingAndDelayNoWriter(t *testing.T) {
+	strict.Test(t)
 	s, ctx := inMemory(t), t.Context()
 	const total = 2000
 	data := func(seq uint64) []byte { return fmt.Appendf(nil, "%500d", seq) }

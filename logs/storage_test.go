@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/test/simdisk"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -51,6 +52,7 @@ func TestRemovedDataLeavesTheDiskInTime(t *testing.T) {
 }
 
 func TestRecordsMoveThroughTheTiers(t *testing.T) {
+	strict.Test(t)
 	testenv.Simulate(t, func(t *testing.T) {
 		fs, ctx := vfs.NewMem(), t.Context()
 		o := Options{WarmAfter: time.Minute, ColdAfter: 20 * time.Minute, ColdLocation: t.TempDir()}
@@ -119,6 +121,7 @@ func TestShortDurationsInTheColdTier(t *testing.T) {
 }
 
 func TestBackupAndRestore(t *testing.T) {
+	strict.Test(t)
 	ctx, location := t.Context(), t.TempDir()
 	s := openOn(t, vfs.Default, t.TempDir(), tiny(Options{}))
 	is(t, Restore(ctx, location, "", t.TempDir()), ErrNoBackup)

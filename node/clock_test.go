@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -52,6 +53,7 @@ func historyTexts(d *device, room []byte) (texts []string) {
 
 func wantTexts(t *testing.T, when string, got []string, want ...string) {
 	t.Helper()
+	defer strict.Check(t)
 	if !slices.Equal(got, want) {
 		t.Errorf("%s: the history is %q, want %q", when, got, want)
 	}

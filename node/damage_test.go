@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/test/filedamage"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
@@ -100,6 +101,7 @@ func (s *usedServer) reset(t *testing.T, data, location filedamage.Image) {
 
 func (s *usedServer) wantMessages(t *testing.T, n server, want []string) {
 	t.Helper()
+	defer strict.Check(t)
 	if got := historyTexts(connect(t, n, "bob", wire.Binary), s.room); !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 		t.Errorf("the history is %q, want %q", got, want)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -103,7 +104,7 @@ func TestDeletedConversationLeavesTheDisk(t *testing.T) {
 	testenv.Eventually(t, "the marker to be erased", func() bool { return len(filesContaining(t, dir, deletedMarker)) == 0 })
 	for _, path := range kept {
 		if _, page := w.try(w.key, "GET /admin"+path+"/messages", ""); !strings.Contains(page, "edited "+keptMarker) {
-			t.Errorf("another conversation has lost its messages: %s", page)
+			t.Errorf(strict.Marker+"another conversation has lost its messages: %s", page)
 		}
 	}
 	if _, reports := w.try(w.key, "GET /admin/reports", ""); strings.Count(reports, keptMarker) != len(kept) {

@@ -7,6 +7,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/redistest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -102,5 +103,5 @@ func TestSyncAttachesOnlyWhereNeeded(t *testing.T) {
 	ann = connect(t, g, "ann", wire.Binary)
 	sync()
 	w.send(&channel)
-	ann.await("the post", func(m *wire.ServerMessage) bool { return isPush(m, &channel) })
+	ann.await(strict.Marker+"the post", func(m *wire.ServerMessage) bool { return isPush(m, &channel) })
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/link"
 )
@@ -69,6 +70,7 @@ func startStubGateway(t *testing.T, current *atomic.Pointer[stubLeader], wrapRou
 
 func TestGatewayHidesInternalRoutes(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	var current atomic.Pointer[stubLeader]
 	current.Store(startStubLeader(t, 1))
 	g := startStubGateway(t, &current, nil)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/wire"
@@ -56,7 +57,7 @@ func TestTwoGateways(t *testing.T) {
 	if m := ann.send(room, stream, 1, "hello, bob"); m.Sent == nil || m.Sent.Seq != 1 {
 		t.Fatalf("receipt = %v", m)
 	}
-	bob.await("the message", func(m *wire.ServerMessage) bool { return m.Message != nil && m.Message.Text == "hello, bob" })
+	bob.await(strict.Marker+"the message", func(m *wire.ServerMessage) bool { return m.Message != nil && m.Message.Text == "hello, bob" })
 	bob.ask(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{{Conversation: room, Read: 1}}}})
 	ann.await("the tick", func(m *wire.ServerMessage) bool { return m.Marks != nil && m.Marks.Read == 1 })
 	bob.ask(&wire.Request{Typing: &wire.Typing{Conversation: room}})
@@ -201,7 +202,7 @@ func TestGatewayPassesRequestsOn(t *testing.T) {
 		}
 		_ = answer.Body.Close()
 		if answer.StatusCode < 300 {
-			t.Errorf("%s: a stranger has a link: %s", path, answer.Status)
+			t.Errorf(strict.Marker+"%s: a stranger has a link: %s", path, answer.Status)
 		}
 	}
 	for deadline := time.Now().Add(late); ; time.Sleep(50 * time.Millisecond) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
@@ -342,6 +343,7 @@ func TestEncryptedEditsAndReactions(t *testing.T) {
 
 func TestGroupLogIsForMembersOfItsTime(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	ann, bob, cem := groupDevices(t, start(t, t.TempDir(), nil))
 	createRoom(&wire.Create{Title: "team", Members: []string{"bob"}}, ann, bob, cem)
 	ann.must(&wire.Request{Describe: &wire.Describe{Conversation: ann.room, Policy: &wire.Policy{AdminsSend: true}, Encrypt: true}})

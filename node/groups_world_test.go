@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/mlswire"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -172,6 +173,7 @@ func (d *groupDevice) log(from uint64, welcome bool) *wire.GroupLog {
 // wantLog checks the numbers of a page's entries. A "w" marks those with a welcome.
 func wantLog(t *testing.T, page *wire.GroupLog, want string) {
 	t.Helper()
+	defer strict.Check(t)
 	var got []string
 	for _, e := range page.Entries {
 		h, name := e.Handshake, fmt.Sprint(e.Number)

@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/test/filedamage"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
@@ -199,6 +200,7 @@ func (s *scene) shown() (author string, content, file bool) {
 
 func (w *holdWorld) wantKept(when string) {
 	w.t.Helper()
+	defer strict.Check(w.t)
 	for i, d := range destructions {
 		s := w.scenes[i]
 		if author, content, file := s.shown(); author != s.values["{bob}"] || !content || !file {

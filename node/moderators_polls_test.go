@@ -6,9 +6,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestModeratorsLearnNoAnonymousVote(t *testing.T) {
+	strict.Test(t)
 	m := startWithModerators(t, func(*Config) {})
 	moderator := m.signedIn("mod", nil)
 	for _, c := range []struct {

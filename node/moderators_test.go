@@ -19,6 +19,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/rest"
 )
@@ -161,6 +162,7 @@ func (m *moderated) adminRoutes() (routes []string) {
 }
 
 func (m *moderated) checkRefusals() {
+	defer strict.Check(m.t)
 	m.want(m.key, "POST /admin/conversations", `{"as":"ben","kind":"group","external_id":"order"}`, http.StatusOK, "")
 	m.signedIn("mod", nil)
 	suspended, erased, revoked := m.signedIn("suspended", nil), m.signedIn("erased", nil), m.signedIn("revoked", nil)

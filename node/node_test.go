@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -32,7 +33,7 @@ func TestTwoPeopleTalk(t *testing.T) {
 	if m := ann.send(room, stream, 1, "hello, bob"); m.Sent == nil || m.Sent.Seq != 1 {
 		t.Fatalf("receipt = %v", m)
 	}
-	m := bob.await("the message", func(m *wire.ServerMessage) bool { return m.Message != nil }).Message
+	m := bob.await(strict.Marker+"the message", func(m *wire.ServerMessage) bool { return m.Message != nil }).Message
 	if m.From != "ann" || m.Text != "hello, bob" || m.Seq != 1 || !bytes.Equal(m.Conversation, room) {
 		t.Fatalf("push = %v", m)
 	}
@@ -82,7 +83,7 @@ func TestAllDevicesHear(t *testing.T) {
 	room := phone.direct("bob")
 	phone.send(room, phone.conn.Welcome().Stream, 1, "hi")
 	for _, d := range []*device{laptop, first, second} {
-		d.await("the message", func(m *wire.ServerMessage) bool { return m.Message != nil && m.Message.Seq == 1 })
+		d.await(strict.Marker+"the message", func(m *wire.ServerMessage) bool { return m.Message != nil && m.Message.Seq == 1 })
 	}
 	phone.ask(&wire.Request{Sync: &wire.Sync{}})
 	for _, m := range phone.told {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/redistest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -151,6 +152,7 @@ func TestPresenceOfThoseWhoGo(t *testing.T) {
 // A device that is revoked is cut off at once, and neither it nor its token comes
 // in again.
 func TestRevokedDeviceStaysOut(t *testing.T) {
+	strict.Test(t)
 	n := start(t, t.TempDir(), nil)
 	first, second := tokenOf(t, n, `{"user":"ann"}`), tokenOf(t, n, `{"user":"ann"}`)
 	lost, also := onDevice(t, n, first, phone), onDevice(t, n, first, phone)
@@ -244,7 +246,7 @@ func TestRedisAway(t *testing.T) {
 		if time.Since(began) > 2*time.Second {
 			slow++
 		}
-		bob.await("the message", func(m *wire.ServerMessage) bool { return m.Message != nil && m.Message.Seq == uint64(number) })
+		bob.await(strict.Marker+"the message", func(m *wire.ServerMessage) bool { return m.Message != nil && m.Message.Seq == uint64(number) })
 	}
 	for range 20 {
 		send()

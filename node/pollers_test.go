@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
 // Each user sends on an old and a new connection at once, as when the old one's bytes are still in flight.
 func TestReconnectsKeepTheOrderWithSeveralPollers(t *testing.T) {
+	strict.Test(t)
 	const users, rounds, burst = 8, 6, 8
 	n := start(t, t.TempDir(), func(c *Config) { c.Gateway.Pollers = 4 })
 	for i := range users {
@@ -32,7 +34,7 @@ func TestReconnectsKeepTheOrderWithSeveralPollers(t *testing.T) {
 				}
 				old = next
 			}
-			reader.await("the last message", func(m *wire.ServerMessage) bool { return m.Message.GetSeq() == rounds*burst })
+			reader.await(strict.Marker+"the last message", func(m *wire.ServerMessage) bool { return m.Message.GetSeq() == rounds*burst })
 			var want uint64
 			for _, m := range reader.told {
 				if m.Message == nil {

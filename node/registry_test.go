@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/route"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/redistest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -157,7 +158,7 @@ func TestConnectionRegistry(t *testing.T) {
 	// Pushes reach detached sessions, and no gateway without a recipient.
 	raw := connect(t, aside, "raw", wire.Binary) // it never syncs
 	w.awaitDetached(users...)
-	testenv.Eventually(t, "the first messages", w.send(rooms...))
+	testenv.Eventually(t, strict.Marker+"the first messages", w.send(rooms...))
 	if n, s := w.attached("plain"), registryStatsOf(aside); n != 4 || s.Pushes != 0 {
 		t.Errorf("a gateway without Redis is attached to %d shards; one without recipients has %+v", n, s)
 	}
@@ -185,7 +186,7 @@ func TestConnectionRegistry(t *testing.T) {
 		_, err := redis.AskMaster(i, "FLUSHALL")
 		w.check(err)
 	}
-	testenv.Eventually(t, "the messages after a flush", w.send(rooms...))
+	testenv.Eventually(t, strict.Marker+"the messages after a flush", w.send(rooms...))
 	testenv.Eventually(t, "a rewrite", func() bool { s := registryStatsOf(gateways[0]); return s.Rewrites >= 256 && s.Prompts > prompts })
 
 	w.awaitDetached(users...)
@@ -245,7 +246,7 @@ func (w *registryWorld) outage(g *Gateway, rooms []*registryRoom) {
 	returned, all := time.Now(), delivered
 	load(func() bool { return (all() && lone()) || time.Since(returned) > late })
 	if !all() || !lone() {
-		t.Fatalf("messages are missing: the groups are complete: %v, the newcomer's: %v", all(), lone())
+		t.Fatalf(strict.Marker+"messages are missing: the groups are complete: %v, the newcomer's: %v", all(), lone())
 	}
 	prompts = registryStatsOf(g).Prompts - prompts
 	t.Logf("%d messages to %d readers; all had everything %v after Redis returned; one gateway prompted %d syncs",
@@ -253,7 +254,7 @@ func (w *registryWorld) outage(g *Gateway, rooms []*registryRoom) {
 	if limit := 12 * len(rooms[0].readers); prompts > uint64(limit) { // a session can hear of it from each shard
 		t.Errorf("%d prompts to sync, more than %d", prompts, limit)
 	}
-	testenv.Eventually(t, "the last messages", delivered)
+	testenv.Eventually(t, strict.Marker+"the last messages", delivered)
 	testenv.Eventually(t, "health", func() bool { return g.health().Status == "ok" })
 }
 
@@ -277,7 +278,7 @@ func (w *registryWorld) follow(gateways []*Gateway) {
 	time.Sleep(2 * w.idle) // in which it must not be detached
 	_, err = owner.SendText(channel.ID, "post")
 	w.check(err)
-	testenv.Eventually(w.t, "the post", func() bool {
+	testenv.Eventually(w.t, strict.Marker+"the post", func() bool {
 		messages, _, _ := other.Messages(channel.ID, parley.SeqRange{From: 1}) // none after an error
 		return slices.ContainsFunc(messages, func(m client.Message) bool { return string(m.Body) == "post" })
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -100,7 +101,7 @@ func TestRequestsOverHTTPReachSockets(t *testing.T) {
 	}
 	time.Sleep(time.Second) // until the server has looked at its keys again
 	ask(key, "POST /admin/messages", `{"from":"news","users":["ann"],"text":"hello"}`)
-	phone.await("the message", func(m *wire.ServerMessage) bool {
+	phone.await(strict.Marker+"the message", func(m *wire.ServerMessage) bool {
 		return m.Message != nil && m.Message.Text == "hello" && m.Message.From == "news"
 	})
 

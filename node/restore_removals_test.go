@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // wantMembers compares the members of a conversation with a sorted list of NAME:ROLE.
 func (w *restoreWorld) wantMembers(what, conversation, want string) {
 	w.t.Helper()
+	defer strict.Check(w.t)
 	var answer string
 	for _, name := range []string{"bob", "cem", "ann"} { // a follower sees only themselves
 		if status, text := w.try(w.token(name), "GET "+conversation+"/members", ""); status == http.StatusOK {
@@ -38,6 +40,7 @@ func (w *restoreWorld) wantMembers(what, conversation, want string) {
 
 func (w *restoreWorld) wantIn(token, route string, parts ...string) {
 	w.t.Helper()
+	defer strict.Check(w.t)
 	_, answer := w.try(token, route, "")
 	for _, part := range parts {
 		if part, absent := strings.CutPrefix(part, "!"); strings.Contains(answer, part) == absent {

@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -52,6 +53,7 @@ func (m *searchModel) send() {
 
 // check follows a search while messages arrive. Those may be found or not, but must not break the order.
 func (m *searchModel) check(next func() (texts []string, more bool)) {
+	defer strict.Check(m.cluster.t)
 	newestFirst := func(a, b string) int { return m.sent[b].Compare(m.sent[a]) }
 	want := slices.SortedFunc(maps.Keys(m.sent), newestFirst)
 	var got, texts []string

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/events/push/pushtest"
 	"github.com/parleychat/parley/internal/redistest"
 	"github.com/parleychat/parley/internal/test/kafkatest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -200,7 +201,7 @@ func TestRegistryAcrossSplits(t *testing.T) {
 	for id := shard.ID(0); id < 8; id += 2 {
 		rooms = append(rooms, w.room(id, users, first, second))
 	}
-	testenv.Eventually(t, "the messages before a split", w.send(rooms...))
+	testenv.Eventually(t, strict.Marker+"the messages before a split", w.send(rooms...))
 
 	for i, at := range []parley.PartitionID{4, 2, 6} {
 		w.split(at)
@@ -213,7 +214,7 @@ func TestRegistryAcrossSplits(t *testing.T) {
 
 	// Three of the four leaders can find a detached session only in Redis.
 	w.awaitDetached(users...)
-	testenv.Eventually(t, "the messages to detached sessions", w.send(rooms...))
+	testenv.Eventually(t, strict.Marker+"the messages to detached sessions", w.send(rooms...))
 	for _, r := range rooms {
 		raw.await("a push", func(m *wire.ServerMessage) bool {
 			return bytes.Equal(m.GetMessage().GetConversation(), r.id[:]) && m.Message.Seq == uint64(r.sent)+2

@@ -19,6 +19,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -147,7 +148,7 @@ func TestSignInWithJWKS(t *testing.T) {
 			if m := ann.send(ann.direct("auth0|bob"), ann.conn.Welcome().Stream, 1, "hello"); m.Sent == nil {
 				t.Fatalf("receipt = %v", m)
 			}
-			bob.await("the message", func(m *wire.ServerMessage) bool { return m.GetMessage().GetText() == "hello" })
+			bob.await(strict.Marker+"the message", func(m *wire.ServerMessage) bool { return m.GetMessage().GetText() == "hello" })
 			awaitStatus(t, s, old, http.StatusUnauthorized)
 
 			p.jwks.Store("")

@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/verify"
 	"github.com/parleychat/parley/wire"
@@ -106,6 +107,7 @@ func (d *device) groupOf(members ...string) []byte {
 
 func wantSound(t *testing.T, n *Node) {
 	t.Helper()
+	defer strict.Check(t)
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -116,6 +118,7 @@ func wantSound(t *testing.T, n *Node) {
 
 func TestStreamedReplyReachesOnlyItsReaders(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	n := start(t, t.TempDir(), func(c *Config) { c.Chat.EditWindow, c.Cluster.StreamTimeout = time.Second, time.Hour })
 	users := map[string]*device{}
 	for _, name := range []string{"ann", "bob", "blocker", "idle", "late", "leaver", "stranger"} {

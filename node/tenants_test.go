@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestRequireTenant(t *testing.T) {
@@ -93,6 +95,7 @@ func TestTenantsHaveOwnQueuesAtAGatewayButShareItsReserve(t *testing.T) {
 }
 
 func TestModeratorCannotChooseATenant(t *testing.T) {
+	strict.Test(t)
 	m := startWithModerators(t, func(*Config) {})
 	token := m.token("ann", jwt.MapClaims{"tenant": 7})
 	if status, response := m.ask(token, "POST /admin/sign-in", ""); status != http.StatusOK {

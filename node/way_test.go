@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/rest"
@@ -22,13 +23,14 @@ const secret = "nobody but bob reads this"
 // talk has ann send bob a message, which he acknowledges, and returns the conversation.
 func talk(t *testing.T, ofAnn, ofBob server) string {
 	t.Helper()
+	defer strict.Check(t)
 	ann, bob := connect(t, ofAnn, "ann", wire.Binary), connect(t, ofBob, "bob", wire.JSON)
 	bob.ask(&wire.Request{Profiles: &wire.GetProfiles{}}) // the store has heard of his session
 	room := ann.direct("bob")
 	if m := ann.send(room, ann.conn.Welcome().Stream, 1, secret); m.Sent == nil {
 		t.Fatalf("receipt = %v", m)
 	}
-	bob.await("the message", func(m *wire.ServerMessage) bool { return m.Message != nil && m.Message.Text == secret })
+	bob.await(strict.Marker+"the message", func(m *wire.ServerMessage) bool { return m.Message != nil && m.Message.Text == secret })
 	bob.ask(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{{Conversation: room, Delivered: 1}}}})
 	return parley.ConversationID(room).String()
 }
@@ -164,6 +166,7 @@ func TestWayThroughGateways(t *testing.T) {
 
 // Who has no key with the scope learns nothing, not even whether there is such a message.
 func TestWayIsForOperators(t *testing.T) {
+	strict.Test(t)
 	n := start(t, t.TempDir(), nil)
 	conversation := talk(t, n, n)
 	_, ann := askToken(t, n, "application/json", `{"user":"ann"}`)

@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/events"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -90,6 +91,7 @@ func TestLongPollsAreLimited(t *testing.T) {
 }
 
 func TestRevokedKeyGetsNoEventThatItWaitedFor(t *testing.T) {
+	strict.Test(t)
 	s := startWithEvents(t, Options{})
 	waiting := s.poll(s.operator)
 	keys, err := auth.ListAPIKeys(s.dir)

@@ -6,9 +6,11 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestSharingHistoryNeedsAScopeThatReadsIt(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{})
 	const share, open = `{"users":["eve"],"share_history":true}`, `{"policy":{"open_history":true}}`
 	s.ask(s.as("eve"), "GET /profile", "").into(nil)

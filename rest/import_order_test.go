@@ -16,6 +16,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -97,6 +98,7 @@ func (x *importScene) demoteCem() {
 }
 
 func TestImportKeepsTheOrderOfAllAuthors(t *testing.T) {
+	strict.Test(t)
 	around := func(from, more string) []importLine {
 		return []importLine{{from, ""}, {from, more}, {from, ""}, {"ann", ""}, {from, ""}, {"ann", ""}}
 	}
@@ -213,6 +215,7 @@ func TestRepeatedImportStoresARefusedMessageOnlyInOrder(t *testing.T) {
 }
 
 func TestImportWithAUsedKeyStoresNothingTwice(t *testing.T) {
+	strict.Test(t)
 	line := func(from string, text int, more string) string {
 		return fmt.Sprintf(`{"from":%q,"at":"2020-01-01T00:00:00Z","text":"%d"%s}`, from, text, more)
 	}
@@ -371,6 +374,7 @@ func TestImportIsInOrderWhateverFails(t *testing.T) {
 }
 
 func importWithFaults(t *testing.T, seed uint64) {
+	defer strict.Check(t)
 	keyed, demotes, clustered := seed&1 == 0, seed&2 == 0, seed&4 == 0
 	s := start(t, Options{Rate: 1000, Burst: 1000})
 	x := newImportScene(s)

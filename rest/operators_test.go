@@ -11,10 +11,12 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func TestScopes(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{})
 	s.group("ann", "bob")
 	for _, c := range []struct {
@@ -93,6 +95,7 @@ func TestUsersBroughtAgain(t *testing.T) {
 
 // An import that is sent again stores nothing twice, and neither does a message to many.
 func TestManyMessagesOnce(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{})
 	s.ask(s.operator, "POST /admin/users", `{"users":[{"user":"ann","name":"Ann"},{"user":"bob"}]}`).into(nil)
 	var c Inspected
@@ -134,7 +137,7 @@ func TestMessageToWhoIsNamedTwice(t *testing.T) {
 		}
 		for _, m := range out.Messages {
 			if m.Seq != want {
-				t.Errorf("message %d is stored as %+v", want, m)
+				t.Errorf(strict.Marker+"message %d is stored as %+v", want, m)
 			}
 		}
 	}

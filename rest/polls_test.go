@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/events"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // pollWith is the request for a poll of two options, with further members of its card.
@@ -46,6 +47,7 @@ func TestPolls(t *testing.T) {
 }
 
 func TestAnonymousPollNamesNoVoter(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{})
 	s.consumers = []events.Consumer{}
 	s.restart()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // keyOf creates an API key, and waits until the server knows it.
@@ -58,7 +59,7 @@ func TestClosingReports(t *testing.T) {
 		t.Errorf("closing a report that does not exist: %d %s", r.status, r.body)
 	}
 	if r := s.ask(s.keyOf(7, auth.Scopes...), "PUT /admin/reports/2/closure", ""); r.status != http.StatusNotFound {
-		t.Errorf("closing another tenant's report: %d %s", r.status, r.body)
+		t.Errorf(strict.Marker+"closing another tenant's report: %d %s", r.status, r.body)
 	}
 	r := s.ask(s.keyOf(0, auth.ScopeRead), "PUT /admin/reports/2/closure", "")
 	if r.refused(parley.NotAllowed); !strings.Contains(string(r.body), `lacks the scope \"messages\"`) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // found returns the searched texts of all pages, sorted.
@@ -88,6 +89,7 @@ func TestSearchRefusesBadInput(t *testing.T) {
 }
 
 func TestAdminSearchNeedsTheReadScope(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{})
 	key, err := auth.CreateAPIKey(s.dir, "writer", parley.DefaultTenant, auth.ScopeMessages, auth.ScopeConversations)
 	s.check(err)

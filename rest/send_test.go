@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // A message that is sent again with its key is there once: beside the first, behind
 // others, and after the server was started anew.
 func TestKeySendsOnce(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{Rate: 1000, Burst: 1000})
 	group, ann := s.group("ann", "bob"), s.as("ann")
 	at := "POST /conversations/" + group + "/messages"
@@ -52,6 +54,7 @@ func TestKeySendsOnce(t *testing.T) {
 
 // A refusal leaves the key and the number free, and the messages behind it go through.
 func TestRefusedMessageLeavesNoHole(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{})
 	group, ann, bob := s.group("ann", "bob"), s.as("ann"), s.as("bob")
 	at := "/conversations/" + group
@@ -179,6 +182,7 @@ func TestManyBatches(t *testing.T) {
 
 // One message that is refused leaves the others in their order.
 func TestImportInOrder(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{})
 	group := s.group("ann", "bob")
 	var out Outcomes

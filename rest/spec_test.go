@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 var update = flag.Bool("update", false, "write docs/openapi.json anew")
@@ -109,6 +110,7 @@ func operations(t *testing.T, s *server, conversation string, f func(id, what, b
 // Nobody gets into an operation with nothing, with a token that is no good, or with what
 // is for the other side.
 func TestEveryOperationWantsItsCaller(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{Rate: 1000, Burst: 1000})
 	group, ann := s.group("ann", "bob"), s.as("ann")
 	operations(t, s, group, func(_, what, body string, admin bool) {
@@ -124,6 +126,7 @@ func TestEveryOperationWantsItsCaller(t *testing.T) {
 
 // A stranger is told of a conversation what he is told of one that is not there.
 func TestStrangersLearnNothing(t *testing.T) {
+	strict.Test(t)
 	s := start(t, Options{Rate: 1000, Burst: 1000})
 	group, nowhere, eve := s.group("ann", "bob"), "00000000-0000-4000-8000-000000000001", s.as("eve")
 	s.ask(s.as("ann"), "POST /conversations/"+group+"/messages", `{"text":"secret"}`).into(nil)

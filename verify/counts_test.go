@@ -3,7 +3,6 @@ package verify_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -18,6 +17,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/verify"
 )
 
@@ -261,6 +261,7 @@ func (x *town) change(rng *rand.Rand, r *townRoom, k int) (err error) {
 // server goes on then, with what it remembers.
 func (x *town) judge() {
 	x.t.Helper()
+	defer strict.Check(x.t)
 	r, err := verify.Folder(x.fs, dir, nil)
 	if err != nil || len(r.Flaws) > 0 {
 		x.t.Fatalf("%v, %q", err, r.Flaws)
@@ -300,12 +301,12 @@ func (x *town) compare(m *verify.Model, u parley.UserID) error {
 			e := &page.Entries[i]
 			conv := missing[e.Conversation]
 			if conv == nil {
-				return fmt.Errorf("%v is listed twice, or is not his", e.Conversation)
+				return strict.Errorf("%v is listed twice, or is not his", e.Conversation)
 			}
 			delete(missing, e.Conversation)
 			unread, mentions := conv.CountUnread(u), len(conv.UnreadMentions(u))
 			if e.Unread() != unread || e.Mentions != mentions || int(e.Last) != len(conv.Messages) || e.Active.After(last) || e.Preview.Seq != e.Last {
-				return fmt.Errorf("%v is listed behind %v as %+v, counted again: %d unread, %d mentions, %d messages", e.Conversation, last, e, unread, mentions, len(conv.Messages))
+				return strict.Errorf("%v is listed behind %v as %+v, counted again: %d unread, %d mentions, %d messages", e.Conversation, last, e, unread, mentions, len(conv.Messages))
 			}
 			last = e.Active
 			x.lines++
@@ -313,11 +314,11 @@ func (x *town) compare(m *verify.Model, u parley.UserID) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("%d conversations are not listed", len(missing))
+		return strict.Errorf("%d conversations are not listed", len(missing))
 	}
 	sum, err := x.s.Badge(ctx, by)
 	if err == nil && sum != due {
-		err = fmt.Errorf("the badge is %+v, counted again %+v", sum, due)
+		err = strict.Errorf("the badge is %+v, counted again %+v", sum, due)
 	}
 	return err
 }

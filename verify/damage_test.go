@@ -17,11 +17,13 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
 )
 
 func TestSoundFolder(t *testing.T) {
+	strict.Test(t)
 	x := newSound(t)
 	r, err := verify.Folder(x.copy(), dir, nil)
 	if err != nil || len(r.Flaws) > 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
 )
@@ -124,6 +125,7 @@ func (x *encrypted) commit(kind chat.HandshakeType) {
 // sound verifies the store from its log, and again from its segments.
 func (x *encrypted) sound(when string, handshakes int, stale bool) {
 	x.t.Helper()
+	defer strict.Check(x.t)
 	var models [2]*verify.Encryption
 	for i := range models {
 		r, err := verify.Folder(x.disk.CrashClone(vfs.CrashCloneCfg{}), x.dir, nil)

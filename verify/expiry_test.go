@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
@@ -87,6 +88,7 @@ func (x *timed) pass(d time.Duration) {
 
 func (x *timed) check(when string) *verify.Report {
 	x.t.Helper()
+	defer strict.Check(x.t)
 	r, err := verify.Folder(x.disk.CrashClone(vfs.CrashCloneCfg{}), dir, x.archive)
 	if err != nil || len(r.Flaws) > 0 {
 		x.t.Errorf("%s: %v, %v", when, err, r.Flaws)

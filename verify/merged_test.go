@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
 )
@@ -43,6 +44,7 @@ func newMerged(t *testing.T) *sound {
 
 // A merged segment is judged like those that it was made of.
 func TestMergedFolder(t *testing.T) {
+	strict.Test(t)
 	x := newMerged(t)
 	merged := files(t, x.disk, "segments", "-000000000008.seg")
 	r, err := verify.Folder(x.copy(), dir, nil)

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/verify"
 )
 
@@ -71,7 +72,7 @@ func TestClusterNode(t *testing.T) {
 		t.Errorf("the replica is %+v", r.Replica)
 	}
 	if had, has := len(before.Model.Conversations[x.group].Messages), len(r.Model.Conversations[x.group].Messages); has < had+10 {
-		t.Errorf("the group had %d messages and has %d; those of the raft log are missing", had, has)
+		t.Errorf(strict.Marker+"the group had %d messages and has %d; those of the raft log are missing", had, has)
 	}
 
 	flip := func(at int) func([]byte) []byte { return func(b []byte) []byte { b[at] ^= 1; return b } }

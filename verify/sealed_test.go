@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
@@ -83,6 +84,7 @@ func newSealed(t *testing.T, archive object.Store) *sound {
 
 // Damage to what is sealed is named like that to all else.
 func TestSealedFolder(t *testing.T) {
+	strict.Test(t)
 	x := newSealed(t, nil)
 	r, err := verify.Folder(x.copy(), dir, nil)
 	if err != nil || len(r.Flaws) > 0 || r.Segments != 4 || len(r.Model.Conversations[x.direct].Messages) != 122 {
@@ -172,6 +174,7 @@ func (a archived) ReadAt(ctx context.Context, b []byte, off int64) error {
 
 // What is in an archive is read there, and damage to it, and to what stands here for it, is named.
 func TestArchivedFolder(t *testing.T) {
+	strict.Test(t)
 	store := object.NewMemory(time.Now)
 	x := newSealed(t, store)
 	source := func(name string) segment.Source { return archived{store, name} }

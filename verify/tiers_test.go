@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
@@ -132,6 +133,7 @@ func (x *tiersTest) delete(r int, from float64) {
 // check reads everything.
 func (x *tiersTest) check() {
 	x.Helper()
+	defer strict.Check(x)
 	for r, said := range x.said {
 		next := parley.Seq(1)
 		for int(next) <= len(said) {
@@ -174,6 +176,7 @@ func (x *tiersTest) settle() {
 // verify has the folder judged by rules of its own.
 func (x *tiersTest) verify() {
 	x.Helper()
+	defer strict.Check(x)
 	r, err := verify.Folder(x.disk.CrashClone(vfs.CrashCloneCfg{}), dir, func(name string) segment.Source { return archived{x.store, name} })
 	if err != nil || len(r.Flaws) > 0 {
 		x.Fatalf("%v, %q", err, r.Flaws)

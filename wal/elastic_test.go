@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/elastic"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -151,6 +152,7 @@ func TestElasticLogShrinksAfterAnEarlyRotation(t *testing.T) {
 // Files are grown, recycled, abandoned and removed in any order, and a power cut loses no durable record.
 func TestElasticLogSurvivesCrashes(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	fs, from := vfs.NewCrashableMem(), LSN(1)
 	var kept [][]byte

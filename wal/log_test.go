@@ -16,12 +16,15 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // Many goroutines append at once: the records of a batch stand one behind the
 // other, no LSN is missing or given twice, every record is committed with its
 // own bytes, in order, and those of one goroutine in the order it gave them.
 func TestAppendIsDenseAndInOrder(t *testing.T) {
+	strict.Test(t)
 	const writers, batches = 8, 100
 	var log *Log
 	var committed collected
@@ -207,6 +210,7 @@ func TestReleaseWhileClosing(t *testing.T) {
 // Close commits what was appended, so who waits for it is told that it is
 // durable, and not that the log is closed.
 func TestCloseKeepsWaiters(t *testing.T) {
+	strict.Test(t)
 	g := newGate(vfs.NewMem())
 	l := open(t, g.fs, Options{})
 	var results []chan error
@@ -484,6 +488,7 @@ func TestWriting(t *testing.T) {
 // Each of many callers is told of its own record, and none before it is durable;
 // one that waits for a record that is still to be appended, of that one.
 func TestManyWaiters(t *testing.T) {
+	strict.Test(t)
 	const callers, calls = 200, 20
 	l := open(t, vfs.NewMem(), Options{FilesMax: 40}) // room for a frame each
 	awaitFile(t, l)
@@ -518,6 +523,7 @@ func TestManyWaiters(t *testing.T) {
 // A frame is not written while somebody still copies into it, whatever waits
 // behind it.
 func TestCommitWaitsForCopies(t *testing.T) {
+	strict.Test(t)
 	var frames atomic.Int64
 	fs := vfs.NewMem()
 	l := open(t, hooked(fs, func(op errorfs.Op) error {

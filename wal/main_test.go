@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -153,7 +154,7 @@ func (c *collected) group(g Group) error {
 			c.first = lsn
 		}
 		if due := c.first + LSN(len(c.records)); lsn != due {
-			return fmt.Errorf("record %d where %d was due", lsn, due)
+			return strict.Errorf("record %d where %d was due", lsn, due)
 		}
 		c.records = append(c.records, string(record))
 	}
@@ -164,15 +165,15 @@ func (c *collected) group(g Group) error {
 // differ compares what was collected with the records due from an LSN on.
 func (c *collected) differ(from LSN, due []string) error {
 	if len(due) > 0 && len(c.records) > 0 && c.first != from {
-		return fmt.Errorf("the first is record %d, want %d", c.first, from)
+		return strict.Errorf("the first is record %d, want %d", c.first, from)
 	}
 	for i := range min(len(due), len(c.records)) {
 		if c.records[i] != due[i] {
-			return fmt.Errorf("record %d is %.40q, want %.40q", from+LSN(i), c.records[i], due[i])
+			return strict.Errorf("record %d is %.40q, want %.40q", from+LSN(i), c.records[i], due[i])
 		}
 	}
 	if len(c.records) != len(due) {
-		return fmt.Errorf("%d records from %d on, want %d", len(c.records), from, len(due))
+		return strict.Errorf("%d records from %d on, want %d", len(c.records), from, len(due))
 	}
 	return nil
 }

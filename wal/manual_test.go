@@ -13,6 +13,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // byHand is a log without goroutines, whose epochs follow from a seed.
@@ -142,6 +144,7 @@ func TestStepFails(t *testing.T) {
 
 // Without randomness there is no epoch, and so no file.
 func TestRandomFails(t *testing.T) {
+	strict.Test(t)
 	no := errors.New("no")
 	if _, err := Open(vfs.NewMem(), testDir, small(Options{Random: iotest.ErrReader(no)})); !errors.Is(err, no) {
 		t.Errorf("%v, want the reader's error", err)

@@ -5,11 +5,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // A log is read while it is written, through many files that are used again, by readers
 // that go on where the one before was.
 func TestReadBehind(t *testing.T) {
+	strict.Test(t)
 	disk := vfs.NewMem()
 	l := open(t, disk, Options{})
 	var got collected
@@ -81,6 +84,7 @@ func TestReadTooLate(t *testing.T) {
 
 // A file is filled, and the next one begun, between two looks of the reader.
 func TestReadBehindPassesNoFileOver(t *testing.T) {
+	strict.Test(t)
 	disk := vfs.NewMem()
 	l := open(t, disk, Options{})
 	write(t, l, body(1))

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -169,6 +170,7 @@ func TestTrimKeepsTheEnd(t *testing.T) {
 // nothing is committed from there on, nothing more is written, Failed is called
 // once, and all who wait are told.
 func TestFailedWrite(t *testing.T) {
+	strict.Test(t)
 	for nth := int64(1); nth <= 40; nth++ {
 		var ops, frames, told atomic.Int64
 		var hit atomic.Bool
@@ -310,6 +312,7 @@ func noFurtherFile(t *testing.T, broken errorfs.OpKind, recycle bool) {
 // What was committed and not trimmed is there, in order, and the log goes on
 // behind it. PARLEY_SEED runs one seed, PARLEY_SEEDS that many.
 func TestPowerCut(t *testing.T) {
+	strict.Test(t)
 	first, last := testenv.Seeds(t, testenv.Depth[uint64](30, 150, 150))
 	committed, cuts := LSN(0), 0
 	for seed := first; seed <= last && !t.Failed(); seed++ {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // filesWith counts the log files that have some bytes.
@@ -91,6 +93,7 @@ func TestRenew(t *testing.T) {
 
 // A file that is trimmed when those before it were deleted already is not used again either.
 func TestRenewBesideTrim(t *testing.T) {
+	strict.Test(t)
 	fs := vfs.NewMem()
 	l := open(t, fs, Options{FilesMax: 5, Manual: true})
 	write(t, l, strings.Repeat("a secret ", 1000))

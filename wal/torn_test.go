@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -108,6 +109,7 @@ func manyFrames(t *testing.T, l *Log, j *journal, from LSN) (before folder, writ
 // it was safe.
 func TestTornWrite(t *testing.T) {
 	testenv.SkipSlow(t)
+	strict.Test(t)
 	for name, rounds := range map[string]int{"fresh": 0, "recycled": 4} {
 		t.Run(name, func(t *testing.T) {
 			j := &journal{FS: vfs.NewMem()}

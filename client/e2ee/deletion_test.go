@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/verify"
 )
@@ -53,6 +54,6 @@ func TestDeletedConversation(t *testing.T) {
 	check(t, w.node.Close())
 	report, err := verify.Folder(vfs.Default, w.config.Data, nil)
 	if check(t, err); len(report.Flaws) > 0 {
-		t.Errorf("verify: %q", report.Flaws)
+		t.Errorf(strict.Marker+"verify: %q", report.Flaws)
 	}
 }

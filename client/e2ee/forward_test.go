@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestForward(t *testing.T) {
@@ -77,6 +78,7 @@ func TestOpenReplyIsNeitherFoundNorForwarded(t *testing.T) {
 
 func (d *device) awaitMessage(id parley.ConversationID, seq parley.Seq) client.Message {
 	d.t.Helper()
+	defer strict.Check(d.t)
 	var messages []client.Message
 	eventually(d.t, func() string {
 		var err error

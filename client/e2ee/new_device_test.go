@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -141,6 +142,7 @@ func (d *device) inChange(id parley.ConversationID, f func(*change) error) {
 }
 
 func TestWhoGetsAndGivesResponses(t *testing.T) {
+	strict.Test(t)
 	w := newWorld(t)
 	ann, bob, late := w.device("ann"), w.device("bob"), w.device("cem")
 	id := ann.group("bob")

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/internal/layer"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -237,6 +238,7 @@ func TestEncryptedChannel(t *testing.T) {
 }
 
 func TestThirdUserInDirectConversation(t *testing.T) {
+	strict.Test(t)
 	w := newWorld(t)
 	var third atomic.Bool
 	ann := w.offline("ann").filtered(func(_ *wire.Request, m *wire.ServerMessage) {

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/internal/journal"
 	"github.com/parleychat/parley/internal/mls"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -220,6 +221,7 @@ func TestKill(t *testing.T) {
 }
 
 func killAt(w *world, bob *device, n int, after bool) (killed bool) {
+	defer strict.Check(w.t)
 	t, user := w.t, fmt.Sprintf("ann-%d-%v", n, after)
 	w.plainDevice(user).stop()
 	id := bob.group(user)

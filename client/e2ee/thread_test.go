@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -13,6 +14,7 @@ import (
 // readsThread waits until a thread has these replies, and the stored root counts them.
 func (d *device) readsThread(id parley.ConversationID, root parley.Seq, want ...string) {
 	d.t.Helper()
+	defer strict.Check(d.t)
 	eventually(d.t, func() string {
 		page, err := d.Thread(d.w.ctx, id, root, 0)
 		var got []string

@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/wire"
@@ -390,6 +391,7 @@ func (d *device) transcript(id parley.ConversationID) (texts []string, err error
 // reads waits until a conversation has exactly these user messages.
 func (d *device) reads(id parley.ConversationID, want ...string) {
 	d.t.Helper()
+	defer strict.Check(d.t)
 	eventually(d.t, func() string {
 		got, err := d.transcript(id)
 		return unless(err == nil && slices.Equal(got, want), "%s reads %q, %v; want %q", d.user, got, err, want)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -91,7 +92,7 @@ func TestImportResumesAfterServerKill(t *testing.T) {
 			want += ">" + text(i-1)
 		}
 		if got != want {
-			t.Fatalf("message %d is %q, want %q", i, got, want)
+			t.Fatalf(strict.Marker+"message %d is %q, want %q", i, got, want)
 		}
 	})
 	if i != count {

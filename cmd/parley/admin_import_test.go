@@ -17,6 +17,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // importLine is a message with further fields. Its timestamp is the given second of a day.
@@ -55,6 +56,7 @@ func (a *adminClient) eachMessage(conversation string, f func(string)) {
 
 func (a *adminClient) wantMessages(conversation string, want ...string) {
 	a.t.Helper()
+	defer strict.Check(a.t)
 	var got []string
 	a.eachMessage(conversation, func(text string) { got = append(got, text) })
 	if !slices.Equal(got, want) {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -16,6 +17,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -73,6 +75,9 @@ func emptyStore(t *testing.T) string {
 // mustOutput is what a command prints that succeeds.
 func mustOutput(t *testing.T, args ...string) string {
 	t.Helper()
+	if slices.Contains(args, "verify") {
+		defer strict.Check(t)
+	}
 	out, code := output(t, args...)
 	if code != 0 {
 		t.Fatalf("%q: %d, %q", args, code, out)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 var errDown = errors.New("the sink is down")
@@ -138,6 +140,7 @@ func TestDelayHoldsEventsBack(t *testing.T) {
 }
 
 func TestUnfinishedWorkIsRedoneAfterClose(t *testing.T) {
+	strict.Test(t)
 	fs, sink := vfs.NewMem(), newSink()
 	consumer := Consumer{Name: "a", Sink: sink, Filter: messages, Redo: time.Hour, Finish: func(context.Context) bool { return false }}
 	s := openStore(t, fs, "data", true, Options{}, consumer)

@@ -15,11 +15,13 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // expectShown checks the events after a cursor, and returns them.
 func (s *store) expectShown(cursor string, want ...string) []cloudEvent {
 	s.t.Helper()
+	defer strict.Check(s.t)
 	events, _ := s.feed(Query{Cursor: cursor})
 	var got []string
 	for _, e := range events {

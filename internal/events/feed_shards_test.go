@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestCompositeCursor(t *testing.T) {
@@ -30,6 +31,7 @@ func TestCompositeCursor(t *testing.T) {
 }
 
 func TestMergeOfShards(t *testing.T) {
+	strict.Test(t)
 	// An event's time is also its text and its cursor, so equal times are one command.
 	shardWith := func(more bool, times ...int64) *part {
 		p := &part{stretch: stretch{Page: Page{More: more}}}

@@ -12,10 +12,12 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func expectSummaries(t *testing.T, events []cloudEvent, want ...string) {
 	t.Helper()
+	defer strict.Check(t)
 	if got := summaries(events); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -185,6 +186,7 @@ func (s *scriptedSink) accept(n int) (all []cloudEvent) {
 // await polls the stats of the first consumer.
 func (s *store) await(ok func(c ConsumerStats) bool) {
 	s.t.Helper()
+	defer strict.Check(s.t)
 	testenv.Await(s.t, func() error {
 		if stats := s.hub.Stats().Consumers[0]; !ok(stats) {
 			return fmt.Errorf("the consumer has %+v", stats)

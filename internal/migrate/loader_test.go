@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate/export"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -36,6 +37,7 @@ func (s *target) group(t *testing.T) admin.Inspected {
 
 func (s *target) wantTexts(t *testing.T, user, want string) {
 	t.Helper()
+	defer strict.Check(t)
 	var texts []string
 	for _, m := range s.visible(t, user, s.group(t).ID) {
 		texts = append(texts, m.Text+m.Caption)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -65,6 +66,7 @@ func proxy(to *target, lose func(write int64, r *http.Request) bool) *httptest.S
 
 // compareWithOneRun migrates two exports with faults, and the same two without.
 func compareWithOneRun(t *testing.T, to *target, migrate func(s *service, dir string)) {
+	defer strict.Check(t)
 	seed := testenv.FirstSeed(t)
 	t.Log("seed", seed)
 	faulty, plain := newService("faulty", seed), newService("plain", seed)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // service models the chat service that a team leaves.
@@ -119,6 +120,7 @@ func (s *service) export() tree {
 
 // checkPrivacy holds at any moment of a migration.
 func (s *service) checkPrivacy(t *testing.T, to *target) {
+	defer strict.Check(t)
 	for _, c := range s.chats[1:] {
 		found := admin.Must(to.api.ListAllConversations(t.Context(), admin.ListAllConversationsQuery{ExternalID: &c.ID}))
 		for _, stored := range found.Conversations {
@@ -181,6 +183,7 @@ func (c *chat) checkEntry(t *testing.T, member *export.Member, got *admin.Conver
 }
 
 func (c *chat) checkMessages(t *testing.T, to *target, user, id string) {
+	defer strict.Check(t)
 	names := map[int64]string{}
 	for _, m := range to.visible(t, c.Members[0].User, id) {
 		names[m.Seq] = m.Text + m.Caption

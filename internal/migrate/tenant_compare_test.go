@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func (s *target) exportOptions(dir string) migrate.ExportOptions {
@@ -126,6 +127,7 @@ func normalised(t *testing.T, dir string) map[string]string {
 
 func checkAgree(t *testing.T, first, second map[string]string) {
 	t.Helper()
+	defer strict.Check(t)
 	keys, shown := slices.AppendSeq(slices.Collect(maps.Keys(first)), maps.Keys(second)), 0
 	slices.Sort(keys)
 	for _, key := range slices.Compact(keys) {
@@ -180,6 +182,7 @@ func (s *target) readable(t *testing.T, users []string) map[fact]bool {
 // checkAccess requires that nobody reads more or less, except for a cause that the export lists.
 func checkAccess(t *testing.T, dir string, before, after map[fact]bool) {
 	t.Helper()
+	defer strict.Check(t)
 	names, members, listed := map[string]string{}, map[fact]bool{}, map[string]string{}
 	for _, c := range readLines[export.Conversation](t, dir, "conversations.jsonl") {
 		names[c.ID] = nameOf(&c)
@@ -214,6 +217,7 @@ func checkAccess(t *testing.T, dir string, before, after map[fact]bool) {
 // checkStopped requires that a stopped load shows nobody a message of a group or direct conversation that they never had.
 func checkStopped(t *testing.T, dir string, before, during map[fact]bool) {
 	t.Helper()
+	defer strict.Check(t)
 	rooms, hidden := map[string]bool{}, map[fact]bool{}
 	for _, c := range readLines[export.Conversation](t, dir, "conversations.jsonl") {
 		rooms[c.ID] = c.Kind == export.Room

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -156,6 +157,7 @@ func testNames(t *testing.T, s object.Store) {
 
 // testOneWins: of several who put a name at once, one does, and all read what he put.
 func testOneWins(t *testing.T, s object.Store) {
+	defer strict.Check(t)
 	for round := range 5 {
 		name := fmt.Sprintf("wins/%d", round)
 		var g sync.WaitGroup

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // countingFS counts reads of the files it opens.
@@ -143,6 +144,7 @@ func tryWrite(fs vfs.FS, s testSegment) (Info, error) {
 
 // What Finish returned for survives a power cut, once its name does.
 func TestFinishIsDurable(t *testing.T) {
+	strict.Test(t)
 	rng := rand.New(rand.NewPCG(3, 1))
 	s := medium(rng)
 	fs := vfs.NewCrashableMem()

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // history is segments as a store makes them: of each conversation the sequences
@@ -96,6 +97,7 @@ func mergeFiles(fs vfs.FS, to string, id, first uint64, o WriterOptions, m Merge
 
 // Merges of merges come to the same as the model, packed or not.
 func TestMergeAgainstModel(t *testing.T) {
+	strict.Test(t)
 	for seed := range uint64(6) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		all := history(rng, 4)

@@ -8,9 +8,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestConcurrencyDoesNotChangeTheFile(t *testing.T) {
+	strict.Test(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	var s testSegment
 	for p, messages := range []int{1, 3000, 5, 40, 2000} {

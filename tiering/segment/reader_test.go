@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // messages collects a range.
@@ -64,14 +65,14 @@ func TestReadAgainstSlices(t *testing.T) {
 
 func checkSegment(rng *rand.Rand, r *Reader, info Info, s testSegment) error {
 	if r.Info() != info || info.Runs != uint32(len(s.runs)) || info.Rows != uint32(len(s.rows)) || info.ID != 42 || info.First != 40 {
-		return fmt.Errorf("info %+v, written %+v of %d rows and %d runs", r.Info(), info, len(s.rows), len(s.runs))
+		return strict.Errorf("info %+v, written %+v of %d rows and %d runs", r.Info(), info, len(s.rows), len(s.runs))
 	}
 	all, err := readAll(r)
 	if err != nil {
 		return err
 	}
 	if err := differ(all, s); err != nil {
-		return fmt.Errorf("all: %w", err)
+		return strict.Errorf("all: %w", err)
 	}
 	if err := checkRows(rng, r, s.rows); err != nil {
 		return err

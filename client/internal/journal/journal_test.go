@@ -13,6 +13,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 var bucket = []byte("test")
@@ -60,6 +62,7 @@ func put(t *testing.T, d *DB, level Durability, key, value string) {
 
 func expect(t *testing.T, d *DB, want map[string]string) {
 	t.Helper()
+	defer strict.Check(t)
 	got := make(map[string]string)
 	check(t, d.Update(func(tx Tx) error {
 		return tx.Bucket(bucket).ForEach(func(key, value []byte) error {
@@ -73,6 +76,7 @@ func expect(t *testing.T, d *DB, want map[string]string) {
 }
 
 func TestCommitsRollbacksAndCrashes(t *testing.T) {
+	strict.Test(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	sizes := []int{0, 0, 1, 1, 20, blockSize - headerSize - 17, blockSize, 40 << 10, 100 << 10}
 	d, stored := open(t, nil), map[string]string{}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/test/natstest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -65,6 +66,7 @@ func dial(t *testing.T, b *Bus) (conn net.Conn) {
 
 func checkEcho(t *testing.T, conn net.Conn, size int) {
 	t.Helper()
+	defer strict.Check(t)
 	sent, got := make([]byte, size), make([]byte, size)
 	must(rand.Read(sent))
 	go func() { _, _ = conn.Write(sent) }()

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -115,6 +116,7 @@ func (w *world) await(u parley.UserID, value int) {
 
 func (w *world) wantAtLeast(u parley.UserID, value int) {
 	w.Helper()
+	defer strict.Check(w)
 	if r, current := w.cache.Get(u); current && r.Value < value {
 		w.Errorf("the cache calls %d current after %d was acknowledged", r.Value, value)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -242,6 +243,7 @@ func TestFirstConversationInAShardCausesNoFullListing(t *testing.T) {
 }
 
 func TestSyncAgainstModel(t *testing.T) {
+	strict.Test(t)
 	complete, partial := 0, 0
 	firstSeed, lastSeed := testenv.Seeds(t, testenv.Depth[uint64](200, 400, 20_000))
 	for seed := firstSeed; seed <= lastSeed; seed++ {
@@ -280,6 +282,7 @@ func TestSyncAgainstModel(t *testing.T) {
 
 // The child inherits a cursor in the middle of a full listing, and finishes it in a later one.
 func TestSplitDuringAListing(t *testing.T) {
+	strict.Test(t)
 	w, d := newWorld(1, 2), device{states: map[parley.ConversationID]state{}}
 	for _, p := range []parley.PartitionID{0, 1, 0, 1} {
 		w.create(p)
@@ -440,6 +443,7 @@ func (w *world) list(_ context.Context, r shard.Range, cursor []byte, limit int)
 }
 
 func TestListAgainstModel(t *testing.T) {
+	strict.Test(t)
 	firstSeed, lastSeed := testenv.Seeds(t, testenv.Depth[uint64](20, 40, 2000))
 	for seed := firstSeed; seed <= lastSeed; seed++ {
 		w := newWorld(seed, 24)

@@ -9,9 +9,11 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/oneshot"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestHeldMessagesAreLateButNeverOvertaken(t *testing.T) {
+	strict.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := &stream{limit: logQueueMax, bytes: map[shard.ID]int{}, held: map[shard.ID]held{}}
 		s.timer = oneshot.New(s.release)

@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // say has some messages acknowledged in a conversation, one in each entry.
@@ -141,6 +142,7 @@ func (c *stepped) restartSuspects() {
 
 func (c *stepped) awaitEqualLogs() {
 	c.Helper()
+	defer strict.Check(c)
 	c.await("all logs to be equal", func() bool {
 		c.restartSuspects()
 		l := c.leading(0)
@@ -152,6 +154,7 @@ func (c *stepped) awaitEqualLogs() {
 
 func TestRolledBackDiskElectsNobodyWhileTheEntriesAreWithinReach(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	c := newStepped(t, "a", "b", "c")
 	defer c.close()
 	owner, rolled, down := c.nodes[0], c.nodes[1], c.nodes[2]

@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -134,6 +135,7 @@ func (c *cluster) set(key string) (l *leader) {
 }
 
 func (c *cluster) awaitValues(n int) {
+	defer strict.Check(c.t)
 	for address, m := range c.members.Range {
 		testenv.Eventually(c.t, fmt.Sprintf("%d values on %s", n, address), func() bool {
 			list, err := engine.ValuesOf(m.(*member).engine).List("key-", "", 1000)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -154,6 +155,7 @@ func TestConfirmationsShareARound(t *testing.T) {
 
 // The answers to one read are delayed until there is another leader. They must not confirm a later read.
 func TestDeposedLeaderIsNotConfirmed(t *testing.T) {
+	strict.Test(t)
 	for name, beats := range map[string]int{"the request is in flight": 0, "the request was given up": requestBeats} {
 		t.Run(name, func(t *testing.T) {
 			f := newFleet(t, 3, 1)

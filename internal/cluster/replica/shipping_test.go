@@ -8,9 +8,11 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestUnshippedEntriesOutlastTheLeader(t *testing.T) {
+	strict.Test(t)
 	c := newStepped(t, "a", "b", "c")
 	defer c.close()
 	for _, h := range c.nodes {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // has reports whether a file below a path contains some bytes, other shards' files aside.
@@ -29,6 +30,7 @@ func (h *host) has(path string, text []byte) (found bool) {
 }
 
 func TestSplitLeavesNoForeignText(t *testing.T) {
+	strict.Test(t)
 	c := newStepped(t, "a", "b", "c")
 	defer c.close()
 	c.talk()

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // The node that has missed a split loses power before each write with which its ID is passed on.
 func TestIDIsPassedExactlyOnce(t *testing.T) {
+	strict.Test(t)
 	missed := newStepped(t, "a", "b", "c")
 	missed.nodes[2].stop()
 	missed.must(missed.split(4))

@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -186,6 +187,7 @@ func TestChildIsMadeOnce(t *testing.T) {
 
 // The only voter loses power before each write of a split, and of the child's start.
 func TestSplitWithPowerCuts(t *testing.T) {
+	strict.Test(t)
 	founded := newStepped(t, "a")
 	founded.talk()
 	founded.close()

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestChangeOfMembersWaitsForTheStateFiles(t *testing.T) {
+	strict.Test(t)
 	c := newStepped(t, "a", "b", "c")
 	defer c.close()
 	l := c.leader(0)
@@ -28,6 +30,7 @@ func TestChangeOfMembersWaitsForTheStateFiles(t *testing.T) {
 }
 
 func TestVoteWaitsForTheStateFiles(t *testing.T) {
+	strict.Test(t)
 	for slow := range 2 { // the candidate, and then the voter
 		c := newStepped(t, "a", "b")
 		c.pass(20)
@@ -44,6 +47,7 @@ func TestVoteWaitsForTheStateFiles(t *testing.T) {
 }
 
 func TestLogFilesOutlastTheStateThatNeedsThem(t *testing.T) {
+	strict.Test(t)
 	c := newStepped(t, "a", "b", "c")
 	defer c.close()
 	h := c.nodes[2]
@@ -75,6 +79,7 @@ func TestLogFilesOutlastTheStateThatNeedsThem(t *testing.T) {
 }
 
 func TestCandidateDoesNotWinBeforeItsTermIsDurable(t *testing.T) {
+	strict.Test(t)
 	c := newStepped(t, "a", "b", "c")
 	defer c.close()
 	c.pass(20)

@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // stepped is a cluster in manual mode on disks in memory, whose nodes host several shards.
@@ -316,6 +317,7 @@ func text(id parley.ConversationID, n int) []byte {
 // talk sends a message to each of some conversations, which cover all partitions.
 func (c *stepped) talk() {
 	c.Helper()
+	defer strict.Check(c)
 	for i := range byte(24) {
 		id := parley.ConversationID{i}
 		e := c.leader(shard.Partition(parley.DefaultTenant, id, steppedPartitions)).engine
@@ -335,6 +337,7 @@ func (c *stepped) talk() {
 // check reads every conversation on every replica, and compares the digests.
 func (c *stepped) check() {
 	c.Helper()
+	defer strict.Check(c)
 	for _, s := range c.all() {
 		engine.ReplicaOf(s.engine).CloseHead()
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/mux"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/wire"
@@ -274,6 +275,7 @@ func (r received) name() string {
 // expect waits for a leader's next requests.
 func (l *leader) expect(want string) (all []received) {
 	l.world.t.Helper()
+	defer strict.Check(l.world.t)
 	testenv.Eventually(l.world.t, "requests "+want, l.world.locked(func() bool { return len(l.received) >= len(strings.Fields(want)) }))
 	l.world.set(func() { all, l.received = l.received, nil })
 	var got []string
@@ -325,6 +327,7 @@ func (w *world) PushesLostFor(sessions []wire.SessionID) {
 // expect waits for the next replies, given as ID:code in the order of their IDs. Hints have ID 0.
 func (w *world) expect(want string) (all []*wire.ServerMessage) {
 	w.t.Helper()
+	defer strict.Check(w.t)
 	testenv.Eventually(w.t, "replies "+want, w.locked(func() bool { return len(w.got) >= len(strings.Fields(want)) }))
 	w.set(func() { all, w.got = w.got, nil })
 	var got []string

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -40,6 +41,7 @@ func lead(c *shardtest.Cluster, r shard.Range) *shard.Peers {
 
 // The caller's map lacks a split until its first attempt has been made.
 func TestStaleMapGivesNoPartialAnswer(t *testing.T) {
+	strict.Test(t)
 	testenv.Simulate(t, func(t *testing.T) {
 		stale, current := shard.NewMap(256, 128), shard.NewMap(256, 128, 192)
 		c := shardtest.New(t, stale)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/parleychat/parley/internal/test/kafkatest"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -205,6 +206,7 @@ func testNotifiers(t *testing.T, b *kafkatest.Broker) {
 // checkOrder reads a topic whose messages have the texts 1, 2, 3 and so on in each
 // conversation, and returns the newest number of each.
 func checkOrder(t *testing.T, b *kafkatest.Broker, topic string) map[string]int {
+	defer strict.Check(t)
 	records, err := b.Read(topic)
 	check(t, err)
 	newest, seen := map[string]int{}, map[string]string{}

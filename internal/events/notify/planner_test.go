@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/events/push"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }
@@ -212,6 +213,7 @@ func (w *world) want(lines ...string) {
 }
 
 func TestOnlyCurrentMembersAreNotified(t *testing.T) {
+	strict.Test(t)
 	w, ctx := open(t, Options{}), t.Context()
 	ann, bob, former := w.user("ann"), w.user("bob"), w.user("former")
 	late, blocker, archiver := w.user("late"), w.user("blocker"), w.user("archiver")
@@ -405,6 +407,7 @@ func TestChannelIsPagedBetweenOtherWork(t *testing.T) {
 }
 
 func TestFailedQueueLosesNothing(t *testing.T) {
+	strict.Test(t)
 	w := open(t, Options{})
 	ann, bob := w.user("ann"), w.user("bob")
 	c, down := w.direct(ann, bob), errors.New("the queue is down")

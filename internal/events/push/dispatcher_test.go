@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/events/push"
 	"github.com/parleychat/parley/internal/events/push/pushtest"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func bodies(all []pushtest.Message) (s string) {
@@ -22,6 +23,7 @@ func bodies(all []pushtest.Message) (s string) {
 }
 
 func TestNewerReplacesAndNeverOvertakes(t *testing.T) {
+	strict.Test(t)
 	for status, replaced := range map[int]uint64{201: 2, 503: 3} {
 		r := newRig(t)
 		a, hold := r.web.Subscribe(), make(chan struct{})
@@ -40,6 +42,7 @@ func TestNewerReplacesAndNeverOvertakes(t *testing.T) {
 }
 
 func TestOrderUnderLoad(t *testing.T) {
+	strict.Test(t)
 	r := newRig(t)
 	var devices []parley.PushAddress
 	for range 12 {

@@ -22,6 +22,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/verify"
 )
@@ -87,6 +88,7 @@ func (w *world) open() {
 // restart has verify judge the store.
 func (w *world) restart() *verify.Report {
 	w.Helper()
+	defer strict.Check(w)
 	w.check(w.s.Close())
 	report, err := verify.Folder(w.fs, "data", nil)
 	w.open()
@@ -129,6 +131,7 @@ func (w *world) delete(r *room) {
 
 // checkReadable checks that nobody reads a deleted text.
 func (w *world) checkReadable(r *room) {
+	defer strict.Check(w)
 	all := parley.SeqRange{From: 1, To: 1 << 30}
 	page, err := w.s.InspectMessages(w.Context(), 0, r.id, all, chat.PageMax, true)
 	w.try(err)
@@ -146,6 +149,7 @@ func (w *world) checkReadable(r *room) {
 }
 
 func (w *world) send(r *room, u chat.Login) {
+	defer strict.Check(w)
 	key := fmt.Sprint(r.id, u.Stream)
 	d := parley.Draft{Conversation: r.id, Stream: u.Stream, Number: w.numbers[key] + 1, Kind: parley.KindText, Body: []byte(r.marker)}
 	if w.rng.IntN(8) == 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // visible returns how many of a conversation's texts a search finds, and how many its history shows.
@@ -32,6 +33,7 @@ func (s *store) visible(by parley.Identity, c parley.ConversationID) (found, sho
 
 // The blocks stay in the page cache and the block cache, with the bodies, until they are erased.
 func TestCachesHideDeletedAndExpiredMessages(t *testing.T) {
+	strict.Test(t)
 	const count, first = 20, 3 // after the events of the creation and the timer
 	var ahead, left atomic.Int64
 	now := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }

@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/text/match"
 )
 
@@ -28,6 +29,7 @@ func seqs(hits []Hit) (list []parley.Seq) {
 var releasedCursor = append([]byte{1}, make([]byte, 28)...)
 
 func TestPassesFindEveryMessageOnce(t *testing.T) {
+	strict.Test(t)
 	s := newStore(t)
 	// The numbers of messages before the end are at the edges of chunks and passes.
 	const long = 10_300
@@ -190,6 +192,7 @@ func TestCursorGrantsNothing(t *testing.T) {
 }
 
 func testCursorGrantsNothing(t *testing.T, first []byte) {
+	defer strict.Check(t)
 	s := newStore(t)
 	c := s.group()
 	s.say(c, 5, always("secret"))

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -217,6 +218,7 @@ type credentialCheck struct {
 
 func (x *credentialCheck) mustNotReveal(what, response string) {
 	x.t.Helper()
+	defer strict.Check(x.t)
 	for _, s := range x.secrets {
 		if strings.Contains(response, s) {
 			x.t.Errorf("%s reveals %s", what, s)
@@ -234,6 +236,7 @@ func (x *credentialCheck) mustNotChange(what string) {
 }
 
 func (x *credentialCheck) tryRoutes(c credential, rows map[string]access) {
+	defer strict.Check(x.t)
 	as := caller{x.t, x.server, c.bearer}
 	for _, r := range x.routes {
 		code, words := c.refusal(rows[r.OperationID])
@@ -253,6 +256,7 @@ func (x *credentialCheck) tryRoutes(c credential, rows map[string]access) {
 }
 
 func (x *credentialCheck) tryRequests(reader user, protocol wire.Subprotocol, rows map[string]access) {
+	defer strict.Check(x.t)
 	s, err := reader.dial(client.DialOptions{Subprotocol: protocol, DeviceID: x.device})
 	check(x.t, err)
 	for _, e := range socketExamples(x.world, s) {

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
 func TestDeletedConversationIsGoneForEveryone(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	b := newBackend(t, sharedServer(t, devFlags...))
 	ann, bob, _ := b.trio()
 	all := []conversation{ann.direct(bob), ann.group(bob), ann.channel(bob)}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -30,6 +31,7 @@ func revealsSecret(b []byte) bool {
 
 // expectNoSecret reads the conversations in every way that the users and the backend can.
 func expectNoSecret(b backend, users []user, conversations ...conversation) {
+	defer strict.Check(b.t)
 	t := b.t
 	t.Helper()
 	rest := func(c caller, path string) {
@@ -84,6 +86,7 @@ func expectNoSecret(b backend, users []user, conversations ...conversation) {
 
 func expectGone(t *testing.T, tickets ...string) {
 	t.Helper()
+	defer strict.Check(t)
 	for _, target := range tickets {
 		if r := fetch(t, "GET", target, nil); r.status != http.StatusNotFound {
 			t.Errorf("an earlier ticket still works: %v", r)

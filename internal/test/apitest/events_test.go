@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // feed reads the event feed to its end. It returns the values at a path of each event, and the last cursor.
@@ -27,6 +29,7 @@ func (b backend) feed(cursor, query, path string) (values list, next string) {
 
 func TestFeedPagesWhileOthersWrite(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	const each = 15
 	for _, flags := range [][]string{devFlags, gatewayFlags} {
 		b := newBackend(t, sharedServer(t, flags...))

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -50,6 +51,7 @@ func TestForwardedFilesAreIndependent(t *testing.T) {
 
 func TestOnlyReadableFilesAreForwarded(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	ann, bob, cem := newBackend(t, sharedServer(t)).trio()
 	from, own, channel := ann.group(bob), cem.group(), ann.channel(bob)
 	file := ann.attach(from, "lake")

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -37,6 +38,7 @@ func TestGroupPicture(t *testing.T) {
 
 func TestGroupPictureRevealsNoAttachment(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	ann, bob, _ := newBackend(t, sharedServer(t)).trio()
 	c := ann.group()
 	earlier := ann.attach(c, secret)

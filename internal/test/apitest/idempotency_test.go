@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -107,6 +108,7 @@ func (w *repeats) make(kind func(w *repeats, key string) repeatable) {
 }
 
 func (w *repeats) repeatAll(after string) {
+	defer strict.Check(w.t)
 	for _, q := range w.asked {
 		switch got := q.ask(); {
 		case got == q.first:

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -20,6 +21,7 @@ func TestRequestsForLargeAccounts(t *testing.T) {
 }
 
 func searchesOnlyVisibleMembers(t *testing.T, b backend) {
+	defer strict.Check(t)
 	ann, bob, _ := b.trio()
 	named := func(id string) user {
 		u := b.user(id)

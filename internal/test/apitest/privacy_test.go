@@ -5,11 +5,13 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
 func TestHiddenReadsStayHidden(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	b := newBackend(t, sharedServer(t))
 	ann, bob, _ := b.trio()
 	bob.must("PATCH /profile", object{"hide_reads": true})
@@ -66,6 +68,7 @@ func (s *socket) sees(u user, c conversation) bool {
 
 func TestPresenceNeedsParticipation(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	for kind, create := range map[string]func(by, with user) conversation{
 		"direct": user.direct,
 		"group":  func(by, with user) conversation { return by.group(with) },
@@ -110,6 +113,7 @@ func TestPresenceSharedWithAllMembers(t *testing.T) {
 
 func TestBlockingAStrangerShowsThemNothing(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	b := newBackend(t, sharedServer(t))
 	ann, stranger, cem := b.trio()
 	s, other := stranger.connect(wire.Binary), cem.direct(stranger)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -210,6 +211,7 @@ func (r route) sendOnce(w *world) string {
 
 func TestEveryRequestAfterABlock(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	b := newBackend(t, sharedServer(t, devFlags...))
 	routes := loadRoutes(b)
 	all := slices.DeleteFunc(attempts(t, routes), func(a attempt) bool { return a.limit == private })

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -163,6 +164,7 @@ func (r *room) controlsReachFollowers() {
 }
 
 func (r *room) nothingPrivateShows() {
+	defer strict.Check(r.t)
 	answers := func(u user, c conversation, externalID string) (all list) {
 		s := u.connect(wire.JSON)
 		for _, q := range []*wire.Request{
@@ -202,6 +204,7 @@ func (r *room) nothingPrivateShows() {
 }
 
 func (r *room) banEndsDelivery() {
+	defer strict.Check(r.t)
 	c, ann, bob := r.c, r.ann.connect(wire.JSON), r.bob.connect(wire.Binary)
 	r.bob.say(c, "spam")
 	file := r.bob.attach(c, "spam")
@@ -305,6 +308,7 @@ func (r *room) unreadEqualsRecount() {
 }
 
 func (r *room) storedOnce() {
+	defer strict.Check(r.t)
 	bob := r.bob.connect(wire.Binary)
 	stream := bob.conn.Welcome().Stream
 	var texts []string

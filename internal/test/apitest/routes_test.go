@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 func TestEveryRouteAcceptsIDsWithoutHyphens(t *testing.T) {
@@ -39,6 +41,7 @@ func everyRouteAccepts(t *testing.T, spelling func(*world) string) {
 
 func TestAPIKeyStaysInItsTenant(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	b := newBackend(t, sharedServer(t, devFlags...))
 	routes := loadRoutes(b)
 	w := newWorld(b, routes)

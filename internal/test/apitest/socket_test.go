@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -153,12 +154,14 @@ func (s *socket) await(what string, match func(*wire.ServerMessage) bool) {
 // awaitText waits for a message. Earlier changes have then been pushed, if they ever are.
 func (s *socket) awaitText(text string) {
 	s.t.Helper()
+	defer strict.Check(s.t)
 	s.await("the push of "+text, func(m *wire.ServerMessage) bool { return m.GetMessage().GetText() == text })
 }
 
 // never fails if a push or hint that matches has arrived.
 func (s *socket) never(what string, match func(*wire.ServerMessage) bool) {
 	s.t.Helper()
+	defer strict.Check(s.t)
 	for _, m := range s.pushed() {
 		if match(m) {
 			s.t.Errorf("%s was pushed: %v", what, m)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -131,6 +132,7 @@ func (w *world) snapshot(since time.Time) string {
 }
 
 func staysInTheNamedTenant(all backend, routes []route) {
+	defer strict.Check(all.t)
 	t := all.t
 	// Tenant 0 is where a request would go that loses its tenant.
 	others := []*world{newWorld(all.naming(0), routes), newWorld(all.naming(1), routes)}

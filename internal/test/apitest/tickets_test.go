@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -146,6 +147,7 @@ func TestUserMetadata(t *testing.T) {
 
 func TestEarlierMessagesForNewMembers(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	b := newBackend(t, sharedServer(t, devFlags...))
 	ann, bob, cem := b.trio()
 	dora, s := b.user("dora"), ann.connect(wire.Binary)

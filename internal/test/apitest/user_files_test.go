@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -40,6 +41,7 @@ func (u user) files(s *socket) (files []string) {
 
 func TestUserFilesAreDurablePrivateAndErased(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	b := newBackend(t, ownServer(t, "--media-user-storage", "1KiB"))
 	ann, bob, _ := b.trio()
 	s := ann.connect(wire.Binary)

@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // check stops the load, and compares what the users saw with what the cluster has.
@@ -47,6 +48,7 @@ func (c *cluster) stopLoad(l *load) (total int) {
 
 // drainLoad is stopLoad for a load that only sends.
 func (c *cluster) drainLoad(l *load) (total int) {
+	defer strict.Check(c.t)
 	l.cancel()
 	l.running.Wait()
 	for _, u := range l.users {
@@ -87,6 +89,7 @@ func persist(read func() error) error {
 
 // checkStored reads all messages and attachments on a new device.
 func (c *cluster) checkStored(l *load, total int) {
+	defer strict.Check(c.t)
 	ctx, device, stored := c.t.Context(), c.newDevice(l.users[1], len(l.rooms)), make(map[place]client.Message)
 	for _, room := range device.Conversations() {
 		for from := parley.Seq(1); from <= room.Last; from += 200 {
@@ -151,6 +154,7 @@ func (c *cluster) checkStored(l *load, total int) {
 // checkReceipts checks on a new device that the cluster has the user's acknowledged read marks, and
 // that it ends with all marks of the user's device, which may still be resending some.
 func (c *cluster) checkReceipts(u *user, rooms int) {
+	defer strict.Check(c.t)
 	marked := locked(u, func() map[parley.ConversationID]parley.Seq { return maps.Clone(u.marked) })
 	device := c.newDevice(u, rooms)
 	for _, room := range device.Conversations() {
@@ -169,6 +173,7 @@ func (c *cluster) checkReceipts(u *user, rooms int) {
 // checkHistory checks that a room's sends and reads are linearizable. The state is the last
 // sequence number: a send returns the next one, and a read the current one.
 func (c *cluster) checkHistory(l *load, room parley.ConversationID) {
+	defer strict.Check(c.t)
 	var history []porcupine.Operation
 	first, epoch := ^parley.Seq(0), time.Now()
 	add := func(p place, increase parley.Seq, called, returned time.Time) {

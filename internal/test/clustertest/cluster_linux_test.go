@@ -13,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -193,6 +194,7 @@ func (c *cluster) lead(n *node) {
 
 // compareDigests has a shard's leader write a checkpoint, and compares the digests of all replicas from there on.
 func (c *cluster) compareDigests(s placement.State) {
+	defer strict.Check(c.t)
 	leader := c.LeaderClient(s.From)
 	var index uint64
 	c.await("a checkpoint", func() bool {

@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/internal/timing"
 )
@@ -154,7 +155,7 @@ func (f *fleet) sendToAll(what string, began time.Time, lost []shard.ID) {
 		r, s := &f.rooms[i], send{}
 		f.until("an acknowledgement", func() bool { s = locked(r.owner, func() send { return *sends[i] }); return s.seq != 0 })
 		if r.last != 0 && s.seq != r.last+1 {
-			f.t.Errorf("%s: shard %d has acknowledged message %d after %d", what, i, s.seq, r.last)
+			f.t.Errorf(strict.Marker+"%s: shard %d has acknowledged message %d after %d", what, i, s.seq, r.last)
 		}
 		r.last, all = s.seq, append(all, s.returned.Sub(began).Round(time.Millisecond))
 		if !slices.Contains(lost, shard.ID(i)) {

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/timing"
 )
 
@@ -245,7 +246,7 @@ func (u *user) handle(e client.Event) error {
 	case client.DraftChanged:
 		s := u.pending[e.Draft.ID]
 		if s == nil || e.Draft.Status != client.Sent {
-			return fmt.Errorf("a send failed or was acknowledged twice: %+v", e.Draft)
+			return strict.Errorf("a send failed or was acknowledged twice: %+v", e.Draft)
 		}
 		delete(u.pending, e.Draft.ID)
 		s.seq, s.returned = e.Draft.Seq, time.Now()
@@ -256,7 +257,7 @@ func (u *user) handle(e client.Event) error {
 	case client.Received:
 		for _, m := range e.Messages {
 			if _, twice := u.received[place{m.Conversation, m.Seq}]; twice {
-				return fmt.Errorf("message %d of %v was received twice", m.Seq, m.Conversation)
+				return strict.Errorf("message %d of %v was received twice", m.Seq, m.Conversation)
 			}
 			if m.Kind == parley.KindText {
 				u.received[place{m.Conversation, m.Seq}] = summary(m.From, m.Text())

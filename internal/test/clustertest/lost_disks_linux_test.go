@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -142,7 +143,7 @@ func (l diskLoss) run(t *testing.T, shards int, startEmpty bool) {
 		reader.say(room, "afterwards")
 		want := []string{"round 1", "round 2", "round 3"}[:max(l.shipped[i], l.onDisk())]
 		if got := reader.texts(room); !slices.Equal(got, append(want, "afterwards")) {
-			t.Errorf("shard %d of %d has %q, want %q", i+1, shards, got, want)
+			t.Errorf(strict.Marker+"shard %d of %d has %q, want %q", i+1, shards, got, want)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -47,6 +48,7 @@ func (c *cluster) stopAtOnce(nodes ...*node) {
 }
 
 func (d *disaster) wantAcknowledged(c *cluster, sends []send) {
+	defer strict.Check(d.t)
 	stored, acknowledged := d.converge(c), 0
 	for _, s := range sends {
 		if s.seq == 0 {

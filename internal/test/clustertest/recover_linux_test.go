@@ -23,6 +23,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/recovery"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/internal/timing"
 )
@@ -97,6 +98,7 @@ func (d device) awaitRoom(room parley.ConversationID) {
 // awaitTexts waits until the device has exactly these messages of a room.
 func (d device) awaitTexts(room parley.ConversationID, want ...string) {
 	d.c.t.Helper()
+	defer strict.Check(d.c.t)
 	var have []string
 	defer func() {
 		if !slices.Equal(have, want) {
@@ -125,6 +127,7 @@ type consumer struct {
 
 func (f *consumer) await(want ...string) {
 	f.c.t.Helper()
+	defer strict.Check(f.c.t)
 	f.c.await(fmt.Sprintf("the events %q", want), func() bool {
 		var page struct {
 			Events []struct {

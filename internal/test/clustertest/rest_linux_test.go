@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/timing"
 )
 
@@ -119,6 +120,7 @@ type feed struct {
 // follow reads the events of new messages after a cursor until the test ends. It fails the test at a
 // gap, and at an event that is repeated or out of order.
 func (u caller) follow(cursor string) *feed {
+	defer strict.Check(u.c.t)
 	type page struct {
 		Events []struct {
 			ID, Type string
@@ -174,6 +176,7 @@ func (f *feed) has(p place) bool {
 // awaitEvents waits for the event of each message of the load, and returns their IDs.
 func (c *cluster) awaitEvents(f *feed, l *load) map[place]string {
 	c.t.Helper()
+	defer strict.Check(c.t)
 	wanted := make(map[place]bool)
 	for _, s := range l.acknowledged(time.Time{}, time.Now()) {
 		c.await(fmt.Sprintf("the event of message %d in partition %d", s.seq, partitionOf(s.room)), func() bool { return f.has(s.place) })

@@ -22,6 +22,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/internal/timing"
 )
@@ -125,7 +126,7 @@ func TestRestoreCluster(t *testing.T) {
 	}
 	t.Logf("%d of %d messages are lost; the oldest was acknowledged %v before the end", lost, len(sends), oldest.Round(time.Millisecond))
 	if oldest > lostMax {
-		t.Errorf("more than the last %v are lost", lostMax)
+		t.Errorf(strict.Marker+"more than the last %v are lost", lostMax)
 	}
 	d.checkDecisions(c, admin.token, stored, stolen)
 	d.destroy(c)
@@ -306,6 +307,7 @@ func (d *disaster) progress(c *cluster) {
 
 // converge waits until all writers hold what a new device reads from the cluster, and returns those texts.
 func (d *disaster) converge(c *cluster) map[place]string {
+	defer strict.Check(d.t)
 	stored, owner, fresh := make(map[place]string), c.signIn(d.balancer, "owner"), d.open("ann", nil)
 	c.await("a new device to sync", func() bool { return len(fresh.Conversations()) == len(d.rooms) })
 	texts := func(messages []client.Message) (all []string) {
@@ -347,6 +349,7 @@ func (d *disaster) converge(c *cluster) map[place]string {
 
 // checkDecisions checks that the erased user is still erased, and the revoked device revoked.
 func (d *disaster) checkDecisions(c *cluster, key string, stored map[place]string, stolen client.Store) {
+	defer strict.Check(d.t)
 	for p, text := range stored {
 		if strings.Contains(text, "secret") {
 			d.t.Errorf("the erased user's message %+v is back", p)

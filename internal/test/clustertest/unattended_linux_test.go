@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -277,7 +278,7 @@ func TestStandaloneRestoresAtStart(t *testing.T) {
 		_, err = p.AwaitLog("made a scheduled backup")
 		c.must(err)
 		if next := c.signIn(p.Address, "owner").say(room, "after").seq; next != last+1 {
-			t.Fatalf("message %d follows message %d", next, last)
+			t.Fatalf(strict.Marker+"message %d follows message %d", next, last)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/e2ee"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -25,6 +26,7 @@ type backups struct {
 // checkEncryptedBackup restores the backup that the JavaScript SDK wrote onto a new Go device.
 // resume-devices.mjs does the opposite.
 func checkEncryptedBackup(t *testing.T, want *backups, s *api) {
+	defer strict.Check(t)
 	if want == nil {
 		return // before 0.3.0
 	}
@@ -58,7 +60,7 @@ func checkPoll(messages []client.Message, seq parley.Seq) error {
 	isPoll := func(m client.Message) bool { return m.Seq == seq && m.Poll() != nil && m.Poll().Options[1].Count == 1 }
 	isReply := func(m client.Message) bool { return m.Thread == seq && m.Text() == "in the thread" }
 	if !slices.ContainsFunc(messages, isPoll) || !slices.ContainsFunc(messages, isReply) {
-		return fmt.Errorf("poll %d, its vote or its reply is missing from %+v", seq, messages)
+		return strict.Errorf("poll %d, its vote or its reply is missing from %+v", seq, messages)
 	}
 	return nil
 }

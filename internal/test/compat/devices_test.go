@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/client/e2ee"
 	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -87,7 +88,7 @@ func resumeGoDevice(t *testing.T, dir string, want *devices, s *api, othersFaile
 	sees := func(id parley.ConversationID, texts ...string) {
 		must(t, server.Await(func() error {
 			if got := held(id); !containsAll(got, texts) {
-				return cmp.Or(othersFailed(), fmt.Errorf("gus reads %q, want %q", got, texts))
+				return cmp.Or(othersFailed(), strict.Errorf("gus reads %q, want %q", got, texts))
 			}
 			return nil
 		}))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/logs"
 )
 
@@ -54,6 +55,7 @@ func checkLogStore(t *testing.T, dir, store string, want map[string]logContents)
 }
 
 func checkLogs(t *testing.T, s *logs.Store, want map[string]logContents) {
+	defer strict.Check(t)
 	same := func(a, b logs.Record) bool {
 		return a.Seq == b.Seq && a.Time.Equal(b.Time) && bytes.Equal(a.Data, b.Data)
 	}

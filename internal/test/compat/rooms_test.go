@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // room is a room of record-rooms.mjs.
@@ -14,6 +16,7 @@ type room struct {
 
 // checkRooms requires that a new user can join and write, and that the released bans hold.
 func checkRooms(t *testing.T, rooms []room, s *api) {
+	defer strict.Check(t)
 	for _, r := range rooms {
 		join, token := fmt.Sprintf(`{"external_id": %q}`, r.ExternalID), s.token(t, "new-in-"+r.ExternalID)
 		var joined struct{ ID string }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/verify"
 	"github.com/parleychat/parley/wire"
 )
@@ -77,7 +78,7 @@ func (b *box) judgeAmended(conv *verify.Conversation) error {
 	for number, a := range b.amended {
 		has, deleted := conv.Amendments[b.told[number-1]], conv.IsGone(b.told[number-1])
 		if a.deleted && !deleted || deleted && !a.dying {
-			return fmt.Errorf("%s is deleted: %v; asked for: %v, acknowledged: %v", b.name(number), deleted, a.dying, a.deleted)
+			return strict.Errorf("%s is deleted: %v; asked for: %v, acknowledged: %v", b.name(number), deleted, a.dying, a.deleted)
 		}
 		if !deleted && !slices.ContainsFunc(a.bodies, func(body string) bool {
 			if has == nil || has.Edit == 0 {
@@ -85,7 +86,7 @@ func (b *box) judgeAmended(conv *verify.Conversation) error {
 			}
 			return body != "" && has.Hash == crc32.Checksum([]byte(body), crc32.MakeTable(crc32.Castagnoli))
 		}) {
-			return fmt.Errorf("%s has none of the bodies %q", b.name(number), a.bodies)
+			return strict.Errorf("%s has none of the bodies %q", b.name(number), a.bodies)
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/verify"
 	"github.com/parleychat/parley/wire"
 )
@@ -27,6 +29,9 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 
 func mustRun(t *testing.T, args ...string) {
 	t.Helper()
+	if slices.Contains(args, "verify") {
+		defer strict.Check(t)
+	}
 	if said, err := command(t, args...).CombinedOutput(); err != nil {
 		t.Fatalf("%q: %v\n%s", args, err, said)
 	}
@@ -163,7 +168,7 @@ func TestErasedUserStaysErased(t *testing.T) {
 		mustRun(t, "backup", "restore", place, to, "--backup", list[0].Name())
 		r, err := verify.Folder(vfs.Default, to, nil)
 		if err != nil || len(r.Flaws) > 0 {
-			t.Fatalf("%v: %+v", err, r)
+			t.Fatalf(strict.Marker+"%v: %+v", err, r)
 		}
 		_, there := r.Model.Users[fmt.Sprintf("%d/bob", parley.DefaultTenant)]
 		a := r.Model.Conversations[room].Amendments[1]
@@ -219,11 +224,12 @@ func (b *backedUp) isTalking() {
 // restored restores, and finds what was acknowledged before, and nothing from behind.
 func (b *backedUp) restored(before, behind []uint64, flags ...string) {
 	b.t.Helper()
+	defer strict.Check(b.t)
 	dir := filepath.Join(b.t.TempDir(), "restored")
 	mustRun(b.t, append([]string{"backup", "restore", b.place, dir}, flags...)...)
 	r, err := verify.Folder(vfs.Default, dir, nil)
 	if err != nil || len(r.Flaws) > 0 {
-		b.t.Fatalf("%v: %+v", err, r)
+		b.t.Fatalf(strict.Marker+"%v: %+v", err, r)
 	}
 	for i, k := range b.talkers {
 		v := r.Model.Conversations[k.room]

@@ -1,11 +1,11 @@
 package crashtest
 
 import (
-	"fmt"
 	"hash/crc32"
 	"strings"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/verify"
 )
 
@@ -34,11 +34,11 @@ func judgeEvents(c *crowd, judged *verify.Report, events []event) (int, error) {
 		}
 		first.Data.Text, first.Data.Redacted = e.Data.Text, e.Data.Redacted
 		if first != e {
-			return 0, fmt.Errorf("one ID names two events: %+v and %+v", first, e)
+			return 0, strict.Errorf("one ID names two events: %+v and %+v", first, e)
 		}
 	}
 	if len(histories) != len(c.rooms) {
-		return 0, fmt.Errorf("events of %d subjects, but there are %d conversations; without a subject: %+v",
+		return 0, strict.Errorf("events of %d subjects, but there are %d conversations; without a subject: %+v",
 			len(histories), len(c.rooms), histories[""])
 	}
 	for i := 0; i < len(c.boxes); i += 2 {
@@ -51,7 +51,7 @@ func judgeEvents(c *crowd, judged *verify.Report, events []event) (int, error) {
 		}
 		h.conv, _ = c.boxes[i].conversation(judged)
 		if err := h.judge(histories[c.boxes[i].room.id.String()]); err != nil {
-			return 0, fmt.Errorf("conversation %v: %w", c.boxes[i].room.id, err)
+			return 0, strict.Errorf("conversation %v: %w", c.boxes[i].room.id, err)
 		}
 	}
 	return len(seen), nil
@@ -72,21 +72,21 @@ type history struct {
 func (h *history) judge(events []event) error {
 	for i, e := range events {
 		if (i == 0) != (e.Type == "parley.conversation.created.v1") || e.Data.Version <= h.version || (i > 0 && !h.accepts(&e)) {
-			return fmt.Errorf("after version %d and message %d, this event is out of order or was never stored: %+v", h.version, h.last, e)
+			return strict.Errorf("after version %d and message %d, this event is out of order or was never stored: %+v", h.version, h.last, e)
 		}
 		h.version = e.Data.Version
 	}
 	if int(h.last) != len(h.conv.Messages) {
-		return fmt.Errorf("%d of %d messages have an event", h.last, len(h.conv.Messages))
+		return strict.Errorf("%d of %d messages have an event", h.last, len(h.conv.Messages))
 	}
 	for seq, a := range h.conv.Amendments {
 		if a.Deleted != h.deleted[seq] || (a.Edit != 0 && h.edits[seq] != a.Earlier+1) {
-			return fmt.Errorf("message %d has %d edit events, a deletion event: %v, and is stored as %+v", seq, h.edits[seq], h.deleted[seq], a)
+			return strict.Errorf("message %d has %d edit events, a deletion event: %v, and is stored as %+v", seq, h.edits[seq], h.deleted[seq], a)
 		}
 	}
 	for _, b := range h.boxes {
 		if stored := h.conv.Members[b.user.id(h.judged)].Read; h.read[b.user.name] != stored {
-			return fmt.Errorf("%s has read up to %d, the events say %d", b.user.name, stored, h.read[b.user.name])
+			return strict.Errorf("%s has read up to %d, the events say %d", b.user.name, stored, h.read[b.user.name])
 		}
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -154,6 +155,7 @@ func (w *lossy) both(a, b *device, last parley.Seq) parley.Incarnation {
 // nothing may stand under the sequence of another.
 func (w *lossy) restored(d *device, desk *line, lost ...string) {
 	w.t.Helper()
+	defer strict.Check(w.t)
 	want := desk.texts(w.direct)
 	from := parley.Seq(0) // the lowest that it was told of: the head comes first, then what is compared
 	d.await(w.t, "restored", func(e client.Event) bool {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/verify"
 	"github.com/parleychat/parley/wire"
@@ -125,6 +126,7 @@ func (d *disk) look(t *testing.T, s *server.Process, dir string, bob *line, room
 // judge holds the folder, and the next server on it, to what was acknowledged.
 func (d *disk) judge(t *testing.T, l launch, dir string, k *talker) {
 	t.Helper()
+	defer strict.Check(t)
 	r, err := verify.Folder(vfs.Default, dir, nil)
 	if err != nil || len(r.Flaws) > 0 {
 		t.Fatalf("verify: %v, %v", err, r)
@@ -132,7 +134,7 @@ func (d *disk) judge(t *testing.T, l launch, dir string, k *talker) {
 	s := mustStart(t, l)
 	texts := openLine(t, s, dir, "bob", wire.Binary).texts(k.room)
 	if len(texts) != int(k.taken.Load()) {
-		t.Fatalf("%d messages were acknowledged and %d are there", k.taken.Load(), len(texts))
+		t.Fatalf(strict.Marker+"%d messages were acknowledged and %d are there", k.taken.Load(), len(texts))
 	}
 	for i, text := range texts {
 		if want := fmt.Sprintf("%d ann: %s", i+1, k.text(i+1)); text != want {

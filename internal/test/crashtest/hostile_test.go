@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -435,7 +436,7 @@ func (b *bystanders) talk(ann *client.Conn, bob *line, room parley.ConversationI
 		}
 		m, err = bob.read(func(m *wire.ServerMessage) bool { return m.Message != nil })
 		if err != nil || m.Message.Seq != uint64(n) || m.Message.Text != fmt.Sprint(n) || !bytes.Equal(m.Message.Conversation, room[:]) {
-			return fmt.Errorf("instead of message %d came %v (%v)", n, m, err)
+			return strict.Errorf("instead of message %d came %v (%v)", n, m, err)
 		}
 		b.sent, b.slowest = int(n), max(b.slowest, time.Since(begun))
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/verify"
 	"github.com/parleychat/parley/wire"
 )
@@ -20,7 +21,7 @@ func (c *crowd) judge() (*verify.Report, error) {
 		return nil, err
 	}
 	if len(r.Flaws) > 0 {
-		return nil, fmt.Errorf("verify: %d flaws, the first: %s", len(r.Flaws), r.Flaws[0])
+		return nil, strict.Errorf("verify: %d flaws, the first: %s", len(r.Flaws), r.Flaws[0])
 	}
 	for _, b := range c.boxes {
 		if err := b.judge(b.conversation(r)); err != nil {
@@ -54,7 +55,7 @@ func (b *box) judge(conv *verify.Conversation, me parley.UserID) error {
 				continue
 			}
 			if at[m.Number] != 0 {
-				return fmt.Errorf("%s is there twice", b.name(int(m.Number)))
+				return strict.Errorf("%s is there twice", b.name(int(m.Number)))
 			}
 			at[m.Number] = parley.Seq(i + 1)
 		}
@@ -67,16 +68,16 @@ func (b *box) judge(conv *verify.Conversation, me parley.UserID) error {
 				b.user.crowd.unanswered++
 			}
 		case at[parley.Number(i+1)] != told:
-			return fmt.Errorf("%s was acknowledged as %d and stands at %d", b.name(i+1), told, at[parley.Number(i+1)])
+			return strict.Errorf("%s was acknowledged as %d and stands at %d", b.name(i+1), told, at[parley.Number(i+1)])
 		case told <= before:
-			return fmt.Errorf("%s is out of order", b.name(i+1))
+			return strict.Errorf("%s is out of order", b.name(i+1))
 		default:
 			before = told
 		}
 	}
 	if conv == nil {
 		if b.room.id != (parley.ConversationID{}) {
-			return fmt.Errorf("the conversation of %s and %s was made and is gone", b.user.name, b.peer().name)
+			return strict.Errorf("the conversation of %s and %s was made and is gone", b.user.name, b.peer().name)
 		}
 		return nil
 	}
@@ -91,10 +92,10 @@ func (b *box) judgeMarks(m *verify.Member) error {
 	held, told, asked := parley.Watermarks{Delivered: m.Delivered, Read: m.Read}, b.marks, b.asked
 	asked.Delivered = max(asked.Delivered, asked.Read)
 	if held.Read < told.Read || held.Delivered < told.Delivered {
-		return fmt.Errorf("watermarks of %s with %s were acknowledged as %v and are %v", b.user.name, b.peer().name, told, held)
+		return strict.Errorf("watermarks of %s with %s were acknowledged as %v and are %v", b.user.name, b.peer().name, told, held)
 	}
 	if held.Read > asked.Read || held.Delivered > asked.Delivered {
-		return fmt.Errorf("watermarks of %s with %s are %v, and %v was asked for", b.user.name, b.peer().name, held, asked)
+		return strict.Errorf("watermarks of %s with %s are %v, and %v was asked for", b.user.name, b.peer().name, held, asked)
 	}
 	return nil
 }
@@ -108,10 +109,10 @@ func (u *user) judgeSeen(r *verify.Report) error {
 	for at, m := range u.seen {
 		conv := r.Model.Conversations[at.room]
 		if conv == nil || int(at.seq) > len(conv.Messages) {
-			return fmt.Errorf("%s saw sequence %d, which is gone", u.name, at.seq)
+			return strict.Errorf("%s saw sequence %d, which is gone", u.name, at.seq)
 		}
 		if s := conv.Messages[at.seq-1]; names[s.From] != m.from || s.Stream != m.stream || s.Number != m.number {
-			return fmt.Errorf("%s saw %v at sequence %d, where %v stands", u.name, m, at.seq, s)
+			return strict.Errorf("%s saw %v at sequence %d, where %v stands", u.name, m, at.seq, s)
 		}
 	}
 	return nil
@@ -149,11 +150,11 @@ func (b *box) compareState(s *wire.State, conv *verify.Conversation, me, peer pa
 	}
 	got := marks{s.Last, s.Delivered, s.Read, s.Unread, s.Peer.GetDelivered(), s.Peer.GetRead()}
 	if got != want {
-		return fmt.Errorf("the server says %+v, the folder holds %+v", got, want)
+		return strict.Errorf("the server says %+v, the folder holds %+v", got, want)
 	}
 	counts := parley.Counts{Ordinal: parley.Ordinal(s.Ordinal), ReadOrdinal: parley.Ordinal(s.ReadOrdinal), Own: s.Own, OwnAtRead: s.OwnAtRead, Gone: s.Gone}
 	if counts.Unread() != s.Unread || s.MarkedUnread != mine.Unread || s.Left {
-		return fmt.Errorf("the state contradicts itself: %v", s)
+		return strict.Errorf("the state contradicts itself: %v", s)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -37,6 +38,7 @@ func wants() (texts []string) {
 // for another body is told so.
 func TestRefusalInAPipeline(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	s := mustStart(t, launch{dir: dir})
 	ann, bob := openLine(t, s, dir, "ann", wire.Binary), openLine(t, s, dir, "bob", wire.JSON)
@@ -93,6 +95,7 @@ func TestRefusalInAPipeline(t *testing.T) {
 // one draft is refused, and all others arrive in their order.
 func TestRefusalInAnOutbox(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	s := mustStart(t, launch{dir: dir})
 	openLine(t, s, dir, "ann", wire.Binary)

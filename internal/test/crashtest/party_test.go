@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -116,6 +117,7 @@ func (p *party) cut() (n int) {
 // end has all stop talking, and finds everything that was said: once, and in order.
 func (p *party) end(s *server.Process, dir string) (said int) {
 	p.t.Helper()
+	defer strict.Check(p.t)
 	p.stop.Store(true)
 	p.talking.Wait()
 	for _, k := range p.pairs {

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -59,6 +60,7 @@ type lossy struct {
 
 // live does one thing after the other.
 func (w *lossy) live() {
+	defer strict.Check(w.t)
 	ctx := w.t.Context()
 	ann, bob, bobs, cid := w.devices[0], w.devices[2], w.devices[3], w.devices[4]
 	all := []string{"ann", "bob", "cid"}
@@ -134,6 +136,7 @@ func (w *lossy) see(what string, do func() error, users []string, shows func(*de
 // server's answers.
 func (w *lossy) compare(what string, devices ...*device) {
 	w.t.Helper()
+	defer strict.Check(w.t)
 	fresh := openDevice(w.t, w.s, w.dir, devices[0].user, "fresh device")
 	for _, d := range devices {
 		for _, id := range []parley.ConversationID{w.direct, w.group} {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -59,7 +60,7 @@ func TestHangingDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	if texts := bob.texts(k.room); len(texts) != int(k.taken.Load()) {
-		t.Errorf("%d messages were acknowledged and %d are there", k.taken.Load(), len(texts))
+		t.Errorf(strict.Marker+"%d messages were acknowledged and %d are there", k.taken.Load(), len(texts))
 	}
 	s.Kill()
 }

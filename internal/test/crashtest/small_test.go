@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -96,9 +97,10 @@ func (s *smallServer) works(user string) parley.ConversationID {
 
 func (s *smallServer) holds(k *talker) {
 	s.t.Helper()
+	defer strict.Check(s.t)
 	texts := s.signIn("bob").texts(k.room)
 	if len(texts) != int(k.taken.Load()) {
-		s.t.Fatalf("%d messages were acknowledged and %d are there", k.taken.Load(), len(texts))
+		s.t.Fatalf(strict.Marker+"%d messages were acknowledged and %d are there", k.taken.Load(), len(texts))
 	}
 	for i, text := range texts {
 		if want := fmt.Sprintf("%d ann: %s", i+1, k.text(i+1)); text != want {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -43,7 +44,7 @@ func (k *talker) talk() (err error) {
 		case err != nil:
 			return err
 		case m.Sent != nil && m.Sent.Seq != uint64(number):
-			return fmt.Errorf("message %d has sequence %d", number, m.Sent.Seq)
+			return strict.Errorf("message %d has sequence %d", number, m.Sent.Seq)
 		case m.Sent != nil:
 			k.taken.Store(uint64(number))
 			k.refusing.Store(false)

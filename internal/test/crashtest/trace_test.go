@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // watcher reads a trace of system calls, in the order in which they were made,
@@ -87,13 +89,13 @@ func (w *watcher) leaves(text string) error {
 			w.late++
 		}
 		if !w.durable[m[1]] {
-			return fmt.Errorf("message %s was acknowledged before its write returned", m[1])
+			return strict.Errorf("message %s was acknowledged before its write returned", m[1])
 		}
 	}
 	for _, m := range bodies.FindAllStringSubmatch(text, -1) {
 		w.pushes++
 		if !w.durable[m[1]] {
-			return fmt.Errorf("message %s left before its write returned", m[1])
+			return strict.Errorf("message %s left before its write returned", m[1])
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -261,14 +262,14 @@ func (u *user) hear(m *wire.ServerMessage) error {
 func (u *user) receipt(id uint32, seq parley.Seq) error {
 	b, number := u.crowd.sent(id)
 	if b.user != u || number < 1 || number > len(b.told) || seq == 0 {
-		return fmt.Errorf("%s: a receipt for what was not sent: id %d, sequence %d", u.name, id, seq)
+		return strict.Errorf("%s: a receipt for what was not sent: id %d, sequence %d", u.name, id, seq)
 	}
 	switch old := b.told[number-1]; {
 	case old == 0:
 		u.figures.acknowledged++
 		b.told[number-1] = seq
 	case old != seq:
-		return fmt.Errorf("%v was acknowledged as %d and then as %d", b.name(number), old, seq)
+		return strict.Errorf("%v was acknowledged as %d and then as %d", b.name(number), old, seq)
 	default:
 		u.figures.repeated++
 	}
@@ -295,10 +296,10 @@ func (u *user) pushed(m *wire.Message) error {
 	at := place{parley.ConversationID(m.Conversation), parley.Seq(m.Seq)}
 	b := u.rooms[at.room]
 	if b == nil || m.From == u.name && m.Stream == u.stream {
-		return fmt.Errorf("%s was pushed what is not for him: %v", u.name, m)
+		return strict.Errorf("%s was pushed what is not for him: %v", u.name, m)
 	}
 	if at.seq <= b.pushed {
-		return fmt.Errorf("%s was pushed %d after %d", u.name, at.seq, b.pushed)
+		return strict.Errorf("%s was pushed %d after %d", u.name, at.seq, b.pushed)
 	}
 	b.pushed = at.seq
 	u.seen[at] = message{strings.Clone(m.From), parley.StreamID(m.Stream), parley.Number(m.Number)}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // This file has what an app does and shows, in terms of the actor's methods.
@@ -286,6 +288,7 @@ func (e lateError) Error() string { return e() }
 // awaitText waits until the device has a message with the text, and returns it with its attachment.
 func (v *device) awaitText(c id, text string) (found message) {
 	v.t.Helper()
+	defer strict.Check(v.t)
 	await(v.t, func() error {
 		messages, err := v.tryMessages(c)
 		if i := slices.IndexFunc(messages, func(m message) bool { return m.Text == text }); i >= 0 && err == nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // texts is a set of messages. No text is part of another.
@@ -102,6 +104,7 @@ func (l *life) describeLoss(v *belonging, x *letter) string {
 // record checks and notes what a device has shown, and returns the part that it could read.
 func (l *life) record(v *belonging, messages []message) texts {
 	l.t.Helper()
+	defer strict.Check(l.t)
 	readable := texts{}
 	for _, m := range messages {
 		switch x := l.byText[m.Text]; {

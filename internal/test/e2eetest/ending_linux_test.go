@@ -1,6 +1,10 @@
 package e2eetest
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/parleychat/parley/internal/test/strict"
+)
 
 // dutiesMax is far more steps than a person needs at the end.
 const dutiesMax = 40
@@ -84,6 +88,7 @@ func (l *life) doDuties(p *person) {
 // awaitAll waits until everybody can read everything that has no excuse.
 func (l *life) awaitAll() (outcomes map[string]int) {
 	l.t.Helper()
+	defer strict.Check(l.t)
 	l.logf("everybody is online")
 	l.await(func() (err error) {
 		outcomes, err = l.judge()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mls"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -16,6 +17,7 @@ import (
 // was sent until then. Each SDK makes the commit after a removal and after a revocation.
 func TestFormerDevicesDecryptNothing(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	d := deploy(t, 1)
 	devices := d.signIn("ann go", "bob node", "cat node", "dan go", "bob node", "ann go")
 	senders, victims := devices[:2], devices[2:]

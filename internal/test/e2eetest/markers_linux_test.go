@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/events/push/pushtest"
 	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -36,6 +37,7 @@ type marker struct {
 func TestServerSeesNoPlaintext(t *testing.T) {
 	t.Parallel()
 	testenv.Require(t, "versitygw", "age")
+	strict.Test(t)
 	bucket, backup, secret := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "secret")
 	s3, err := s3test.Start(bucket, s3test.Versity)
 	must(t, err)

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -39,6 +40,7 @@ type oracle struct {
 type roster map[*player]bool
 
 func newOracle(s *scenario) *oracle {
+	defer strict.Check(s.t)
 	o := &oracle{
 		scenario: s, messages: s.observer.messages(s.c), rosters: make(map[uint64]roster), amended: make(map[change]roster),
 		visible: make(map[uint64]map[string]bool), stored: make(map[uint64]*draft), erased: make(map[*player]uint64),
@@ -171,6 +173,7 @@ func (o *oracle) applyEvent(m *wire.Message, members map[string]bool, due roster
 }
 
 func (o *oracle) check() {
+	defer strict.Check(o.t)
 	for _, p := range o.active() {
 		await(o.t, func() error { return errors.Join(o.checkHistory(p), o.checkUnread(p)) }) // amendments may be in flight
 	}

@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"slices"
 	"testing"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // TestStolenAccountKey has a thief use bob's old account key after bob has replaced it, while two authors, one with each SDK,
@@ -17,6 +19,7 @@ func TestStolenAccountKey(t *testing.T) {
 }
 
 func useStolenKey(d *deployment, suffix string, handOver bool) {
+	defer strict.Check(d.t)
 	t, bob := d.t, "bob"+suffix
 	devices := d.signIn("ann"+suffix+" go", "cat"+suffix+" node", bob+" go", "dan"+suffix+" go")
 	authors, phone, dan, server := devices[:2], devices[2], devices[3], d.observe(bob)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -15,6 +16,7 @@ import (
 // for every earlier message of two authors, one with each SDK.
 func TestStolenToken(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	d := deploy(t, 1)
 	devices := d.signIn("ann go", "bob node", "cat go", "eve go")
 	authors, cat, eve, server := devices[:2], devices[2], devices[3], d.observe("ann")

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -47,6 +48,7 @@ const erasure = "Member.user/remove"
 // The device must show what was sent or nothing: see play.check.
 func TestTamperedFields(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	p := newPlay(t)
 	received := samples{}
 	received.add(p.pushes...)

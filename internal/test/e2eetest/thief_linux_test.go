@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley/internal/mls"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -73,6 +74,7 @@ func (l *life) awaitNewKey() {
 // checkLoot tries the stolen storage on all that the server has. The last letters are in the hero's backup.
 func (l *life) checkLoot(last []*letter) {
 	l.t.Helper()
+	defer strict.Check(l.t)
 	t := l.thief
 	files, _ := l.userFiles(l.hero)
 	if t.code != "" && t.code == l.hero.code {
@@ -193,6 +195,7 @@ func (l *life) checkFreshToken() {
 
 // checkEmptyHanded fails the test if the thief's device shows a letter. It returns an error while an author still has to decide.
 func (l *life) checkEmptyHanded(v *belonging) (err error) {
+	defer strict.Check(l.t)
 	l.t.Helper()
 	for _, c := range l.conversations(l.hero) {
 		if err := l.synced(v, c); err != nil {

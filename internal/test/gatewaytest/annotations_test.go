@@ -3,7 +3,6 @@ package gatewaytest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -44,7 +44,7 @@ func (v *voter) round(ctx context.Context, room parley.ConversationID, poll parl
 	// The next round would overwrite a change that was lost.
 	page, err := v.Thread(ctx, room, poll, 0)
 	if err == nil && (!page.Root.Poll().Options[choice].Mine || (v.owner && page.Root.Pinned() != pinned)) {
-		return fmt.Errorf("after round %d the server has %+v", n, page.Root)
+		return strict.Errorf("after round %d the server has %+v", n, page.Root)
 	}
 	return err
 }
@@ -63,7 +63,7 @@ func checkPoll(ctx context.Context, device *client.Client, room parley.Conversat
 	}
 	held, err := device.History(ctx, room, parley.SeqRange{From: poll, To: poll})
 	if err != nil || len(held) != 1 {
-		return errors.Join(errors.New("the poll is missing"), err)
+		return errors.Join(strict.Errorf("the poll is missing"), err)
 	}
 	root, total := held[0], 0
 	counts := make([]int, len(pollOptions))
@@ -72,17 +72,17 @@ func checkPoll(ctx context.Context, device *client.Client, room parley.Conversat
 		total += n
 		counts[n%len(pollOptions)]++
 		if replies.received[v.name] != n {
-			return fmt.Errorf("the thread has %d of %s's %d replies", replies.received[v.name], v.name, n)
+			return strict.Errorf("the thread has %d of %s's %d replies", replies.received[v.name], v.name, n)
 		}
 		if v.owner && root.Pinned() != (n%2 == 1) {
-			return fmt.Errorf("pinned is %t after %d changes", root.Pinned(), n)
+			return strict.Errorf("pinned is %t after %d changes", root.Pinned(), n)
 		}
 	}
 	if !slices.EqualFunc(root.Poll().Options, counts, func(o client.PollOption, count int) bool { return o.Count == count }) {
-		return fmt.Errorf("the poll has %+v, want the counts %v", root.Poll().Options, counts)
+		return strict.Errorf("the poll has %+v, want the counts %v", root.Poll().Options, counts)
 	}
 	if root.Replies().Count != total {
-		return fmt.Errorf("the summary counts %d of %d replies", root.Replies().Count, total)
+		return strict.Errorf("the summary counts %d of %d replies", root.Replies().Count, total)
 	}
 	return nil
 }

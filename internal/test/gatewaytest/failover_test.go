@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -90,7 +91,7 @@ func (u *user) handle(e client.Event) error {
 			}
 			u.received[m.From]++
 			if m.Text() != strconv.Itoa(u.received[m.From]) {
-				return fmt.Errorf("message %d of %s is %q", u.received[m.From], m.From, m.Text())
+				return strict.Errorf("message %d of %s is %q", u.received[m.From], m.From, m.Text())
 			}
 		}
 	case client.Restored, client.Stopped:
@@ -166,6 +167,7 @@ func TestFailoverBehindHAProxy(t *testing.T) {
 	stop()
 	talking.Wait()
 
+	defer strict.Check(t)
 	for _, reader := range users {
 		for _, writer := range users {
 			testenv.Eventually(d.t, fmt.Sprintf("%s to have all messages of %s", reader.name, writer.name), func() bool {

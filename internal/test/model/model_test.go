@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley/internal/leak"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -103,7 +104,8 @@ func playAll(t *testing.T, l limits, seeds []uint64, sum *figures, aloud bool) {
 			t.Log("\n" + strings.Join(p.log, "\n"))
 		}
 		if err != nil {
-			t.Errorf("seed %d: %v\n\nthe last that happened:\n%s\n\nagain: PARLEY_SEED=%d go test ./internal/test/model -run TestModel -v",
+			t.Errorf(strict.Marker+"seed %d: %v\n\nthe last that happened:\n%s\n\n"+
+				"again: PARLEY_SEED=%d go test ./internal/test/model -run TestModel -v",
 				seed, err, strings.Join(p.log[max(0, len(p.log)-15):], "\n"), seed)
 			if sum.failed.Add(1) >= failuresMax {
 				break

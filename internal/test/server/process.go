@@ -18,6 +18,7 @@ import (
 
 	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -116,7 +117,13 @@ func (p *Process) Command(ctx context.Context) *exec.Cmd {
 }
 
 // Run runs the command to its end, and returns its standard output.
-func (p *Process) Run(ctx context.Context) (string, error) { return Output(p.Command(ctx)) }
+func (p *Process) Run(ctx context.Context) (string, error) {
+	out, err := Output(p.Command(ctx))
+	if err != nil && slices.Contains(p.Args, "verify") {
+		err = strict.Errorf("%w\n%s", err, out)
+	}
+	return out, err
+}
 
 // Launch starts the process without waiting for it.
 func (p *Process) Launch() (err error) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -159,6 +160,7 @@ var latest time.Time
 
 func (w *world) want(to time.Time, want string) {
 	w.Helper()
+	defer strict.Check(w)
 	targets, err := w.Cut(w.Context(), w.bases, to)
 	w.must(err)
 	got, err := w.replay(targets)

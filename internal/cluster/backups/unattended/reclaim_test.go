@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -75,7 +76,7 @@ func TestFullLocationIsPruned(t *testing.T) {
 				after(time.Minute)
 				wantBackups(t, s, "after a minute", 1)
 				if r, err := backup.Verify(ctx, s, backup.VerifyOptions{Sample: 1}); err != nil || len(r.Flaws) > 0 {
-					t.Errorf("verify: %+v, %v", r, err)
+					t.Errorf(strict.Marker+"verify: %+v, %v", r, err)
 				}
 				if _, newest := n.stats(); first == "log" {
 					must(t, ship())
