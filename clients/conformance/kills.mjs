@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { marker, strictly } from "../../web/test/strict.mjs";
 import { direct, eventually, group, long, nodeActor, reaches, textOf, written } from "./lab.mjs";
 import { offlinePhoto } from "./offline-photo.mjs";
 
@@ -31,7 +32,7 @@ class Ledger {
     assert.deepEqual(
       received,
       this.attempted.filter((text) => this.accepted.has(text) || arrived.has(text)),
-      `the ${this.kind} conversation`,
+      `${marker}the ${this.kind} conversation`,
     );
   }
 }
@@ -103,7 +104,7 @@ async function killSender(lab) {
         .filter((event) => event.type === "messages" && event.id === ledger.id)
         .flatMap(({ items }) => written(items))
         .map(textOf);
-    await eventually("the last message arrives", () => events().includes("the end"));
+    await strictly(() => eventually("the last message arrives", () => events().includes("the end")));
     // A key decrypts once. A message that reused one would be reported as unreadable, also if it were repaired later.
     ledger.check(events());
     const stored = [];

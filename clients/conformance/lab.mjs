@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
+import { strictly } from "../../web/test/strict.mjs";
 import { poll } from "../js/scenario/wait.mjs";
 import { ActorProcess, SdkError } from "./process.mjs";
 import { openRemote } from "./remote.mjs";
@@ -154,7 +155,8 @@ export const textOf = (message) => message.text ?? `<${message.unreadable ?? mes
 /** Waits until a device holds exactly these texts, and returns the messages. */
 export async function holds(client, id, texts) {
   let messages;
-  await eventually("the device holds the messages", async () => (messages = written((await client.messages(id)).items)).map(textOf), texts);
+  const look = async () => (messages = written((await client.messages(id)).items)).map(textOf);
+  await strictly(() => eventually("the device holds the messages", look, texts));
   return messages;
 }
 

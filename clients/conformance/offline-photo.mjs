@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { marker } from "../../web/test/strict.mjs";
 import { eventually, group, long, nodeActor, randomPhoto, reaches, rejects, written } from "./lab.mjs";
 
 const browserActor = fileURLToPath(new URL("browser-actor.mjs", import.meta.url));
@@ -11,7 +12,7 @@ const details = { name: "湖.jpg", width: 4000, height: 3000, duration: 1500, wa
 /** Waits until a device shows exactly these texts and captions, and returns the messages. */
 async function shows(client, id, lines) {
   const read = async () => written((await client.history(id)).items);
-  await eventually("the device shows the messages", async () => (await read()).map((m) => m.text ?? m.caption), lines);
+  await eventually(`${marker}the device shows the messages`, async () => (await read()).map((m) => m.text ?? m.caption), lines);
   return read();
 }
 

@@ -29,10 +29,12 @@ if (
 const command = split + 1 < process.argv.length ? process.argv.slice(split + 1) : nodeActor;
 const hosts = new Map(options.host.map((host) => [host.slice(0, host.indexOf("=")), [host.slice(host.indexOf("=") + 1)]]));
 
+const only = process.env.PARLEY_ONLY?.split("\n"); // whole names, with which the gate repeats the tests that have failed
 const waiting = [];
 for (const suite of chosen) {
   const { tests } = await import(`./${suite}.mjs`);
   for (const [name, test] of Object.entries(tests({ hosts, all: options.only !== "" }))) {
+    if (only !== undefined && !only.includes(`${suite}/${name}`)) continue;
     if (`${suite}/${name}`.includes(options.only)) waiting.push({ name: `${suite}/${name}`, test });
   }
 }

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { begin, bubble, Device, launch, logIn, longOnly, mark, menu, online, open, row, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
+import { strictTest } from "./strict.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
 
@@ -52,6 +53,7 @@ test("marked as unread and muted, on every device", longOnly, async () => {
 });
 
 test("two tabs of a browser share what they hold, and each message is there once", async () => {
+  strictTest();
   const second = await ann.sameUserTab();
   await online(second);
   await open(second, "bob");

@@ -22,6 +22,7 @@ import {
 } from "./browser.mjs";
 import { accessible, attach, details, digits, enter, finishLinking, logOut, onDisk, openLinking, safety, showLinkCode } from "./keys.mjs";
 import { startServer } from "./server.mjs";
+import { strictTest } from "./strict.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
 
@@ -79,6 +80,7 @@ const cached = (page) =>
   });
 
 test("once encryption is turned on, it hides the text from the server", async () => {
+  strictTest();
   await begin(ann.page, "bob");
   await write(ann.page, "in the clear");
   await open(bob.page, "ann");

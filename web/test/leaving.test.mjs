@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { begin, launch, logIn, open, reconnect, searching, texts, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
+import { strictTest } from "./strict.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
 
@@ -28,6 +29,7 @@ after(async () => {
 
 for (let round = 1; round <= rounds; round++) {
   test(`round ${round} of ${rounds}: nothing missing, nothing twice, one order`, async () => {
+    strictTest();
     const address = ann.page.url();
     const own = (p) => Array.from({ length: each }, (_, i) => `${p.user} ${round}.${i + 1}`);
     const writing = [ann, bob].map(async (p) => {

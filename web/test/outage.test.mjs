@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { begin, bubble, installed, launch, logIn, long, longOnly, mark, open, photo, reconnect, row, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
+import { strictTest } from "./strict.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
 
@@ -34,6 +35,7 @@ async function both(what, sent) {
 }
 
 test("offline: what is written waits in sight, and goes out in order", async () => {
+  strictTest();
   await server.kill();
   await banner(ann.page).getByText("No connection to the server").waitFor();
   const sent = [];
@@ -65,6 +67,7 @@ async function attach(page, caption) {
 const stored = (page) => page.waitForFunction(() => dispatchEvent(new Event("beforeunload", { cancelable: true })), null, { polling: 50 });
 
 test("photos attached offline are sent in order with the texts, also after a reload", async () => {
+  strictTest();
   await server.kill();
   await attach(ann.page, "first photo");
   await write(ann.page, "between the photos");
@@ -101,6 +104,7 @@ test("the upload queue of version 0.3.0 is sent, except for what had failed", lo
 });
 
 test("tabs share the upload queue: each photo is sent once, and a cancelled one never", longOnly, async () => {
+  strictTest();
   const second = await ann.tab(new URL(ann.page.url()).hash);
   await bubble(second, "second photo").waitFor();
   await server.kill();
@@ -127,6 +131,7 @@ test("the browser offline: the banner says so, and it comes back by itself", asy
 });
 
 test("the server is killed in the middle of sends: nothing missing, nothing twice", async () => {
+  strictTest();
   const sent = [];
   for (let round = 1; round <= (long ? 5 : 1); round++) {
     for (let i = 1; i <= 12; i++) {

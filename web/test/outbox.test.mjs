@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { begin, bubble, expectToast, launch, logIn, longOnly, open, photo, reconnect, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
+import { strictTest } from "./strict.mjs";
 import { after, before, test } from "./suite.mjs";
 
 let browser, server;
@@ -15,6 +16,7 @@ after(async () => {
 });
 
 test("a text that waits offline can be cancelled or edited, and the others keep their order", async () => {
+  strictTest();
   const [{ page }, bob] = await Promise.all([logIn(browser, server, "ann"), logIn(browser, server, "bob")]);
   await begin(page, "bob");
   await server.kill();

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { installed, launch, logIn, long, mark, menu, open, reconnect, row, texts, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
+import { strictTest } from "./strict.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
 
@@ -44,6 +45,7 @@ async function readAll({ page, user }, count) {
 }
 
 test(`${names.length} write at once, the server is killed, and all agree`, async () => {
+  strictTest();
   const sent = new Map(names.map((n) => [n, []]));
   for (let round = 0; round < rounds; round++) {
     const writing = people.map(async (p) => {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { begin, bubble, Device, launch, logIn, longOnly, mark, online, open, reconnect, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
+import { strictTest } from "./strict.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
 
@@ -47,6 +48,7 @@ for (const [name, days] of [["ahead", 1], ["behind", -1]]) {
 }
 
 test("storage that is cleared is said, and nothing is sent twice", longOnly, async () => {
+  strictTest();
   const ann = await logIn(browser, server, "ann");
   await begin(ann.page, "bob");
   await write(ann.page, "before");

@@ -1,5 +1,6 @@
 // An actor: a device of a user, with the SDK that is tested. It does what an app
 // does: it takes events, and shows what they bring.
+import { marker } from "../../../web/test/strict.mjs";
 import { showMore, showPolicy, showPoll } from "./amend.mjs";
 
 /** How long an actor waits before it tries to connect again, as one does who has a button for it. */
@@ -98,7 +99,7 @@ export class Actor {
       if (m.type !== "message") continue;
       const [last, next] = [shown.at(-1), { seq: m.seq, text: show(m) }];
       if (last !== undefined && last.seq >= next.seq) {
-        this.fault ??= `${this.name} received ${next.seq} ${JSON.stringify(next.text)} after ${last.seq} ${JSON.stringify(last.text)}`;
+        this.fault ??= `${marker}${this.name} received ${next.seq} ${JSON.stringify(next.text)} after ${last.seq} ${JSON.stringify(last.text)}`;
       }
       shown.push(next);
     }

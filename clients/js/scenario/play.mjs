@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { marker } from "../../../web/test/strict.mjs";
 import { Actor } from "./actor.mjs";
 import { act } from "./act.mjs";
 import { shows, want } from "./shows.mjs";
@@ -9,6 +10,9 @@ import { timeout } from "./wait.mjs";
 
 /** When an expectation is looked at again without an event. */
 const lookAgain = 50;
+
+/** The expectations that find a lost, duplicated or reordered message, or one that a user must not see. */
+const strictExpectations = ["messages", "messagesOf", "received", "same", "holes"];
 
 class StepError extends Error {
   constructor(step, what, cause) {
@@ -114,7 +118,8 @@ class Player {
       }
       stop();
       if (shown) return;
-      throw new Error(`after ${Math.round(now - begun)} ms it is\n${got}\nwant\n${wanted}${await this.knows(actor, step)}`);
+      const mark = strictExpectations.includes(step.expect) ? marker : "";
+      throw new Error(`${mark}after ${Math.round(now - begun)} ms it is\n${got}\nwant\n${wanted}${await this.knows(actor, step)}`);
     }
   }
 

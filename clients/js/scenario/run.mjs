@@ -5,7 +5,7 @@
 // The JavaScript SDK, which is the default, plays each scenario over one subprotocol, alternating, and with
 // PARLEY_LONG=1 over both. Its stores alternate too, between memory and SQLite; with both subprotocols, each scenario
 // gets both stores. The Go SDK alternates between one process and two gateways in the same way.
-// --only plays those whose file name contains a text.
+// --only plays those whose file name contains a text. PARLEY_ONLY has whole file names, one on each line, and keeps their settings.
 import { parseArgs } from "node:util";
 import { load } from "./format.mjs";
 import { startGo } from "./go.mjs";
@@ -59,7 +59,8 @@ function runsInJavaScript({ inMemory, onHost }) {
 }
 
 async function playAll() {
-  const waiting = [...runs];
+  const only = process.env.PARLEY_ONLY?.split("\n");
+  const waiting = runs.filter((run) => only?.includes(run.scenario.file) ?? true);
   await Promise.all(Array.from({ length: atOnce }, async () => {
     for (let run; (run = waiting.shift()) !== undefined; ) {
       const { scenario, subprotocol, sdk, column } = run;
@@ -81,7 +82,7 @@ function report() {
   for (const { file } of scenarios) {
     const cells = columns.map((column) => {
       const run = runs.find((r) => r.scenario.file === file && r.column === column);
-      return run === undefined ? "-" : run.error !== undefined ? "FAILED" : (run.ms / 1000).toFixed(2);
+      return run?.ms === undefined ? "-" : run.error !== undefined ? "FAILED" : (run.ms / 1000).toFixed(2);
     });
     console.log([file.padEnd(width), ...cells.map((c) => c.padStart(8))].join("  "));
   }

@@ -8,6 +8,7 @@ import { conversationData } from "../src/views.js";
 import { fromHex } from "../src/wire/bytes.js";
 import type { Init } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { message, next, pageOf, record, room, sleep, state, withFake, type Fake, type FakeConnection } from "./fake.js";
 import { until } from "./wait.js";
 
@@ -109,6 +110,7 @@ test("what is read to the end is read, also while changes are asked for", withFa
 }));
 
 test("a change that comes while its message is on its way is not lost", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state({ last: 5, delivered: 5, read: 5, ordinal: 5, readOrdinal: 5, version: 6 })]);
   const page = c.history(room());
   const r = await s.request();
@@ -498,5 +500,6 @@ test("an expiry that overtakes the state which was asked for is counted", withFa
 const isSame = (a: readonly unknown[], b: readonly unknown[]): boolean => a.join() === b.join();
 
 test("whatever is lost or late, the device ends with what the server has", async (t) => {
+  strictTest();
   for (let seed = 1; seed <= 20; seed++) await t.test(`seed ${seed}`, withFake((fake) => atRandom(fake, seed)));
 });

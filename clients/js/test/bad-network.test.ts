@@ -5,6 +5,7 @@ import { after, before, describe, test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { withLatency, type Link } from "../../../web/test/realistic.mjs";
 import type { Message } from "../src/index.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { agree, Device, messages } from "./encrypted.js";
 import { Parley } from "./parley.js";
 import { eventually, timeout, until } from "./wait.js";
@@ -39,6 +40,7 @@ describe("a bad network", { concurrency: true }, () => {
     const kind = encrypted ? "encrypted" : "plain";
 
     test(`${kind}: a chat with files keeps its order, and loses and repeats nothing`, async (t) => {
+      strictTest();
       let seed = Number(process.env.SEED ?? (long ? (Date.now() % 1e9) + 1 : 1));
       t.diagnostic(`SEED=${seed}`);
       const below = (n: number) => (seed = (seed * 48_271) % 2_147_483_647) % n;

@@ -8,6 +8,7 @@ import { after, before, test } from "node:test";
 import { chromium, type BrowserContext, type Page } from "playwright-core";
 import type { AnyEvent, Client, Options } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { launchOptions } from "./chromium.js";
 import { Fake, message, room, sent, sleep, state, textsOf, tokenOf, type FakeConnection } from "./fake.js";
 import { eventually, late } from "./wait.js";
@@ -96,6 +97,7 @@ function inTabs(n: number, run: (fake: Fake, ...tabs: Page[]) => Promise<void>):
 }
 
 test("drafts and messages survive the page, and are there before any connection", inTabs(1, async (fake, page) => {
+  strictTest();
   await open(page, fake);
   const s = await welcome(fake);
   s.say({ message: message(1, { text: "<b>hi</b>" }) });
@@ -178,6 +180,7 @@ test("messages that are changed are so in all tabs, and in the database", inTabs
 }));
 
 test("when the tab that leads is closed, another takes over with all drafts", inTabs(3, async (fake, a, b, c) => {
+  strictTest();
   for (const page of [a, b, c]) await open(page, fake);
   const s = await welcome(fake);
   await eventually(() => status(c), "online", "online");
@@ -210,6 +213,7 @@ test("tabs that were opened as another device are one, whichever leads", inTabs(
 }));
 
 test("a send into a tab that is going is kept, once", inTabs(2, async (fake, a, b) => {
+  strictTest();
   await open(a, fake);
   const s = await welcome(fake);
   await open(b, fake);
@@ -233,6 +237,7 @@ test("a send into a tab that is going is kept, once", inTabs(2, async (fake, a, 
 }));
 
 test("a tab that is frozen loses the lead, and does no harm when it wakes", inTabs(2, async (fake, a, b) => {
+  strictTest();
   await open(a, fake);
   const s = await welcome(fake);
   await open(b, fake);
@@ -324,6 +329,7 @@ test("storage that was cleared: a new device and a new stream", inTabs(1, async 
 }));
 
 test("storage that is cleared under the client: it says so, loses nothing, and sends nothing twice", inTabs(1, async (fake, page) => {
+  strictTest();
   await open(page, fake);
   const s = await welcome(fake);
   await send(page, "one");
@@ -342,6 +348,7 @@ test("storage that is cleared under the client: it says so, loses nothing, and s
 }));
 
 test("storage that is cleared again and again, while the client writes", inTabs(1, async (fake, page) => {
+  strictTest();
   await open(page, fake);
   const s = await welcome(fake);
   const cdp = await context.newCDPSession(page);
@@ -382,6 +389,7 @@ const numbered = (rs: Awaited<ReturnType<FakeConnection["sends"]>>): string[] =>
 
 for (const name of ["QuotaExceededError", "UnknownError"]) {
   test(`after a ${name} the tabs go on in memory, and no number is used twice`, inTabs(2, async (fake, page, other) => {
+    strictTest();
     await open(page, fake);
     const s = await welcome(fake);
     await open(other, fake);
@@ -409,6 +417,7 @@ for (const name of ["QuotaExceededError", "UnknownError"]) {
 }
 
 test("a stored draft without a number is sent once, when the store works again", inTabs(1, async (fake, page) => {
+  strictTest();
   await open(page, fake);
   await send(page, "written offline");
   await breakWrites(page, "QuotaExceededError");
@@ -602,6 +611,7 @@ test("where IndexedDB is forbidden, the device is in memory, and says so", inTab
 }));
 
 test("of two that believe to lead, the store hears the later one alone", inTabs(1, async (fake, page) => {
+  strictTest();
   const codes = await page.evaluate(async () => {
     const { IndexedDBStore, StoreError } = (window as unknown as Window).parley;
     const [old, later] = [new IndexedDBStore("fence"), new IndexedDBStore("fence")];

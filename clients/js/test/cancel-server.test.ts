@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import WebSocket from "ws";
 import { MemoryStore, StoreError, type Client, type ParleyError, type Store, type WebSocketConstructor } from "../src/index.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { sleep } from "./fake.js";
 import { Parley, texts } from "./parley.js";
 import { eventually, until } from "./wait.js";
@@ -95,6 +96,7 @@ function randomOf(seed: number): (n: number) => number {
 }
 
 test("with kills and lost replies, no cancelled text is stored, and the others arrive once and in order", async (t) => {
+  strictTest();
   const seed = Number(process.env.SEED ?? (process.env.LONG === "1" ? Date.now() % 1e9 : 1));
   t.diagnostic(`SEED=${seed}`);
   const [random, delays, disk] = [randomOf(seed), randomOf(seed + 1), new MemoryStore()];

@@ -6,7 +6,7 @@ import { locationMessage, toUuid, type Card, type Client } from "../src/index.js
 import { link, signIn } from "./accounts.js";
 import { Device, messages, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -59,7 +59,7 @@ test("a notice reaches a direct conversation, and its card changes without an ed
   const [cat, dan] = [await parley.online("cat"), await new Device(parley, "dan").online()];
   const { id } = await cat.createDirect("dan");
   await cat.send(id, "hello");
-  await eventually(() => shown(dan.c, id), ["hello"]);
+  await readable(() => shown(dan.c, id), ["hello"]);
   const path = `conversations/${toUuid(id)}`;
   await parley.admin("POST", `${path}/send`, { from: "shop", notice: true, silent: true, text: "Paid", card: offer(1) });
   for (const c of [cat, dan.c]) await eventually(() => cards(c, id), [undefined, offer(1)]);
@@ -82,7 +82,7 @@ test("an external ID works before the first sync, and a service account does not
   const [seller, buyer] = [await parley.online("seller"), await parley.open("buyer")];
   assert.equal(buyer.conversation(order), undefined);
   await Promise.all(["one", "two"].map((text) => buyer.send(order, text)));
-  await eventually(() => shown(seller, order), ["one", "two"]);
+  await readable(() => shown(seller, order), ["one", "two"]);
   await seller.markRead(order);
   await eventually(() => buyer.conversation(order)!.tick(3), "read");
   assert.equal(buyer.conversation(order)!.backendOwned, true);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore, ParleyError, StoreError, type Client } from "../src/index.js";
 import { ownerOf, storeName } from "../src/owner.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { Fake, message, next, record, room, sent, sleep, state, textsOf, tokenOf, withFake, withRealSocket } from "./fake.js";
 import { until } from "./wait.js";
 
@@ -179,6 +180,7 @@ test("a connection that is refused says where to look", withRealSocket(async (fa
 }));
 
 test("a token that is about to expire is replaced, and nothing is lost", withFake(async (fake) => {
+  strictTest();
   let asked = 0;
   const { c, s } = await fake.online([state()], { token: () => `${tokenOf("ann")}${++asked}` });
   await c.send(room(), "one");
@@ -246,6 +248,7 @@ test("a client that the server finds broken, or replaced, does not come back", w
 }));
 
 test("a store belongs to one user", withFake(async (fake) => {
+  strictTest();
   const store = new MemoryStore();
   const { c } = await fake.online([], { store });
   await c.close();
@@ -257,6 +260,7 @@ test("a store belongs to one user", withFake(async (fake) => {
 }));
 
 test("users of two tenants with the same name share no store", withFake(async (fake) => {
+  strictTest();
   const name = (user: string, tenant?: number) => storeName("chat.example:443", ownerOf(tokenOf(user, tenant)));
   assert.equal(name("ann"), "parley chat.example:443 ann"); // as ever
   assert.equal(name("ann", 0), name("ann"));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Device, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -26,9 +26,9 @@ test("slow mode holds only its conversation, until it is lifted", async () => {
   await Promise.all(ten.map((text) => bob.c.send(slow, text)));
   await until("a refusal", () => refused);
   await bob.say(other, "at once");
-  await eventually(() => shown(ann, slow), ["1"]);
+  await readable(() => shown(ann, slow), ["1"]);
   await ann.control(slow, { slowMode: 0, permissions: { react: "default", invite: "default" } });
-  await eventually(() => shown(ann, slow), ten);
+  await readable(() => shown(ann, slow), ten);
   assert.equal(bob.c.conversation(slow)!.controls, undefined);
   await assert.rejects(ann.control(slow, { permissions: { send: "none" } }), { code: "bad_request" });
 });

@@ -7,7 +7,7 @@ import type { Client } from "../src/index.js";
 import { launchOptions } from "./chromium.js";
 import { Device, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, late } from "./wait.js";
+import { eventually, late, readable } from "./wait.js";
 
 declare const c: Client;
 
@@ -47,12 +47,12 @@ test("a follower tab encrypts, takes over from the leader, and erases the keys",
     await c.send(id, "one", { media: [await c.upload(id, new Blob(["picture"], { type: "image/png" }))] });
     return id;
   });
-  await eventually(() => shown(bob.c, id), ["one"]);
+  await readable(() => shown(bob.c, id), ["one"]);
   await bob.c.send(id, "two");
-  await eventually(() => shown(bob.c, id), ["one", "two"]);
+  await readable(() => shown(bob.c, id), ["one", "two"]);
   await follower.evaluate((id) => c.send(id, "three").then(() => {}), id);
   await leader.close();
-  await eventually(() => shown(bob.c, id), ["one", "two", "three"]);
+  await readable(() => shown(bob.c, id), ["one", "two", "three"]);
   await bob.say(id, "four");
   await eventually(
     () => follower.evaluate(async (id) => (await c.history(id)).items.flatMap((i) => (i.type === "message" && i.text) || []), id),

@@ -11,14 +11,14 @@ import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
 import { agree, Device, messages, shown, wasm } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
 after(() => parley.stop());
 
 const device = (user: string): Promise<Device> => new Device(parley, user).online();
-const reads = (d: Device, id: string, want: string[]): Promise<void> => eventually(() => shown(d.c, id), want);
+const reads = (d: Device, id: string, want: string[]): Promise<void> => readable(() => shown(d.c, id), want);
 const messagesIn = (m: wire.ServerMessage): wire.Message[] =>
   [m.message, ...(m.page?.items.map((i) => i.message) ?? [])].filter((w) => !!w);
 
@@ -136,7 +136,7 @@ describe("a dishonest server", { concurrency: 4 }, () => {
     await absent.online();
     await bob.say(id, "last");
     for (const d of [live, absent]) {
-      await eventually(async () => (await shown(d.c, id)).at(-1), "last");
+      await readable(async () => (await shown(d.c, id)).at(-1), "last");
       const all = (await messages(d.c, id)).filter((m) => caseOf(m.seq));
       assert.equal(all.length, 2 * cases.length);
       for (const m of all) {
@@ -234,7 +234,7 @@ test("a device deletes a message under a timer by itself", async (t) => {
   const now = Date.now();
   t.mock.method(Date, "now", () => now + 3_601_000);
   await bob.open({ url: `ws://${parley.address}/nowhere` });
-  await eventually(() => shown(bob.c, id), ["first"]);
+  await readable(() => shown(bob.c, id), ["first"]);
   // The device's clock has only hidden it. An hour of running time deletes it, and that time adds up over restarts.
   assert.match(await bob.stored(), /marker-new/);
   await bob.c.close();

@@ -6,14 +6,14 @@ import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
 import { agree, Device, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
 after(() => parley.stop());
 
 const device = (user: string): Promise<Device> => new Device(parley, user).online();
-const reads = (d: Device, id: string, want: string[]): Promise<void> => eventually(() => shown(d.c, id), want);
+const reads = (d: Device, id: string, want: string[]): Promise<void> => readable(() => shown(d.c, id), want);
 
 async function pair(name: string, kind: "direct" | "group", encrypted = true): Promise<[Device, Device, string]> {
   const [ann, bob] = [await device("ann-" + name), await device("bob-" + name)];

@@ -10,17 +10,18 @@ import { MemoryStore } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { agree, Device, messages, shown, wasm } from "./encrypted.js";
 import { record } from "./fake.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
 after(() => parley.stop());
 
 const device = (user: string): Promise<Device> => new Device(parley, user).online();
-const reads = (d: Device, id: string, want: string[]): Promise<void> => eventually(() => shown(d.c, id), want);
+const reads = (d: Device, id: string, want: string[]): Promise<void> => readable(() => shown(d.c, id), want);
 const inPlaintext = (d: Device): wire.Request[] =>
   d.requests.filter((q) => q.send?.text || q.edit?.text || q.react?.emoji || q.send?.metadata);
 
@@ -113,6 +114,7 @@ describe("encryption", { concurrency: 4 }, () => {
   });
 
   test("a group: invitation with nobody online, a second device, verification, revocation, removal", async () => {
+    strictTest();
     const [ann, bob, cem] = [await device("ann-group"), await device("bob-group"), await device("cem-group")];
     const { id } = await ann.c.createGroup("g", [bob.user], { encrypted: true });
     await ann.say(id, "one");
@@ -168,6 +170,7 @@ describe("encryption", { concurrency: 4 }, () => {
   });
 
   test("lost replies and lost stores duplicate nothing", async () => {
+    strictTest();
     const [ann, bob, id] = await pair("lost");
     let losses = 2;
     ann.loses = (m) => !!m.sent && losses-- > 0;
@@ -207,6 +210,7 @@ describe("encryption", { concurrency: 4 }, () => {
   });
 
   test("a former member who is added again before any commit misses nothing", async () => {
+    strictTest();
     const [ann, bob] = [await device("ann-again"), await device("bob-again")];
     const { id } = await ann.c.createGroup("g", [bob.user], { encrypted: true });
     await ann.say(id, "marker");
@@ -220,7 +224,7 @@ describe("encryption", { concurrency: 4 }, () => {
     await ann.c.addMembers(id, [bob.user]);
     await ann.say(id, "back");
     await bob.online();
-    await eventually(async () => (await shown(bob.c, id)).at(-1), "back");
+    await readable(async () => (await shown(bob.c, id)).at(-1), "back");
   });
 
   test("a blocker rejoins after unblocking", async () => {
@@ -250,7 +254,7 @@ describe("encryption", { concurrency: 4 }, () => {
       true,
     );
     await ann.say(id, "again");
-    await eventually(async () => (await shown(bob.c, id)).at(-1), "again");
+    await readable(async () => (await shown(bob.c, id)).at(-1), "again");
     await agree(id, ann, bob, phone);
   });
 
@@ -304,11 +308,12 @@ describe("encryption", { concurrency: 4 }, () => {
     await ann.say(id, "three");
     assert.equal(await ann.c.encryption.safetyNumber(id, bob.user), undefined);
     await cem.online();
-    await eventually(async () => (await shown(cem.c, id)).filter((t) => t !== "two" && t !== "<deleted>"), ["one", "three"]);
+    await readable(async () => (await shown(cem.c, id)).filter((t) => t !== "two" && t !== "<deleted>"), ["one", "three"]);
     await eventually(async () => /(bob|dan)-erased/.test(await ann.stored()), false);
   });
 
   test("a conversation that the server drops and lists again as unencrypted gets no plaintext", async () => {
+    strictTest();
     const [ann, , id] = await pair("denied");
     await ann.c.close();
     // The layer asks for the state of a dropped conversation, and the reply would list it again.
@@ -356,6 +361,7 @@ describe("encryption", { concurrency: 4 }, () => {
   });
 
   test("a client that stops at any write of its keys loses and duplicates nothing", async () => {
+    strictTest();
     const bob = await device("bob-killed");
     const ann = new Device(parley, "ann-killed");
     await ann.open({ encryption: undefined as never });
@@ -396,7 +402,7 @@ describe("encryption", { concurrency: 4 }, () => {
     }
     await ann.online();
     await eventually(() => bob.c.drafts(id), []);
-    await eventually(async () => (await shown(bob.c, id)).filter((t) => sent.includes(t!)), sent);
+    await readable(async () => (await shown(bob.c, id)).filter((t) => sent.includes(t!)), sent);
     const all = await shown(bob.c, id);
     assert.ok(new Set(all).size === all.length && !all.some((t) => t!.startsWith("<")), all.join());
     await reads(ann, id, all as string[]);
@@ -453,6 +459,6 @@ test("after a restore the group is reset, and what the backup has stays readable
   await until("restored", () => ann.c.drafts(id)[0]?.error?.code === "restored");
   await ann.c.resend(ann.c.drafts(id)[0]!);
   await bob.say(id, "new");
-  for (const d of [ann, bob]) await eventually(async () => (await shown(d.c, id)).sort(), ["first", "lost", "new"]);
+  for (const d of [ann, bob]) await readable(async () => (await shown(d.c, id)).sort(), ["first", "lost", "new"]);
   assert.ok([...ann.requests, ...bob.requests].filter((q) => q.commit?.handshake?.type === wire.HANDSHAKE_CREATE).length >= 2);
 });

@@ -14,7 +14,7 @@ import type { Client, Message } from "../src/index.js";
 import { Device, messages, shown } from "./encrypted.js";
 import { bareSdk, host, Phones, type Phone } from "./hosted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 let phones: Phones;
@@ -199,16 +199,16 @@ describe("a client on a host", { concurrency: true }, () => {
     const { id } = await web.c.createDirect("bob3", { encrypted: true });
     const texts = Array.from({ length: 30 }, () => randomBytes(1_500).toString("hex")); // more than one chunk of age
     await web.say(id, ...texts);
-    await eventually(() => shown(bob.c, id), texts);
+    await readable(() => shown(bob.c, id), texts);
     const phone = await phones.online("ann3");
     const link = await phone.encryption.linkCode();
     await Promise.all([phone.encryption.awaitLink(), web.c.encryption.link(link)]);
-    await eventually(() => shown(phone, id), texts);
+    await readable(() => shown(phone, id), texts);
     const recovery = await phone.encryption.enableBackup();
     await Promise.all([phone.close(), web.c.close()]);
     for (const next of [await phones.online("ann3"), (await new Device(parley, "ann3").online()).c]) {
       await next.encryption.restore(recovery);
-      await eventually(() => shown(next, id), texts);
+      await readable(() => shown(next, id), texts);
     }
     const again = await phones.open("ann3", { directory: phone.directory });
     assert.deepEqual([again.device, again.restored, await shown(again, id)], [phone.device, false, texts]);

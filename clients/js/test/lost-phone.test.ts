@@ -5,7 +5,7 @@ import { MemoryStore } from "../src/index.js";
 import type { ServerMessage } from "../src/wire/schema.js";
 import { agree, Device, messages } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -285,7 +285,7 @@ describe("a lost phone", { concurrency: 4 }, () => {
     await ann.c.edit(id, 2, "final");
     await old.c.react(id, 2, "👍"); // no device is left to resend it
     const shown = async (d: Device) => (await messages(d.c, id)).map((m) => [m.text, m.reactions.length]);
-    await eventually(() => shown(old), [["final", 1]]);
+    await readable(() => shown(old), [["final", 1]]);
     const code = await old.c.encryption.enableBackup();
     await old.c.close();
     // A restore that ends after the account key leaves the device listed, so the author resends.
@@ -294,9 +294,9 @@ describe("a lost phone", { concurrency: 4 }, () => {
     const stop = new AbortController();
     bob.outgoing = (q) => q.setDeviceList && stop.abort();
     await assert.rejects(bob.c.encryption.restore(code, { signal: stop.signal }));
-    await eventually(() => shown(bob), [["final", 0]]);
+    await readable(() => shown(bob), [["final", 0]]);
     await bob.c.encryption.restore(code);
-    await eventually(() => shown(bob), [["final", 1]]);
+    await readable(() => shown(bob), [["final", 1]]);
     assert.deepEqual(
       (await bob.c.edits(id, 2)).map((e) => e.text),
       ["first", "draft", "final"],

@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import type { Client } from "../src/index.js";
 import { Device, messages, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -37,7 +37,7 @@ test("a Markdown reply reaches a late watcher, fails, and is retried once by the
   assert.deepEqual([retry.text, retry.mentions], ["Why?", [bot.user]]);
   assert.equal((await ann.retryReply(id, 2)).id, retry.id);
   await bot.edit(id, 2, "# Whole");
-  await eventually(() => shown(ann, id), ["Why?", "# Whole", "Why?"]);
+  await readable(() => shown(ann, id), ["Why?", "# Whole", "Why?"]);
   assert.ok((await messages(ann, id)).every((m) => !m.failed));
   assert.equal((await ann.forward(id, 2, id)).markdown, true);
   await eventually(() => newest(bot, id), ["# Whole", "markdown", "forwarded"]);

@@ -8,6 +8,7 @@ import { createInterface } from "node:readline";
 import { test, type TestContext } from "node:test";
 import { WebSocket, WebSocketServer } from "ws";
 import { withLatency } from "../../../web/test/realistic.mjs";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { Parley } from "./parley.js";
 import { eventually, until } from "./wait.js";
 
@@ -58,6 +59,7 @@ const texts = (count: number) => Array.from({ length: count }, (_, i) => `m${i +
 const fromAnn = (lines: string[]) => lines.map((text, i) => `${i + 1} ann: ${text}`);
 
 await test("two clients print the same messages once and in order, while their connections are cut", async (t) => {
+  strictTest();
   const parley = await serve(t);
   const network = await withLatency(Number(parley.address.split(":")[1]), { latency: 4, dropEvery: 9000 });
   t.after(network.close);
@@ -77,6 +79,7 @@ await test("two clients print the same messages once and in order, while their c
 });
 
 await test("a message whose receipt is lost in a kill of the server is stored once", async (t) => {
+  strictTest();
   const parley = await serve(t);
   const proxy = await lossy(t, parley);
   const ann = chat(t, proxy.url, parley.token("ann"), "bob");
@@ -95,6 +98,7 @@ await test("a message whose receipt is lost in a kill of the server is stored on
 });
 
 await test("a client reads several pages, and a message whose push is lost", async (t) => {
+  strictTest();
   const parley = await serve(t);
   const ann = chat(t, parley.url, parley.token("ann"), "bob");
   ann.type(...texts(210));

@@ -4,7 +4,7 @@ import { after, before, describe, test } from "node:test";
 import { link, restart, signIn } from "./accounts.js";
 import { agree, Device, messages, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually } from "./wait.js";
+import { eventually, readable } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -63,7 +63,7 @@ describe("a recovery code awaits confirmation", { concurrency: 2 }, () => {
       const unchecked = await encryption.enableBackup(); // which needs no confirmation
       await phone.c.logOut();
       const next = await restored(phone.user, unchecked);
-      await eventually(() => shown(next.c, id), ["one"]);
+      await readable(() => shown(next.c, id), ["one"]);
     });
   }
 });
@@ -146,10 +146,10 @@ test("a message before a hidden one is not read while a member waits for it", as
   await ann.c.deleteForMe(id, [two]);
   await ann.c.close();
   const dora = await restored(gone.user, code);
-  await eventually(() => shown(dora.c, id), ["<history>", "<history>"]);
+  await readable(() => shown(dora.c, id), ["<history>", "<history>"]);
   await dora.c.markRead(id);
   await signIn(laptop);
-  await eventually(() => shown(laptop.c, id), ["one"]);
+  await readable(() => shown(laptop.c, id), ["one"]);
   const others = [laptop, await link(laptop, await device(ann.user))];
   for (const d of others) {
     await eventually(() => d.c.encryption.lacking(id, one), [dora.user]);
@@ -158,7 +158,7 @@ test("a message before a hidden one is not read while a member waits for it", as
   }
 
   await signIn(ann);
-  await eventually(() => shown(dora.c, id), ["one", "<history>"]);
+  await readable(() => shown(dora.c, id), ["one", "<history>"]);
   await dora.c.markRead(id);
   for (const d of others) await eventually(() => d.c.conversation(id)!.tick(one), "read");
 });
@@ -177,7 +177,7 @@ describe("a resent reply is unread in its thread", { concurrency: 3 }, () => {
       const phone = await restored(lost.user, code);
       const unread = () => [phone.c.conversation(id)!.unread, phone.c.conversation(id)!.unreadThreads];
       const mark = () => (end === "the thread's mark" ? phone.c.markThreadRead(id, root, reply) : phone.c.markRead(id));
-      await eventually(() => shown(phone.c, id), ["root", "<history>"]);
+      await readable(() => shown(phone.c, id), ["root", "<history>"]);
       await mark();
       await eventually(unread, [0, undefined]);
 
@@ -218,7 +218,7 @@ test("one member's new account key does not keep a linked device from resending 
   const code = await bob.c.encryption.enableBackup();
   await bob.c.close();
   await ann.say(id, "one");
-  await eventually(() => shown(laptop.c, id), ["one"]);
+  await readable(() => shown(laptop.c, id), ["one"]);
   await ann.c.close();
   await dora.c.encryption.resetIdentity();
   await laptop.c.encryption.safetyNumber(id, dora.user);
@@ -226,5 +226,5 @@ test("one member's new account key does not keep a linked device from resending 
   await link(laptop, await device(ann.user));
   await laptop.c.close();
   const phone = await restored(bob.user, code);
-  await eventually(() => shown(phone.c, id), ["one"]);
+  await readable(() => shown(phone.c, id), ["one"]);
 });

@@ -9,10 +9,11 @@ import * as hostSdk from "../src/host/index.js";
 import type { Host, HostFiles } from "../src/host/index.js";
 import { ParleyError, readAttachments, type Client, type Message } from "../src/index.js";
 import { utf8 } from "../src/wire/bytes.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { host, Phones, type Phone } from "./hosted.js";
 import { jpeg, latitude } from "./photo.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 let phones: Phones;
@@ -45,7 +46,7 @@ async function written(c: Client, id: string): Promise<Message[]> {
 }
 
 async function shows(c: Client, id: string, lines: string[]): Promise<Message[]> {
-  await eventually(async () => (await written(c, id)).map((m) => m.text ?? m.caption), lines);
+  await readable(async () => (await written(c, id)).map((m) => m.text ?? m.caption), lines);
   return written(c, id);
 }
 
@@ -77,6 +78,7 @@ test("any body gives attachments within limits", () => {
 
 describe("files in the outbox", { concurrency: true }, () => {
   test("calls that are not awaited keep their order, and a key sends once, on a host and without one", async () => {
+    strictTest();
     const { ann, bob, id } = await pair(plain({ copy: undefined as never, size: undefined as never }));
     const { path, bytes } = photo();
     const lines: string[] = [];
@@ -204,6 +206,7 @@ describe("files in the outbox", { concurrency: true }, () => {
   });
 
   test("a resend and a streamed reply do not overtake a file that is being copied", async () => {
+    strictTest();
     const on = plain({ upload: async () => 413 });
     const { ann, bob, id } = await pair(on);
     const draft = await ann.sendFile(id, photo(), { caption: "resent" });
@@ -265,6 +268,7 @@ describe("files in the outbox", { concurrency: true }, () => {
   });
 
   test("a process that ends at any file operation loses no queued photo, and caches no short file", async () => {
+    strictTest();
     // Each copy of the directory is what a kill before or after an operation would leave.
     const copies: { directory: string; queued: boolean }[] = [];
     let queued = false;
@@ -442,6 +446,7 @@ describe("unanswered changes", { concurrency: true }, () => {
   });
 
   test("they survive a kill, while the call still waits for the server", async () => {
+    strictTest();
     const { network, on } = lossy();
     const { ann, bob, id } = await pair(on);
     await ann.send(id, "first");

@@ -7,7 +7,7 @@ import * as sdk from "../src/host/index.js";
 import { ParleyError, type Client, type Message } from "../src/index.js";
 import { host, Phones } from "./hosted.js";
 import { Parley, texts } from "./parley.js";
-import { eventually, late, until } from "./wait.js";
+import { eventually, late, readable, until } from "./wait.js";
 
 let parley: Parley;
 let phones: Phones;
@@ -48,7 +48,7 @@ test("without a token, a client opens as the user whom its store names", async (
   user = "";
   await phones.open(ann.user, options, plain);
   user = ann.user;
-  await eventually(() => texts(bob, id), ["from the tunnel"]);
+  await readable(() => texts(bob, id), ["from the tunnel"]);
 });
 
 test("offline, createDirect returns the stored conversation", async () => {
@@ -81,7 +81,7 @@ test("preferences show at once, survive a restart, and reach the user's other de
     assert.deepEqual(shown(phone), expected);
     assert.ok(await phone.drainOutbox(late));
     assert.deepEqual(shown(phone), expected);
-    await eventually(() => shown(other), expected);
+    await readable(() => shown(other), expected);
   }
 });
 
@@ -100,11 +100,11 @@ for (const order of ["before", "after"]) {
     assert.equal(await ann.drainOutbox(10), false);
     const drained = early || ann.drainOutbox(late);
     await bob.send(id, "notify me");
-    await eventually(() => texts(ann, id), ["notify me"]);
+    await readable(() => texts(ann, id), ["notify me"]);
     release();
     assert.equal(await drained, true);
     assert.deepEqual(ann.connection, paused);
-    await eventually(() => texts(bob, id), ["notify me", "after the file"]);
+    await readable(() => texts(bob, id), ["notify me", "after the file"]);
     await assert.rejects(ann.drainOutbox(-1), { code: "bad_request" });
   });
 }

@@ -3,12 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore, ParleyError, StoreError, type Changes, type Draft, type DraftRecord, type MessageRecord } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { message, next, record, refuse, room, sent, sleep, state, textsOf, withFake } from "./fake.js";
 import { until } from "./wait.js";
 
 const statuses = (all: readonly Draft[]): string[] => all.map((d) => `${d.text} ${d.status}`);
 
 test("drafts are numbered, pipelined, and become messages", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   const events = record(c, "messages", "draft");
   const [a, b] = await Promise.all([c.send(room(), "one"), c.send(room(), "two")]);
@@ -44,6 +46,7 @@ test("data is sent as the bytes that it was, and nothing else is taken for bytes
 }));
 
 test("what was not answered is sent again, the same", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   await c.send(room(), "one");
   await c.send(room(), "two");
@@ -61,6 +64,7 @@ test("what was not answered is sent again, the same", withFake(async (fake) => {
 }));
 
 test("a receipt that was lost comes as a message, and nothing is sent twice", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   await c.send(room(), "one");
   await s.sends(1);
@@ -73,6 +77,7 @@ test("a receipt that was lost comes as a message, and nothing is sent twice", wi
 }));
 
 test("the outbox survives the process", withFake(async (fake) => {
+  strictTest();
   const store = new MemoryStore();
   const first = await fake.open({ store });
   const s = await fake.accept(); // never welcomed
@@ -92,6 +97,7 @@ test("the outbox survives the process", withFake(async (fake) => {
 }));
 
 test("behind one that is refused for good, the others move up", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state(), state({ n: 2 })]);
   for (const t of ["one", "two", "three"]) await c.send(room(), t);
   const rs = await s.sends(3);
@@ -121,6 +127,7 @@ test("behind one that is refused for good, the others move up", withFake(async (
 }));
 
 test("a number that an earlier connection wrote is not given away: the rest goes to a new stream", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   for (const t of ["one", "two", "three"]) await c.send(room(), t);
   await s.sends(3);
@@ -146,6 +153,7 @@ test("a number that an earlier connection wrote is not given away: the rest goes
 }));
 
 test("what the store may have taken though it said otherwise is looked for after a restore", withFake(async (fake) => {
+  strictTest();
   for (const code of [1002, 1003]) {
     const { c, s } = await fake.online([state()]);
     await c.send(room(), "one");
@@ -165,6 +173,7 @@ test("what the store may have taken though it said otherwise is looked for after
 }));
 
 test("a draft in front of one refused for good keeps its number, and is still looked for", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   for (const t of ["one", "two", "three"]) await c.send(room(), t);
   const rs = await s.sends(3);
@@ -184,6 +193,7 @@ test("a draft in front of one refused for good keeps its number, and is still lo
 }));
 
 test("after one refused for good, no number is given away that a message has", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   await c.send(room(), "one");
   await s.sends(1);
@@ -204,6 +214,7 @@ test("after one refused for good, no number is given away that a message has", w
 }));
 
 test("a draft behind one refused for good that may be stored is not sent under another number", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   for (const t of ["one", "two"]) await c.send(room(), t);
   const rs = await s.sends(2);
@@ -241,6 +252,7 @@ test("where the server has too much to do, all conversations wait, and few draft
 }));
 
 test("where the server has forgotten the stream, the draft is looked for, and goes on in a fresh one", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   await c.send(room(), "one");
   await c.send(room(), "two");
@@ -385,6 +397,7 @@ test("what is resent into a full store stays the failed draft that it was", with
 }));
 
 test("a broken store stops the client: nothing is sent that is not kept", withFake(async (fake) => {
+  strictTest();
   const store = new Full();
   const { c, s } = await fake.online([state()], { store });
   store.broken = true;
@@ -409,6 +422,7 @@ class Emptied extends MemoryStore {
 }
 
 test("a store that was emptied is filled again: nothing is lost, and nothing sent twice", withFake(async (fake) => {
+  strictTest();
   const store = new Emptied();
   const { c, s } = await fake.online([state()], { store });
   s.say({ message: message(1) });
@@ -476,6 +490,7 @@ class Slow extends MemoryStore {
 }
 
 test("nothing is sent, acknowledged or told before it is kept", withFake(async (fake) => {
+  strictTest();
   const store = new Slow();
   const { c, s } = await fake.online([state()], { store });
   await c.send(room(), "zero");

@@ -6,11 +6,12 @@ import WebSocket from "ws";
 import * as sdk from "../src/host/index.js";
 import { ParleyError, toUuid, type Client, type WebSocketConstructor } from "../src/index.js";
 import { decode } from "../src/wire/codec.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { Device, shown } from "./encrypted.js";
 import { host, Phones } from "./hosted.js";
 import { Parley, texts } from "./parley.js";
 import { startPushServices, type PushServices } from "./push-services.js";
-import { eventually, late, until } from "./wait.js";
+import { eventually, late, readable, until } from "./wait.js";
 
 let services: PushServices;
 let parley: Parley;
@@ -73,7 +74,7 @@ describe("pause", { concurrency: true }, () => {
     await bob.send(other.id, "slow");
     const pausing = bob.pause(late);
     await ann.send(id, "Lunch?");
-    await eventually(() => shown(bob, id), ["Lunch?"]);
+    await readable(() => shown(bob, id), ["Lunch?"]);
     await bob.markRead(id);
     const { last: seq } = bob.conversation(id)!;
     await eventually(
@@ -114,7 +115,7 @@ describe("pause", { concurrency: true }, () => {
     const [ann, bob] = [await new Device(parley, "ann2").online(), await phones.online("bob2")];
     const { id } = await ann.c.createDirect("bob2", { encrypted: true });
     await ann.say(id, "first");
-    await eventually(() => shown(bob, id), ["first"]);
+    await readable(() => shown(bob, id), ["first"]);
     await bob.push.set({ provider: "apns", address });
     const { last } = bob.conversation(id)!;
     await bob.markRead(id);
@@ -126,7 +127,7 @@ describe("pause", { concurrency: true }, () => {
     bob.reconnect();
     assert.deepEqual([await shown(bob, id), bob.drafts(id)[0]!.status, bob.connection], [["first"], "queued", paused]);
     bob.resume();
-    for (const c of [ann.c, bob]) await eventually(() => shown(c, id), ["first", "secret", "queued"]);
+    for (const c of [ann.c, bob]) await readable(() => shown(c, id), ["first", "secret", "queued"]);
   });
 
   test("it ends after its timeout, and resume followed by pause sends the outbox", async () => {
@@ -164,6 +165,7 @@ describe("pause", { concurrency: true }, () => {
   });
 
   test("any order of pause, resume, reconnect and close delivers each message once", async () => {
+    strictTest();
     const { seen, host } = watched();
     let ann = await phones.online("ann5", {}, host);
     const { id } = await ann.createGroup("Alone", []);
@@ -190,7 +192,7 @@ describe("pause", { concurrency: true }, () => {
       assert.deepEqual([ann.connection.status, seen.open.size], ["stopped", 0]);
       ann = await phones.open("ann5", { directory: ann.directory }, host);
     }
-    await eventually(() => texts(ann, id), sent);
+    await readable(() => texts(ann, id), sent);
   });
 });
 
@@ -200,7 +202,7 @@ test("pause sends the outbox and the read marks without a timer, as Android's ba
   const { id } = await ann.createDirect("bob6");
   for (const text of ["one", "two"]) {
     await ann.send(id, text);
-    await eventually(async () => (await shown(bob, id)).at(-1), text);
+    await readable(async () => (await shown(bob, id)).at(-1), text);
   }
   const { last } = bob.conversation(id)!;
   const frozen = t.mock.method(globalThis, "setTimeout", () => undefined);

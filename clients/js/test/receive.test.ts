@@ -5,6 +5,7 @@ import { MemoryStore, ParleyError, type AnyEvent, type Client, type HistoryQuery
 import { fromHex } from "../src/wire/bytes.js";
 import type { Init } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { message, next, pageOf, record, refuse, room, sent, sleep, state, textsOf, withFake, type FakeConnection } from "./fake.js";
 import { until } from "./wait.js";
 
@@ -23,6 +24,7 @@ async function serve(s: FakeConnection, last: number, times: number, more: { n?:
 }
 
 test("a gap is read before what is behind it is told", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   const events = record(c, "messages");
   s.say({ message: message(1) });
@@ -39,6 +41,7 @@ test("a gap is read before what is behind it is told", withFake(async (fake) => 
 }));
 
 test("catching up continues when a page holds only messages that arrived another way", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   const events = record(c, "messages");
   s.say({ message: message(4) });
@@ -53,6 +56,7 @@ test("catching up continues when a page holds only messages that arrived another
 }));
 
 test("pushes out of order and doubled change nothing in the end", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   const events = record(c, "messages");
   for (const seq of [3, 1, 3, 2, 1]) s.say({ message: message(seq) });
@@ -62,6 +66,7 @@ test("pushes out of order and doubled change nothing in the end", withFake(async
 }));
 
 test("a check that counts more than came leads to a sync", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   s.auto.sync = false;
   s.say({ message: message(1) }, { check: { pushes: 1 } });
@@ -361,6 +366,7 @@ async function restorable(c: Client, s: FakeConnection, n: number): Promise<void
 }
 
 test("a server that went back in time: what is gone is dropped, own messages come back as failed drafts", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   await restorable(c, s, 4);
   const restored = next(c, "restored");
@@ -386,6 +392,7 @@ test("a server that went back in time: what is gone is dropped, own messages com
 }));
 
 test("a server that went back in time: what is sent while the rest is compared is told once", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   await restorable(c, s, 3);
   s.cut();
@@ -404,6 +411,7 @@ test("a server that went back in time: what is sent while the rest is compared i
 }));
 
 test("a server that went back in time: messages of two conversations with one number come back as two drafts", withFake(async (fake) => {
+  strictTest();
   const store = new MemoryStore();
   const rooms = [1, 2];
   const first = await fake.online(rooms.map((n) => state({ n })), { store });
@@ -438,6 +446,7 @@ test("a new incarnation does not fail the messages of a conversation that was le
 }));
 
 test("a server that went back in time: drafts that were not answered are looked for", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   await c.send(room(), "one");
   await c.send(room(), "two");
@@ -485,6 +494,7 @@ test("10,000 conversations: the list is the same until something changes, and so
 }));
 
 test("a slow consumer of events gets them merged, and nothing is lost", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   const events = c.events();
   for (let seq = 1; seq <= 1_500; seq++) s.say({ message: message(seq) });
@@ -519,6 +529,7 @@ test("a history that is longer than what is kept is read all the same", withFake
 }));
 
 test("a loss that is noticed while a sync runs leads to another", withFake(async (fake) => {
+  strictTest();
   const { c, s } = await fake.online([state()]);
   s.auto.sync = false;
   s.say({ check: { pushes: 1 } });

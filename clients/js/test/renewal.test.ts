@@ -5,7 +5,7 @@ import { MemoryStore } from "../src/memory-store.js";
 import { restart, signIn } from "./accounts.js";
 import { agree, Device, messages, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually } from "./wait.js";
+import { eventually, readable } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -38,7 +38,7 @@ describe("a renewed backup", { concurrency: 2 }, () => {
     const last = await restored(ann.user, renewed);
     assert.ok(await stores(last, "marker-kept"));
     const asker = await restored(dora.user, dorasCode);
-    await eventually(() => shown(asker.c, id), ["marker-kept"]);
+    await readable(() => shown(asker.c, id), ["marker-kept"]);
 
     await cem.c.deleteForEveryone(id, [(await messages(cem.c, id))[0]!.seq]);
     await restart(last);

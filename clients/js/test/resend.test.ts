@@ -6,6 +6,7 @@ import { Mls } from "../src/encryption/mls.js";
 import { MemoryStore } from "../src/index.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { link } from "./accounts.js";
 import { agree, Device, messages, wasm } from "./encrypted.js";
 import { record } from "./fake.js";
@@ -40,6 +41,7 @@ async function pair(name: string): Promise<[Device, Device, string]> {
 
 describe("resends", { concurrency: 4 }, () => {
   test("after a reinstall, the author approves, and only what no device has decrypted is resent", async () => {
+    strictTest();
     const [ann, lost, id] = await pair("reinstall");
     await lost.c.markRead(id);
     await eventually(() => ann.c.conversation(id)!.tick(2), "read");
@@ -93,6 +95,7 @@ describe("resends", { concurrency: 4 }, () => {
   });
 
   test("a member without keys gets what was sent to them, and a later member gets nothing", async () => {
+    strictTest();
     const ann = new Device(parley, "ann-keyless");
     await ann.online({ encryption: encryption({ store: ann.keys, wasm, resendToUnverified: true }) });
     await (await parley.online("cem-keyless")).close();
@@ -131,6 +134,7 @@ describe("resends", { concurrency: 4 }, () => {
   });
 
   test("a device that reads its user's message late does not trust an account key that came in between", async () => {
+    strictTest();
     const [ann, dora, id] = await pair("late");
     const laptop = await link(ann, await device(ann.user));
     const { id: group } = await ann.c.createGroup("g", [dora.user], { encrypted: true });
@@ -319,6 +323,7 @@ test("a flood of requests gets three answers, and a damaged answer is ignored", 
 });
 
 test("a note confirms no message that is sent after it", async (t) => {
+  strictTest();
   const encrypt = Object.getOwnPropertyDescriptor(Mls.prototype, "encrypt")!.value as Mls["encrypt"];
   const boast = marshal("Content", { type: wire.CONTENT_NOTE, note: { have: [{ from: 1, to: 1000 }] } });
   t.mock.method(Mls.prototype, "encrypt", function (this: Mls, conversation: string, plaintext: Uint8Array) {

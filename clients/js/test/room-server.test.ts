@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { visitRoom, type Client, type RoomVisitState } from "../src/index.js";
 import { Parley, texts } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -27,7 +27,7 @@ test("a visit ends after its drafts, also when the client closes, but an earlier
   await guest.c.send(guest.id, "bye");
   await guest.visit.close();
   assert.equal(await guest.followers(), 0);
-  await eventually(() => texts(guest.host, guest.id), ["bye"]);
+  await readable(() => texts(guest.host, guest.id), ["bye"]);
 
   const closing = await visited("closing");
   await closing.c.close();
@@ -43,9 +43,9 @@ test("a visit joins again only after another device has left", async () => {
   await own.c.leave(own.id);
   await removed.host.removeMembers(removed.id, ["removed"]);
   await banned.c.send(banned.id, "spam");
-  await eventually(() => texts(banned.host, banned.id), ["spam"]);
+  await readable(() => texts(banned.host, banned.id), ["spam"]);
   await banned.host.ban(banned.id, "banned", { deleteMessages: true, until: new Date(Date.now() + 3_600_000) });
-  await eventually(() => texts(banned.host, banned.id), []);
+  await readable(() => texts(banned.host, banned.id), []);
   const device = await parley.online("other");
   for (const joins of [2, 3]) {
     await device.leave(other.id);

@@ -3,6 +3,7 @@
 //
 //   node test/run.mjs outbox.test.ts --test-name-pattern=full
 //
+// PARLEY_ONLY selects tests by their whole names, one on each line.
 // Several runs can share a clone, because each has its own directory for the bundles.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -18,6 +19,7 @@ const here = fileURLToPath(new URL(".", import.meta.url));
 const root = fileURLToPath(new URL("..", import.meta.url));
 const words = process.argv.slice(2).filter((w) => !w.startsWith("--"));
 const flags = process.argv.slice(2).filter((w) => w.startsWith("--"));
+for (const name of process.env.PARLEY_ONLY?.split("\n") ?? []) flags.push(`--test-name-pattern=^${RegExp.escape(name)}$`);
 const all = readdirSync(here).filter((n) => n.endsWith(".test.ts"));
 
 function select(word) {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { createECDH } from "node:crypto";
 import { after, before, test } from "node:test";
 import { MemoryStore, ParleyError } from "../src/index.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { next, record, sleep } from "./fake.js";
 import { Parley, texts } from "./parley.js";
 import { eventually, until } from "./wait.js";
@@ -35,6 +36,7 @@ test("two people, over both subprotocols: messages, ticks, counts", async () => 
 });
 
 test("the server is killed in the middle of sends: nothing is missing, nothing is there twice", async () => {
+  strictTest();
   const [ann, bob] = [await parley.online("ann-killed"), await parley.online("bob-killed")];
   const { id } = await ann.createDirect(bob.user);
   const [a, b]: [string[], string[]] = [[], []];
@@ -63,6 +65,7 @@ test("the server is killed in the middle of sends: nothing is missing, nothing i
 });
 
 test("several devices of one user show the same", async () => {
+  strictTest();
   const [phone, laptop, bob] = [await parley.online("ann-two"), await parley.online("ann-two"), await parley.online("bob-two")];
   const { id } = await phone.createDirect(bob.user);
   await phone.send(id, "from the phone");

@@ -5,10 +5,11 @@ import { after, before, test } from "node:test";
 import { encryption } from "../src/encryption.js";
 import type { Client, Options } from "../src/index.js";
 import { nodeStore } from "../src/sqlite-node.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { agree, Device, messages, shown, wasm } from "./encrypted.js";
 import { Parley, texts } from "./parley.js";
 import { database, noNetwork } from "./sqlite.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -21,6 +22,7 @@ const encrypted = (name: string): Partial<Options> => ({ store: storeOf(name), e
 const sent = (c: Client, id: string) => eventually(() => c.drafts(id), []);
 
 test("the outbox survives restarts, and a restored one sends nothing twice and drops nothing", async () => {
+  strictTest();
   const bob = await parley.online("bob");
   const first = await parley.online("ann", { store: storeOf("ann") });
   const { id } = await first.createDirect("bob");
@@ -51,7 +53,7 @@ test("the outbox survives restarts, and a restored one sends nothing twice and d
   await sent(online, id); // "two" turned out to be sent
   await original.send(id, "five");
   await sent(original, id);
-  await eventually(() => texts(bob, id), ["one\0", "two", "three", "four", "five"]);
+  await readable(() => texts(bob, id), ["one\0", "two", "three", "four", "five"]);
   assert.deepEqual(
     (await messages(bob, id)).map((m) => m.number),
     [1, 2, 3, 1, 4],
@@ -62,7 +64,7 @@ test("the outbox survives restarts, and a restored one sends nothing twice and d
   await assert.rejects(original.send(id, "late"), { code: "replaced" });
   await next.send(id, "six");
   await sent(next, id);
-  await eventually(async () => (await texts(bob, id)).slice(4).join(), "five,six");
+  await readable(async () => (await texts(bob, id)).slice(4).join(), "five,six");
 });
 
 test("keys survive restarts and a repair, and a restored copy joins with new ones", async () => {
@@ -73,7 +75,7 @@ test("keys survive restarts and a repair, and a restored copy joins with new one
   await cat.say(id, "one");
   await agree(id, cat, dan);
   await dan.say(id, "two");
-  await eventually(() => shown(cat.c, id), ["one", "two"]);
+  await readable(() => shown(cat.c, id), ["one", "two"]);
   await cat.c.close();
   copy("cat", "cat copy");
 
@@ -83,14 +85,14 @@ test("keys survive restarts and a repair, and a restored copy joins with new one
   await cat.online(encrypted("cat"));
   assert.equal(cat.c.device, device);
   await cat.say(id, "three");
-  await eventually(() => shown(cat.c, id), ["one", "two", "three"]);
+  await readable(() => shown(cat.c, id), ["one", "two", "three"]);
 
   const restored = await new Device(parley, "cat").online(encrypted("cat copy"));
   assert.notEqual(restored.c.device, device);
   await restored.say(id, "four");
   await agree(id, cat, dan, restored);
   await dan.say(id, "five");
-  for (const d of [cat, dan]) await eventually(() => shown(d.c, id), ["one", "two", "three", "four", "five"]);
+  for (const d of [cat, dan]) await readable(() => shown(d.c, id), ["one", "two", "three", "four", "five"]);
   await until("five", () => restored.c.conversation(id)?.preview?.text === "five");
   assert.deepEqual((await shown(restored.c, id)).slice(0, 2), ["one", "two"]);
 });

@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import type { Client, Message } from "../src/index.js";
 import { Device, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start("--stream-timeout", "1h")));
@@ -38,7 +38,7 @@ test("a reply grows for a reader, for one who joins in the middle, and through a
   await laptop.history(id);
   laptop.watch([id]);
   await write("", second);
-  await eventually(() => shown(laptop, id), [reply.text]);
+  await readable(() => shown(laptop, id), [reply.text]);
 
   await parley.end("SIGKILL");
   reply.append("שלום ");
@@ -65,7 +65,7 @@ test("a reply that is too large, deleted or not allowed ends with a code", async
   large.append("kept");
   assert.throws(() => large.append("x".repeat(ann.bodyMax)), { code: "too_large" });
   await large.finish();
-  await eventually(() => shown(bob, id), ["kept"]);
+  await readable(() => shown(bob, id), ["kept"]);
 
   const deleted = ann.streamReply(id);
   await bob.deleteForEveryone(id, [await deleted.seq]);
@@ -90,7 +90,7 @@ test("an encrypted conversation gets only the final text, also if encryption sta
   late.append("secret two");
   await early.finish();
   await late.finish();
-  await eventually(async () => (await shown(bob.c, id)).filter(Boolean), ["secret one", "secret two"]);
+  await readable(async () => (await shown(bob.c, id)).filter(Boolean), ["secret one", "secret two"]);
   assert.deepEqual(
     ann.requests.filter((q) => (q.send ?? q.appendText ?? q.finishText)?.text),
     [],

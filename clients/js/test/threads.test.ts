@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { MemoryStore, type Client, type Timeline, type TimelineOptions } from "../src/index.js";
 import { messages } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 const long = process.env.LONG || process.env.PARLEY_LONG;
 let parley: Parley;
@@ -82,7 +82,7 @@ test("replies move to the timeline when their root is out of reach, but not when
   await eventually(() => [texts(timeline), timeline.message(2)?.replies?.count], [[], 2]);
   await bob.markRead(id);
   await bob.deleteForMe(id, [2]);
-  await eventually(() => texts(timeline), ["first", "second"]);
+  await readable(() => texts(timeline), ["first", "second"]);
   const cat = await parley.online("cat");
   await ann.addMembers(id, ["cat"]);
   const views = [await opened(cat, id, { collapseThreads: true }), await opened(cat, id, { thread: 2 })];

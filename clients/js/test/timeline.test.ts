@@ -4,6 +4,7 @@ import { after, before, test } from "node:test";
 import type { Client, Item, Timeline, TimelineState } from "../src/index.js";
 import { endOf, folded, replaced, startOf } from "../src/timeline/items.js";
 import { MessageWindow } from "../src/timeline/window.js";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { Parley } from "./parley.js";
 import { eventually, until } from "./wait.js";
 
@@ -45,6 +46,7 @@ function assertWhole({ rows, from, to }: TimelineState): void {
 }
 
 test("scrolling back while messages, edits and deletions arrive leaves no gap or double, within the limits", async (t) => {
+  strictTest();
   let seed = Number(process.env.SEED ?? Math.ceil(Math.random() * 2 ** 30));
   t.diagnostic(`SEED=${seed}`);
   const random = (below: number): number => {

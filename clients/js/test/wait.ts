@@ -1,6 +1,7 @@
 // The time-outs of these tests, and their one polling loop. In a test with a fake clock, both count simulated time.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
+import { strictly } from "../../../web/test/strict.mjs";
 import { timerNow } from "./fake-clock.js";
 
 const factor = Number(process.env.PARLEY_TIMEOUT_FACTOR || 1);
@@ -48,4 +49,9 @@ export async function eventually<T>(get: () => Promise<T> | T, want: T, what?: s
     }
   }
   if (!(await poll(matches, late))) assert.deepEqual(await get(), want, what);
+}
+
+/** Waits until a device shows messages that were acknowledged. A time-out counts as a loss. */
+export function readable<T>(get: () => Promise<T> | T, want: T, what?: string): Promise<void> {
+  return strictly(() => eventually(get, want, what));
 }

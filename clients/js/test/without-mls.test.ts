@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { messages, shown } from "./encrypted.js";
 import { bareSdk, host, Phones, type Phone } from "./hosted.js";
 import { Parley } from "./parley.js";
-import { eventually } from "./wait.js";
+import { eventually, readable } from "./wait.js";
 
 let parley: Parley;
 let phones: Phones;
@@ -29,10 +29,10 @@ test("messages, edits and reactions that arrive without MLS are decrypted when i
   let bob = await phones.online("bob");
   const { id } = await ann.createDirect("bob");
   await ann.send(id, "plain");
-  await eventually(() => shown(bob, id), ["plain"]);
+  await readable(() => shown(bob, id), ["plain"]);
   await ann.describe(id, { encrypted: true });
   await ann.send(id, "before");
-  await eventually(() => shown(bob, id), ["plain", "before"]);
+  await readable(() => shown(bob, id), ["plain", "before"]);
   const [plain, early] = await messages(bob, id);
   const emojis = async () => (await messages(bob, id))[0]!.reactions?.map((r) => r.emoji) ?? [];
 
@@ -46,7 +46,7 @@ test("messages, edits and reactions that arrive without MLS are decrypted when i
   assert.ok(offline.includes("before"), "what was decrypted earlier stays readable offline");
   bob = await reopen(bob, host.mls);
   await eventually(() => bob.conversation(id)?.preview?.text, "during");
-  await eventually(() => shown(bob, id), ["plain", "before", "during"]);
+  await readable(() => shown(bob, id), ["plain", "before", "during"]);
   assert.equal(bob.conversation(id)?.unread, 3);
 
   bob = await reopen(bob, undefined);
@@ -54,6 +54,6 @@ test("messages, edits and reactions that arrive without MLS are decrypted when i
   await ann.react(id, plain!.seq, "👍");
   await eventually(async () => (await emojis()).length, 1);
   bob = await reopen(bob, host.mls);
-  await eventually(() => shown(bob, id), ["plain", "edited", "during"]);
+  await readable(() => shown(bob, id), ["plain", "edited", "during"]);
   await eventually(emojis, ["👍"]);
 });
