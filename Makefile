@@ -107,7 +107,7 @@ RUN_SUITES := $(GO) run ./internal/test/suites $(if $(filter-out 0,$(ALL)),--all
 test: ## test the message path, and kill a server under load; takes minutes and needs only Go
 	@scripts/test.sh
 
-test-all: ## run the suites that have not passed with their present inputs; ALL=1 runs all, as CI does; installs its tools
+test-all: ## run the suites that have not passed with their present inputs; ALL=1 runs all; installs its tools
 	@$(RUN_SUITES) $(SUITES)
 
 SINCE ?= HEAD

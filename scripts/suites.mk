@@ -3,7 +3,7 @@
 
 ##@ Single suites
 .PHONY: js-test js-types js-scenarios go-scenarios react-test css-compat web-test web-check rest-check
-.PHONY: mutants-short vet lint lint-go lint-js js-layering released-exports generate-check
+.PHONY: vet lint lint-go lint-js js-layering released-exports generate-check
 
 js-test js-scenarios go-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 
@@ -76,12 +76,8 @@ manual-examples: build js $(AI_DEPS) ## run the examples with which the manual's
 rest-check: build ## fuzz the REST API against its OpenAPI specification; LONG=1 for longer
 	scripts/rest.sh $(if $(LONG),20,2 fuzzing)
 
-mutants-short: ## check that the tests catch a few injected faults
-	scripts/mutants.sh --quick ack-before-sync cut-past-log repeat-as-new
-
-vet: ## go vet, for macOS too on the packages of make test, and gofmt
+vet: ## go vet and gofmt
 	$(GO) vet ./...
-	GOOS=darwin GOARCH=arm64 $(GO) vet $$(scripts/test.sh --packages)
 	cd internal/test/wsconform/clients && $(GO) vet .
 	@test -z "$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l | tee /dev/stderr)" || { echo 'run: make fmt' >&2; exit 1; }
 

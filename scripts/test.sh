@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # What `make test` runs: the short tests of the message path, and a real server that is killed under load.
-# It needs only Go. Go's test cache skips the packages that have not changed.
+# It needs only Go. Like the gate, it skips the packages that have passed with the same inputs, and repeats a flaky test.
 #
 # PARLEY_MUTANT=NAME injects a fault of internal/mutant, to see whether these tests notice it.
-# With --packages, it only prints the packages, which `make vet` checks for macOS.
+# With --packages, it only prints the packages, which `make macos-vet` checks.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
@@ -31,15 +31,16 @@ else
 	export PARLEY_TEST_BINARY=$PWD/bin/parley
 fi
 
-echo "Testing the message path. The first run takes a few minutes."
-GOGC=400 "$go" test "${flags[@]}" "${packages[@]}"
+cat <<-'END'
+	Testing the message path, and killing a server under load. The first run takes a few minutes.
+	Left out: the slow tests and the other Go packages, clusters of processes, Redis, Kafka and S3, the SDKs, browsers,
+	the compatibility guards, the race detector and the linters. make test-all runs those, and installs their tools.
+END
+if [ -z "${PARLEY_MUTANT-}" ] && [ -e .git ] && command -v git >/dev/null; then
+	exec "$go" run ./internal/test/suites --short "${packages[@]}" ./internal/test/crashtest:TestKill
+fi
 
-echo "Killing a server under load."
+# The gate's records know no build tags, and need Git to list the inputs.
+GOGC=400 "$go" test "${flags[@]}" "${packages[@]}"
 # The test cache does not see the server's binary.
 "$go" test "${flags[@]}" -count=1 -run '^TestKill$' ./internal/test/crashtest
-
-cat <<-'END'
-
-	Passed. Left out: the slow tests and the other Go packages, clusters of processes, Redis, Kafka and S3, the SDKs,
-	browsers, the compatibility guards, the race detector and the linters. make test-all runs those, and installs their tools.
-END

@@ -1,4 +1,4 @@
-# Runs the README's two test commands, as .ci/run does.
+# Runs the README's two test commands. With ALL=1, no suite is skipped.
 name: Test
 
 on:

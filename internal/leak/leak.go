@@ -32,7 +32,12 @@ func Check(code int) int {
 	for deadline := time.Now().Add(patience); left != "" && time.Now().Before(deadline); left = Left() {
 		time.Sleep(10 * time.Millisecond)
 	}
-	if left == "" || code != 0 {
+	if left == "" {
+		return code
+	}
+	if code != 0 {
+		// The gate then repeats all tests, because one that passed may have left them.
+		fmt.Fprintln(os.Stderr, "goroutines left behind, perhaps by a failed test")
 		return code
 	}
 	fmt.Fprintf(os.Stderr, "goroutines left behind:\n\n%s\n", left)

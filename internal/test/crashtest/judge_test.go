@@ -3,6 +3,7 @@ package crashtest
 import (
 	"fmt"
 	"hash/crc32"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -195,6 +196,8 @@ func TestJudge(t *testing.T) {
 		b.told, b.marks = x.told, x.marks
 		if err := b.judge(x.conv, me); (err == nil) != x.good {
 			t.Errorf("%s: %v", x.name, err)
+		} else if err != nil && !strings.Contains(err.Error(), strict.Marker) {
+			t.Errorf("%s would get a second try: %v", x.name, err)
 		}
 	}
 	b.told = []parley.Seq{1}

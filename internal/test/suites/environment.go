@@ -25,7 +25,7 @@ var versionCommands = []string{
 // variables change what a suite runs, as do those whose names begin with PARLEY.
 var variables = []string{
 	"BROWSERS", "CHROMIUM", "CHROMIUM_FULL", "GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GORACE", "KILLS", "LIVEKIT", "LONG",
-	"MLS_CC", "MLS_OPTIMIZE", "NODE_OPTIONS", "PART", "PARTS", "PATIENCE_MS", "PREVIEWS", "RELEASES", "SCALE", "SEED", "TZ",
+	"MLS_CC", "MLS_OPTIMIZE", "NODE_OPTIONS", "PART", "PARTS", "PATIENCE_MS", "PREVIEWS", "SCALE", "SEED", "TZ",
 }
 
 // overriddenVariables are set by this command, whatever the caller's values are.
@@ -34,12 +34,18 @@ var overriddenVariables = []string{"PARLEY_REQUIRE_TOOLS", "PARLEY_TEST_BINARY"}
 // describeEnvironment returns what can change a result besides the files of the repository: the versions of the tools,
 // and the variables except the ignored ones.
 func describeEnvironment(ignored ...string) string {
-	return strings.Join(slices.Concat(toolVersions(), setVariables(ignored)), "\n")
+	return strings.Join(slices.Concat(toolVersions(versionCommands), setVariables(ignored)), "\n")
 }
 
-func toolVersions() []string {
+// describeGo is describeEnvironment for tests that use no other tool.
+func describeGo() string {
+	return strings.Join(slices.Concat(toolVersions(nil), setVariables(nil)), "\n")
+}
+
+// toolVersions returns the versions of Go and of other tools.
+func toolVersions(others []string) []string {
 	commands := [][]string{{goCommand, "env", "GOVERSION", "GOOS", "GOARCH", "GOAMD64", "GOEXPERIMENT", "GOFLAGS", "CGO_ENABLED"}}
-	for _, command := range versionCommands {
+	for _, command := range others {
 		commands = append(commands, strings.Fields(command))
 	}
 	versions := make([]string, len(commands))

@@ -34,6 +34,7 @@ type result struct {
 
 	seed      string // the first seed of a row that takes one
 	failedLog string // of the try before, if that failed and this one passed
+	strict    string // see whyStrict
 	remark    string // about the second try of a failure
 }
 
@@ -136,7 +137,10 @@ func compileCommands(suites []suite, race bool) []*exec.Cmd {
 
 // command returns the suite's program with its arguments, and the variables that it gets besides the caller's.
 func (s suite) command(root string) (args, env []string) {
-	env = []string{requireTools, "PARLEY_TEST_BINARY=" + filepath.Join(root, "bin", "parley")}
+	env = []string{"PARLEY_TEST_BINARY=" + filepath.Join(root, "bin", "parley")}
+	if !s.short {
+		env = append(env, requireTools)
+	}
 	if s.race {
 		env = append(env, strings.TrimSpace(fourPollers))
 	}
@@ -148,11 +152,14 @@ func (s suite) command(root string) (args, env []string) {
 		for _, built := range slices.Sorted(slices.Values(s.inputs.needs)) {
 			args = append(args, "--assume-old="+built)
 		}
+		if len(s.tests) > 0 {
+			env = append(env, onlyVariable+"="+strings.Join(s.tests, "\n"))
+		}
 		return args, env
 	}
 	args = []string{
 		filepath.Join(root, s.binary()), "-test.v", "-test.paniconexit0",
-		fmt.Sprintf("-test.timeout=%v", testenv.Timeout(30*time.Minute)), fmt.Sprintf("-test.short=%t", s.race),
+		fmt.Sprintf("-test.timeout=%v", testenv.Timeout(30*time.Minute)), fmt.Sprintf("-test.short=%t", s.race || s.short),
 	}
 	if len(s.tests) > 0 {
 		args = append(args, "-test.run=^("+strings.Join(s.tests, "|")+")$")

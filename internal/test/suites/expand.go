@@ -44,9 +44,6 @@ func (r row) in(f *form) row {
 		return r
 	}
 	pattern := "^(" + strings.Join(r.goTests, "|") + ")$"
-	if r.subtest != "" {
-		pattern += "/^" + r.subtest + "$"
-	}
 	r.command = fmt.Sprintf("%s %s%s -v -run '%s'", strings.TrimSpace(f.env+r.env), goTest, r.dir, pattern)
 	return r
 }

@@ -32,8 +32,8 @@ func runGate(o options, names []string) error {
 		return err
 	}
 	g := &gate{memory: memory, all: o.all || len(names) > 0, out: os.Stdout, prepare: prepare, execute: execute}
+	g.environment = describeEnvironment()
 	if o.list {
-		g.environment = describeEnvironment()
 		for _, s := range g.due(suites) {
 			fmt.Println(s.name)
 		}
@@ -48,10 +48,13 @@ func runGate(o options, names []string) error {
 		return err
 	}
 	defer func() { _ = lock.Close() }()
-	if installed := install(); installed.err != nil {
-		return conclude(g.out, []result{installed}, 0, time.Since(start), "")
+	// In a new clone, installing takes longer than the suites that always run, which need none of it.
+	if slices.ContainsFunc(g.due(suites), func(s suite) bool { return !s.always }) {
+		if installed := install(); installed.err != nil {
+			return conclude(g.out, []result{installed}, 0, time.Since(start), "")
+		}
+		g.environment = describeEnvironment()
 	}
-	g.environment = describeEnvironment()
 	return g.run(suites, start)
 }
 
@@ -88,18 +91,19 @@ func choose(since string, names []string) (suites []suite, err error) {
 
 // due returns the suites to run. If too many are flaky, they are among them, or the gate could never pass again.
 func (g *gate) due(suites []suite) []suite {
-	flaky := g.flakyNames(suites)
+	flaky := namesOf(g.history.those(suites, record.isFlaky))
 	return slices.DeleteFunc(slices.Clone(suites), func(s suite) bool {
 		again := len(flaky) > flakyMax && slices.Contains(flaky, s.name)
-		return !g.all && !again && !g.isDue(s.check())
+		return !g.all && !s.always && !again && !g.isDue(s.check())
 	})
 }
 
 // run prepares and runs the due suites, and prints the report.
 func (g *gate) run(suites []suite, start time.Time) error {
 	due := g.due(suites)
+	earlierStrict := g.history.those(suites, record.failedStrictly)
 	skipped := len(suites) - len(due)
-	if skipped > 0 {
+	if skipped > 0 && !suites[0].short {
 		_, _ = fmt.Fprintf(g.out, "Skipping %d suites that have passed with the same inputs. ALL=1 runs them too.\n", skipped)
 	}
 	var results []result
@@ -113,13 +117,14 @@ func (g *gate) run(suites []suite, start time.Time) error {
 		firstTries := runLanes(due, runtime.GOMAXPROCS(0), g.firstTry)
 		results = append(results, g.secondTries(due, firstTries)...)
 	}
-	flaky := g.flakyNames(suites)
-	err := conclude(g.out, results, skipped, time.Since(start), g.describeFlaky(flaky))
+	flaky := g.history.those(suites, record.isFlaky)
+	notes := g.history.describeFlaky(flaky) + g.history.describeStrict(earlierStrict, results)
+	err := conclude(g.out, results, skipped, time.Since(start), notes)
 	switch {
 	case err != nil:
 		return err
 	case len(flaky) > flakyMax:
-		return fmt.Errorf("%d suites are flaky, and at most %d may be: %s", len(flaky), flakyMax, strings.Join(flaky, " "))
+		return fmt.Errorf("%d suites are flaky, and at most %d may be: %s", len(flaky), flakyMax, strings.Join(namesOf(flaky), " "))
 	}
 	return g.checkAllCount(due)
 }

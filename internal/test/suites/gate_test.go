@@ -44,7 +44,7 @@ type workplace struct {
 	t *testing.T
 	// scripts has what a suite runs at each try, in sh. After the last, it passes.
 	scripts map[string][]string
-	strict  string
+	real    func([]suite) suite // if set, chooses the only suite, which runs its own command instead of a script
 	all     bool
 }
 
@@ -90,9 +90,6 @@ func (w *workplace) suites() (*repository, []suite) {
 	for _, dir := range repo.packages.withTests() {
 		suites = append(suites, repo.goSuite(dir))
 	}
-	for i := range suites {
-		suites[i].strict = suites[i].name == w.strict
-	}
 	return repo, suites
 }
 
@@ -128,6 +125,9 @@ func (w *workplace) gate() (tries, report string, err error) {
 		return outcome
 	}
 	_, suites := w.suites()
+	if w.real != nil {
+		suites, g.execute = []suite{w.real(suites)}, execute
+	}
 	err = g.run(suites, time.Now())
 	slices.Sort(ran)
 	return strings.Join(ran, " "), out.String(), err
@@ -190,10 +190,19 @@ func TestChangedInputMakesItsSuitesRunAgain(t *testing.T) {
 func TestClonesShareTheirPasses(t *testing.T) {
 	w := newWorkplace(t)
 	w.expect("the first clone", allSmallSuites)
+	t.Setenv("CI", "true")
 	clone := t.TempDir()
 	w.shell("git clone -q . " + clone)
 	t.Chdir(clone)
 	w.expect("another clone", "")
+}
+
+func TestSuiteThatWalksTheRepositoryAlwaysRuns(t *testing.T) {
+	w := newWorkplace(t)
+	unnamedInputs["low"] = []string{everything}
+	defer delete(unnamedInputs, "low")
+	w.expect("the first run", allSmallSuites)
+	w.expect("no change", "low")
 }
 
 func TestPassDoesNotCountAfterAnEdit(t *testing.T) {
@@ -221,8 +230,7 @@ func TestFailureCancelsAnEarlierPass(t *testing.T) {
 
 func TestRepairedSuiteIsNotFlaky(t *testing.T) {
 	w := newWorkplace(t)
-	w.strict = "low"
-	w.scripts = map[string][]string{"low": {"exit 1"}}
+	w.scripts = map[string][]string{"low": {"exit 1", "exit 1"}}
 	if _, _, err := w.gate(); err == nil {
 		t.Error("the gate passed")
 	}
@@ -261,8 +269,8 @@ func TestFourFlakySuitesFailTheGate(t *testing.T) {
 	w := newWorkplace(t)
 	once := []string{"exit 1"}
 	w.scripts = map[string][]string{"check": once, "high": once, "high/sub": once, "low": once}
-	if tries, _, err := w.gate(); tries != allSmallSuites || err == nil {
-		t.Errorf("four failures in one run: ran %q; %v", tries, err)
+	if tries, _, err := w.gate(); tries != "browser/a browser/b check check high high high/sub high/sub low low" || err == nil {
+		t.Errorf("four flaky suites in one run: ran %q; %v", tries, err)
 	}
 	w.shell("echo >>scripts/tools.sh")
 	w.scripts = map[string][]string{"check": once, "high": once, "low": once}
@@ -273,40 +281,4 @@ func TestFourFlakySuitesFailTheGate(t *testing.T) {
 		t.Errorf("a fourth flaky suite: ran %q; %v", tries, err)
 	}
 	w.expect("the next run", "browser/b check high low")
-}
-
-func TestSomeFailuresGetNoSecondTry(t *testing.T) {
-	for name, c := range map[string]struct{ output, strict, reason string }{
-		"data race":       {output: "==========\nWARNING: DATA RACE\n", reason: "a data race or a panic"},
-		"panic":           {output: "=== RUN   TestA\npanic: nil map\n", reason: "a data race or a panic"},
-		"fatal error":     {output: "fatal error: concurrent map writes\n", reason: "a data race or a panic"},
-		"server's panic":  {output: "    process.go:1: end of the log of server :\n        panic: nil map\n", reason: "a data race or a panic"},
-		"recovered panic": {output: `ERROR closed a connection stack="goroutine 7 [running]:"`, reason: "a data race or a panic"},
-		"lost message":    {output: "message 7 is missing\n", strict: "low", reason: "lost, duplicated or reordered"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorkplace(t)
-			w.strict = c.strict
-			w.scripts = map[string][]string{"low": {"printf '" + c.output + "'; exit 1"}}
-			tries, report, err := w.gate()
-			if tries != allSmallSuites || err == nil || !strings.Contains(report, c.reason) {
-				t.Errorf("ran %q; %v\n%s", tries, err, report)
-			}
-		})
-	}
-}
-
-func TestSuitesThatCheckMessagesAreStrict(t *testing.T) {
-	suites, err := thisRepository(t).allSuites()
-	must(t, err)
-	for names, want := range map[string]bool{
-		"wal race:wal engine chat internal/test/crashtest internal/test/clustertest js-scenarios js-test/outbox kotlin-test": true,
-		"auth lint-go react-test/design js-test/text": false,
-	} {
-		for name := range strings.FieldsSeq(names) {
-			if !slices.ContainsFunc(suites, func(s suite) bool { return s.name == name && s.strict == want }) {
-				t.Errorf("%s is no suite with strict=%t", name, want)
-			}
-		}
-	}
 }

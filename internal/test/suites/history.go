@@ -24,6 +24,9 @@ type record struct {
 	Ended   time.Time
 	Failure string // its digest, if it failed
 	Seed    string // the first seed, if the row takes one
+
+	// Strict is the digest of the last failure that got no second try for its output, until there is a pass with another digest.
+	Strict string
 }
 
 // history is a directory that all clones share. It has a file for each suite and row, and the logs of the flaky suites.

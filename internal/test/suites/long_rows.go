@@ -37,11 +37,10 @@ type row struct {
 	command string
 	parts   int // splits the row into so many, which get the variables PART (from 1) and PARTS
 
-	dir     string // a Go package, whose inputs the row has
-	tests   string // a pattern for whole names; without it and a command, those that use the form's switches
-	subtest string
-	env     string
-	rest    bool // stands for a row for each package, with the tests that use the form's switches and are in no other row
+	dir   string // a Go package, whose inputs the row has
+	tests string // a pattern for whole names; without it and a command, those that use the form's switches
+	env   string
+	rest  bool // stands for a row for each package, with the tests that use the form's switches and are in no other row
 
 	paths    []string // inputs that its command does not name; see repository.add
 	noServer bool     // the server's sources are no input
@@ -115,17 +114,13 @@ func (r *repository) allRows() ([]row, error) {
 		}
 		graphs[dir] = graph
 	}
-	releases, err := listReleases()
-	if err != nil {
-		return nil, err
-	}
 	browserFiles, err := r.longBrowserFiles()
 	if err != nil {
 		return nil, err
 	}
 	rows := slices.Concat(
-		expand(releaseTable(releases, browserFiles), releaseForm, graphs),
-		expand(slices.Concat(searchTable, intermediateUpgrades(releases), r.raceRows()), searchForm, graphs))
+		expand(releaseTable(browserFiles), releaseForm, graphs),
+		expand(slices.Concat(searchTable, r.raceRows()), searchForm, graphs))
 	for i := range rows {
 		rows[i].inputs = r.rowInputs(rows[i])
 	}
@@ -151,14 +146,4 @@ func (r *repository) rowInputs(of row) *inputs {
 		}
 	}
 	return in
-}
-
-func listReleases() ([]string, error) {
-	list, err := os.ReadFile("internal/test/compat/testdata/releases")
-	var releases []string
-	for line := range strings.Lines(string(list)) {
-		version, _, _ := strings.Cut(line, " ")
-		releases = append(releases, version)
-	}
-	return releases, err
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -25,7 +27,7 @@ type memory struct {
 	commit      string
 	tree        tree   // from before anything was built
 	environment string // see describeEnvironment
-	server      string // the build ID of bin/parley, if this run has built it
+	server      string // see serverBuildID; set if this run has built the server
 
 	readTree func(earlier tree) (tree, error)
 }
@@ -62,6 +64,9 @@ func (m *memory) remember(c check, outcome result) error {
 	last.Seed = outcome.seed
 	if outcome.err != nil {
 		last.Failure = digest
+		if outcome.strict != "" {
+			last.Strict = digest
+		}
 		return m.history.write(c.name, last)
 	}
 	last.Commit = m.commit
@@ -69,6 +74,9 @@ func (m *memory) remember(c check, outcome result) error {
 	last.Wall = outcome.wall
 	last.Flaky = last.Failure == digest
 	last.Failure = ""
+	if last.Strict != digest {
+		last.Strict = ""
+	}
 	if doubt == "" {
 		last.Passes = slices.Insert(last.Passes[:min(len(last.Passes), passesMax-1)], 0, digest)
 	} else {
@@ -93,7 +101,13 @@ func (m *memory) doubt(c check) string {
 	return ""
 }
 
+// serverBuildID returns the start of bin/parley, which has Go's build ID. That is much quicker than `go tool buildid`.
 func serverBuildID() string {
-	id, _ := output(goCommand, "tool", "buildid", "bin/parley") // a missing binary has none
-	return id
+	file, err := os.Open("bin/parley")
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = file.Close() }()
+	start, _ := io.ReadAll(io.LimitReader(file, 32<<10)) // a part differs from the whole too
+	return string(start)
 }

@@ -20,39 +20,23 @@ const (
 
 // releaseTable returns the rows of `make release-check`, the most important first. Each runs scenarios that
 // `make test-all` lacks, once.
-func releaseTable(releases, browserFiles []string) []row {
-	upgrades := []row{rollingUpgrade(releases[len(releases)-1]), rollingUpgrade(releases[firstWithClusters])}
-	var clients, browsers []row
-	for _, version := range slices.Backward(releases) {
-		clients = append(clients, row{
-			name: "released-clients/" + version, dir: e2eeTests, tests: "TestReleasedClients.*|TestDevicesOfAnEarlierRelease",
-			command: "RELEASES=" + version + " RELEASED_CLIENTS_SERVER=$PARLEY_TEST_BINARY scripts/released-clients.sh",
-		})
-	}
+func releaseTable(browserFiles []string) []row {
+	var browsers []row
 	groups := groupFiles("messenger", browserFiles, browserRows)
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
-		command := "LONG=1 " + browserRunner + strings.Join(groups[name], " ")
+		command := "LONG=1 " + browserRunner + "--beyond-gate " + strings.Join(groups[name], " ")
 		browsers = append(browsers, row{name: name, command: command, paths: []string{bundle}})
 	}
-	return slices.Concat(upgrades, clients, clusterRows, []row{{name: "test-go-long", rest: true}}, browsers, laterRows)
+	return slices.Concat(latestReleaseRows, clusterRows, []row{{name: "test-go-long", rest: true}}, browsers, laterRows)
 }
 
-const (
-	firstWithClusters = 1 // the index of 0.2.0 among the releases
-	browserRows       = 6
-)
+const browserRows = 6
 
-func rollingUpgrade(version string) row {
-	return row{name: "rolling-upgrade/" + version, dir: clusterTests, tests: "TestRollingUpgrade", subtest: version}
-}
-
-// intermediateUpgrades returns the upgrades that releaseTable leaves to `make test-long`.
-func intermediateUpgrades(releases []string) []row {
-	var rows []row
-	for _, version := range releases[firstWithClusters+1 : len(releases)-1] {
-		rows = append(rows, rollingUpgrade(version))
-	}
-	return rows
+// latestReleaseRows check what the latest release was promised.
+var latestReleaseRows = []row{
+	{name: "rolling-upgrade", dir: clusterTests, tests: "TestRollingUpgrade"},
+	{name: "released-clients", dir: e2eeTests, tests: "TestReleasedClients.*|TestDevicesOfAnEarlierRelease",
+		command: "RELEASED_CLIENTS_SERVER=$PARLEY_TEST_BINARY scripts/released-clients.sh"},
 }
 
 var clusterRows = []row{
@@ -100,7 +84,6 @@ var laterRows = []row{
 
 	// The SDKs.
 	{name: "scenarios", command: "PARLEY_LONG=1 " + scenarios + " --sdk go --sdk js", paths: scenarioInputs},
-	{name: "shard-suites/go", command: fourShards + scenarios + " --sdk go", paths: scenarioInputs},
 	{name: "shard-suites/js", command: fourShards + scenarios + " --sdk js", paths: scenarioInputs},
 	{name: "shard-suites/model", dir: "internal/test/model", command: fourShards + goTest + "internal/test/model"},
 	{name: "long/js-test", command: "LONG=1 node clients/js/test/run.mjs encrypted-features.test.ts bad-network.test.ts",
@@ -124,11 +107,13 @@ var laterRows = []row{
 		command: "export PLATFORMS=${PLATFORMS:-linux/$(go env GOARCH)}; scripts/dist.sh && scripts/dist-check.sh",
 		paths:   []string{"clients", "deploy", "mls", "tools", "web", "README.md", "LICENSE", "Dockerfile"}},
 	{name: "macos-build", command: "GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/parley"},
+	{name: "macos-vet", command: "GOOS=darwin GOARCH=arm64 go vet $(scripts/test.sh --packages)", paths: []string{"*.go"}},
 	{name: "mls-check", command: "scripts/mls.sh --check", paths: []string{"mls", "internal/mls"}, noServer: true},
 	{name: "site-search", command: "scripts/site.sh && node --test web/test/site-search.mjs",
 		paths: []string{"docs", "*.md"}, noServer: true},
 
 	// A sample of the searches.
+	{name: "mutants-short", dir: "internal/test/sim", command: "scripts/mutants.sh --quick ack-before-sync cut-past-log repeat-as-new"},
 	{name: "new-seeds/kills", dir: crashTests, tests: "TestKill", env: newSeeds + "PARLEY_KILLS=40"},
 	{name: "new-seeds/sim", dir: "internal/test/sim", tests: "TestSimulator", env: newSeeds + "PARLEY_SEEDS=400"},
 	{name: "new-seeds/cluster-sim", dir: "internal/test/clustersim", tests: "TestCluster", env: newSeeds + "PARLEY_SEEDS=150"},

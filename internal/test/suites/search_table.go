@@ -83,5 +83,5 @@ var unracedPackages = []string{
 // goOnlyRows are the rows and groups that need none of the tools of `make tools`, and so no root.
 var goOnlyRows = []string{
 	"crash-long", "crash-counts", "crash-tiers", "sim-long", "cluster-sim", "model-long", "soak-short", "chaos-short",
-	"fuzz", "macos-build", "idle-calls", "mls-check",
+	"fuzz", "macos-build", "macos-vet", "mutants-short", "idle-calls", "mls-check",
 }

@@ -7,65 +7,99 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
-// flakyMax is how many suites may be flaky before the gate fails.
-const flakyMax = 3
+// failedTwiceMax is how many suites may fail twice before the others get no second try. The gate has failed by then.
+const failedTwiceMax = 3
 
 // crash matches the report of a data race or a panic, of a test or of a process whose log the test shows.
 var crash = regexp.MustCompile(`(?m)WARNING: DATA RACE|(^|\s)(panic|fatal error): |goroutine \d+ .*\[running`)
 
-// secondTries runs the failed suites that may pass as flaky once more, one at a time. It returns the final results.
+// whyStrict returns why a failure with this log gets no second try, or "".
+func whyStrict(logFile string) string {
+	log, err := os.ReadFile(logFile)
+	failure := withoutPassedTests(string(log))
+	switch {
+	case err != nil:
+		return "its output is missing"
+	case strings.Contains(failure, strict.Marker):
+		return "a check reports a lost, duplicated or reordered message, or a read by the wrong user"
+	case crash.MatchString(failure):
+		return "its output has a data race or a panic"
+	}
+	return ""
+}
+
+// secondTries repeats the failures that may pass as flaky, one at a time. It returns the final results.
 func (g *gate) secondTries(suites []suite, results []result) []result {
-	failed := len(failures(results))
+	failedTwice := 0
 	for i, first := range results {
-		if first.err == nil {
-			continue
-		}
-		s := suites[slices.IndexFunc(suites, func(s suite) bool { return s.name == first.name })]
-		if reason := whyNoSecondTry(s, first, failed); reason != "" {
-			results[i].remark = "It gets no second try, because " + reason + ".\n"
-		} else {
-			results[i] = g.secondTry(s, first)
+		switch {
+		case first.err == nil:
+		case first.strict != "":
+			results[i].remark = "It gets no second try, because " + first.strict + ".\n"
+		case failedTwice == failedTwiceMax:
+			results[i].remark = fmt.Sprintf("It gets no second try, because %d suites have failed twice.\n", failedTwice)
+		default:
+			results[i] = g.secondTry(suites[slices.IndexFunc(suites, func(s suite) bool { return s.name == first.name })], first)
+			if results[i].err != nil {
+				failedTwice++
+			}
 		}
 	}
 	return results
 }
 
-func whyNoSecondTry(s suite, first result, failed int) string {
-	log, err := os.ReadFile(first.logFile())
-	switch {
-	case s.strict:
-		return "it checks for lost, duplicated or reordered messages"
-	case err != nil:
-		return "its output is missing"
-	case crash.MatchString(withoutPassedTests(string(log))):
-		return "its output has a data race or a panic"
-	case failed > flakyMax:
-		return fmt.Sprintf("more than %d suites have failed", flakyMax)
-	}
-	return ""
-}
-
+// secondTry repeats the tests that have failed, or else the whole suite.
 func (g *gate) secondTry(s suite, first result) result {
 	if err := os.Rename(first.logFile(), first.firstLogFile()); err != nil {
 		first.err = errors.Join(first.err, err)
 		return first
 	}
-	_, _ = fmt.Fprintf(g.out, "Trying %s once more, alone.\n", s.name)
-	second := g.execute(s, false)
+	again, failed := s, s.failedTests(first.firstLogFile())
+	if len(failed) > 0 {
+		again.tests = failed
+	}
+	_, _ = fmt.Fprintf(g.out, "Trying once more, alone: %s\n", withTests(s.name, failed))
+	second := g.execute(again, false)
+	second.wall += first.wall
+	second.cpu += first.cpu
+	log, _ := os.ReadFile(second.logFile()) // the result has the cause if the file could not be written
+	if missing := s.listing.notPassed(failed, string(log)); second.err == nil && len(missing) > 0 {
+		second.err = fmt.Errorf("the second try did not run %s", strings.Join(missing, ", "))
+	}
 	if second.err != nil {
 		second.remark = "It failed twice. The output of the first try is in " + first.firstLogFile() + ".\n"
 	}
 	return g.record(s, second)
 }
 
+// failedTests returns the tests to repeat after a failure, or none for all.
+func (s suite) failedTests(logFile string) []string {
+	log, _ := os.ReadFile(logFile) // without it, the whole suite runs
+	return s.listing.failedTests(string(log))
+}
+
+func withTests(suite string, tests []string) string {
+	if len(tests) == 0 {
+		return suite
+	}
+	return suite + ": " + strings.Join(tests, ", ")
+}
+
 // record remembers an outcome. It keeps the log of a failure, and of a pass that follows one with the same inputs, in this
 // run or a later one. The next run in this clone replaces its logs, and other clones name the suite too.
 func (g *gate) record(s suite, outcome result) result {
 	first, second := g.history.flakyLogs(s.name)
+	if outcome.err != nil {
+		outcome.strict = whyStrict(outcome.logFile())
+	}
 	err := g.remember(s.check(), outcome)
 	switch {
+	case outcome.strict != "":
+		err = errors.Join(err, copyFile(outcome.logFile(), first), copyFile(outcome.logFile(), g.history.strictLog(s.name)))
 	case outcome.err != nil:
 		err = errors.Join(err, copyFile(outcome.logFile(), first))
 	case g.history.read(s.name).Flaky:
@@ -73,6 +107,9 @@ func (g *gate) record(s suite, outcome result) result {
 		err = errors.Join(err, copyFile(outcome.logFile(), second))
 	}
 	outcome.err = errors.Join(outcome.err, err)
+	if s.short {
+		return outcome.announceAsGoTest(s.dir)
+	}
 	return outcome.announce()
 }
 
@@ -82,32 +119,4 @@ func copyFile(from, to string) error {
 		return err
 	}
 	return os.WriteFile(to, text, 0o644)
-}
-
-func (h history) flakyLogs(name string) (first, second string) {
-	return h.file(name, ".first-try.log"), h.file(name, ".second-try.log")
-}
-
-// flakyNames returns the suites whose last pass followed a failure with the same inputs.
-func (g *gate) flakyNames(suites []suite) []string {
-	var names []string
-	for _, s := range suites {
-		if last := g.history.read(s.name); last.Flaky && last.Failure == "" {
-			names = append(names, s.name)
-		}
-	}
-	return names
-}
-
-func (g *gate) describeFlaky(names []string) string {
-	if len(names) == 0 {
-		return ""
-	}
-	var text strings.Builder
-	text.WriteString("\nThese suites passed only at the second try, and are flaky until they pass at the first. make stress repeats them.\n")
-	for _, name := range names {
-		first, second := g.history.flakyLogs(name)
-		fmt.Fprintf(&text, "FLAKY  %s\n       first try:  %s\n       second try: %s\n", name, first, second)
-	}
-	return text.String()
 }

@@ -96,7 +96,7 @@ func TestEverySkippedJavaScriptTestHasARow(t *testing.T) {
 	always := regexp.MustCompile(`\b(skip|todo): (true|")|\b(test|it|describe)\.(skip|todo)\(`)
 	for file := range strings.FieldsSeq(files) {
 		name, source := path.Base(file), readAll(t, file)
-		inGate := strings.Contains(name, ".test.") || name == "run.mjs" || name == "suite.mjs"
+		inGate := strings.Contains(name, ".test.") || slices.Contains([]string{"run.mjs", "suite.mjs", "strict.mjs"}, name)
 		inGate = inGate && !skips.MatchString(source) && !isLongOnly(file)
 		inRow := regexp.MustCompile(`[ /]` + regexp.QuoteMeta(name)).MatchString(commands)
 		if path.Dir(file) == "clients/react/test" {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"regexp"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,7 +30,7 @@ func runStress(o options, names []string) error {
 		return nil
 	}
 	for _, s := range suites {
-		fmt.Println(strings.Join(slices.Concat([]string{s.name}, s.tests), " "))
+		fmt.Println(withTests(s.name, s.tests))
 	}
 	if o.list {
 		return nil

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -101,23 +100,23 @@ func (c *choice) addNamed(name string) error {
 	return nil
 }
 
-var failedGoTest = regexp.MustCompile(`(?m)^--- FAIL: (\S+)`)
-
-// addFlaky adds the Go tests that failed at a flaky suite's first try, or else the whole suite.
+// addFlaky adds the tests that failed at a flaky suite's first try or had a strict failure, or else the whole suite.
 func (c *choice) addFlaky(h history) {
+	suites := slices.Clone(c.suites)
 	for _, s := range c.suites {
-		if !h.read(s.name).Flaky {
-			continue
+		if s.name == s.dir {
+			suites = append(suites, s.shortForm())
 		}
-		first, _ := h.flakyLogs(s.name)
-		log, _ := os.ReadFile(first) // without it, the whole suite runs
-		var tests []string
-		for _, match := range failedGoTest.FindAllSubmatch(log, -1) {
-			if s.dir != "" {
-				tests = append(tests, string(match[1]))
-			}
+	}
+	for _, s := range h.those(suites, func(r record) bool { return r.Flaky || r.failedStrictly() }) {
+		log, _ := h.flakyLogs(s.name)
+		if h.read(s.name).failedStrictly() {
+			log = h.strictLog(s.name)
 		}
-		c.add(s, tests...)
+		if s.short {
+			s.inputs.needs = []string{"build"}
+		}
+		c.add(s, s.failedTests(log)...)
 	}
 }
 

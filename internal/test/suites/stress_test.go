@@ -42,7 +42,10 @@ func TestStressChoosesChangedTests(t *testing.T) {
 
 func TestStressChoosesFlakyTests(t *testing.T) {
 	w := newWorkplace(t)
-	w.scripts = map[string][]string{"low": {"echo '--- FAIL: TestA (1s)'; exit 1"}, "check": {"exit 1"}}
+	w.scripts = map[string][]string{
+		"low":   {"echo '--- FAIL: TestA (1s)'; echo FAIL; exit 1", "echo '--- PASS: TestA (1s)'"},
+		"check": {"exit 1"},
+	}
 	w.expect("two flaky suites", "browser/a browser/b check check high high/sub low low")
 	h, err := openHistory()
 	must(t, err)

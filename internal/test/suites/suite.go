@@ -16,7 +16,10 @@ type suite struct {
 	name   string
 	lane   lane
 	inputs *inputs
-	strict bool // it gets no second try
+	always bool // it is never skipped
+
+	listing *listing // without one, a second try repeats the whole suite
+	tests   []string // if set, only these tests run; those of Go may be patterns
 
 	// For a target of the Makefile.
 	target string
@@ -25,8 +28,8 @@ type suite struct {
 	// For the tests of a Go package.
 	dir       string
 	race      bool
-	namesakes int      // how many earlier packages have the same last element in their path
-	tests     []string // if set, only the tests that match one of these patterns run
+	short     bool // see runShort
+	namesakes int  // how many earlier packages have the same last element in their path
 }
 
 // selectedBy reports whether a name on the command line means this suite. "go", "race" and a target each mean a group.
@@ -62,24 +65,25 @@ func (r *repository) allSuites() ([]suite, error) {
 			suites = append(suites, s)
 		}
 	}
-	named := slices.Concat(racePackages, computePackages, defaultGCPackages, strictSuites, slowest, slices.Collect(maps.Keys(unnamedInputs)))
+	named := slices.Concat(racePackages, computePackages, defaultGCPackages, slowest, slices.Collect(maps.Keys(unnamedInputs)))
 	for _, pattern := range named {
 		if !slices.ContainsFunc(suites, func(s suite) bool { return s.isIn([]string{pattern}) }) {
 			return nil, fmt.Errorf("internal/test/suites/table.go names %q, which is no suite", pattern)
 		}
-	}
-	for i, s := range suites {
-		suites[i].strict = s.isIn(strictSuites) || matches(strictSuites, s.dir)
 	}
 	slices.SortStableFunc(suites, func(a, b suite) int { return cmp.Compare(position(a), position(b)) })
 	return suites, nil
 }
 
 func (r *repository) goSuite(dir string) suite {
-	s := suite{name: dir, dir: dir, inputs: r.baseInputs()}
+	s := suite{name: dir, dir: dir, inputs: r.baseInputs(), listing: goListing}
 	r.addGoTests(s.inputs, dir)
 	if s.inputs.startServer() {
 		r.addBuild(s.inputs, "build")
+	}
+	if slices.Contains(unnamedInputs[dir], everything) {
+		s.always = true
+		s.inputs.needs = nil // it names the outputs of builds, and reads none
 	}
 	if matches(computePackages, dir) {
 		s.lane = compute
@@ -114,7 +118,7 @@ func (r *repository) targetSuites(t target) []suite {
 }
 
 func (r *repository) targetSuite(t target, name string, files ...string) suite {
-	s := suite{name: name, lane: t.lane, target: t.name, files: files, inputs: r.baseInputs()}
+	s := suite{name: name, lane: t.lane, target: t.name, files: files, inputs: r.baseInputs(), listing: t.listing}
 	for _, build := range t.needs {
 		r.addBuild(s.inputs, build)
 	}

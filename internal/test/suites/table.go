@@ -7,6 +7,8 @@ type target struct {
 	needs []string // builds, whose inputs it has too
 	// inputs are those that neither its recipe nor its scripts name; see repository.add.
 	inputs []string
+	// listing is set if its runner takes onlyVariable.
+	listing *listing
 
 	// A target that takes FILES is a suite for each test file, so that a changed file runs alone.
 	files string // their pattern
@@ -14,18 +16,17 @@ type target struct {
 }
 
 var targets = []target{
-	{name: "web-test", needs: []string{"build"}, files: browserTests, parts: 8, inputs: []string{bundle}},
-	{name: "js-test", needs: []string{"build", "js"}, files: "clients/js/test/*.test.ts"},
+	{name: "web-test", needs: []string{"build"}, files: browserTests, parts: 8, inputs: []string{bundle}, listing: browserListing},
+	{name: "js-test", needs: []string{"build", "js"}, files: "clients/js/test/*.test.ts", listing: nodeListing},
 	{name: "react-test", needs: []string{"build", "js", "react"}, files: "clients/react/test/*.test.mjs"},
 	{name: "server-sdks-test", needs: []string{"build", "js"}, files: "clients/server/test/*.test.mjs", inputs: serverSDKs},
-	{name: "js-scenarios", needs: []string{"build", "js"}, inputs: scenarioInputs},
-	{name: "go-scenarios", needs: []string{"build", "js"}, inputs: scenarioInputs},
-	{name: "react-native-test", needs: []string{"build", "js", "react-native-actor"}, inputs: scenarioInputs},
-	{name: "kotlin-test", needs: []string{"build", "js", "kotlin-actor"}, inputs: scenarioInputs},
+	{name: "js-scenarios", needs: []string{"build", "js"}, inputs: scenarioInputs, listing: scenarioListing},
+	{name: "go-scenarios", needs: []string{"build", "js"}, inputs: scenarioInputs, listing: scenarioListing},
+	{name: "react-native-test", needs: []string{"build", "js", "react-native-actor"}, inputs: scenarioInputs, listing: conformanceListing},
+	{name: "kotlin-test", needs: []string{"build", "js", "kotlin-actor"}, inputs: scenarioInputs, listing: conformanceListing},
 	{name: "manual-examples", needs: []string{"build", "js"}, inputs: []string{"docs/features"}},
 	{name: "rest-check", needs: []string{"build"}},
 
-	{name: "mutants-short", lane: compute, inputs: []string{"./internal/test/sim", "internal/test/sim/*"}},
 	{name: "vet", lane: compute, inputs: []string{"*.go", "*go.mod"}},
 	{name: "lint-go", lane: compute, inputs: []string{"*.go", "*go.mod", ".golangci.yml"}},
 	{name: "lint-js", lane: compute, inputs: []string{"*.ts", "*.tsx", "*.js", "*.jsx", "*.mjs", "*.editorconfig"}},
@@ -99,11 +100,12 @@ func buildOf(name string) string {
 }
 
 // unnamedInputs are what the tests of a Go package read without naming it, such as by walking the repository.
+// A package that reads everything runs each time, so it must be quick, and need no build and nothing that `make tools` puts in the clone.
 var unnamedInputs = map[string][]string{
 	".":                         {everything},
 	"internal/test/suites":      {everything},
 	"internal/test/compat":      {product, "tools/go.*", "bin/released"},
-	"internal/test/reactions":   {"*_test.go"},
+	"internal/test/reactions":   {everything},
 	"internal/benchrecord":      {"*.md", "*.tmpl"},
 	"internal/mls":              {"mls"},
 	"cmd/parley":                {product},
@@ -117,19 +119,6 @@ var unnamedInputs = map[string][]string{
 // bundleTests are the tests that read the bundle in packages that take too long to run whole after each change to the
 // messenger. They also run as a suite of their own, "bundle:" and the package, and only that has the bundle as an input.
 var bundleTests = map[string]string{"node": "TestPage.*|TestMessenger.*"}
-
-// strictSuites check that no message is lost, duplicated or reordered. Such a fault may show only once in many runs, so
-// they get no second try. A package stands for its run with the race detector too.
-var strictSuites = []string{
-	"wal", "engine", "logs", "tiering/...", "chat", "verify", "backup", "gateway", "link", "cluster", "client/...", "bench", "node",
-	"internal/importer/...", "internal/migrate/...", "internal/events/...", "internal/cluster/...",
-	"internal/test/sim", "internal/test/clustersim", "internal/test/model", crashTests, clusterTests, e2eeTests,
-	"internal/test/gatewaytest", "internal/test/compat", "mutants-short",
-	"js-scenarios", "go-scenarios", "react-native-test", "kotlin-test",
-	"js-test/amend", "js-test/browser", "js-test/cancel-server", "js-test/connection", "js-test/encryption", "js-test/offline",
-	"js-test/outbox", "js-test/pause", "js-test/receive", "js-test/resend", "js-test/server", "js-test/sqlite-server", "js-test/tabs",
-	"js-test/timeline", "js-test/bad-network", "js-test/behind-upload", "js-test/minimal-client",
-}
 
 // racePackages are the message path, whose tests also run with -race and -short.
 var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/cluster/route", "gateway", "link"}
