@@ -11,8 +11,7 @@ import (
 )
 
 // A check asks a leader whether a sync from a cursor would find nothing. It needs no attachment, so
-// a sync attaches a session only to the shards that have something for it. Only quiet links have
-// checks: a leader of release 0.2.0 does not know them.
+// a sync attaches a session only to the shards that have something for it.
 
 // Check is a check in flight.
 type Check struct {
@@ -26,7 +25,7 @@ type Check struct {
 // user's entry must be in the connection registry. Call Wait once.
 func (l *Uplink) BeginCheck(s *Session, cursor []byte) Check {
 	o := l.out.Load()
-	if o == nil || o.stream == nil {
+	if o == nil {
 		return Check{}
 	}
 	id, answer := l.newCall()

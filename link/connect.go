@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/parleychat/parley/internal/release"
 )
 
 // A link begins as an HTTP/1.1 request that is upgraded, so that it shares its
@@ -22,10 +24,6 @@ const (
 	clusterProtocol = "parley-link/2"
 )
 
-// A store sets tokenHeader in its answer if kindOpened of localProtocol may end with the ID of the
-// session's token. A store of 0.3.0 or earlier would end the link.
-const tokenHeader = "Parley-Token-Ids"
-
 func protocolOf(cluster bool) string {
 	if cluster {
 		return clusterProtocol
@@ -37,17 +35,13 @@ func protocolOf(cluster bool) string {
 const connectTimeout = 5 * time.Second
 
 // ask upgrades a fresh connection to the process that holds the store. What
-// follows is read from the reader.
-func ask(conn net.Conn, protocol string, takesRuns bool) (from io.Reader, takesTokens bool, err error) {
+// follows is read from the reader. named says whether the store has named its release.
+func ask(conn net.Conn, protocol string) (from io.Reader, named bool, err error) {
 	if err := conn.SetDeadline(time.Now().Add(connectTimeout)); err != nil {
 		return nil, false, err
 	}
-	offer := ""
-	if takesRuns {
-		offer = runsHeader + ": 1\r\n"
-	}
-	_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: parley\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s\r\n", Path, protocol, offer)
-	if err != nil {
+	const request = "GET %s HTTP/1.1\r\nHost: parley\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: 1\r\n%s: %s\r\n\r\n"
+	if _, err := fmt.Fprintf(conn, request, Path, protocol, runsHeader, releaseHeader, release.Version()); err != nil {
 		return nil, false, err
 	}
 	r := bufio.NewReader(conn)
@@ -57,7 +51,10 @@ func ask(conn net.Conn, protocol string, takesRuns bool) (from io.Reader, takesT
 	}
 	switch answer.StatusCode {
 	case http.StatusSwitchingProtocols:
-		return r, answer.Header.Get(tokenHeader) != "", conn.SetDeadline(time.Time{})
+		if err := checkRelease("the store", answer.Header); err != nil {
+			return nil, false, fmt.Errorf("%w: %w", ErrVersion, err)
+		}
+		return r, answer.Header.Get(releaseHeader) != "", conn.SetDeadline(time.Time{})
 	case http.StatusUpgradeRequired:
 		return nil, false, fmt.Errorf("%w: the gateway uses %s, the store uses %s", ErrVersion, protocol, answer.Header.Get("Upgrade"))
 	}
@@ -65,7 +62,7 @@ func ask(conn net.Conn, protocol string, takesRuns bool) (from io.Reader, takesT
 	return nil, false, fmt.Errorf("link: %s: %s", answer.Status, strings.TrimSpace(string(text)))
 }
 
-// ErrVersion reports a process that speaks another version of the link.
+// ErrVersion reports a process that speaks another version of the link, or whose release is too old.
 var ErrVersion = errors.New("link: protocol version mismatch with the store process")
 
 // take answers the request and takes its connection over.
@@ -75,6 +72,11 @@ func take(w http.ResponseWriter, r *http.Request, protocol string) (net.Conn, io
 		http.Error(w, "unsupported link version; the store requires "+protocol, http.StatusUpgradeRequired)
 		return nil, nil, errors.New("link: gateway requested an unsupported protocol version")
 	}
+	if err := checkRelease("the gateway", r.Header); err != nil {
+		w.Header().Set("Upgrade", fmt.Sprintf("%s (%v)", protocol, err)) // the part of the answer that every release prints
+		http.Error(w, err.Error(), http.StatusUpgradeRequired)
+		return nil, nil, err
+	}
 	conn, rw, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		http.Error(w, "cannot upgrade this connection to a gateway link", http.StatusInternalServerError)
@@ -82,8 +84,8 @@ func take(w http.ResponseWriter, r *http.Request, protocol string) (net.Conn, io
 	}
 	err = conn.SetDeadline(time.Now().Add(connectTimeout))
 	if err == nil {
-		const answer = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n" + tokenHeader + ": 1\r\n\r\n"
-		_, err = fmt.Fprintf(conn, answer, protocol)
+		const answer = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: 1\r\n%s: %s\r\n\r\n"
+		_, err = fmt.Fprintf(conn, answer, protocol, tokenHeader, releaseHeader, release.Version())
 	}
 	if err = errors.Join(err, conn.SetDeadline(time.Time{})); err != nil {
 		return nil, nil, errors.Join(err, conn.Close())

@@ -15,7 +15,7 @@ func (l *Uplink) handle(o *outlet, k kind, f *fields) error {
 		return nil
 	}
 	if k == kindRefused {
-		return fmt.Errorf("the leader rejected this gateway: %s", f.rest())
+		return fmt.Errorf("the store or leader rejected this gateway: %s", f.rest())
 	}
 	if (k == kindStore) == (l.out.Load() == o) {
 		return fmt.Errorf("%w: unexpected frame kind %d", errFrame, k)

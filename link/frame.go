@@ -53,12 +53,12 @@ const (
 	kindEndDevice
 	kindEndSession
 	kindLost       // pushes were dropped
-	kindRefused    // why the gateway is not accepted; in place of kindStore, in version 2
+	kindRefused    // why the gateway is not accepted; in place of kindStore
 	kindPartitions // the answer to kindAskPartitions
 	kindReach      // which of its registry entries the leader cannot read
 	kindRelease    // yes to kindIdle
 	kindChecked    // the answer to kindCheck
-	kindReceipts   // the answers to successful sends; see runsHeader
+	kindReceipts   // the answers to successful sends
 )
 
 var (

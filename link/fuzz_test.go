@@ -43,7 +43,9 @@ func life() (frames [][]byte) {
 	return [][]byte{
 		said(kindGateway, func(b []byte) []byte { return appendBytes(append(b, make([]byte, 16)...), "name") }),
 		said(kindAuthenticate, func(b []byte) []byte { return appendBytes(appendU32(b, 1), "ann") }),
-		said(kindOpened, func(b []byte) []byte { return appendU64(appendMember(appendU64(b, 1<<32|3), who, device), 99) }),
+		said(kindOpened, func(b []byte) []byte {
+			return append(appendU64(appendMember(appendU64(b, 1<<32|3), who, device), 99), make([]byte, 16)...)
+		}),
 		said(kindSubmit, func(b []byte) []byte { return append(appendU64(b, 1<<32|3), requests...) }),
 		said(kindBeat, func(b []byte) []byte { return b }),
 		said(kindStats, func(b []byte) []byte { return append(b, "{}"...) }),

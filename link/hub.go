@@ -196,7 +196,7 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p := newPort(h, conn, from)
-	p.takesRuns = r.Header.Get(runsHeader) != ""
+	p.unnamed = r.Header.Get(releaseHeader) == ""
 	if !h.begin(p) {
 		_ = conn.Close()
 		return

@@ -90,7 +90,7 @@ func (h *Hub) home(who parley.Identity) parley.PartitionID {
 // closed, or 0.
 func (h *Hub) admit(s *seat, subject string) (code wire.CloseCode, reason string) {
 	revoked := h.options.TokenRevoked
-	if revoked != nil && s.token != [16]byte{} && h.options.Shard.Has(h.home(s.who)) && revoked(s.who, s.token) {
+	if revoked != nil && h.options.Shard.Has(h.home(s.who)) && revoked(s.who, s.token) {
 		return wire.CloseRevoked, parley.Revoked.String()
 	}
 	var err error
@@ -111,17 +111,11 @@ func (h *Hub) admit(s *seat, subject string) (code wire.CloseCode, reason string
 	return wire.CloseRevoked, parley.Revoked.String()
 }
 
-// EndRevokedTokens closes those of a user's sessions for whose token ID revoked returns true. Outside
-// a cluster, a session that a gateway of 0.3.0 or earlier has resumed has no token ID. It must log in again.
+// EndRevokedTokens closes those of a user's sessions for whose token ID revoked returns true.
 func (h *Hub) EndRevokedTokens(u parley.UserID, revoked func(token [16]byte) bool) {
 	for _, s := range h.people.of(u) {
-		p, known := h.port(s.session), s.token != [16]byte{}
-		switch {
-		case p == nil:
-		case known && revoked(s.token):
+		if p := h.port(s.session); p != nil && revoked(s.token) {
 			p.end(s, wire.CloseRevoked, parley.Revoked.String())
-		case !known && !h.leads():
-			p.end(s, wire.CloseGoingAway, "the token must be checked again")
 		}
 	}
 }

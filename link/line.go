@@ -65,7 +65,7 @@ func (l *line) announceLocked(o *outlet) bool {
 	if l.up.holder != nil {
 		b = append(appendU64(appendU64(b, l.opened.term), l.stream), l.token[:]...)
 		b = appendBytes(b, l.subject)
-	} else if o.takesTokens {
+	} else {
 		b = append(b, l.token[:]...)
 	}
 	o.end(b)

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -106,7 +107,7 @@ type process struct {
 
 func startProcess(t testing.TB, path string, o HubOptions, s *store) *process {
 	t.Helper()
-	o.Logger = quiet
+	o.Logger = cmp.Or(o.Logger, quiet)
 	if s == nil {
 		s = &store{}
 	}

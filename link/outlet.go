@@ -35,8 +35,6 @@ type outlet struct {
 
 	writers sync.WaitGroup
 
-	takesTokens bool // see tokenHeader; set before open
-
 	// For a quiet link.
 	stream *mux.Stream
 	onBeat func()      // may be nil

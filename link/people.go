@@ -14,7 +14,7 @@ type seat struct {
 	session wire.SessionID
 	who     parley.Identity
 	device  parley.DeviceID
-	token   [16]byte // its ID; zero if an older gateway has resumed the session without it
+	token   [16]byte // its ID
 	opened  rank
 
 	// Guarded by the claim of the user.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/access/tenantclaim"
-	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/internal/cluster/registry"
 	"github.com/parleychat/parley/wire"
 )
@@ -24,13 +23,13 @@ type port struct {
 	in          *inlet
 	id          [16]byte // of the gateway's process
 	name        string
-	takesRuns   bool               // see runsHeader
 	number      uint32             // from 1
 	incarnation parley.Incarnation // of the store
 	gone        chan struct{}      // closed when everything of it has ended
 
 	decoder    wire.RequestDecoder // owned by the goroutine that reads
 	registered registry.Gateway    // likewise; 0 unless it has joined the hub's fanout
+	unnamed    bool                // likewise; see checkUnnamedGateway
 
 	calls   sync.WaitGroup
 	calling chan struct{} // a place for each of HandshakesMax
@@ -45,13 +44,7 @@ type port struct {
 
 	mu     sync.Mutex // guards below
 	seats  map[wire.SessionID]*seat
-	logins []pendingLogin // answered calls of which neither a session nor an end has come
-}
-
-// pendingLogin is a successful login with the ID of its token.
-type pendingLogin struct {
-	login
-	token [16]byte
+	logins []login // answered calls of which neither a session nor an end has come
 }
 
 type login struct {
@@ -105,12 +98,20 @@ func (p *port) handle(k kind, f *fields) error {
 	if k == kindBeat {
 		return nil
 	}
+	if k == kindStats && p.unnamed {
+		if err := p.checkUnnamedGateway(f.b); err != nil {
+			return err
+		}
+	}
 	if (k == kindGateway) == (p.number != 0) {
 		return fmt.Errorf("%w: unexpected frame kind %d", errFrame, k)
 	}
 	switch k {
 	case kindGateway:
 		p.id, p.name = f.id(), string(f.bytes())
+		if p.unnamed && !p.hub.leads() {
+			return nil
+		}
 		return p.enter()
 	case kindAuthenticate:
 		return p.authenticate(f)
@@ -160,9 +161,7 @@ func (p *port) enter() error {
 // when the link ends.
 func (p *port) refuse(reason error) {
 	p.hub.options.Logger.Warn("gateway rejected", "gateway", p.name, "err", reason)
-	if p.hub.leads() {
-		_ = p.out.write(endFrame(append(beginFrame(nil, kindRefused), reason.Error()...), 0)) // the link ends either way
-	}
+	_ = p.out.write(endFrame(append(beginFrame(nil, kindRefused), reason.Error()...), 0)) // the link ends either way
 }
 
 // welcome says which store this is: the first frame.
@@ -205,7 +204,7 @@ func (p *port) authenticate(f *fields) error {
 	return nil
 }
 
-// causeTenantClaim in the expiry of a refusal with parley.BadToken stands for tenantclaim.Err. Older gateways ignore it.
+// causeTenantClaim in the expiry of a refusal with parley.BadToken stands for tenantclaim.Err.
 const causeTenantClaim = 1
 
 func (p *port) login(call uint32, token string, device *wire.Device) {
@@ -243,7 +242,7 @@ func (p *port) login(call uint32, token string, device *wire.Device) {
 		until = expires.UnixMicro()
 	}
 	p.mu.Lock()
-	p.logins = append(p.logins, pendingLogin{l, tokenid.Of(token)})
+	p.logins = append(p.logins, l)
 	p.mu.Unlock()
 	p.answer(call, l, welcome, until, parley.OK)
 }
@@ -267,15 +266,14 @@ func (p *port) answer(call uint32, l login, welcome *wire.Welcome, expires int64
 
 // settle strikes off a login of which a session or an end has come. It is false
 // where there was none.
-func (p *port) settle(l login) (token [16]byte, ok bool) {
+func (p *port) settle(l login) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	i := slices.IndexFunc(p.logins, func(a pendingLogin) bool { return a.login == l })
+	i := slices.Index(p.logins, l)
 	if i >= 0 {
-		token = p.logins[i].token
 		p.logins = slices.Delete(p.logins, i, i+1)
 	}
-	return token, i >= 0
+	return i >= 0
 }
 
 func (p *port) opened(f *fields) error {
@@ -284,7 +282,7 @@ func (p *port) opened(f *fields) error {
 	stream, subject := uint64(0), []byte(nil)
 	if p.hub.leads() {
 		s.opened.term, stream, s.token, subject = f.u64(), f.u64(), f.id(), f.bytes()
-	} else if len(f.b) > 0 { // see tokenHeader
+	} else {
 		s.token = f.id()
 	}
 	if f.torn {
@@ -293,11 +291,7 @@ func (p *port) opened(f *fields) error {
 	if id != local(id) || p.seat(s.session) != nil {
 		return fmt.Errorf("%w: session %x is already open or invalid", errFrame, id)
 	}
-	token, fresh := p.settle(login{s.who, s.device})
-	if s.token == [16]byte{} && !p.hub.leads() {
-		s.token = token
-	}
-	if !fresh {
+	if !p.settle(login{s.who, s.device}) {
 		if e := p.hub.shutOut.of(s); e != nil {
 			p.end(s, e.code, e.reason)
 			return nil
@@ -323,7 +317,7 @@ func (p *port) opened(f *fields) error {
 func (p *port) ended(f *fields) error {
 	session, l := wire.SessionID(f.u64()), login{f.identity(), parley.DeviceID(f.id())}
 	if session == 0 {
-		if _, ok := p.settle(l); ok {
+		if p.settle(l) {
 			p.hub.backend.Ended(0, l.who, l.device)
 		}
 		return nil

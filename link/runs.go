@@ -8,14 +8,10 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// A gateway sets runsHeader in its request if it takes kindReceipts, and several items in kindPush.
-// One of 0.4.0 or earlier needs a frame for each item.
-const runsHeader = "Parley-Runs"
-
 // ReplyEncoded is Reply for the receipts of one or more sends, as items of the binary subprotocol.
 func (h *Hub) ReplyEncoded(session wire.SessionID, items []byte) error {
 	p := h.port(session)
-	if p == nil || !p.takesRuns {
+	if p == nil {
 		return runs.Each(items, func(m *wire.ServerMessage) { h.Reply(session, m) })
 	}
 	h.owed.at(p.number - 1).Add(-int64(runs.Count(items)))
@@ -37,19 +33,6 @@ func (h *Hub) PushEncoded(to []parley.UserID, but wire.SessionID, items []byte) 
 		hubLinks{h}.Send(to, nil, but, items)
 	}
 	return nil
-}
-
-// pushRun pushes items in as few frames as the gateway allows.
-func (p *port) pushRun(to []parley.UserID, but wire.SessionID, items []byte) {
-	if p.takesRuns {
-		p.push(to, but, items)
-		return
-	}
-	for len(items) > 0 {
-		var item []byte
-		item, items = runs.Cut(items)
-		p.push(to, but, item)
-	}
 }
 
 // receipts carries out kindReceipts.

@@ -29,9 +29,9 @@ func (r itemRecorder) PushEncoded(_ []parley.UserID, _ wire.SessionID, items []b
 	return r.ReplyEncoded(0, items)
 }
 
-func TestRunsAreSplitForOlderGateways(t *testing.T) {
-	for _, o := range []UplinkOptions{{}, {Runs: true}, {Hold: time.Minute}, {Hold: time.Minute, Runs: true}} {
-		t.Run(fmt.Sprint(o.Hold, o.Runs), func(t *testing.T) { testenv.Simulate(t, func(t *testing.T) { testRun(t, o) }) })
+func TestRunsReachTheGatewayWhole(t *testing.T) {
+	for _, o := range []UplinkOptions{{}, {Hold: time.Minute}} {
+		t.Run(fmt.Sprint(o.Hold), func(t *testing.T) { testenv.Simulate(t, func(t *testing.T) { testRun(t, o) }) })
 	}
 }
 
@@ -60,12 +60,7 @@ func testRun(t *testing.T, o UplinkOptions) {
 	}
 	p.hub.Flush()
 
-	first, second := runs.Cut(pushes)
-	calls := [][]byte{first, second, receipt(200, 1), receipt(300, 2)}
-	if o.Runs {
-		calls = [][]byte{pushes, slices.Concat(calls[2:]...)}
-	}
-	for i, want := range calls {
+	for i, want := range [][]byte{pushes, slices.Concat(receipt(200, 1), receipt(300, 2))} {
 		if got := <-gateway.calls; !bytes.Equal(got, want) {
 			t.Errorf("call %d has %x, want %x", i, got, want)
 		}

@@ -84,7 +84,7 @@ func (h *Hub) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage
 func (a *address) send(h *Hub, but wire.SessionID, item []byte) {
 	for _, number := range a.ports {
 		if p := h.ports.at(number - 1).Load(); p != nil {
-			p.pushRun(a.users[number], but, item)
+			p.push(a.users[number], but, item)
 		}
 		a.users[number] = a.users[number][:0]
 	}

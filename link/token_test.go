@@ -1,11 +1,7 @@
 package link
 
 import (
-	"bufio"
-	"io"
 	"maps"
-	"net"
-	"net/http"
 	"testing"
 
 	"github.com/parleychat/parley"
@@ -41,43 +37,16 @@ func TestResumedSessionsKeepTheirTokens(t *testing.T) {
 		testenv.Eventually(t, "a link", func() bool { return l.Err() == nil })
 		enter(t, l, 1<<32, "ann") // revoked before the next link
 		bob, cem := enter(t, l, 1<<32|1, "bob"), enter(t, l, 1<<32|2, "cem")
-		dora := parley.Identity{Tenant: 7, User: userOf("dora")}
-		l.Opened(1<<32|3, dora, parley.DeviceID{}) // without a token, as from an older gateway
 		p.stop()
 
 		o := HubOptions{TokenRevoked: func(_ parley.Identity, token [16]byte) bool { return token == tokenid.Of("ann") }}
 		p = startProcess(t, path, o, nil)
 		defer p.stop()
-		testenv.Eventually(t, "the sessions", func() bool { return p.hub.Online(dora.User, 0) })
-		for _, who := range []parley.Identity{cem, bob, dora} { // frames arrive in order
+		testenv.Eventually(t, "the sessions", func() bool { return p.hub.Online(bob.User, 0) && p.hub.Online(cem.User, 0) })
+		for _, who := range []parley.Identity{cem, bob} { // frames arrive in order
 			p.hub.EndRevokedTokens(who.User, func(token [16]byte) bool { return token == tokenid.Of("bob") })
 		}
-		want := map[wire.SessionID]wire.CloseCode{1 << 32: wire.CloseRevoked, 1<<32 | 1: wire.CloseRevoked, 1<<32 | 3: wire.CloseGoingAway}
+		want := map[wire.SessionID]wire.CloseCode{1 << 32: wire.CloseRevoked, 1<<32 | 1: wire.CloseRevoked}
 		testenv.Eventually(t, "the ends", func() bool { return under(&s.mu, func() bool { return maps.Equal(s.ended, want) }) })
-	})
-}
-
-// A store of 0.3.0 ends a link whose frame has more fields than it knows.
-func TestOlderStoreIsSentNoToken(t *testing.T) {
-	testenv.Simulate(t, func(t *testing.T) {
-		gateway, store := net.Pipe()
-		go func() {
-			defer func() { _ = store.Close() }()
-			if _, err := http.ReadRequest(bufio.NewReader(store)); err == nil {
-				_, _ = io.WriteString(store, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: parley-link/1\r\n\r\n")
-				_, _ = io.Copy(io.Discard, store)
-			}
-		}()
-		defer func() { _ = gateway.Close() }()
-		_, takesTokens, err := ask(gateway, localProtocol, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o := newOutlet(gateway)
-		o.takesTokens = takesTokens
-		l := &line{Session: &Session{admission: admission{token: tokenid.Of("ann")}}, up: &Uplink{}}
-		if l.announce(o); len(o.queue) != headerSize+8+4+16+16+8 {
-			t.Errorf("the frame has %d bytes", len(o.queue))
-		}
 	})
 }

@@ -19,6 +19,7 @@ import (
 )
 
 // Gateway is what an uplink needs of the sockets. A gateway.Server is one.
+// ReplyEncoded and PushEncoded take several items in one call.
 type Gateway interface {
 	Reply(session wire.SessionID, m *wire.ServerMessage)
 	ReplyEncoded(session wire.SessionID, item []byte) error
@@ -52,9 +53,6 @@ type UplinkOptions struct {
 
 	// Registrant is set if the gateway keeps its users in the connection registry. It requires Hold.
 	Registrant Registrant
-
-	// Runs says that the Gateway's ReplyEncoded and PushEncoded take several items in one call, as those of a gateway.Server do.
-	Runs bool
 
 	// Stats, where set, is what the other process is told of this one, once a
 	// second, for its metrics.
@@ -259,12 +257,14 @@ func (l *Uplink) connect(ctx context.Context) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	from, takesTokens, err := ask(conn, protocolOf(l.holder != nil), l.options.Runs)
+	from, named, err := ask(conn, protocolOf(l.holder != nil))
+	if err == nil && !named && l.holder == nil {
+		err = l.checkUnnamedStore(dial)
+	}
 	if err != nil {
 		return errors.Join(err, conn.Close())
 	}
 	o, in := newOutlet(conn), newInlet(conn, from)
-	o.takesTokens = takesTokens
 	o.open()
 	o.writers.Go(func() { l.report(o) })
 	if b, ok := o.begin(kindGateway, always); ok {

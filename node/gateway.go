@@ -117,7 +117,7 @@ type Gateway struct {
 }
 
 // OpenGateway starts a gateway: when it returns, the port is open. The store may
-// be away; see Joined. One that speaks another version of the link is an error that
+// be away; see Joined. One that speaks another version of the link, or is too old, is an error that
 // matches link.ErrVersion, and no client has been let in. With Peers it does not wait for
 // a first attempt, and such errors are logged.
 func OpenGateway(c GatewayConfig) (*Gateway, error) {
@@ -131,7 +131,7 @@ func OpenGateway(c GatewayConfig) (*Gateway, error) {
 	c.DrainTimeout, c.Logger = cmp.Or(c.DrainTimeout, 10*time.Second), cmp.Or(c.Logger, slog.Default())
 	c.Gateway.SessionsMax = cmp.Or(c.Gateway.SessionsMax, 16_000)
 	g := &Gateway{config: c, ports: newPorts(c.Logger)}
-	o := link.UplinkOptions{Name: c.Name, SessionsMax: c.Gateway.SessionsMax, Runs: true, Stats: g.report, Logger: c.Logger}
+	o := link.UplinkOptions{Name: c.Name, SessionsMax: c.Gateway.SessionsMax, Stats: g.report, Logger: c.Logger}
 	var dial hostDial
 	var start func()
 	if len(c.Peers) > 0 {

@@ -47,9 +47,6 @@ func collectSockets(to chan<- prometheus.Metric, processes []*SocketStats, name 
 	}
 	for i := range exportedOfSockets {
 		m := &exportedOfSockets[i]
-		if m.name == "parley_gateway_sessions_max" && slices.ContainsFunc(processes, reportsNoLimit) {
-			continue
-		}
 		to <- m.together(m.desc(labels...), processes, name...)
 	}
 	byPoller := make(map[int][]*time.Duration)
@@ -63,6 +60,3 @@ func collectSockets(to chan<- prometheus.Metric, processes []*SocketStats, name 
 		to <- pollerCPU.together(desc, times, slices.Concat(name, []string{strconv.Itoa(i)})...)
 	}
 }
-
-// reportsNoLimit is true for a gateway of release 0.5.0 or earlier.
-func reportsNoLimit(s *SocketStats) bool { return s.Gateway.SessionsMax == 0 }

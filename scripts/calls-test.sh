@@ -9,7 +9,6 @@ fi
 
 cd "$(dirname "$0")/.."
 scripts/livekit.sh
-scripts/released-server.sh 0.4.0 >/dev/null
 [ -n "${PARLEY_TEST_BINARY:-}" ] || scripts/build.sh
 export PARLEY_LONG=1 PARLEY_TEST_LIVEKIT=$PWD/bin/livekit-server PARLEY_TEST_BINARY=${PARLEY_TEST_BINARY:-$PWD/bin/parley}
 isolated="unshare --user --map-root-user --net '$PWD/scripts/calls-test.sh' --isolated"

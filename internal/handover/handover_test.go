@@ -143,20 +143,15 @@ func TestOnlyAnUnsentRequestIsRefused(t *testing.T) {
 	}
 }
 
-func TestOldGatewayIsDismissedWith503(t *testing.T) {
-	for repeats, want := range map[string]int{"1": http.StatusRequestTimeout, "": http.StatusServiceUnavailable} {
-		synctest.Test(t, func(t *testing.T) {
-			server := &http.Server{Handler: http.NotFoundHandler()}
-			idle, r := Follow(server), httptest.NewRequest(http.MethodGet, "/", nil)
-			r.Header.Set("X-Forwarded-Proto", "http")
-			r.Header.Set(RepeatsHeader, repeats)
-			server.Handler.ServeHTTP(httptest.NewRecorder(), r)
-			near, far := net.Pipe()
-			server.ConnState(near, http.StateIdle)
-			go idle.Dismiss()
-			if got, err := http.ReadResponse(bufio.NewReader(far), nil); err != nil || got.StatusCode != want {
-				t.Errorf("got %v, %v; want status %d", got, err, want)
-			}
-		})
-	}
+func TestIdleConnectionIsDismissedWith408(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &http.Server{Handler: http.NotFoundHandler()}
+		idle := Follow(server)
+		near, far := net.Pipe()
+		server.ConnState(near, http.StateIdle)
+		go idle.Dismiss()
+		if got, err := http.ReadResponse(bufio.NewReader(far), nil); err != nil || got.StatusCode != http.StatusRequestTimeout {
+			t.Errorf("got %v, %v; want status 408", got, err)
+		}
+	})
 }

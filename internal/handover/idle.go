@@ -11,14 +11,10 @@ import (
 
 // dismissal answers a request that is already in flight. If there is none, Go's HTTP client closes the connection.
 // 408 is the only status that it accepts on an idle connection without logging an error.
-// Gateways up to 0.4.0 pass the answer on to their clients, who expect 503.
-const (
-	dismissalHeaders = refusedHeader + ": 1\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
-	dismissal        = "HTTP/1.1 408 Request Timeout\r\n" + dismissalHeaders
-	oldDismissal     = "HTTP/1.1 503 Service Unavailable\r\n" + dismissalHeaders
-)
+const dismissal = "HTTP/1.1 408 Request Timeout\r\n" + refusedHeader + ": 1\r\n" +
+	"Retry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 
-// RepeatsHeader marks the requests of a gateway that understands refusals.
+// RepeatsHeader marks the requests of a gateway. Without it, a leader of 0.7.0 dismisses connections with 503.
 const RepeatsHeader = "Parley-Repeats"
 
 // Grace is how long a former leader keeps its connections open, so that its refusals reach the callers.
@@ -29,11 +25,10 @@ const dismissTimeout = 100 * time.Millisecond
 
 // Idle follows the idle connections of a leader's HTTP server.
 type Idle struct {
-	mu         sync.Mutex // guards conns and active
-	conns      map[net.Conn]struct{}
-	active     map[net.Conn]struct{}
-	dismissed  atomic.Bool // written under mu
-	oldGateway atomic.Bool // one without RepeatsHeader has passed on a request
+	mu        sync.Mutex // guards conns and active
+	conns     map[net.Conn]struct{}
+	active    map[net.Conn]struct{}
+	dismissed atomic.Bool // written under mu
 }
 
 // Follow wraps the handler of a server that has not started, and sets its ConnState.
@@ -41,9 +36,6 @@ func Follow(server *http.Server) *Idle {
 	i, next := &Idle{conns: make(map[net.Conn]struct{}), active: make(map[net.Conn]struct{})}, server.Handler
 	server.ConnState = i.track
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("X-Forwarded-Proto") != "" && r.Header.Get(RepeatsHeader) == "" {
-			i.oldGateway.Store(true)
-		}
 		if i.dismissed.Load() { // the caller may already have read that this request was not executed
 			Refuse(w, r)
 			return
@@ -96,12 +88,8 @@ func (i *Idle) busy() bool {
 }
 
 func (i *Idle) dismiss(conn net.Conn, deadline time.Time) {
-	answer := dismissal
-	if i.oldGateway.Load() {
-		answer = oldDismissal
-	}
 	_ = conn.SetWriteDeadline(deadline) // on a closed connection the write fails too
-	if _, err := io.WriteString(conn, answer); err != nil {
+	if _, err := io.WriteString(conn, dismissal); err != nil {
 		_ = conn.Close()
 	}
 }

@@ -2,7 +2,6 @@ package apitest
 
 import (
 	"fmt"
-	"os/exec"
 	"slices"
 	"testing"
 
@@ -98,31 +97,19 @@ func TestCallsHoldUpNoOtherRequest(t *testing.T) {
 	media.Down.Store(true)
 }
 
-func TestCallsAcrossShardsAfterAGatewaysUpgrade(t *testing.T) {
+func TestCallsAcrossShardsSurviveAFailover(t *testing.T) {
 	testenv.LongOnly(t)
-	released, err := server.Output(exec.Command("../../../scripts/released-server.sh", "0.4.0"))
-	check(t, err)
 	cluster := server.StartCluster(t, 3, append(livekittest.Start(t).Flags(), "--shards", "4", "--partitions", "8")...)
 	check(t, cluster.AwaitShards(t.Context(), 4))
 	gateway := cluster.AddGateway()
-	gateway.Binary = released
 	check(t, gateway.Start())
 	check(t, gateway.AwaitReady())
-	signIn := func(name string) (user, *socket) {
+	signIn := func(name string) user {
 		token, err := server.DevToken(t.Context(), gateway.Address, name)
 		check(t, err)
-		u := user{caller{t, &instance{Process: gateway}, token}, name}
-		return u, u.connect(wire.Binary)
+		return user{caller{t, &instance{Process: gateway}, token}, name}
 	}
-	ann, early := signIn("ann")
-	bob, _ := signIn("bob")
-	direct := ann.direct(bob)
-	early.fails(callAction(direct, 0, wire.CallAction_CALL_ACTION_CHECK), "bad_request", "unknown type") // the gateway drops the body
-	early.must(early.draft(direct, "chat goes on"))
-	gateway.Kill()
-	gateway.Binary = cluster.Binary
-	check(t, gateway.Start())
-	check(t, gateway.AwaitReady())
+	ann, bob := signIn("ann"), signIn("bob")
 	annSocket, bobSocket := ann.connect(wire.Binary), bob.connect(wire.JSON)
 	calls := map[conversation]*livekittest.Participant{}
 	for range 16 { // most are on another shard than the homes of their members

@@ -179,7 +179,7 @@ func TestInputsOfRows(t *testing.T) {
 		{"docs/internals/testing.md", "site-search", "cluster-recovery messenger/1 race/node scenarios dist-check"},
 		{"docs/operate/recovery.md", "cluster-recovery", "messenger/1"},
 		{"clients/js/src/client.ts", "released-clients scenarios long/swift-test cluster-balancer", "race/logs"},
-		{"scripts/released.sh", "rolling-upgrade released-clients calls/server", "scenarios"},
+		{"scripts/released.sh", "rolling-upgrade released-clients", "scenarios"},
 		{"deploy/helm/parley/values.yaml", "chart-pods chart-test dist-check", "race/chat"},
 		{"internal/test/clustertest/faults_linux_test.go", "race/faults", "scenarios long/swift-test"},
 		{"web/dist/index.html", "messenger/1 three-browsers calls/browsers dist-check", "cluster-recovery scenarios long/kotlin-test"},

@@ -63,7 +63,7 @@ var (
 var laterRows = []row{
 	// Calls and other browsers.
 	{name: "calls/server", command: "scripts/calls-test.sh", dir: "internal/test/apitest",
-		tests: "TestCallsAcrossShardsAfterAGatewaysUpgrade",
+		tests: "TestCallsAcrossShardsSurviveAFailover",
 		paths: []string{"internal/livekit/*", "internal/livekit", "internal/leader/calls/*"}},
 	{name: "calls/browsers", command: "scripts/livekit.sh && make react && web/test/calls/run.sh", rebuilds: true,
 		paths: slices.Concat(reactApps, []string{"web/test/calls", bundle})},
