@@ -34,7 +34,7 @@ func (r *run) checkKeyUnchanged(ctx context.Context) error {
 	return err
 }
 
-// checkEncrypted deletes a file that another node has uploaded without the backup's key, as release 0.4.0 does.
+// checkEncrypted deletes a file that another node has uploaded without the backup's key.
 func (r *run) checkEncrypted(ctx context.Context, f *File) error {
 	if r.backup.Key == "" || f.Size == 0 {
 		return nil

@@ -29,7 +29,7 @@ type noticeSearch struct {
 	Deleted, Kept int
 }
 
-var callSearchNotices = shard.Method[noticeSearch, noticeSearch]{Name: "chat.erase-notices", Optional: true}
+var callSearchNotices = shard.Method[noticeSearch, noticeSearch]{Name: "chat.erase-notices"}
 
 // beginSearch sets e.search, unless the search is not needed or is over.
 func (e *Eraser) beginSearch() error {

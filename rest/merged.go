@@ -96,10 +96,9 @@ func (a *API) totalBadge(ctx context.Context, who parley.Identity) (sum Badge, e
 	}
 	badges, err := merge.All(ctx, shards, func(ctx context.Context, r shard.Range) (Badge, error) { return callBadge.exactly(ctx, a, r, who) })
 	for _, b := range badges {
-		total := sum.Total + max(b.Total, b.Unread-b.UnreadBlocked+uint64(b.Threads)) // an older node has no total
 		sum = Badge{
 			sum.Unread + b.Unread, sum.Conversations + b.Conversations, sum.Mentions + b.Mentions, sum.Threads + b.Threads,
-			total, sum.UnreadBlocked + b.UnreadBlocked,
+			sum.Total + b.Total, sum.UnreadBlocked + b.UnreadBlocked,
 		}
 	}
 	return sum, err

@@ -75,7 +75,7 @@ func (a *API) firstConversations(
 			return m
 		},
 		func(asked []int, out []Outcome) {
-			for i, o := range out { // none from a node of 0.3.0
+			for i, o := range out {
 				if o.Conversation != "" {
 					c, err := conversationOf(o.Conversation)
 					first[asked[i]], invalid = c, errors.Join(invalid, err)

@@ -69,10 +69,8 @@ stored when the input ends, or when a reader stops it. Prints its sequence numbe
 				ID      string `json:"message_id"`
 				Stopped bool   `json:"stopped"`
 			}
-			path, body := adminPath("/conversations/%s/replies", args[0]), map[string]any{"from": args[1], "reply_to": replyTo}
-			if markdown { // an older server refuses the field
-				body["markdown"] = true
-			}
+			path := adminPath("/conversations/%s/replies", args[0])
+			body := map[string]any{"from": args[1], "reply_to": replyTo, "markdown": markdown}
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			grace, cancel := context.WithCancel(context.WithoutCancel(ctx))

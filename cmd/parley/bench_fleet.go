@@ -35,7 +35,7 @@ model" uses. The report shows how far they miss the CPU at the third.
 
 Fails if a sync omits a change or a message is not pushed.`,
 		Example: `  parley bench fleet --layouts 3x1,3x64+redis --pairs 3 --idle 0
-  parley bench fleet --layouts 3x1@/opt/parley-0.2.0,3x256 --return-rate 0
+  parley bench fleet --layouts 3x1@/opt/parley-0.7.0,3x256 --return-rate 0
   parley bench fleet --layouts 4x1 --rate 700 --high-rate 3000 --idle 0
   parley bench fleet --tls --layouts 3x1 --rate 600 --return-rate 0 --idle 0`,
 		Args: exactly(0, "no arguments"),

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -18,8 +17,6 @@ var repairModes = map[string]string{
 	"pause":  placement.RepairPaused,
 	"resume": placement.RepairResume,
 }
-
-var errNoRepair = errors.New("the leader of shard 0 runs a release without self-repair; upgrade all nodes first")
 
 func clusterRepairCommand() *cobra.Command {
 	var t clusterTool
@@ -63,9 +60,7 @@ the command line counts: the environment and the config file change no setting.`
 			change.Mode = repairModes[args[0]]
 		}
 		r, err := t.plan(ctx, &placement.Change{Repair: &change})
-		if err != nil && strings.Contains(err.Error(), `unknown field "repair"`) {
-			return errNoRepair
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		s := r.Repair
@@ -149,15 +144,13 @@ func (t *clusterTool) askPlan(ctx context.Context) func(wait bool) *placement.Re
 func repairSection(plan *placement.Report) string {
 	if plan == nil {
 		return "\nself-repair: no report; shard 0 is unavailable, or some node did not answer within --timeout\n"
-	} else if plan.Repair == nil { // it runs release 0.2.0
-		return ""
 	}
 	return "\n" + strings.TrimPrefix(plan.DescribeLayout()+"\n", "\n") + describeRepair(plan.Repair, plan.Shards)
 }
 
 // withLayoutProblem adds a violation of the layout to the reasons why a cluster is degraded.
 func withLayoutProblem(degraded string, plan *placement.Report) string {
-	if plan.Repair == nil || plan.Repair.LayoutProblem == "" {
+	if plan.Repair.LayoutProblem == "" {
 		return degraded
 	}
 	return strings.TrimPrefix(degraded+"; "+plan.Repair.LayoutProblem, "; ")

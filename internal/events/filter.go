@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley/chat"
 )
 
-// Types is a set of the event types 1 to 32. The released Go API and the calls between nodes fix its
+// Types is a set of the event types 1 to 32. The calls between nodes fix its
 // width. There is no type 0, so type 32 has its bit.
 type Types uint32
 
@@ -26,7 +26,7 @@ type Filter struct {
 	Types   Types             // zero means all types, including the later ones
 	Tenants []parley.TenantID // none means all
 
-	// LaterTypes has the types from 33 on. A node of 0.4.0 or earlier ignores it, and has no such events.
+	// LaterTypes has the types from 33 on.
 	LaterTypes uint64
 }
 

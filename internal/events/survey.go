@@ -15,7 +15,7 @@ import (
 
 // A page of the feed begins with a survey: one call to each node, which answers for all shards that it
 // leads. Only shards with events are then read. The call is a callRead to one of the node's shards, its
-// delegate, so a node of 0.2.0 answers it too, for that shard alone.
+// delegate.
 
 const (
 	// surveyTimeout is how long a delegate that hangs can delay a page. Its node's shards are then read one by one.
@@ -147,20 +147,9 @@ func (h *Hub) awaitHead(ctx context.Context, f Filter, x head) {
 
 // ask calls some shards as delegates.
 func (h *Hub) ask(ctx context.Context, delegates shard.Set, q Query, cursors composite, got func(delegate shard.Range, heads []head)) {
-	q.Survey, q.Limit = cursors.pack(h.peers.Map().Partitions()), 1
-	_ = callRead.Each(ctx, h.peers, delegates, func(r shard.Range) Query { // a read reports what fails
-		q.Cursor = cursors.at(r.From)
-		return q
-	}, func(r shard.Range, s stretch) {
-		switch {
-		case len(s.Heads) > 0:
-		case len(s.Events) > 0:
-			s.Heads = []head{{Range: r}}
-		default:
-			s.Heads = []head{{Range: r, Cursor: s.Cursor, More: s.More}}
-		}
-		got(r, s.Heads)
-	})
+	q.Survey = cursors.pack(h.peers.Map().Partitions())
+	// A read reports what fails.
+	_ = callRead.Each(ctx, h.peers, delegates, func(shard.Range) Query { return q }, func(r shard.Range, s stretch) { got(r, s.Heads) })
 }
 
 // survey returns the heads of the shards that answer, and delegates that cover them. It starts with

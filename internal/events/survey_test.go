@@ -20,7 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// fleet is shards of one partition, whose hubs are on two nodes. The last shard answers as 0.2.0 does.
+// fleet is shards of one partition, whose hubs are on two nodes.
 type fleet struct {
 	*store // of shard 0
 	calls  atomic.Int32
@@ -33,13 +33,10 @@ func newFleet(t *testing.T, shards int) *fleet {
 	for p := 1; p < shards; p++ {
 		starts = append(starts, parley.PartitionID(p))
 	}
-	f, nodes, logger := &fleet{}, make([]Node, 3), slog.New(slog.DiscardHandler)
+	f, nodes, logger := &fleet{}, make([]Node, 2), slog.New(slog.DiscardHandler)
 	cluster := shardtest.New(t, shard.NewMap(shards, starts...))
 	for i, r := range cluster.Map() {
-		s, node, old := &store{t: t}, &nodes[i%2], i == shards-1
-		if old {
-			node = &nodes[2]
-		}
+		s, node := &store{t: t}, &nodes[i%2]
 		s.Service = must(chat.Open(vfs.NewMem(), "data", chat.Options{
 			Engine: engine.Options{Partitions: shards, HeadSize: 256 << 10, Logger: logger}, Shard: cluster.Lead(r), Shared: shardtest.NewTable(),
 		}))
@@ -47,9 +44,7 @@ func newFleet(t *testing.T, shards int) *fleet {
 		s.check(s.hub.Start(true))
 		t.Cleanup(s.close)
 		callRead.Handle(s.hub.peers, func(ctx context.Context, q Query) (stretch, error) {
-			if f.calls.Add(1); old {
-				q.Survey = ""
-			}
+			f.calls.Add(1)
 			return s.hub.read(ctx, q)
 		})
 		if i == 0 {
@@ -102,8 +97,8 @@ func TestFeedAsksEachNodeOnce(t *testing.T) {
 		if events, _ := f.feed(q); len(events) > 0 {
 			t.Fatalf("an idle feed has %d events", len(events))
 		}
-		if calls := f.calls.Load(); calls != 3 {
-			return fmt.Errorf("an idle feed makes %d calls to 3 nodes", calls)
+		if calls := f.calls.Load(); calls != 2 {
+			return fmt.Errorf("an idle feed makes %d calls to 2 nodes", calls)
 		}
 		return nil
 	})

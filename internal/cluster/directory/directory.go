@@ -81,8 +81,8 @@ type response[E any] struct {
 	Home    uint64
 	Changes changes     // up to the newest; from Seen if the log reaches that far, otherwise empty
 	Records []Record[E] // read after those changes; none for an unknown name
-	// Node is where the lease can be renewed together with others. It is empty from release 0.2.0,
-	// and from a home that is slow to confirm its leadership.
+	// Node is where the lease can be renewed together with others. It is empty
+	// from a home that is slow to confirm its leadership.
 	Node string
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// fleet has three nodes and eight shards of one partition, on a simulated clock. Node 2 is of
-// release 0.2.0. ann's and bob's homes are on node 1, and the cache is on node 0.
+// fleet has three nodes and eight shards of one partition, on a simulated clock. Node 2 takes no
+// calls as a whole. ann's and bob's homes are on node 1, and the cache is on node 0.
 type fleet struct {
 	*world
 	nodes      *shardtest.Fleet

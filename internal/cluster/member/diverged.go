@@ -79,7 +79,7 @@ func (m *Member) unlessForked(cause error) error {
 }
 
 // contradicted reports whether the shard has gone on without entries that the closed replica has committed.
-// It gives up after a limit. With insist it does so only if a member's release is too old to answer.
+// It gives up after a limit, but with insist it waits until a member answers.
 func (m *Member) contradicted(limit time.Duration, insist bool) bool {
 	h, own := m.host, replica.ReadHistory(vfs.Default, m.dir.path)
 	// After a forced recovery, the operator has given up those entries.
@@ -92,8 +92,7 @@ func (m *Member) contradicted(limit time.Duration, insist bool) bool {
 			if slices.ContainsFunc(a.Survivors, func(x peer.Survivor) bool { return own.Contradicts(x.History) }) {
 				return true
 			}
-			answered = answered || len(a.Survivors) > 0 || errors.Is(a.err, peer.ErrIncompatible)
-			insist = insist && a.Inventory == nil // which is how release 0.3.0 answers
+			answered = answered || len(a.Survivors) > 0
 		}
 		overdue := time.Since(began) >= limit
 		if answered || (overdue && !insist) || !timing.Sleep(h.ctx, formInterval) {

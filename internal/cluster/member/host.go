@@ -73,7 +73,7 @@ func Start(o Options) (*Host, error) {
 		return nil, errors.Join(err, h.data.close())
 	}
 	h.server, err = peer.Listen(peer.ServerOptions{
-		Listen: o.Listen, Address: address, Zone: o.Zone, Region: o.Region, Credentials: o.Credentials, Release: o.Release, Logger: o.Logger,
+		Listen: o.Listen, Address: address, Zone: o.Zone, Region: o.Region, Credentials: o.Credentials, Logger: o.Logger,
 		Dev: o.Dev, Clock: o.Clock, Dialer: o.Dialer, Listener: o.Listener,
 		Status: h.Status, Survey: h.surveyor(), Snapshot: h.sendSnapshot, Order: h.order, Quiesce: h.quiesce,
 	})

@@ -3,7 +3,6 @@ package member
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -106,9 +105,6 @@ func (h *Host) MayServe(id shard.ID) bool {
 	return trusted
 }
 
-// ErrTooOld says that the cluster cannot change its incarnation before it is upgraded.
-var ErrTooOld = errors.New("a node's release is too old to start a new incarnation; upgrade it")
-
 const (
 	// lossInterval is the pause between two attempts of AnnounceLosses.
 	lossInterval = 250 * time.Millisecond
@@ -129,9 +125,6 @@ func (h *Host) AnnounceLosses(ctx context.Context, announce func(context.Context
 	for warned := time.Now(); ; {
 		if open := h.losses.get(); len(open.Pending) > 0 || open.Copy != 0 {
 			err := h.announceNext(ctx, open, waiting, announce)
-			if errors.Is(err, ErrTooOld) { // clients are notified later, rather than locked out until then
-				h.losses.doubted.Store(false)
-			}
 			if err != nil && time.Since(warned) > detailInterval && ctx.Err() == nil {
 				warned = time.Now()
 				h.opts.Logger.Warn("cannot notify clients yet that messages may be lost; retrying", "err", err)
@@ -163,9 +156,6 @@ func (h *Host) announceNext(
 		l.doubted.Store(false)
 		return l.change(func() { l.Copy = 0 })
 	}
-	if nodes.old != "" {
-		return fmt.Errorf("%s: %w", nodes.old, ErrTooOld)
-	}
 	a := Announcement{Names: []Loss{loss}, Covers: nodes.tokens}
 	if loss == open.Copy { // copies that start together are one loss
 		a = Announcement{Names: append(nodes.tokens, loss)}
@@ -189,7 +179,6 @@ func (h *Host) announceNext(
 type copies struct {
 	copied map[string]bool // for each node that has answered
 	tokens []Loss
-	old    string // a node of release 0.2.0
 }
 
 func (h *Host) surveyCopies(ctx context.Context) copies {
@@ -201,9 +190,7 @@ func (h *Host) surveyCopies(ctx context.Context) copies {
 	}
 	c := copies{copied: map[string]bool{h.address: true}}
 	for _, a := range h.orderAll(ctx, addresses, peer.Order{}) {
-		if errors.Is(a.err, peer.ErrIncompatible) {
-			c.copied[a.address], c.old = false, a.address
-		} else if a.Inventory != nil {
+		if a.Inventory != nil {
 			c.copied[a.address] = a.Inventory.Copy != 0
 			if a.Inventory.Copy != 0 {
 				c.tokens = append(c.tokens, Loss(a.Inventory.Copy))

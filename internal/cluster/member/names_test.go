@@ -1,7 +1,6 @@
 package member
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -62,63 +61,21 @@ func (c *cluster) shuffle(nodes ...*testNode) {
 	c.start(nodes...)
 }
 
-// oldHandshake hides the fields that tell either side who answers. Release 0.3.0 neither sends nor reads them.
-type oldHandshake struct {
-	net.Conn
-	caller bool // the caller is of that release, and not only the node
-}
-
-func (c oldHandshake) Write(b []byte) (int, error) {
-	if bytes.Contains(b, []byte(`"protocol_min"`)) {
-		b = bytes.Replace(b, []byte(`"to":`), []byte(`"_o":`), 1)
-	}
-	return c.Conn.Write(b)
-}
-
-func (c oldHandshake) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if i := bytes.Index(b[:n], []byte(`"address":`)); c.caller && i >= 0 && bytes.Contains(b[:n], []byte(`"protocol_min"`)) {
-		b[i+1] = '_'
-	}
-	return n, err
-}
-
-func withOldHandshake(d peer.Dialer, caller bool) peer.Dialer {
-	return func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := d(ctx, address)
-		return oldHandshake{conn, caller}, err
-	}
-}
-
 func TestNamesReachTheWrongNodes(t *testing.T) {
 	t.Parallel()
-	for name, x := range map[string]struct {
-		shuffled           int
-		oldNodes, oldCalls bool
-	}{
-		"two swap":              {shuffled: 2},
-		"all shuffle":           {shuffled: 3},
-		"old nodes answer":      {shuffled: 3, oldNodes: true},
-		"old nodes are callers": {shuffled: 3, oldCalls: true},
-	} {
+	for name, shuffled := range map[string]int{"two swap": 2, "all shuffle": 3} {
 		t.Run(name, func(t *testing.T) {
 			testenv.Simulate(t, func(t *testing.T) {
 				c, dns := newNamedCluster(t)
-				if x.oldNodes || x.oldCalls {
-					c.connect(withOldHandshake(dns.dial, false), c.peers...)
-					for _, n := range c.nodes {
-						n.opts.Dialer = withOldHandshake(dns.dial, x.oldCalls)
-					}
-				}
 				c.start(c.nodes...)
 				c.send(2, 100)
 				c.settle(c.nodes...)
 
-				c.shuffle(c.nodes[:x.shuffled]...)
+				c.shuffle(c.nodes[:shuffled]...)
 				time.Sleep(fenceWaitMax + 5*time.Second)
 				s, err := c.client.Status(c.ctx())
 				if err == nil {
-					if n := s.Node(c.peers[0]); !x.oldCalls && (n.Reachable || !strings.Contains(n.Detail, "wrong node")) {
+					if n := s.Node(c.peers[0]); n.Reachable || !strings.Contains(n.Detail, "wrong node") {
 						t.Errorf("the status of a node whose name reaches another: %+v", n)
 					}
 				} else if !errors.Is(err, peer.ErrWrongNode) {

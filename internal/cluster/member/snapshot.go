@@ -13,7 +13,7 @@ import (
 type listing struct {
 	Error string `json:"error,omitempty"`
 	Count int    `json:"count"`
-	Index uint64 `json:"index,omitempty"` // the snapshot reaches at least this entry; releases up to 0.5.0 leave it out
+	Index uint64 `json:"index,omitempty"` // the snapshot reaches at least this entry
 }
 
 type file struct {

@@ -139,7 +139,7 @@ func receiveListing(c *peer.Conn, oldest uint64) (files []file, total int64, err
 		return nil, 0, errors.New(l.Error)
 	case l.Count <= 0 || l.Count > filesMax:
 		return nil, 0, fmt.Errorf("the snapshot has %d files, but must have 1 to %d", l.Count, filesMax)
-	case l.Index != 0 && l.Index < oldest:
+	case l.Index < oldest:
 		return nil, 0, fmt.Errorf("%w: it may end at entry %d, and the log starts after entry %d", errOldSnapshot, l.Index, oldest)
 	}
 	files = make([]file, l.Count)

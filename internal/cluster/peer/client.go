@@ -37,7 +37,7 @@ func NewClient(peers []string, c *Credentials) *Client {
 
 // NewClient is the function NewClient for a client that connects with d.
 func (d Dialer) NewClient(peers []string, c *Credentials) *Client {
-	return newClient(peers, newEndpoint(c, d, "", ""))
+	return newClient(peers, newEndpoint(c, d, ""))
 }
 
 // NewClient returns a client that speaks for this node.
@@ -67,7 +67,7 @@ func (c *Client) logger() *slog.Logger { return cmp.Or(c.Logger, slog.Default())
 
 // DialLeader returns a connection on which HTTP/1.1 reaches the handler of a shard's leader. It
 // waits through elections until ctx ends. The connection is closed when another leader is known.
-// It is a *mux.Stream, except to a node of release 0.2.0.
+// It is a *mux.Stream.
 func (c *Client) DialLeader(ctx context.Context, id shard.ID) (conn net.Conn, err error) {
 	_, err = c.tryLeader(ctx, request{Purpose: forLeader, Shard: id}, func(ctx context.Context, l leader) (err error) {
 		conn, err = c.connectLeader(ctx, l, id)

@@ -140,9 +140,6 @@ func (c *Conn) release(ctx context.Context) net.Conn {
 		unbind()
 		c.leaveRoute()
 	}
-	if tcp, ok := conn.(*net.TCPConn); ok {
-		return &releasedTCP{tcp, stop}
-	}
 	return &released{conn, stop}
 }
 
@@ -155,15 +152,4 @@ func (c *released) Close() error {
 	c.stop()
 	abort(c.Conn)
 	return nil
-}
-
-// releasedTCP keeps the methods that allow direct writes to the socket.
-type releasedTCP struct {
-	*net.TCPConn
-	stop func()
-}
-
-func (c *releasedTCP) Close() error {
-	c.stop()
-	return c.TCPConn.Close()
 }

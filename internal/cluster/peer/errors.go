@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/release"
 )
 
 // Why a connection is refused. Each needs an operator, and is logged on both sides.
@@ -20,7 +21,7 @@ var (
 	ErrTLSMismatch  = errors.New("TLS mismatch")
 	ErrOtherCluster = errors.New("other cluster")
 	ErrDuplicateID  = errors.New("duplicate member ID")
-	ErrIncompatible = errors.New("incompatible release")
+	ErrIncompatible = release.ErrIncompatible
 	ErrDevMismatch  = errors.New("development mode mismatch")
 )
 

@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/release"
 )
 
 const magic = "PRLYPEER"
@@ -59,10 +60,10 @@ type identity struct {
 
 	Previous []string `json:"previous,omitempty"` // the addresses that a node has moved from
 
-	// Dev says whether a node runs with --dev. It is nil for gateways, tools and version 0.2.0.
+	// Dev says whether a node runs with --dev. It is nil for gateways and tools.
 	Dev *bool `json:"dev,omitempty"`
 
-	// Beats says that a node takes the messages of a replica.Node on its raft streams.
+	// Beats is true for every node. Without it, a node of 0.7.0 would not send the messages of its replica.Node.
 	Beats bool `json:"beats,omitempty"`
 }
 
@@ -70,7 +71,7 @@ type identity struct {
 type hello struct {
 	identity
 	request
-	To string `json:"to,omitempty"` // the address that the caller has dialled; releases up to 0.3.0 leave it out
+	To string `json:"to,omitempty"` // the address that the caller has dialled
 }
 
 type request struct {
@@ -79,7 +80,7 @@ type request struct {
 	Target  string   `json:"target,omitempty"` // an address
 	Rate    int64    `json:"rate,omitempty"`   // see Shard.Invite
 	Scope   Scope    `json:"scope,omitempty"`  // of a status request
-	Deltas  bool     `json:"deltas,omitempty"` // a watch takes views that have only the changes
+	Deltas  bool     `json:"deltas,omitempty"` // true for every watch; without it, a node of 0.7.0 sends whole views
 }
 
 type reply struct {
@@ -122,9 +123,9 @@ type endpoint struct {
 	stale       chan struct{}           // a server's view needs publishNode
 }
 
-func newEndpoint(c *Credentials, d Dialer, address, release string) *endpoint {
+func newEndpoint(c *Credentials, d Dialer, address string) *endpoint {
 	e := &endpoint{credentials: c, dialer: d, stale: make(chan struct{}, 1)}
-	e.self.Store(&identity{ProtocolMin: protocolMin, ProtocolMax: protocolMax, Release: release, Address: address})
+	e.self.Store(&identity{ProtocolMin: protocolMin, ProtocolMax: protocolMax, Release: release.Version(), Address: address})
 	return e
 }
 
@@ -196,7 +197,8 @@ func (e *endpoint) dialVia(ctx context.Context, logger *slog.Logger, via, addres
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = fmt.Errorf("%w: %w", ErrSilent, err)
 	default:
-		err = cmp.Or(e.checkAnswer(&h, &other), err) // another node's refusal says nothing about the one that is meant
+		// Another node's refusal says nothing about the one that is meant.
+		err = cmp.Or(e.checkAnswer(&h, &other), other.checkNodeRelease(), err)
 	}
 	if err != nil {
 		c.Close()
@@ -236,6 +238,26 @@ func (c *Conn) receiveFirst(v any) error {
 		return errNotPeer
 	}
 	return c.Receive(v)
+}
+
+// checkNodeRelease refuses a node that is too old. Every release of a node names itself and its address.
+func (i *identity) checkNodeRelease() error {
+	if i.Address == "" {
+		return nil
+	}
+	return release.Check("the node "+i.Address, i.Release)
+}
+
+// checkRelease refuses a caller that is too old.
+func (h *hello) checkRelease() error {
+	const client = "the gateway or tool"
+	switch {
+	case h.Address != "":
+		return h.checkNodeRelease()
+	case h.To == "":
+		return release.TooOld(client)
+	}
+	return release.Check(client, cmp.Or(h.Release, release.Unnamed))
 }
 
 // admit returns why a node refuses a caller, if it does. members may be nil.

@@ -13,7 +13,7 @@ import (
 const forNode = "node"
 
 // DialNode returns a connection on which HTTP/1.1 reaches the handler that a node has given to
-// ServeNode. Release 0.2.0 refuses it.
+// ServeNode.
 func (c *Client) DialNode(ctx context.Context, address string) (net.Conn, error) {
 	conn, _, err := c.open(ctx, address, request{Purpose: forNode})
 	if err != nil {
@@ -22,14 +22,14 @@ func (c *Client) DialNode(ctx context.Context, address string) (net.Conn, error)
 	return conn.release(c.tracker.ctx), nil
 }
 
-// CallableNodes returns the addresses of the connected nodes whose release accepts DialNode.
+// CallableNodes returns the addresses of the connected nodes, for DialNode.
 func (c *Client) CallableNodes() (addresses []string) {
 	t := &c.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.start()
 	for address, w := range t.watches {
-		if w.connected && w.view.Streams {
+		if w.connected {
 			addresses = append(addresses, address)
 		}
 	}

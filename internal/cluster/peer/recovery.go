@@ -133,8 +133,7 @@ type Result struct {
 // resultFramesMax limits the frames of a Result.
 const resultFramesMax = 1 << 20
 
-// Order sends one to the node at an address, and waits as long as that works on it. A node of
-// release 0.2.0 answers ErrIncompatible.
+// Order sends one to the node at an address, and waits as long as that works on it.
 func (c *Client) Order(ctx context.Context, address string, o Order) (all Result, err error) {
 	conn, _, err := c.open(ctx, address, request{Purpose: forRecovery})
 	if err != nil {

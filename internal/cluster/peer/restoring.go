@@ -12,8 +12,8 @@ const StateRestoring = "restoring"
 
 // AnswerStatus wraps what Credentials.Listen has opened for the node at an address. A connection that speaks this
 // package's protocol is answered by its first Read, which then returns io.EOF. Others pass unchanged.
-func AnswerStatus(l net.Listener, address, release string, status func() *Status) net.Listener {
-	return &statusListener{Listener: l, self: newEndpoint(nil, nil, address, release).identity(0), status: status}
+func AnswerStatus(l net.Listener, address string, status func() *Status) net.Listener {
+	return &statusListener{Listener: l, self: newEndpoint(nil, nil, address).identity(0), status: status}
 }
 
 type statusListener struct {

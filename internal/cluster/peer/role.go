@@ -59,15 +59,6 @@ func (t *Transport) ServeLeader(term *replica.Term, h http.Handler) (stop func()
 	}
 }
 
-func (r *role) take(c *Conn) {
-	conn := c.release(r.ctx)
-	select {
-	case r.conns <- conn:
-	case <-r.closed:
-		abort(conn)
-	}
-}
-
 func (r *role) Accept() (net.Conn, error) {
 	select {
 	case conn := <-r.conns:

@@ -17,10 +17,11 @@ import (
 	"github.com/parleychat/parley/internal/cluster/clock"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/internal/timing"
 )
 
-// ServerOptions configure a Server. Only Dialer, Listener, Zone, Region, Credentials, Release, Logger and Clock are optional.
+// ServerOptions configure a Server. Only Dialer, Listener, Zone, Region, Credentials, Logger and Clock are optional.
 type ServerOptions struct {
 	Dialer   Dialer
 	Listener Listener
@@ -29,7 +30,6 @@ type ServerOptions struct {
 	Address      string // at which the others reach this node
 	Zone, Region string
 	Credentials  *Credentials
-	Release      string
 	Dev          bool // the node runs with --dev
 	Logger       *slog.Logger
 	Clock        *clock.Monitor // see replica.NodeOptions
@@ -61,7 +61,6 @@ type Server struct {
 	handshakes atomic.Int32
 	relayed    atomic.Int32
 	views      views
-	oldCallers oldCallers
 	node       *replica.Node
 
 	attached atomic.Pointer[map[shard.ID]*Transport] // replaced under mu
@@ -83,7 +82,7 @@ func Listen(o ServerOptions) (*Server, error) {
 		return nil, fmt.Errorf("cluster port: %w", err)
 	}
 	o.Logger = cmp.Or(o.Logger, slog.Default())
-	s := &Server{endpoint: newEndpoint(o.Credentials, o.Dialer, o.Address, o.Release), opts: o, listener: listener}
+	s := &Server{endpoint: newEndpoint(o.Credentials, o.Dialer, o.Address), opts: o, listener: listener}
 	s.node, err = replica.NewNode(replica.NodeOptions{Address: o.Address, Transport: &Transport{server: s, shard: nodeShard}, Clock: o.Clock})
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
@@ -170,16 +169,7 @@ func (s *Server) handle(raw net.Conn) {
 		s.takeNodeCalls(c)
 		return
 	}
-	if t := s.transports()[h.Shard]; t != nil && h.Purpose == forLeader {
-		if r := t.role.Load(); r != nil && s.answer(c, nil) == nil {
-			r.take(c)
-			return
-		}
-	}
 	defer c.Close()
-	if h.To == "" && h.Address != "" {
-		defer s.oldCallers.add(c, &h)()
-	}
 	if err := s.dispatch(c, &h); err != nil {
 		s.opts.Logger.Debug("cluster connection ended", "peer", h.Address, "purpose", h.Purpose, "err", err)
 	}
@@ -199,7 +189,7 @@ func (s *Server) receiveHello(c *Conn) (h hello, err error) {
 	if err := c.receiveFirst(&h); err != nil {
 		return h, err
 	}
-	if err := s.checkTarget(h.To); err != nil {
+	if err := cmp.Or(h.checkRelease(), s.checkTarget(h.To)); err != nil {
 		return h, err
 	}
 	var members []replica.MemberStatus
@@ -225,12 +215,12 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 		}
 		serve = func() error { return s.receive(c, h) }
 	case forWatch:
-		serve = func() error { return s.serveWatch(c, h) }
+		serve = func() error { return s.serveWatch(c, h.Address) }
 	case forStreams:
 		serve = func() error { return s.serveStreams(c) }
 	case forStatus:
 		serve = func() error { return s.sendStatus(c, h) }
-	case forLeader:
+	case forLeader: // a client of 0.7.0 has just lost its watch of this node, and tries again on a stream
 		return s.answer(c, replica.ErrNotLeader)
 	case forJoin, forInvite, forRemove, forRelease, forTransfer:
 		return s.answer(c, s.change(t, h))
@@ -245,7 +235,7 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 		}
 	default:
 		return s.answer(c, fmt.Errorf("%w: %s (release %q) does not support %q requests",
-			ErrIncompatible, s.opts.Address, s.opts.Release, h.Purpose))
+			ErrIncompatible, s.opts.Address, release.Version(), h.Purpose))
 	}
 	if err := s.answer(c, nil); err != nil {
 		return err

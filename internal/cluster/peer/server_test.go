@@ -16,6 +16,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/internal/test/memnet"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
@@ -111,6 +112,10 @@ func TestRefusals(t *testing.T) {
 			"other cluster":      {own, own, func(i *identity) { i.Cluster = 8 }, ErrOtherCluster},
 			"duplicate ID":       {nil, nil, func(i *identity) { i.ID, i.Address = 1, "127.0.0.1:1" }, ErrDuplicateID},
 			"newer protocol":     {own, own, func(i *identity) { i.ProtocolMin, i.ProtocolMax = protocolMax+1, protocolMax+1 }, ErrIncompatible},
+			"old node":           {own, own, func(i *identity) { i.Release, i.Address = "v0.6.0-dev", "127.0.0.1:1" }, ErrIncompatible},
+			"old tool":           {own, own, func(i *identity) { i.Release = "v0.6.0" }, ErrIncompatible},
+			"oldest node":        {own, own, func(i *identity) { i.Release, i.Address = release.Oldest+"-dev", "127.0.0.1:1" }, nil},
+			"tool of 0.7.0":      {own, own, func(i *identity) { i.Release = "" }, nil},
 			"common protocol":    {own, own, func(i *identity) { i.ProtocolMax++ }, nil},
 		} {
 			t.Log(name)
@@ -139,6 +144,40 @@ func TestRefusals(t *testing.T) {
 			if there, here := serverLog.count("\n"), clientLog.count(c.want.Error()); there != 1 || here != 1 {
 				t.Errorf("logged %d times by the server and %d times by the client", there, here)
 			}
+		}
+	})
+}
+
+// An old node accepts the hello, so the caller must refuse the reply. It then asks for no change.
+func TestOldNodeIsRefusedByItsCallers(t *testing.T) {
+	testenv.Simulate(t, func(t *testing.T) {
+		s, _ := startServer(t, nil)
+		old := *s.self.Load()
+		old.Release = "v0.6.0-dev+5a6372b30915"
+		s.self.Store(&old)
+		client, log := startClient(t, s, nil)
+		_, statusErr := client.Status(t.Context())
+		_, joinErr := client.Shard(shard.Meta).Join(t.Context())
+		for _, err := range []error{statusErr, joinErr, client.Remove(t.Context(), "127.0.0.1:1")} {
+			if !errors.Is(err, ErrIncompatible) || !strings.Contains(err.Error(), old.Release) {
+				t.Errorf("got %v, want a refusal of %s", err, old.Release)
+			}
+		}
+		if n := log.count("stop all processes"); n != 1 {
+			t.Errorf("logged the way to upgrade %d times", n)
+		}
+	})
+}
+
+func TestClientThatNamesNoTargetIsTooOld(t *testing.T) {
+	testenv.Simulate(t, func(t *testing.T) {
+		s, _ := startServer(t, nil)
+		conn, err := network.Dial(t.Context(), s.opts.Address)
+		check(t, err)
+		defer conn.Close()
+		h := hello{identity: identity{ProtocolMin: 1, ProtocolMax: 1}, request: request{Purpose: forWatch}}
+		if _, err := (&Conn{conn: conn, timeout: time.Minute}).greet(h); !errors.Is(err, ErrIncompatible) {
+			t.Errorf("got %v, want %v", err, ErrIncompatible)
 		}
 	})
 }

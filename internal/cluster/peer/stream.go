@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -130,14 +129,14 @@ func (s *stream) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		c, other, err := s.server.dial(ctx, s.server.opts.Logger, s.address, s.server.hello(request{Purpose: forRaft}))
+		c, _, err := s.server.dial(ctx, s.server.opts.Logger, s.address, s.server.hello(request{Purpose: forRaft}))
 		s.mu.Lock()
 		s.failed = err
 		s.mu.Unlock()
 		wait = backoff(wait, err)
 		if err == nil {
 			began := time.Now()
-			s.write(ctx, c, other.Beats)
+			s.write(ctx, c)
 			if time.Since(began) > redialMax {
 				wait = 0
 			}
@@ -175,8 +174,8 @@ func isGone(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, errNotRunning)
 }
 
-// write sends the queue until the connection fails. Without beats, it drops the messages of the replica.Node.
-func (s *stream) write(ctx context.Context, c *Conn, beats bool) {
+// write sends the queue until the connection fails.
+func (s *stream) write(ctx context.Context, c *Conn) {
 	// The receiver's pings show that bytes arrive, so a write may take as long as it needs.
 	c.timeout = silenceMax
 	if c.conn.SetWriteDeadline(time.Time{}) != nil {
@@ -204,9 +203,6 @@ func (s *stream) write(ctx context.Context, c *Conn, beats bool) {
 			return
 		}
 		queue = s.take(queue[:0])
-		if !beats {
-			queue = slices.DeleteFunc(queue, func(e envelope) bool { return e.shard == nodeShard })
-		}
 		if len(queue) > 0 {
 			pings.Reset(pingInterval)
 		}

@@ -31,11 +31,7 @@ type trunk struct {
 func (c *Client) connectLeader(ctx context.Context, l leader, id shard.ID) (net.Conn, error) {
 	t := c.trunk(l.address)
 	if t == nil {
-		conn, _, err := c.open(ctx, l.address, request{Purpose: forLeader, Shard: id})
-		if err != nil {
-			return nil, err
-		}
-		return conn.release(l.connections), nil
+		return nil, net.ErrClosed
 	}
 	select {
 	case <-t.dialed:
@@ -55,11 +51,11 @@ func (c *Client) connectLeader(ctx context.Context, l leader, id shard.ID) (net.
 	return stream, nil
 }
 
-// trunk returns the connection to a node, which may still be dialled, or nil if the node offers no streams.
+// trunk returns the connection to a node, which may still be dialled, or nil if the client is closed.
 func (c *Client) trunk(address string) *trunk {
 	c.tracker.mu.Lock()
 	defer c.tracker.mu.Unlock()
-	if w := c.tracker.watches[address]; w == nil || !w.view.Streams || c.tracker.ctx.Err() != nil {
+	if c.tracker.ctx.Err() != nil {
 		return nil
 	}
 	c.trunks.mu.Lock()

@@ -12,7 +12,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-// Scope says which replicas a status request concerns. Release 0.2.0 ignores it.
+// Scope says which replicas a status request concerns.
 type Scope string
 
 // The scopes of a status request.
@@ -60,8 +60,8 @@ type Survey struct {
 	shards map[shard.ID][]Answer
 }
 
-// Survey asks every node that the client knows, and some more, with one request each. A node of
-// release 0.2.0 takes one for each replica. No raft group does any work for it.
+// Survey asks every node that the client knows, and some more, with one request each.
+// No raft group does any work for it.
 func (c *Client) Survey(ctx context.Context, scope Scope, more ...string) *Survey {
 	c.tracker.settle(ctx)
 	c.tracker.mu.Lock()
@@ -102,24 +102,15 @@ func (c *Client) survey(ctx context.Context, address string, scope Scope) ([]*St
 		return nil, err
 	}
 	all := []*Status{first}
-	if first.Machine != nil {
-		for range first.Machine.More {
-			s, err := receiveStatus(conn, address)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, s)
-		}
+	if first.Machine == nil { // it takes part in a restore, and has no replicas
 		return all, nil
 	}
-	for _, h := range first.Node(first.Self).Shards {
-		if scope.Covers(h) {
-			s, err := c.Shard(h.From).ask(ctx, address)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, s)
+	for range first.Machine.More {
+		s, err := receiveStatus(conn, address)
+		if err != nil {
+			return nil, err
 		}
+		all = append(all, s)
 	}
 	return all, nil
 }

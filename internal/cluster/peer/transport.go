@@ -194,9 +194,6 @@ func (s *Server) receive(c *Conn, h *hello) error {
 			s.node.Receive(m)
 			continue
 		}
-		if err := s.checkStray(h, t.group, m); err != nil {
-			return err
-		}
 		t.group.Receive(m)
 	}
 }

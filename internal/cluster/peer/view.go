@@ -21,7 +21,7 @@ type view struct {
 	Shards     []shardView `json:"shards,omitempty"`
 	Nodes      []string    `json:"nodes,omitempty"`   // that watch this one
 	Reaches    []string    `json:"reaches,omitempty"` // the nodes to which it relays
-	Streams    bool        `json:"streams,omitempty"` // it accepts forStreams
+	Streams    bool        `json:"streams,omitempty"` // always true; without it, a client of 0.7.0 would not use forStreams
 	Stopping   bool        `json:"stopping,omitempty"`
 
 	// Delta says that Shards has only what has changed since the last view, and Gone what no longer runs.
@@ -58,7 +58,7 @@ type views struct {
 type watcher struct {
 	node    string // its address, if it is a node
 	some    chan struct{}
-	changed map[shard.ID]struct{} // since the last view; nil if the next is to be whole
+	changed map[shard.ID]struct{} // since the last view; nil before the first, which is whole
 }
 
 func (t *Transport) view() shardView {
@@ -156,8 +156,8 @@ func (s *Server) publishChanges() {
 
 // serveWatch sends the view to a client. If that is a node, the view names it meanwhile, so that
 // all clients find it.
-func (s *Server) serveWatch(c *Conn, h *hello) error {
-	vs, w := &s.views, &watcher{node: h.Address, some: make(chan struct{}, 1)}
+func (s *Server) serveWatch(c *Conn, node string) error {
+	vs, w := &s.views, &watcher{node: node, some: make(chan struct{}, 1)}
 	vs.mu.Lock()
 	vs.watchers[w] = struct{}{}
 	vs.mu.Unlock()
@@ -169,29 +169,22 @@ func (s *Server) serveWatch(c *Conn, h *hello) error {
 	}()
 	signal(s.stale)
 	signal(w.some)
-	return vs.send(s.ctx, c, w, h.Deltas)
+	return vs.send(s.ctx, c, w)
 }
 
-// The least time between two views, so that changes share one.
-const (
-	deltaInterval = 2 * time.Millisecond
-	wholeInterval = 20 * time.Millisecond
-)
+// viewInterval is the least time between two views, so that changes share one.
+const viewInterval = 2 * time.Millisecond
 
 // send writes the view whenever it changes, with pings in between.
-func (vs *views) send(ctx context.Context, c *Conn, w *watcher, deltas bool) (err error) {
+func (vs *views) send(ctx context.Context, c *Conn, w *watcher) (err error) {
 	pings := time.NewTicker(2 * pingInterval)
 	defer pings.Stop()
-	pause := wholeInterval
-	if deltas {
-		pause = deltaInterval
-	}
 	for err == nil {
 		select {
 		case <-w.some:
-			err = c.Send(vs.next(w, deltas))
+			err = c.Send(vs.next(w))
 			c.out = nil // a whole view can be large, and there may be hundreds of watchers
-			timing.Sleep(ctx, pause)
+			timing.Sleep(ctx, viewInterval)
 		case <-pings.C:
 			err = c.WriteFrame(nil)
 		case <-ctx.Done():
@@ -201,7 +194,7 @@ func (vs *views) send(ctx context.Context, c *Conn, w *watcher, deltas bool) (er
 	return err
 }
 
-func (vs *views) next(w *watcher, deltas bool) view {
+func (vs *views) next(w *watcher) view {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	v, ids := vs.node, maps.Keys(vs.shards)
@@ -216,8 +209,6 @@ func (vs *views) next(w *watcher, deltas bool) view {
 			v.Gone = append(v.Gone, id)
 		}
 	}
-	if deltas {
-		w.changed = make(map[shard.ID]struct{})
-	}
+	w.changed = make(map[shard.ID]struct{})
 	return v
 }

@@ -73,7 +73,7 @@ type plan struct {
 	Parallel    int                `json:"parallel,omitempty"`
 	Fresh       []shard.ID         `json:"fresh"` // see stillFresh
 
-	// Release 0.2.0 ignores these, and drops them when it stores a plan.
+	// A plan that release 0.2.0 has stored lacks these.
 	Jobs   []Job      `json:"jobs,omitempty"`   // of self-repair; a pending plan has taken them over
 	Pinned []shard.ID `json:"pinned,omitempty"` // moved by an operator since the last rebalance
 

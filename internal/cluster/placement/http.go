@@ -29,7 +29,7 @@ type Report struct {
 
 	Regions Regions `json:"regions,omitzero"`
 
-	Repair *RepairStatus `json:"repair,omitempty"` // nil from release 0.2.0
+	Repair *RepairStatus `json:"repair,omitempty"`
 
 	Warning string `json:"warning,omitempty"` // about the change that was requested
 }
@@ -82,11 +82,6 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 	states := seen.Shards
 	if asked.refills != nil && len(p.Shards) == 0 && len(states) == 1 {
 		change = nil // one shard on all nodes, which has invited its former voters
-	}
-	if asked.Layout == Spread {
-		if err := checkSpreadSupport(seen); err != nil {
-			return nil, err
-		}
 	}
 	warning := ""
 	if change != nil {

@@ -20,7 +20,7 @@ type Machine struct {
 	Release      string
 	Rules        uint32 // the newest version that it can apply
 
-	// Release 0.2.0 leaves these 0.
+	// A node that takes part in a restore leaves these 0.
 	Started            int64 // differs after a restart
 	DiskFree, DiskSize int64
 }

@@ -83,7 +83,7 @@ func (f *fake) State(_ context.Context, id shard.ID) (State, error) {
 func (f *fake) Observe(ctx context.Context, _ []string) Observation {
 	o := Observation{Machines: map[string]Machine{}, Shards: States(f.Map(), func(id shard.ID) (State, error) { return f.State(ctx, id) })}
 	for _, n := range f.nodes {
-		o.Machines[n.Address] = Machine{Zone: n.Zone, Region: n.Region, Started: 1, Rules: spreadRules}
+		o.Machines[n.Address] = Machine{Zone: n.Zone, Region: n.Region, Started: 1}
 	}
 	return o
 }

@@ -14,10 +14,7 @@ const (
 	Spread = "spread" // every shard keeps a majority when any one region is lost
 )
 
-const (
-	spreadMin   = 3 // the fewest replicas and regions of the spread layout
-	spreadRules = 7 // the rules version of the first release that has it
-)
+const spreadMin = 3 // the fewest replicas and regions of the spread layout
 
 // Regions says how replicas are placed over regions. The zero value is the home layout.
 type Regions struct {
@@ -150,16 +147,6 @@ func (c *Change) setRegions(l *Layout) error {
 	for i := range l.Shards {
 		if err := l.fill(&l.Shards[i], home, cmp.Or(c.Replicas, len(l.Shards[i].Replicas))); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-// checkSpreadSupport refuses the spread layout while a node would undo it as the leader of shard 0.
-func checkSpreadSupport(seen *Observation) error {
-	for _, address := range slices.Sorted(maps.Keys(seen.Machines)) {
-		if m := seen.Machines[address]; m.Rules < spreadRules {
-			return refuse("%s runs release %s, which cannot spread shards over regions; upgrade all nodes first", address, m.Release)
 		}
 	}
 	return nil

@@ -172,13 +172,6 @@ func TestChangesOfASpreadCluster(t *testing.T) {
 	})
 }
 
-func TestSpreadWaitsForTheUpgrade(t *testing.T) {
-	seen := &Observation{Machines: map[string]Machine{"n0": {Rules: spreadRules}, "n1": {Rules: spreadRules - 1, Release: "0.4.0"}}}
-	if err := checkSpreadSupport(seen); err == nil || !strings.Contains(err.Error(), "n1 runs release 0.4.0") {
-		t.Fatal(err)
-	}
-}
-
 func TestViolationsOfTheSpreadLayout(t *testing.T) {
 	for nodes, want := range map[string]string{
 		"eu eu us": "2 of its 3 replicas in the region eu", "eu us us ap": "2 of its 4", "eu us": "1 of its 2",

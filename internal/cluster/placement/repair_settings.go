@@ -18,7 +18,7 @@ const (
 	DefaultSizeLimit = 1536 << 30
 )
 
-// settingsKey is the key of the Settings in the table. Release 0.2.0 leaves it alone.
+// settingsKey is the key of the Settings in the table.
 const settingsKey = "placement/repair"
 
 // Settings are those of self-repair.

@@ -22,7 +22,7 @@ type State struct {
 	// Copied and Total are the bytes of the snapshot that a joining node fetches.
 	Copied int64 `json:"copied,omitempty"`
 	Total  int64 `json:"total,omitempty"`
-	// Wanted is how many voters it should have at least. Releases up to 0.3.0 leave it 0.
+	// Wanted is how many voters it should have at least.
 	Wanted int `json:"wanted,omitempty"`
 	// Problem says why the shard's state is unknown, or why its last step failed.
 	Problem string `json:"problem,omitempty"`

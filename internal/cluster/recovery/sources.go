@@ -67,7 +67,7 @@ func (p *Plan) compareSources(ctx context.Context, order orderFunc, g *group, l 
 		x := &r.Survivors[0]
 		s := Source{Location: location, Entry: x.Last.Index, Term: x.Last.Term, Newest: x.Newest, Detail: x.Detail}
 		if s.Entry == 0 && newest != nil && newest.Logged.IsZero() {
-			s.Detail = "the backup has no log, and may be newer: the replica reports no timestamp, so upgrade its node to compare them"
+			s.Detail = "the backup has no log, and may be newer: the replica reports no timestamp"
 		} else if s.Entry == 0 {
 			s.Detail = "the backup has no log, so it is compared by its time"
 		}
@@ -114,7 +114,7 @@ func isNewer(backup, other *peer.Survivor) bool {
 	if backup.Last.Index == 0 || other.Last.Index == 0 { // a backup without a log has no position
 		return !other.Logged.IsZero() && backup.Newest.After(other.Logged)
 	}
-	if backup.Last.Term == 0 { // a node of release 0.3.0 reports none
+	if backup.Last.Term == 0 { // the backup has recorded none
 		return backup.Last.Index > other.Last.Index && backup.Newest.After(other.Newest)
 	}
 	return other.Before(&backup.Holding)

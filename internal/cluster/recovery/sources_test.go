@@ -35,9 +35,9 @@ func TestWhichSourceIsNewer(t *testing.T) {
 		{"a history that a recovery has discarded", at(2, 9, 9), at(2+termGap, 6, 5), false},
 		{"a backup without a log, and a stale replica", at(0, 0, 9), logged(at(2, 9, 1), 5), true},
 		{"the same, and a replica that has not applied its log", at(0, 0, 9), logged(at(2, 9, 1), 9), false},
-		{"the same, and a replica of an old node", at(0, 0, 9), at(2, 9, 1), false},
+		{"the same, and a replica without a timestamp", at(0, 0, 9), at(2, 9, 1), false},
 		{"an older log than another location's backup", at(2, 9, 5), logged(at(0, 0, 9), 9), false},
-		{"a node that reports no term", at(0, 9, 9), at(2, 5, 5), true},
+		{"a backup without a term", at(0, 9, 9), at(2, 5, 5), true},
 	} {
 		if got := isNewer(c.backup, c.replica); got != c.want {
 			t.Errorf("%s: the backup is newer: %v, want %v", c.name, got, c.want)

@@ -86,7 +86,7 @@ func look(ctx context.Context, c *peer.Client, addresses []string) (*survey, err
 	for _, address := range slices.Sorted(maps.Keys(failures)) {
 		switch err := failures[address]; {
 		case errors.Is(err, peer.ErrIncompatible):
-			return nil, fmt.Errorf("%s is too old for a recovery; upgrade or stop it first: %w", address, err)
+			return nil, fmt.Errorf("%s cannot take part in a recovery; upgrade or stop it first: %w", address, err)
 		case err != nil && running[address]:
 			return nil, fmt.Errorf("other nodes reach %s, but this command does not: %w", address, err)
 		default:

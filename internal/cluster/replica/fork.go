@@ -20,7 +20,6 @@ var ErrForked = fmt.Errorf("%w: it has acknowledged changes that the other repli
 // fork is what is known of a peer whose history contradicts this member's.
 type fork struct {
 	found bool // by this member, and not only by the peer
-	old   bool // it has release 0.3.0 or an earlier one, and cannot be stopped
 }
 
 // compareHistory reports whether the sender of a report is on the other side of a fork.
@@ -28,9 +27,6 @@ func (g *Group) compareHistory(m *Message) bool {
 	p, r := g.peer(m.From), m.report
 	theirs := r.History
 	found := g.history.Contradicts(theirs)
-	if theirs == nil { // the term of its last entry is at least that of the last applied one
-		found = slices.ContainsFunc(g.history.History, func(s Span) bool { return s.Term > r.Last.Term && s.First <= r.Applied })
-	}
 	if last := theirs.last(); g.term != nil && last.Term == g.term.Number && last.Index > g.storage.tail.Index {
 		found = true // the term has had another leader
 	}
@@ -44,7 +40,7 @@ func (g *Group) compareHistory(m *Message) bool {
 		g.opts.Logger.Error("another replica has different committed entries, as after a rollback of a disk; ignoring it",
 			"member", m.Address, "own", g.history.tip(), "other", theirs)
 	}
-	*p = peer{address: m.Address, heard: g.now, fork: &fork{found: found, old: theirs == nil}}
+	*p = peer{address: m.Address, heard: g.now, fork: &fork{found: found}}
 	return true
 }
 
@@ -65,7 +61,7 @@ func (g *Group) reportForks() {
 			r.Fork = forkFound
 		}
 		g.transmit(&Message{To: id, report: r})
-		if g.term == nil || p.fork.old || g.now-p.heard >= electionTicks {
+		if g.term == nil || g.now-p.heard >= electionTicks {
 			continue
 		}
 		g.term.readIndex(func(err error) { // only Poll calls it without an error
@@ -79,8 +75,8 @@ func (g *Group) reportForks() {
 }
 
 // crossesFork reports whether a message of raft must be dropped. It covers the time until the sender's
-// first report, and leaders whose release reports no history.
-func (g *Group) crossesFork(p *peer, m *pb.Message) bool {
+// first report.
+func (g *Group) crossesFork(m *pb.Message) bool {
 	s := g.raft.BasicStatus()
 	if m.GetTerm() < s.GetTerm() {
 		return false
@@ -105,9 +101,6 @@ func (g *Group) crossesFork(p *peer, m *pb.Message) bool {
 			forked = excluded(m.GetLogTerm(), m.GetIndex()) ||
 				slices.ContainsFunc(m.GetEntries(), func(e *pb.Entry) bool { return excluded(e.GetTerm(), e.GetIndex()) })
 		}
-	}
-	if forked && p.report != nil && p.report.History == nil {
-		g.stop(ErrForked)
 	}
 	return forked
 }

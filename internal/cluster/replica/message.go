@@ -53,7 +53,7 @@ type Report struct {
 	clock.Sample
 	Clock clock.Status `json:"clock,omitzero"`
 
-	// See fork.go. Releases up to 0.3.0 report no history.
+	// See fork.go.
 	History History `json:"history,omitempty"` // its tip
 	Fork    string  `json:"fork,omitempty"`
 

@@ -33,7 +33,7 @@ const (
 // NodeOptions configure a Node. Address and Transport must be set.
 type NodeOptions struct {
 	Address   string
-	Transport Transport      // it must not call back, and must drop the messages for release 0.2.0
+	Transport Transport      // it must not call back
 	Clock     *clock.Monitor // that of the groups
 	Random    io.Reader      // default crypto/rand
 }
@@ -322,7 +322,7 @@ func (n *Node) Clock(address string) (s clock.Status, ok bool) {
 	return s, false
 }
 
-// epochOf returns that of another node, or zero if it is down or sends no beats. It accepts a nil receiver.
+// epochOf returns that of another node, or zero if it is down. It accepts a nil receiver.
 func (n *Node) epochOf(address string) epoch {
 	if n == nil {
 		return epoch{}

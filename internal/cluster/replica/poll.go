@@ -32,7 +32,7 @@ func (g *Group) receive(m *Message) {
 		g.reported(m.From, m.report)
 		return
 	}
-	if g.crossesFork(p, m.raft) {
+	if g.crossesFork(m.raft) {
 		return
 	}
 	current := m.raft.GetTerm() >= g.raft.BasicStatus().GetTerm()

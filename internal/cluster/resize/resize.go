@@ -3,7 +3,7 @@
 //
 // A retired node is one that the placement plan lists as drained. That record keeps it out while it
 // still runs, also across restarts. It is deleted once the node is gone and no other has it in its
-// peers, or when Shrink is asked to keep the node. The package uses only requests that release 0.3.0 answers.
+// peers, or when Shrink is asked to keep the node.
 package resize
 
 import (

@@ -187,8 +187,7 @@ func (g *merger) badge(ctx context.Context, shards merge.Shards) (*wire.ServerMe
 		sum.Mentions += m.Badge.GetMentions()
 		sum.Threads += m.Badge.GetThreads()
 		sum.UnreadBlocked += m.Badge.GetUnreadBlocked()
-		least := m.Badge.GetUnread() - m.Badge.GetUnreadBlocked() + uint64(m.Badge.GetThreads())
-		sum.Total += max(m.Badge.GetTotal(), least) // an older node has no total
+		sum.Total += m.Badge.GetTotal()
 	}
 	return &wire.ServerMessage{Badge: sum}, err
 }

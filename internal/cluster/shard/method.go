@@ -62,8 +62,7 @@ func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(
 	})
 }
 
-// CallNode makes one attempt to call a node, which may be this one. Use only an address that the
-// node has announced, because release 0.2.0 takes no such calls.
+// CallNode makes one attempt to call a node, which may be this one.
 func (m Method[In, Out]) CallNode(ctx context.Context, n *Node, address string, in In) (out Out, err error) {
 	err = m.untyped().callNode(ctx, n, address, &in, &out)
 	return out, err

@@ -57,15 +57,15 @@ func check(t *testing.T, err error) {
 
 func TestDirectories(t *testing.T) {
 	for name, x := range map[string]struct {
-		mounts, isolated string // a letter for each node; "-" is an older release, "l" a slow mount of "a", and "f" one that fails
+		mounts, isolated string // a letter for each node; "-" does not answer, "l" a slow mount of "a", and "f" one that fails
 		founds           bool
 	}{
-		"shared":          {"aaa", "...", true},
-		"none is shared":  {"abc", "xxx", false},
-		"one is missing":  {"aab", "..x", false},
-		"during upgrades": {"a--", "...", true},
-		"a slow mount":    {"aal", "...", true},
-		"a late failure":  {"aaf", "...", false},
+		"shared":         {"aaa", "...", true},
+		"none is shared": {"abc", "xxx", false},
+		"one is missing": {"aab", "..x", false},
+		"no answers":     {"a--", "...", true},
+		"a slow mount":   {"aal", "...", true},
+		"a late failure": {"aaf", "...", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testenv.Simulate(t, func(t *testing.T) {

@@ -49,7 +49,7 @@ func (s *Settings) answer(w http.ResponseWriter, _ *http.Request) {
 	_ = json.NewEncoder(w).Encode(s.digests()) // the caller asks again
 }
 
-// Compare returns the sorted names that differ on each of some nodes. It leaves out nodes that do not answer, like those of 0.4.0.
+// Compare returns the sorted names that differ on each of some nodes. It leaves out nodes that do not answer.
 func (s *Settings) Compare(ctx context.Context, nodes Nodes, addresses []string) map[string][]string {
 	own, found := s.digests(), make(map[string][]string)
 	var mu sync.Mutex

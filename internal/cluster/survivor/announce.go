@@ -20,12 +20,8 @@ import (
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/recovery"
-	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/internal/events"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // Several nodes and shards can notice one loss. Shard 0 draws the new incarnation, and remembers the
@@ -38,7 +34,7 @@ const (
 	// followPath, of another shard, takes that incarnation.
 	followPath = "/cluster/recovery/follow"
 
-	// tooOldPath, of any shard, returns a member that may be unable to apply a new incarnation, or "".
+	// tooOldPath, of any shard, returns "". A node of 0.7.0 asks it for a member that cannot apply a new incarnation.
 	tooOldPath = "/cluster/recovery/too-old"
 
 	// lossesKey is the replicated value with the last lossesKept losses.
@@ -67,11 +63,6 @@ func announce(ctx context.Context, client *peer.Client, a member.Announcement) e
 				return fmt.Errorf("shard %d has no leader", r.From)
 			}
 		}
-		if !slices.Equal(known, shards) { // for the same reason, no shard begins unless all can follow
-			if err := eachShard(known, func(id shard.ID) error { return checkReleases(ctx, client, id) }); err != nil {
-				return err
-			}
-		}
 		var to parley.Incarnation
 		if err := post(ctx, client, shard.Meta, lossPath, a, &to); err != nil || (to == given && slices.Equal(known, shards)) {
 			return err
@@ -93,38 +84,11 @@ func eachShard(shards shard.Map, do func(shard.ID) error) error {
 	return errors.Join(failures...)
 }
 
-// checkReleases asks a shard's leader, which also knows the members that are down.
-func checkReleases(ctx context.Context, client *peer.Client, id shard.ID) error {
-	var old string
-	err := post(ctx, client, id, tooOldPath, true, &old)
-	switch {
-	case errors.Is(err, member.ErrTooOld): // a leader of release 0.3.0 cannot say
-		return nil
-	case old != "":
-		return fmt.Errorf("%s has release 0.2.0, or has not reported another: %w", old, member.ErrTooOld)
-	}
-	return err
-}
-
-// tooOld returns a member that may have release 0.2.0. None has if the store's rules version is newer than that release.
-func tooOld(members []replica.MemberStatus, stored uint32) string {
-	for _, m := range members {
-		if stored < recoveryRules && (m.Report == nil || m.Report.Rules < recoveryRules) {
-			return m.Address
-		}
-	}
-	return ""
-}
-
 func follow(ctx context.Context, client *peer.Client, id shard.ID, to parley.Incarnation) error {
 	if id == shard.Meta {
 		return nil
 	}
-	err := post(ctx, client, id, followPath, to, new(bool))
-	if errors.Is(err, member.ErrTooOld) { // release 0.3.0 only gives the pull feed fewer gaps
-		return post(ctx, client, id, recovery.IncarnationPath, to, new([]string))
-	}
-	return err
+	return post(ctx, client, id, followPath, to, new(bool))
 }
 
 func post(ctx context.Context, client *peer.Client, id shard.ID, path string, in, out any) error {
@@ -145,8 +109,6 @@ func post(ctx context.Context, client *peer.Client, id shard.ID, path string, in
 	switch {
 	case err != nil:
 		return fmt.Errorf("shard %d: %w", id, err)
-	case r.StatusCode == http.StatusNotFound:
-		return fmt.Errorf("the leader of shard %d: %w", id, member.ErrTooOld)
 	case r.StatusCode != http.StatusOK:
 		return fmt.Errorf("shard %d: %s", id, bytes.TrimSpace(answer))
 	}
@@ -156,15 +118,7 @@ func post(ctx context.Context, client *peer.Client, id shard.ID, path string, in
 // ServeLosses adds the routes for AnnounceLosses to the leader's handler.
 func (s Leader) ServeLosses(mux *http.ServeMux) {
 	serveJSON(mux, lossPath, s.incarnationAfter)
-	serveJSON(mux, tooOldPath, func(context.Context, bool) (string, error) {
-		g := s.Term.Group()
-		if g == nil {
-			return "", term.ErrLeaderChanged
-		}
-		var stored uint32
-		s.Term.Store.Engine().View(s.Term.Store.ID, func(v *engine.View) { stored = rules.VersionOf(v.Find(rules.VersionKey)) })
-		return tooOld(g.Status().Members, stored), nil
-	})
+	serveJSON(mux, tooOldPath, func(context.Context, bool) (string, error) { return "", nil })
 	serveJSON(mux, followPath, func(ctx context.Context, to parley.Incarnation) (bool, error) {
 		if s.Term.Store.Engine().Incarnation() == to {
 			return true, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -23,9 +22,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shared"
 	"github.com/parleychat/parley/internal/cluster/term"
 )
-
-// recoveryRules is the rules version of the first release that can change the incarnation in the log.
-const recoveryRules = 5
 
 // Leader is the part of a shard's leader in a recovery.
 type Leader struct {
@@ -91,15 +87,8 @@ func answerJSON(w http.ResponseWriter, out any, err error) {
 // It returns the IDs of the shard's API keys, or nil if they may be as old as a survivor.
 func (s Leader) changeIncarnation(ctx context.Context, to parley.Incarnation) (keys []string, err error) {
 	t, e := s.Term, s.Term.Store.Engine()
-	g := t.Group()
-	if g == nil {
+	if t.Group() == nil {
 		return nil, term.ErrLeaderChanged
-	}
-	for _, m := range g.Status().Members {
-		if m.Reachable && m.Report != nil && m.Report.Rules < recoveryRules {
-			return nil, fmt.Errorf("%w: %s (release %s) is too old for a recovery; upgrade or stop it first",
-				parley.NotAllowed, m.Address, m.Report.Release)
-		}
 	}
 	if e.Incarnation() != to {
 		err = t.PauseFor(ctx, func(*chat.Service) error {

@@ -16,7 +16,7 @@ import (
 
 var (
 	callDevices = shard.Method[[]parley.UserID, map[parley.UserID]recipient]{Name: "notify.devices"}
-	// The reply has each user's unread messages. After 0.2.0 it continues with a 1 for each user who
+	// The reply has each user's unread messages. It continues with a 1 for each user who
 	// has mentions, and then with the time in microseconds at which their first mute ends, or 0.
 	callBadges = shard.Method[[]parley.Identity, []uint64]{Name: "notify.badges"}
 )
@@ -40,28 +40,13 @@ type recipient struct {
 	Partitions shard.Set // of their conversations; nil means all
 	Keyless    bool      // none of their devices has keys for encryption
 
-	// TopicDevices has those of Devices with an APNs topic, only between shards. A shard of 0.6.0 would drop the
-	// topic and notify another app, so it must not see them.
+	// TopicDevices is where a shard of 0.7.0 sends the devices that have an APNs topic.
 	TopicDevices []chat.PushTarget
 
 	info chat.UserInfo // only with Devices
 }
 
-// packed returns the form that is sent to another shard.
-func (r recipient) packed() recipient {
-	all := r.Devices
-	r.Devices = nil
-	for _, t := range all {
-		if t.Topic == "" {
-			r.Devices = append(r.Devices, t)
-		} else {
-			r.TopicDevices = append(r.TopicDevices, t)
-		}
-	}
-	return r
-}
-
-// unpacked reverses packed.
+// unpacked returns a recipient whose devices are all in Devices.
 func (r recipient) unpacked() recipient {
 	r.Devices, r.TopicDevices = append(r.Devices, r.TopicDevices...), nil
 	return r
@@ -105,7 +90,7 @@ func joinShards(s *chat.Service, addresses *chat.PushAddresses) *shards {
 				if err != nil {
 					return nil, err
 				}
-				found[u] = recipient{Devices: devices, Partitions: set, Keyless: !chat.KeysOf(s).HasKeys(u)}.packed()
+				found[u] = recipient{Devices: devices, Partitions: set, Keyless: !chat.KeysOf(s).HasKeys(u)}
 			}
 		}
 		return found, nil
@@ -255,11 +240,10 @@ func (s *shards) addTotals(ctx context.Context, d *draft) {
 		asked := in(r)
 		for i, who := range asked {
 			t, n, changes := d.totals[who.User], len(asked), time.Time{}
-			detailed := len(reply) >= 3*n
-			if detailed && reply[2*n+i] != 0 {
+			if reply[2*n+i] != 0 {
 				changes = time.UnixMicro(int64(reply[2*n+i]))
 			}
-			t.add(reply[i], !detailed || reply[n+i] != 0, changes)
+			t.add(reply[i], reply[n+i] != 0, changes)
 			d.totals[who.User] = t
 		}
 	})

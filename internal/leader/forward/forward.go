@@ -70,7 +70,7 @@ func (f *Forwarder) destination(who parley.Identity, q *wire.Request) (parley.Pa
 	case q.Send != nil, q.Typing != nil: // every gateway routes them, and they depend on their session
 		return 0, false
 	case q.State != nil, q.SearchMessages != nil, q.SendDirectNote != nil, q.Control != nil, q.Silence != nil:
-		return 0, false // any shard serves them, through calls that an owner of 0.4.0 knows too
+		return 0, false // any shard serves them
 	}
 	_, id := requests.Target(q)
 	if len(id) != len(parley.ConversationID{}) {

@@ -31,7 +31,7 @@ type batchRequest struct {
 }
 
 // batchCall returns an encoded wire.ReadResult for each of the first reads.
-var batchCall = shard.Method[batchRequest, [][]byte]{Name: "leader.read-batch", Optional: true}
+var batchCall = shard.Method[batchRequest, [][]byte]{Name: "leader.read-batch"}
 
 // placedRead is an encoded wire.Read, and the partition of its conversation.
 type placedRead struct {

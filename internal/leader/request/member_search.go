@@ -48,7 +48,7 @@ type foundMember struct {
 	Rank                   int
 }
 
-var memberSearchCall = shard.Method[memberQuery, memberPage]{Name: "leader.search-members", Optional: true}
+var memberSearchCall = shard.Method[memberQuery, memberPage]{Name: "leader.search-members"}
 
 func (h memberSearch) HandleSearchMembers(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.SearchMembers

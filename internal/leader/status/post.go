@@ -67,7 +67,7 @@ func postOf(n *shard.Node) *post {
 	})
 }
 
-// add records a new subscription, and returns its inbox, or nil if one of the nodes has none.
+// add records a new subscription, and returns its inbox, or nil if the node has no address.
 func (p *post) add(of *publisher, q *update) *inbox {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -76,7 +76,7 @@ func (p *post) add(of *publisher, q *update) *inbox {
 		p.checking = true
 		go p.check()
 	}
-	if q.Node == 0 || p.node.Address() == "" {
+	if p.node.Address() == "" {
 		return nil
 	}
 	b := p.inboxes[q.Node]

@@ -12,8 +12,8 @@ import (
 
 var ann, bob = parley.UserID{2}, parley.UserID{3}
 
-// fleet has two leaders on node 0 that watch ann and bob, whose homes are on node 1. Node 2 is of
-// release 0.2.0. The clock is simulated.
+// fleet has two leaders on node 0 that watch ann and bob, whose homes are on node 1. Node 2 takes no
+// calls as a whole. The clock is simulated.
 type fleet struct {
 	*testing.T
 	nodes      *shardtest.Fleet

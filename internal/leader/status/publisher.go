@@ -35,13 +35,13 @@ type update struct {
 	New         bool        // replaces the shard's previous subscription
 	Recovering  bool        // with New: the previous one failed
 	Add, Remove []parley.UserID
-	Node        uint64 // identifies the subscriber's node; 0 from release 0.2.0
+	Node        uint64 // identifies the subscriber's node
 }
 
 type changes struct {
 	Status Fetched // of the added users, and of those who have changed
 	Blocks [][2]parley.UserID
-	Inbox  inboxID // zero from release 0.2.0
+	Inbox  inboxID // zero if the node has no address
 }
 
 const (

@@ -35,7 +35,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -270,7 +269,7 @@ func (r *clusterRestore) meet(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--cluster-listen: %w", err)
 	}
-	at = peer.AnswerStatus(at, r.self(), release.Version(), r.status)
+	at = peer.AnswerStatus(at, r.self(), r.status)
 	server := &http.Server{Handler: r, ReadHeaderTimeout: headerTimeout, ErrorLog: slog.NewLogLogger(r.Logger.Handler(), slog.LevelDebug)}
 	r.transport = &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return r.tls.Dial(ctx, r.coordinator())

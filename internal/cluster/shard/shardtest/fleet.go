@@ -36,12 +36,12 @@ type host struct {
 	stop  context.CancelFunc
 }
 
-// NewFleet returns nodes without leaders. Those that are listed as old take no calls for a whole node.
-func NewFleet(t testing.TB, m shard.Map, nodes int, old ...int) *Fleet {
+// NewFleet returns nodes without leaders. Those that are listed as unnamed have no address, and take no calls for a whole node.
+func NewFleet(t testing.TB, m shard.Map, nodes int, unnamed ...int) *Fleet {
 	f := &Fleet{t: t, shards: m, hosts: map[string]*host{}, calls: map[string]int{}}
 	for i := range nodes {
 		link := fleetLink{f, ""}
-		if !slices.Contains(old, i) {
+		if !slices.Contains(unnamed, i) {
 			link.address = "node" + strconv.Itoa(i)
 		}
 		n := shard.NewNode(link)

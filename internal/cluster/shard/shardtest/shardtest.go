@@ -31,7 +31,7 @@ func New(t testing.TB, m shard.Map) *Cluster {
 }
 
 // Lead starts a leader for a range, in place of the shard's previous one. It leaves the map as it is.
-// Like a leader of release 0.2.0, it takes no calls for a whole node; see Fleet for those that do.
+// It takes no calls for a whole node; see Fleet for those that do.
 func (c *Cluster) Lead(r shard.Range) *shard.Peers {
 	c.Stop(r.From)
 	p := shard.NewPeers(r, c)
