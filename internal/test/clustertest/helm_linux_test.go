@@ -36,7 +36,7 @@ func TestHelm(t *testing.T) {
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
 			if scenario.name == "upgrade" {
-				if _, err := server.Output(exec.Command(repository+"scripts/released-server.sh", "0.3.0")); err != nil {
+				if _, err := server.Output(exec.Command(repository+"scripts/released-server.sh", previousRelease())); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -60,7 +60,7 @@ func (r *release) replicas() int {
 }
 
 func helmUpgrade(t *testing.T) {
-	r := install(t, map[string]any{"mode": "cluster", "shards": 2, "gateways.replicas": 1, "image.tag": "0.3.0"})
+	r := install(t, map[string]any{"mode": "cluster", "shards": 2, "gateways.replicas": 1, "image.tag": previousRelease()})
 	l := r.load(2)
 	r.expectRelease(true)
 	r.upgrade(map[string]any{"image.tag": currentImage})
@@ -72,7 +72,7 @@ func helmUpgrade(t *testing.T) {
 func (r *release) expectRelease(old bool) {
 	for _, a := range r.Client.Ask(r.t.Context(), r.Peers) {
 		r.must(a.Err)
-		if own := a.Status.Node(a.Address); strings.Contains(own.Release, "0.3.0") != old {
+		if own := a.Status.Node(a.Address); strings.Contains(own.Release, previousRelease()) != old {
 			r.t.Fatalf("%s runs release %s", a.Address, own.Release)
 		}
 	}
