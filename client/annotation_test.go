@@ -11,22 +11,16 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-func TestOlderServerGetsNoAnnotationsOrThreads(t *testing.T) {
-	s, id, ctx := newServer(t), room(1), t.Context()
+func TestPreviewLinkNeedsTheFetcher(t *testing.T) {
+	s := newServer(t)
 	d := start(t, testOptions(s, wire.Binary, nil))
 	e := s.greetWithFeatures(state(1, 1, 1, 1, 1, 0))
 	d.untilSynced()
-	text, poll, _ := PollMessage(NewPoll{Question: "q", Options: []string{"a", "b"}})
-	errorOf := func(_ any, err error) error { return err }
-	for i, err := range []error{
-		d.PinMessage(ctx, id, 1, true), d.Vote(ctx, id, 1, 0), d.FollowThread(ctx, id, 1, true), d.MarkThreadRead(id, 1, 0),
-		errorOf(d.SendWith(id, parley.KindText, []byte(text), poll)),
-		errorOf(d.SendWith(id, parley.KindText, []byte("reply"), Extras{Thread: 1})),
-		errorOf(d.PreviewLink(ctx, id, "https://news.example/", PreviewOptions{})),
-	} {
-		if !errors.Is(err, parley.Unsupported) {
-			t.Errorf("error %d is %v", i, err)
-		}
+	if _, err := d.PreviewLink(t.Context(), room(1), "https://news.example/", PreviewOptions{}); !errors.Is(err, parley.Unsupported) {
+		t.Errorf("got %v, want parley.Unsupported", err)
+	}
+	if features, known := d.Features(); !known || !slices.Equal(features, []string{FeatureCards, FeatureControls}) {
+		t.Errorf("features %v, %v", features, known)
 	}
 	e.quiet()
 }

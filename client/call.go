@@ -62,10 +62,6 @@ func (c *Client) callOnce(ctx context.Context, request func() *wire.Request, tak
 	abandoned := false // guarded by c.mu
 	var taken *pending // the change that holds the answer
 	q := request()
-	if r := c.unsupportedCall(q); r != nil {
-		c.mu.Unlock()
-		return r
-	}
 	s.calls++
 	s.ask(q, func(m *wire.ServerMessage) {
 		s.calls--

@@ -74,34 +74,6 @@ func TestLocationMessage(t *testing.T) {
 	}
 }
 
-func TestOlderServerGetsNoCards(t *testing.T) {
-	s := newServer(t)
-	d := start(t, testOptions(s, wire.Binary, nil))
-	d.send(room(1), "one")
-	queued := []Draft{d.sendWith("card", Extras{Card: offer}), d.sendWith("all", Extras{MentionsEveryone: true})}
-	d.send(room(1), "two")
-	e := s.greetSynced(77, 5, state(1, 0, 1, 0, 0, 0))
-	e.sent(e.expectSend(77, 1, "one"), 1)
-	e.sent(e.expectSend(77, 2, "two"), 2)
-	errs := []error{
-		d.EditWith(t.Context(), room(1), 1, MessageChange{Card: new("")}),
-		d.Control(t.Context(), room(1), ControlChange{Frozen: new(true)}),
-	}
-	for _, draft := range queued {
-		_, err := d.SendWith(room(1), draft.Kind, draft.Body, draft.Extras)
-		errs = append(errs, err, d.untilStatus(draft.ID, Failed).Err())
-	}
-	for i, err := range errs {
-		if !errors.Is(err, parley.Unsupported) {
-			t.Errorf("error %d is %v", i, err)
-		}
-	}
-	if features, known := d.Features(); len(features) > 0 || !known {
-		t.Errorf("features %v, %v", features, known)
-	}
-	e.quiet()
-}
-
 func TestNoticesAndCardsAreStored(t *testing.T) {
 	s, path, id := newServer(t), filepath.Join(t.TempDir(), "s.db"), room(1)
 	d := start(t, testOptions(s, wire.JSON, openFile(t, path)))

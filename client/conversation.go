@@ -158,10 +158,10 @@ func (c *Client) tallyOf(v *conversation, m *Message, ordinal uint64) tally {
 		ordinal: parley.Ordinal(ordinal), counts: m.Kind.Counts() && !m.ThreadOnly, own: m.From == c.meta.User && m.From != "",
 		names: m.From != c.meta.User && (m.MentionsEveryone || slices.Contains(m.Mentions, c.meta.User)),
 	}
-	if c.meta.Waiting && c.blocks(m.From) {
+	if c.blocks(m.From) {
 		t.blocked, t.names = t.counts && !m.Deleted, false
 	}
-	if m.ThreadOnly && c.meta.Waiting {
+	if m.ThreadOnly {
 		t.names = false // its thread counts it
 	}
 	if v.Kind == parley.Channel && v.Role == parley.RoleMember {

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"path/filepath"
 	"runtime"
@@ -198,16 +197,4 @@ func TestForbiddenIsNotRevoked(t *testing.T) {
 	o, _ := numbered(s)
 	d := start(t, o)
 	event(d, func(x Stopped) bool { return isLogin(x.Err) && !errors.Is(x.Err, ErrRevoked) })
-}
-
-// A reader of an older version takes the file of this one.
-func TestMetaStaysReadable(t *testing.T) {
-	b, err := json.Marshal(Meta{Device: parley.DeviceID{1}, NextDraft: 3})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var old struct{ NextDraft uint64 }
-	if err := json.Unmarshal(b, &old); err != nil || old.NextDraft != 3 {
-		t.Fatal(old, err)
-	}
 }

@@ -23,7 +23,6 @@ func (c *Client) Send(id parley.ConversationID, kind parley.Kind, body []byte) (
 // SendWith is Send of a message that answers another, was forwarded, mentions members or
 // shows files, or carries metadata. Metadata above parley.MetadataMax is parley.TooLarge, and
 // metadata that is not a JSON object parley.BadRequest. A malformed or oversized card is parley.BadCard.
-// A draft that needs a feature which the server lacks is parley.Unsupported, here or once that is known.
 func (c *Client) SendWith(id parley.ConversationID, kind parley.Kind, body []byte, extras Extras) (Draft, error) {
 	if !kind.BySender() {
 		return Draft{}, fmt.Errorf("client: %w: clients cannot send messages of kind %v", parley.BadRequest, kind)
@@ -86,9 +85,6 @@ func (c *Client) fits(id parley.ConversationID, kind parley.Kind, body []byte, e
 	}
 	if err := c.fitsCard(body, extras); err != nil {
 		return err
-	}
-	if r := c.unsupportedDraft(&extras); r != nil {
-		return r
 	}
 	if c.encrypted(id) && extras.CardType() == card.Poll { // the server cannot tell that it is a poll
 		if v := c.conversations[id]; v.Controls.Permissions[parley.MayPoll] != 0 && !v.May.Has(parley.MayPoll) {

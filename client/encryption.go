@@ -77,7 +77,7 @@ func (c *Client) awaitEncrypt(ctx context.Context, id parley.ConversationID) err
 }
 
 // encrypt turns on encryption, along with the other changes in q, and checks the result,
-// because an older server ignores the flag.
+// because the server is not trusted.
 func (c *Client) encrypt(ctx context.Context, q *wire.Describe) (Conversation, error) {
 	if c.layer == nil {
 		return Conversation{}, errCannotEncrypt

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -91,7 +92,7 @@ func (c *Client) PreviewLink(ctx context.Context, id parley.ConversationID, link
 	if _, err := c.waitOnline(ctx); err != nil {
 		return LinkPreview{}, err
 	}
-	off := c.unsupported(FeatureLinkPreviews) != nil
+	off := !slices.Contains(c.welcome.GetFeatures(), FeatureLinkPreviews)
 	c.mu.Unlock() // waitOnline has locked it
 	if off {
 		return LinkPreview{}, &Refusal{Code: parley.Unsupported, Message: "the server runs without --link-previews"}

@@ -97,9 +97,6 @@ func (c *Client) Badge(ctx context.Context) (b Badge, err error) {
 		if w := m.Badge; w != nil {
 			b = Badge{Unread: w.Unread, Conversations: int(w.Conversations), Mentions: int(w.Mentions), Threads: int(w.Threads)}
 			b.Total = w.Total
-			if !c.meta.Waiting { // an older server sends no total
-				b.Total = w.Unread + uint64(w.Threads)
-			}
 		}
 	})
 	return b, err

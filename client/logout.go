@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -153,11 +152,7 @@ func (c *Client) dueAllMarks() bool {
 
 // withdraw stops the client with the reply, because another connection would register the device again.
 func (c *Client) withdraw(ctx context.Context) error {
-	err := c.call(ctx, &wire.Request{WithdrawDevice: &wire.WithdrawDevice{}}, true, func(*wire.ServerMessage) { c.giveUp(ErrLoggedOut) })
-	if errors.Is(err, parley.Unsupported) || errors.Is(err, parley.BadRequest) {
-		return nil // an older server keeps the device
-	}
-	return err
+	return c.call(ctx, &wire.Request{WithdrawDevice: &wire.WithdrawDevice{}}, true, func(*wire.ServerMessage) { c.giveUp(ErrLoggedOut) })
 }
 
 // wipe empties the store of a client whose goroutines have ended.

@@ -113,7 +113,7 @@ type Quote struct {
 }
 
 // ReportQuotes is Report for encrypted messages, which the operator cannot read. Unlike the reason, a
-// quote is in no event, and is erased with its author's messages. A server of version 0.2 ignores it.
+// quote is in no event, and is erased with its author's messages.
 func (c *Client) ReportQuotes(ctx context.Context, id parley.ConversationID, reason string, quotes ...Quote) error {
 	q := &wire.Report{Conversation: id[:], Reason: reason}
 	for _, quote := range quotes {

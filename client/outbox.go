@@ -167,16 +167,11 @@ func (c *Client) turn(s *session, l *lane, now time.Time) bool {
 	if d.generation > c.applied || s.gate(l) != layer.Open || c.awaitsComparison(d) {
 		return false
 	}
-	unsupported := c.unsupportedDraft(&d.Extras)
-	if l.inFlight > 0 && (l.slow || unsupported != nil) {
+	if l.inFlight > 0 && l.slow {
 		return false
 	}
 	d.earlier = d.earlier || d.written
-	d.written = unsupported == nil
-	if unsupported != nil {
-		c.refusedSend(s, l, d, unsupported)
-		return true
-	}
+	d.written = true
 	l.sent++
 	l.inFlight++
 	s.sends++

@@ -34,7 +34,7 @@ const pushTopicMax = 255
 func (c *Client) Push() Push { return Push{c} }
 
 // Register sets the device's address, in place of any earlier one. It returns
-// parley.Unsupported if the server does not offer the provider, or topics.
+// parley.Unsupported if the server does not offer the provider.
 func (p Push) Register(ctx context.Context, a parley.PushAddress) error {
 	switch {
 	case a.Provider == 0:

@@ -138,8 +138,7 @@ func (c *Client) sendPlaceholder(ctx context.Context, id parley.ConversationID, 
 			err = d.Err()
 		}
 	}
-	if errors.Is(err, parley.Encrypted) || errors.Is(err, parley.Unsupported) ||
-		errors.Is(err, parley.TooLarge) || errors.Is(err, parley.Rejected) {
+	if errors.Is(err, parley.Encrypted) || errors.Is(err, parley.TooLarge) || errors.Is(err, parley.Rejected) {
 		return 0, nil
 	}
 	return d.Seq, err
@@ -219,7 +218,7 @@ func (w *ReplyWriter) run(ctx context.Context) {
 		case errors.Is(err, parley.WrongOffset) && sent > 0:
 			sent = 0
 			continue
-		case errors.Is(err, parley.Encrypted), errors.Is(err, parley.BadRequest): // FinishWith has another way
+		case errors.Is(err, parley.Encrypted): // FinishWith has another way
 			return
 		case err != nil:
 			w.end(err)
@@ -278,9 +277,7 @@ func (w *ReplyWriter) FinishWith(ctx context.Context, text string) error {
 		return fmt.Errorf("client: text is not valid UTF-8: %w", parley.BadRequest)
 	case err == nil && w.seq != 0:
 		err = c.done(ctx, &wire.Request{FinishText: &wire.FinishText{Conversation: id[:], Seq: uint64(w.seq), Text: text}}, true)
-		if errors.Is(err, parley.BadRequest) { // the server is older than streaming, and has stored an empty message
-			return c.EditText(ctx, id, w.seq, text)
-		} else if !errors.Is(err, parley.Encrypted) {
+		if !errors.Is(err, parley.Encrypted) {
 			return err
 		}
 	case err != nil && !errors.Is(err, parley.Encrypted):

@@ -44,7 +44,7 @@ type SearchOptions struct {
 // SearchResult is one page of a search.
 type SearchResult struct {
 	// Hits are newest first, also across results, and no message comes twice. A later result can have newer
-	// ones if the server is older than 0.6, or within one conversation whose imported dates are out of order.
+	// ones within one conversation whose imported dates are out of order.
 	Hits    []SearchHit
 	Cursor  *SearchCursor // nil after the last page
 	Skipped SearchSkipped
@@ -138,7 +138,7 @@ func (s *search) fill(ctx context.Context) error {
 			}
 		}
 		err := s.ask(ctx)
-		if errors.Is(err, ErrInterrupted) || errors.Is(err, parley.Unsupported) {
+		if errors.Is(err, ErrInterrupted) {
 			s.asking, s.plain, s.skipped.Offline = false, true, true
 		} else if err != nil {
 			return err
@@ -159,7 +159,7 @@ func (s *search) settled() (n int) {
 	switch {
 	case !s.asking, !s.o.Conversation.IsZero(): // a conversation's encrypted messages are its newer ones
 		return len(s.found)
-	case s.plainHits() >= s.o.Limit: // also ends the result if the server does not sort
+	case s.plainHits() >= s.o.Limit: // also ends the result if the server names no time
 		return s.o.Limit
 	}
 	for !s.reached.IsZero() && n < len(s.found) && !sentAt(&s.found[n].Message).Before(s.reached) {

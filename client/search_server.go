@@ -141,9 +141,6 @@ func (s *search) ask(ctx context.Context) error {
 	if !s.c.reachable(ctx) {
 		return ErrInterrupted
 	}
-	if features, _ := s.c.Features(); s.query == "" && !slices.Contains(features, "sorted_search") {
-		return parley.Unsupported
-	}
 	q := &wire.SearchMessages{
 		Query: s.query, Conversation: mediaScope(s.o.Conversation), Sender: s.o.Sender, Kind: wire.Kind(s.o.Kind),
 		Since: max(microsOf(s.o.Since), 0), Cursor: s.server, Limit: uint32(s.o.Limit), Archive: s.o.Archive,

@@ -26,8 +26,6 @@ func (c *Client) MarkThreadRead(id parley.ConversationID, root, seq parley.Seq) 
 		err = fmt.Errorf("%w: message %d of conversation %v", ErrUnknown, root, id)
 	case len(v.ThreadMarks) >= marksMax && v.ThreadMarks[root] == 0:
 		err = fmt.Errorf("client: the marks of %d threads are not sent yet: %w", len(v.ThreadMarks), parley.Overloaded)
-	case c.unsupported(FeatureThreads) != nil:
-		err = c.unsupported(FeatureThreads)
 	case seq == 0:
 		c.markThread(v, root, v.Last)
 	default:
@@ -96,9 +94,6 @@ func (c *Client) sendThreadMarks(s *session) {
 	maps.DeleteFunc(c.threadMarked, func(v *conversation, _ bool) bool { return len(v.ThreadMarks) == 0 || c.conversations[v.ID] != v })
 	switch {
 	case len(c.threadMarked) == 0 || s.markingThreads || c.meta.Restoring:
-		return
-	case c.unsupported(FeatureThreads) != nil: // that server would take them for marks of the conversation
-		clear(c.threadMarked)
 		return
 	case time.Now().Before(s.marksAt):
 		c.attend(s.marksAt)

@@ -162,22 +162,6 @@ func answering(status int, contentType, body string) middlebox {
 
 var portal = answering(http.StatusOK, "text/html", "<h1>Sign in to the Wi-Fi</h1>")
 
-// withoutTus hides the offset, as releases up to 0.6.0 have none.
-type withoutTus struct{ http.ResponseWriter }
-
-func (w withoutTus) WriteHeader(status int) {
-	w.Header().Del("Upload-Offset")
-	w.ResponseWriter.WriteHeader(status)
-}
-
-func released(s *fileServer, n int, w http.ResponseWriter, r *http.Request) {
-	if r.Method == http.MethodPut {
-		passOn(s, n, withoutTus{w}, r)
-	} else {
-		answering(http.StatusMethodNotAllowed, "application/problem+json", "{}")(s, n, w, r)
-	}
-}
-
 // unheard stores what arrives, and loses the answer.
 type unheard struct{ http.ResponseWriter }
 
@@ -202,7 +186,6 @@ func TestRequestsOfAnUpload(t *testing.T) {
 		}
 	}
 	patch := func(_ int, r *http.Request) bool { return r.Method == http.MethodPatch }
-	first := func(n int, _ *http.Request) bool { return n == 1 }
 	for name, c := range map[string]struct {
 		size int
 		box  middlebox
@@ -219,10 +202,7 @@ func TestRequestsOfAnUpload(t *testing.T) {
 		"portal's redirect":        {small, at(1, answering(302, "text/html", "")), "PUT HEAD PATCH"},
 		"portal at the last piece": {large, at(4, portal), "HEAD PATCH PATCH PATCH HEAD PATCH"},
 		"time-out":                 {small, at(1, answering(408, "application/problem+json", "{}")), "PUT HEAD PATCH"},
-		"0.6.0, small":             {small, released, "PUT"},
-		"0.6.0, large":             {large, released, "HEAD PUT"},
-		"0.6.0, lost answer":       {small, either(first, lost, released), "PUT HEAD PUT"},
-		"0.6.0 after a failover":   {large, either(first, passOn, released), "HEAD PATCH PUT"},
+		"proxy without PATCH":      {large, either(patch, answering(405, "text/html", "no"), passOn), "HEAD PATCH PUT"},
 		"firewall without PATCH":   {large, either(patch, answering(403, "text/html", "no"), passOn), "HEAD PATCH PUT"},
 	} {
 		serveFile(t, name, c.size, c.box, func(t *testing.T, s *fileServer) {

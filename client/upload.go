@@ -2,12 +2,10 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/parleychat/parley"
@@ -76,7 +74,7 @@ func (u *upload) step(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = answer.Body.Close() }() // it was only read
-	if offset, ok := u.offsetIn(answer, method); ok {
+	if offset, ok := u.offsetIn(answer); ok {
 		return u.moveTo(offset, method)
 	}
 	status := answer.StatusCode
@@ -119,20 +117,12 @@ func (u *upload) send(ctx context.Context, method string, length int64) (*http.R
 }
 
 // offsetIn returns the offset that Parley has confirmed. A captive portal's page is no confirmation.
-func (u *upload) offsetIn(answer *http.Response, method string) (int64, bool) {
+func (u *upload) offsetIn(answer *http.Response) (int64, bool) {
 	if answer.StatusCode/100 != 2 {
 		return 0, false
 	}
-	if offset, err := strconv.ParseInt(answer.Header.Get("Upload-Offset"), 10, 64); err == nil {
-		return offset, offset >= 0 && offset <= u.size
-	}
-	// Releases up to 0.6.0 name no offset. They answer 201, or 200 to a repeat, without a body.
-	marked := strings.Contains(strings.Join(answer.Header.Values("Access-Control-Expose-Headers"), ","), "Content-Range")
-	if method != http.MethodPut || (answer.StatusCode != http.StatusCreated && !marked) {
-		return 0, false
-	}
-	_, err := io.ReadFull(answer.Body, make([]byte, 1))
-	return u.size, errors.Is(err, io.EOF)
+	offset, err := strconv.ParseInt(answer.Header.Get("Upload-Offset"), 10, 64)
+	return offset, err == nil && offset >= 0 && offset <= u.size
 }
 
 func (u *upload) moveTo(offset int64, method string) error {
@@ -162,7 +152,7 @@ func (u *upload) refused(answer *http.Response) error {
 	case status == http.StatusUnprocessableEntity && u.resumed: // a power cut may have torn the server's part
 		u.resumed = false
 		return refusal
-	case status == http.StatusConflict: // the offset has changed, or a release up to 0.6.0 still waits for the last attempt
+	case status == http.StatusConflict: // the offset has changed
 		refusal.Code = parley.Overloaded
 		return refusal
 	case status == http.StatusRequestEntityTooLarge:

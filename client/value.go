@@ -65,7 +65,7 @@ type Extras struct {
 	// MentionsEveryone counts as a mention of every other member of a group. It needs parley.MayMentionEveryone.
 	MentionsEveryone bool `json:",omitempty"`
 
-	// Markdown says that the body of a text message is Markdown. Edits keep it. Older apps and servers ignore it.
+	// Markdown says that the body of a text message is Markdown. Edits keep it.
 	Markdown bool `json:",omitempty"`
 
 	// Thread is the root of the thread that the message replies in, or 0. With ThreadOnly, the reply is unread only there, and

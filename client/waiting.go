@@ -15,7 +15,7 @@ func (c Conversation) TotalUnread() uint64 {
 	return n
 }
 
-// adoptWaiting has everything synced once, because the states of an older server or SDK lack the permissions for threads and polls,
+// adoptWaiting has everything synced once, because the states in an older store lack the permissions for threads and polls,
 // and the mentions in threads. c.mu is held.
 func (c *Client) adoptWaiting(features []string) {
 	offered := slices.Contains(features, FeatureWaiting)
@@ -55,7 +55,7 @@ func (c *Client) blocks(user string) bool {
 // but not their versions, so the server pushes nothing. c.mu is held.
 func (c *Client) blocksChanged() {
 	c.blocked = nil
-	if !c.meta.Waiting || c.session == nil {
+	if c.session == nil {
 		return
 	}
 	for id, v := range c.conversations {

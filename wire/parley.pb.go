@@ -1453,7 +1453,7 @@ type Send struct {
 	Streaming        bool                   `protobuf:"varint,12,opt,name=streaming,proto3" json:"streaming,omitempty"`                                       // a placeholder of KIND_TEXT without text; see AppendText
 	Card             string                 `protobuf:"bytes,13,opt,name=card,proto3" json:"card,omitempty"`                                                  // a JSON object with a type, up to 12 KiB; see docs/features/messages.md
 	MentionsEveryone bool                   `protobuf:"varint,14,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"` // in a group: counts as a mention of each member
-	Markdown         bool                   `protobuf:"varint,15,opt,name=markdown,proto3" json:"markdown,omitempty"`                                         // text is Markdown; a server below rules version 6 stores it as plain text
+	Markdown         bool                   `protobuf:"varint,15,opt,name=markdown,proto3" json:"markdown,omitempty"`                                         // text is Markdown
 	Thread           uint64                 `protobuf:"varint,16,opt,name=thread,proto3" json:"thread,omitempty"`                                             // the root of the thread that it replies in: a user's message that is no reply; not in a channel
 	ThreadOnly       bool                   `protobuf:"varint,17,opt,name=thread_only,json=threadOnly,proto3" json:"thread_only,omitempty"`                   // it is shown and unread only in its thread, and not in the timeline
 	unknownFields    protoimpl.UnknownFields
@@ -2137,8 +2137,8 @@ type History struct {
 	To           uint64                 `protobuf:"varint,3,opt,name=to,proto3" json:"to,omitempty"`
 	Backward     bool                   `protobuf:"varint,4,opt,name=backward,proto3" json:"backward,omitempty"`
 	Limit        uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"` // messages; 0 and more than 200 mean 200
-	// Replaces limit, and counts only messages of the timeline. Long runs of thread-only replies are then withheld as REPLIES.
-	// Servers before 0.6 ignore it.
+	// Replaces limit, and counts only messages of the timeline.
+	// Long runs of thread-only replies are then withheld as REPLIES.
 	TimelineLimit uint32 `protobuf:"varint,6,opt,name=timeline_limit,json=timelineLimit,proto3" json:"timeline_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6144,7 +6144,7 @@ type Badge struct {
 	Conversations uint32                 `protobuf:"varint,2,opt,name=conversations,proto3" json:"conversations,omitempty"` // with unread messages, or marked as unread
 	Mentions      uint32                 `protobuf:"varint,3,opt,name=mentions,proto3" json:"mentions,omitempty"`
 	Threads       uint32                 `protobuf:"varint,4,opt,name=threads,proto3" json:"threads,omitempty"`                                  // followed threads with unread replies; unread and conversations do not count thread-only replies
-	Total         uint64                 `protobuf:"varint,5,opt,name=total,proto3" json:"total,omitempty"`                                      // unread plus the unread replies of those threads: the number for an icon; 0 from servers before 0.5
+	Total         uint64                 `protobuf:"varint,5,opt,name=total,proto3" json:"total,omitempty"`                                      // unread plus the unread replies of those threads: the number for an icon
 	UnreadBlocked uint64                 `protobuf:"varint,6,opt,name=unread_blocked,json=unreadBlocked,proto3" json:"unread_blocked,omitempty"` // those of unread whose authors the user has blocked; total leaves them out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

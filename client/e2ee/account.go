@@ -118,14 +118,14 @@ func (e *Encryption) lock(ctx context.Context) error {
 
 func (e *Encryption) unlock() { <-e.busy }
 
-// supported is online for an operation that a server of version 0.2 lacks.
+// supported is online for an operation that needs device lists.
 func (e *Encryption) supported(ctx context.Context, f func(*session) error) error {
 	return e.online(ctx, func(s *session) error {
 		if err := s.await(ctx, s.published); err != nil {
 			return err
 		}
 		if !s.notes.Load() {
-			return refuse(parley.Unsupported, "the server does not store device lists; upgrade it")
+			return refuse(parley.Unsupported, "the server refuses device lists, as it does for a read-only token")
 		}
 		return f(s)
 	})
@@ -142,7 +142,7 @@ func (s *session) fetchOwnList() (*wire.DeviceList, error) {
 	return lists.Lists[0], nil
 }
 
-// probe reads the server's clock, and finds out whether it has device lists and notes, which came together.
+// probe reads the server's clock, and finds out whether the session may use device lists and notes.
 func (s *session) probe() {
 	replies := s.pipeline(&wire.Request{PublishKeys: &wire.PublishKeys{}}, &wire.Request{GetDeviceLists: &wire.GetDeviceLists{}})
 	if status := replies[0].GetKeyStatus(); status != nil {

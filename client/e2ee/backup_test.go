@@ -252,20 +252,14 @@ func TestCancelledRevocation(t *testing.T) {
 }
 
 func TestRestoreAfterRevocation(t *testing.T) {
-	for _, route := range []string{"RevokeDevice", "Revoke", "a server that reports no keys"} {
+	for _, route := range []string{"RevokeDevice", "Revoke"} {
 		t.Run(route, func(t *testing.T) {
 			w := newWorld(t)
 			phone, code := w.backedUp()
 			stolen := phone.list().Key
 			phone.stop()
 			w.device("ann").stop() // a device whose key is unknown without the server's help
-			next := w.offline("ann").filtered(func(_ *wire.Request, m *wire.ServerMessage) {
-				for _, d := range m.Devices.GetDevices() {
-					if strings.HasSuffix(route, "no keys") {
-						d.Key = nil
-					}
-				}
-			})
+			next := w.device("ann")
 			if route == "Revoke" {
 				check(t, next.Revoke(w.ctx, phone.id()))
 			} else {

@@ -16,10 +16,10 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// older makes the server look like one without device lists and notes.
-func older(q *wire.Request, m *wire.ServerMessage) {
+// withoutLists makes the server refuse device lists, as it does for a read-only token.
+func withoutLists(q *wire.Request, m *wire.ServerMessage) {
 	if q.GetGetDeviceLists() != nil {
-		m.DeviceLists, m.Error = nil, &wire.Error{Code: uint32(parley.Unsupported)}
+		m.DeviceLists, m.Error = nil, &wire.Error{Code: uint32(parley.NotAllowed)}
 	}
 }
 
@@ -322,14 +322,14 @@ func TestResendFromOtherDevice(t *testing.T) {
 	ann.asked(id, "bob")
 }
 
-func TestOlderServer(t *testing.T) {
+func TestWithoutDeviceLists(t *testing.T) {
 	w := newWorld(t)
-	ann, bob := w.offline("ann").filtered(older), w.offline("bob").filtered(older)
+	ann, bob := w.offline("ann").filtered(withoutLists), w.offline("bob").filtered(withoutLists)
 	id := ann.direct("bob")
 	one := ann.say(id, "one")
 	bob.readAll(id, "one")
 	ann.ticks(id, one, client.Read)
-	w.offline("bob").filtered(older).reads(id, "<history>")
+	w.offline("bob").filtered(withoutLists).reads(id, "<history>")
 	a, err := ann.enc.Account()
 	if _, failed := ann.enc.LinkCode(w.ctx); a.State != AccountNone || err != nil || !errors.Is(failed, parley.Unsupported) {
 		t.Errorf("account %+v, %v; link code: %v", a, err, failed)

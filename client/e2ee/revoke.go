@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
 	"slices"
 
 	"github.com/parleychat/parley"
@@ -129,11 +128,11 @@ func (s *session) renewBackup(ctx context.Context, next *newBackup) error {
 
 // noteRevoked stores the keys of a device for dropRevoked, which may have to wait until this device is linked.
 func (s *session) noteRevoked(device parley.DeviceID) error {
-	account, err := s.changeList(nil)
-	if err != nil {
+	if _, err := s.changeList(nil); err != nil {
 		return err
 	}
-	keys, err := s.keysOf(device, account)
+	o, err := s.fetchOwners()
+	keys := o.keys(func(id parley.DeviceID) bool { return id == device })
 	if err != nil || len(keys) == 0 {
 		return err
 	}
@@ -151,7 +150,6 @@ type owners struct {
 	signedIn []*wire.Device
 	known    []mls.Leaf
 	linked   keySet // by this device
-	reported bool   // the server names each device's key; version 0.3 does not
 }
 
 // fetchOwners combines the server's list of devices with those that this one has linked.
@@ -168,7 +166,7 @@ func (s *session) fetchOwners() (o owners, err error) {
 	o.linked = o.keys(anyDevice)
 	for _, d := range list.Devices {
 		if len(d.Key) > 0 && len(d.Device) == len(parley.DeviceID{}) {
-			o.known, o.reported = append(o.known, mls.Leaf{Device: parley.DeviceID(d.Device), Key: d.Key}), true
+			o.known = append(o.known, mls.Leaf{Device: parley.DeviceID(d.Device), Key: d.Key})
 		}
 	}
 	return o, err
@@ -189,52 +187,6 @@ func (o owners) keys(f func(parley.DeviceID) bool) (keys keySet) {
 }
 
 func anyDevice(parley.DeviceID) bool { return true }
-
-// orphaned returns those of the listed keys that no signed-in device has, as far as that is known.
-func (o owners) orphaned(listed keySet) keySet {
-	unknown := func(d *wire.Device) bool {
-		return !d.Current && !slices.ContainsFunc(o.known, func(l mls.Leaf) bool { return bytes.Equal(l.Device[:], d.Device) })
-	}
-	orphaned := listed.without(o.keys(o.isSignedIn))
-	if o.reported || !slices.ContainsFunc(o.signedIn, unknown) {
-		return orphaned
-	}
-	return orphaned.where(o.keys(anyDevice).has)
-}
-
-// keysOf returns the keys that may be a device's. The list has no device IDs, so with a server that does not
-// report keys, a listed one that neither a link nor a group has shown may be that of any signed-in device.
-func (s *session) keysOf(device parley.DeviceID, account mls.Account) (keySet, error) {
-	o, err := s.fetchOwners()
-	if err == nil && !o.reported {
-		var leaves []mls.Leaf
-		leaves, err = s.ownLeaves()
-		o.known = append(o.known, leaves...)
-	}
-	if err != nil {
-		return nil, err
-	}
-	own := o.keys(func(id parley.DeviceID) bool { return id == device })
-	if o.reported || len(own) > 0 || !o.isSignedIn(device) {
-		return own, nil
-	}
-	return s.otherKeys(account).without(o.keys(anyDevice)), nil
-}
-
-// ownLeaves returns the user's devices in every group.
-func (s *session) ownLeaves() (own []mls.Leaf, err error) {
-	for _, id := range s.e.pinned() {
-		err := s.e.vault.update(id, func(t *txn) error {
-			leaves, err := t.mls.Leaves(id)
-			own = append(own, slices.DeleteFunc(leaves, func(l mls.Leaf) bool { return l.User != s.hash })...)
-			return err
-		})
-		if err != nil && !errors.Is(err, mls.ErrNoGroup) {
-			return nil, err
-		}
-	}
-	return own, nil
-}
 
 // checkDevices runs at the start of a session.
 func (s *session) checkDevices() error {
@@ -267,7 +219,7 @@ func (s *session) dropRevoked(ctx context.Context, asked bool) error {
 	if err != nil {
 		return err
 	}
-	orphaned := o.orphaned(listed).without(named)
+	orphaned := listed.without(o.keys(o.isSignedIn)).without(named)
 	marked, err := s.markedKeys(orphaned)
 	if err != nil {
 		return err

@@ -35,7 +35,7 @@ type session struct {
 	clockKnown atomic.Bool   // whether offset is from the server
 	began      time.Time
 
-	notes     atomic.Bool // the server has notes and device lists; known once bound is closed
+	notes     atomic.Bool // the server allows notes and device lists, unlike for a read-only token; known once bound is closed
 	importing atomic.Bool
 	listMu    sync.Mutex // held while the user's device list is changed
 	linkMu    sync.Mutex // held while a link code is made

@@ -79,7 +79,6 @@ func (c *Client) do(ctx context.Context, q call, read func([]byte) *Error) error
 			return nil
 		}
 		failure.IdempotencyKey = q.key
-		c.explainOldNode(failure)
 		if c.Deadline == 0 { // the default leaves time for the pauses that the server asks for
 			end = end.Add(failure.RetryAfter)
 		}

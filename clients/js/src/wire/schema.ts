@@ -236,7 +236,7 @@ export interface Send {
   card: string;
   /** in a group: counts as a mention of each member */
   mentionsEveryone: boolean;
-  /** text is Markdown; a server below rules version 6 stores it as plain text */
+  /** text is Markdown */
   markdown: boolean;
   /** the root of the thread that it replies in: a user's message that is no reply; not in a channel */
   thread: number;
@@ -978,7 +978,7 @@ export interface Badge {
   mentions: number;
   /** followed threads with unread replies; unread and conversations do not count thread-only replies */
   threads: number;
-  /** unread plus the unread replies of those threads: the number for an icon; 0 from servers before 0.5 */
+  /** unread plus the unread replies of those threads: the number for an icon */
   total: number;
   /** those of unread whose authors the user has blocked; total leaves them out */
   unreadBlocked: number;
