@@ -119,7 +119,7 @@ func (o *operator) request(ctx context.Context, method, path string, body any, k
 	if json.NewDecoder(io.LimitReader(r.Body, 64<<10)).Decode(problem) != nil || problem.Name == "" {
 		return nil, &foreignResponseError{r.StatusCode, r.Status}
 	}
-	return nil, fmt.Errorf("%s: %w%s", r.Status, problem, oldNodeHint(o.key, problem))
+	return nil, fmt.Errorf("%s: %w", r.Status, problem)
 }
 
 // userPath also escapes dots, because a user can be named "..".

@@ -43,8 +43,7 @@ func (f *tenantFlag) String() string {
 // Type implements pflag.Value.
 func (*tenantFlag) Type() string { return "tenant" }
 
-// checkTenant requires that --tenant and a key for all tenants come together. With any other key, an older
-// server would ignore the tenant and act on the key's own.
+// checkTenant requires that --tenant and a key for all tenants come together.
 func (o *operator) checkTenant(cmd *cobra.Command) error {
 	forAll := strings.HasPrefix(o.key, allTenantsPrefix)
 	optional := cmd.Name() == "admin" || cmd.Name() == "usage" || cmd.Name() == "erase-tenant"
@@ -55,14 +54,6 @@ func (o *operator) checkTenant(cmd *cobra.Command) error {
 		return usagef("the API key is for all tenants; choose one with --tenant")
 	}
 	return nil
-}
-
-// oldNodeHint explains an old node's refusal of a key for all tenants. A newer one names the kind of key.
-func oldNodeHint(key string, p *apiProblem) string {
-	if strings.HasPrefix(key, allTenantsPrefix) && strings.HasSuffix(p.Detail, "unknown or revoked API key") {
-		return "; the node is older than release 0.7.0, and has no keys for all tenants"
-	}
-	return ""
 }
 
 func (o *operator) usageCommand() *cobra.Command {

@@ -2,9 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -109,13 +106,4 @@ func TestTenantsGuide(t *testing.T) {
 	if got := cloneOf(t, s)(blocks["sh"]); got != blocks["text"] {
 		t.Errorf("the examples print\n%s\nand the page says\n%s", got, blocks["text"])
 	}
-}
-
-func TestAdminNamesAnOldNode(t *testing.T) {
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusUnauthorized)
-		_, _ = fmt.Fprint(w, `{"code":3001,"name":"bad_token","detail":"auth: bad_token: unknown or revoked API key"}`)
-	}))
-	defer old.Close()
-	(&adminClient{t: t, url: old.URL, key: "parley_all_a_b"}).fails("older than release 0.7.0", "--tenant", "7", "users")
 }

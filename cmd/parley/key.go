@@ -107,9 +107,7 @@ docs/backend/rest.md for the table of scopes.
 				wanted = append(wanted, auth.AllTenants)
 			}
 			key, err := keys.Create(cmd.Context(), args[0], parley.TenantID(tenant), wanted...)
-			if err != nil && strings.Contains(err.Error(), fmt.Sprintf("unknown scope %q", auth.AllTenants)) {
-				return errors.New("the cluster's leader is older than release 0.7.0, and has no keys for all tenants; upgrade every node first")
-			} else if err != nil {
+			if err != nil {
 				return err
 			}
 			if k := (auth.APIKey{Scopes: wanted}); k.Allows(auth.ScopeConversations) && !k.Allows(auth.ScopeRead) && !k.Allows(auth.ScopeTokens) {

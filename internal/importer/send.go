@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 
 	"github.com/parleychat/parley"
 )
@@ -166,19 +165,11 @@ func (s *sender) flush(ctx context.Context) error {
 		}
 	}
 	request := map[string]any{"messages": s.batch, "after": s.after, "partial": true, "quiet": !s.Notify}
-	// An older server ignores the parameter, and rejects such a message.
 	if err := s.call(ctx, http.MethodPost, "/messages?skip_unknown_mentions=true", request, &response); err != nil {
 		return err
 	}
 	if len(response.Messages) != len(s.batch) {
 		return fmt.Errorf("the server returned %d outcomes for %d messages", len(response.Messages), len(s.batch))
-	}
-	for _, m := range response.Messages {
-		if !s.Notify && m.Problem.refusesQuiet() { // then the server has stored none of the batch
-			s.Notify = true
-			s.Report("warning: a quiet import needs rules version 2, so the messages are pushed and left unread, as with --notify")
-			return s.flush(ctx)
-		}
 	}
 	var fatal error // the rest of the input would fail too
 	for i, m := range response.Messages {
@@ -207,11 +198,6 @@ func (s *sender) flush(ctx context.Context) error {
 type problem struct {
 	Code         parley.Code
 	Name, Detail string
-}
-
-// refusesQuiet reports whether the server's rules version is too old for quiet imports.
-func (p *problem) refusesQuiet() bool {
-	return p != nil && p.Code == parley.Unsupported && strings.Contains(p.Detail, "quiet")
 }
 
 func (p *problem) explain(from string) string {

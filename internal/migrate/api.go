@@ -35,9 +35,11 @@ func (k keyless) RoundTrip(r *http.Request) (*http.Response, error) {
 	return k.RoundTripper.RoundTrip(r)
 }
 
-// checkAccess fails quickly for a wrong URL or key, and returns the rules version of one shard. A server of 0.6.0 reports none.
-// The scope "users" is needed by the first write.
-func (l *loader) checkAccess(ctx context.Context) (rules int64, _ error) {
+// rulesMin is the rules version with an import's "stop". Without it, a refused message would leave a gap that no later run could fill.
+const rulesMin = 9
+
+// checkAccess fails quickly for a wrong URL or key. The scope "users" is needed by the first write.
+func (l *loader) checkAccess(ctx context.Context) error {
 	api := *l.api
 	api.Attempts = 3
 	var list admin.ConversationList
@@ -51,9 +53,12 @@ func (l *loader) checkAccess(ctx context.Context) (rules int64, _ error) {
 		}
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%w; check --url, and that the API key has the scopes users, conversations, messages and read", err)
+		return fmt.Errorf("%w; check --url, and that the API key has the scopes users, conversations, messages and read", err)
 	}
-	return list.RulesVersion, nil
+	if list.RulesVersion < rulesMin {
+		return fmt.Errorf("the server is below rules version %d; upgrade it to release 0.7.0 or later, and remove --rules-version", rulesMin)
+	}
+	return nil
 }
 
 func (l *loader) lookUp(ctx context.Context, subject string) (name string, exists bool, err error) {

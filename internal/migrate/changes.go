@@ -9,10 +9,6 @@ import (
 	"github.com/parleychat/parley/internal/migrate/export"
 )
 
-// changesRules is the rules version with imported edits, reactions and notices. A shard enables it only when all its
-// replicas know it, so it also shows that any future leader has the route import-changes and an import's "stop".
-const changesRules = 9
-
 // changesMax is the server's limit for one request.
 const changesMax = 200
 
@@ -32,22 +28,10 @@ func (c *conversation) queue(ctx context.Context, where string, x admin.Imported
 	return err
 }
 
+// sendChanges halves its requests after a failure, because on a slow disk a long one exceeds the server's time limit each time.
 func (c *conversation) sendChanges(ctx context.Context) error {
 	batch := c.changes
 	c.changes, c.changeSize = nil, importer.BatchSize{}
-	if c.Batches && len(batch) > 0 {
-		return c.sendBatch(ctx, batch)
-	}
-	for i := range batch {
-		if err := c.settle(&batch[i], c.sendAlone(ctx, &batch[i].ImportedChange)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// sendBatch halves its requests after a failure, because on a slow disk a long one exceeds the server's time limit each time.
-func (c *conversation) sendBatch(ctx context.Context, batch []change) error {
 	for len(batch) > 0 {
 		n := 0
 		err := retry(ctx, attemptsMax, func() error {
@@ -82,17 +66,6 @@ func (c *conversation) sendOnce(ctx context.Context, batch []change) error {
 		err = c.settle(&batch[i], refusals[i])
 	}
 	return err
-}
-
-// sendAlone uses the routes of 0.6.0.
-func (c *conversation) sendAlone(ctx context.Context, x *admin.ImportedChange) error {
-	switch x.Type {
-	case "read":
-		return c.api.MarkAs(ctx, c.ID, x.User, admin.MarkAsRequest{Read: x.Seq})
-	case "reaction":
-		return c.api.ReactAs(ctx, c.ID, x.Seq, x.User, admin.ReactAsRequest{Emoji: x.Emoji})
-	}
-	return c.api.EditAnyMessage(ctx, c.ID, x.Seq, admin.EditAnyMessageRequest{Text: x.Text, Data: x.Data, Card: x.Card})
 }
 
 // settle reports the outcome of a change, and returns an error that is no refusal.

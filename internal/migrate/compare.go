@@ -127,7 +127,6 @@ func digestOf(m *export.Message) []byte {
 	return digest.Of(cmp.Or(m.Kind, "text"), append([]byte(m.Text), m.Data...), nil, string(m.Metadata))
 }
 
-// currentDigest is nil for an edited message on a server of 0.6.0.
 func currentDigest(r *admin.ImportRecord) []byte {
 	if r.Digest == nil {
 		return r.EditedDigest

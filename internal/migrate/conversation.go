@@ -24,7 +24,6 @@ type conversation struct {
 	page       admin.Messages    // the stored messages that were read last
 	batch      []pending
 	size       importer.BatchSize
-	accepted   map[class]bool // see mayBeRefused
 	changes    []change
 	changeSize importer.BatchSize
 	changesCut int // by how much a request has fewer changes than changesMax
@@ -47,7 +46,6 @@ type state struct {
 	// What the server has.
 	ID        string
 	Kind      string // in the terms of package export
-	Batches   bool   // its shard has changesRules
 	Policy    admin.Policy
 	Settings  export.Settings // without those of Policy
 	Frozen    bool
@@ -76,7 +74,7 @@ func (c *conversation) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.Deferred = c.Batches && c.isNew(&found) && c.Plan.Plain && c.Plan.Length <= deferredMax && !c.Plan.HidesHistory()
+	c.Deferred = c.isNew(&found) && c.Plan.Plain && c.Plan.Length <= deferredMax && !c.Plan.HidesHistory()
 	if c.Deferred {
 		return c.prepare(ctx, &found, &history{})
 	}
@@ -234,8 +232,7 @@ func (c *conversation) open(ctx context.Context) (found admin.Inspected, err err
 
 // adopt records what the server has.
 func (c *conversation) adopt(found *admin.Inspected) {
-	c.Earlier, c.accepted, c.Batches = found.Last, map[class]bool{}, found.RulesVersion >= changesRules
-	c.Version = found.Version
+	c.Earlier, c.Version = found.Last, found.Version
 	controls := cmp.Or(found.Controls, &admin.Controls{})
 	c.ID, c.Kind, c.After, c.Policy, c.Frozen = found.ID, found.Kind, found.Last, *cmp.Or(found.Policy, &admin.Policy{}), controls.Frozen
 	if found.Kind == "channel" {

@@ -104,11 +104,7 @@ func (c *conversation) isSurplusPart(ctx context.Context, r *admin.ImportRecord,
 
 // delete deletes a message. After a refusal, as under a hold, the conversation stops, so that no new member can read the message.
 func (c *conversation) delete(ctx context.Context, seq int64, why string) error {
-	remove := c.api.ImportDeletion
-	if !c.Batches {
-		remove = c.api.DeleteAnyMessage
-	}
-	switch err := remove(ctx, c.ID, seq); {
+	switch err := c.api.ImportDeletion(ctx, c.ID, seq); {
 	case err == nil:
 		c.change(export.Messages, c.place(seq), why+": now deleted in Parley")
 	case !refused(err):

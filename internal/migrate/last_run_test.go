@@ -215,37 +215,6 @@ func TestLastRun(t *testing.T) {
 	})
 }
 
-// TestEarlierRules runs against what a server of 0.6.0 offers, and continues after the upgrade.
-func TestEarlierRules(t *testing.T) {
-	t.Parallel()
-	to := start(t, 0, "--rules-version", "8")
-	t.Run("lost refusal", func(t *testing.T) { testLostRefusal(t, to) })
-	t.Run("overtaking", func(t *testing.T) { testOvertaking(t, to) })
-	t.Run("invalid", func(t *testing.T) { testInvalid(t, to) })
-	load := func(text string) string {
-		message := line(1, "ann", text, editedAt(5)+`,"reactions":[{"user":"bob","emoji":"up"}]`)
-		return to.succeeds(t, "parley", exportOf(t, "parley", "", []string{message}))
-	}
-	contains(t, load("a"), "lacks rules version 9")
-	equal(t, to.shown(t), "a up[bob]")
-	load("b")
-	contains(t, load("c"), "may have been edited in Parley")
-	equal(t, to.shown(t), "b@now up[bob]")
-
-	a, notice := sendbirdLine(1, "new1", "a", ""), sendbirdLine(2, "", "notice", "")
-	to.succeeds(t, "sendbird", sendbirdPair("new", a))
-	contains(t, to.cli(t, "sendbird", sendbirdPair("new", a, notice)), "ERROR", "needs rules version 9")
-	to.succeeds(t, "sendbird", sendbirdPair("old", notice))
-
-	to.Args = append(to.Args, "--rules-version", "9")
-	check(t, to.Restart())
-	to.succeeds(t, "sendbird", sendbirdPair("new", a, notice))
-	to.succeeds(t, "sendbird", sendbirdPair("old", notice, sendbirdLine(3, "", "more", "")))
-	equal(t, to.list(t, "new1")+to.list(t, "old1"), "direct:a,notice,group:notice,more,")
-	check(t, to.Stop())
-	admin.Must(server.Run(t.Context(), "verify", to.Data))
-}
-
 func TestEditLimit(t *testing.T) {
 	t.Parallel()
 	to := start(t, 0)

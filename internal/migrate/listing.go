@@ -24,9 +24,8 @@ type listing struct {
 }
 
 type listed struct {
-	ID, Kind  string
-	State     []byte
-	HasRoster bool
+	ID, Kind string
+	State    []byte
 }
 
 // stateOf returns a digest that changes with any change of a conversation. The time of the last change
@@ -45,7 +44,7 @@ func (all *listing) add(conversations []admin.Inspected) {
 		found := &conversations[i]
 		all.isEmpty = false
 		users := slices.DeleteFunc(slices.Clone(found.Members), func(m admin.Member) bool { return m.User == "" })
-		entry := &listed{ID: found.ID, Kind: found.Kind, State: stateOf(found), HasRoster: found.RulesVersion >= changesRules}
+		entry := &listed{ID: found.ID, Kind: found.Kind, State: stateOf(found)}
 		if found.Kind == "channel" {
 			entry.Kind = export.Room
 		}

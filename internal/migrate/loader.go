@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/importer"
@@ -31,8 +30,7 @@ type loader struct {
 	skipFailed     bool // a message that cannot be stored is no failure
 	ignoreErasures bool
 
-	largest atomic.Int64 // the size of a long text that the server has accepted
-	exposed sync.Once    // the warning about hidden messages that stay readable
+	exposed sync.Once // the warning about hidden messages that stay readable
 
 	mu            sync.Mutex
 	loaded, total uint64 // messages

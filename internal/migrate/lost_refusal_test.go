@@ -13,7 +13,7 @@ import (
 	"github.com/parleychat/parley/clients/server/admin"
 )
 
-// testLostRefusal has the server refuse a message of a batch, and loses that response. Below rules version 9, it stores the next one.
+// testLostRefusal has the server refuse a message of a batch, and loses that response.
 func testLostRefusal(t *testing.T, to *target) {
 	const members = `{"user":"ann","role":"admin"},"bob"`
 	to.migrate(t, group(t, members))
@@ -44,13 +44,6 @@ func testLostRefusal(t *testing.T, to *target) {
 	o.URL = p.URL
 	report, err := run(t, o)
 	check(t, err)
-	if to.group(t).RulesVersion >= 9 {
-		equal(t, report.Failed, 0)
-		to.wantTexts(t, "ann", "a,b,c,d,e")
-		return
-	}
-	if report.Failed == 0 {
-		t.Error("no message is listed as failed:", report)
-	}
-	to.wantTexts(t, "ann", "a,b,d")
+	equal(t, report.Failed, 0)
+	to.wantTexts(t, "ann", "a,b,c,d,e")
 }

@@ -157,12 +157,6 @@ func (c *conversation) add(ctx context.Context, p pending) error {
 			return err
 		}
 	}
-	if c.isNotice(p.Message) && !c.Batches {
-		if err := c.flush(ctx); err != nil {
-			return err
-		}
-		return c.refuse(&p, len(p.Files), "a bot's message in a direct conversation needs rules version 9")
-	}
 	p.quiet = len(c.Readers) == len(c.Plan.Members)
 	p.draft = admin.Imported{
 		From: p.From, At: p.At, Text: p.Text, Kind: p.Kind, Data: p.Data, Markdown: p.Markdown, Forwarded: p.Forwarded, Mentions: p.Mentions,
@@ -181,32 +175,7 @@ func (c *conversation) add(ctx context.Context, p pending) error {
 		c.size.Add(text, ownWrite)
 	}
 	c.batch = append(c.batch, p)
-	if err == nil && !c.Batches && c.mayBeRefused(&p.draft) {
-		err = c.flush(ctx)
-	}
 	return err
-}
-
-// class is what decides whether a conversation permits a text message.
-type class struct {
-	role, user      string
-	inThread, empty bool
-}
-
-func (c *conversation) classOf(d *admin.Imported) class {
-	k := class{role: c.Roles[d.From], inThread: d.Thread != 0, empty: d.Text == ""}
-	if k.role == "" || c.Kind == export.Direct {
-		k.user = d.From
-	}
-	return k
-}
-
-// mayBeRefused reports whether a message must be the last of its batch, because the server has accepted none like it.
-// Without changesRules, it may continue a batch after a refusal, and no later run could fill the gap.
-func (c *conversation) mayBeRefused(d *admin.Imported) bool {
-	isText := cmp.Or(d.Kind, "text") == "text" && d.Card == nil && d.Data == nil
-	inOldThread := d.Thread != 0 && d.Thread <= c.Earlier
-	return !isText || inOldThread || int64(len(d.Text)) > c.largest.Load() || !c.accepted[c.classOf(d)]
 }
 
 // flush stores the batch.
@@ -234,14 +203,9 @@ func (c *conversation) flush(ctx context.Context) error {
 			}
 			continue
 		}
-		if p.seq < c.Newest {
-			c.change(export.Messages, p.Where, "stored before an older message, which had to be sent again")
-		}
 		if c.matcher != nil {
 			c.matcher.SetSeq(p.Position, uint64(p.seq))
-			c.accepted[c.classOf(&p.draft)] = true
 		}
-		c.largest.Store(max(c.largest.Load(), int64(len(p.draft.Text)))) // a lost update only costs a request
 		err = c.complete(ctx, p.Message, len(p.draft.Media), &admin.Message{Seq: p.seq})
 	}
 	if advances {
@@ -266,7 +230,7 @@ func (c *conversation) refuse(p *pending, files int, why string) error {
 func (c *conversation) send(ctx context.Context, batch []pending) error {
 	var open []*pending
 	request := admin.ImportMessagesRequest{After: new(c.After), Partial: true, Quiet: batch[0].quiet, Silent: true}
-	request.Stop = c.Batches && !c.skipFailed
+	request.Stop = !c.skipFailed
 	for i := range batch {
 		if p := &batch[i]; p.refusal != "" && request.Stop {
 			break
@@ -341,7 +305,7 @@ func (c *conversation) complete(ctx context.Context, m *export.Message, files in
 			return err
 		}
 	}
-	if c.Batches && !m.EditedAt.IsZero() && stored.Edited.IsZero() {
+	if !m.EditedAt.IsZero() && stored.Edited.IsZero() {
 		if err := c.queue(ctx, m.Where, admin.ImportedChange{Type: "edit", Seq: stored.Seq, At: m.EditedAt}); err != nil {
 			return err
 		}

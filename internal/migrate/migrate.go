@@ -76,14 +76,8 @@ func Run(ctx context.Context, o Options, report *export.Report) (err error) {
 	}
 	var lookup func(string) (string, bool, error)
 	if !o.DryRun && o.Convert == "" { // first, because reading can take minutes
-		rules, err := l.checkAccess(ctx)
-		if err != nil {
+		if err := l.checkAccess(ctx); err != nil {
 			return err
-		}
-		if rules < changesRules {
-			o.Access.NoNotices = true
-			report.Warn("The server lacks rules version 9, so the run was slower, marked no message as edited, " +
-				"applied only first edits, and removed no reactions.")
 		}
 		lookup = func(subject string) (string, bool, error) { return l.lookUp(ctx, subject) }
 	} else if o.Convert != "" { // nothing shows that a deactivated user's address has no new owner

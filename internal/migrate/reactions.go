@@ -51,7 +51,7 @@ func (c *conversation) compareReactions(ctx context.Context, m *export.Message, 
 }
 
 // marksReactions reports whether the server records which reactions are imported. Those also pass a freeze.
-func (c *conversation) marksReactions() bool { return c.Batches && c.Kind != export.Room }
+func (c *conversation) marksReactions() bool { return c.Kind != export.Room }
 
 func (c *conversation) react(ctx context.Context, m *export.Message, seq int64, r export.Reaction) error {
 	if err := c.liftSettings(ctx); err != nil {

@@ -73,7 +73,7 @@ func testTombstones(t *testing.T, to *target) {
 		to.wantTexts(t, "ann", ",,c")
 		group := to.group(t)
 		for _, m := range admin.Must(to.api.InspectMessages(t.Context(), group.ID, admin.InspectMessagesQuery{})).Messages {
-			equal(t, m.Moderated, m.Deleted && group.RulesVersion < 9)
+			equal(t, m.Moderated, false)
 		}
 	})
 	t.Run("sendbird", func(t *testing.T) {

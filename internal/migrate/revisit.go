@@ -143,11 +143,6 @@ func (c *conversation) edit(ctx context.Context, m *export.Message, stored *admi
 	if err != nil {
 		return err
 	}
-	if !c.Batches && !stored.Edited.IsZero() {
-		c.change(export.Messages, m.Where+": "+c.place(stored.Seq),
-			"differs from the source, and may have been edited in Parley: Parley keeps its version")
-		return nil
-	}
 	stored.Edited = x.At
 	return c.queue(ctx, m.Where, x)
 }

@@ -20,7 +20,6 @@ type roster struct {
 // needsRoster reports whether a list of conversations is not enough to show that one is unchanged.
 func needsRoster(p *export.Plan, kind string) bool { return kind == export.Room || len(p.Banned) > 0 }
 
-// readRoster needs changesRules.
 func (l *loader) readRoster(ctx context.Context, conversation string) (*roster, error) {
 	r, sum := &roster{members: map[string]admin.ExportedMember{}}, sha256.New()
 	for page, err := range l.api.ExportConversationPages(ctx, conversation, admin.ExportConversationQuery{}) {

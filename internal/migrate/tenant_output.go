@@ -67,7 +67,7 @@ func checkpointName(id string) string { return nameIn(export.UnfinishedDir, id) 
 
 func (d outputDir) path(name string) string { return filepath.Join(string(d), name) }
 
-// begin marks the directory as unfinished. Without conversationsFile, release 0.6.0 refuses it too.
+// begin marks the directory as unfinished.
 func (d outputDir) begin() error {
 	entries, _ := os.ReadDir(string(d)) // MkdirAll reports what is wrong
 	if _, err := os.Stat(d.path(export.UnfinishedDir)); err != nil && len(entries) > 0 {

@@ -32,7 +32,7 @@ func (c *conversation) skipUnchanged(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	state := listed.State
-	if listed.HasRoster && needsRoster(c.Plan, listed.Kind) {
+	if needsRoster(c.Plan, listed.Kind) {
 		r, err := c.readRoster(ctx, listed.ID)
 		if refused(err) { // it was deleted just now
 			return false, nil
@@ -61,7 +61,7 @@ func (c *conversation) skipUnchanged(ctx context.Context) (bool, error) {
 
 // remember records a finished conversation for the next run.
 func (c *conversation) remember(ctx context.Context) error {
-	if !c.progress.writable() || c.Noted || (needsRoster(c.Plan, c.Kind) && !c.Batches) {
+	if !c.progress.writable() || c.Noted {
 		return nil
 	}
 	found, err := c.api.InspectConversation(ctx, c.ID)

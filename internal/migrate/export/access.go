@@ -13,8 +13,6 @@ type Access struct {
 	OpenChannels bool     // every full member gets the conversations that are public in the source
 	Rooms        []string // IDs or titles of the conversations that become rooms at any size
 	Erased       []string // subjects of the users who are left out
-
-	NoNotices bool // the server imports none, so only a group can have the messages of a bot that is no member
 }
 
 func (e *Export) noteAccess(u *User) {

@@ -203,10 +203,6 @@ func (p *planner) describe() {
 		c.Kind = Group
 		change("direct conversation becomes a group: the pair has another one, or it is not between two equal members")
 	}
-	if c.Kind == Direct && len(c.Former) > 0 && p.Access.NoNotices {
-		c.Kind = Group
-		change("direct conversation becomes a group, to keep the messages of a bot or the system: the server lacks rules version 9")
-	}
 	c.Kind = cmp.Or(c.Kind, Group)
 	if c.Kind == Room && c.HidesHistory() {
 		p.Invalid(c.Where, "%.60q hides history from a member, which a room cannot do; remove that member or their limit", c.ID)

@@ -52,8 +52,6 @@ func (p *planner) checkOrder() {
 		p.Invalid(c.Where, `"history_from" needs messages in the order of their times; with "seq", use "gaps"`)
 	case c.Kind == Room && c.HasGaps():
 		p.Invalid(c.Where, `%.60q has a member with "gaps", which a room cannot have; remove that member or their gaps`, c.ID)
-	case p.Access.NoNotices && (c.Settings != nil || p.numbered > 0):
-		p.Invalid(c.Where, `"settings" and "seq" need a server with rules version 9; upgrade it`)
 	}
 }
 
