@@ -173,16 +173,10 @@ for (const [file, ...mode] of [["tenants.mjs"], ["tenants.py", "blocking"], ["te
     const { rest, url, key, data } = await serve(t, "--dev");
     const all = await run(binary, "key", "create", "service", "--all-tenants", "--scope", "users,read", "--data", data);
     await until("the key works", async () => (await rest("admin/usage", { token: all })).tenants, Boolean);
-    const refusal = { status: 401, code: 3001, name: "bad_token", title: "Unauthorized", detail: "unknown or revoked API key" };
-    const old = createServer((_, response) => {
-      response.writeHead(401, { "Content-Type": "application/problem+json" }).end(JSON.stringify(refusal));
-    });
-    await once(old.listen(0, "127.0.0.1"), "listening");
-    t.after(() => old.close());
-    const lines = (await run(...command, url, all, key, `http://127.0.0.1:${old.address().port}`, ...mode)).split("\n");
+    const lines = (await run(...command, url, all, key, ...mode)).split("\n");
 
     assert.deepEqual(lines.splice(0, 3), ["user0", "user7", "0 7"]);
-    const errors = [/needs the header Parley-Tenant/, /^bad_request.*--all-tenants/, /^bad_token.*older than release 0.7.0/];
+    const errors = [/needs the header Parley-Tenant/, /^bad_request.*--all-tenants/];
     if (!file.endsWith(".go")) errors.push(...Array(5).fill(/^bad_request: tenant: expected an integer/));
     assert.equal(lines.length, errors.length);
     errors.forEach((error, i) => assert.match(lines[i], error));

@@ -97,7 +97,6 @@ export class Transport {
   /** Returns a client with the same options, whose requests name a tenant. */
   protected withTenant<Client extends Transport>(type: new (options: Options) => Client, tenant: number): Client {
     if (!Number.isInteger(tenant) || tenant < 0 || tenant > tenantMax) throw wrong("tenant", `an integer from 0 to ${tenantMax}`, tenant);
-    // With any other key, an older server would ignore the header and act on the key's own tenant.
     if (!this.#options.key.startsWith(allTenantsPrefix)) {
       throw new ParleyError("bad_request", "forTenant needs an API key from `parley key create --all-tenants`");
     }
@@ -135,9 +134,6 @@ export class Transport {
       } catch (error) {
         if (!(error instanceof ParleyError)) throw error;
         error.idempotencyKey = key;
-        if (this.#options.key.startsWith(allTenantsPrefix) && error.message.endsWith("unknown or revoked API key")) {
-          error.message += "; the node is older than release 0.7.0, and has no keys for all tenants"; // a newer one names the kind
-        }
         if (!deadline) end += error.retryAfter; // the default leaves time for the pauses that the server asks for
         const pause = Math.max(error.retryAfter, Math.min(2 ** attempt / 8, 4) * (1 + Math.random()));
         if (once || !error.temporary || attempt >= attempts || pause > Math.min(longestWaitSeconds, remaining())) throw error;

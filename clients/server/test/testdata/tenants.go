@@ -10,7 +10,7 @@ import (
 )
 
 func main() {
-	ctx, url, key, ordinary, old := context.Background(), os.Args[1], os.Args[2], os.Args[3], os.Args[4]
+	ctx, url, key, ordinary := context.Background(), os.Args[1], os.Args[2], os.Args[3]
 	parley := admin.New(url, key)
 	for _, tenant := range []uint32{0, 7} {
 		client := admin.Must(parley.ForTenant(tenant))
@@ -26,7 +26,5 @@ func main() {
 	_, err := parley.ListUsers(ctx, admin.ListUsersQuery{})
 	fmt.Println(err)
 	_, err = admin.New(url, ordinary).ForTenant(0)
-	fmt.Println(err)
-	_, err = admin.Must(admin.New(old, key).ForTenant(7)).ListUsers(ctx, admin.ListUsersQuery{})
 	fmt.Println(err)
 }

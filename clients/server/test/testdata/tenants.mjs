@@ -1,7 +1,7 @@
-// Uses a key for all tenants. The arguments are a server, that key, a key of one tenant, and a server that is too old.
+// Uses a key for all tenants. The arguments are a server, that key, and a key of one tenant.
 import { Parley } from "@parleychat/server";
 
-const [url, key, ordinary, old] = process.argv.slice(2);
+const [url, key, ordinary] = process.argv.slice(2);
 const parley = new Parley({ url, key });
 const clients = [0, 7].map((tenant) => [tenant, parley.forTenant(tenant)]);
 for (const [tenant, client] of clients) await client.importUsers({ users: [{ user: `user${tenant}` }] });
@@ -10,7 +10,6 @@ console.log((await parley.getUsage()).tenants.map(({ tenant }) => tenant).join("
 for (const call of [
   () => parley.listUsers(),
   () => new Parley({ url, key: ordinary }).forTenant(0),
-  () => new Parley({ url: old, key }).forTenant(7).listUsers(),
   ...[undefined, "7", -1, 1.5, 2 ** 32].map((tenant) => () => parley.forTenant(tenant)),
 ]) {
   try {

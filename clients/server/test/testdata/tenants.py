@@ -7,7 +7,7 @@ from functools import partial
 
 from parley_server import AsyncParley, Parley, ParleyError
 
-URL, KEY, ORDINARY, OLD, MODE = sys.argv[1:]
+URL, KEY, ORDINARY, MODE = sys.argv[1:]
 Client = Parley if MODE == "blocking" else AsyncParley
 
 
@@ -27,7 +27,6 @@ async def main():
     for call in [
         parley.list_users,
         partial(Client(URL, ORDINARY).for_tenant, 0),
-        Client(OLD, KEY).for_tenant(7).list_users,
         *(partial(parley.for_tenant, tenant) for tenant in (None, "7", -1, True, 2**32)),
     ]:
         try:

@@ -62,7 +62,6 @@ class Transport:
         """Return a client for one tenant, which uses this one's connections. The key must be from `parley key create --all-tenants`."""
         if isinstance(tenant, bool) or not isinstance(tenant, int) or not 0 <= tenant <= TENANT_MAX:
             raise wrong("tenant", f"an integer from 0 to {TENANT_MAX}", tenant)
-        # With any other key, an older server would ignore the header and act on the key's own tenant.
         if not self._key.startswith(ALL_TENANTS_PREFIX):
             raise ParleyError("bad_request", "for_tenant needs an API key from `parley key create --all-tenants`")
         client = copy.copy(self)
@@ -91,9 +90,6 @@ class Transport:
                 return result_of(call.id, *self._send(call, arguments, end))
             except ParleyError as error:
                 error.idempotency_key = call.key
-                if self._key.startswith(ALL_TENANTS_PREFIX) and str(error).endswith("unknown or revoked API key"):
-                    # A newer node names the kind of key.
-                    error.args = (error.code, f"{error}; the node is older than release 0.7.0, and has no keys for all tenants")
                 if not self._deadline:  # the default leaves time for the pauses that the server asks for
                     end += error.retry_after
                 pause = call.pause(error, attempt)
