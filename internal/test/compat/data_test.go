@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -24,7 +25,7 @@ import (
 type expected struct {
 	Key   string // an API key with every scope
 	Reads []struct {
-		User, Path string // without a user, the API key is used
+		User, Path string // see requestAs
 		Status     int
 		Body       any
 	}
@@ -44,6 +45,13 @@ type expected struct {
 
 	Limits []limits // since 0.6.0
 
+	// Since 0.7.0.
+	Records       []records
+	Overdue       hold
+	AllTenantsKey string
+	Upload        *upload // only in data.tar.gz
+	Export        export  // only in data.tar.gz
+
 	Logs, BackedUpLogs map[string]logContents             // only in logs.tar.gz
 	ACME               struct{ Domain, Directory string } // only in certificates.tar.gz
 
@@ -60,6 +68,7 @@ func TestReleasedData(t *testing.T) {
 			uncopy(t, filepath.Join(dir, "data"))
 			s := serve(t, dir, want.flags()...)
 			checkData(t, want, server.Group{s.Process})
+			checkUpload(t, want.Upload, s)
 			checkDevices(t, dir, want.Devices, s)
 			must(t, s.Stop())
 			run(t, dir, "verify", "data")
@@ -187,6 +196,8 @@ func checkData(t *testing.T, want *expected, servers server.Group) {
 	}
 	checkRooms(t, want.Rooms, s)
 	checkLimits(t, want, s)
+	checkRecords(t, want, s)
+	checkAllTenantsKey(t, want, s)
 	checkOpenCalls(t, want, s)
 	checkEncryptedBackup(t, want.Backups, s)
 }
@@ -233,15 +244,12 @@ func checkAudit(t *testing.T, s *api, want *expected, released *spec) {
 }
 
 func checkReads(t *testing.T, s *api, want *expected) {
+	defer strict.Check(t)
 	checkEvents(t, s, want)
 	released := releasedSpec(t, want.release)
 	checkAudit(t, s, want, released)
 	for _, read := range want.Reads {
-		bearer := want.Key
-		if read.User != "" {
-			bearer = s.token(t, read.User)
-		}
-		status, response := request(t, bearer, "GET", s.URL()+read.Path, "")
+		status, response := s.requestAs(t, want, read.User, "GET", read.Path, "")
 		if status != read.Status {
 			t.Fatalf("GET %s as %q: status %d, want %d: %.200s", read.Path, read.User, status, read.Status, response)
 		}
@@ -256,11 +264,9 @@ func checkReads(t *testing.T, s *api, want *expected) {
 		}
 	}
 	for _, a := range want.Attachments {
-		var ticket struct{ URL string }
-		s.call(t, s.token(t, a.User), "GET", a.Path, "", &ticket)
-		status, content := request(t, "", "GET", s.URL()+ticket.URL, "")
-		if sum := fmt.Sprintf("%x", sha256.Sum256(content)); sum != a.SHA256 {
-			t.Errorf("attachment %s: status %d, SHA-256 %s, want %s", a.Path, status, sum, a.SHA256)
+		content := s.download(t, s.token(t, a.User), a.Path)
+		if sum := fmt.Sprintf("%x", sha256.Sum256([]byte(content))); sum != a.SHA256 {
+			t.Errorf("attachment %s: SHA-256 %s, want %s", a.Path, sum, a.SHA256)
 		}
 	}
 }

@@ -93,6 +93,20 @@ var features = map[uint32]map[string]feature{
 		"withdrawal ended by a backend": channelPermission(byBackend, parley.MayDelete, parley.RoleAdmin),
 		"erased owner of a room":        bodyOf(rules.KindRemove, func(b []byte) bool { return len(b) == 3*idSize+1 && byBackend(b) }),
 	},
+	rules.Version9: {
+		"start of a hold": bodyOf(rules.KindHold, func(b []byte) bool { return b[2*idSize] == 1 }),
+		"end of a hold":   bodyOf(rules.KindHold, func(b []byte) bool { return b[2*idSize] == 0 }),
+		"APNs topic":      bodyOf(rules.KindSetPush, setsTopic),
+
+		"imported notice":              sendWith(func(x parley.Extras) bool { return x.Notice && !x.Imported.IsZero() }),
+		"imported edit":                importsEdit,
+		"imported reaction":            importedReaction(func(emoji string) bool { return emoji != "" }),
+		"imported end of a reaction":   importedReaction(func(emoji string) bool { return emoji == "" }),
+		"imported hiding in a channel": bodyOf(rules.KindHide, importsHiding),
+		"imported totals of a poll": annotateWith(func(a rules.Annotate) bool {
+			return a.Type == parley.AnnotationVote && a.Actor.IsZero() && len(a.Value) > 2
+		}),
+	},
 }
 
 // histories lists what a rules version adds that no single command shows. The commands of a log are in no order.
@@ -114,6 +128,7 @@ const (
 
 	blockedCountsSize = 2 * 4
 	timeSize          = 8
+	tokenDigestSize   = 16
 )
 
 func bodyOf(kind uint8, matches func(body []byte) bool) feature {
@@ -188,6 +203,32 @@ func channelPermission(by func(body []byte) bool, p parley.Permission, least par
 func setsJoinedBefore(body []byte) bool {
 	micros := int64(binary.LittleEndian.Uint64(body[len(body)-timeSize:]))
 	return micros > 0 && bytes.HasSuffix(body, rules.ControlChange{}.WithJoinedBefore(rules.TimeOf(micros)))
+}
+
+func setsTopic(body []byte) bool {
+	d := rules.Decoder{Rest: body[2*idSize+tokenDigestSize+timeSize:]}
+	return d.PushAddress().Topic != ""
+}
+
+func importsEdit(c engine.Command) bool {
+	if c.Kind != rules.KindRevise {
+		return false
+	}
+	r, ok := rules.RevisionOf(&c)
+	return ok && r.Imported != 0
+}
+
+func importedReaction(matches func(emoji string) bool) feature {
+	return bodyOf(rules.KindReact, func(body []byte) bool {
+		d := rules.Decoder{Rest: body[rules.TargetSize:]}
+		return matches(d.Text()) && slices.Equal(d.Rest, []byte{1})
+	})
+}
+
+func importsHiding(body []byte) bool {
+	d := rules.Decoder{Rest: body[2*idSize:]}
+	_, _ = d.Varint(), d.Varint()
+	return slices.Equal(d.Rest, []byte{1})
 }
 
 // silencesFormer finds the silence of a user whom an earlier command has taken out of a group or a channel.

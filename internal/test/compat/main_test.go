@@ -1,8 +1,10 @@
 package compat
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
@@ -78,13 +80,14 @@ func serve(t *testing.T, dir string, flags ...string) *api {
 	return apiOf(server.Start(t, server.Serve(filepath.Join(dir, "data"), slices.Concat(storeFlags, flags)...)))
 }
 
-// token returns a token for user from the development endpoint.
+// token returns a token from the development endpoint, for a user such as "ann", or "ann@7" in tenant 7.
 func (s *api) token(t *testing.T, user string) string {
 	t.Helper()
 	if s.tokens[user] == "" {
-		token, err := server.DevToken(t.Context(), s.Address, user)
-		must(t, err)
-		s.tokens[user] = token
+		name, tenant, _ := strings.Cut(user, "@")
+		var answer struct{ Token string }
+		s.call(t, "", "POST", "/v1/dev/token", fmt.Sprintf(`{"user": %q, "tenant": %s}`, name, cmp.Or(tenant, "0")), &answer)
+		s.tokens[user] = answer.Token
 	}
 	return s.tokens[user]
 }
@@ -99,15 +102,32 @@ func (s *api) call(t *testing.T, bearer, method, path, body string, answer any) 
 	must(t, json.Unmarshal(got, answer))
 }
 
+// download returns the content of the file at the path of a conversation's media.
+func (s *api) download(t *testing.T, bearer, path string) string {
+	t.Helper()
+	var ticket struct{ URL string }
+	s.call(t, bearer, "GET", path, "", &ticket)
+	status, content := request(t, "", "GET", s.URL()+ticket.URL, "")
+	if status != http.StatusOK {
+		t.Fatalf("downloading %s: status %d: %s", path, status, content)
+	}
+	return string(content)
+}
+
 // request reports every success as status 200. It repeats a GET that an election makes unavailable,
 // and any request above the user's rate limit: a fixture has more reads than one burst allows.
 func request(t *testing.T, bearer, method, url, body string) (status int, response []byte) {
+	t.Helper()
+	return requestWith(t, server.Web, bearer, method, url, body)
+}
+
+func requestWith(t *testing.T, web *http.Client, bearer, method, url, body string) (status int, response []byte) {
 	t.Helper()
 	var page strings.Builder
 	var err error
 	_ = testenv.Poll(testenv.Patience, func() error { // err has the last answer
 		page.Reset()
-		err = server.Request(t.Context(), server.Web, method, url, bearer, body, &page)
+		err = server.Request(t.Context(), web, method, url, bearer, body, &page)
 		e, ok := errors.AsType[*server.StatusError](err)
 		unavailable := ok && e.Code == http.StatusServiceUnavailable && method == http.MethodGet
 		limited := ok && e.Code == http.StatusTooManyRequests && strings.Contains(e.Body, `"overloaded"`)

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // TestReleasedMigration finishes a migration that a release stopped halfway. The command keeps no state, so it must
@@ -76,6 +78,7 @@ func (m *migration) checkUnfinished(t *testing.T, conversations []sourceConversa
 
 // checkFinished requires every message once, in the source's order.
 func (m *migration) checkFinished(t *testing.T, c sourceConversation) {
+	defer strict.Check(t)
 	got, want := m.stored(t, c), m.source(t, c)
 	for i := range min(len(got), len(want)) {
 		if got[i] != want[i] {
@@ -153,10 +156,7 @@ func (m *migration) stored(t *testing.T, c sourceConversation) (messages []migra
 			message.Data = s.Data
 		}
 		for _, id := range s.Media {
-			var ticket struct{ URL string }
-			m.call(t, m.key, "GET", path+"/media/"+id, "", &ticket)
-			_, content := request(t, "", "GET", m.URL()+ticket.URL, "")
-			message.File += string(content)
+			message.File += m.download(t, m.key, path+"/media/"+id)
 		}
 		for _, r := range s.Reactions {
 			message.Reactions += r.Count

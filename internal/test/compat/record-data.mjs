@@ -19,7 +19,9 @@ import { recordDevices } from "./record-devices.mjs";
 import { admin, distantFuture, mockFcm, seq, useFeatures } from "./record-features.mjs";
 import { useLimits } from "./record-limits.mjs";
 import { mockProvider } from "./record-moderator.mjs";
+import { holdOverdue, mockApns, useRecords } from "./record-records.mjs";
 import { useModeration, useRooms } from "./record-rooms.mjs";
+import { tenantViews, useTenant } from "./record-tenant.mjs";
 
 if (process.argv.length < 4) throw new Error("usage: node record-data.mjs CHECKOUT FIXTURE.tar.gz [PORT]");
 const [checkout, fixture] = process.argv.slice(2, 4).map((path) => resolve(path));
@@ -30,13 +32,13 @@ if (existsSync(fixture)) throw new Error(`${fixture} exists; a fixture is never 
 const cwd = mkdtempSync(join(tmpdir(), "parley-"));
 const run = (args, input) => execFileSync(binary, args, { cwd, input, encoding: "utf8" }).trim();
 const users = ["ann", "bob", "cat", "dan"];
-const expected = { key: "", reads: [], attachments: [], rooms: [], openCalls: [], limits: [], backupKey: "backup.key" };
+const expected = { key: "", reads: [], attachments: [], rooms: [], openCalls: [], limits: [], records: [], backupKey: "backup.key" };
 const tokens = {};
 // The addresses are stored in the raft logs, so the ports are below those that the system or other tests choose.
 const peers = isCluster ? [0, 1, 2].map((i) => `127.0.0.1:${Number(process.argv[4]) + i}`) : undefined;
 const directories = isCluster ? ["node1", "node2", "node3"] : ["data"];
 const data = ["--data", directories[0]];
-const mockFlags = [...(await mockFcm(cwd)), ...(await mockLiveKit(cwd))];
+const mockFlags = [...(await mockFcm(cwd)), ...(await mockLiveKit(cwd)), ...(await mockApns(cwd))];
 const withKey = ["--backup-key-file", expected.backupKey];
 let servers = [];
 let runs = 0;
@@ -81,7 +83,8 @@ function stop(signal) {
 
 /** Gives the user a new token that is valid for `ttl` seconds, or for the server's default. */
 async function renewToken(user, ttl) {
-  tokens[user] = (await call("", "POST /v1/dev/token", { user, ttl })).token;
+  const [name, tenant = 0] = user.split("@");
+  tokens[user] = (await call("", "POST /v1/dev/token", { user: name, tenant: Number(tenant), ttl })).token;
 }
 
 async function signIn(...names) {
@@ -101,10 +104,11 @@ async function chat(user, directory, lines, wait = "2m") {
   return printed.join("");
 }
 
-/** Sends a request such as "GET /v1/badge" as a user, or with the API key if the user is "". */
+/** Sends a request such as "GET /v1/badge" as a user, or with the API key if the user is "". "@7" has the key for all tenants. */
 async function request(user, route, body) {
   const [method, path] = route.split(" ");
   const headers = { Authorization: `Bearer ${user ? tokens[user] : expected.key}`, "Content-Type": "application/json" };
+  if (user.startsWith("@")) Object.assign(headers, { Authorization: `Bearer ${expected.allTenantsKey}`, "Parley-Tenant": user.slice(1) });
   if (path.startsWith("/v1/admin/")) headers["Idempotency-Key"] = randomUUID();
   const response = await fetch(url + path, { method, headers, body: JSON.stringify(body) });
   if (response.status === 429) {
@@ -131,17 +135,41 @@ async function send(user, to, body) {
   return `${to}/messages/${sent.seq}`;
 }
 
+/** Returns a ticket for the upload of a text. */
+async function ticketFor(user, to, content) {
+  const file = { size: content.length, type: "text/plain" };
+  const sha256 = createHash("sha256").update(content).digest("hex");
+  return { ...(await call(user, `POST ${to}/media`, { ...file, sha256 })), file, sha256 };
+}
+
+/** Returns the file's ID and digest, and a message that has it. */
+async function uploadFile(user, to, name) {
+  const content = `attachment of ${name}\n`.repeat(100);
+  const { url: path, media, file, sha256 } = await ticketFor(user, to, content);
+  const upload = await fetch(url + path, { method: "PUT", headers: { "Content-Type": file.type }, body: content });
+  if (!upload.ok) throw new Error(`upload: status ${upload.status}`);
+  const body = { caption: name, files: [{ kind: "document", name: "notes.txt", ...file }] };
+  return { media, sha256, message: { kind: "document", data: btoa(JSON.stringify(body)), media: [media] } };
+}
+
+const download = async (user, path) => (await fetch(url + (await call(user, `GET ${path}`)).url)).text();
+
 /** Sends a file to a conversation that bob can read. */
 async function attach(user, to, name) {
-  const content = `attachment of ${name}\n`.repeat(100);
-  const sha256 = createHash("sha256").update(content).digest("hex");
-  const file = { size: content.length, type: "text/plain" };
-  const ticket = await call(user, `POST ${to}/media`, { ...file, sha256 });
-  const upload = await fetch(url + ticket.url, { method: "PUT", headers: { "Content-Type": file.type }, body: content });
-  if (!upload.ok) throw new Error(`upload: status ${upload.status}`);
-  expected.attachments.push({ user: "bob", path: `${to}/media/${ticket.media}`, sha256 });
-  const body = { caption: name, files: [{ kind: "document", name: "notes.txt", ...file }] };
-  return send(user, to, { kind: "document", data: btoa(JSON.stringify(body)), media: [ticket.media] });
+  const { media, sha256, message } = await uploadFile(user, to, name);
+  expected.attachments.push({ user: "bob", path: `${to}/media/${media}`, sha256 });
+  return send(user, to, message);
+}
+
+/** Uploads the start of a file with tus. */
+async function beginUpload(user, conversation) {
+  const content = Array.from({ length: 500 }, (_, i) => `line ${i}\n`).join("");
+  const offset = 1500;
+  const ticket = await ticketFor(user, conversation, content);
+  const headers = { "Content-Type": "application/offset+octet-stream", "Tus-Resumable": "1.0.0", "Upload-Offset": "0" };
+  const piece = await fetch(url + ticket.url, { method: "PATCH", headers, body: content.slice(0, offset) });
+  if (piece.headers.get("Upload-Offset") !== String(offset)) throw new Error(`the first piece of an upload: status ${piece.status}`);
+  return { user, conversation, content, offset };
 }
 
 /** Sends a request of the WebSocket protocol, always from the same device of the user. */
@@ -157,7 +185,7 @@ function connectNamed(user, name) {
   return socketRequest(user, { sync: {} }, `${signed}.${signature}`);
 }
 
-const api = { request, call, create, send, signIn, renewToken, attach, socketRequest, connectNamed };
+const api = { request, call, create, send, signIn, renewToken, attach, uploadFile, download, socketRequest, connectNamed };
 
 /** Uses every kind of write. The name marks the texts, and so shows where a lost one was stored. */
 async function converse(name, { direct, group, channel }) {
@@ -238,7 +266,7 @@ async function changeKeys() {
 /** Stores events and audit records that are two hours old, and messages that expire in a minute or two. Returns their conversation. */
 async function writeBehind() {
   await startSkewed("-2h", "6"); // a store records when it was upgraded to rules version 7
-  expected.key = run(["key", "create", "fixture", "--scope", "tokens,users,conversations,messages,read,audit", ...data]);
+  expected.key = run(["key", "create", "fixture", "--scope", "tokens,users,conversations,messages,read,audit,holds", ...data]);
   await until("the API key", async () => (await request("", "GET /v1/admin/users")).status === 200);
   await signIn("ann", "bob");
   const group = await create("ann", { kind: "group", title: "From the past", members: ["bob"] });
@@ -249,6 +277,27 @@ async function writeBehind() {
   await send("", group, { from: "eve", notice: true, text: "in no list of notices, and erased later" });
   await stop("SIGTERM");
   return group;
+}
+
+/** Stores a message on hold whose timer has run out. */
+async function writeOverdue() {
+  await startSkewed("-2h", "0");
+  await signIn("ann", "bob");
+  expected.overdue = await holdOverdue(api);
+  await stop("SIGTERM");
+}
+
+/** Fills tenant 7 with a key for all tenants. A standalone server also exports it. Returns the reads that are to be recorded. */
+async function writeTenant() {
+  const scopes = "tokens,users,conversations,messages,read,holds";
+  expected.allTenantsKey = run(["key", "create", "all", "--all-tenants", "--scope", scopes, ...data]);
+  await until("the key for all tenants", async () => (await request("@7", "GET /v1/admin/users")).status === 200);
+  const reads = await useTenant(api);
+  if (!isCluster) {
+    run(["admin", "export-tenant", "export", "--tenant", "7", "--url", url, "--key", expected.allTenantsKey]);
+    expected.export = await tenantViews(api);
+  }
+  return reads;
 }
 
 /** Stores timestamps that are in the future. Returns the conversation that has them. */
@@ -296,6 +345,7 @@ async function recordReads(chats, others, reads, encrypted) {
 async function write() {
   run(["backup", "keygen", expected.backupKey]);
   const past = await writeBehind();
+  await writeOverdue();
   const future = await writeAhead();
   await start();
   if (isCluster) run(["backup", "create", "backup", ...data, ...withKey]); // from here on the cluster ships its log
@@ -312,17 +362,19 @@ async function write() {
     blocked: await create("cat", { kind: "direct", peer: "dan" }),
     past,
     future,
+    overdue: expected.overdue.group,
   };
   const others = ["ann", "eve", "max"];
   const reads = [];
   async function features(name) {
-    for (const use of [useFeatures, useControls, useAnnotations, useRooms, useModeration, useLimits, useCalls]) {
+    for (const use of [useFeatures, useControls, useAnnotations, useRooms, useModeration, useLimits, useRecords, useCalls]) {
       const used = await use(name, api);
       for (const [title, path] of Object.entries(used.chats)) chats[`${title} ${name}`] = path;
       others.push(...used.users);
       reads.push(...used.reads);
       if (used.room) expected.rooms.push(used.room);
       if (used.limits) expected.limits.push(used.limits);
+      if (used.records) expected.records.push(used.records);
       if (used.openCall) expected.openCalls.push(used.openCall);
     }
   }
@@ -349,6 +401,7 @@ async function write() {
   await changeKeys();
   await converse("backup", chats);
   await features("backup");
+  reads.push(...(await writeTenant()));
   expected.backups = await recordBackups({ sdk, chat, call });
   const encrypted = [["kim", expected.backups.conversation]];
   run(["backup", "create", "backup", ...data, ...withKey]);
@@ -380,6 +433,7 @@ async function write() {
   expected.conversations = [chats.direct, chats.group, chats.channel, chats.future].map((path) => ({ user: "ann", path }));
   expected.conversations.push({ user: "bob", path: chats.late });
   if (isCluster) await shipped();
+  else expected.upload = await beginUpload("ann", chats.group); // a cluster keeps none across a restart
   await stop("SIGKILL"); // leaves the log unflushed
   if (!isCluster) {
     run(["backup", "log", "backup", "--once", ...withKey]);
@@ -390,7 +444,8 @@ async function write() {
 try {
   await write();
   writeFileSync(join(cwd, "expected.json"), JSON.stringify(expected));
-  const files = [...directories, ...(isCluster ? ["media"] : ["logs", "devices"]), "backup", expected.backupKey, "expected.json"];
+  const files = [...directories, ...(isCluster ? ["media"] : ["logs", "devices", "export"]), "backup", expected.backupKey];
+  files.push("expected.json");
   execFileSync("tar", ["--owner=0", "--group=0", "--numeric-owner", "--hard-dereference", "--exclude=*.sock", "-czf", fixture, ...files], {
     cwd,
   });
