@@ -16,7 +16,7 @@ import (
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// platform is what a device runs on. With a release's SDK, it is like "go@0.2.0".
+// platform is what a device runs on.
 type platform string
 
 const (
@@ -24,22 +24,24 @@ const (
 	nodeJS   platform = "node"
 	chromium platform = "chromium"
 	tsMLS    platform = "ts-mls"
-)
 
-func (p platform) of(release string) platform { return p + platform("@"+release) }
+	// The SDKs of the latest release, which need buildRelease.
+	releasedGo   platform = "released-go"
+	releasedNode platform = "released-node"
+)
 
 // actor returns the command that runs a device.
 func (p platform) actor() *exec.Cmd {
-	kind, release, _ := strings.Cut(string(p), "@")
-	goActor, modules := filepath.Join(programs, "goactor"), filepath.Join(programs, "sdk")
-	if release != "" {
-		goActor, modules = releasedGoActor(release), filepath.Join(releaseDir(release), "clients/js/dist")
-	}
-	switch platform(kind) {
+	modules, nodeActor := filepath.Join(programs, "sdk"), filepath.Join(root, "clients/conformance/package-actor.mjs")
+	switch p {
 	case goSDK:
-		return exec.Command(goActor)
+		return exec.Command(filepath.Join(programs, "goactor"))
+	case releasedGo:
+		return exec.Command(filepath.Join(releaseDir, "bin/goactor"))
 	case nodeJS:
-		return exec.Command("node", filepath.Join(root, "clients/conformance/package-actor.mjs"), modules)
+		return exec.Command("node", nodeActor, modules)
+	case releasedNode:
+		return exec.Command("node", nodeActor, filepath.Join(releaseDir, "clients/js/dist"))
 	case chromium:
 		return exec.Command("node", filepath.Join(root, "clients/conformance/browser-actor.mjs"), modules)
 	}
@@ -115,8 +117,8 @@ func (v *device) identify() {
 				v.id = d.ID
 			}
 		}
-		if v.id == (id{}) || strings.HasSuffix(string(v.platform), "@0.2.0") { // which has no accounts
-			return unless(v.id != id{}, "%s is not listed", v.name)
+		if v.id == (id{}) {
+			return fmt.Errorf("%s is not listed", v.name)
 		}
 		var a account
 		if err := v.try(&a, "encryption.account"); err != nil {

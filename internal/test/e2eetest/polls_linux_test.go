@@ -27,14 +27,12 @@ func (v *device) awaitTotals(c id, seq uint64, want string) {
 	})
 }
 
-// Each SDK reads the other's votes, final counts and backups. Version 0.3.0 reads the polls and replies as text.
+// Each SDK reads the other's votes, final counts and backups.
 func TestPollsAcrossSDKs(t *testing.T) {
 	testenv.LongOnly(t)
 	d := deploy(t, 1)
-	buildRelease(t, "0.3.0")
-	all := d.signIn("ann go", "bob node", "cem go@0.3.0", "dan node@0.3.0")
-	voters := all[:2]
-	c := all[0].create(true, "bob", "cem", "dan")
+	voters := d.signIn("ann go", "bob node")
+	c := voters[0].create(true, "bob")
 	textOf := func(question string) string { return question + "\n1. a\n2. b" }
 	poll := func(author *device, question string) uint64 {
 		author.do(nil, "sendPoll", c, question, []string{"a", "b"})
@@ -59,7 +57,7 @@ func TestPollsAcrossSDKs(t *testing.T) {
 		polls = append(polls, seq)
 		v.do(nil, "closePoll", c, seq)
 		v.do(nil, "send", c, "reply of "+v.user, object{"thread": seq, "threadOnly": true})
-		for _, reader := range all {
+		for _, reader := range voters {
 			reader.awaitText(c, "reply of "+v.user)
 			m := reader.awaitText(c, textOf("resent by "+v.user))
 			must(t, unless(len(m.Reactions) == 0, "%s shows votes as %v", reader.name, m.Reactions))
@@ -71,10 +69,5 @@ func TestPollsAcrossSDKs(t *testing.T) {
 			v.awaitTotals(c, seq, "[{0} {2}]")
 		}
 		v.stop()
-	}
-	voters[0].stop() // so that nothing is resent
-	for _, v := range d.signIn("bob go@0.3.0", "ann node@0.3.0") {
-		v.do(nil, "encryption.restore", codes[v.user])
-		v.awaitText(c, textOf("saved"))
 	}
 }

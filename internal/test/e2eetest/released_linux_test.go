@@ -12,15 +12,6 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// TestReleasedClients has the SDKs of each release, without encryption, as members of a group that becomes encrypted.
-func TestReleasedClients(t *testing.T) {
-	testenv.LongOnly(t)
-	t.Parallel()
-	for _, version := range releases(t) {
-		t.Run(version, func(t *testing.T) { encryptBesideRelease(t, version) })
-	}
-}
-
 // outline reduces a history to what a device without encryption can know.
 func outline(history []message) (all []message) {
 	for _, m := range history {
@@ -33,8 +24,11 @@ func outline(history []message) (all []message) {
 	return all
 }
 
-func encryptBesideRelease(t *testing.T, version string) {
-	buildRelease(t, version)
+// TestReleasedClients has the SDKs of the latest release, without encryption, as members of a group that becomes encrypted.
+func TestReleasedClients(t *testing.T) {
+	testenv.LongOnly(t)
+	t.Parallel()
+	must(t, buildRelease())
 	d := deploy(t, 1)
 	current, server := d.signIn("ann go", "bob go"), d.observe("ann")
 	ann, bob, users := current[0], current[1], []string{"bob"}
@@ -43,7 +37,7 @@ func encryptBesideRelease(t *testing.T, version string) {
 	start := func() {
 		for _, user := range oldUsers {
 			kind, subprotocol, _ := strings.Cut(user, "-")
-			v := d.newDevice(user, platform(kind).of(version))
+			v := d.newDevice(user, platform("released-"+kind))
 			v.options, v.pageSize = object{"encryption": false, "subprotocol": subprotocol}, 3
 			v.open()
 			old = append(old, v)

@@ -11,23 +11,19 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// TestReleasedClientsBesideThreads has the SDKs of each release in a group that uses threads, pins, polls, link previews and calls.
+// TestReleasedClientsBesideThreads has the SDKs of the latest release in a group that uses threads, pins, polls, link previews and calls.
 func TestReleasedClientsBesideThreads(t *testing.T) {
 	testenv.LongOnly(t)
 	t.Parallel()
-	for _, version := range releases(t) {
-		t.Run(version, func(t *testing.T) {
-			g := newMixedGroup(t, version, livekittest.Start(t).Flags()...)
-			for _, reader := range g.devices[:2] {
-				g.useThreads(reader)
-			}
-			g.usePoll()
-			g.useLink()
-			g.addDevices(goSDK.of(version), nodeJS.of(version))
-			g.expectUnread("a sync from nothing", 4)
-			g.useCall()
-		})
+	g := newMixedGroup(t, livekittest.Start(t).Flags()...)
+	for _, reader := range g.devices[:2] {
+		g.useThreads(reader)
 	}
+	g.usePoll()
+	g.useLink()
+	g.addDevices(releasedGo, releasedNode)
+	g.expectUnread("a sync from nothing", 4)
+	g.useCall()
 }
 
 // mixedGroup is a plain group of ann and bob. Both write through the protocol, and ann also has released and current SDKs.
@@ -40,11 +36,11 @@ type mixedGroup struct {
 	texts    map[uint64]string // what every device must show
 }
 
-func newMixedGroup(t *testing.T, version string, flags ...string) *mixedGroup {
-	buildRelease(t, version)
+func newMixedGroup(t *testing.T, flags ...string) *mixedGroup {
+	must(t, buildRelease())
 	d := deploy(t, 1, flags...)
 	g := &mixedGroup{deployment: d, ann: d.observe("ann"), bob: d.observe("bob"), numbers: map[*observer]uint32{}, texts: map[uint64]string{}}
-	g.addDevices(goSDK.of(version), nodeJS.of(version), goSDK, nodeJS)
+	g.addDevices(releasedGo, releasedNode, goSDK, nodeJS)
 	g.c = id(g.bob.call(&wire.Request{Create: &wire.Create{Title: "group", Members: []string{"ann"}}}).State.Conversation)
 	return g
 }

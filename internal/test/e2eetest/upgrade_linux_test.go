@@ -7,20 +7,15 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// TestDevicesOfAnEarlierRelease has both SDKs of each release with encryption in a group in which current devices
-// confirm, link and resend. Then the current SDKs take over their stores.
+// TestDevicesOfAnEarlierRelease has both SDKs of the latest release in a group in which current devices
+// confirm, link and resend. Then the current SDKs take over their stores. The fixtures of internal/test/compat
+// have the stores of all releases.
 func TestDevicesOfAnEarlierRelease(t *testing.T) {
 	testenv.LongOnly(t)
 	t.Parallel()
-	for _, version := range releases(t)[1:] {
-		t.Run(version, func(t *testing.T) { upgradeDevices(t, version) })
-	}
-}
-
-func upgradeDevices(t *testing.T, version string) {
-	buildRelease(t, version)
+	must(t, buildRelease())
 	d := deploy(t, 1)
-	devices := d.signIn("ann go", "bob node", "cat "+string(goSDK.of(version)), "dan "+string(nodeJS.of(version)))
+	devices := d.signIn("ann go", "bob node", "cat released-go", "dan released-node")
 	current, old, observer := devices[:2], devices[2:], d.observe("ann")
 	c := old[0].create(true, "ann", "bob", "dan")
 	observer.awaitKeys(c, devices...)

@@ -1,17 +1,14 @@
-//go:build !sdk0.2.0
-
 package main
 
 import (
 	"context"
-	"reflect"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/e2ee"
 )
 
-// accountMethods are about a user's devices. The SDK has them since 0.3.0.
+// accountMethods are about a user's devices.
 func (d *device) accountMethods() map[string]any {
 	return map[string]any{
 		"logOut": func(ctx context.Context) error { return d.client.LogOut(ctx, client.LogOutOptions{}) },
@@ -24,7 +21,7 @@ func (d *device) accountMethods() map[string]any {
 		"encryption.enableBackup":   d.keys.EnableBackup,
 		"encryption.backUp":         d.keys.BackUp,
 		"encryption.disableBackup":  d.keys.DisableBackup,
-		"encryption.linkNumber":     d.linkNumber,
+		"encryption.linkNumber":     d.keys.LinkNumber,
 		"encryption.restore":        d.keys.Restore,
 		"encryption.revokeDevice":   d.keys.RevokeDevice,
 		"encryption.resendRequests": d.resendRequests,
@@ -41,23 +38,12 @@ func (d *device) account(ctx context.Context) (object, error) {
 	}
 	a, err := d.keys.Account()
 	account := object{"state": a.State, "canLink": a.CanLink, "backup": a.Backup}
-	for name, field := range map[string]string{"renewBackup": "RenewBackup", "backupStopped": "BackupStopped"} {
-		if v := reflect.ValueOf(a).FieldByName(field); v.IsValid() && v.Bool() { // the SDK of 0.3.0 lacks them
+	for name, isSet := range map[string]bool{"renewBackup": a.RenewBackup, "backupStopped": a.BackupStopped} {
+		if isSet {
 			account[name] = true
 		}
 	}
 	return account, err
-}
-
-// linkNumber fails with the SDK of 0.3.0.
-func (d *device) linkNumber(ctx context.Context, code string) (string, error) {
-	keys, ok := any(d.keys).(interface {
-		LinkNumber(context.Context, string) (string, error)
-	})
-	if !ok {
-		return "", parley.Unsupported
-	}
-	return keys.LinkNumber(ctx, code)
 }
 
 func (d *device) resendRequests(id parley.ConversationID) ([]object, error) {
@@ -69,15 +55,12 @@ func (d *device) resendRequests(id parley.ConversationID) ([]object, error) {
 	return requests, err
 }
 
-// approveResend takes an optional device. The SDK of 0.3.0 cannot name one, and approves all of the user's.
+// approveResend takes an optional device. Without one, it approves all of the user's.
 func (d *device) approveResend(ctx context.Context, id parley.ConversationID, user string, device *hexID) error {
-	keys, ok := any(d.keys).(interface {
-		ApproveResendTo(context.Context, parley.ConversationID, string, parley.DeviceID) error
-	})
-	if !ok || device == nil {
+	if device == nil {
 		return d.keys.ApproveResend(ctx, id, user)
 	}
-	return keys.ApproveResendTo(ctx, id, user, parley.DeviceID(*device))
+	return d.keys.ApproveResendTo(ctx, id, user, parley.DeviceID(*device))
 }
 
 // unverified lists the devices that no account key has signed. Those of users who are not members have no user.

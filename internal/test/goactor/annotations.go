@@ -1,5 +1,3 @@
-//go:build !sdk0.2.0 && !sdk0.3.0
-
 package main
 
 import (
@@ -10,7 +8,7 @@ import (
 	"github.com/parleychat/parley/client"
 )
 
-// annotationMethods are about pins, polls and threads. The SDK has them since 0.4.0.
+// annotationMethods are about pins, polls and threads.
 func (d *device) annotationMethods() map[string]any {
 	c := d.client
 	return map[string]any{

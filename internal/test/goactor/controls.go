@@ -1,5 +1,3 @@
-//go:build !sdk0.2.0 && !sdk0.3.0
-
 package main
 
 import (
@@ -17,7 +15,7 @@ func init() {
 	eventNames[parley.EventPinned], eventNames[parley.EventUnpinned] = "pinned", "unpinned"
 }
 
-// controlMethods are about cards and controls. The SDK has them since 0.4.0.
+// controlMethods are about cards and controls.
 func (d *device) controlMethods() map[string]any {
 	return map[string]any{"edit": d.edit, "control": d.control, "silence": d.silence}
 }
@@ -65,7 +63,7 @@ func (d *device) silence(ctx context.Context, id parley.ConversationID, user str
 	return d.client.Silence(ctx, id, user, timeOf(until))
 }
 
-// withControls adds the fields of version 0.4.0 to an encoded value, unless they are zero.
+// withControls adds the fields of cards, controls and annotations to an encoded value, unless they are zero.
 func (d *device) withControls(value any, encoded object) object {
 	var fields object
 	switch v := value.(type) {
@@ -74,9 +72,7 @@ func (d *device) withControls(value any, encoded object) object {
 			"backendOwned": v.BackendOwned, "controls": encodeControls(v.Controls), "may": v.May.Names(),
 			"silencedUntil": d.encode(v.SilencedUntil), "pinnedMessages": v.PinnedMessages, "unreadThreads": encodeUnreadThreads(v.UnreadThreads),
 		}
-		if counted, ok := value.(interface{ TotalUnread() uint64 }); ok { // the actor also builds with the SDK of 0.4.0
-			encoded["totalUnread"] = counted.TotalUnread()
-		}
+		encoded["totalUnread"] = v.TotalUnread()
 	case client.Message:
 		fields = object{
 			"card": v.Card, "mentionsEveryone": v.MentionsEveryone, "notice": v.Notice, "silent": v.Silent,

@@ -8,7 +8,7 @@ import (
 	"github.com/parleychat/parley/client/e2ee"
 )
 
-// encryptionMethods are those of every release with encryption.
+// encryptionMethods are about encrypted conversations.
 func (d *device) encryptionMethods() map[string]any {
 	return map[string]any{
 		"encryption.status":       d.encryptionStatus,

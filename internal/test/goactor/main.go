@@ -1,8 +1,5 @@
 // Goactor is the Go SDK's actor: it speaks the protocol of clients/conformance/README.md, as far as the
 // scenarios and the encryption tests use it. It exits with status 1 if a closed client has left a goroutine.
-//
-// internal/test/e2eetest also builds it in the modules of releases, with a tag such as sdk0.2.0. So a method
-// that a release lacks belongs in a file which that tag excludes.
 package main
 
 import (
@@ -16,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/client/e2ee"
 	"github.com/parleychat/parley/internal/leak"
 )
 
@@ -86,8 +84,15 @@ func reply(q request, result any, err error) {
 	emit(object{"id": q.ID, "result": result})
 }
 
-// reasons has the TypeScript SDK's names for the refusals that the tests expect. It is empty with a released SDK.
-var reasons map[error]string
+// reasons has the TypeScript SDK's names for the refusals that the tests expect.
+var reasons = map[error]string{
+	e2ee.ErrCodeUsed:         "used_code",
+	e2ee.ErrNotLinked:        "not_linked",
+	e2ee.ErrNoBackup:         "no_backup",
+	e2ee.ErrBackupMissing:    "backup_missing",
+	e2ee.ErrUnfinishedImport: "unfinished_import",
+	e2ee.ErrUntrustedLink:    "untrusted_link",
+}
 
 // failure returns an error with the code that the TypeScript SDK has for it.
 func failure(err error) object {
