@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes a commit a release that the compatibility tests guard, and gives this tree the next number.
+# Makes a commit the release that the compatibility tests guard, and gives this tree the next number.
 #
 #   scripts/release.sh COMMIT VERSION
 #
@@ -11,6 +11,7 @@ export CGO_ENABLED=0 PATH=$PWD/bin/node/node_modules/.bin:$PATH
 . scripts/released.sh
 compat=internal/test/compat
 packages=(clients/js clients/react clients/react-native clients/server/node)
+latest=$(tail -n1 <<<"$releases")
 
 refuse() {
 	echo "$0: $*" >&2
@@ -20,8 +21,7 @@ refuse() {
 step() { echo "== $*"; }
 
 check_arguments() {
-	local latest number='(0|[1-9][0-9]*)'
-	latest=$(tail -n1 <<<"$releases")
+	local number='(0|[1-9][0-9]*)'
 	[[ $version =~ ^$number\.$number\.$number$ ]] || refuse "the version \"$version\" must be three numbers, such as 1.2.0"
 	next=${BASH_REMATCH[1]}.$((BASH_REMATCH[2] + 1)).0
 	commit=$(git rev-parse --verify --quiet --end-of-options "$1^{commit}") || refuse "there is no commit \"$1\" in this checkout"
@@ -79,12 +79,11 @@ record_fixtures() {
 # record_with_tests runs the commit's guards, which write their baselines if PARLEY_RECORD is set.
 record_with_tests() {
 	local guards
-	# The guards of 0.6.0 list only two features of its rules.
-	[ "$version" != 0.6.0 ] || cp $compat/features_test.go "$tree/$compat/"
 	mapfile -t guards < <(git grep -l 'compat\.Check' "$commit" -- '*_test.go' | sed -E 's#^[^:]*:(.*)/.*#./\1#' | sort -u)
 	PARLEY_RECORD=$recorded PARLEY_TEST_BINARY=$tree/bin/parley go test -C "$tree" -trimpath -vet=off -count=1 -short -timeout 30m \
-		-run '^TestReleased' -skip '^TestReleased(Data|GoAPI|LogStore|Certificates|EndMark|Migration)|^TestReleasedCluster$/./backup' ./$compat "${guards[@]}"
-	for earlier in "$compat/testdata/$(tail -n1 <<<"$releases")"/*; do
+		-run '^TestReleased' -skip '^TestReleased(Data|GoAPI|LogStore|Certificates|EndMark|Migration|Export)|^TestReleasedCluster$/./backup' \
+		./$compat "${guards[@]}"
+	for earlier in "$compat/testdata/$latest"/*; do
 		[ -s "$recorded/${earlier##*/}" ] || refuse "nothing has recorded ${earlier##*/}, which the previous release has"
 	done
 }
@@ -111,6 +110,8 @@ stage_edits() {
 apply() {
 	trap '' HUP INT TERM
 	cp -r "$staged/." .
+	# Only the new release's interfaces are guarded. The data tests need the OpenAPI file of each fixture.
+	find "$compat/testdata/$latest" -mindepth 1 -maxdepth 1 ! -name '*.tar.gz' ! -name rules.txt ! -name openapi.json.gz -exec rm -r {} +
 	scripts/version.sh set "$next-dev"
 	if [ -s "$work/unreleased" ]; then
 		cp "$work/unreleased" $compat/testdata/unreleased/calls.txt
@@ -133,7 +134,7 @@ mkdir -p "$recorded"
 
 step "building ${commit:0:8}"
 build
-step "recording the Go API, the REST API and the SDKs"
+step "recording the REST API and the SDKs"
 record_interfaces
 step "recording the data fixtures"
 node $compat/record-certificates.mjs "$tree" "$recorded/certificates.tar.gz"
