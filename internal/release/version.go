@@ -9,7 +9,7 @@ import (
 
 // Number is the version of this source tree: that of a release in its commit, and otherwise that
 // of the next release with "-dev". scripts/dist.sh reads this line.
-const Number = "0.7.0-dev"
+const Number = "0.8.0-dev"
 
 // pseudoVersion matches the end of the version that Go gives to a commit without a tag.
 var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})(\+dirty)?$`)

@@ -1,0 +1,11 @@
+import type { Message } from "./api.js";
+import type { Attachment, AttachmentKind } from "./attachment-api.js";
+export declare const attachmentKinds: readonly string[];
+export declare const attachmentsMax = 10;
+type Description = Omit<Attachment, "media">;
+export declare function readAttachments(data: Uint8Array | undefined, media?: readonly string[]): Pick<Message, "caption" | "attachments">;
+export declare const describesFiles: (data: Uint8Array | undefined) => boolean;
+export declare function attachmentBody(caption: string, files: readonly Description[]): Uint8Array;
+export declare function withCaption(data: Uint8Array | undefined, caption: string): Uint8Array;
+export declare function attachmentKindOf(type: string): AttachmentKind;
+export {};

@@ -1,0 +1,2 @@
+import type { NotificationTexts, PushNotification } from "./host.js";
+export declare function notificationOf(payload: unknown, texts?: NotificationTexts): PushNotification | undefined;

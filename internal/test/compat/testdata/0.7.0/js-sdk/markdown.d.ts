@@ -1,0 +1,1 @@
+export { parseMarkdown, plainMarkdown, type MarkdownOptions } from "./text/markdown.js";

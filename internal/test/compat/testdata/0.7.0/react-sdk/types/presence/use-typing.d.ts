@@ -1,0 +1,2 @@
+import type { UserId } from "@parleychat/client";
+export declare function useTyping(conversation: string | null | undefined): readonly UserId[];
