@@ -81,7 +81,7 @@ function message({ id, authors }, i) {
     () => twin,
     () => ({ reactions: ["u1", "u2"].map((user) => ({ user, emoji: "👍" })) }),
     () => ({ thread: 3, thread_only: true }),
-    () => ({ reply_to: 2 }),
+    () => ({ reply_to: i - 2 }), // a reply to a message of the current batch starts a new one, so that one ends near the middle
     () => ({ files: [attachment(`${id}-${i + 1}.txt`)] }),
     () => ({ text: `**${base.text}**`, markdown: true, mentions: ["u2"] }),
     () => ({ card: { type: "shop.order", status: "paid" }, metadata: { line: i + 1 } }),
@@ -118,7 +118,7 @@ async function urlOf(server) {
 
 /**
  * Passes requests on until each conversation is stuck. One is never created. In the others, the server stores the batch
- * that reaches the middle, and the command does not get the response.
+ * that ends near the middle, and the command does not get the response.
  */
 async function startProxy(url) {
   const imported = new Map();
@@ -136,7 +136,7 @@ async function startProxy(url) {
     const content = Buffer.from(await answer.arrayBuffer());
     if (method === "POST" && path.endsWith("/messages") && answer.ok) {
       imported.set(path, (imported.get(path) ?? 0) + JSON.parse(body).messages.length);
-      if (imported.get(path) >= messageCount / 2) {
+      if (imported.get(path) >= messageCount * 0.4) {
         stuck++;
         return;
       }
