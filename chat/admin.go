@@ -131,9 +131,6 @@ func SetMetadata(ctx context.Context, s *Service, by parley.Identity, c parley.C
 	if err := s.checkMetadata(metadata); err != nil {
 		return err
 	}
-	if err := s.require(rules.Version2, "metadata"); err != nil {
-		return err
-	}
 	body := append(rules.AppendActor(nil, c, by.User), rules.DescribeMetadata)
 	return s.appendTo(ctx, by, c, rules.KindDescribe, rules.AppendLongText(body, metadata))
 }

@@ -170,7 +170,7 @@ func (s *Service) deleteFound(ctx context.Context, by parley.Identity, f *found)
 func (s *Service) deletionOf(by parley.Identity, f *found) []byte {
 	t := f.target(by.User)
 	body := rules.AppendDelete(nil, &t, f.Thread)
-	if by.User.IsZero() && !f.Notice && s.has(rules.Version7) { // a notice is the backend's own message
+	if by.User.IsZero() && !f.Notice { // a notice is the backend's own message
 		body = rules.MarkModerated(body)
 	}
 	return body
@@ -185,9 +185,6 @@ func (s *Service) React(ctx context.Context, by parley.Identity, c parley.Conver
 func (s *Service) react(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, emoji string, imported bool) error {
 	if len(emoji) > rules.EmojiMax || !utf8.ValidString(emoji) {
 		return fmt.Errorf("%w: invalid emoji (%d bytes): must be valid UTF-8 of at most %d bytes", parley.BadRequest, len(emoji), rules.EmojiMax)
-	}
-	if len(emoji) > rules.EmojiMax1 && !s.has(rules.Version2) {
-		return s.require(rules.Version2, "an emoji of more than 32 bytes")
 	}
 	f, err := s.targetOf(ctx, by, c, seq)
 	if err != nil {

@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,7 +72,7 @@ func (s *Service) annotationTarget(
 	if err == nil && f.blocker { // as apply would; but the peer may have turned encryption on
 		err = parley.NotAllowed
 	}
-	return f, cmp.Or(s.require(rules.Version6, "an annotation"), err)
+	return f, err
 }
 
 // annotationBytes estimates the encoded size of a message's annotations.

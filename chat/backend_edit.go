@@ -16,9 +16,6 @@ func EditAny(ctx context.Context, s *Service, tenant parley.TenantID, c parley.C
 }
 
 func (s *Service) editAny(ctx context.Context, backend parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) error {
-	if err := s.require(rules.Version5, "editing a message as the backend"); err != nil {
-		return err
-	}
 	f, err := s.targetFor(ctx, backend, c, seq)
 	if err != nil {
 		return err

@@ -29,14 +29,6 @@ func (s *Service) Unban(ctx context.Context, by parley.Identity, c parley.Conver
 
 func (s *Service) appendBan(ctx context.Context, by parley.Identity, ban rules.Ban) (err error) {
 	ban.Actor = by.User
-	if !by.User.IsZero() {
-		err = s.require(rules.Version7, "a ban by a member")
-	} else if ban.Until != 0 {
-		err = s.require(rules.Version6, "a ban with an end")
-	}
-	if err != nil {
-		return err
-	}
 	err = s.appendTo(ctx, by, ban.Conversation, rules.KindBan, ban.AppendTo(nil))
 	if errors.Is(err, parley.NotAllowed) && !by.User.IsZero() {
 		return fmt.Errorf("%w: staff can ban only in a room or a public channel, and only a user of a lower role "+

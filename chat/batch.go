@@ -126,11 +126,6 @@ func (b *Batch) Send(from parley.Identity, d *parley.Draft) (at int, err error) 
 	if len(b.bodies) > 0 && len(b.bodies)+rules.SendHeaderSize+rules.ExtrasMax+len(d.Body) > batchBytesMax {
 		return 0, parley.Overloaded
 	}
-	if d.Markdown && !b.service.has(rules.Version6) { // the text makes sense alone, and older nodes drop the mark too
-		plain := *d
-		plain.Markdown = false
-		d = &plain
-	}
 	var rootAuthor parley.UserID
 	if d.Thread != 0 || len(b.replies) > 0 {
 		rootAuthor, err = b.admitNearReply(from, d)

@@ -144,7 +144,7 @@ func (s *Service) applyBlocks(ctx context.Context, by parley.Identity, st *State
 	if err != nil || !x.affect(st) {
 		return ctx.Err()
 	}
-	if x.frees && s.has(rules.Version7) {
+	if x.frees {
 		st.May |= 1 << parley.MayLeave
 		if !st.SilencedUntil.IsZero() {
 			st.MayAfterSilence |= 1 << parley.MayLeave
@@ -178,7 +178,7 @@ func (s *Service) waitsAfterBlocks(ctx context.Context, by parley.Identity, w *W
 
 // blockedCounts returns what a reminder must leave out of a member's counts.
 func (s *Service) blockedCounts(ctx context.Context, by parley.Identity, c parley.ConversationID) (n rules.BlockedCounts, err error) {
-	if c.IsDirect() || !s.has(rules.Version7) || len(s.blocksOf(ctx, by.User)) == 0 {
+	if c.IsDirect() || len(s.blocksOf(ctx, by.User)) == 0 {
 		return n, nil
 	}
 	var st State

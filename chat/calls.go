@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +38,7 @@ func (s *Service) callTarget(ctx context.Context, by parley.Identity, c parley.C
 	case !f.isEncrypted() && cardType(f.Card) != "call":
 		err = fmt.Errorf("%w: message %d is not a call", parley.BadRequest, seq)
 	}
-	return f, cmp.Or(s.require(rules.Version7, "a call"), err)
+	return f, err
 }
 
 // AnnotateCall stores a parley.AnnotationCall or a parley.AnnotationCallAnswer. It is for the code that

@@ -41,7 +41,7 @@ func (s *Service) checkCard(card string, kind parley.Kind, body []byte) error {
 	case depth(card) > metadataDepthMax:
 		return fmt.Errorf("%w: the card is nested more than %d levels deep", parley.BadCard, metadataDepthMax)
 	}
-	return cmp.Or(checkCardType(card, members, kind), s.require(rules.Version6, "a card"))
+	return checkCardType(card, members, kind)
 }
 
 func checkCardType(card string, members map[string]any, kind parley.Kind) error {

@@ -12,25 +12,15 @@ import (
 	"github.com/parleychat/parley/internal/rules"
 )
 
-// Features returns the features of the protocol that depend on the enabled rules version.
+// Features returns the optional features of the protocol. One that a rules version above OldestRules adds needs has.
 func (s *Service) Features() []string {
-	if !s.has(rules.Version6) {
-		return nil
+	features := []string{
+		"cards", "controls", "pins", "polls", "threads", "waiting", "rooms", "room_limits", "sorted_search", "batches", "push_topics",
 	}
-	features := []string{"cards", "controls", "pins", "polls", "threads"}
-	if s.has(rules.Version7) {
-		features = append(features, "waiting", "rooms")
-	}
-	if s.has(rules.Version8) {
-		features = append(features, "room_limits", "sorted_search", "batches")
-	}
-	if s.has(rules.Version9) {
-		features = append(features, "push_topics")
-	}
-	if s.has(rules.Version7) && s.opts.OwnerRooms {
+	if s.opts.OwnerRooms {
 		features = append(features, "owner_rooms")
 	}
-	if s.opts.Calls && s.has(rules.Version7) {
+	if s.opts.Calls {
 		features = append(features, "calls")
 	}
 	if s.opts.LinkPreviews {
@@ -55,19 +45,17 @@ type ControlChange struct {
 	JoinedBefore *time.Time // of a channel; a future time counts as now, and one up to the start of 1970 ends it
 }
 
-func (to *ControlChange) setsLimits() bool { return to.MaxLength != nil || to.JoinedBefore != nil }
-
 // checkLimits checks MaxLength and JoinedBefore.
-func (to *ControlChange) checkLimits(s *Service, channel bool) error {
+func (to *ControlChange) checkLimits(channel bool) error {
 	switch n := to.MaxLength; {
-	case !to.setsLimits():
+	case n == nil && to.JoinedBefore == nil:
 		return nil
 	case !channel:
 		return fmt.Errorf("%w: only a channel can have max_length or joined_before", parley.BadRequest)
 	case n != nil && (*n < 0 || *n > rules.MaxLengthMax):
 		return fmt.Errorf("%w: max_length is %d, must be from 0 to %d", parley.BadRequest, *n, rules.MaxLengthMax)
 	}
-	return s.require(rules.Version8, "max_length or joined_before")
+	return nil
 }
 
 // encode checks and encodes everything but the freeze.
@@ -100,12 +88,7 @@ func (to *ControlChange) encode(s *Service, kind parley.ConversationKind) (x rul
 		}
 		x = x.WithPermission(p, to.Permissions[p])
 	}
-	if to.Public != nil || x.Opens(kind) {
-		err = s.require(rules.Version7, "a room or a public channel")
-	} else if x.NeedsVersion7() {
-		err = s.require(rules.Version7, "follow_threads, or the permission thread or poll,")
-	}
-	return x, err
+	return x, nil
 }
 
 // Control changes a conversation's controls, for a member or the backend. It changes the freeze last.
@@ -117,7 +100,7 @@ func (s *Service) Control(ctx context.Context, by parley.Identity, c parley.Conv
 		kind = parley.Channel
 	}
 	change, err := to.encode(s, kind)
-	switch err := cmp.Or(err, to.checkLimits(s, c.IsChannel()), s.require(rules.Version6, "a conversation control")); {
+	switch err := cmp.Or(err, to.checkLimits(c.IsChannel())); {
 	case err != nil:
 		return err
 	case change == nil && to.Frozen == nil:
@@ -139,9 +122,6 @@ func (s *Service) Control(ctx context.Context, by parley.Identity, c parley.Conv
 
 // Silence stops a member of a lower role from writing until a time. The zero time lifts that.
 func (s *Service) Silence(ctx context.Context, by parley.Identity, c parley.ConversationID, u parley.UserID, until time.Time) error {
-	if err := s.require(rules.Version6, "silencing a member"); err != nil {
-		return err
-	}
 	body := append(rules.AppendActor(nil, c, by.User), u[:]...)
 	return s.appendTo(ctx, by, c, rules.KindSilence, rules.AppendU64(body, endOf(until)))
 }

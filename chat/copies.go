@@ -113,15 +113,15 @@ func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messa
 	}
 	for _, m := range messages {
 		d.Number, d.Kind, d.Body = d.Number+1, m.Kind, attached.Shorten(m.Kind, m.Body, min(copyMax, s.bodyMax))
-		d.Forwarded = m.Forwarded && s.has(rules.Version5) // it marks a quote, except when a shard of 0.2.0 asks
+		d.Forwarded = m.Forwarded // it marks a quote
 		if m.Kind == parley.KindText {
 			d.Body = bytes.ToValidUTF8(d.Body, nil)
 		}
 		d.Card, d.Media, d.Metadata = "", m.Media, ""
-		if m.Event != nil && s.has(rules.Version7) {
+		if m.Event != nil {
 			d.Metadata = titleMark
 		}
-		if len(d.Body)+len(m.Card) <= s.bodyMax && s.has(rules.Version6) {
+		if len(d.Body)+len(m.Card) <= s.bodyMax {
 			d.Card = m.Card
 		}
 		add(rules.KindSend, rules.AppendSend(nil, keeper, &d))

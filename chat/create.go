@@ -110,28 +110,18 @@ func (n *Creation) check(s *Service, by parley.Identity) error {
 			parley.BadRequest)
 	case n.OpenHistory && direct:
 		return fmt.Errorf("%w: a direct conversation cannot have open_history, because nobody can join it; create a group", parley.BadRequest)
-	case n.OpenHistory && n.Kind == parley.Group && !s.has(rules.Version5):
-		return s.require(rules.Version5, "open_history at creation")
 	case direct && by.User.IsZero():
 		return fmt.Errorf("%w: a direct conversation needs its two users in as and peer", parley.BadRequest)
 	case n.Controls != nil && n.Controls.Frozen != nil:
 		return fmt.Errorf("%w: a new conversation cannot be frozen; create it first", parley.BadRequest)
 	case (by.User.IsZero() || n.Controls != nil) && !n.Backend:
 		return fmt.Errorf("%w: only the application's backend can own a conversation, or create one with controls", parley.NotAllowed)
-	case (by.User.IsZero() || n.Controls != nil) && !s.has(rules.Version6):
-		return s.require(rules.Version6, "a conversation without a creator, or with controls")
-	case n.Controls != nil && n.Controls.FollowThreads != nil && !s.has(rules.Version7): // an older node would drop the field
-		return s.require(rules.Version7, "follow_threads")
-	case n.Controls != nil && n.Controls.checkLimits(s, n.Kind == parley.Channel) != nil:
-		return n.Controls.checkLimits(s, n.Kind == parley.Channel)
-	case n.Controls != nil && n.Controls.Public != nil && !s.has(rules.Version7):
-		return s.require(rules.Version7, "a public channel")
+	case n.Controls != nil && n.Controls.checkLimits(n.Kind == parley.Channel) != nil:
+		return n.Controls.checkLimits(n.Kind == parley.Channel)
 	case n.Controls != nil && n.Controls.Public != nil && *n.Controls.Public && n.Kind != parley.Channel:
 		return fmt.Errorf("%w: only a channel can be public; give a group an invitation without limits", parley.BadRequest)
 	case n.ExternalID != "" && !n.Backend:
 		return fmt.Errorf("%w: only the application's backend can set external_id", parley.NotAllowed)
-	case n.ExternalID != "" && !s.has(rules.Version2):
-		return s.require(rules.Version2, "external_id")
 	}
 	return cmp.Or(s.checkChars("title", n.Title, rules.TitleMax), s.checkMetadata(n.Metadata),
 		checkText("key", n.Key, rules.KeyMax), checkText("external_id", n.ExternalID, rules.KeyMax))
@@ -211,7 +201,7 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 	if p, foreign := s.elsewhere(by.Tenant, id); foreign {
 		return forward(ctx, s, callCreate, p, createRequest{by, id, *n, flags})
 	}
-	if s.opts.BackendCreates && !n.Backend && (flags&rules.CreateDormant == 0 || !s.has(rules.Version2)) {
+	if s.opts.BackendCreates && !n.Backend && flags&rules.CreateDormant == 0 {
 		open := false
 		err := s.lookRow(ctx, by.Tenant, id, func(row rules.Conversation, _ parley.Seq) { open = !row.Dormant() })
 		if errors.Is(err, parley.NotMember) || (err == nil && !open) {
@@ -229,9 +219,6 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 		flags |= rules.CreateByBackend
 	}
 	if n.OpenHistory && n.Kind == parley.Group {
-		if err := s.require(rules.Version5, "open_history at creation"); err != nil { // another shard may have checked its own version
-			return err
-		}
 		flags |= rules.CreateOpenHistory
 	}
 	controls, err := cmp.Or(n.Controls, &ControlChange{}).encode(s, n.Kind)
@@ -241,12 +228,9 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 	if controls != nil {
 		flags |= rules.CreateWithControls
 	}
-	if (controls != nil || by.User.IsZero()) && !s.has(rules.Version6) { // another shard has checked its own version
-		return s.require(rules.Version6, "a conversation without a creator, or with controls")
-	}
 	body := rules.AppendCreate(nil, id, by.User, n.Kind, n.Title, distinct(n.Users))
 	x := rules.CreateExtras{Flags: flags, Metadata: n.Metadata, ExternalID: n.ExternalID}
-	if x != (rules.CreateExtras{}) && s.has(rules.Version2) {
+	if x != (rules.CreateExtras{}) {
 		body = rules.AppendText(rules.AppendLongText(append(body, x.Flags), x.Metadata), x.ExternalID)
 	}
 	if controls != nil {

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 func TestUsersCannotTakeTheBackendsKey(t *testing.T) {
@@ -20,18 +19,14 @@ func TestUsersCannotTakeTheBackendsKey(t *testing.T) {
 
 // Blocking a stranger creates a conversation, which must not be a way around the setting.
 func TestBlockingDoesNotBypassBackendCreates(t *testing.T) {
-	for _, version := range []int{rules.Version1, rules.Version2} {
-		w := open(t, Options{Rules: version, BackendCreates: true})
-		u := w.users(2)
-		for _, on := range []bool{true, false} {
-			for i := range u {
-				if err := w.Block(t.Context(), u[i].Identity, u[1-i].User, on); version == rules.Version2 {
-					w.check(err)
-				}
-			}
+	w := open(t, Options{BackendCreates: true})
+	u := w.users(2)
+	for _, on := range []bool{true, false} {
+		for i := range u {
+			w.check(w.Block(t.Context(), u[i].Identity, u[1-i].User, on))
 		}
-		if _, err := w.Send(t.Context(), u[0].Identity, w.draft(u[0], parley.DirectConversation(0, u[0].User, u[1].User), "hi")); err == nil {
-			t.Errorf("rules version %d: the message was accepted", version)
-		}
+	}
+	if _, err := w.Send(t.Context(), u[0].Identity, w.draft(u[0], parley.DirectConversation(0, u[0].User, u[1].User), "hi")); err == nil {
+		t.Error("the message was accepted")
 	}
 }

@@ -64,7 +64,7 @@ func (x *recentDeletion) run(ctx context.Context) error {
 		if m := rows.author(); !m.None() {
 			to, x.left = m.LastOwn(), int64(m.Own())
 		}
-		if rows.follower != nil && s.has(rules.Version2) {
+		if rows.follower != nil {
 			reactions = x.unreactions(rows.follower)
 		}
 		if rows.row.HasThreads() { // the count omits thread-only replies

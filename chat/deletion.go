@@ -14,9 +14,6 @@ import (
 // service's cluster.Router erases its messages and attachments in the background. It is idempotent.
 func (a Admin) Delete(ctx context.Context, c parley.ConversationID) error {
 	s := a.Service
-	if err := s.require(rules.Version5, "deleting a conversation"); err != nil {
-		return err
-	}
 	var created int64
 	err := s.lookStored(ctx, a.Tenant, c, func(row rules.Conversation) {
 		created = row.Created() - int64(one(row.Cleared())) // a repeat must spare what starts after the deletion

@@ -30,7 +30,7 @@ const listsTogether = 20
 // SetDeviceList replaces the user's device list that has a version, which is 0 before the first.
 // It returns parley.StaleEpoch for any other version, unless the same list is stored.
 func (x KeyDirectory) SetDeviceList(ctx context.Context, by parley.Identity, list []byte, version uint64) error {
-	switch err := cmp.Or(x.s.atHome(by.User), x.s.require(rules.Version5, "a device list")); {
+	switch err := x.s.atHome(by.User); {
 	case err != nil:
 		return err
 	case len(list) == 0:
@@ -43,7 +43,7 @@ func (x KeyDirectory) SetDeviceList(ctx context.Context, by parley.Identity, lis
 
 // DeviceList returns the user's own device list.
 func (x KeyDirectory) DeviceList(ctx context.Context, by parley.Identity) (DeviceList, error) {
-	if err := cmp.Or(x.s.atHome(by.User), x.s.require(rules.Version5, "a device list")); err != nil {
+	if err := x.s.atHome(by.User); err != nil {
 		return DeviceList{}, err
 	}
 	return x.readList(ctx, by.User)
@@ -54,9 +54,6 @@ func (x KeyDirectory) DeviceList(ctx context.Context, by parley.Identity) (Devic
 func (x KeyDirectory) MemberDeviceLists(
 	ctx context.Context, by parley.Identity, c parley.ConversationID, users []parley.UserID,
 ) ([]DeviceList, error) {
-	if err := x.s.require(rules.Version5, "a device list"); err != nil {
-		return nil, err
-	}
 	if len(users) > DeviceListsMax {
 		return nil, fmt.Errorf("%w: %d users in one request for device lists, the limit is %d", parley.TooLarge, len(users), DeviceListsMax)
 	}

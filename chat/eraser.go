@@ -71,10 +71,8 @@ func (e *Eraser) Begin(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.has(rules.Version2) {
-		if err := s.appendAccount(ctx, e.User, rules.KindRetire, e.User.User[:]); err != nil {
-			return err
-		}
+	if err := s.appendAccount(ctx, e.User, rules.KindRetire, e.User.User[:]); err != nil {
+		return err
 	}
 	var err error
 	e.todo, err = s.barEverywhere(ctx, e.User.User)
@@ -185,7 +183,7 @@ func (e *Eraser) step(ctx context.Context, notices bool) (more bool, err error) 
 // remove has the user leave the current conversation. If its permissions forbid that, the backend removes them.
 func (e *Eraser) remove(ctx context.Context) error {
 	err := e.Service.Leave(ctx, e.User, e.Conversation)
-	if errors.Is(err, parley.NotAllowed) && e.Service.has(rules.Version6) {
+	if errors.Is(err, parley.NotAllowed) {
 		return e.Service.Remove(ctx, parley.Identity{Tenant: e.User.Tenant}, e.Conversation, e.User.User)
 	}
 	return err
@@ -209,9 +207,6 @@ func (e *Eraser) leave(ctx context.Context) error {
 	}
 	if err != nil && !errors.Is(err, parley.NotMember) {
 		return fmt.Errorf("leave conversation %v: %w", c, err)
-	}
-	if !s.has(rules.Version2) {
-		return nil
 	}
 	if err := s.appendTo(ctx, e.User, c, rules.KindEvict, rules.AppendActor(nil, c, e.User.User)); !errors.Is(err, parley.NotMember) {
 		return err
@@ -259,7 +254,7 @@ func (e *Eraser) deleteNext(ctx context.Context, notices bool) (more bool, err e
 		if lastNotice, _ := row.Notices(); notices {
 			lastOwn = max(lastOwn, lastNotice)
 		}
-		if row.Amends() && s.has(rules.Version2) {
+		if row.Amends() {
 			lastReacted = last
 		}
 		if row.Encrypted() {
@@ -372,7 +367,7 @@ func (e *Eraser) deleteReactions(ctx context.Context, r parley.SeqRange) error {
 func (e *Eraser) retractReports(ctx context.Context) error {
 	s, id := e.Service, rules.ReportsOf(e.User.Tenant)
 	p, foreign := s.elsewhere(e.User.Tenant, id)
-	if !e.Messages || !s.has(rules.Version2) {
+	if !e.Messages {
 		return nil
 	} else if foreign {
 		return forward(ctx, s, callRetract, p, e.User)

@@ -113,12 +113,6 @@ func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deleti
 }
 
 func (s *Service) eraseAgain(ctx context.Context, e *parley.Erasure) error {
-	if s.opts.Rules == 0 && !s.led { // a store that is being restored; erasure is incomplete under version 1
-		s.opts.Rules = NewestRules
-		if err := s.enableRules(); err != nil {
-			return err
-		}
-	}
 	who := parley.Identity{Tenant: e.Tenant, User: e.User}
 	if err := s.eraser(who, e.Messages).run(ctx); err != nil {
 		return err

@@ -56,7 +56,7 @@ func (s *Service) Add(ctx context.Context, by parley.Identity, c parley.Conversa
 	if c.IsChannel() {
 		return s.follow(ctx, by, c, users)
 	}
-	return s.addMembers(ctx, by, c, users, s.dated)
+	return s.addMembers(ctx, by, c, users, rules.AppendDated)
 }
 
 // addMembers adds users to a group of this shard. complete appends the end of the command's body.
@@ -97,9 +97,6 @@ func (s *Service) addMembers(ctx context.Context, by parley.Identity, c parley.C
 // follow has users follow a channel, each by a command of his own.
 func (s *Service) follow(ctx context.Context, by parley.Identity, c parley.ConversationID, users []parley.UserID) error {
 	if err := s.checkBlocks(ctx, users, by.User); err != nil {
-		return err
-	}
-	if err := s.checkActor(by); err != nil {
 		return err
 	}
 	if err := s.mayEnrol(ctx, by, c, rules.KindFollow, users); err != nil {
@@ -156,7 +153,7 @@ func (s *Service) Leave(ctx context.Context, by parley.Identity, c parley.Conver
 
 // SetRole gives a member of a group another role. Only the owner may.
 func (s *Service) SetRole(ctx context.Context, by parley.Identity, c parley.ConversationID, who parley.UserID, role parley.Role) error {
-	return s.appendTo(ctx, by, c, rules.KindRole, s.dated(rules.AppendRole(nil, c, by.User, who, role)))
+	return s.appendTo(ctx, by, c, rules.KindRole, rules.AppendDated(rules.AppendRole(nil, c, by.User, who, role)))
 }
 
 // Rename gives a group another title. Only an admin or the owner may.

@@ -21,9 +21,6 @@ var errNotEncrypted = fmt.Errorf("%w: the conversation is not end-to-end encrypt
 // It is idempotent.
 func (g Groups) Encrypt(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
 	s := g.Service
-	if err := s.require(rules.Version4, "end-to-end encryption"); err != nil {
-		return err
-	}
 	if refused := s.opts.Encrypt.check(by.User); refused != nil {
 		return g.repeatEncrypt(ctx, by, c, refused)
 	}

@@ -134,7 +134,6 @@ func TestEncryptionNeedsRules4(t *testing.T) {
 	w := open(t, Options{Rules: rules.Version3})
 	u := w.users(2)
 	c := w.direct(u[0], u[1])
-	want(t, Groups{w.Service}.Encrypt(t.Context(), u[0].Identity, c), parley.Unsupported)
 	for kind := rules.KindEncrypt; kind <= rules.KindEncryptedReact; kind++ {
 		if r := w.raw(Groups{w.Service}.command(u[0].Identity, c, kind, rules.AppendActor(nil, c, u[0].User))); r.Code != parley.Unsupported {
 			t.Errorf("command %d: %v", kind, r.Code)

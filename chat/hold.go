@@ -36,13 +36,10 @@ func (x *shards) serveHolds() {
 // needs every shard. After a retryable error the hold may be on.
 func (a Admin) Hold(ctx context.Context, c parley.ConversationID, on bool) error {
 	s := a.Service
-	if err := s.require(rules.Version9, "a hold"); err != nil {
-		return err
-	}
 	if !on {
 		return s.appendHold(ctx, a.Tenant, c, false)
 	}
-	if err := s.settleHold(ctx, false); err != nil { // the erasures of a shard with older rules look for no holds
+	if err := s.settleHold(ctx, false); err != nil { // a leader of 0.7.0 refuses while it is held below version 9
 		return err
 	}
 	if err := s.appendHold(ctx, a.Tenant, c, true); err != nil {
@@ -63,12 +60,12 @@ func (s *Service) settleHold(ctx context.Context, wait bool) error {
 	return askAll(ctx, s, callSettleHold, s.peers.All(), wait, nil)
 }
 
-// settleHere fails unless this shard knows holds. With wait, it returns when all that it was destroying is gone.
+// settleHere returns, with wait, when all that this shard was destroying is gone.
 func (s *Service) settleHere(_ context.Context, wait bool) error {
 	if wait {
 		s.destroying.bar(parley.UserID{}, s.now())
 	}
-	return s.require(rules.Version9, "a hold")
+	return nil
 }
 
 // BeginDestroying delays the acknowledgement of new holds until end is called.
@@ -109,9 +106,6 @@ func (s *Service) MayLackHolds() bool {
 
 // holdAgain repeats a hold or its release after a restore.
 func (s *Service) holdAgain(ctx context.Context, e *revocation.Entry) error {
-	if e.Value == 0 && !s.has(rules.Version9) {
-		return nil
-	}
 	err := s.appendHold(ctx, e.Tenant, e.Of, e.Value != 0)
 	if e.Value == 0 && errors.Is(err, parley.NotMember) {
 		return nil

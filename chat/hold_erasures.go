@@ -76,7 +76,7 @@ var callHoldsOf = shard.Method[parley.Identity, userHolds]{Name: "chat.holds-of"
 
 // holdsOf is holdsHere on all shards. It finds none once the user is forgotten.
 func (s *Service) holdsOf(ctx context.Context, who parley.Identity) (all userHolds, err error) {
-	if _, exists := s.Subject(who.User); !exists || !s.has(rules.Version9) {
+	if _, exists := s.Subject(who.User); !exists {
 		return all, nil
 	}
 	if s.shards == nil {

@@ -140,12 +140,6 @@ func TestHoldIsAcknowledgedAfterDeletionsInFlight(t *testing.T) {
 	})
 }
 
-func TestHoldNeedsItsRules(t *testing.T) {
-	w := open(t, Options{Rules: rules.Version8})
-	u := w.users(2)
-	want(t, Admin{Service: w.Service}.Hold(t.Context(), w.group(u[0], u[1]), true), parley.Unsupported)
-}
-
 // The home has forgotten the user, and fails before the other shards have.
 func TestErasureAfterAHoldOutlastsAFailover(t *testing.T) {
 	x, ctx := newErasable(t), t.Context()

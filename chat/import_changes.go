@@ -28,9 +28,6 @@ func (a Admin) RulesInForce() uint32 {
 // Without a body, the message only shows as edited.
 func (a Admin) ImportEdit(ctx context.Context, c parley.ConversationID, seq parley.Seq, at time.Time, to Revision) error {
 	s := a.Service
-	if err := s.require(rules.Version9, "an imported edit"); err != nil {
-		return err
-	}
 	f, err := s.targetFor(ctx, a.Identity(), c, seq)
 	if err != nil {
 		return err
@@ -85,9 +82,6 @@ func (s *Service) mayImportEdit(ctx context.Context, tenant parley.TenantID, f *
 // ImportReaction is Service.React for a reaction from another system. A channel does not record that it is imported.
 func (a Admin) ImportReaction(ctx context.Context, user parley.UserID, c parley.ConversationID, seq parley.Seq, emoji string) error {
 	s := a.Service
-	if err := s.require(rules.Version9, "an imported reaction"); err != nil {
-		return err
-	}
 	if c.IsChannel() && emoji == "" {
 		return fmt.Errorf("%w: a channel does not record which reactions are imported, so an import removes none", parley.BadRequest)
 	}
@@ -100,7 +94,7 @@ func (a Admin) ImportReaction(ctx context.Context, user parley.UserID, c parley.
 
 // ImportHidden is Hide, which in a channel also works for a follower.
 func (s *Service) ImportHidden(ctx context.Context, by parley.Identity, c parley.ConversationID, r parley.SeqRange) error {
-	if !c.IsChannel() || !s.has(rules.Version9) {
+	if !c.IsChannel() {
 		return s.Hide(ctx, by, c, r)
 	}
 	return s.hide(ctx, by, c, r, rules.MarkImported(hideCommand(by, c, r)))

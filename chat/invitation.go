@@ -130,7 +130,7 @@ func (s *Service) LookAt(ctx context.Context, by parley.Identity, code string) (
 	now := s.now().UnixMicro()
 	err = s.engine.Look(ctx, s.engine.Partition(by.Tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
 		row, ok := rules.RowOf(at, by.Tenant)
-		if !ok || !row.Admits(secret, now) || row.Present() == 0 && !row.BackendOwned() && s.has(rules.Version2) {
+		if !ok || !row.Admits(secret, now) || row.Present() == 0 && !row.BackendOwned() {
 			return
 		}
 		i := row.Info()
@@ -159,6 +159,6 @@ func (s *Service) Join(ctx context.Context, by parley.Identity, code string) (pa
 		return c, err
 	}
 	return c, s.admitTo(ctx, by.Tenant, c, []parley.UserID{by.User}, func() error {
-		return s.appendTo(ctx, by, c, rules.KindJoin, s.dated(append(rules.AppendActor(nil, c, by.User), secret[:]...)))
+		return s.appendTo(ctx, by, c, rules.KindJoin, rules.AppendDated(append(rules.AppendActor(nil, c, by.User), secret[:]...)))
 	})
 }

@@ -2,7 +2,6 @@ package chat
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +76,7 @@ func (x KeyDirectory) HasKeys(u parley.UserID) bool {
 // Publish checks and stores a device's key packages, all or none. If they replace its
 // signature key, Publish returns after the user's encrypted conversations are marked.
 func (x KeyDirectory) Publish(ctx context.Context, by parley.Identity, device parley.DeviceID, up KeyUpload) error {
-	if err := cmp.Or(x.s.atHome(by.User), x.s.require(rules.Version4, "end-to-end encryption")); err != nil {
+	if err := x.s.atHome(by.User); err != nil {
 		return err
 	}
 	if len(up.OneTime)+len(up.LastResort) == 0 {

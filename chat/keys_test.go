@@ -330,8 +330,6 @@ func TestPendingRevocationsAreLimited(t *testing.T) {
 
 func TestKeysNeedRules4(t *testing.T) {
 	w := open(t, Options{Rules: rules.Version3})
-	ann := w.user("ann")
-	want(t, KeysOf(w.Service).Publish(t.Context(), ann.Identity, parley.DeviceID{1}, KeyUpload{}), parley.Unsupported)
 	for kind := rules.KindPublishKeys; kind <= rules.KindEndRevocation; kind++ {
 		if r := w.raw(engine.Command{Kind: kind, Body: make([]byte, 72)}); r.Code != parley.Unsupported {
 			t.Errorf("command %d: %v", kind, r.Code)

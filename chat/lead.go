@@ -18,8 +18,9 @@ import (
 // commands, and ctx should end with the term. Close the Service when the term ends.
 //
 // The settings come from the log: o.Engine and the options that are proposed to the log are
-// ignored. The rules are raised to o.Rules, and stay as they are if that is 0. If the log is
-// too full for that, Lead succeeds, and RaiseRules can try again.
+// ignored. The rules are raised to o.Rules, and at least to OldestRules, which every member
+// knows. If the log or the disk is too full for that, Lead fails below OldestRules. Otherwise
+// it succeeds, and RaiseRules can try again.
 func Lead(ctx context.Context, s *Service, o Options) (*Service, error) {
 	if s.relay == nil {
 		return nil, fmt.Errorf("chat: %w", engine.ErrNotReplicated)
@@ -39,14 +40,18 @@ func Lead(ctx context.Context, s *Service, o Options) (*Service, error) {
 	led.slow.elected = led.now()
 	led.readLog()
 	led.epoch = led.newEpoch()
-	led.warnIfRulesExceed(raiseTo)
-	if raiseTo != 0 && !led.has(uint32(raiseTo)) {
-		if err := RaiseRules(ctx, led, raiseTo); err != nil && !errors.Is(err, parley.DiskFull) && !errors.Is(err, parley.Overloaded) {
+	// The epoch comes first, because raising the rules can add events.
+	if led.carries(rules.OutboxKey) != nil || o.Engine.Restoring { // otherwise the restore has done it
+		if err := (Outbox{led}).renew(ctx); err != nil {
 			return nil, errors.Join(err, led.Close())
 		}
 	}
-	if led.carries(rules.OutboxKey) != nil { // otherwise the restore has done it
-		if err := (Outbox{led}).renew(ctx); err != nil {
+	led.warnIfRulesExceed(raiseTo)
+	raiseTo = max(raiseTo, OldestRules)
+	if !led.has(uint32(raiseTo)) {
+		err := RaiseRules(ctx, led, raiseTo)
+		full := errors.Is(err, parley.DiskFull) || errors.Is(err, parley.Overloaded)
+		if canWait := full && led.has(OldestRules); err != nil && !canWait {
 			return nil, errors.Join(err, led.Close())
 		}
 	}

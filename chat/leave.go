@@ -13,7 +13,7 @@ import (
 func (s *Service) completeLeave(ctx context.Context, tenant parley.TenantID, body []byte) ([]byte, error) {
 	d := rules.Decoder{Rest: body}
 	c, by, who := d.Conversation(), d.User(), d.User()
-	if by != who || !d.Whole() || !s.has(rules.Version7) {
+	if by != who || !d.Whole() {
 		return body, nil
 	}
 	var keepers []parley.UserID

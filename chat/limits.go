@@ -17,8 +17,6 @@ func (s *Service) checkChars(field, text string, chars int) error {
 		return fmt.Errorf("%w: %s is not valid UTF-8", parley.BadRequest, field)
 	case n > chars:
 		return fmt.Errorf("%w: %s has %d characters, the limit is %d", parley.BadRequest, field, n, chars)
-	case len(text) > chars:
-		return s.require(rules.Version2, fmt.Sprintf("a %s of more than %d bytes", field, chars))
 	}
 	return nil
 }
@@ -44,7 +42,7 @@ func (s *Service) checkMetadata(text string) error {
 	case depth(text) > metadataDepthMax:
 		return fmt.Errorf("%w: metadata is nested more than %d levels deep", parley.BadRequest, metadataDepthMax)
 	}
-	return s.require(rules.Version2, "metadata")
+	return nil
 }
 
 // depth returns how deeply valid JSON is nested.
@@ -76,12 +74,6 @@ func (s *Service) checkExtras(x *parley.Extras) error {
 		return fmt.Errorf("%w: only an imported message can be quiet", parley.BadRequest)
 	case x.Notice && x.Streaming:
 		return fmt.Errorf("%w: a notice cannot be streamed", parley.BadRequest)
-	case x.Notice && imported && !s.has(rules.Version9):
-		return s.require(rules.Version9, "an imported notice")
-	case (x.Notice || x.Silent || x.MentionsEveryone) && !s.has(rules.Version6):
-		return s.require(rules.Version6, "a notice, a silent message or mentioning everyone")
-	case x.Quiet && !s.has(rules.Version2):
-		return s.require(rules.Version2, "a quiet import")
 	}
 	if err := s.checkMetadata(x.Metadata); err != nil {
 		return err

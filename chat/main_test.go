@@ -96,7 +96,7 @@ func open(t testing.TB, opts Options) *world {
 
 func (w *world) start() {
 	w.t.Helper()
-	s, err := Open(w.fs, "data", w.opts)
+	s, err := OpenAtAnyRules(w.fs, "data", w.opts)
 	if err != nil {
 		w.t.Fatal(err)
 	}

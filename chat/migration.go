@@ -14,9 +14,6 @@ import (
 // RaiseTotals raises the number of a poll's voters, and of each option's votes, without naming anyone.
 func (a Admin) RaiseTotals(ctx context.Context, c parley.ConversationID, seq parley.Seq, voters uint32, votes []uint32) error {
 	s := a.Service
-	if err := s.require(rules.Version9, "importing the totals of a poll"); err != nil {
-		return err
-	}
 	f, err := s.targetFor(ctx, a.Identity(), c, seq)
 	if err != nil {
 		return err
@@ -40,9 +37,6 @@ func (a Admin) RaiseTotals(ctx context.Context, c parley.ConversationID, seq par
 func (s *Service) ConcealRead(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
 	if !c.IsDirect() {
 		return fmt.Errorf("%w: a read position can be concealed only in a direct conversation", parley.BadRequest)
-	}
-	if err := s.require(rules.Version2, "concealing a read position"); err != nil {
-		return err
 	}
 	return s.prefer(ctx, by, c, rules.PreferConceal, 1)
 }

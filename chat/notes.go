@@ -19,9 +19,6 @@ const noteLife = 100 * 24 * time.Hour
 // of the conversation: it has no sequence and causes no event. Every member may send one. A retry
 // is stored again.
 func (g Groups) SendNote(ctx context.Context, by parley.Identity, c parley.ConversationID, data []byte) error {
-	if err := g.Service.require(rules.Version5, "a note"); err != nil {
-		return err
-	}
 	if len(data) > rules.NoteMax {
 		return fmt.Errorf("%w: note is %d bytes, the limit is %d", parley.TooLarge, len(data), rules.NoteMax)
 	}

@@ -114,17 +114,9 @@ func TestNoteAuthority(t *testing.T) {
 }
 
 func TestNotesAndDeviceListsNeedRules5(t *testing.T) {
-	w, ctx := open(t, Options{Rules: rules.Version4}), t.Context()
+	w := open(t, Options{Rules: rules.Version4})
 	ann, bob := w.keyedUser("ann"), w.keyedUser("bob")
-	r, keys := w.sealRoom(ann, w.direct(ann, bob)), KeysOf(w.Service)
-	want(t, r.groups().SendNote(ctx, ann.Identity, r.c, r.sealed(ann, "note")), parley.Unsupported)
-	want(t, keys.SetDeviceList(ctx, ann.Identity, []byte("list"), 0), parley.Unsupported)
-	want(t, keys.Withdraw(ctx, ann.Identity, groupDevice), parley.Unsupported)
-	_, err := keys.DeviceList(ctx, ann.Identity)
-	want(t, err, parley.Unsupported)
-	_, err = keys.MemberDeviceLists(ctx, ann.Identity, r.c, nil)
-	want(t, err, parley.Unsupported)
-	r.wantNotes(ann)
+	r := w.sealRoom(ann, w.direct(ann, bob))
 	for kind := rules.KindWithdraw; kind <= rules.KindEraseDeviceLists; kind++ {
 		if got := w.raw(r.groups().command(ann.Identity, r.c, kind, rules.AppendActor(nil, r.c, ann.User))); got.Code != parley.Unsupported {
 			t.Errorf("command %d: %v", kind, got.Code)

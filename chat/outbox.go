@@ -35,12 +35,6 @@ func (o Outbox) SetEnabled(ctx context.Context, on bool) error {
 func (o Outbox) setEnabled(ctx context.Context, on bool) error {
 	s, switches := o.Service, o.switches(on)
 	if on && (len(switches) > 0 || o.restored()) {
-		if err := s.proposeWanted(); err != nil { // the disk may have been too full for the rules at the start
-			return err
-		}
-		if err := s.require(rules.Version3, "the event outbox"); err != nil {
-			return err
-		}
 		if err := o.append(ctx, rules.KindEpoch, o.epoch(len(switches) > 0)); err != nil {
 			return err
 		}
@@ -80,9 +74,6 @@ func (o Outbox) epoch(resumed bool) []byte {
 func (o Outbox) postpone(on bool) {
 	s := o.Service
 	if s.relay != nil || s.shards != nil {
-		return
-	}
-	if s.readRules(); !s.has(rules.Version3) { // a start that failed to renew has not read them
 		return
 	}
 	cmds := o.switches(on)

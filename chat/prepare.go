@@ -2,26 +2,21 @@ package chat
 
 import (
 	"context"
-	"errors"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/rules"
 )
 
 // prepare runs on a conversation's shard before a command is appended, whichever shard has made it.
-// It enforces what apply cannot know, and what older rules versions do not check.
+// It enforces what apply cannot know.
 func (s *Service) prepare(ctx context.Context, tenant parley.TenantID, kind uint8, body []byte) (parley.Code, error) {
-	if kind != rules.KindGovern && kind != rules.KindRemove && kind != rules.KindRole {
+	if kind != rules.KindRemove && kind != rules.KindRole {
 		return parley.OK, nil
 	}
 	d := rules.Decoder{Rest: body}
 	c, by := d.Conversation(), parley.Identity{Tenant: tenant, User: d.User()}
 	allowed, err := true, error(nil)
 	switch kind {
-	case rules.KindGovern:
-		if !s.has(rules.Version6) {
-			allowed, err = s.maySetPolicy(ctx, by, c, parley.Policy(d.U8()))
-		}
 	case rules.KindRemove:
 		if who := d.User(); by.User.IsZero() || (who == by.User && s.mayLeave(ctx, by, c)) { // nobody else can remove an owner
 			_, err = s.appointHeir(ctx, tenant, c, who, true)
@@ -61,18 +56,4 @@ func (s *Service) mayLeave(ctx context.Context, by parley.Identity, c parley.Con
 		may = m.None() || m.May(parley.MayLeave)
 	})
 	return may
-}
-
-// maySetPolicy reports false for a member who would open history that they cannot read.
-func (s *Service) maySetPolicy(ctx context.Context, by parley.Identity, c parley.ConversationID, p parley.Policy) (bool, error) {
-	allowed := true
-	err := s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) {
-		if m := row.Member(by.User); !m.None() {
-			allowed = m.MaySetPolicy(p)
-		}
-	})
-	if errors.Is(err, parley.NotMember) { // apply says so
-		return true, nil
-	}
-	return allowed, err
 }

@@ -55,12 +55,9 @@ func (c ProfileChange) Check(s *Service) error {
 		return fmt.Errorf("%w: last_seen_to has the unknown value %d", parley.BadRequest, *c.LastSeenTo)
 	}
 	if c.Metadata != nil {
-		if err := cmp.Or(s.checkMetadata(*c.Metadata), s.require(rules.Version5, "metadata on a user")); err != nil {
+		if err := s.checkMetadata(*c.Metadata); err != nil {
 			return err
 		}
-	}
-	if c.Service != nil && !s.has(rules.Version6) {
-		return s.require(rules.Version6, "marking a service account")
 	}
 	if c.Picture != nil {
 		return checkText("picture", *c.Picture, rules.PictureMax)
@@ -151,7 +148,7 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 	}
 	if what != 0 {
 		stored := rules.Account{Privacy: p.LastSeenTo, HideReads: p.HideReads, Name: p.Name, Picture: p.Picture, Metadata: p.Metadata, Service: p.Service}
-		if to.NameIssued.Unix() > 0 && s.has(rules.Version7) {
+		if to.NameIssued.Unix() > 0 {
 			what, stored.NameIssued = what|rules.ChangeNameIssued, to.NameIssued.UnixMicro()
 		}
 		err := s.appendAccount(ctx, by, rules.KindProfile, rules.AppendProfile(nil, by.User, what, &stored))

@@ -90,7 +90,7 @@ func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a
 	s := p.service
 	check := rules.Decoder{Rest: rules.AppendPushAddress(nil, &a)}
 	switch check.PushAddress(); {
-	case a.Provider == 0 && a.Address == "" && (d.ID.IsZero() || !s.has(rules.Version3)):
+	case a.Provider == 0 && a.Address == "" && d.ID.IsZero():
 		return nil // there can be no address to remove
 	case d.ID.IsZero():
 		return fmt.Errorf("%w: a push address needs a device ID", parley.BadRequest)
@@ -101,12 +101,6 @@ func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a
 		return fmt.Errorf("%w: only an APNs address has a topic, of at most %d bytes", parley.BadRequest, rules.PushTopicMax)
 	case len(a.Address) > parley.PushAddressMax || !check.Whole():
 		return fmt.Errorf("%w: a push address needs a known provider and 1 to %d bytes", parley.BadRequest, parley.PushAddressMax)
-	case !s.has(rules.Version3):
-		return s.require(rules.Version3, "a push address")
-	case a.DataOnly && !s.has(rules.Version5):
-		return s.require(rules.Version5, "a data-only push address")
-	case a.Topic != "" && !s.has(rules.Version9):
-		return s.require(rules.Version9, "a push address with a topic")
 	case a.Provider == 0:
 		return s.storePush(ctx, by, &d, &a)
 	}

@@ -131,18 +131,10 @@ func TestInvalidPushAddresses(t *testing.T) {
 	}
 }
 
-func TestPushAddressNeedsRules3(t *testing.T) {
-	w := open(t, Options{Rules: 2})
-	p, ann := OpenPushAddresses(w.Service), w.user("ann")
-	want(t, p.Set(t.Context(), ann.Identity, pushDevice(1), webAddress("phone")), parley.Unsupported)
-	w.check(p.Set(t.Context(), ann.Identity, pushDevice(1), parley.PushAddress{}))
-}
-
 func TestDataOnlyNeedsRules5(t *testing.T) {
 	a := parley.PushAddress{Provider: parley.FCM, Address: "phone", DataOnly: true}
 	w := open(t, Options{Rules: rules.Version4})
 	p, ann := OpenPushAddresses(w.Service), w.user("ann")
-	want(t, p.Set(t.Context(), ann.Identity, pushDevice(1), a), parley.Unsupported)
 	body := append(rules.AppendDevice(nil, ann.User, pushDevice(1).ID), make([]byte, 16+8)...) // no token
 	want(t, w.appendAccount(t.Context(), ann.Identity, rules.KindSetPush, rules.AppendPushAddress(body, &a)), parley.BadRequest)
 
@@ -159,7 +151,6 @@ func TestTopicNeedsRules9(t *testing.T) {
 	a := parley.PushAddress{Provider: parley.APNs, Address: "ab12", Topic: "com.example.seller"}
 	w := open(t, Options{Rules: rules.Version8})
 	p, ann := OpenPushAddresses(w.Service), w.user("ann")
-	want(t, p.Set(t.Context(), ann.Identity, pushDevice(1), a), parley.Unsupported)
 	body := append(rules.AppendDevice(nil, ann.User, pushDevice(1).ID), make([]byte, 16+8)...) // no token
 	want(t, w.appendAccount(t.Context(), ann.Identity, rules.KindSetPush, rules.AppendPushAddress(body, &a)), parley.BadRequest)
 

@@ -143,7 +143,7 @@ func (s *Service) makeRoom(ctx context.Context, by parley.Identity, devices []ru
 			oldest = d
 		}
 	}
-	if withdrawn || oldest == nil || !s.has(rules.Version5) {
+	if withdrawn || oldest == nil {
 		return withdrawn, nil
 	}
 	err := s.appendAccount(ctx, by, rules.KindWithdraw, rules.AppendDevice(nil, by.User, oldest.ID))

@@ -20,11 +20,10 @@ const (
 )
 
 // Remind adds a ConversationUnread to the Outbox for each member who has left one of some messages unread. The
-// caller passes this shard's changes in order, once they are as old as after. Remind is idempotent, and does
-// nothing below rules version 6.
+// caller passes this shard's changes in order, once they are as old as after. Remind is idempotent.
 func (s *Service) Remind(ctx context.Context, changes []*Change, after time.Duration) (err error) {
 	oldest := s.now().Add(-after - reminderOverdueMax)
-	for len(changes) > 0 && err == nil && s.has(rules.Version6) {
+	for len(changes) > 0 && err == nil {
 		changes, err = s.remindRound(ctx, changes, oldest, after)
 	}
 	return err
@@ -108,7 +107,7 @@ func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time, 
 
 // countedBy reports whether a message was already there when the reminder of an earlier one was due, and so was in its counts.
 func (s *Service) countedBy(ctx context.Context, c *Change, earlier parley.Seq, after time.Duration) (counted bool) {
-	if earlier == 0 || !s.has(rules.Version7) {
+	if earlier == 0 {
 		return false
 	}
 	for m, err := range s.engine.Read(ctx, c.Partition, c.Conversation, parley.SeqRange{From: earlier, To: earlier}) {
@@ -132,12 +131,12 @@ type reminderDue struct {
 
 // dueReminder reads only the conversation's row, so that most messages need not be read. Apply checks the row again.
 func (s *Service) dueReminder(ctx context.Context, c *Change) (due []reminderDue, _ error) {
-	now, version7 := s.now().UnixMicro(), s.has(rules.Version7)
+	now := s.now().UnixMicro()
 	err := s.lookRow(ctx, c.Tenant, c.Conversation, func(row rules.Conversation, _ parley.Seq) {
 		for i := 0; row.Present() < rules.RemindedBelow && i < row.Members(); i++ {
 			m := row.Place(i)
 			check := func(thread parley.Seq) {
-				if m.User() != c.Actor && m.NeedsReminder(thread, c.Seq, now, version7) {
+				if m.User() != c.Actor && m.NeedsReminder(thread, c.Seq, now, true) {
 					due = append(due, reminderDue{m.User(), thread, m.LastOwn(), m.RemindedOf()})
 				}
 			}

@@ -67,17 +67,15 @@ func SubmitReport(ctx context.Context, s *Service, by parley.Identity, q Complai
 
 // fileReport stores a report with copies of reported: its messages, and then any earlier versions of them.
 func (s *Service) fileReport(ctx context.Context, by parley.Identity, r rules.Report, reported []parley.Message) (err error) {
-	if s.has(rules.Version2) {
-		refs, err := storeCopies(ctx, s, by.Tenant, reported)
-		if err != nil {
-			return err
-		}
-		named := len(r.Messages)
-		r.Messages = nil
-		for i, ref := range refs {
-			if i < named || ref.Seq != 0 {
-				r.Messages, r.Refs = append(r.Messages, reported[i].Seq), append(r.Refs, ref)
-			}
+	refs, err := storeCopies(ctx, s, by.Tenant, reported)
+	if err != nil {
+		return err
+	}
+	named := len(r.Messages)
+	r.Messages = nil
+	for i, ref := range refs {
+		if i < named || ref.Seq != 0 {
+			r.Messages, r.Refs = append(r.Messages, reported[i].Seq), append(r.Refs, ref)
 		}
 	}
 	err = s.storeReportWithFiles(ctx, by, &r, reported)

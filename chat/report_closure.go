@@ -18,9 +18,6 @@ func (a Admin) ReportsPartition() parley.PartitionID {
 
 // CloseReport marks a report as handled, or reopens it. It is idempotent.
 func (a Admin) CloseReport(ctx context.Context, seq parley.Seq, closed bool) error {
-	if err := a.Service.require(rules.Version5, "closing a report"); err != nil {
-		return err
-	}
 	err := a.Service.append(ctx, a.ReportsPartition(), a.Tenant, rules.KindCloseReport, rules.AppendCloseReport(nil, a.Tenant, seq, closed))
 	if errors.Is(err, parley.TooLarge) {
 		return fmt.Errorf("%w: the closed reports would form more than %d separate ranges; close older reports first",

@@ -40,7 +40,7 @@ func (s *Service) storeReportWithFiles(ctx context.Context, by parley.Identity, 
 		}
 	}
 	body, hold := rules.AppendReport(nil, by.Tenant, r), s.holdFiles.Load()
-	if len(withFiles) == 0 || hold == nil || !s.has(rules.Version7) { // an older leader would drop the holds
+	if len(withFiles) == 0 || hold == nil {
 		return s.storeReport(ctx, by, body)
 	}
 	// The reports' leader may still run an earlier release. A call that changes nothing finds that out without risking a duplicate.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // Complaint is a report as its user submits it.
@@ -50,9 +49,6 @@ func (q *Complaint) reportedMessages(ctx context.Context, s *Service, by parley.
 		}
 		if m.Kind != parley.KindCiphertext {
 			return nil, fmt.Errorf("%w: message %d is not encrypted, so its quote must be empty", parley.BadRequest, seq)
-		}
-		if err := s.require(rules.Version5, "a quote in a report"); err != nil {
-			return nil, err
 		}
 		m.Kind, m.Body = parley.KindText, []byte(q.Quotes[i])
 	}

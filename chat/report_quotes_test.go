@@ -7,7 +7,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 func TestQuotesLeaveTheDiskWithTheCopies(t *testing.T) {
@@ -60,12 +59,4 @@ func checkQuotesLeaveTheDisk(t *testing.T, cause string) {
 	if got, found := copies(), w.filesWith("data", quote); len(got) > 1 || found != nil {
 		t.Errorf("the copies are %+v, and the quote is in %v", got, found)
 	}
-}
-
-func TestQuotesNeedRules5(t *testing.T) {
-	w := open(t, Options{Rules: rules.Version4})
-	ann, bob := w.keyedUser("ann"), w.keyedUser("bob")
-	r := w.sealRoom(ann, w.direct(ann, bob))
-	q := Complaint{Conversation: r.c, Messages: []parley.Seq{r.post(bob, "sealed")}, Quotes: []string{"quote"}}
-	want(t, SubmitReport(t.Context(), w.Service, ann.Identity, q), parley.Unsupported)
 }

@@ -31,9 +31,6 @@ func (s *Service) liveText(tenant parley.TenantID, c parley.ConversationID, seq 
 // earlierVersions returns as many earlier versions of the reported messages as the report has space for.
 // The message with the most versions loses one first, and keeps its original and its newest ones.
 func (s *Service) earlierVersions(ctx context.Context, by parley.Identity, reported []parley.Message) ([]parley.Message, error) {
-	if !s.has(rules.Version7) { // an older node would list them as reported messages
-		return nil, nil
-	}
 	versions, total := make([][]parley.Message, len(reported)), len(reported)
 	for i := range reported {
 		m := &reported[i]

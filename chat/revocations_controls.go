@@ -98,15 +98,6 @@ func (s *Service) tightenControl(ctx context.Context, e *revocation.Entry) error
 	if err != nil || !stricter {
 		return err
 	}
-	version := rules.Version6
-	if e.Kind == revocation.Permission && parley.Permission(e.Target[0]) > parley.MayPin {
-		version = rules.Version7
-	} else if change.setsLimits() {
-		version = rules.Version8
-	}
-	if err := RaiseRules(ctx, s, version); err != nil { // the backup may precede an upgrade
-		return err
-	}
 	by := parley.Identity{Tenant: e.Tenant, User: e.Token}
 	if e.Kind == revocation.Silence {
 		return s.Silence(ctx, by, e.Of, e.Target, rules.TimeOf(e.Value))

@@ -45,7 +45,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		}
 	}
 	r, closed := &repetition{s: s}, s.closings(ctx, own)
-	if err := r.holdsFirst(ctx, entries, own); err != nil {
+	if err := r.holdsFirst(ctx, own); err != nil {
 		return 0, r.lost, err
 	}
 	for _, e := range own { // while the members who have set these still have their roles
@@ -99,14 +99,8 @@ type repetition struct {
 	lost []string
 }
 
-// holdsFirst repeats the last hold or release of each conversation among this shard's own entries. A hold on
-// any shard needs its rules here too, or this shard's erasures would not look for it.
-func (r *repetition) holdsFirst(ctx context.Context, entries []revocation.Entry, own []*revocation.Entry) error {
-	if slices.ContainsFunc(revocation.Holds(entries, true), func(e revocation.Entry) bool { return e.Value != 0 }) {
-		if err := RaiseRules(ctx, r.s, rules.Version9); err != nil {
-			return err
-		}
-	}
+// holdsFirst repeats the last hold or release of each conversation among this shard's own entries.
+func (r *repetition) holdsFirst(ctx context.Context, own []*revocation.Entry) error {
 	var holds []revocation.Entry
 	for _, e := range own {
 		if e.Kind == revocation.Hold {
@@ -161,11 +155,6 @@ func (s *Service) revokeAgain(ctx context.Context, e *revocation.Entry, returned
 			return parley.UnknownUser
 		}
 	}
-	if e.Kind == revocation.Suspension || e.Kind == revocation.Deletion { // the backup may precede an upgrade
-		if err := RaiseRules(ctx, s, rules.Version5); err != nil {
-			return err
-		}
-	}
 	switch e.Kind {
 	case revocation.Suspension:
 		return admin.suspendAgain(ctx, e)
@@ -217,9 +206,6 @@ func (a Admin) banAgain(ctx context.Context, e *revocation.Entry, returned bool)
 	case e.Value == 0:
 		err = a.setBan(ctx, e.Of, e.Target, true)
 	default:
-		if err := RaiseRules(ctx, a.Service, rules.Version6); err != nil { // the backup may precede an upgrade
-			return err
-		}
 		err = a.setTimedBan(ctx, e.Of, e.Target, rules.TimeOf(e.Value))
 	}
 	switch {

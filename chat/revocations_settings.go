@@ -32,9 +32,6 @@ func (s *Service) tighten(ctx context.Context, e *revocation.Entry) error {
 	case e.Kind == revocation.Timer && e.Value != 0 && (timer == 0 || e.Value < timer):
 		return s.repeatTimer(ctx, e)
 	case e.Kind == revocation.Encryption: // Options.Encrypt has allowed it once
-		if err := RaiseRules(ctx, s, rules.Version4); err != nil {
-			return err
-		}
 		return s.appendTo(ctx, backend, e.Of, rules.KindEncrypt, rules.AppendActor(nil, e.Of, backend.User))
 	}
 	return nil

@@ -20,9 +20,6 @@ func RepairTime(ctx context.Context, s *Service) (by time.Duration, err error) {
 		return 0, fmt.Errorf("%w: the clock is in doubt; first correct it, or run `parley clock confirm`", parley.NotAllowed)
 	}
 	if ahead := s.timeAhead(); ahead > 0 {
-		if err := s.require(rules.Version5, "repairing timestamps"); err != nil {
-			return 0, err
-		}
 		if err := engine.Rewind(ctx, s.engine); err != nil {
 			return 0, err
 		}

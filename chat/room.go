@@ -18,9 +18,6 @@ func PublicCode(c parley.ConversationID) string { return codeOf(c, [16]byte{}) }
 // JoinRoom has a user follow the public channel with an external ID. Any other conversation
 // gives a stranger parley.BadInvite, as one that does not exist.
 func (s *Service) JoinRoom(ctx context.Context, by parley.Identity, externalID string) (parley.ConversationID, error) {
-	if err := s.require(rules.Version7, "joining by external_id"); err != nil {
-		return parley.ConversationID{}, err
-	}
 	c, err := FindExternal(ctx, s, by.Tenant, externalID)
 	if err == nil {
 		_, err = s.Join(ctx, by, PublicCode(c))
@@ -37,7 +34,7 @@ func (s *Service) JoinRoom(ctx context.Context, by parley.Identity, externalID s
 // checkRoomControls applies Options.OwnerRooms to a user's change. They can repeat what the backend has set,
 // and give back what an owner has withdrawn.
 func (s *Service) checkRoomControls(ctx context.Context, by parley.Identity, c parley.ConversationID, to *ControlChange) error {
-	if by.User.IsZero() || s.opts.OwnerRooms || !c.IsChannel() || !s.has(rules.Version7) {
+	if by.User.IsZero() || s.opts.OwnerRooms || !c.IsChannel() {
 		return nil
 	}
 	st, err := s.State(ctx, by, c)
@@ -102,10 +99,7 @@ func (s *Service) abandonRoom(ctx context.Context, who parley.Identity, c parley
 	if err != nil || !open {
 		return false, err
 	}
-	by := who
-	if s.has(rules.Version8) { // as the backend, in case leaving is forbidden
-		by.User = parley.UserID{}
-	}
+	by := parley.Identity{Tenant: who.Tenant} // as the backend, in case leaving is forbidden
 	return true, s.appendTo(ctx, by, c, rules.KindRemove, rules.AppendAfterBlock(rules.AppendRemove(nil, c, by.User, who.User)))
 }
 

@@ -144,19 +144,6 @@ func TestOwnerMakesARoom(t *testing.T) {
 	want(t, w.Control(ctx, ann.Identity, c, ControlChange{Public: new(false)}), parley.NotAllowed)
 }
 
-func TestRoomsNeedVersion7(t *testing.T) {
-	w, ctx := open(t, Options{Rules: 6}), t.Context()
-	ann := w.user("ann")
-	c, err := w.CreateChannel(ctx, ann.Identity, "News")
-	w.check(err)
-	want(t, w.Control(ctx, parley.Identity{}, c, ControlChange{Public: new(true)}), parley.Unsupported)
-	want(t, w.Control(ctx, parley.Identity{}, c, ControlChange{Permissions: roomControls.Permissions}), parley.Unsupported)
-	want(t, w.Control(ctx, ann.Identity, c, ControlChange{Permissions: roomControls.Permissions}), parley.BadRequest)
-	if slices.Contains(w.Features(), "rooms") {
-		t.Error("the features list rooms")
-	}
-}
-
 func TestDeleteRecentKeepsOlderMessages(t *testing.T) {
 	w, ctx := open(t, Options{RoomRate: -1}), t.Context()
 	ann, bob := w.user("ann"), w.user("bob")

@@ -12,10 +12,27 @@ import (
 	"github.com/parleychat/parley/internal/rules"
 )
 
+// OldestRules is the lowest rules version under which a Service serves. Open and Lead enable it, so
+// only what a later version adds needs has or require.
+const OldestRules = rules.Version9
+
+// CheckRules checks a value for Options.Rules.
+func CheckRules(version int) error {
+	switch {
+	case version < 0 || version > NewestRules:
+		return fmt.Errorf("--rules-version (%d) is unknown; the newest version of this release is %d", version, NewestRules)
+	case version != 0 && version < OldestRules:
+		return fmt.Errorf("--rules-version (%d) is below %d, the oldest version that this release serves; remove the setting, "+
+			"which rules out a rollback to a release before 0.7.0. "+
+			"In a running cluster, first remove it from every node on release 0.7.0, then upgrade", version, OldestRules)
+	}
+	return nil
+}
+
 // enableRules brings all partitions to the version in Options.Rules. If a crash
 // interrupted an upgrade, it completes that upgrade whatever the option says.
 func (s *Service) enableRules() error {
-	err := RaiseRules(s.life, s, s.opts.Rules)
+	err := RaiseRules(s.life, s, cmp.Or(s.opts.Rules, OldestRules))
 	s.warnIfRulesExceed(s.opts.Rules)
 	return err
 }
@@ -82,15 +99,7 @@ func RaiseRules(ctx context.Context, s *Service, version int) error {
 // has reports whether a rules version is enabled in all partitions.
 func (s *Service) has(version uint32) bool { return s.rules.Load() >= version }
 
-// dated completes the body of a command that can begin a membership.
-func (s *Service) dated(body []byte) []byte {
-	if s.has(rules.Version5) {
-		return rules.AppendDated(body)
-	}
-	return body
-}
-
-// require rejects a feature whose rules version is not enabled.
+// require rejects a feature whose rules version, which is above OldestRules, is not enabled.
 func (s *Service) require(version uint32, feature string) error {
 	switch {
 	case s.has(version):

@@ -2,11 +2,16 @@ package chat
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -19,11 +24,8 @@ func TestUpgradeInTheMiddleOfALog(t *testing.T) {
 	w := open(t, Options{Rules: rules.Version1})
 	ctx, u := t.Context(), w.users(2)
 	before, after := w.group(u[0], u[1]), w.group(u[0], u[1])
-	w.check(w.SetRole(ctx, u[0].Identity, before, u[0].User, parley.RoleMember))
+	w.check(w.appendTo(ctx, u[0].Identity, before, rules.KindRole, rules.AppendRole(nil, before, u[0].User, u[0].User, parley.RoleMember)))
 	thai := strings.Repeat("ก", rules.TitleMax)
-	want(t, w.Rename(ctx, u[0].Identity, after, thai), parley.Unsupported)
-	want(t, SetMetadata(ctx, w.Service, u[0].Identity, after, `{"a":1}`), parley.Unsupported)
-	want(t, Admin{Service: w.Service}.Ban(ctx, after, u[1].User, true), parley.Unsupported)
 	ban := engine.Command{
 		Partition: w.engine.Partition(0, after),
 		Kind:      rules.KindBan,
@@ -93,8 +95,111 @@ func TestNewerRulesAreRefused(t *testing.T) {
 	if _, err := Open(w.fs, "data", w.opts); !errors.Is(err, engine.ErrNewerRules) {
 		t.Errorf("a store of a newer release: %v", err)
 	}
-	if _, err := Open(w.fs, "other", Options{Rules: NewestRules + 1}); err == nil {
-		t.Error("an unknown version was accepted as an option")
+}
+
+func TestRulesOutsideTheServedRangeAreRefused(t *testing.T) {
+	fs := vfs.NewMem()
+	for version, named := range map[int]string{-1: "unknown", 1: "0.7.0", OldestRules - 1: "0.7.0", NewestRules + 1: "unknown"} {
+		if _, err := Open(fs, "data", Options{Rules: version}); err == nil || !strings.Contains(err.Error(), named) {
+			t.Errorf("version %d: got %v, want an error with %q", version, err, named)
+		}
+	}
+	if names, err := fs.List("/"); err != nil || len(names) > 0 {
+		t.Errorf("the refusals have left %q: %v", names, err)
+	}
+}
+
+func TestRequireNamesTheMissingVersion(t *testing.T) {
+	w := open(t, Options{})
+	w.check(w.require(NewestRules, "a nudge"))
+	err := w.require(NewestRules+1, "a nudge")
+	if !errors.Is(err, parley.Unsupported) || !strings.Contains(err.Error(), fmt.Sprint("a nudge needs rules version ", NewestRules+1)) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestOldStoreOpensAtOldestRulesOrLater(t *testing.T) {
+	for version := rules.Version1; version < OldestRules; version++ {
+		for _, restoring := range []bool{false, true} {
+			w := open(t, Options{Rules: version})
+			w.opts.Rules, w.opts.Engine.Restoring = 0, restoring
+			w.restart()
+			if got := w.readRules(); slices.Min(got) < OldestRules {
+				t.Errorf("from version %d, restoring %t: the partitions have the versions %v", version, restoring, got)
+			}
+		}
+	}
+}
+
+func TestOldStoreOnAFullDisk(t *testing.T) {
+	const reserve = 1 << 30
+	w := open(t, Options{Rules: OldestRules - 1, Engine: engine.Options{ReserveBytes: reserve}})
+	u := w.users(2)
+	c := w.direct(u[0], u[1])
+	sent := w.say(u[0], c, "stays")
+	w.check(w.Close())
+	w.opts.Rules = 0
+	setFree := func(bytes uint64) {
+		w.fs.(*vfs.MemFS).TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: bytes, TotalBytes: 1 << 40})
+	}
+
+	setFree(512 << 10) // enough to open the catalogue, but not to write to it
+	if _, err := Open(w.fs, "data", w.opts); !errors.Is(err, parley.DiskFull) || !strings.Contains(err.Error(), "free disk space") {
+		t.Fatalf("without the reserve: %v", err)
+	}
+	setFree(reserve - 1)
+	w.start()
+	if last := w.state(u[1], c).Last; !w.has(OldestRules) || last != sent.Seq {
+		t.Errorf("within the reserve: rules version %d, and last message %d of %d", w.rules.Load(), last, sent.Seq)
+	}
+}
+
+// Under version 6, any admin could forbid leaving. Such a rule binds after the upgrade until a member blocks its
+// admin, and for good once the backend has locked or repeated it.
+func TestRuleAgainstLeavingFromVersion6(t *testing.T) {
+	w := open(t, Options{Rules: rules.Version6})
+	ctx, backend, eve, bob, cem := t.Context(), parley.Identity{}, w.user("eve"), w.user("bob"), w.user("cem")
+	rule := func(role parley.Role) ControlChange {
+		return ControlChange{Permissions: map[parley.Permission]parley.Role{parley.MayLeave: role}}
+	}
+	cases := []struct {
+		name          string
+		role          parley.Role
+		before, after *ControlChange // by the backend
+		afterBlock    error
+		made          []parley.ConversationID
+	}{
+		{name: "frozen", role: parley.RoleNobody, before: &ControlChange{Frozen: new(true)}},
+		{name: "another control", role: parley.RoleOwner, after: &ControlChange{SlowMode: new(5 * time.Second)}},
+		{name: "locked", role: parley.RoleNobody, before: &ControlChange{Locked: new(true)}, afterBlock: parley.NotAllowed},
+		{name: "repeated", role: parley.RoleNobody, after: new(rule(parley.RoleNobody)), afterBlock: parley.NotAllowed},
+	}
+	for i, x := range cases {
+		channel, err := w.CreateChannel(ctx, eve.Identity, "news")
+		w.check(err)
+		w.check(w.Add(ctx, eve.Identity, channel, bob.User, cem.User))
+		cases[i].made = []parley.ConversationID{w.group(eve, bob, cem), channel}
+		for _, c := range cases[i].made {
+			w.check(w.Control(ctx, eve.Identity, c, rule(x.role)))
+			if x.before != nil {
+				w.check(w.Control(ctx, backend, c, *x.before))
+			}
+		}
+	}
+	w.opts.Rules = 0
+	w.restart()
+	w.check(w.Block(ctx, bob.Identity, eve.User, true))
+	w.check(w.Block(ctx, cem.Identity, bob.User, true)) // who is no admin
+	for _, x := range cases {
+		for _, c := range x.made {
+			if x.after != nil {
+				w.check(w.Control(ctx, backend, c, *x.after))
+			}
+			want(t, w.Leave(ctx, cem.Identity, c), parley.NotAllowed)
+			if err := w.Leave(ctx, bob.Identity, c); !errors.Is(err, x.afterBlock) {
+				t.Errorf("%s: leaving after a block returns %v, want %v", x.name, err, x.afterBlock)
+			}
+		}
 	}
 }
 
@@ -102,7 +207,6 @@ func TestUpgradeClosesConversationsOfErasedUsers(t *testing.T) {
 	w := open(t, Options{Rules: rules.Version1})
 	ctx, u := t.Context(), w.users(3)
 	erased, other := w.direct(u[0], u[1]), w.direct(u[0], u[2])
-	w.check((&Eraser{Service: w.Service, User: u[1].Identity}).run(ctx))
 	w.check(w.Erase(ctx, u[1].Identity, false))
 	w.say(u[0], erased, "version 1 cannot close it")
 

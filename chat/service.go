@@ -56,9 +56,9 @@ type Options struct {
 	// ever.
 	Retention time.Duration
 
-	// Rules is the rules version to enable in the store. Default NewestRules, or for a store
-	// that is being restored the version that it has. A lower one keeps the store readable by
-	// the releases that know only that version. The version of a store never decreases.
+	// Rules is the rules version to enable in the store, at least OldestRules. Default NewestRules,
+	// or OldestRules for a store that is being restored. One below the newest keeps the store readable
+	// by the releases that know only that version. The version of a store never decreases.
 	Rules int
 
 	// BackendCreates allows only the backend to create conversations; see Creation.Backend.
@@ -169,9 +169,15 @@ type Service struct {
 // Open opens the store in a folder with the rules of chat. A replicated store is opened as a
 // follower, which proposes and delivers nothing; see Lead.
 func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
-	if opts.Rules < 0 || opts.Rules > NewestRules {
-		return nil, fmt.Errorf("chat: rules version %d is unknown; this build has versions 1 to %d", opts.Rules, NewestRules)
+	if err := CheckRules(opts.Rules); err != nil {
+		return nil, fmt.Errorf("chat: %w", err)
 	}
+	return OpenAtAnyRules(fs, dir, opts)
+}
+
+// OpenAtAnyRules is Open that also accepts an Options.Rules below OldestRules, so that tests can write
+// the store of an earlier release. Such a Service must not serve: its commands assume OldestRules.
+func OpenAtAnyRules(fs vfs.FS, dir string, opts Options) (*Service, error) {
 	if opts.Rules == 0 && !opts.Engine.Restoring {
 		opts.Rules = NewestRules
 	}
@@ -198,13 +204,16 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 	}
 	s.earlier = s.beats()
 	s.epoch = s.newEpoch()
+	s.readRules()
 	err = s.proposeSettings()
 	if errors.Is(err, parley.Overloaded) { // the replay has filled the row memory
 		if err = e.Checkpoint(context.Background()); err == nil {
 			err = s.proposeSettings()
 		}
 	}
-	if errors.Is(err, parley.DiskFull) {
+	if errors.Is(err, parley.DiskFull) && !s.has(OldestRules) {
+		return nil, errors.Join(fmt.Errorf("%w; %s", err, freeSpaceAdvice), s.Close())
+	} else if errors.Is(err, parley.DiskFull) {
 		s.logger().Warn("disk is nearly full; changed settings take effect once space is freed")
 		outbox := Outbox{s}
 		outbox.postpone(outbox.Enabled())
@@ -213,13 +222,15 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 	}
 	if err := s.repeatAfterLoss(context.Background()); err != nil {
 		if errors.Is(err, parley.DiskFull) {
-			err = fmt.Errorf("%w; free disk space until more than the reserve (--disk-reserve) is free, and start again", err)
+			err = fmt.Errorf("%w; %s", err, freeSpaceAdvice)
 		}
 		return nil, errors.Join(fmt.Errorf("chat: repeat erasures and revocations after an accepted loss: %w", err), s.Close())
 	}
 	s.shards.serve()
 	return s, nil
 }
+
+const freeSpaceAdvice = "free disk space until more than the reserve (--disk-reserve) is free, and start again"
 
 func newService(life context.Context, fs vfs.FS, dir string, m *Machine, opts Options) *Service {
 	s := &Service{life: life, fs: fs, dir: dir, machine: m, opts: opts, random: opts.Engine.Random, lost: make(map[engine.Due]int64)}
@@ -431,18 +442,7 @@ func (s *Service) apply(ctx context.Context, p parley.PartitionID, tenant parley
 
 // appendTo applies one command of a conversation.
 func (s *Service) appendTo(ctx context.Context, by parley.Identity, c parley.ConversationID, kind uint8, body []byte) error {
-	if err := s.checkActor(by); err != nil && kind != rules.KindDelete {
-		return err
-	}
 	return s.append(ctx, s.engine.Partition(by.Tenant, c), by.Tenant, kind, body)
-}
-
-// checkActor rejects the backend as an actor under rules that do not know it.
-func (s *Service) checkActor(by parley.Identity) error {
-	if by.User.IsZero() {
-		return s.require(rules.Version2, "managing a conversation as the backend")
-	}
-	return nil
 }
 
 // appendAll applies commands in one batch. Where some are refused, the others stand and

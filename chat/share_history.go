@@ -16,9 +16,6 @@ func AddWithHistory(ctx context.Context, s *Service, by parley.Identity, c parle
 	if c.IsChannel() || len(users) > usersMax { // followers read everything anyway, and Add names the limit
 		return s.Add(ctx, by, c, users...)
 	}
-	if err := s.require(rules.Version5, "share_history"); err != nil {
-		return err
-	}
 	err := s.addMembers(ctx, by, c, users, rules.AppendShared)
 	if errors.Is(err, parley.NotAllowed) && !by.User.IsZero() {
 		return fmt.Errorf("%w; share_history needs an admin who can read all earlier messages", err)

@@ -57,7 +57,9 @@ func TestStartOnAFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	for i := range 30 {
 		o := testOptions(Options{BodyMax: 1000 + i})
-		o.Engine.ReserveBytes = 1 << 50
+		if i > 0 { // the first start must enable the rules
+			o.Engine.ReserveBytes = 1 << 50
+		}
 		s, err := Open(vfs.Default, dir, o)
 		if err != nil {
 			t.Fatal(i, err)

@@ -31,7 +31,7 @@ func (s *Service) checkPlaceholder(d *parley.Draft) error {
 	if !rules.IsPlaceholder(d.Kind, &d.Extras, d.Body) {
 		return fmt.Errorf("%w: a streamed reply starts as a text message without text", parley.BadRequest)
 	}
-	return s.require(rules.Version5, "a streamed reply")
+	return nil
 }
 
 // Open returns the open replies of this shard. It does not wait.
@@ -123,7 +123,7 @@ func (x Streamed) Finish(ctx context.Context, by parley.Identity, c parley.Conve
 // Ending is how a streamed reply ends.
 type Ending struct {
 	Text   []byte
-	Failed bool // the text is incomplete; below rules version 6 it is stored without that mark
+	Failed bool // the text is incomplete
 }
 
 // End is Finish for a reply that may have failed.
@@ -167,7 +167,7 @@ func (x Streamed) Abandon(ctx context.Context, r OpenReply, text []byte) error {
 
 func (x Streamed) finish(ctx context.Context, r *OpenReply, actor parley.UserID, end Ending) error {
 	kind := rules.KindFinish
-	if end.Failed && len(end.Text) > 0 && x.Service.has(rules.Version6) { // an empty reply has failed in any case
+	if end.Failed && len(end.Text) > 0 { // an empty reply has failed in any case
 		kind = rules.KindFail
 	}
 	t := r.Target(actor)

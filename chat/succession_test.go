@@ -26,7 +26,7 @@ func wantRoles(t *testing.T, w *world, c parley.ConversationID, users []Login, r
 
 func TestSuspendedUsersArePassedOver(t *testing.T) {
 	const member, admin, owner = parley.RoleMember, parley.RoleAdmin, parley.RoleOwner
-	w, ctx := open(t, Options{Rules: rules.Version5}), t.Context()
+	w, ctx := open(t, Options{}), t.Context()
 	users, backend := w.users(4), Admin{Service: w.Service}
 	slices.SortFunc(users, func(a, b Login) int { return rules.CompareUsers(a.User, b.User) })
 	suspended, ann, bob, cid := users[0], users[1], users[2], users[3]
@@ -81,7 +81,7 @@ func TestSuspendedUsersArePassedOver(t *testing.T) {
 }
 
 func TestRetriedAddRepairsASuspendedOwner(t *testing.T) {
-	w, ctx := open(t, Options{Rules: rules.Version5}), t.Context()
+	w, ctx := open(t, Options{}), t.Context()
 	users, backend := w.users(4), Admin{Service: w.Service}
 	slices.SortFunc(users, func(a, b Login) int { return rules.CompareUsers(a.User, b.User) })
 	suspended, ann, bob, cid := users[0], users[1], users[2], users[3]
@@ -89,7 +89,7 @@ func TestRetriedAddRepairsASuspendedOwner(t *testing.T) {
 	c, added := w.group(ann), []parley.UserID{suspended.User, bob.User}
 	w.check(w.Leave(ctx, ann.Identity, c))
 	// The server is killed after this command.
-	w.check(w.appendTo(ctx, backend.Identity(), c, rules.KindAdd, w.dated(rules.AppendAdd(nil, c, parley.UserID{}, added))))
+	w.check(w.appendTo(ctx, backend.Identity(), c, rules.KindAdd, rules.AppendDated(rules.AppendAdd(nil, c, parley.UserID{}, added))))
 
 	// Nobody replaces a suspended owner because other members come or go.
 	w.check(backend.Add(ctx, c, cid.User))
@@ -117,7 +117,7 @@ func (c *interrupted) Err() error {
 
 // One owner leaves at each point at which the other's request checks its context.
 func TestOwnersWhoLeaveAtOncePassOverASuspendedMember(t *testing.T) {
-	w, ctx := open(t, Options{Rules: rules.Version5}), t.Context()
+	w, ctx := open(t, Options{}), t.Context()
 	users := w.users(4)
 	suspended, ann, bob, cid := users[0], users[1], users[2], users[3]
 	w.suspend(suspended, true)
@@ -135,7 +135,7 @@ func TestOwnersWhoLeaveAtOncePassOverASuspendedMember(t *testing.T) {
 }
 
 func TestSuspendedUsersInvitations(t *testing.T) {
-	w, ctx := open(t, Options{Rules: rules.Version5}), t.Context()
+	w, ctx := open(t, Options{}), t.Context()
 	ann, bob, cid := w.user("ann"), w.user("bob"), w.user("cid")
 	invitation, err := w.Invite(ctx, ann.Identity, w.group(ann, bob), time.Time{}, 0)
 	w.check(err)

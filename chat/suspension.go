@@ -13,9 +13,6 @@ import (
 // parley.Suspended, and they get no push notifications. The caller closes their sockets afterwards.
 // Their invitations do not work, and they inherit no conversation that has another heir. It is idempotent.
 func (a Admin) Suspend(ctx context.Context, u parley.UserID, on bool) error {
-	if err := a.Service.require(rules.Version5, "suspending a user"); err != nil {
-		return err
-	}
 	body := rules.AppendSuspend(nil, u, on, rules.SuspensionTerms{})
 	return a.Service.appendAccount(ctx, parley.Identity{Tenant: a.Tenant, User: u}, rules.KindSuspend, body)
 }

@@ -23,9 +23,6 @@ func (a Admin) SuspendWith(ctx context.Context, u parley.UserID, terms Suspensio
 	if stored == (rules.SuspensionTerms{}) {
 		return a.Suspend(ctx, u, true)
 	}
-	if err := s.require(rules.Version7, "a suspension with an end or a reason"); err != nil {
-		return err
-	}
 	if err := s.checkChars("reason", terms.Reason, rules.SuspensionReasonMax); err != nil {
 		return err
 	}
@@ -45,20 +42,12 @@ func (a Admin) SuspensionTerms(u parley.UserID) SuspensionTerms {
 
 // suspendAgain repeats a suspension after a restore. The entry has no reason, because entries outlive an erasure.
 func (a Admin) suspendAgain(ctx context.Context, e *revocation.Entry) error {
-	if e.Value != 0 { // the backup may precede an upgrade
-		if err := RaiseRules(ctx, a.Service, rules.Version7); err != nil {
-			return err
-		}
-	}
 	return a.SuspendWith(ctx, e.Of, SuspensionTerms{timeOrZero(e.Value), a.SuspensionTerms(e.Of).Reason})
 }
 
 // EndSuspensions reinstates the users of this shard whose suspension is over, and returns the next end, or zero if there
 // is none. It looks at every user in memory.
 func (s *Service) EndSuspensions(ctx context.Context) (time.Time, error) {
-	if !s.has(rules.Version7) {
-		return time.Time{}, nil
-	}
 	var next int64
 	now, due := s.now().UnixMicro(), map[parley.Identity]int64{}
 	for p := range parley.PartitionID(s.engine.Partitions()) {

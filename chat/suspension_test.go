@@ -31,13 +31,6 @@ func TestSuspendedUserKeepsTheirDevices(t *testing.T) {
 	w.check(err)
 }
 
-func TestSuspensionAndDeletionNeedRules5(t *testing.T) {
-	w := open(t, Options{Rules: rules.Version4})
-	ann, admin := w.user("ann"), Admin{Service: w.Service}
-	want(t, admin.Suspend(t.Context(), ann.User, true), parley.Unsupported)
-	want(t, admin.Delete(t.Context(), w.group(ann)), parley.Unsupported)
-}
-
 func TestSuspensionEndsByItsLatestTerms(t *testing.T) {
 	w, ctx := open(t, Options{}), t.Context()
 	hour, day := SuspensionTerms{Until: w.now().Add(time.Hour)}, SuspensionTerms{w.now().Add(24 * time.Hour), "again"}
@@ -72,8 +65,15 @@ func TestModerationBeforeAndAfterRules7(t *testing.T) {
 		u := w.users(2)
 		c := w.group(u[0], u[1])
 		w.check(w.Delete(ctx, u[0].Identity, c, w.say(u[1], c, "one").Seq))
-		w.check(w.DeleteAny(ctx, 0, c, w.say(u[1], c, "two").Seq))
+		two := w.say(u[1], c, "two")
+		if version == rules.Version7 {
+			w.check(w.DeleteAny(ctx, 0, c, two.Seq))
+		} else {
+			target := rules.Target{Conversation: c, Seq: two.Seq, Author: u[1].User, At: two.At.UnixMicro(), Kind: parley.KindText}
+			w.check(w.appendTo(ctx, parley.Identity{}, c, rules.KindDelete, rules.AppendDelete(nil, &target, 0)))
+		}
 		w.flush()
+		w.opts.Rules = 0
 		w.restart()
 		page, err := w.History(ctx, u[1].Identity, c, parley.SeqRange{From: 2, To: 3}, false)
 		w.check(err)
@@ -81,9 +81,6 @@ func TestModerationBeforeAndAfterRules7(t *testing.T) {
 			if m := page.Items[i].Message; !m.Deleted || m.Moderated != (version == rules.Version7) {
 				t.Errorf("version %d: message %d is %+v", version, m.Seq, m.Amended)
 			}
-		}
-		if version == rules.Version6 {
-			want(t, Admin{Service: w.Service}.SuspendWith(ctx, u[1].User, SuspensionTerms{Reason: "spam"}), parley.Unsupported)
 		}
 	}
 }

@@ -12,9 +12,6 @@ import (
 // FollowThread starts or stops following a thread. Stopping also clears its unread replies, and lasts
 // until the user replies or is mentioned there.
 func (s *Service) FollowThread(ctx context.Context, by parley.Identity, c parley.ConversationID, root parley.Seq, follow bool) error {
-	if err := s.require(rules.Version6, "a thread"); err != nil {
-		return err
-	}
 	sees, err := s.sight(ctx, by, c)
 	if err != nil {
 		return err

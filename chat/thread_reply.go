@@ -31,7 +31,7 @@ func (s *Service) checkReply(d *parley.Draft) error {
 	case d.Thread > rules.CountMax:
 		return errNoRoot(d.Thread)
 	}
-	return s.require(rules.Version6, "a thread")
+	return nil
 }
 
 // rootTarget returns the facts about a root, also one that is gone or that the user cannot read: apply

@@ -73,7 +73,7 @@ func (s *Service) concealAllReads(ctx context.Context, by parley.Identity) error
 // concealReads does so in the conversations of this shard.
 func (s *Service) concealReads(ctx context.Context, by parley.Identity) error {
 	ids, err := s.Conversations(ctx, by)
-	if err != nil || !s.has(rules.Version2) {
+	if err != nil {
 		return err
 	}
 	ids = slices.DeleteFunc(ids, func(c parley.ConversationID) bool { return !c.IsDirect() })

@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -14,7 +13,7 @@ import (
 // stay valid, and can still be revoked. It returns after the user's encrypted conversations are marked,
 // and is idempotent.
 func (x KeyDirectory) Withdraw(ctx context.Context, by parley.Identity, device parley.DeviceID) error {
-	if err := cmp.Or(x.s.atHome(by.User), x.s.require(rules.Version5, "withdrawing a device")); err != nil {
+	if err := x.s.atHome(by.User); err != nil {
 		return err
 	}
 	if device.IsZero() {

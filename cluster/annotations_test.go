@@ -198,20 +198,3 @@ func TestLinkCards(t *testing.T) {
 		}
 	}
 }
-
-func TestAnnotationsAndThreadsNeedTheirRulesVersion(t *testing.T) {
-	t.Parallel()
-	h := open(t, Options{}, chat.Options{Rules: 5}, "ann", "bob")
-	c := h.talkIn(h.group(0, "bob"))
-	seq := c.send(1, &wire.Send{})
-	for _, q := range []*wire.Request{
-		c.annotation(seq, pinType, 1),
-		c.draft(0, &wire.Send{Card: pollCard("")}),
-		c.draft(0, &wire.Send{Thread: seq}),
-		c.following(seq, true),
-	} {
-		c.refused(0, q, parley.Unsupported, "rules version 6")
-	}
-	c.done(0, c.mark(&wire.Mark{Read: seq, AllThreads: true}))
-	c.wantUnread(0, 0, 0)
-}

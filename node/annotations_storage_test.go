@@ -3,7 +3,6 @@ package node
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -199,44 +198,5 @@ func TestExportHasRepliesAndOnlyTheOwnVote(t *testing.T) {
 	}
 	if line := g.exported("cem", poll); !strings.Contains(line, choice) {
 		t.Errorf("the voter's export lacks the vote: %s", line)
-	}
-}
-
-func TestRules5RefusesThreadsAndAnnotations(t *testing.T) {
-	t.Parallel()
-	w, dir := newRestoreWorld(t), t.TempDir()
-	n := start(t, dir, func(c *Config) { c.Chat.Rules = 5 })
-	w.server = n
-	g := newAnnotatedGroup(w)
-	root := g.send("bob", &wire.Send{Text: "before the upgrade"})
-	if features := g.users["ann"].conn.Welcome().Features; len(features) > 0 {
-		t.Errorf("the server offers %q", features)
-	}
-	for _, q := range []*wire.Request{
-		g.sending("ann", &wire.Send{Text: "reply", Thread: root}),
-		g.sending("ann", &wire.Send{Text: "poll", Card: anonymousPollCard("poll")}),
-		g.annotating(root, wire.AnnotationType_ANNOTATION_PIN, 1),
-		{FollowThread: &wire.FollowThread{Conversation: g.id, Root: root}},
-	} {
-		if got := g.users["ann"].ask(q); parley.Code(got.Error.GetCode()) != parley.Unsupported {
-			t.Errorf("%v gives %v, want unsupported", q, got)
-		}
-	}
-	for user, mark := range map[string]*wire.Mark{"ann": {TimelineOnly: true}, "cem": {AllThreads: true}} {
-		mark.Conversation, mark.Read = g.id, root
-		g.ask(user, &wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{mark}}})
-		if s := g.ask(user, &wire.Request{State: &wire.GetState{Conversation: g.id}}).State; s.Read != root || s.Last != root {
-			t.Errorf("the mark %v leaves %v", mark, s)
-		}
-	}
-	g.disconnect()
-	w.check(n.Close())
-
-	w.server = start(t, dir, nil)
-	g.connect()
-	g.send("ann", &wire.Send{Text: "reply", Thread: root, ThreadOnly: true})
-	g.ask("ann", g.annotating(root, wire.AnnotationType_ANNOTATION_PIN, 1))
-	if s := g.view("bob", root).State; !slices.Equal(s.Pins, []uint64{root}) || len(s.Threads) != 1 {
-		t.Errorf("after the upgrade bob sees %v, want a pin and an unread thread", s)
 	}
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -213,7 +214,7 @@ func (c Config) withDefaults() (Config, error) {
 	case c.SlowSync < 0:
 		return c, fmt.Errorf("node: --slow-sync (%v) must not be negative", c.SlowSync)
 	}
-	if err := (*unattended.Config)(&c.Backup).Check(); err != nil {
+	if err := cmp.Or(chat.CheckRules(c.Chat.Rules), (*unattended.Config)(&c.Backup).Check()); err != nil {
 		return c, fmt.Errorf("node: %w", err)
 	}
 	if err := c.checkDev(); err != nil {

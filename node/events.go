@@ -3,11 +3,9 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events"
 )
@@ -79,9 +77,6 @@ func (l *leader) openConsumers() (err error) {
 	err = x.push.open(l)
 	if err == nil {
 		err = x.hub.Start(c.wantsEvents() || l.keepsEvents())
-	}
-	if l.term != nil && errors.Is(err, parley.Unsupported) { // the term turns it on once it has raised the rules
-		err = x.hub.Start(false)
 	}
 	if err != nil {
 		x.release()

@@ -17,12 +17,8 @@ import (
 func TestRemovedPictureStaysRemovedAfterAnUpgrade(t *testing.T) {
 	const picture = "https://id.example/a"
 	m, dir := newModerated(t), t.TempDir()
-	run := func(change func(*Config), steps func()) {
-		n := start(t, dir, func(c *Config) {
-			m.configure(c)
-			c.Audit.Enabled = false
-			change(c)
-		})
+	run := func(steps func()) {
+		n := start(t, dir, m.configure)
 		m.servers = []server{n}
 		steps()
 		wantSound(t, n)
@@ -37,11 +33,10 @@ func TestRemovedPictureStaysRemovedAfterAnUpgrade(t *testing.T) {
 	named := m.token("ann", jwt.MapClaims{"name": "Ann", "picture": picture})
 	nameless := m.token("bob", jwt.MapClaims{"picture": picture})
 
-	run(func(c *Config) { c.Chat.Rules = 5 }, func() {
-		wantPicture(named, true)
-		m.want(named, "PATCH /profile", `{"picture":""}`, http.StatusOK, "")
-	})
-	run(func(c *Config) { c.Chat.Rules = 6 }, func() {
+	writeOldProfiles(t, dir, 5, "ann", chat.ProfileChange{Name: new("Ann"), Picture: new(picture)}, chat.ProfileChange{Picture: new("")})
+	writeOldProfiles(t, dir, 6, "cem", chat.ProfileChange{Picture: new(picture)}, chat.ProfileChange{Picture: new("")})
+	run(func() {
+		wantPicture(m.token("cem", jwt.MapClaims{"picture": picture}), false)
 		wantPicture(named, false)
 		wantPicture(nameless, true)
 		for _, change := range []string{`{"picture":""}`, `{"name":"New"}`, `{"name":""}`} {
@@ -51,7 +46,7 @@ func TestRemovedPictureStaysRemovedAfterAnUpgrade(t *testing.T) {
 			}
 		}
 	})
-	run(func(*Config) {}, func() { wantPicture(nameless, false) })
+	run(func() { wantPicture(nameless, false) })
 }
 
 // namedAt returns a token of Bob that was issued in a second of the past.
@@ -71,23 +66,22 @@ func TestNewestTokenNamesTheUser(t *testing.T) {
 		"console": func(token string) { m.want(token, "POST /admin/sign-in", "", http.StatusOK, "") },
 	} {
 		dir := t.TempDir()
+		writeOldProfiles(t, dir, 6, "bob", chat.ProfileChange{Name: new("From before token times were stored")})
 		for _, run := range []struct {
 			what   string
-			rules  int
 			tokens []string
 			want   string
 		}{
-			{"the released rules", 6, []string{m.namedAt(2, "New"), m.namedAt(1, "Old")}, "Old"},
-			{"an older token", 7, []string{m.namedAt(2, "New"), m.namedAt(1, "Old")}, "New"},
-			{"after a restart", 7, []string{m.namedAt(1, "Old")}, "New"},
-			{"a rename that was undone", 7, []string{m.namedAt(4, "New"), m.namedAt(3, "Typo")}, "New"},
-			{"a newer token without a name", 7, []string{m.namedAt(9, nil), m.namedAt(5, "Newer")}, "Newer"},
-			{"a token without a time", 7, []string{m.token("bob", jwt.MapClaims{"name": "Any"}), m.namedAt(1, "Old")}, "Any"},
+			{"an older token", []string{m.namedAt(2, "New"), m.namedAt(1, "Old")}, "New"},
+			{"after a restart", []string{m.namedAt(1, "Old")}, "New"},
+			{"a rename that was undone", []string{m.namedAt(4, "New"), m.namedAt(3, "Typo")}, "New"},
+			{"a newer token without a name", []string{m.namedAt(9, nil), m.namedAt(5, "Newer")}, "Newer"},
+			{"a token without a time", []string{m.token("bob", jwt.MapClaims{"name": "Any"}), m.namedAt(1, "Old")}, "Any"},
 		} {
 			t.Log(route, run.what)
 			n := start(t, dir, func(c *Config) {
 				m.configure(c)
-				c.Chat.BackendNames, c.Chat.Rules = true, run.rules
+				c.Chat.BackendNames = true
 			})
 			m.servers = []server{n}
 			for _, token := range run.tokens {

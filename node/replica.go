@@ -219,9 +219,6 @@ func (r *Replica) watch() {
 	}
 }
 
-// eventsRules is the rules version that added the event outbox.
-const eventsRules = 3
-
 // prepare sets the defaults, and finds the mistakes that would otherwise show only when the
 // node is elected.
 func (c *ReplicaConfig) prepare() (err error) {
@@ -241,8 +238,6 @@ func (c *ReplicaConfig) prepare() (err error) {
 		return errors.New("node: --leader-region requires --region")
 	case c.Credentials == "" && !c.Dev:
 		return errors.New("node: --peers requires --cluster-credentials, except with --dev on loopback")
-	case c.wantsEvents() && c.Chat.Rules != 0 && c.Chat.Rules < eventsRules:
-		return fmt.Errorf("node: events need rules version %d, but --rules-version is %d", eventsRules, c.Chat.Rules)
 	}
 	c.Config, err = c.withDefaults()
 	if err != nil {

@@ -211,7 +211,7 @@ func TestClusterSettings(t *testing.T) {
 	w := startTrio(t, func(i int, c *ReplicaConfig) {
 		c.Hook = HookConfig{URL: endpoint.URL, Secret: hookSecret, Timeout: HookTimeoutMax}
 		if i == 0 {
-			c.Chat.EditWindow, c.Chat.Rules = 15*time.Minute, eventsRules-1
+			c.Chat.EditWindow = 15 * time.Minute
 		} else {
 			c.Chat.Retention = time.Hour
 		}
@@ -222,8 +222,6 @@ func TestClusterSettings(t *testing.T) {
 			t.Fatalf("%s %s: %d %s, want %d %s", method, body, gotStatus, got, status, text)
 		}
 	}
-	w.transfer(0)
-	want("PATCH", `{"events":true}`, http.StatusBadRequest, "rules version")
 	w.transfer(1)
 	want("GET", "", http.StatusOK, `{"delete-window":"0s","edit-window":"15m","events":"false","refuse-blocked":"false","retention":"0s"}`)
 	testenv.Eventually(t, "a warning", func() bool { return strings.Contains(w.logs[1].String(), "flag=--retention value=1h cluster=0s") })
@@ -312,7 +310,7 @@ func TestReplicaRefusals(t *testing.T) {
 		"--gateways":            func(c *ReplicaConfig) { c.Gateways = true },
 		"Redis prefix":          func(c *ReplicaConfig) { c.Presence.Addresses, c.Presence.Prefix = peers[2:], "{" },
 		"--cluster-credentials": func(c *ReplicaConfig) { c.Dev, c.Keys = false, "keys.json" },
-		"--rules-version":       func(c *ReplicaConfig) { c.Events.Feed, c.Chat.Rules = true, 1 },
+		"--rules-version":       func(c *ReplicaConfig) { c.Chat.Rules = 1 },
 		"secret":                func(c *ReplicaConfig) { c.Webhooks = []Webhook{{URL: "http://" + peers[2], Secret: "short"}} },
 		"already in use":        func(c *ReplicaConfig) { c.Listen = peers[1] },
 		"parley cluster init":   func(c *ReplicaConfig) { c.Data = standalone },

@@ -25,7 +25,7 @@ func TestRestoreRepeatsTimedBansAndFreezes(t *testing.T) {
 	ctx, now, disk := t.Context(), time.Now().Truncate(time.Second), vfs.NewCrashableMem()
 	open := func(fs vfs.FS, hours time.Duration, rules int) chat.Admin {
 		clock := func() time.Time { return now.Add(hours * time.Hour) }
-		s, err := chat.Open(fs, "data",
+		s, err := chat.OpenAtAnyRules(fs, "data",
 			chat.Options{Rules: rules, Engine: engine.Options{Partitions: 2, HeadSize: 1 << 20, Now: clock, Logger: quiet()}})
 		check(err)
 		return chat.Admin{Service: s}
@@ -80,7 +80,7 @@ func TestRestoreRepeatsTimedBansAndFreezes(t *testing.T) {
 		}
 	}
 
-	a = open(backup, 3, 5)
+	a = open(backup, 3, 0)
 	defer func() { check(a.Service.Close()) }()
 	_, lost, err := chat.RevokeAgain(ctx, a.Service, entries, now.Add(time.Minute))
 	check(err)

@@ -35,30 +35,6 @@ func TestReplyOfADeadWriterFailsUntilItIsEdited(t *testing.T) {
 	wantSound(t, n)
 }
 
-func TestMarkdownIsPlainTextUnderRules5AndItsRetryIsARepeat(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	n := start(t, dir, func(c *Config) { c.Chat.Rules = 5 })
-	bot := connect(t, n, "bot", wire.JSON)
-	room := bot.groupOf()
-	q := bot.placeholder(room, 1)
-	q.Send.Markdown = true
-	r := streamed{room, bot.gets(q, parley.OK).Sent.Seq}
-	end := r.finish("# Half")
-	end.FinishText.Failed = true
-	bot.gets(end, parley.OK)
-	if m := bot.stored(r); m.Text != "# Half" || m.Markdown || m.Failed {
-		t.Errorf("the reply is %v, want only its text", m)
-	}
-	wantSound(t, n)
-
-	n = start(t, dir, func(c *Config) { c.Chat.Rules = 6 })
-	if seq := connect(t, n, "bot", wire.JSON).gets(q, parley.OK).Sent.Seq; seq != r.seq {
-		t.Errorf("the retry has sequence %d, want %d", seq, r.seq)
-	}
-	wantSound(t, n)
-}
-
 func TestGoSDKFailsRetriesAndForwardsAMarkdownReply(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*late)

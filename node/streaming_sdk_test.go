@@ -134,31 +134,6 @@ func TestShardsSplitInTheMiddleOfAReply(t *testing.T) {
 	})
 }
 
-func TestReplyIsSentWholeIfTheServerCannotStream(t *testing.T) {
-	t.Parallel()
-	n := start(t, t.TempDir(), func(c *Config) { c.Chat.Rules = 4 })
-	ctx, cancel := context.WithTimeout(t.Context(), late)
-	defer cancel()
-	ann, bob := openApp(t, n, "ann"), openApp(t, n, "bob")
-	room, err := ann.CreateDirect(ctx, "bob")
-	if err != nil {
-		t.Fatal(err)
-	}
-	w, err := ann.StreamReply(ctx, room.ID, client.Extras{})
-	if err != nil || w.Seq() != 0 {
-		t.Fatalf("StreamReply = %+v, %v", w, err)
-	}
-	_, err = fmt.Fprint(w, "all at once")
-	err = errors.Join(err, w.Finish(ctx), w.Finish(ctx))
-	if err != nil {
-		t.Fatal(err)
-	}
-	awaitReply(ctx, t, bob, 1, "all at once", false)
-	if drafts := ann.Drafts(room.ID); len(drafts) > 1 {
-		t.Errorf("drafts = %+v", drafts)
-	}
-}
-
 func TestReplyEndsWithItsWriter(t *testing.T) {
 	t.Parallel()
 	n := start(t, t.TempDir(), func(c *Config) { c.Cluster.StreamTimeout = time.Hour })

@@ -62,8 +62,6 @@ func (a *API) createToken(_ context.Context, tenant parley.TenantID, in *tokenIn
 		sign = a.opts.SignReadOnly
 	}
 	switch {
-	case in.Body.ReadOnly && !slices.Contains(a.service.Features(), "room_limits"): // an older node would ignore the claim
-		return nil, fmt.Errorf("%w: a read-only token needs rules version 8", parley.Unsupported)
 	case sign == nil:
 		return nil, fmt.Errorf("%w: the server has no key that can sign tokens", parley.Unsupported)
 	case !auth.ValidSubject(in.Body.User):
@@ -297,9 +295,6 @@ func (a *API) sendAs(ctx context.Context, tenant parley.TenantID, in *sendAsInpu
 	}
 	if b.Thread != 0 && b.Conversation == "" {
 		return nil, fmt.Errorf("%w: thread needs conversation instead of users", parley.BadRequest)
-	}
-	if (b.Silent || b.MentionsEveryone || b.Card != "" || b.Thread != 0) && a.service.Features() == nil { // a node of 0.3.0 would drop them
-		return nil, fmt.Errorf("%w: silent, mentions_everyone, card and thread need rules version 6", parley.Unsupported)
 	}
 	id, err := a.resolve(ctx, tenant, string(b.Conversation), true)
 	if err != nil {

@@ -19,7 +19,7 @@ func TestSharedHistoryAndUserMetadata(t *testing.T) {
 			t.Fatalf("got %v, want %v", err, want)
 		}
 	}
-	for i, result := range []error{parley.Unsupported, nil} {
+	for i, result := range []error{parley.BadRequest, nil} {
 		s := openWithRules(t, disk, 4+i)
 		ann, err := s.Enter(ctx, parley.DefaultTenant, "ann", [16]byte{})
 		want(err, nil)
@@ -30,8 +30,8 @@ func TestSharedHistoryAndUserMetadata(t *testing.T) {
 		want(err, result)
 		group, err := s.CreateGroup(ctx, ann, "group", nil)
 		want(err, nil)
-		want(s.Add(ctx, ann, group, bob.User), nil)
-		want(s.SetRole(ctx, ann, group, bob.User, parley.RoleAdmin), nil)
+		want(undated{s, 4 + i}.Add(ctx, ann, group, bob.User), nil)
+		want(undated{s, 4 + i}.SetRole(ctx, ann, group, bob.User, parley.RoleAdmin), nil)
 		if result == nil {
 			want(chat.AddWithHistory(ctx, s, bob, group, cid.User), parley.NotAllowed)
 			want(s.Leave(ctx, bob, group), nil)

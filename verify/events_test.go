@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/verify"
 )
 
@@ -55,11 +56,31 @@ func (x *eventStore) send(t *testing.T, by parley.Identity, c parley.Conversatio
 	}))
 }
 
+// report has bob report a message of ann as rules version 3 did, with a copy of only its newest text.
+func (x *eventStore) report(t *testing.T, seq parley.Seq, text, reason string) error {
+	t.Helper()
+	tenant, copies := x.ann.Tenant, rules.CopiesOf(x.ann.User)
+	command := func(c parley.ConversationID, kind uint8, body []byte) engine.Command {
+		return engine.Command{Partition: x.Engine().Partition(tenant, c), Kind: kind, Version: rules.CommandVersion, Tenant: tenant, Body: body}
+	}
+	keeper, d := parley.UserID(copies), parley.Draft{Conversation: copies, Stream: 1, Number: 1, Kind: parley.KindText, Body: []byte(text)}
+	results, err := x.Engine().AppendWait(t.Context(),
+		command(copies, rules.KindCreate, rules.AppendCreate(nil, copies, keeper, parley.Group, "", nil)),
+		command(copies, rules.KindTimer, rules.AppendU32(rules.AppendActor(nil, copies, keeper), uint32(chat.ReportKeeps/time.Second))),
+		command(copies, rules.KindSend, rules.AppendSend(nil, keeper, &d)))
+	must(t, err)
+	r := rules.Report{
+		By: x.bob.User, Conversation: x.group, Reason: reason,
+		Messages: []parley.Seq{seq}, Refs: []rules.CopyRef{{Seq: results[2].Seq, Author: x.ann.User}},
+	}
+	return errorOf(x.Engine().AppendWait(t.Context(), command(rules.ReportsOf(tenant), rules.KindReport, rules.AppendReport(nil, tenant, &r))))
+}
+
 // newEventStore returns a store whose only events file has a change of every type.
 func newEventStore(t *testing.T) *eventStore {
 	t.Helper()
 	ctx, x := t.Context(), &eventStore{disk: vfs.NewCrashableMem(), now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
-	s, err := chat.Open(x.disk, dir, chat.Options{Rules: 3, Engine: engine.Options{
+	s, err := chat.OpenAtAnyRules(x.disk, dir, chat.Options{Rules: 3, Engine: engine.Options{
 		Partitions: 2, HeadSize: 1 << 20, Manual: true, Random: rand.NewChaCha8([32]byte{}),
 		Now: func() time.Time { return x.now }, Logger: slog.New(slog.DiscardHandler),
 	}})
@@ -78,8 +99,9 @@ func newEventStore(t *testing.T) *eventStore {
 	must(t, err, x.send(t, ann, g, 1, parley.Extras{}), s.Edit(ctx, ann, g, 2, []byte("edited")),
 		s.React(ctx, bob, g, 2, "👍"), s.React(ctx, bob, g, 2, ""),
 		s.Acknowledge(ctx, bob, chat.Acknowledgement{Conversation: g, Watermarks: parley.Watermarks{Read: 2}}),
-		s.Report(ctx, bob, g, []parley.Seq{2}, "spam"), s.Delete(ctx, ann, g, 2),
-		s.Add(ctx, ann, g, cid.User), s.SetRole(ctx, ann, g, cid.User, parley.RoleAdmin), s.Remove(ctx, ann, g, cid.User),
+		x.report(t, 2, "edited", "spam"), s.Delete(ctx, ann, g, 2),
+		undated{s, 3}.Add(ctx, ann, g, cid.User), undated{s, 3}.SetRole(ctx, ann, g, cid.User, parley.RoleAdmin),
+		s.Remove(ctx, ann, g, cid.User),
 		admin.Ban(ctx, g, cid.User, true), admin.Ban(ctx, g, cid.User, false), s.Erase(ctx, cid, false),
 		s.SetTimer(ctx, ann, g, time.Hour), x.send(t, ann, g, 2, parley.Extras{Imported: time.Unix(1, 0), Quiet: true}))
 	x.now = x.now.Add(2 * time.Hour)

@@ -2,6 +2,8 @@ package verify_test
 
 import (
 	"bytes"
+	"context"
+	"encoding/base64"
 	"encoding/binary"
 	"log/slog"
 	"strings"
@@ -14,14 +16,15 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
 )
 
-func openWithRules(t *testing.T, fs vfs.FS, rules int) *chat.Service {
+func openWithRules(t *testing.T, fs vfs.FS, version int) *chat.Service {
 	t.Helper()
-	s, err := chat.Open(fs, dir, chat.Options{
-		Rules:  rules,
+	s, err := chat.OpenAtAnyRules(fs, dir, chat.Options{
+		Rules:  version,
 		Engine: engine.Options{Partitions: 1, HeadSize: 192 << 10, Logger: slog.New(slog.DiscardHandler)},
 	})
 	if err != nil {
@@ -29,6 +32,45 @@ func openWithRules(t *testing.T, fs vfs.FS, rules int) *chat.Service {
 	}
 	t.Cleanup(func() { _ = s.Close() }) // some tests have closed it
 	return s
+}
+
+// undated is a service whose add, join and role commands are those of its rules version, which dates them from 5 on.
+type undated struct {
+	*chat.Service
+	version int
+}
+
+func (s undated) apply(ctx context.Context, tenant parley.TenantID, kind uint8, body []byte) error {
+	if s.version >= rules.Version5 {
+		body = rules.AppendDated(body)
+	}
+	p := s.Engine().Partition(tenant, parley.ConversationID(body))
+	c := engine.Command{Partition: p, Kind: kind, Version: rules.CommandVersion, Tenant: tenant, Body: body}
+	results, err := s.Engine().AppendWait(ctx, c)
+	if err == nil && results[0].Code != parley.OK {
+		return results[0].Code
+	}
+	return err
+}
+
+func (s undated) Add(ctx context.Context, by parley.Identity, c parley.ConversationID, users ...parley.UserID) error {
+	if c.IsChannel() {
+		return s.Service.Add(ctx, by, c, users...)
+	}
+	return s.apply(ctx, by.Tenant, rules.KindAdd, rules.AppendAdd(nil, c, by.User, users))
+}
+
+func (s undated) SetRole(ctx context.Context, by parley.Identity, c parley.ConversationID, who parley.UserID, role parley.Role) error {
+	return s.apply(ctx, by.Tenant, rules.KindRole, rules.AppendRole(nil, c, by.User, who, role))
+}
+
+func (s undated) Join(ctx context.Context, by parley.Identity, code string) (parley.ConversationID, error) {
+	b, err := base64.RawURLEncoding.DecodeString(code)
+	if err != nil {
+		return parley.ConversationID{}, err
+	}
+	c := parley.ConversationID(b)
+	return c, s.apply(ctx, by.Tenant, rules.KindJoin, append(rules.AppendActor(nil, c, by.User), b[len(c):]...))
 }
 
 func soundModel(t *testing.T, disk *vfs.MemFS) *verify.Model {
@@ -47,7 +89,7 @@ func soundModel(t *testing.T, disk *vfs.MemFS) *verify.Model {
 func TestUpgradedStore(t *testing.T) {
 	ctx, disk := t.Context(), vfs.NewCrashableMem()
 	ann, bob, cid := parley.Identity{User: parley.UserID{1}}, parley.Identity{User: parley.UserID{2}}, parley.Identity{User: parley.UserID{3}}
-	s := openWithRules(t, disk, 1)
+	s := undated{openWithRules(t, disk, 1), 1}
 	var group parley.ConversationID
 	var invitation chat.Invitation
 	join := func(u parley.Identity) func() error {
@@ -75,9 +117,9 @@ func TestUpgradedStore(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	s = openWithRules(t, disk, 2)
+	s = undated{openWithRules(t, disk, 2), 2}
 	check("after the upgrade", 2, parley.RoleMember)
-	insist(t, func() error { return chat.Admin{Service: s}.Add(ctx, group, cid.User) })
+	insist(t, func() error { return s.Add(ctx, parley.Identity{}, group, cid.User) })
 	check("in the log", 2, parley.RoleOwner)
 	insist(t, func() error { return s.Engine().Checkpoint(ctx) })
 	check("in segments", 2, parley.RoleOwner)
@@ -181,7 +223,7 @@ func TestHeirWithOpenHistory(t *testing.T) {
 		}
 	}
 	for i, heir := range []parley.Identity{cid, bob} {
-		s := openWithRules(t, disk, 4+i)
+		s := undated{openWithRules(t, disk, 4+i), 4 + i}
 		group, err := s.CreateGroup(ctx, ann, "group", nil)
 		check(err)
 		check(s.Govern(ctx, ann, group, parley.OpenHistory))

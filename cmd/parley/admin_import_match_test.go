@@ -92,20 +92,3 @@ func TestImportResumesAfterEdit(t *testing.T) {
 		a.wantMessages(group, "before", "", "edited", "third")
 	}
 }
-
-func TestImportAtRulesVersion1(t *testing.T) {
-	server := newChatServer(t)
-	server.end()
-	server.config.Data, server.config.Listen, server.config.Chat.Rules = t.TempDir(), "127.0.0.1:0", 1
-	server.start()
-	a := connectAdmin(t, "http://"+server.config.Listen, server.config.Data)
-	group := a.group()
-	file := importLine("ann", 0, "a") + importLine("zed", 1, "stranger") +
-		importLine("bob", 2, "b", `"reply_to":2`) + importLine("ann", 3, "c", `"metadata":{"n":1}`)
-	_, notices, err := a.run(file, "import", group)
-	if err == nil || !strings.Contains(err.Error(), "rejected 2") || strings.Count(notices, "as with --notify") != 1 ||
-		strings.Count(notices, "line 2: rejected") != 1 || !strings.Contains(notices, "metadata needs rules version 2") {
-		t.Errorf("got %q, %v", notices, err)
-	}
-	a.wantMessages(group, "a", "b>a")
-}

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/text/textfile"
-	"github.com/parleychat/parley/node"
 )
 
 // checkAuth checks the flags that choose how tokens are verified.
@@ -48,8 +48,8 @@ func (s *storeFlags) checkRanges() error {
 		return usagef("--trace-share (%v) must be between 0 and 1", c.TraceShare)
 	case e.SealAfter > 0 && e.ArchiveAfter < e.SealAfter:
 		return usagef("--archive-after (%s) must be at least --seal-after (%s)", formatValue(e.ArchiveAfter), formatValue(e.SealAfter))
-	case c.Chat.Rules < 0 || c.Chat.Rules > node.NewestRules:
-		return usagef("--rules-version (%d) must be between 1 and %d", c.Chat.Rules, node.NewestRules)
+	case chat.CheckRules(c.Chat.Rules) != nil:
+		return usagef("%w", chat.CheckRules(c.Chat.Rules))
 	case e.HeadGrowth < 0 || e.HeadGrowth > headGrowthMax:
 		return usagef("--head-growth (%d) must be between 1 and %d, or 0 to choose by the available memory", e.HeadGrowth, headGrowthMax)
 	case e.CommitInterval < 0 || e.CommitInterval > 40*time.Millisecond:

@@ -106,7 +106,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.Var(&s.scrubRate, "scrub-rate", "maximum bytes per second that scrubbing reads")
 	f.DurationVar(&c.Chat.Engine.EraseWithin, "erase-within", 7*24*time.Hour, "deadline for removing deleted and expired messages from disk; at least 1m, and shorter values cause more writes")
 	f.Var(&s.reserve, "disk-reserve", "reject sends when free disk space falls below this; a small volume lowers the default")
-	f.IntVar(&c.Chat.Rules, "rules-version", 0, "highest rules `version` to enable in the store; keep the current one to allow a rollback after an upgrade (default: the newest)")
+	f.IntVar(&c.Chat.Rules, "rules-version", 0, "highest rules `version` to enable in the store, at least 9; keep the current one to allow a rollback after an upgrade (default: the newest)")
 	group(f, groupStorage)
 
 	f.Var(&s.head, "head-size", "size of each head (memtable) and its log file, from 8MiB to 1GiB; larger heads mean fewer row writes but slower starts; --memory can lower the default")

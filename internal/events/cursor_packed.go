@@ -10,30 +10,19 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // A packed cursor is a composite in 2 to 7 characters for each shard; docs/internals/format/events.md has its
 // layout. Neighbouring shards have the same incarnation and similar positions, so it stores differences.
 const packedPrefix = "p."
 
-// The lengths of a composite's text above which it is packed. Nodes of 0.2.0 cannot read a packed
-// cursor, so while there may be some it is packed only if it would soon be too long for them.
-const (
-	packAbove      = 256
-	packAboveMixed = 8000
-)
+// packAbove is the length of a composite's text above which it is packed.
+const packAbove = 256
 
 // format returns a composite as the feed shows it.
 func (h *Hub) format(c composite) string {
-	e, partitions, limit := h.outbox.Service.Engine(), h.peers.Map().Partitions(), packAboveMixed
-	e.View(h.peers.Own().From, func(v *engine.View) {
-		if rules.VersionOf(v.Find(rules.VersionKey)) >= rules.Version5 {
-			limit = packAbove
-		}
-	})
-	if text := c.text(partitions); len(text) <= limit {
+	partitions := h.peers.Map().Partitions()
+	if text := c.text(partitions); len(text) <= packAbove {
 		return text
 	}
 	return c.pack(partitions)

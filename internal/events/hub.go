@@ -188,7 +188,6 @@ func (h *Hub) Enable(ctx context.Context) error {
 	defer h.saving.Unlock()
 	h.wanted, h.synced = true, h.on.Load()
 	if err := h.sync(ctx); err != nil {
-		h.wanted = !errors.Is(err, parley.Unsupported)
 		return err
 	}
 	return h.save(ctx)

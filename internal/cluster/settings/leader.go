@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/peer"
@@ -84,14 +83,11 @@ func (l *Leader) patch(w http.ResponseWriter, r *http.Request, s *term.Serving) 
 	if to != now {
 		to, err = Change(r.Context(), l.term, values)
 	}
-	switch {
-	case errors.Is(err, parley.Unsupported):
-		http.Error(w, err.Error(), http.StatusBadRequest)
-	case err != nil:
+	if err != nil {
 		controlapi.Unavailable(w, err.Error())
-	default:
-		s.Logger.Info("cluster settings", "settings", to.format())
-		l.announce(r.Context())
-		answerSettings(w, to)
+		return
 	}
+	s.Logger.Info("cluster settings", "settings", to.format())
+	l.announce(r.Context())
+	answerSettings(w, to)
 }

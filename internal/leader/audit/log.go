@@ -114,11 +114,6 @@ func (r row) add(ctx context.Context, e entry) (parley.Seq, error) {
 }
 
 func (r row) apply(ctx context.Context, tenant parley.TenantID, kind uint8, body []byte) (parley.Seq, error) {
-	var version uint32
-	r.engine.View(r.partition, func(v *engine.View) { version = rules.VersionOf(v.Find(rules.VersionKey)) })
-	if version < rules.Version6 { // an older replica could not apply the command
-		return 0, fmt.Errorf("%w: --audit needs rules version 6, but the server is held at version %d", parley.Unavailable, version)
-	}
 	c := engine.Command{Partition: r.partition, Kind: kind, Version: rules.CommandVersion, Tenant: tenant, Body: body}
 	results, err := r.engine.AppendWait(ctx, c)
 	if err == nil && results[0].Code != parley.OK {

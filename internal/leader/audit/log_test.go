@@ -160,14 +160,6 @@ func TestKeyChangesAreRecordedOnce(t *testing.T) {
 	s.want(Query{Tenant: 2}, "create-key:0")
 }
 
-func TestOlderRulesStoreNothing(t *testing.T) {
-	s := open(t, vfs.NewCrashableMem(), chat.Options{Rules: rules.Version5})
-	if _, err := s.Begin(t.Context(), 0, Record{}); !errors.Is(err, parley.Unavailable) {
-		t.Errorf("got %v, want unavailable", err)
-	}
-	s.want(Query{})
-}
-
 var sample = entry{typ: typeRecord, Record: Record{
 	KeyID: "abcdefghij", KeyName: "büro", Address: "192.0.2.1", Operation: "react-as", Item: "seq 3",
 	Conversation: parley.ConversationID{0: 0xc1}, Users: []parley.UserID{{0: 0xa1}},

@@ -55,7 +55,7 @@ func (x *Switchboard) HandleCall(ctx context.Context, j *work.Job) (*wire.Server
 	case row.Member(j.Who.User).None():
 		return nil, parley.NotMember
 	case x.opts.LiveKit == nil || !slices.Contains(x.opts.Service.Features(), "calls"):
-		return nil, fmt.Errorf("%w: calls need --livekit-url and rules version %d", parley.Unsupported, rules.Version7)
+		return nil, fmt.Errorf("%w: calls need --livekit-url", parley.Unsupported)
 	}
 	r := request{x, j.Who, participant{j.Who.User, device}, id, row.Member(j.Who.User)}
 	status, err := r.serve(ctx, q)

@@ -132,10 +132,10 @@ func ChangeFromToken(s *chat.Service, from TokenProfiles, u parley.UserID, token
 	return change
 }
 
-// compareIssued compares a token's time with that of the newest one that named a user. It returns 0 under rules that store none.
+// compareIssued compares a token's time with that of the newest one that named a user.
 func compareIssued(e *engine.Engine, u parley.UserID, issued time.Time) (order int) {
 	e.View(e.Partition(parley.DefaultTenant, u), func(v *engine.View) {
-		if a := rules.AccountOf(v, u); a != nil && rules.VersionOf(v.Find(rules.VersionKey)) >= rules.Version7 {
+		if a := rules.AccountOf(v, u); a != nil {
 			order = cmp.Compare(issued.UnixMicro(), a.NameIssued)
 		}
 	})

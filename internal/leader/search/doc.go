@@ -3,7 +3,7 @@
 //	page, err := search.Messages(ctx, service, search.Query{By: who, Text: "lunch"})
 //
 // A search of all of a user's conversations merges them by time (sorted.go). A search of one conversation or of a whole
-// tenant reads one conversation after another (scan.go), and so does one that began before rules version 8.
+// tenant reads one conversation after another (scan.go), and so does one whose cursor is from such a scan.
 //
 // Invariants:
 //

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/text/match"
 )
 
@@ -18,12 +17,9 @@ func (q *Query) matcher() (*match.Matcher, error) {
 	return match.New(q.Text)
 }
 
-func (q *Query) checkKinds(s *chat.Service) error {
+func (q *Query) checkKinds() error {
 	if k := slices.Max(append([]parley.Kind{q.Kind}, q.Kinds...)); k > parley.KindDocument {
 		return fmt.Errorf("%w: messages of kind %v cannot be searched", parley.BadRequest, k)
-	}
-	if (q.Text == "" || len(q.Kinds) > 0) && !offersSorted(s) {
-		return fmt.Errorf("%w: a search without a query, or by several kinds, needs rules version 8; finish the upgrade", parley.Unsupported)
 	}
 	return nil
 }

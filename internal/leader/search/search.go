@@ -108,7 +108,7 @@ func Messages(ctx context.Context, s *chat.Service, q Query) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	if err := q.checkKinds(s); err != nil {
+	if err := q.checkKinds(); err != nil {
 		return Page{}, err
 	}
 	leave, err := process.admit(s, &q)
@@ -118,7 +118,7 @@ func Messages(ctx context.Context, s *chat.Service, q Query) (Page, error) {
 	defer leave()
 	q.Limit = min(cmp.Or(max(q.Limit, 0), hitsUsual), hitsMax)
 	var page Page
-	if isSorted(s, &q) {
+	if isSorted(&q) {
 		page, err = gatherSorted(ctx, s, q, pageTime)
 	} else {
 		page, err = gather(ctx, s, m, q)

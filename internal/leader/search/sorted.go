@@ -33,18 +33,15 @@ type sortedResult struct {
 
 var callSorted = shard.Method[sortedPart, sortedResult]{Name: "search.sorted"}
 
-// offersSorted reports whether all nodes know sorted cursors, Query.Kinds and searches without a text.
-func offersSorted(s *chat.Service) bool { return slices.Contains(s.Features(), "sorted_search") }
-
 // isSorted reports whether a query is answered in the order of time. A search that began unsorted stays so.
-func isSorted(s *chat.Service, q *Query) bool {
+func isSorted(q *Query) bool {
 	switch {
 	case q.By.User.IsZero() || !q.Conversation.IsZero():
 		return false
 	case len(q.Cursor) > 0:
 		return q.Cursor[0] == sortedVersion
 	}
-	return offersSorted(s)
+	return true
 }
 
 // gatherSorted returns one page of a search of all of a user's conversations.

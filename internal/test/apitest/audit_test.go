@@ -76,11 +76,13 @@ func TestAuditLog(t *testing.T) {
 
 func TestAuditFailureStopsTheRequest(t *testing.T) {
 	t.Parallel()
-	b := newBackend(t, ownServer(t, "--rules-version", "5"))
-	b.server.restart(t, "--rules-version", "5", "--audit")
-	b.call("POST /admin/users", object{"users": list{object{"user": "ann"}}}).fails("unavailable", "--audit")
-	b.server.restart(t)
-	b.call("GET /admin/users/ann", nil).fails("unknown_user")
+	b := newBackend(t, newShardedServer(t, "", nil)) // a replica with a full disk would not lead
+	t.Cleanup(func() { check(t, b.server.stop()) })
+	b.user("ann")
+	b.server.restart(t, "--audit", "--disk-reserve", "1000000GiB") // nothing can be written, but a full disk alone stops no read
+	b.call("GET /admin/users/ann/export", nil).fails("disk_full", "audit log")
+	b.server.restart(t, "--disk-reserve", "1000000GiB")
+	b.must("GET /admin/users/ann/export", nil)
 }
 
 func TestAuditHasEveryChangeAfterAKill(t *testing.T) {

@@ -214,30 +214,25 @@ func writeNotices(b backend) (all []conversation) {
 
 func TestErasureDeletesNotices(t *testing.T) {
 	t.Parallel()
-	for _, versions := range [][2]string{{"7", "7"}, {"6", "7"}, {"6", "6"}} {
-		b := newBackend(t, newServer(t, []string{"--events", "--rules-version", versions[0]}))
-		t.Cleanup(func() {
-			check(t, b.server.stop())
-			_, err := server.Run(context.Background(), "verify", b.server.Data)
-			check(t, err)
-		})
-		all := writeNotices(b)
-		for range 2 { // the second start reads the stored time of the upgrade
-			b.server.restart(t, "--events", "--rules-version", versions[1])
-		}
-		r := b.must("DELETE /admin/users/courier?messages=true", nil)
-		deleted := r.number("deleted")
-		for r.text("cursor") != "" {
-			r = b.must("DELETE /admin/users/courier?messages=true&cursor="+r.text("cursor"), nil)
-			deleted += r.number("deleted")
-		}
-		equal(t, fmt.Sprint("deleted under rules versions ", versions), deleted, len(all))
-		for i, c := range all {
-			page := b.get(c.admin("messages")).body
-			equal(t, fmt.Sprint("conversation ", i), list{revealsSecret(page), strings.Contains(string(page), "Stays")}, "[false true]")
-		}
-		equal(t, "the text in the events", revealsSecret(b.get("/admin/events?limit=1000").body), false)
+	b := newBackend(t, newServer(t, []string{"--events"}))
+	t.Cleanup(func() {
+		check(t, b.server.stop())
+		_, err := server.Run(context.Background(), "verify", b.server.Data)
+		check(t, err)
+	})
+	all := writeNotices(b)
+	r := b.must("DELETE /admin/users/courier?messages=true", nil)
+	deleted := r.number("deleted")
+	for r.text("cursor") != "" {
+		r = b.must("DELETE /admin/users/courier?messages=true&cursor="+r.text("cursor"), nil)
+		deleted += r.number("deleted")
 	}
+	equal(t, "deleted", deleted, len(all))
+	for i, c := range all {
+		page := b.get(c.admin("messages")).body
+		equal(t, fmt.Sprint("conversation ", i), list{revealsSecret(page), strings.Contains(string(page), "Stays")}, "[false true]")
+	}
+	equal(t, "the text in the events", revealsSecret(b.get("/admin/events?limit=1000").body), false)
 }
 
 func TestErasureUnderConcurrentNotices(t *testing.T) {

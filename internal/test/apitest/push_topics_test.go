@@ -3,7 +3,6 @@ package apitest
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -73,11 +72,5 @@ func TestSeveralAPNsTopics(t *testing.T) {
 				body = apns.Next(a.Address).Content.Body
 			}
 		}
-	}
-
-	held := newBackend(t, ownServer(t, slices.Concat(flags, []string{"--rules-version", "8"})...)).user("bob")
-	held.call(route, object{"provider": "apns", "address": "ab", "topic": sellerApp}).fails("unsupported", "rules version 9")
-	if _, err := registerWithSDK(held, bySDK); !errors.Is(err, parley.Unsupported) || !strings.Contains(err.Error(), "push_topics") {
-		t.Errorf("the SDK's error is %v", err)
 	}
 }

@@ -23,7 +23,7 @@ func (u user) leaves(what string, c conversation, want bool) {
 
 func TestOnlyTheBackendForbidsLeaving(t *testing.T) {
 	t.Parallel()
-	b := newBackend(t, ownServer(t, "--rules-version", "6"))
+	b := newBackend(t, ownServer(t))
 	eve, bob, cem := b.trio()
 	type step func(c conversation)
 	rule := func(role string) object { return object{"permissions": object{"leave": role}} }
@@ -37,31 +37,19 @@ func TestOnlyTheBackendForbidsLeaving(t *testing.T) {
 	}
 	cases := []struct {
 		name             string
-		old, current     []step // under rules versions 6 and 7
+		steps            []step
 		free, afterBlock bool
 	}{
-		{"her rule", nil, []step{byEve("nobody")}, true, true},
-		{"her rule for admins", nil, []step{byEve("admin"), restrict}, true, true},
-		{"the backend's rule", nil, []step{byBackend(rule("nobody")), restrict}, false, false},
-		{"the backend's rule, which she repeats", nil, []step{byBackend(rule("nobody")), byEve("nobody")}, false, false},
-		{"her rule after the backend's", nil, []step{byBackend(rule("nobody")), byBackend(rule("default")), byEve("nobody")}, true, true},
-		{"an old rule", []step{byEve("nobody"), restrict}, nil, false, true},
-		{"an old rule and another control", []step{byEve("owner")}, []step{byBackend(object{"slow_mode": 5})}, false, true},
-		{"an old rule that is locked", []step{byEve("nobody"), byBackend(object{"locked": true})}, nil, false, false},
-		{"an old rule that the backend repeats", []step{byEve("nobody")}, []step{byBackend(rule("nobody"))}, false, false},
+		{"her rule", []step{byEve("nobody")}, true, true},
+		{"her rule for admins", []step{byEve("admin"), restrict}, true, true},
+		{"the backend's rule", []step{byBackend(rule("nobody")), restrict}, false, false},
+		{"the backend's rule, which she repeats", []step{byBackend(rule("nobody")), byEve("nobody")}, false, false},
+		{"her rule after the backend's", []step{byBackend(rule("nobody")), byBackend(rule("default")), byEve("nobody")}, true, true},
 	}
 	made := make([][]conversation, len(cases))
-	apply := func(i int, steps []step) {
-		for _, s := range steps {
-			s(made[i][0])
-			s(made[i][1])
-		}
-	}
-	for i, x := range cases {
+	for i := range cases {
 		made[i] = []conversation{eve.group(bob, cem), eve.channel(bob, cem)}
-		apply(i, x.old)
 	}
-	b.server.restart(t)
 	created := b.must("POST /admin/conversations", object{
 		"as": eve.name, "kind": "group", "title": "Order", "members": names(bob), "controls": rule("nobody"),
 	}).conversation()
@@ -73,8 +61,10 @@ func TestOnlyTheBackendForbidsLeaving(t *testing.T) {
 	bob.must("PUT /blocks/"+eve.name, nil)
 	cem.must("PUT /blocks/"+bob.name, nil) // who is no admin
 	for i, x := range cases {
-		apply(i, x.current)
 		for _, c := range made[i] {
+			for _, s := range x.steps {
+				s(c)
+			}
 			cem.leaves(x.name, c, x.free)
 			bob.leaves(x.name+", after a block", c, x.afterBlock)
 		}

@@ -133,7 +133,7 @@ func (w *world) checkClocks() {
 		return w.unread() == 0
 	})
 	w.counts["confirmed jumps after which all messages expired"]++
-	if w.err == nil && w.rules >= 5 {
+	if w.err == nil {
 		w.checkRepair()
 	}
 }
@@ -167,13 +167,7 @@ func (w *world) checkRepair() {
 	w.setClocks(0)
 	w.awaitClocks("all clocks to be corrected", func(s clock.Status) bool { return !s.NoMajority && !s.Far() })
 	w.confirmClocks()
-	var upgraded []shard.Range // an old release among its members holds a shard's rules back
 	for _, r := range w.shards {
-		if len(w.members(r.From, func(p *member) bool { return p.node.release < 5 })) == 0 {
-			upgraded = append(upgraded, r)
-		}
-	}
-	for _, r := range upgraded {
 		if w.chance(50) {
 			w.anyNode().kill(false)
 		}
@@ -189,7 +183,7 @@ func (w *world) checkRepair() {
 		}
 	}
 	w.converge()
-	for _, r := range upgraded {
+	for _, r := range w.shards {
 		for _, p := range w.members(r.From, anyMember) {
 			if ahead := time.UnixMicro(p.engine.Floor()).Sub(p.node.now()); w.err == nil && ahead > clock.JumpMin {
 				w.fail("after the repair, the time of %v is ahead by %v", p, ahead)

@@ -3,9 +3,11 @@ package clustersim
 import (
 	"slices"
 
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 // history is what the members of one shard have said about themselves, which must be consistent
@@ -152,6 +154,17 @@ func (p *member) observe() {
 		m != nil && !m.Learner && r.Members == h.members {
 		mark(&n.behind, w.shards.Owner(p.shard), false)
 		w.event(p, "recoveries from damage")
+	}
+}
+
+// checkServedRules runs when a leader begins to serve.
+func (p *member) checkServedRules() {
+	for at := p.serves.From; at < p.serves.To; at++ {
+		p.engine.View(at, func(v *engine.View) {
+			if version := rules.VersionOf(v.Find(rules.VersionKey)); version < chat.OldestRules {
+				p.w.fail("%v serves partition %d under rules version %d", p, at, version)
+			}
+		})
 	}
 }
 

@@ -231,11 +231,13 @@ func (p *member) lead() {
 	if p.term != nil && p.led == nil && p.stopped == nil {
 		o := chat.Options{EditWindow: p.node.options().EditWindow}
 		p.serves = engine.Owned(p.engine)
+		p.checkRules(chat.OldestRules)
 		_ = w.call(p, func(ctx context.Context) (err error) { // the next step repeats it
 			p.led, err = chat.Lead(ctx, p.service, o)
 			return err
 		})
 		if p.led != nil {
+			p.checkServedRules()
 			w.probe(p)
 			p.startHome()
 			w.reached(stepLed)

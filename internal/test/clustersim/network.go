@@ -97,9 +97,9 @@ func (w *world) deliver() {
 
 func (p packet) deliverToNode() {
 	switch alive := p.to.alive(); {
-	case alive && p.to.raft != nil:
+	case alive:
 		p.to.mail = append(p.to.mail, p.message)
-	case !alive && !p.to.powerless && p.from.alive() && p.from.raft != nil: // the connection is refused
+	case !p.to.powerless && p.from.alive(): // the connection is refused
 		p.from.raft.Unreachable(p.to.address)
 	}
 }

@@ -115,8 +115,9 @@ const (
 
 func dirOf(id shard.ID) string { return dataDir + "/" + strconv.Itoa(int(id)) }
 
-// found creates a standalone store on the first node, and converts it.
-func (w *world) found(size int) {
+// found creates a standalone store on the first node, and converts it. An old one may have any rules version,
+// which the first leader has to raise.
+func (w *world) found(size int, old bool) {
 	n := w.nodes[0]
 	m, o := newMount(n.disk, 0), n.options()
 	o.Engine.Replicated, o.Engine.RowMemory = false, 0
@@ -124,7 +125,10 @@ func (w *world) found(size int) {
 	for _, n := range w.nodes[:size] {
 		addresses, o.Rules = append(addresses, n.address), min(o.Rules, n.release)
 	}
-	s, err := chat.Open(m, dirOf(0), o)
+	if old {
+		o.Rules = 1 + w.random.IntN(o.Rules)
+	}
+	s, err := chat.OpenAtAnyRules(m, dirOf(0), o)
 	if err == nil {
 		w.incarnation, w.settings, w.rules = s.Engine().Incarnation(), chat.SettingsOf(s), o.Rules
 		err = errors.Join(w.createClients(s), w.setTimers(s), w.createVictim(s),

@@ -7,14 +7,8 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-// A node that does not know this rules version stands for release 0.2.0: it has no replica.Node.
-const restRules = 5
-
 func (n *node) startNode() {
 	n.raft, n.mail = nil, nil
-	if n.release < restRules {
-		return
-	}
 	var err error
 	n.raft, err = replica.NewNode(replica.NodeOptions{Address: n.address, Transport: n, Clock: n.clock, Random: n.w.entropy})
 	if err != nil {
@@ -24,7 +18,7 @@ func (n *node) startNode() {
 
 // work does what the goroutines of a replica.Node would.
 func (n *node) work() {
-	if n.raft == nil || !n.alive() {
+	if !n.alive() {
 		return
 	}
 	for _, m := range n.mail {
@@ -47,19 +41,10 @@ func (p *member) observeRest() {
 		if slices.ContainsFunc(p.group.Status().Members, func(m replica.MemberStatus) bool { return !m.Reachable }) {
 			w.counts["members that rested without another"]++
 		}
-		for _, m := range p.group.Status().Members {
-			if m.Report != nil && int(m.Report.Rules) < restRules {
-				w.fail("%v rests beside a member of release 0.2.0", p)
-			}
-		}
 	case w.faulty && !w.clients.active:
 		w.counts["members woken during faults without clients"]++
 	}
 	p.resting = resting
-}
-
-func (w *world) upgraded() bool {
-	return !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.alive() && n.raft == nil })
 }
 
 // rests reports whether all members rest, except those of one node.
@@ -91,20 +76,13 @@ func (w *world) pass(ticks int) {
 
 // lull lets the first faults meet a cluster that rests, and has no clients to wake it.
 func (w *world) lull() {
-	if w.upgraded() {
-		w.awaitRest()
-		w.faulty = true
-		w.pass(100)
-	}
+	w.awaitRest()
+	w.faulty = true
+	w.pass(100)
 }
 
 // checkRest disturbs a cluster that rests, a few times. Nothing but the fault wakes it.
 func (w *world) checkRest() {
-	if !w.upgraded() {
-		w.pass(100) // see observeRest
-		w.counts["idle clusters with release 0.2.0"]++
-		return
-	}
 	w.awaitRest()
 	for i := 0; i < 2 && w.err == nil && w.intact(); i++ {
 		id := w.anyShard()

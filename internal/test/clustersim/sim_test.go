@@ -88,7 +88,7 @@ func TestCluster(t *testing.T) {
 		"members added after a split", "erased messages found on no disk, with several shards",
 		"fault: disk lost after a restart", "broken links with several shards", "changes settled with lease holders", "reads under a lease",
 		"members that began to rest", "members that rested without another", "members woken during faults without clients",
-		"reads that woke no group", "idle clusters with release 0.2.0",
+		"reads that woke no group",
 		"users erased", "users erased from several shards", "erasures of a user interrupted", "sends during the erasure of their author",
 	}
 	for s, name := range stepNames {

@@ -124,12 +124,12 @@ func (w *world) run() {
 	for i := range nodesMax {
 		n := &node{w: w, number: i, address: string(rune('a' + i)), disk: simdisk.NewWrites(), wanted: i < size, release: chat.NewestRules}
 		if mixed {
-			n.release = 1 + w.random.IntN(chat.NewestRules)
+			n.release = chat.OldestRules + w.random.IntN(chat.NewestRules-chat.OldestRules+1)
 		}
 		w.nodes = append(w.nodes, n)
 	}
 	w.counts[fmt.Sprintf("seeds with %d nodes", size)]++
-	w.found(size)
+	w.found(size, mixed)
 	if w.chance(80) { // else the faults hit a cluster that is forming
 		w.await("the cluster to form", w.settled)
 		if w.chance(15) {

@@ -28,7 +28,7 @@
 //
 // A fifth of the steps belong to guests and the backend, who use what rules version 2 adds:
 // metadata, bans, imports, blocks of strangers and erasure. Every third seed begins with
-// rules version 1 or 2 and is upgraded at a restart.
+// rules version 7 or 8 and is upgraded at a restart.
 //
 // The guests also have devices with key packages, and encrypted conversations. No one-time package
 // is handed out twice. Each epoch has one handshake, and an acknowledged one is never lost. A

@@ -269,7 +269,7 @@ func (s *simulation) flip(clean *verify.Report) error {
 	}
 	s.figures.Equal++
 	s.world.off = false
-	node, err := chat.Open(newMount(d, s.catalogue.CrashClone(vfs.CrashCloneCfg{})), dir, s.byHand())
+	node, err := chat.OpenAtAnyRules(newMount(d, s.catalogue.CrashClone(vfs.CrashCloneCfg{})), dir, s.byHand())
 	if err != nil {
 		return fmt.Errorf("with a bit flipped in byte %d of %s, the node cannot be opened: %w", at, path, err)
 	}

@@ -16,7 +16,6 @@ type erasure struct {
 	messages bool
 
 	begun  bool
-	locked bool        // by its first step, which needs rules version 2
 	saved  chat.Eraser // the last acknowledged position
 	eraser *chat.Eraser
 }
@@ -38,8 +37,7 @@ func (g *guests) erase(ctx context.Context, s *chat.Service) error {
 		if x.begun {
 			g.w.figures.Resumed++
 		} else {
-			_, found := s.User(x.user.Tenant, guestSubject(i))
-			x.begun, x.locked = true, !found
+			x.begun = true
 		}
 		x.eraser = e
 	}
@@ -69,9 +67,6 @@ func (x *erasure) check(m *verify.Model) error {
 		if id == u {
 			return fmt.Errorf("erased user %v is still known as %s", u, subject)
 		}
-	}
-	if !x.locked {
-		return nil // version 1 cannot stop the requests in flight
 	}
 	for _, id := range m.Sorted() {
 		conv := m.Conversations[id]

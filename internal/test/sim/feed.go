@@ -97,7 +97,7 @@ func (f *feed) beforeChange(op simdisk.Op, path string) {
 
 // start reads the whole outbox of a node that has just been opened.
 func (f *feed) start(node *chat.Service) error {
-	f.service, f.wanted, f.switched = node, f.s.rules >= 3 && f.s.rng.IntN(6) > 0, false
+	f.service, f.wanted, f.switched = node, f.s.rng.IntN(6) > 0, false
 	state := f.outbox().State()
 	if n := len(f.s.model.Outbox.Epochs); n > 0 && len(state.Epochs) == n+1 && state.Epochs[n].Incarnation == node.Engine().Incarnation() {
 		state.Epochs = state.Epochs[:n] // Open has begun the epoch of a new incarnation
@@ -176,7 +176,6 @@ func (f *feed) step() error {
 	i := f.s.rng.IntN(len(f.consumers))
 	var err error
 	switch k := f.s.rng.IntN(200); {
-	case f.s.rules < 3:
 	case !f.switched:
 		err = f.turn(ctx)
 	case k < 1, k < 8 && !f.wanted:

@@ -69,7 +69,7 @@ func (w freely) live(disk *vfs.MemFS, steps int) (*vfs.MemFS, error) {
 	w.off = false
 	w.mu.Unlock()
 	w.engine.Store(nil)
-	s, err := chat.Open(fs, dir, w.options())
+	s, err := chat.OpenAtAnyRules(fs, dir, w.options())
 	if err != nil {
 		return nil, fmt.Errorf("open: %w", err)
 	}
@@ -117,7 +117,7 @@ func (w freely) judge(left *vfs.MemFS) error {
 	if err := w.twins(left); err != nil {
 		return err
 	}
-	s, err := chat.Open(left, dir, w.options())
+	s, err := chat.OpenAtAnyRules(left, dir, w.options())
 	if err != nil {
 		return fmt.Errorf("open: %w", err)
 	}

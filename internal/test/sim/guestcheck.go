@@ -40,7 +40,7 @@ func (g *guests) check(m *verify.Model) error {
 			return fmt.Errorf("%v: message %d of user %v was acknowledged and is gone", sent.conversation, sent.seq, sent.user)
 		}
 	}
-	if x := g.erasure; x != nil && x.locked && !m.Retired[x.user.User] && slices.Contains(slices.Collect(maps.Values(m.Users)), x.user.User) {
+	if x := g.erasure; x != nil && x.begun && !m.Retired[x.user.User] && slices.Contains(slices.Collect(maps.Values(m.Users)), x.user.User) {
 		return fmt.Errorf("user %v is being erased, but is not locked out", x.user.User)
 	}
 	for i := range g.erased {

@@ -79,7 +79,7 @@ func (g *guests) step(s *chat.Service) error {
 	err := g.act(ctx, s)
 	g.w.trace.add("guests: %v", err)
 	var code parley.Code
-	if errors.As(err, &code) && (code != parley.Unsupported || g.w.rules < 2) {
+	if errors.As(err, &code) && code != parley.Unsupported {
 		return nil
 	}
 	return ignoreOff(g.w, err)
@@ -111,7 +111,7 @@ func (g *guests) act(ctx context.Context, s *chat.Service) error {
 		g.users[i] = l.Identity
 	}
 	switch k := g.w.rng.IntN(100); {
-	case k >= 80 && g.w.rules >= 4:
+	case k >= 80:
 		return g.groups.act(ctx, s)
 	case k < 6 || len(g.ids) < 2:
 		return g.create(ctx, s)

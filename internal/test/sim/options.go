@@ -39,7 +39,7 @@ type Figures struct {
 	Open, Closed, Below               int // and of the others: with records in the open head, in a closed one, below the cut
 	Erased                            int // messages that were found without their bodies, once for each look
 	Flushes, Merges, Loads, Evictions uint64
-	Upgrades                          int // stores that began with rules version 1 or 2
+	Upgrades                          int // stores that began with rules version 7 or 8
 	Erasures, Resumed                 int // users who were erased, and restarts during an erasure
 
 	// Of Run alone.

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 
@@ -35,7 +37,8 @@ func TestGuests(t *testing.T) {
 	}
 }
 
-// heldAtVersion1 returns a simulation whose store has rules version 1 and some history.
+// heldAtVersion1 returns a simulation whose store has rules version 1 and some history. Its direct
+// conversations with an erased user are still open, so that an upgrade has to close them.
 func heldAtVersion1(t *testing.T) *simulation {
 	t.Helper()
 	s, err := newSimulation(Options{Seed: 1, Guests: true}, &trace{})
@@ -43,11 +46,40 @@ func heldAtVersion1(t *testing.T) *simulation {
 		t.Fatal(err)
 	}
 	s.rules = 1
-	liveAndJudge(t, s, &plan{rng: s.rng}, 60)
+	old, err := chat.OpenAtAnyRules(newMount(s.disk, s.catalogue), dir, s.byHand())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(writeVersion1(t.Context(), old), old.Close(), s.judge()); err != nil {
+		t.Fatal(err)
+	}
+	s.rules = chat.NewestRules
 	if n := upgraded(s.model); n != 0 || len(s.model.Conversations) == 0 {
 		t.Fatalf("%d conversations, %d partitions with rules version 2", len(s.model.Conversations), n)
 	}
 	return s
+}
+
+func writeVersion1(ctx context.Context, s *chat.Service) error {
+	erased, err := s.Enter(ctx, parley.DefaultTenant, "erased", [16]byte{})
+	if err != nil {
+		return err
+	}
+	for i := range 2 * partitions {
+		peer, err := s.Login(ctx, parley.DefaultTenant, fmt.Sprint("peer-", i), chat.Device{})
+		if err != nil {
+			return err
+		}
+		c, err := s.CreateDirect(ctx, peer.Identity, erased.User)
+		if err != nil {
+			return err
+		}
+		d := parley.Draft{Conversation: c, Stream: peer.Stream, Number: 1, Kind: parley.KindText, Body: []byte("hello")}
+		if _, err := s.Send(ctx, peer.Identity, d); err != nil {
+			return err
+		}
+	}
+	return s.Erase(ctx, erased, false)
 }
 
 func liveAndJudge(t *testing.T, s *simulation, p *plan, steps int) {
@@ -60,7 +92,7 @@ func liveAndJudge(t *testing.T, s *simulation, p *plan, steps int) {
 	}
 }
 
-// upgraded counts the partitions with rules version 2.
+// upgraded counts the partitions with rules version 2 or later.
 func upgraded(m *verify.Model) (n int) {
 	for p := range parley.PartitionID(partitions) {
 		n += int(min(m.RulesVersion(p)-1, 1))
@@ -78,13 +110,12 @@ func TestPowerCutDuringUpgrade(t *testing.T) {
 	halfway := false
 	for at := 1; ; at++ {
 		s := heldAtVersion1(t)
-		s.rules = 2
 		opening := s.figures.Opening
 		liveAndJudge(t, s, &plan{rng: s.rng, on: true, cut: change{at: at, op: simdisk.Sync, ofLog: true}}, 0)
 		if s.figures.Opening == opening {
 			break
 		}
-		// A program that knows only version 1 is kept out as soon as the catalogue has version 2.
+		// A program that knows only version 1 is kept out as soon as the catalogue has a later one.
 		copied := newMount(s.disk.Clone(), s.catalogue.CrashClone(vfs.CrashCloneCfg{}))
 		e, err := engine.Open(copied, dir, version1{&chat.Machine{}}, s.byHand().Engine)
 		switch {
@@ -93,7 +124,7 @@ func TestPowerCutDuringUpgrade(t *testing.T) {
 		case err != nil:
 			t.Fatal(err)
 		case upgraded(s.model) > 0:
-			t.Fatalf("sync %d: the log has version 2, but a program with version 1 opens it", at)
+			t.Fatalf("sync %d: the log has a later version, but a program with version 1 opens it", at)
 		default:
 			if err := e.Close(); err != nil {
 				t.Fatal(err)
@@ -105,11 +136,11 @@ func TestPowerCutDuringUpgrade(t *testing.T) {
 		}
 	}
 	if !halfway {
-		t.Error("no power cut came after the catalogue recorded version 2")
+		t.Error("no power cut came after the catalogue recorded the new version")
 	}
 }
 
-// If only some partitions have version 2, the next start upgrades the others, even with Rules 1.
+// If only some partitions have version 2, the next start upgrades all of them.
 func TestPartialUpgrade(t *testing.T) {
 	s := heldAtVersion1(t)
 	e, err := engine.Open(newMount(s.disk, s.catalogue), dir, &chat.Machine{}, s.byHand().Engine)

@@ -182,7 +182,7 @@ func (s *simulation) live(p *plan, steps int) error {
 	}
 	s.world.off, s.waiting = false, 0
 	s.world.engine.Store(nil)
-	node, err := chat.Open(s.mount, dir, s.byHand())
+	node, err := chat.OpenAtAnyRules(s.mount, dir, s.byHand())
 	switch {
 	case err != nil && !s.world.off && !s.plan.excuses():
 		return fmt.Errorf("open: %w", err)
@@ -203,7 +203,7 @@ func (s *simulation) live(p *plan, steps int) error {
 		}
 	}
 	s.plan.on = true
-	if s.feed != nil && s.rules >= 3 && !s.world.off {
+	if s.feed != nil && !s.world.off {
 		err = ignoreOff(s.world, s.feed.turn(context.Background()))
 	}
 	if err == nil {

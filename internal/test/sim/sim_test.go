@@ -70,7 +70,7 @@ func TestSimulator(t *testing.T) {
 	for _, what := range []string{
 		"delivered", "duplicates", "gaps", "refused commands", "repeated commands", "commands while off", "positions saved", "files deleted",
 		"texts withheld as deleted", "texts withheld as expired", "snapshots restored", "push address changes",
-		"power cuts in events/", "failures in events/", "upgrades from version 1", "upgrades from version 2",
+		"power cuts in events/", "failures in events/", "upgrades from version 7", "upgrades from version 8",
 	} {
 		if sum.Outbox[what] == 0 {
 			t.Errorf("outbox: no %s in any seed", what)

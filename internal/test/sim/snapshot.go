@@ -53,7 +53,7 @@ func (f *feed) restore(o *oracle, end chat.Position) (err error) {
 	} else if len(report.Flaws) > 0 {
 		return fmt.Errorf("verify: %s", report.Flaws[0])
 	}
-	node, err := chat.Open(copied, snapshotDir, s.byHand())
+	node, err := chat.OpenAtAnyRules(copied, snapshotDir, s.byHand())
 	if err != nil {
 		return err
 	}

@@ -132,18 +132,22 @@ func (w *world) options() chat.Options {
 	return o
 }
 
+// oldRules is the lowest rules version that accepts the clients' commands as package chat encodes them.
+const oldRules = 7
+
 // chooseRules sets the rules version of a life, counted from 0. Every third seed begins
-// with version 1 or 2 and is upgraded in a later life.
+// with oldRules or the next version, and is upgraded in a later life.
 func (w *world) chooseRules(o Options, life int) {
 	w.rules = chat.NewestRules
+	first := oldRules + int(o.Seed/12%2)
 	switch upgrade := 1 + int(o.Seed/3%2); {
 	case o.Seed%3 != 0:
 	case life < upgrade:
-		w.rules = 1 + int(o.Seed/12%2)
+		w.rules = first
 	case life == upgrade:
 		w.figures.Upgrades++
 		if o.Seed%2 == 0 && w.node != nil {
-			w.figures.count(fmt.Sprint("upgrades from version ", 1+o.Seed/12%2), 1)
+			w.figures.count(fmt.Sprint("upgrades from version ", first), 1)
 		}
 	}
 }
@@ -399,7 +403,7 @@ func (w *world) send(s *chat.Service, r *room, u int) {
 		fresh = append(fresh, len(box.drafts))
 		w.tokens++
 		to := max(0, w.rng.IntN(40)-33) // now and then one of the users
-		box.drafts = append(box.drafts, sent{body: fmt.Sprintf("%s%08x:%s", tokenMark, w.tokens, body), to: to, token: w.tokens, extras: w.rules > 1 && w.tokens%16 == 0})
+		box.drafts = append(box.drafts, sent{body: fmt.Sprintf("%s%08x:%s", tokenMark, w.tokens, body), to: to, token: w.tokens, extras: w.tokens%16 == 0})
 	}
 	w.mu.Unlock()
 	w.append(s, r, u, box, fresh)
