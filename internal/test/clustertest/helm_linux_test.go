@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/pods"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
@@ -100,7 +101,7 @@ func helmConvert(t *testing.T) {
 	var history struct{ Messages []struct{ Text string } }
 	ann.must("GET /conversations/"+room.String()+"/messages", "", &history)
 	if after := ann.say(room, "after"); after.seq != before.seq+1 || !slices.Contains(history.Messages, struct{ Text string }{"before"}) {
-		t.Errorf("message %d follows %d, and the history is %v", after.seq, before.seq, history)
+		t.Errorf(strict.Marker+"message %d follows %d, and the history is %v", after.seq, before.seq, history)
 	}
 	r.await("a backup of the cluster in the same location", func() bool { return r.lastBackup(location).After(converted) })
 }
@@ -213,7 +214,7 @@ func helmRestore(t *testing.T, shards int, values map[string]any) {
 	}
 	t.Logf("%d of %d messages are lost; the oldest was acknowledged %v before the end", lost, len(sends), oldest.Round(time.Millisecond))
 	if oldest > lostMax {
-		t.Errorf("more than the last %v are lost", lostMax)
+		t.Errorf(strict.Marker+"more than the last %v are lost", lostMax)
 	}
 
 	// The setting stays on, and a pod that restarts keeps its data.
@@ -221,6 +222,6 @@ func helmRestore(t *testing.T, shards int, values map[string]any) {
 	r.pods.Delete(pods.Release + "-0")
 	r.awaitPods()
 	if got := d.converge(r.cluster)[kept]; got != "kept" {
-		t.Errorf("after a restart, %q is in the place of a message that followed the restore", got)
+		t.Errorf(strict.Marker+"after a restart, %q is in the place of a message that followed the restore", got)
 	}
 }
