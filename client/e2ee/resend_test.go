@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/internal/archive"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -255,6 +256,7 @@ func TestRequestFlood(t *testing.T) {
 
 // Only a message's author can fill its place.
 func TestForgedResend(t *testing.T) {
+	strict.Test(t)
 	w := newWorld(t)
 	ann, eve := w.device("ann"), w.device("eve")
 	w.plainDevice("bob").stop()

@@ -204,6 +204,7 @@ func checkData(t *testing.T, want *expected, servers server.Group) {
 
 // checkEvents requires the feed to begin with the released events, in the order of each subject.
 func checkEvents(t *testing.T, s *api, want *expected) {
+	defer strict.Check(t)
 	bySubject := make(map[any][]map[string]any)
 	for page := (struct {
 		Events []map[string]any

@@ -13,7 +13,6 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/clock"
-	"github.com/parleychat/parley/internal/test/strict"
 )
 
 const (
@@ -63,7 +62,6 @@ type timedMessage struct {
 
 // TestClocks checks that no jump of the clock deletes a message early, and that expiry and sync work after a repair.
 func TestClocks(t *testing.T) {
-	strict.Test(t)
 	var mu sync.Mutex
 	sum := make(map[string]int)
 	seeds := eachSeed(t, defaultSeeds()/2, func(seed uint64) {

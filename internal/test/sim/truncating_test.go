@@ -15,13 +15,11 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/test/strict"
 )
 
 // TestTruncatingLogGivesTheSameState sends the same commands through the wal and
 // through a log that loses its tail at random: one state.
 func TestTruncatingLogGivesTheSameState(t *testing.T) {
-	strict.Test(t)
 	var cuts atomic.Int64
 	seeds := eachSeed(t, defaultSeeds(), func(seed uint64) {
 		var log *Truncating
@@ -44,7 +42,6 @@ func TestTruncatingLogGivesTheSameState(t *testing.T) {
 // on the way, each time with other options: one state, whichever log ordered
 // them, whatever the options, and whenever heads were flushed and replayed.
 func TestTruncatingLogUnderChat(t *testing.T) {
-	strict.Test(t)
 	var cuts, commands, opens atomic.Int64
 	seeds := eachSeed(t, defaultSeeds(), func(seed uint64) {
 		log, want, err := workOverTruncating(seed)
