@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/settings"
 	"github.com/parleychat/parley/internal/events/push/pushtest"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
@@ -62,7 +63,7 @@ func TestClusterServesThroughEveryNode(t *testing.T) {
 	for i, r := range w.nodes {
 		seq := users[i].ask(users[i].text(room, 1, names[i])).GetSent().GetSeq()
 		reader := users[(i+1)%3]
-		reader.await("the message", func(m *wire.ServerMessage) bool { return m.GetMessage().GetText() == names[i] })
+		reader.await(strict.Marker+"the message", func(m *wire.ServerMessage) bool { return m.GetMessage().GetText() == names[i] })
 		for range 2 { // the second needs no log entry
 			wantCode(t, reader.ask(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{{Conversation: room, Read: seq}}}}), parley.OK)
 		}
@@ -155,6 +156,7 @@ func TestClusterFailover(t *testing.T) {
 func TestCutOffLeaderGivesNoFinalAnswer(t *testing.T) {
 	testenv.SkipSlow(t)
 	t.Parallel()
+	strict.Test(t)
 	var network partitioner
 	t.Cleanup(network.running.Wait)
 	fronts, peers := sortedListeners(t)

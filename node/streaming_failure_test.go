@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -51,7 +52,7 @@ func TestGoSDKFailsRetriesAndForwardsAMarkdownReply(t *testing.T) {
 	check(nil, err)
 	await := func(c *client.Client, seq parley.Seq, is func(client.Message) bool) {
 		t.Helper()
-		testenv.Eventually(t, "the message", func() bool {
+		testenv.Eventually(t, strict.Marker+"the message", func() bool {
 			held, _, _ := c.Messages(room.ID, parley.SeqRange{From: seq, To: seq})
 			return len(held) == 1 && is(held[0])
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
 )
@@ -75,6 +76,7 @@ func (s undated) Join(ctx context.Context, by parley.Identity, code string) (par
 
 func soundModel(t *testing.T, disk *vfs.MemFS) *verify.Model {
 	t.Helper()
+	defer strict.Check(t)
 	r, err := verify.Folder(disk.CrashClone(vfs.CrashCloneCfg{}), dir, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/verify"
 )
 
@@ -62,7 +63,7 @@ func (s *store) crash() *store {
 	r, err := verify.Folder(disk, "data", nil)
 	s.check(err)
 	if len(r.Flaws) > 0 {
-		s.t.Fatalf("%q", r.Flaws)
+		s.t.Fatalf(strict.Marker+"%q", r.Flaws)
 	}
 	return open(s.t, disk, chat.Options{})
 }

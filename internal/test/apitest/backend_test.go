@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -101,6 +102,7 @@ func TestBackendManagesAConversation(t *testing.T) {
 
 func TestBans(t *testing.T) {
 	t.Parallel()
+	strict.Test(t)
 	b := newBackend(t, sharedServer(t))
 	ann, bob, cem := b.trio()
 	for _, c := range []conversation{ann.group(bob), ann.channel(bob)} {
