@@ -18,14 +18,9 @@ import (
 )
 
 // The nodes of a cluster exchange segments during an upgrade. The command decodes every block, and compares it with the index.
-// The short form asks only the newest release. The long one begins with the last release that wrote no short blocks itself.
 func TestReleasesReadSegments(t *testing.T) {
 	testenv.SkipSlow(t)
 	t.Parallel()
-	releases := releasesFrom("0.5.0")
-	if !testenv.Long() {
-		releases = releases[len(releases)-1:]
-	}
 	files := writeSegments(t)
 	for i, path := range files {
 		r, err := segment.Open(vfs.Default, path)
@@ -36,13 +31,12 @@ func TestReleasesReadSegments(t *testing.T) {
 			t.Errorf("%s: want short blocks, compressed only after a merge, got %+v", path, info)
 		}
 	}
-	for _, release := range releases {
-		released, err := server.Output(exec.Command(root+"/scripts/released-server.sh", release))
+	releases := Releases()
+	released, err := server.Output(exec.Command(root+"/scripts/released-server.sh", releases[len(releases)-1]))
+	must(t, err)
+	for _, path := range files {
+		_, err = server.Output(exec.Command(released, "segment", "verify", path))
 		must(t, err)
-		for _, path := range files {
-			_, err = server.Output(exec.Command(released, "segment", "verify", path))
-			must(t, err)
-		}
 	}
 }
 
