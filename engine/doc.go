@@ -1,6 +1,9 @@
 // Package engine keeps durable logs of conversations, millions of them, and the
 // rows that are derived from them.
 //
+// Only the names in docs/sdk/library.md, and what a Machine needs, are stable.
+// The other exports are for the server, and can change in any release.
+//
 // The log holds commands; apply makes results. Append hands a batch of commands
 // to the log; once they are on stable storage one goroutine applies them in log
 // order through a Machine, which decides each, changes rows and links messages

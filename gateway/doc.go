@@ -1,6 +1,8 @@
 // Package gateway holds the sockets: it turns frames into calls of a backend,
 // and what the backend says into frames.
 //
+// The package is part of the server. Its API can change in any release.
+//
 //	server := gateway.New(gateway.Options{})
 //	err := server.Start(backend)
 //	http.Handle("/ws", server)

@@ -1,6 +1,9 @@
 // Package node makes one server process of the packages below it, and owns the
 // order in which they start and stop.
 //
+// Config, the names of its fields, and the functions that run it are stable.
+// The other exports are for the parley command, and can change in any release.
+//
 //	n, err := node.Open(node.Config{Data: "data", Listen: "127.0.0.1:8080", Dev: true})
 //	fmt.Println("listening on", n.URL())
 //	err = n.Run(ctx) // until ctx ends, or the store fails

@@ -10,10 +10,13 @@ import (
 	"github.com/parleychat/parley/rest"
 )
 
+// Scope is a scope of the admin API, such as "read".
+type Scope = auth.Scope
+
 // ModeratorConfig lets people use the admin console and the admin API with an ID token of Config.Issuer.
 type ModeratorConfig struct {
 	// Scopes maps values of the claim to scopes. A person gets those of all their values. Empty: only API keys are accepted.
-	Scopes map[string][]auth.Scope
+	Scopes map[string][]Scope
 
 	// Claim names a top-level claim with a string or an array of strings. Default "groups".
 	Claim string

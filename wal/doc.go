@@ -1,5 +1,8 @@
 // Package wal makes records durable, in order.
 //
+// Only the names in docs/sdk/library.md are stable. The other exports are for
+// the server, and can change in any release.
+//
 // A log is a row of numbered files; a record is opaque bytes. Append copies a
 // batch of records into the log's buffer and returns; one committer writes all
 // that has gathered as one frame with one synced write, and calls Commit, in

@@ -1,6 +1,9 @@
 // Package segment reads and writes the immutable files that hold messages and
 // the rows of their conversations once they have left the log.
 //
+// The package is part of the engine. Its API can change in any release; the
+// files stay readable.
+//
 // A segment holds rows, one for each conversation that changed, and runs:
 // contiguous sequences of one conversation. Both stand in the order (partition,
 // conversation, sequence), and each run names the segment that holds the

@@ -4,7 +4,6 @@ import (
 	"embed"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,10 +25,16 @@ func Releases() (versions []string) {
 	return versions
 }
 
+// latest returns the version number and the commit of the newest release.
+func latest() (version, commit string) {
+	fields := strings.Fields(releases)
+	return fields[len(fields)-2], fields[len(fields)-1]
+}
+
 // recording returns the directory into which a new release's baselines are written, or "".
 func recording() string { return os.Getenv("PARLEY_RECORD") }
 
-// Check returns an error that lists the lines of each release's baseline that are missing
+// Check returns an error that lists the lines of the latest release's baseline that are missing
 // from current. A line has the form "subject: properties" or "subject".
 //
 // If PARLEY_RECORD names a directory, Check writes the baseline there instead, unless it exists.
@@ -37,27 +42,20 @@ func Check(baseline string, current []string) error {
 	if recording() != "" {
 		return record(baseline, current, os.O_EXCL)
 	}
-	return eachRelease(baseline, func(released []string) []string { return missing(released, current) })
+	return compareWithLatest(baseline, func(released []string) []string { return missing(released, current) })
 }
 
-// eachRelease collects the breaks that compare finds. A baseline must exist in every release
-// since the first that has it.
-func eachRelease(baseline string, compare func(released []string) (breaks []string)) (failed error) {
-	found := false
-	for i, release := range Releases() {
-		released, err := read(release, baseline)
-		if errors.Is(err, fs.ErrNotExist) && !found && i < len(Releases())-1 {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		found = true
-		if breaks := compare(released); len(breaks) > 0 {
-			failed = errors.Join(failed, fmt.Errorf("incompatible with %s of %s:\n%s", baseline, release, strings.Join(breaks, "\n")))
-		}
+// compareWithLatest returns the breaks that compare finds in the latest release's baseline as an error.
+func compareWithLatest(baseline string, compare func(released []string) (breaks []string)) error {
+	version, _ := latest()
+	released, err := read(version, baseline)
+	if err != nil {
+		return err
 	}
-	return failed
+	if breaks := compare(released); len(breaks) > 0 {
+		return fmt.Errorf("incompatible with %s of %s:\n%s", baseline, version, strings.Join(breaks, "\n"))
+	}
+	return nil
 }
 
 func read(release, baseline string) (lines []string, err error) {

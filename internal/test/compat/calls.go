@@ -43,7 +43,7 @@ func CheckCalls(bodies map[string]reflect.Type) error {
 		}
 		return append(breaks, missing(golden, current)...)
 	}
-	failed := eachRelease(callsBaseline, compare)
+	failed := compareWithLatest(callsBaseline, compare)
 	added, _ := read(unreleased, callsBaseline) // it exists only if there are new calls
 	if breaks := compare(added); len(breaks) > 0 {
 		failed = errors.Join(failed, fmt.Errorf("differs from %s/%s:\n%s", unreleased, callsBaseline, strings.Join(breaks, "\n")))

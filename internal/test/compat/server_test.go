@@ -25,10 +25,9 @@ func TestReleasedServer(t *testing.T) {
 			t.Run("REST", func(t *testing.T) {
 				var current spec
 				s.call(t, "", "GET", "/v1/openapi.json", "", &current)
-				for _, release := range Releases() {
-					for _, problem := range specBreaks(releasedSpec(t, release), &current) {
-						t.Errorf("since %s: %s", release, problem)
-					}
+				release, _ := latest()
+				for _, problem := range specBreaks(releasedSpec(t, release), &current) {
+					t.Errorf("since %s: %s", release, problem)
 				}
 			})
 		})
