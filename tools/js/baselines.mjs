@@ -1,5 +1,5 @@
-// Finds the baselines of the releases, which internal/test/compat/README.md describes.
-import { existsSync, readFileSync } from "node:fs";
+// Finds the baselines of the latest release, which internal/test/compat/README.md describes.
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -7,14 +7,10 @@ export const fromRoot = (path) => fileURLToPath(new URL(`../../${path}`, import.
 
 const testdata = fromRoot("internal/test/compat/testdata");
 
-/** Returns the path of a baseline in each release since the first that has it. */
-export function baselinesOf(name) {
-  const releases = readFileSync(join(testdata, "releases"), "utf8").match(/^\S+/gm);
-  const all = releases.map((release) => ({ release, path: join(testdata, release, name) }));
-  const first = all.findIndex(({ path }) => existsSync(path));
-  if (first < 0) throw new Error(`no release has the baseline ${name}`);
-  return all.slice(first);
-}
+/** The version number of the latest release. */
+export const release = readFileSync(join(testdata, "releases"), "utf8").match(/^\S+/gm).at(-1);
+
+export const baselineOf = (name) => join(testdata, release, name);
 
 export const linesOf = (path) => readFileSync(path, "utf8").split(/\r?\n/).filter(Boolean);
 

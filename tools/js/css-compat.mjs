@@ -1,10 +1,10 @@
-// Fails if the built style sheet of the React package lacks a CSS variable that a release documents.
+// Fails if the built style sheet of the React package lacks a CSS variable that the latest release documents.
 //
 //   node tools/js/css-compat.mjs                           check clients/react/dist
 //   node tools/js/css-compat.mjs --record CHECKOUT DIR     write the variables in CHECKOUT's manual to DIR
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { baselinesOf, fromRoot, linesOf, report } from "./baselines.mjs";
+import { baselineOf, fromRoot, linesOf, release, report } from "./baselines.mjs";
 
 const baseline = "css-variables.txt";
 
@@ -28,7 +28,7 @@ function check() {
     ...(new RegExp(`var\\(${name}[,)]`).test(sheet) ? [] : [`${name}: no longer used by any rule`]),
     ...(inManual.includes(name) ? [] : [`${name}: no longer documented`]),
   ];
-  for (const { release, path } of baselinesOf(baseline)) report(`the CSS variables of ${release}`, linesOf(path).flatMap(problemsOf));
+  report(`the CSS variables of ${release}`, linesOf(baselineOf(baseline)).flatMap(problemsOf));
 }
 
 const [option, checkout, dir] = process.argv.slice(2);

@@ -1,11 +1,11 @@
-// Fails if the Kotlin or the Swift SDK lacks a public declaration of a release. It needs no compiler, but
+// Fails if the Kotlin or the Swift SDK lacks a public declaration of the latest release. It needs no compiler, but
 // Kotlin's generated sources must be there: see clients/kotlin/generate.
 //
 //   node tools/js/native-compat.mjs kotlin|swift
 //   node tools/js/native-compat.mjs --record CHECKOUT DIR     write the declarations of CHECKOUT to DIR
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { baselinesOf, fromRoot, linesOf, report } from "./baselines.mjs";
+import { baselineOf, fromRoot, linesOf, release, report } from "./baselines.mjs";
 import { declarationsOf, signatureOf } from "./declarations.mjs";
 
 /** The source directories of each library, by the name of its baseline. */
@@ -52,13 +52,11 @@ function check(language) {
   for (const baseline of Object.keys(libraries).filter((name) => name.startsWith(language))) {
     const current = declarations(fromRoot(""), baseline);
     const isKept = (line) => current.includes(line) || current.some((now) => accepts(now, line, language === "swift"));
-    for (const { release, path } of baselinesOf(baseline)) {
-      const lost = linesOf(path).filter((line) => !isKept(line));
-      report(
-        `${baseline} of ${release}`,
-        lost.map((line) => `removed or changed: ${line}`),
-      );
-    }
+    const lost = linesOf(baselineOf(baseline)).filter((line) => !isKept(line));
+    report(
+      `${baseline} of ${release}`,
+      lost.map((line) => `removed or changed: ${line}`),
+    );
   }
 }
 

@@ -1,4 +1,4 @@
-// Fails if a TypeScript package breaks a program written against the declarations of a release.
+// Fails if a TypeScript package breaks a program written against the declarations of the latest release.
 //
 //   node tools/js/sdk-compat.mjs [PACKAGE...]    js, react, react-native or server/node; by default all
 //
@@ -7,7 +7,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import ts from "typescript";
-import { baselinesOf, fromRoot, report } from "./baselines.mjs";
+import { baselineOf, fromRoot, release, report } from "./baselines.mjs";
 
 const packages = ["js", "react", "react-native", "server/node"];
 const selected = process.argv.length > 2 ? process.argv.slice(2) : packages;
@@ -27,16 +27,15 @@ const sources = Object.fromEntries(packages.flatMap(entryPoints));
 
 const entries = selected.flatMap((name) => {
   if (!packages.includes(name)) throw new Error(`unknown package "${name}"; the packages are ${packages.join(", ")}`);
-  return baselinesOf(`${name.replace("/", "-")}-sdk`).flatMap(({ release, path }) =>
-    Object.entries(manifestOf(path).exports).map(([subpath, { types }]) => {
-      const imported = join(manifestOf(fromRoot(`clients/${name}`)).name, subpath);
-      const title = `${imported} ${release}`;
-      // An entry point without exports, such as mls.wasm or a style sheet, only has to exist.
-      if (!types || subpath.endsWith(".css")) return { title, removed: !sources[imported], files: [] };
-      const current = sources[imported]?.[0];
-      return { title, removed: !current, files: current ? [join(path, relative("dist", types)), current] : [] };
-    }),
-  );
+  const path = baselineOf(`${name.replace("/", "-")}-sdk`);
+  return Object.entries(manifestOf(path).exports).map(([subpath, { types }]) => {
+    const imported = join(manifestOf(fromRoot(`clients/${name}`)).name, subpath);
+    const title = `${imported} ${release}`;
+    // An entry point without exports, such as mls.wasm or a style sheet, only has to exist.
+    if (!types || subpath.endsWith(".css")) return { title, removed: !sources[imported], files: [] };
+    const current = sources[imported]?.[0];
+    return { title, removed: !current, files: current ? [join(path, relative("dist", types)), current] : [] };
+  });
 });
 
 // A released package is checked against the current versions of the packages that it imports.

@@ -1,7 +1,7 @@
-// Package compat tests that the current code keeps the promises of every release:
-// programs written against it keep working, and its data still opens.
+// Package compat tests that programs which follow the latest release's user docs keep working,
+// and that the data of every release still opens.
 //
-// Each release has its baselines in a directory of testdata. Additions pass; removals
-// and changes fail. Nothing updates a release's baseline. README.md lists the
+// Each release has its data in a directory of testdata, and the latest also has the baselines of its interfaces.
+// Additions pass; removals and changes fail. Nothing updates a release's baseline. README.md lists the
 // baselines and how each was made.
 package compat

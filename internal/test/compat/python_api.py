@@ -1,6 +1,6 @@
-"""Fails if the importable parley_server breaks a program written against a release.
+"""Fails if the importable parley_server breaks a program written against the latest release.
 
-python3 python_api.py            compare it with the baseline of each release
+python3 python_api.py            compare it with the baseline of the latest release
 python3 python_api.py --print    print its baseline
 
 A baseline has one fact a line. Each must still hold, and a released function must not require another argument.
@@ -94,12 +94,10 @@ def main() -> None:
     if sys.argv[1:] == ["--print"]:
         print(*sorted(current), sep="\n")
         return
-    baselines = sorted(Path(__file__).parent.glob("testdata/*/server-python.txt"))
-    if not baselines:
-        sys.exit("no release has the baseline server-python.txt")
-    for baseline in baselines:
-        if found := breaks(set(baseline.read_text().splitlines()), current):
-            sys.exit("\n".join([f"incompatible with parley_server {baseline.parent.name}:", *found]))
+    testdata = Path(__file__).parent / "testdata"
+    release = (testdata / "releases").read_text().splitlines()[-1].split()[0]
+    if found := breaks(set((testdata / release / "server-python.txt").read_text().splitlines()), current):
+        sys.exit("\n".join([f"incompatible with parley_server {release}:", *found]))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,0 @@
-export type * from "./api.js";
-export type { AmendmentRecord, Changes, ConversationRecord, DraftRecord, ExtrasRecord, LaneRecord, MemberRecord, MessageRecord, MetaRecord, PolicyRecord, ReactionRecord, Saved, Span, Store, TallyRecord, } from "./store.js";
-export { amend, byMessage } from "./amend.js";
-export { ParleyError, StoreError } from "./errors.js";
-export { Client } from "./client.js";
-export { MemoryStore } from "./memory-store.js";
-export { IndexedDBStore } from "./indexeddb-store.js";

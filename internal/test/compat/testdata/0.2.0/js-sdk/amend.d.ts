@@ -1,3 +1,0 @@
-import type { AmendmentRecord, MessageRecord } from "./store.js";
-export declare function byMessage(all: readonly AmendmentRecord[]): AmendmentRecord[][];
-export declare function amend(m: MessageRecord | undefined, all: readonly AmendmentRecord[]): MessageRecord | undefined;

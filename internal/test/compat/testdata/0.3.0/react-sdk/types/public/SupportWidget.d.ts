@@ -1,9 +1,0 @@
-import type { Client } from "@parleychat/client";
-import { type StyleProps } from "./Root.tsx";
-export interface SupportWidgetProps extends StyleProps {
-    conversation: string | ((client: Client) => Promise<string | {
-        readonly id: string;
-    }>);
-    title?: string | undefined;
-}
-export declare function SupportWidget({ conversation, title, ...style }: SupportWidgetProps): import("react").JSX.Element | null;

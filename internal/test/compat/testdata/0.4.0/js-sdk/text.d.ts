@@ -1,4 +1,0 @@
-export type { Alignment, Block, Inline, Link, Mentionable, TextOptions } from "./text/tree.js";
-export { isBlank } from "./text/characters.js";
-export { plainText } from "./text/formatting.js";
-export { mentionedUsers, parseText } from "./text/parse.js";

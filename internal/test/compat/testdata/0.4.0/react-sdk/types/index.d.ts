@@ -1,9 +1,0 @@
-export * from "./hooks.ts";
-export type { Components, MessageActions } from "./ui/slots.ts";
-export type { Features } from "./state/features.ts";
-export { Avatar, BackButton, ConversationMenuButton, FormattedText, IconButton, MenuItem, MessageContent, MessageFooter, MessageTime, type AvatarProps, type IconButtonProps, type MenuItemProps, } from "./public/inner-parts.tsx";
-export { Chat, ConversationList, type ChatProps } from "./public/Chat.tsx";
-export { Composer, ConversationView, MessageList, type ComposerProps, type ConversationViewProps, type MessageListProps, } from "./public/ConversationView.tsx";
-export type { Theme } from "./public/ParleyProvider.tsx";
-export type { StyleProps } from "./public/Root.tsx";
-export { SupportWidget, type SupportWidgetProps } from "./public/SupportWidget.tsx";

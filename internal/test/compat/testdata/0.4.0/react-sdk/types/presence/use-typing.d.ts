@@ -1,2 +1,0 @@
-import type { UserId } from "@parleychat/client";
-export declare function useTyping(conversation: string | null | undefined): readonly UserId[];

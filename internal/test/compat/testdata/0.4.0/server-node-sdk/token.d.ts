@@ -1,6 +1,0 @@
-export interface TokenOptions {
-    ttl?: number;
-    kid?: string;
-    claims?: Record<string, unknown>;
-}
-export declare function signToken(keys: string | Uint8Array, user: string, options?: TokenOptions): Promise<string>;

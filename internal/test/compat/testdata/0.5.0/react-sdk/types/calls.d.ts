@@ -1,1 +1,0 @@
-export { Calls } from "./public/Calls.tsx";

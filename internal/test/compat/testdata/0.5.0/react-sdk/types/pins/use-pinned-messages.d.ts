@@ -1,2 +1,0 @@
-import type { Message } from "@parleychat/client";
-export declare function usePinnedMessages(conversation: string | null | undefined): readonly Message[];

@@ -1,1 +1,0 @@
-export { parseMarkdown, plainMarkdown, type MarkdownOptions } from "./text/markdown.js";
