@@ -217,9 +217,6 @@ func (v *Verifier) Verify(token string) (Claims, error) {
 	return c, nil
 }
 
-// Signs reports whether one of the keys has its secret half, so that Sign can use it.
-func (v *Verifier) Signs() bool { return v.keys.Load().signer() != nil }
-
 // Sign makes a token that Verify believes.
 func (v *Verifier) Sign(c Claims) (string, error) {
 	signer := v.keys.Load().signer()

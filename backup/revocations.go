@@ -24,11 +24,6 @@ type RevocationRules interface {
 	RevokeAgain(ctx context.Context, dir string, done *Restored, entries []string) error
 }
 
-// heldShardRules are ShardRules that repeat holds before they erase users.
-type heldShardRules interface {
-	RestoreHeldShards(ctx context.Context, dir string, b *Backup, erased []parley.Erasure, revokedKeys, holds []string) error
-}
-
 // holds returns the last entry about the hold of each conversation, unless it is older than the restored data.
 // SkipRevocations leaves out only the releases.
 func (r *restore) holds(ctx context.Context, since time.Time, o RestoreOptions) (last []string, _ error) {

@@ -179,8 +179,8 @@ func (r *run) fetch(ctx context.Context, to io.Writer, i *item) error {
 // ShardRules are Rules that can also restore a backup with Shards.
 type ShardRules interface {
 	// RestoreShards is called when the files of all shards are in dir. It gives the shards one new
-	// incarnation, erases users again and revokes API keys again.
-	RestoreShards(ctx context.Context, dir string, b *Backup, erased []parley.Erasure, revokedKeys []string) error
+	// incarnation, repeats the holds, erases users again and revokes API keys again.
+	RestoreShards(ctx context.Context, dir string, b *Backup, erased []parley.Erasure, revokedKeys, holds []string) error
 }
 
 func (r *restore) restoreShards(ctx context.Context, b *Backup, rules ShardRules, o RestoreOptions) error {
@@ -192,12 +192,9 @@ func (r *restore) restoreShards(ctx context.Context, b *Backup, rules ShardRules
 	if err != nil {
 		return err
 	}
-	if rules, ok := rules.(heldShardRules); ok {
-		holds, err := r.holds(ctx, oldestShard(b, b.Newest), o)
-		if err != nil {
-			return err
-		}
-		return rules.RestoreHeldShards(ctx, r.dir, b, users, keys, holds)
+	holds, err := r.holds(ctx, oldestShard(b, b.Newest), o)
+	if err != nil {
+		return err
 	}
-	return rules.RestoreShards(ctx, r.dir, b, users, keys)
+	return rules.RestoreShards(ctx, r.dir, b, users, keys, holds)
 }

@@ -82,16 +82,6 @@ func (s *Service) Latest(ctx context.Context, by parley.Identity, c parley.Conve
 	return s.page(ctx, nil, by, c, &sees, want, min(max(limit, 1), PageMax), true)
 }
 
-// HistoryWithHidden is History with what the reader has hidden from himself.
-func (s *Service) HistoryWithHidden(ctx context.Context, by parley.Identity, c parley.ConversationID, want parley.SeqRange, backward bool) (Page, error) {
-	sees, err := s.sight(ctx, by, c)
-	if err != nil {
-		return Page{}, err
-	}
-	sees.hides = false
-	return s.page(ctx, nil, by, c, &sees, want, PageMax, backward)
-}
-
 // HistoryInto is History for up to limit messages. It reuses the memory of items, and overwrites them from the first on.
 func (s *Service) HistoryInto(
 	ctx context.Context, items []Item, by parley.Identity, c parley.ConversationID, want parley.SeqRange, limit int, backward bool,

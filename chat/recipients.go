@@ -106,7 +106,7 @@ type Recipient struct {
 	Last    parley.Seq
 	Created time.Time
 
-	Threads int                    // with unread replies; see UnreadReply
+	Threads int                    // with unread replies; see UnreadThreads
 	threads *[]parley.UnreadThread // a pointer keeps the struct comparable
 }
 
@@ -116,11 +116,6 @@ func (to *Recipient) UnreadThreads() []parley.UnreadThread {
 		return nil
 	}
 	return *to.threads
-}
-
-// UnreadReply reports whether another user's thread-only reply is unread for the recipient, who then follows its thread.
-func (to *Recipient) UnreadReply(root, seq parley.Seq) bool {
-	return root != 0 && rules.Waiting{Threads: to.UnreadThreads()}.Has(root, seq)
 }
 
 // Find reports false for a user who is no member, or who has blocked the peer.

@@ -17,6 +17,9 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
+	"github.com/parleychat/parley/internal/cluster/convert"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -72,14 +75,14 @@ func (w *backupWorld) say(user, group, text string) {
 	w.must(w.token(user), "POST /v1"+group+"/messages", fmt.Sprintf(`{"text":%q}`, text), nil, "Idempotency-Key", text)
 }
 
-func (w *backupWorld) snapshot(node int) *BackupSource {
+func (w *backupWorld) snapshot(node int) *snapshot.Source {
 	w.t.Helper()
-	s, err := OpenBackupSource(w.t.Context(), w.configs[node].Data, quiet())
+	s, err := snapshot.OpenSource(w.t.Context(), w.configs[node].Data, quiet())
 	w.check(err)
 	return s
 }
 
-func (w *backupWorld) create(s *BackupSource) *backup.Backup {
+func (w *backupWorld) create(s *snapshot.Source) *backup.Backup {
 	w.t.Helper()
 	b, err := backup.Create(w.t.Context(), w.backups, s.Source, backup.CreateOptions{})
 	w.check(errors.Join(err, s.Close()))
@@ -98,7 +101,7 @@ func TestBackupOfShards(t *testing.T) {
 		}
 	}
 	w.trio = startShards(t, 4, 1, w.configure)
-	keys, err := OpenAPIKeyClient(ctx, w.configs[0].Data)
+	keys, err := apikeys.Open(ctx, w.configs[0].Data)
 	w.check(err)
 	leaked, err := keys.Create(ctx, "leaked", 0, auth.Scopes...)
 	w.check(err)
@@ -152,7 +155,7 @@ func TestBackupOfShards(t *testing.T) {
 	first := w.create(later)
 	w.check(early.Close())
 	w.awaitShards(4)
-	if _, err := TakeSnapshot(ctx, w.configs[2].Data, quiet()); err == nil || !strings.Contains(err.Error(), "several shards") {
+	if _, err := snapshot.Take(ctx, w.configs[2].Data, quiet()); err == nil || !strings.Contains(err.Error(), "several shards") {
 		t.Errorf("a snapshot of shard 0 alone: %v", err)
 	}
 
@@ -177,7 +180,7 @@ func TestBackupOfShards(t *testing.T) {
 		w.stop(i)
 	}
 	w.same("the shards of a stopped node", len(w.create(w.snapshot(2)).Shards), 4)
-	if _, err := OpenBackupSource(ctx, w.configs[3].Data, quiet()); err == nil || !strings.Contains(err.Error(), "0-2 are missing") {
+	if _, err := snapshot.OpenSource(ctx, w.configs[3].Data, quiet()); err == nil || !strings.Contains(err.Error(), "0-2 are missing") {
 		t.Errorf("a backup of a stopped node without shard 0: %v", err)
 	}
 	if _, err := Open(w.configs[3].Config); err == nil || !strings.Contains(err.Error(), "--peers") {
@@ -194,13 +197,13 @@ func TestBackupOfShards(t *testing.T) {
 		if _, err := OpenReplica(*c); err == nil || !strings.Contains(err.Error(), "cluster init") {
 			t.Errorf("a node on the restored directory: %v", err)
 		}
-		config := InitConfig{Data: c.Data, Addresses: c.Peers, Archive: w.archive, Logger: quiet()}
-		if _, err := InitCluster(ctx, config); err == nil || !strings.Contains(err.Error(), "--media-store") {
+		config := convert.Config{Data: c.Data, Addresses: c.Peers, Archive: w.archive, Logger: quiet()}
+		if _, err := convert.Run(ctx, config); err == nil || !strings.Contains(err.Error(), "--media-store") {
 			t.Errorf("init without the attachments: %v", err)
 		}
 		config.Media = w.attachments
 		for _, already := range []bool{false, true} {
-			done, err := InitCluster(ctx, config)
+			done, err := convert.Run(ctx, config)
 			w.check(err)
 			w.same("already initialized", done.Already, already)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/strict"
@@ -29,7 +30,7 @@ func eraseSoon(c *Config) {
 
 func (w *restoreWorld) createKey(dir string) {
 	w.t.Helper()
-	keys, err := OpenAPIKeyClient(w.t.Context(), dir)
+	keys, err := apikeys.Open(w.t.Context(), dir)
 	w.check(err)
 	w.key, err = keys.Create(w.t.Context(), "test", 0, auth.Scopes...)
 	w.check(err)

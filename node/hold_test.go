@@ -16,6 +16,8 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/convert"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/test/filedamage"
 	"github.com/parleychat/parley/internal/test/strict"
@@ -85,7 +87,7 @@ var destructions = []destruction{
 // keyForHolds returns an API key that has only that scope.
 func (s *scene) keyForHolds() string {
 	if s.holdsKey == "" {
-		keys, err := OpenAPIKeyClient(s.t.Context(), s.data)
+		keys, err := apikeys.Open(s.t.Context(), s.data)
 		s.check(err)
 		s.holdsKey, err = keys.Create(s.t.Context(), "counsel", 0, auth.ScopeHolds)
 		s.check(err)
@@ -365,7 +367,7 @@ func (w *holdWorld) restoreAndServe(id string, skipRevocations bool) string {
 	w.server = startNodes(w.t, 1, func(_ int, c *ReplicaConfig) {
 		c.Data = dir
 		w.configureNode(0, c)
-		_, err := InitCluster(w.t.Context(), InitConfig{Data: dir, Addresses: c.Peers, Media: c.Media.Store, Logger: quiet()})
+		_, err := convert.Run(w.t.Context(), convert.Config{Data: dir, Addresses: c.Peers, Media: c.Media.Store, Logger: quiet()})
 		w.check(err)
 	}).nodes[0]
 	return w.bucket

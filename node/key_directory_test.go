@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
@@ -308,7 +309,7 @@ func TestRestoreVoidsOneTimePackages(t *testing.T) {
 	n := start(t, dir, nil)
 	ann, bob := newPublisher(t, n, "ann", 1), newPublisher(t, n, "bob", 1)
 	before, c, keys := bob.publish(5), ann.encryptWith(bob), bob.keys
-	taken, err := TakeSnapshot(t.Context(), dir, quiet())
+	taken, err := snapshot.Take(t.Context(), dir, quiet())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -253,7 +254,7 @@ func TestOnlyModeratorsReachTheAdminAPIOfShards(t *testing.T) {
 		m.configure(&c.Config)
 		c.Credentials = credentials
 	})
-	keys, err := OpenAPIKeyClient(t.Context(), w.configs[0].Data)
+	keys, err := apikeys.Open(t.Context(), w.configs[0].Data)
 	m.check(err)
 	m.key, err = keys.Create(t.Context(), "backend", 0, auth.Scopes...)
 	m.check(err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/events/push"
 	"github.com/parleychat/parley/internal/events/push/pushtest"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -17,7 +18,7 @@ func TestClusterClearsADeletedGroup(t *testing.T) {
 	cluster := startShards(t, 1, 2, func(_ int, c *ReplicaConfig) { w.configure(&c.Config) })
 	w.server = func() server { return cluster.nodes[0] }
 	w.populate()
-	keys, err := OpenAPIKeyClient(t.Context(), cluster.configs[0].Data)
+	keys, err := apikeys.Open(t.Context(), cluster.configs[0].Data)
 	if err != nil {
 		t.Fatal(err)
 	}

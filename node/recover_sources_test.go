@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/recovery"
 	"github.com/parleychat/parley/internal/cluster/replica"
@@ -233,7 +234,7 @@ func TestRecoveryPastAStoreThatDoesNotOpen(t *testing.T) {
 func (w *backupWorld) closeGap() {
 	w.t.Helper()
 	testenv.Await(w.t, func() error {
-		s, err := OpenBackupSource(w.t.Context(), w.configs[0].Data, quiet())
+		s, err := snapshot.OpenSource(w.t.Context(), w.configs[0].Data, quiet())
 		if err != nil {
 			return err
 		}

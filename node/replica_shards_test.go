@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/settings"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -93,7 +94,7 @@ func TestNodesHostSeveralShards(t *testing.T) {
 	if _, err := Open(w.configs[0].Config); err == nil || !strings.Contains(err.Error(), "--peers") {
 		t.Errorf("a standalone server in the spare's directory: %v", err)
 	}
-	keys, err := OpenAPIKeyClient(t.Context(), w.configs[0].Data)
+	keys, err := apikeys.Open(t.Context(), w.configs[0].Data)
 	if w.check(err); reflect.ValueOf(keys).Elem().FieldByName("leader").IsNil() {
 		t.Error("the spare's directory keeps API keys of its own")
 	}

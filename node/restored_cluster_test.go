@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
@@ -50,9 +51,9 @@ func (s *countedStore) Get(ctx context.Context, name string, offset, length int6
 	return s.Store.Get(ctx, name, offset, length)
 }
 
-// restoreAll runs RestoreCluster for each node at once. change may cancel that node's run.
+// restoreAll runs restore.Run for each node at once. change may cancel that node's run.
 func restoreAll(
-	ctx context.Context, nodes []ReplicaConfig, base RestoreConfig, change func(i int, c *RestoreConfig, cancel func()),
+	ctx context.Context, nodes []ReplicaConfig, base restore.Config, change func(i int, c *restore.Config, cancel func()),
 ) []error {
 	failures := make([]error, len(nodes))
 	var running sync.WaitGroup
@@ -63,7 +64,7 @@ func restoreAll(
 		change(i, &c, cancel)
 		running.Go(func() {
 			defer cancel()
-			_, failures[i] = RestoreCluster(ctx, c)
+			_, failures[i] = restore.Run(ctx, c)
 		})
 	}
 	running.Wait()
@@ -77,7 +78,7 @@ func TestRestoreByShard(t *testing.T) {
 	place := &countedStore{Store: bucket}
 	w := &backupWorld{backups: place}
 	w.trio = startShards(t, 3, 1, func(_ int, c *ReplicaConfig) { c.Backups, c.shipEvery = bucket, 50*time.Millisecond })
-	keys, err := OpenAPIKeyClient(ctx, w.configs[0].Data)
+	keys, err := apikeys.Open(ctx, w.configs[0].Data)
 	w.check(err)
 	leaked, err := keys.Create(ctx, "leaked", 0, auth.Scopes...)
 	w.check(err)
@@ -142,8 +143,8 @@ func TestRestoreByShard(t *testing.T) {
 		if i < 2 {
 			return
 		}
-		config := RestoreConfig{From: place, To: chosen, Timeout: time.Minute} // a slow node may miss the news of the failure
-		failures := restoreAll(ctx, configs, config, func(i int, c *RestoreConfig, cancel func()) {
+		config := restore.Config{From: place, To: chosen, Timeout: time.Minute} // a slow node may miss the news of the failure
+		failures := restoreAll(ctx, configs, config, func(i int, c *restore.Config, cancel func()) {
 			c.Progress = func(step string, _, _ int64) {
 				if i == 1 && strings.HasPrefix(step, "repeating") {
 					cancel()
@@ -157,7 +158,7 @@ func TestRestoreByShard(t *testing.T) {
 			t.Fatalf("a node on an unfinished restore: %v", err)
 		}
 		fetched := place.files.Load()
-		w.check(errors.Join(restoreAll(ctx, configs, config, func(int, *RestoreConfig, func()) {})...))
+		w.check(errors.Join(restoreAll(ctx, configs, config, func(int, *restore.Config, func()) {})...))
 		w.same("the files that were fetched again", place.files.Load()-fetched, 0)
 		for i, id := range []shard.ID{0, 3, 6} {
 			ids, err := member.Stores(configs[i].Data)

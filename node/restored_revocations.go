@@ -14,12 +14,7 @@ import (
 
 // RestoreShards implements backup.ShardRules. It runs the leaders of all shards in this process,
 // without a port.
-func (r Restored) RestoreShards(ctx context.Context, data string, b *backup.Backup, erased []parley.Erasure, revokedKeys []string) error {
-	return r.RestoreHeldShards(ctx, data, b, erased, revokedKeys, nil)
-}
-
-// RestoreHeldShards is RestoreShards that repeats some holds, which are entries like those of RevokeAgain, before it erases users.
-func (r Restored) RestoreHeldShards(
+func (r Restored) RestoreShards(
 	ctx context.Context, data string, b *backup.Backup, erased []parley.Erasure, revokedKeys, holds []string,
 ) error {
 	return restore.Shards(ctx, data, b, backup.Decisions{Erased: erased, RevokedKeys: revokedKeys, Revocations: holds}, restore.Options(r))

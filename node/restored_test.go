@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
 )
@@ -61,7 +62,7 @@ func TestErasedAgainAfterTheDeleteWindow(t *testing.T) {
 func TestPictureComesWithTheLog(t *testing.T) {
 	dir, to, place := t.TempDir(), t.TempDir(), object.NewMemory(time.Now)
 	n := start(t, dir, nil)
-	taken, err := TakeSnapshot(t.Context(), dir, quiet())
+	taken, err := snapshot.Take(t.Context(), dir, quiet())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,10 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
+	"github.com/parleychat/parley/internal/cluster/convert"
 	"github.com/parleychat/parley/internal/cluster/recovery"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/logend"
@@ -106,7 +110,7 @@ func (s *scene) play(step string) (status int, answer string) {
 }
 
 func (s *scene) manageKey(verb string) {
-	keys, err := OpenAPIKeyClient(s.t.Context(), s.data)
+	keys, err := apikeys.Open(s.t.Context(), s.data)
 	s.check(err)
 	want := http.StatusOK
 	if verb == "CREATE" {
@@ -215,7 +219,7 @@ func (w *restoreWorld) startAfterLoss(data, location string) (undone []string) {
 func backByClusterRestore(w *restoreWorld, before func(string), after func()) (undone []string) {
 	cluster := startShards(w.t, 1, 1, func(_ int, c *ReplicaConfig) { c.Backups = w.place })
 	data := cluster.configs[0].Data
-	keys, err := OpenAPIKeyClient(w.t.Context(), data)
+	keys, err := apikeys.Open(w.t.Context(), data)
 	w.check(err)
 	w.server = cluster.nodes[0]
 	w.key, err = keys.Create(w.t.Context(), "test", 0, auth.Scopes...)
@@ -226,7 +230,7 @@ func backByClusterRestore(w *restoreWorld, before func(string), after func()) (u
 	after()
 	cluster.stop(0)
 	w.server = startNodes(w.t, 1, func(_ int, c *ReplicaConfig) {
-		done, err := RestoreCluster(w.t.Context(), RestoreConfig{
+		done, err := restore.Run(w.t.Context(), restore.Config{
 			From: w.place, To: to, Data: c.Data, ClusterListen: c.ClusterListen, Addresses: c.Peers, Timeout: time.Minute, Logger: quiet(),
 		})
 		w.check(err)
@@ -394,20 +398,20 @@ func TestToolsWaitForTheRepeatsAfterALoss(t *testing.T) {
 	w := newRestoreWorld(t)
 	var s *scene
 	data := w.loseLog(func(data string) { s = newScene(w, data, 0, false) }, func() { s.do("ann DELETE {c}/members/{bob}") })
-	_, err := InitCluster(t.Context(), InitConfig{Data: data, Addresses: freeAddresses(t, 1), Logger: quiet()})
+	_, err := convert.Run(t.Context(), convert.Config{Data: data, Addresses: freeAddresses(t, 1), Logger: quiet()})
 	if !errors.Is(err, logend.ErrLossPending) {
 		t.Fatalf("a conversion before the first start: %v", err)
 	}
-	snapshot, err := TakeSnapshot(t.Context(), data, quiet()) // its restore repeats the removal
+	taken, err := snapshot.Take(t.Context(), data, quiet()) // its restore repeats the removal
 	w.check(err)
-	w.check(snapshot.Close())
+	w.check(taken.Close())
 
 	file := filepath.Join(data, logend.LossFile)
 	loss, err := os.ReadFile(file)
 	w.check(err)
 	w.check(start(t, data, nil).Close())
 	w.check(os.WriteFile(file, loss, 0o600)) // as if that start had been interrupted
-	if _, err := TakeSnapshot(t.Context(), data, quiet()); !errors.Is(err, logend.ErrLossPending) {
+	if _, err := snapshot.Take(t.Context(), data, quiet()); !errors.Is(err, logend.ErrLossPending) {
 		t.Errorf("a backup after an interrupted start: %v", err)
 	}
 }

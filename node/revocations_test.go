@@ -20,6 +20,10 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/access/tokenid"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
+	"github.com/parleychat/parley/internal/cluster/convert"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shared"
@@ -61,7 +65,7 @@ func (w *restoreWorld) serve(shards int) (dir string, stop func()) {
 		cluster := startShards(w.t, 1, shards, nil)
 		dir, w.server, stop = cluster.configs[0].Data, cluster.nodes[0], func() { cluster.stop(0) }
 	}
-	keys, err := OpenAPIKeyClient(w.t.Context(), dir)
+	keys, err := apikeys.Open(w.t.Context(), dir)
 	w.check(err)
 	w.key, err = keys.Create(w.t.Context(), "test", 0, auth.Scopes...)
 	w.check(err)
@@ -70,7 +74,7 @@ func (w *restoreWorld) serve(shards int) (dir string, stop func()) {
 
 func (w *restoreWorld) backUp(dir string) string {
 	w.t.Helper()
-	s, err := OpenBackupSource(w.t.Context(), dir, quiet())
+	s, err := snapshot.OpenSource(w.t.Context(), dir, quiet())
 	w.check(err)
 	b, err := backup.Create(w.t.Context(), w.place, s.Source, backup.CreateOptions{})
 	w.check(errors.Join(err, s.Close()))
@@ -90,7 +94,7 @@ func (w *restoreWorld) restore(id string, o backup.RestoreOptions) *backup.Resto
 	}
 	w.server = startNodes(w.t, 1, func(_ int, c *ReplicaConfig) {
 		c.Data = dir
-		_, err := InitCluster(w.t.Context(), InitConfig{Data: dir, Addresses: c.Peers, Logger: quiet()})
+		_, err := convert.Run(w.t.Context(), convert.Config{Data: dir, Addresses: c.Peers, Logger: quiet()})
 		w.check(err)
 	}).nodes[0]
 	return done
@@ -227,7 +231,7 @@ func TestClusterUploadsErasuresWithoutABackup(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	sent := make(chan error, 1)
 	go func() {
-		sent <- SendRevocations(ctx, w.place, dir, backup.LogOptions{Every: 20 * time.Millisecond, Logger: quiet()})
+		sent <- shipping.SendRevocations(ctx, w.place, dir, backup.LogOptions{Every: 20 * time.Millisecond, Logger: quiet()})
 	}()
 	w.must(w.key, "DELETE /admin/users/ann", "")
 	testenv.Eventually(t, "the upload", func() bool {
@@ -241,7 +245,7 @@ func TestClusterUploadsErasuresWithoutABackup(t *testing.T) {
 
 	w.must(w.key, "DELETE /admin/users/bob", "")
 	stop()
-	w.check(SendRevocations(t.Context(), w.place, dir, once))
+	w.check(shipping.SendRevocations(t.Context(), w.place, dir, once))
 	w.restore(first, backup.RestoreOptions{})
 	for user, status := range map[string]int{"ann": http.StatusNotFound, "bob": http.StatusNotFound, "cem": http.StatusOK} {
 		w.want(user, status, w.key, "GET /admin/users/"+user+"/export", "")
@@ -249,7 +253,7 @@ func TestClusterUploadsErasuresWithoutABackup(t *testing.T) {
 
 	n, _ := w.server.(*Node)
 	w.backUp(n.config.Data)
-	if err := SendRevocations(t.Context(), w.place, dir, once); err == nil || !strings.Contains(err.Error(), "another store") {
+	if err := shipping.SendRevocations(t.Context(), w.place, dir, once); err == nil || !strings.Contains(err.Error(), "another store") {
 		t.Errorf("an upload by the replaced cluster: %v", err)
 	}
 }
@@ -267,7 +271,7 @@ func TestNodeUploadsRevocationsOfAllShards(t *testing.T) {
 		return cluster.nodes[1-has].replicas.Of(shard.Meta) == nil
 	})
 	dir := cluster.configs[has].Data
-	keys, err := OpenAPIKeyClient(t.Context(), dir)
+	keys, err := apikeys.Open(t.Context(), dir)
 	w.check(err)
 	w.place, w.server = place, cluster.nodes[has]
 	w.key, err = keys.Create(t.Context(), "test", 0, auth.Scopes...)

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/events/push/pushtest"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -30,7 +31,7 @@ type restWorld struct {
 	*trio
 	receiver *webhookReceiver
 	web      *pushtest.Web
-	keys     *APIKeyClient
+	keys     *apikeys.Client
 	key      string
 	users    [3]string
 	tokens   [3]string
@@ -51,7 +52,7 @@ func startRESTWorld(t *testing.T, nodes int) *restWorld {
 		notifyAtOnce(c)
 		c.Media.Store, c.Webhooks = attachments, []Webhook{w.receiver.endpoint("", "message.created")}
 	})
-	w.keys, err = OpenAPIKeyClient(t.Context(), w.configs[0].Data)
+	w.keys, err = apikeys.Open(t.Context(), w.configs[0].Data)
 	w.check(err)
 	w.key, err = w.keys.Create(t.Context(), "test", 0, auth.Scopes...)
 	w.check(err)

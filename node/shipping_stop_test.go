@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
@@ -49,7 +51,7 @@ func startShipping(t *testing.T, shards int, location object.Store) *shippingWor
 
 // fill creates the user and the groups, and makes a backup.
 func (w *shippingWorld) fill() {
-	keys, err := OpenAPIKeyClient(w.t.Context(), w.configs[0].Data)
+	keys, err := apikeys.Open(w.t.Context(), w.configs[0].Data)
 	w.check(err)
 	w.key, err = keys.Create(w.t.Context(), "test", 0, auth.Scopes...)
 	w.check(err)
@@ -86,8 +88,8 @@ func (w *shippingWorld) restoreOntoNewNodes(t *testing.T, to time.Time) {
 		if i < 2 {
 			return
 		}
-		config := RestoreConfig{From: w.backups, To: to, Timeout: time.Minute}
-		w.check(errors.Join(restoreAll(t.Context(), configs, config, func(int, *RestoreConfig, func()) {})...))
+		config := restore.Config{From: w.backups, To: to, Timeout: time.Minute}
+		w.check(errors.Join(restoreAll(t.Context(), configs, config, func(int, *restore.Config, func()) {})...))
 	})
 }
 

@@ -2,10 +2,8 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 
-	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/link"
 )
@@ -32,26 +30,3 @@ func (n *Node) snapshot(ctx context.Context, to string) (s snapshot.Info, err er
 	s.Snapshot, err = n.service.Engine().Snapshot(ctx, to)
 	return s, err
 }
-
-// Snapshot is a copy of a store that stays as it is until it is closed.
-type Snapshot struct {
-	engine.Snapshot
-	Folder string
-	Member string // the ID of the cluster member that it was made of; empty for a standalone store
-
-	taken *snapshot.Local
-}
-
-// TakeSnapshot makes a snapshot of the store in a data folder: by the server that has it
-// open, or else by itself, for which it replays the log as a server does. One at a time can be
-// there. It is to be made by the server's user. It refuses a cluster with several shards; see OpenBackupSource.
-func TakeSnapshot(ctx context.Context, data string, logger *slog.Logger) (*Snapshot, error) {
-	taken, err := snapshot.Take(ctx, data, logger)
-	if err != nil {
-		return nil, err
-	}
-	return &Snapshot{Snapshot: taken.Snapshot, Folder: taken.Folder, Member: taken.Member, taken: taken}, nil
-}
-
-// Close removes the snapshot.
-func (s *Snapshot) Close() error { return s.taken.Close() }

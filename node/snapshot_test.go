@@ -19,11 +19,11 @@ func TestSnapshotGoesWithItsUser(t *testing.T) {
 	n := start(t, dir, nil)
 	folder := filepath.Join(dir, snapshot.Dir)
 	for range 2 { // one behind the other
-		s, err := TakeSnapshot(t.Context(), dir, quiet())
+		s, err := snapshot.Take(t.Context(), dir, quiet())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s.taken.Conn == nil {
+		if s.Conn == nil {
 			t.Fatal("the server was not asked")
 		}
 		snapshot.Drop(n.config.Data, n.config.Logger) // as for somebody who is gone
@@ -65,11 +65,11 @@ func TestSnapshotWaitsForTheLock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := TakeSnapshot(t.Context(), dir, quiet()); err == nil {
+	if _, err := snapshot.Take(t.Context(), dir, quiet()); err == nil {
 		t.Error("two have a snapshot")
 	}
 	time.AfterFunc(150*time.Millisecond, func() { _ = lock.Close() })
-	s, err := TakeSnapshot(t.Context(), dir, quiet())
+	s, err := snapshot.Take(t.Context(), dir, quiet())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
@@ -58,7 +59,7 @@ func TestUserFilesNotesAndDeviceListsAreBackedUp(t *testing.T) {
 	createRoom(&wire.Create{Title: "Team"}, ann)
 	ann.seal()
 	ann.sendNoteAndList()
-	source, err := OpenBackupSource(t.Context(), dir, quiet())
+	source, err := snapshot.OpenSource(t.Context(), dir, quiet())
 	check(err)
 	_, err = backup.Create(t.Context(), place, source.Source, backup.CreateOptions{})
 	check(errors.Join(err, source.Close()))

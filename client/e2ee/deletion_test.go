@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/node"
@@ -22,7 +23,7 @@ func (w *world) deleteConversation(key string, id parley.ConversationID) {
 
 func TestDeletedConversation(t *testing.T) {
 	w := newWorld(t, func(c *node.Config) { c.Chat.Engine.EraseWithin = 500 * time.Millisecond })
-	keys, err := node.OpenAPIKeyClient(w.ctx, w.config.Data)
+	keys, err := apikeys.Open(w.ctx, w.config.Data)
 	check(t, err)
 	key, err := keys.Create(w.ctx, "test", 0, auth.Scopes...)
 	check(t, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/mls"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
 	"github.com/parleychat/parley/node"
@@ -186,7 +187,7 @@ func TestRestore(t *testing.T) {
 	ann.say(same, "unread")
 
 	place := object.NewMemory(time.Now)
-	taken, err := node.TakeSnapshot(w.ctx, w.config.Data, quiet)
+	taken, err := snapshot.Take(w.ctx, w.config.Data, quiet)
 	check(t, err)
 	_, err = backup.Create(w.ctx, place,
 		backup.Source{FS: vfs.Default, Folder: taken.Folder, Snapshot: taken.Snapshot, Data: w.config.Data}, backup.CreateOptions{})

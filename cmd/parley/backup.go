@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/tiering/object"
@@ -203,7 +204,7 @@ revocations. Use that if the server itself cannot write to the location, and wit
 					return err
 				}
 				if revocationsOnly {
-					return node.SendRevocations(ctx, s, from, o)
+					return shipping.SendRevocations(ctx, s, from, o)
 				}
 				lock, err := vfs.Default.Lock(filepath.Join(from, unattended.LogLock))
 				if errors.Is(err, fs.ErrNotExist) {

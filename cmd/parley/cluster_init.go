@@ -14,15 +14,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley/internal/cluster/convert"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/memory"
-	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/tiering/object"
 )
 
 func clusterInitCommand() *cobra.Command {
 	var t clusterTool
-	var c node.InitConfig
+	var c convert.Config
 	var listen, advertise string
 	var stores [4]string
 	head := size(64 << 20)
@@ -108,7 +108,7 @@ A restored backup of several shards keeps its shards and its head size. They spr
 	})
 }
 
-func (t *clusterTool) convert(ctx context.Context, c node.InitConfig, report func(step, detail string)) error {
+func (t *clusterTool) convert(ctx context.Context, c convert.Config, report func(step, detail string)) error {
 	c.Logger = slog.Default()
 	c.Progress = func(step string, done, total int64) {
 		switch {
@@ -120,7 +120,7 @@ func (t *clusterTool) convert(ctx context.Context, c node.InitConfig, report fun
 			report(step, inUnits(done)+" of "+inUnits(total))
 		}
 	}
-	done, err := node.InitCluster(ctx, c)
+	done, err := convert.Run(ctx, c)
 	if err != nil {
 		return err
 	}

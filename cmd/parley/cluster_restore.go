@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/parleychat/parley/node"
+	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/tiering/object"
 )
 
 func clusterRestoreCommand() *cobra.Command {
 	var t clusterTool
-	var c node.RestoreConfig
+	var c restore.Config
 	var advertise, archive, moment string
 	cmd := &cobra.Command{
 		Use:   "restore LOCATION",
@@ -86,7 +86,7 @@ See docs/reference/backups.md.`,
 		defer syscall.Umask(syscall.Umask(0o077)) // the directory may exist, and be open to others
 		return withBackups(cmd, args[0], func(ctx context.Context, s object.Store) error {
 			c.From = s
-			done, err := node.RestoreCluster(ctx, c)
+			done, err := restore.Run(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -95,7 +95,7 @@ See docs/reference/backups.md.`,
 	})
 }
 
-func describeRestored(done *node.ClusterRestored, data string) string {
+func describeRestored(done *restore.Result, data string) string {
 	text := fmt.Sprintf("cluster  %s\nbackup   %s\nuntil    %s\nshards   %d; on this node: %s\n",
 		done.Cluster, done.Backup, done.Until.Format(time.RFC3339Nano), done.Shards, orDash(strings.Trim(fmt.Sprint(done.Own), "[]")))
 	text += "log      " + done.DescribeEnd() + "\n"

@@ -15,8 +15,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/node"
 )
 
 func keyCommand() *cobra.Command {
@@ -48,9 +48,9 @@ type keyLocation struct {
 }
 
 // run makes a command's RunE from a function that uses the keys.
-func (l *keyLocation) run(f func(cmd *cobra.Command, keys *node.APIKeyClient, args []string) error) func(*cobra.Command, []string) error {
+func (l *keyLocation) run(f func(cmd *cobra.Command, keys *apikeys.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		use := func(keys *node.APIKeyClient) error {
+		use := func(keys *apikeys.Client) error {
 			keys.Warn = func(message string) { cmd.PrintErrln("warning:", message) }
 			return f(cmd, keys, args)
 		}
@@ -58,7 +58,7 @@ func (l *keyLocation) run(f func(cmd *cobra.Command, keys *node.APIKeyClient, ar
 			if _, err := os.Stat(l.data); errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("data directory %q does not exist; pass the server's with --data", l.data)
 			}
-			keys, err := node.OpenAPIKeyClient(cmd.Context(), l.data)
+			keys, err := apikeys.Open(cmd.Context(), l.data)
 			if err != nil {
 				return err
 			}
@@ -76,7 +76,7 @@ func (l *keyLocation) run(f func(cmd *cobra.Command, keys *node.APIKeyClient, ar
 		cluster := peer.NewClient(l.peers, credentials)
 		cluster.Logger = slog.New(slog.DiscardHandler) // the command's error has the reason
 		defer cluster.Close()
-		return use(node.NewClusterAPIKeyClient(cluster.Shard(0).Dial))
+		return use(apikeys.NewClient(cluster.Shard(0).Dial))
 	}
 }
 
@@ -95,7 +95,7 @@ docs/backend/rest.md for the table of scopes.
 
 ` + conversationsScopeNote,
 		Args: exactly(1, "a name for the key"),
-		RunE: at.run(func(cmd *cobra.Command, keys *node.APIKeyClient, args []string) error {
+		RunE: at.run(func(cmd *cobra.Command, keys *apikeys.Client, args []string) error {
 			wanted := make([]auth.Scope, len(scopes))
 			for i, s := range scopes {
 				wanted[i] = auth.Scope(s)
@@ -138,7 +138,7 @@ func keyListCommand(at *keyLocation) *cobra.Command {
 		Use:   "list",
 		Short: "List API keys, without their secrets",
 		Args:  exactly(0, "no arguments"),
-		RunE: at.run(func(cmd *cobra.Command, client *node.APIKeyClient, _ []string) error {
+		RunE: at.run(func(cmd *cobra.Command, client *apikeys.Client, _ []string) error {
 			keys, err := client.List(cmd.Context())
 			if err != nil {
 				return err
@@ -166,7 +166,7 @@ func keyRevokeCommand(at *keyLocation) *cobra.Command {
 		Use:   "revoke ID",
 		Short: "Revoke an API key; takes effect within a second",
 		Args:  exactly(1, `a key ID from "parley key list"`),
-		RunE: at.run(func(cmd *cobra.Command, keys *node.APIKeyClient, args []string) error {
+		RunE: at.run(func(cmd *cobra.Command, keys *apikeys.Client, args []string) error {
 			err := keys.Revoke(cmd.Context(), args[0])
 			if err != nil && len(at.peers) == 0 {
 				return fmt.Errorf("data directory %q: %w", at.data, err)

@@ -10,8 +10,5 @@
 //   - A refused command changes nothing.
 //   - Apply never changes for an existing log. New behaviour needs a new rules version.
 //
-// Package chat exports some of these types through aliases, such as Machine, Told and Change. An
-// exported method or field of one is public API, so add a function instead.
-//
 // docs/internals/format/chat.md specifies the stored bytes.
 package rules

@@ -14,11 +14,6 @@ func (g *Gate) ShowsUnchecked() bool {
 	return g == nil || g.endpoint.opts.LiveText
 }
 
-// Finish is End for a complete text. The released API reaches it.
-func (t *Turn) Finish(ctx context.Context, seq parley.Seq, text []byte) error {
-	return t.End(ctx, seq, chat.Ending{Text: text})
-}
-
 // End checks a streamed reply as a new message with its final text, and stores it if it is allowed.
 func (t *Turn) End(ctx context.Context, seq parley.Seq, end chat.Ending) error {
 	replies := chat.Streamed{Service: t.gate.service}

@@ -214,18 +214,6 @@ func (x *Replies) add(id chat.OpenReply, r *reply, backend bool, offset int, tex
 	return nil
 }
 
-// Finish is End for a complete text. The released API reaches it.
-func (x *Replies) Finish(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) error {
-	return x.End(ctx, by, c, seq, chat.Ending{Text: text})
-}
-
-// FinishInTurn is EndInTurn for a complete text. The released API reaches it.
-func (x *Replies) FinishInTurn(
-	ctx context.Context, t *hook.Turn, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte,
-) error {
-	return x.EndInTurn(ctx, t, by, c, seq, chat.Ending{Text: text})
-}
-
 // End stores the whole text. It does not ask the moderation hook.
 func (x *Replies) End(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, end chat.Ending) error {
 	return x.finish(ctx, by, c, seq, func() error { return x.stored.End(ctx, by, c, seq, end) })

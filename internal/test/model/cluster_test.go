@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/node"
 	store "github.com/parleychat/parley/tiering/object"
@@ -83,7 +84,7 @@ func (s *instance) awaitCluster() (err error) {
 	if s.key != "" {
 		return nil
 	}
-	s.key, err = node.NewClusterAPIKeyClient(s.cluster.Client.Shard(0).Dial).Create(ctx, "backend", parley.DefaultTenant, allScopes...)
+	s.key, err = apikeys.NewClient(s.cluster.Client.Shard(0).Dial).Create(ctx, "backend", parley.DefaultTenant, allScopes...)
 	return err
 }
 
