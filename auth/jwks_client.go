@@ -13,6 +13,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/parleychat/parley/internal/text/textfile"
 )
 
 // The limits of one JWKS fetch.
@@ -155,7 +157,7 @@ func parseJWKS(body []byte) (keys []*Key, skipped []error, err error) {
 // jwksEntries returns the JWKs of a response. It also reads the format that
 // Firebase documents: an object that maps each kid to a PEM certificate.
 func jwksEntries(body []byte) ([]any, error) {
-	body, err := toUTF8(body)
+	body, err := textfile.Decode(body)
 	if err != nil {
 		return nil, err
 	}

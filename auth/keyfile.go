@@ -7,10 +7,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"github.com/parleychat/parley/internal/text/textfile"
 )
@@ -51,10 +47,11 @@ func parseKeys(text []byte) ([]*Key, error) {
 	if len(text) > keyFileMax {
 		return nil, fmt.Errorf("larger than %d bytes", keyFileMax)
 	}
-	text, err := toUTF8(text)
+	text, err := textfile.Decode(text)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; convert a DER key to PEM", err)
 	}
+	text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	plain := standardJSON(text)
 	if !bytes.HasPrefix(bytes.TrimSpace(plain), []byte("{")) {
 		if bytes.Contains(text, pemBegin) {
@@ -105,19 +102,6 @@ func parseFileEntries(entries []any) ([]*Key, error) {
 	return keys, nil
 }
 
-// toUTF8 removes a byte order mark, decodes UTF-16 (the default of Windows
-// PowerShell), and converts line endings to LF.
-func toUTF8(text []byte) ([]byte, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text)
-	if err != nil {
-		return nil, fmt.Errorf("decode text: %w", err)
-	}
-	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, errors.New("not a text file; save it as UTF-8, and convert a DER key to PEM")
-	}
-	return bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n")), nil
-}
-
 // Both expressions match strings first, so that nothing inside a string is
 // mistaken for a comment or a comma.
 const jsonString = `"(?:[^"\\\n]|\\.)*"`
@@ -145,9 +129,6 @@ func parseDocument(text []byte) (map[string]any, error) {
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage))); ok {
 		line := 1 + bytes.Count(text[:max(syntax.Offset-1, 0)], []byte("\n"))
 		return nil, fmt.Errorf("line %d: invalid JSON: %w", line, syntax)
-	}
-	if !utf8.Valid(text) {
-		return nil, errors.New("not valid UTF-8")
 	}
 	return parseObject(text)
 }

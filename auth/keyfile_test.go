@@ -90,8 +90,10 @@ func TestKeyFileErrorsNameTheCause(t *testing.T) {
 		setOf(`{"kty":"EC","crv":"P-256","x":"AQ","y":"AQ"}`):             "not a point",
 		"/* a\nb */ {\n\"keys\": [x]}":                                    "line 3",
 		publicPEM(es) + publicPEM(es)[:60]:                                "incomplete",
-		pemOf("ENCRYPTED PRIVATE KEY", []byte{1}):                         "unencrypted",
-		"/*\n" + publicPEM(es) + "*/":                                     "found 0 PEM keys",
+		pemOf("ENCRYPTED PRIVATE KEY", []byte{1}):                         "remove its passphrase",
+		"/*\n" + publicPEM(es) + "*/":                                     "contains no PEM",
+		"// old: " + strings.ReplaceAll(publicPEM(es), "\n", `\n`):        "contains no PEM",
+		"{\x00}\x00": "save the file as UTF-8",
 	} {
 		if _, err := parseKeys([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)

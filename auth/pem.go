@@ -5,9 +5,10 @@ import (
 	"crypto"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"regexp"
+
+	"github.com/parleychat/parley/internal/text/textfile"
 )
 
 // pemKeysMax is small because PEM keys have no ID, so a token is tried with each.
@@ -16,25 +17,26 @@ const pemKeysMax = 8
 var (
 	pemBegin = []byte("-----BEGIN ")
 
-	// pemNoise matches comments and indentation. Base64 never contains # or *,
+	// pemComment matches the comments of a key file. Base64 never contains # or *,
 	// but a line of it may start with //.
-	pemNoise = regexp.MustCompile(`(?m)^[ \t]*// *-----.*|#.*|/\*(?s:.*?)\*/|^[ \t]+`)
+	pemComment = regexp.MustCompile(`(?m)^[ \t]*//.*-----.*|#.*|/\*(?s:.*?)\*/`)
 )
 
 // parsePEM reads public keys, certificates and unencrypted private keys.
 func parsePEM(text []byte) ([]*Key, error) {
-	text = pemNoise.ReplaceAll(text, nil)
+	blocks, err := textfile.DecodePEM(pemComment.ReplaceAll(text, nil))
+	if err != nil {
+		return nil, fmt.Errorf("the file %w", err)
+	}
 	var keys []*Key
 	var issuer []byte // of the previous certificate, unless it is self-signed
-	blocks := 0
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		blocks++
+	for i, block := range blocks {
 		if block.Type == "EC PARAMETERS" { // openssl ecparam writes it before the key
 			continue
 		}
 		parsed, err := parsePEMBlock(block)
 		if err != nil {
-			return nil, fmt.Errorf("PEM block %d: %w", blocks, err)
+			return nil, fmt.Errorf("PEM block %d: %w", i+1, err)
 		}
 		if c, ok := parsed.(*x509.Certificate); ok {
 			authority := bytes.Equal(c.RawSubject, issuer)
@@ -49,12 +51,9 @@ func parsePEM(text []byte) ([]*Key, error) {
 		}
 		k, err := keyFrom(parsed)
 		if err != nil {
-			return nil, fmt.Errorf("PEM block %d: %w", blocks, err)
+			return nil, fmt.Errorf("PEM block %d: %w", i+1, err)
 		}
 		keys = append(keys, k)
-	}
-	if blocks != bytes.Count(text, pemBegin) { // pem.Decode skips what it cannot read
-		return nil, errors.New("a PEM block is incomplete or is not valid base64")
 	}
 	if len(keys) == 0 || len(keys) > pemKeysMax {
 		return nil, fmt.Errorf("found %d PEM keys; expected 1 to %d", len(keys), pemKeysMax)

@@ -99,11 +99,11 @@ func (c *certificates) lookLocked() {
 // change again.
 func (c *certificates) load() error {
 	c.looked = time.Now()
-	cert, err := textfile.Read(c.certFile)
+	cert, err := textfile.ReadBytes(c.certFile)
 	if err != nil {
 		return fmt.Errorf("gateway: TLS certificate: %w", err)
 	}
-	key, err := textfile.Read(c.keyFile)
+	key, err := textfile.ReadBytes(c.keyFile)
 	if err != nil {
 		return fmt.Errorf("gateway: TLS private key: %w", err)
 	}

@@ -71,7 +71,7 @@ after an interruption or after fixing the file. See docs/backend/import.md.`,
 // addShared adds the flags that "parley admin migrate" has too.
 func (f *importFlags) addShared(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.encoding, "encoding", "utf-8", "`name` of the input's encoding, such as windows-1252; UTF-16 and UTF-32 are detected")
+	flags.StringVar(&f.encoding, "encoding", "utf-8", "`name` of the input's encoding, such as windows-1252; a byte order mark overrides it")
 	flags.StringVar(&f.timezone, "timezone", "", "time `zone` of dates that have no UTC offset, such as UTC, Europe/Berlin or +02:00")
 	flags.StringVar(&f.dateOrder, "date-order", "", "`order` of day and month in dates like 01/02/2024: dmy or mdy")
 	flags.BoolVar(&f.progress, "progress", false, "show a progress bar on standard error (default: if it is a terminal)")

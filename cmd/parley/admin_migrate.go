@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/migrate"
 	"github.com/parleychat/parley/internal/migrate/export"
 	"github.com/parleychat/parley/internal/migrate/source"
+	"github.com/parleychat/parley/internal/text/textfile"
 )
 
 const fileHeadersVariable = "PARLEY_FILE_HEADERS"
@@ -126,6 +127,10 @@ func readFileHeaders(path string, hosts []string) (migrate.Headers, error) {
 		content, err := os.ReadFile(path)
 		if err != nil { // without the value, which can be the header itself
 			return nil, usagef("--file-headers-from takes the path of a file: %v", errors.Unwrap(err))
+		}
+		content, err = textfile.Decode(content)
+		if err != nil {
+			return nil, usagef("%s: %v", path, err)
 		}
 		text, name = string(content), path
 	}

@@ -121,11 +121,11 @@ func kafkaAddresses(given []string) (addresses []string, err error) {
 	return addresses, nil
 }
 
-// readPassword reads a file of one line, in UTF-8 or with a byte order mark.
+// readPassword reads a file of one line.
 func readPassword(path string) (string, error) {
 	text, err := textfile.Read(path)
 	password := strings.Trim(string(text), "\r\n")
-	if err == nil && (password == "" || strings.ContainsAny(password, "\r\n\x00")) {
+	if err == nil && (password == "" || strings.ContainsAny(password, "\r\n")) {
 		err = fmt.Errorf("%s must contain the password on one line, and nothing else", path)
 	}
 	return password, err

@@ -24,7 +24,7 @@ type Options struct {
 	// Progress receives the number of messages that a phase has handled. total is 0 if unknown.
 	Progress func(phase string, done, total uint64)
 
-	Encoding encoding.Encoding // of input that is not detectably Unicode; nil means UTF-8
+	Encoding encoding.Encoding // of input without a byte order mark; nil means UTF-8
 	Dates    Dates
 	Notify   bool    // push the messages and leave them unread
 	Base     *uint64 // sequence that precedes the first message, for reply_to; nil detects it

@@ -21,8 +21,8 @@ type Visit func(object []byte, line int) error
 
 // Objects visits the objects of JSON Lines or of a JSON array. If one has an array that lists names, the array's
 // objects are visited first and left out of it, so such an array can have any length.
-func Objects(in io.Reader, fallback encoding.Encoding, lists map[string]Visit, visit Visit) error {
-	s, err := newSplitter(in, fallback)
+func Objects(in io.Reader, named encoding.Encoding, lists map[string]Visit, visit Visit) error {
+	s, err := newSplitter(in, named)
 	if err != nil {
 		return err
 	}

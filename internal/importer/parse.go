@@ -61,8 +61,8 @@ func (p *parser) run(in io.Reader, spool io.Writer) error {
 			invalid = append(invalid, err)
 			break
 		}
-		if objects.transcoded && bytes.Contains(object, []byte("\ufffd")) {
-			p.warn(line, "a character could not be decoded and became U+FFFD; check the file's encoding")
+		if bytes.Contains(object, []byte("\ufffd")) {
+			p.warn(line, "U+FFFD stands for a character that could not be decoded; check the file's encoding")
 		}
 		e, err := p.add(object, line)
 		if err != nil {

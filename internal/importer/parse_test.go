@@ -62,6 +62,12 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		}
 		return text
 	}
+	unmarked := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	for _, enc := range append([]encoding.Encoding{unmarked, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)}, utf32.All...) {
+		if drafts, notices := parseText(t, x, encode(enc), nil); drafts != "" || !strings.Contains(notices, "save the file as UTF-8") {
+			t.Errorf("%v: got %q and %q", enc, drafts, notices)
+		}
+	}
 	for name, c := range map[string]struct {
 		input string
 		enc   encoding.Encoding
@@ -72,10 +78,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"concatenated":       {input: "\ufeff" + first + "\ufeff" + second + "\x1a"},
 		"UTF-16LE":           {input: encode(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM))},
 		"UTF-16BE":           {input: encode(unicode.UTF16(unicode.BigEndian, unicode.UseBOM))},
-		"UTF-16LE, no BOM":   {input: encode(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM))},
-		"UTF-16BE, no BOM":   {input: encode(unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM))},
-		"UTF-32LE":           {input: encode(utf32.UTF32(utf32.LittleEndian, utf32.UseBOM))},
-		"UTF-32BE":           {input: encode(utf32.UTF32(utf32.BigEndian, utf32.UseBOM))},
+		"UTF-16LE, named":    {encode(unmarked), unmarked},
 		"cp1252":             {encode(charmap.Windows1252), charmap.Windows1252},
 		"CRLF, blank lines":  {input: "\r\n" + first + "\r\n \t\r\n" + second + "\r\n\r\n"},
 		"array":              {input: "[" + first + "," + second + "]"},

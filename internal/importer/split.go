@@ -8,9 +8,8 @@ import (
 	"io"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
-	"golang.org/x/text/transform"
+
+	"github.com/parleychat/parley/internal/text/textfile"
 )
 
 // objectMax limits the JSON of one message in the input.
@@ -19,12 +18,11 @@ const objectMax = 512 << 10
 // splitter reads the top-level JSON objects of JSON Lines, of a JSON array, or of several of
 // either in a row, and tracks line numbers.
 type splitter struct {
-	in         *bufio.Reader
-	transcoded bool // the input is not UTF-8
-	line       int
-	afterCR    bool
-	array      int // line of the open "[", or 0
-	object     []byte
+	in      *bufio.Reader
+	line    int
+	afterCR bool
+	array   int // line of the open "[", or 0
+	object  []byte
 
 	noun  string // what errors call an object
 	limit int    // bytes of an object
@@ -32,38 +30,23 @@ type splitter struct {
 	inner bool // it reads one of the lists of another splitter
 }
 
-func newSplitter(in io.Reader, fallback encoding.Encoding) (*splitter, error) {
-	r, transcoded, err := ToUTF8(in, fallback)
-	return &splitter{in: r, line: 1, transcoded: transcoded, noun: "message", limit: objectMax}, err
+func newSplitter(in io.Reader, named encoding.Encoding) (*splitter, error) {
+	r, err := OpenText(in, named)
+	return &splitter{in: r, line: 1, noun: "message", limit: objectMax}, err
 }
 
-// ToUTF8 detects Unicode encodings from the first bytes. Other input is decoded with
-// fallback, or is UTF-8 if that is nil.
-func ToUTF8(in io.Reader, fallback encoding.Encoding) (_ *bufio.Reader, transcoded bool, _ error) {
-	r := bufio.NewReaderSize(in, 16<<10)
-	head, err := r.Peek(4)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, false, err
+// OpenText is textfile.NewReader with an error for input that does not start as text.
+func OpenText(in io.Reader, named encoding.Encoding) (*bufio.Reader, error) {
+	r := bufio.NewReaderSize(textfile.NewReader(in, named), 16<<10)
+	switch head, err := r.Peek(256); {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	case bytes.HasPrefix(head, []byte("\x1f")), bytes.HasPrefix(head, []byte("PK\x03\x04")):
+		return nil, errors.New("the input is a gzip or ZIP file; extract it first")
+	case bytes.Contains(head, []byte{0}):
+		return nil, fmt.Errorf("the input is %w", textfile.ErrEncoding)
 	}
-	enc := fallback
-	switch h := append(bytes.Clone(head), 1, 1, 1, 1); { // JSON starts with an ASCII character
-	case bytes.HasPrefix(h, []byte("\xef\xbb\xbf")):
-		enc = nil
-	case bytes.HasPrefix(h, []byte("\x1f\x8b")), bytes.HasPrefix(h, []byte("PK\x03\x04")):
-		return nil, false, errors.New("the input is a gzip or ZIP file; extract it first")
-	case h[0] == 0 && h[1] == 0:
-		enc = utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)
-	case h[2] == 0 && h[3] == 0:
-		enc = utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)
-	case h[0] == 0, h[0] == 0xfe && h[1] == 0xff:
-		enc = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	case h[1] == 0, h[0] == 0xff && h[1] == 0xfe:
-		enc = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	}
-	if enc == nil || enc == unicode.UTF8 { // the UTF-8 decoder would replace invalid bytes
-		return r, false, nil
-	}
-	return bufio.NewReader(transform.NewReader(r, enc.NewDecoder())), true, nil
+	return r, nil
 }
 
 // next returns the next object, which is valid until the next call, and the line on which it

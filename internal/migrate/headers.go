@@ -17,7 +17,7 @@ var headerLine = regexp.MustCompile(`^(\S+)\s+([\w-]+):\s*([ -~]+)$`)
 // ParseHeaders reads lines of the form "HOST NAME: VALUE". Its errors quote nothing, because any part of a wrong line can be a secret.
 func ParseHeaders(text string, trusted []string) (Headers, error) {
 	headers := Headers{}
-	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue

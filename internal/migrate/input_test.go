@@ -152,6 +152,8 @@ func TestBadExportsAreNamed(t *testing.T) {
 	}
 	contains(t, fmt.Sprint(convert(t, "parley", samples["parley"].with("all/é.jsonl", "").write(t), "")), "is empty; check")
 	refuses("parley", samples["parley"].with("all/é.jsonl", `{"from":1,"at":"2999-01-01T00:00:00Z","text":"a"}`).write(t), "in the future")
+	refuses("slack", samples["slack"].with("caf├⌐/2024-01-01.json", "[]").write(t), "caf├⌐", "as Slack made it")
+	refuses("slack", samples["slack"].with("users.json", utf16("[]")[2:]).write(t), "users.json", "save the file as UTF-8")
 	refuses("stream", t.TempDir(), "contains no users or conversations")
 	for conversation, problem := range map[string]string{
 		`{"id":1,"members":[3]}`:                                                  `the user "3"`,

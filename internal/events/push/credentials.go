@@ -10,16 +10,13 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/text/textfile"
@@ -30,14 +27,9 @@ const VAPIDKeyFile = "vapid.key"
 
 const credentialsMax = 64 << 10
 
-// readCredentials returns the text of a file in UTF-8 or, with a byte order mark, UTF-16.
+// readCredentials returns the text of a key file.
 func readCredentials(path string) (string, error) {
-	f, err := textfile.Open(path)
-	if err != nil {
-		return "", err
-	}
-	text, err := io.ReadAll(io.LimitReader(transform.NewReader(f, unicode.BOMOverride(unicode.UTF8.NewDecoder())), credentialsMax+1))
-	err = errors.Join(err, f.Close())
+	text, err := textfile.Read(path)
 	if err != nil {
 		return "", err
 	}
@@ -51,28 +43,23 @@ func readCredentials(path string) (string, error) {
 	return trimmed, nil
 }
 
-// pemKey matches more than encoding/pem does: keys that were indented, or joined into one
-// line for an environment variable.
-var pemKey = regexp.MustCompile(`(?s)-----BEGIN ([A-Z]+ )?PRIVATE KEY-----(.*?)-----END `)
-
 // parsePrivateKey parses the first private key in PEM text.
-func parsePrivateKey(text string) (any, error) {
-	m := pemKey.FindStringSubmatch(text)
-	if m == nil {
-		return nil, errors.New("no complete PEM block with a PRIVATE KEY")
+func parsePrivateKey(text string) (key any, err error) {
+	blocks, err := textfile.DecodePEM([]byte(text))
+	if err != nil {
+		return nil, fmt.Errorf("the text %w", err)
 	}
-	der, err := decodeBase64(strings.NewReplacer(`\n`, "", `\r`, "").Replace(m[2]))
-	var key any
-	switch {
-	case m[1] == "ENCRYPTED " || strings.Contains(m[2], "Proc-Type:"):
-		return nil, errors.New("the key is encrypted; remove its passphrase with openssl pkey")
-	case err != nil:
-	case m[1] == "EC ":
-		key, err = x509.ParseECPrivateKey(der)
-	case m[1] == "RSA ":
-		key, err = x509.ParsePKCS1PrivateKey(der)
+	i := slices.IndexFunc(blocks, func(b *pem.Block) bool { return strings.HasSuffix(b.Type, "PRIVATE KEY") })
+	if i < 0 {
+		return nil, errors.New("no PEM block has a PRIVATE KEY")
+	}
+	switch block := blocks[i]; block.Type {
+	case "EC PRIVATE KEY":
+		key, err = x509.ParseECPrivateKey(block.Bytes)
+	case "RSA PRIVATE KEY":
+		key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
 	default:
-		key, err = x509.ParsePKCS8PrivateKey(der)
+		key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
 	}
 	if err != nil {
 		return nil, errors.New("the private key is damaged or of an unknown type")

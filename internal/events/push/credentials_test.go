@@ -90,7 +90,7 @@ func TestBadOptions(t *testing.T) {
 		"--apns-team-id":            func(o *push.Options) { o.APNs.TeamID = "" },
 		"--apns-topic":              func(o *push.Options) { o.APNs.Topic = "My App" },
 		"--apns-url must be":        func(o *push.Options) { o.APNs.URL = "http://apns.example" },
-		"no complete PEM block":     func(o *push.Options) { o.APNs.KeyID, o.APNs.KeyFile = "KEY1234567", file(t, p8[:100]) },
+		"incomplete PEM block":      func(o *push.Options) { o.APNs.KeyID, o.APNs.KeyFile = "KEY1234567", file(t, p8[:100]) },
 		"damaged":                   func(o *push.Options) { o.Web.KeyFile = file(t, p8[:40]+p8[48:]) },
 		"encrypted":                 func(o *push.Options) { o.Web.KeyFile = file(t, strings.ReplaceAll(p8, "PRIVATE", "ENCRYPTED PRIVATE")) },
 		"not an ECDSA key":          func(o *push.Options) { o.APNs.KeyID, o.APNs.KeyFile = "KEY1234567", fcm.CredentialsFile },

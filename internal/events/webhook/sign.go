@@ -30,8 +30,12 @@ type Signer struct{ keys []*standard.Webhook }
 // ParseSecrets reads one secret per line: "whsec_" and at least 24 bytes in base64. It skips
 // empty lines and lines that start with "#". Its errors never quote the file.
 func ParseSecrets(file []byte) (Signer, error) {
+	decoded, err := textfile.Decode(file)
+	if err != nil {
+		return Signer{}, err
+	}
 	var s Signer
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(textfile.Decode(file)))
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(decoded))
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {

@@ -119,7 +119,7 @@ func openZIP(file io.ReaderAt, size int64, name string, left *uint64) (*zip.Read
 
 // cleanName undoes what Windows and macOS do to a relative path, and makes it safe to print.
 func cleanName(name string) string {
-	if !utf8.ValidString(name) {
+	if !utf8.ValidString(name) { // the ZIP format specifies this encoding for other names
 		name, _ = charmap.CodePage437.NewDecoder().String(name) // every byte is valid
 	}
 	name = strings.Join(strings.FieldsFunc(name, unicode.IsControl), "?")

@@ -9,8 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"golang.org/x/text/encoding/charmap"
+	"unicode/utf8"
 
 	"github.com/parleychat/parley/internal/migrate/export"
 )
@@ -105,7 +104,7 @@ func readSlack(ctx context.Context, in *Input) error {
 			}
 			return nil
 		}
-		c := s.channelIn(path.Dir(e.name))
+		c := s.directories.Get(export.KeyOf(path.Dir(e.name)))
 		if c == nil {
 			s.ignoreDay(e)
 			return nil
@@ -114,24 +113,19 @@ func readSlack(ctx context.Context, in *Input) error {
 	})
 }
 
-// ignoreDay lists a file of messages that belongs to no conversation.
+// ignoreDay lists a file of messages that belongs to no conversation. Slack's ZIP files do not flag their names as
+// UTF-8, so some programs garble them. That is an error, because a channel would otherwise arrive without its messages.
 func (s *slack) ignoreDay(e entry) {
-	why := "messages that are not read: no conversation has their directory's name; if one should, pass the ZIP file as Slack made it"
-	if slackCanvas.MatchString(path.Base(path.Dir(e.name))) {
-		why = "comments on a canvas or list, which are not read"
+	switch dir := path.Base(path.Dir(e.name)); {
+	case slackCanvas.MatchString(dir):
+		s.Report.Change(export.Files, e.name, "comments on a canvas or list, which are not read")
+	case utf8.RuneCountInString(dir) < len(dir):
+		s.Invalid(e.name, "no conversation is named %q, so the name may have been garbled by unpacking; "+
+			"pass the ZIP file as Slack made it, or rename or remove the directory", dir)
+	default:
+		s.Report.Change(export.Files, e.name,
+			"messages that are not read: no conversation has their directory's name; if one should, pass the ZIP file as Slack made it")
 	}
-	s.Report.Change(export.Files, e.name, why)
-}
-
-// channelIn also finds a directory whose UTF-8 name was unpacked as a DOS code page, because Slack's ZIP files do not flag it.
-func (s *slack) channelIn(dir string) *slackChannel {
-	c := s.directories.Get(export.KeyOf(dir))
-	for _, page := range []*charmap.Charmap{charmap.CodePage437, charmap.CodePage850, charmap.CodePage866} {
-		if name, err := page.NewEncoder().String(path.Base(dir)); c == nil && err == nil {
-			c = s.directories.Get(export.KeyOf(path.Join(path.Dir(dir), cleanName(name))))
-		}
-	}
-	return c
 }
 
 func (s *slack) user(r record) error {

@@ -28,7 +28,7 @@ var Formats = map[string]func(context.Context, *Input) error{
 type Input struct {
 	*export.Export
 	Archive  *Archive
-	Encoding encoding.Encoding // of files that are not detectably Unicode; nil means UTF-8
+	Encoding encoding.Encoding // of files without a byte order mark; nil means UTF-8
 	Dates    importer.Dates
 }
 

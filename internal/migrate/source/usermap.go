@@ -94,9 +94,9 @@ func cleanCell(cell string) string {
 	return cell
 }
 
-// newCSVReader detects the encoding, the line ending and the separator, which is the one that most of the first lines have.
+// newCSVReader detects the line ending and the separator, which is the one that most of the first lines have.
 func (in *Input) newCSVReader(file io.Reader) (*csv.Reader, error) {
-	text, _, err := importer.ToUTF8(file, in.Encoding)
+	text, err := importer.OpenText(file, in.Encoding)
 	if err != nil {
 		return nil, err
 	}

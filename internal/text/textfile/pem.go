@@ -13,19 +13,19 @@ import (
 )
 
 var (
-	// NUL bytes are what remains of UTF-16 without a byte order mark. Escapes come from JSON strings.
-	plainLines = strings.NewReplacer("\x00", "", "\ufeff", "", "\r", "\n", `\r`, "\n", `\n`, "\n")
+	// Escapes come from JSON strings.
+	plainLines = strings.NewReplacer("\r", "\n", `\r`, "\n", `\n`, "\n")
 	comment    = regexp.MustCompile(`(?m)^[ \t]*(#|// *-----).*`)
 	header     = regexp.MustCompile(`(?m)^.*:.*`)
 	pemBlock   = regexp.MustCompile(`(?s)^([A-Z0-9 ]+)-----(.*?)-----END `)
 )
 
-// cleanPEM rewrites the PEM blocks of a text for encoding/pem, which silently skips a block that is
-// indented, joined into one line, or damaged. Here a damaged block is an error.
-func cleanPEM(text []byte) (clean []byte, err error) {
+// DecodePEM returns the PEM blocks of a text. encoding/pem silently skips a block that is indented, joined into
+// one line, or damaged. Here only a damaged block is an error, whose text follows the name of the file.
+func DecodePEM(text []byte) (decoded []*pem.Block, err error) {
 	blocks := strings.Split(comment.ReplaceAllString(plainLines.Replace(string(text)), ""), "-----BEGIN ")[1:]
 	if len(blocks) == 0 {
-		return nil, errors.New("contains no PEM certificate or key; convert DER and PKCS #12 files with openssl")
+		return nil, errors.New("contains no PEM certificate or key")
 	}
 	for i, block := range blocks {
 		m := pemBlock.FindStringSubmatch(block)
@@ -39,22 +39,27 @@ func cleanPEM(text []byte) (clean []byte, err error) {
 		if err != nil || len(der) == 0 {
 			return nil, fmt.Errorf("has a damaged PEM block (number %d)", i+1)
 		}
-		clean = append(clean, pem.EncodeToMemory(&pem.Block{Type: m[1], Bytes: der})...)
+		decoded = append(decoded, &pem.Block{Type: m[1], Bytes: der})
 	}
-	return clean, nil
+	return decoded, nil
 }
 
 // ReadPEM returns the PEM blocks of a file, in the strict form that crypto/tls needs.
-func ReadPEM(path string) ([]byte, error) {
+func ReadPEM(path string) (strict []byte, err error) {
 	text, err := Read(path)
-	if err != nil {
+	if errors.Is(err, ErrEncoding) {
+		return nil, fmt.Errorf("%w; convert DER and PKCS #12 files to PEM with openssl", err)
+	} else if err != nil {
 		return nil, err
 	}
-	text, err = cleanPEM(text)
+	blocks, err := DecodePEM(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
-	return text, nil
+	for _, block := range blocks {
+		strict = append(strict, pem.EncodeToMemory(block)...)
+	}
+	return strict, nil
 }
 
 // readUsable is ReadPEM, but after an error it returns the whole text if that has an intact certificate. A

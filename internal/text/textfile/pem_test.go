@@ -26,7 +26,6 @@ func TestReadPEM(t *testing.T) {
 	for name, text := range map[string]string{
 		"byte order marks":   "\ufeff" + one + "\ufeff" + one,
 		"UTF-16":             "\xff\xfe" + wide,
-		"UTF-16, no mark":    wide,
 		"CR":                 strings.ReplaceAll(chain, "\n", "\r"),
 		"indented":           strings.ReplaceAll("\n"+chain, "\n", "\r\n  "),
 		"one line":           strings.ReplaceAll(chain, "\n", " "),
@@ -40,7 +39,9 @@ func TestReadPEM(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"0\x82\x01":     "no PEM certificate",
+		"0\x82\x01":     "convert DER",
+		"key":           "no PEM certificate",
+		wide:            "save the file as UTF-8",
 		one[:100] + one: "incomplete PEM block (number 1)",
 		one + strings.Replace(one, "/", "…", 1):                         "damaged PEM block (number 2)",
 		strings.ReplaceAll(one, "CERTIFICATE", "ENCRYPTED PRIVATE KEY"): "passphrase",

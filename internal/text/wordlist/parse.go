@@ -80,11 +80,11 @@ func splitLines(text string) ([]line, error) {
 		return nil, fmt.Errorf("the list is %d bytes, the limit is %d", len(text), sizeMax)
 	}
 	var lines []line
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u2028", "\n", "\ufeff", "", "\x1a", "").Replace(text)
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u2028", "\n", "\x1a", "").Replace(text)
 	for i, raw := range strings.Split(text, "\n") {
 		switch content := strings.TrimSpace(raw); {
-		case strings.ContainsRune(content, utf8.RuneError) || strings.ContainsRune(content, 0):
-			return nil, fmt.Errorf("line %d is not valid text; save the file as UTF-8, or as UTF-16 with a byte order mark", i+1)
+		case strings.ContainsRune(content, utf8.RuneError):
+			return nil, fmt.Errorf("line %d has U+FFFD in place of a lost character; type the word again, and save the file as UTF-8", i+1)
 		case noEntry.MatchString(content):
 		default:
 			lines = append(lines, line{number: i + 1, text: remark.ReplaceAllString(raw, "")})

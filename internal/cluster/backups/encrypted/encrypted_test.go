@@ -162,6 +162,15 @@ func TestKeyFile(t *testing.T) {
 	}
 }
 
+func TestNoKeyIsAppendedToUTF16(t *testing.T) {
+	const text = "\xff\xfe#\x00"
+	path := filepath.Join(t.TempDir(), "key")
+	_, err := Generate(must(path, os.WriteFile(path, []byte(text), 0o600)))
+	if got := string(must(os.ReadFile(path))); err == nil || got != text {
+		t.Errorf("got %v, and the file has %q", err, got)
+	}
+}
+
 func TestKeyFileOnOneLine(t *testing.T) {
 	path, identity := filepath.Join(t.TempDir(), "key"), must(age.GenerateHybridIdentity())
 	byAge := fmt.Sprintf("# created: 2026-01-02T03:04:05Z\n# public key: %s\n%s\n", identity.Recipient(), identity)

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"filippo.io/age"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -78,10 +79,10 @@ func Load(path string) (Keys, error) {
 	return keys, nil
 }
 
-// parse never quotes a line, which may be a secret. A byte order mark can start any line of files that were joined.
+// parse never quotes a line, which may be a secret.
 func parse(text string) (keys Keys, err error) {
 	commented := 0 // a line whose comment has a key
-	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(text), "\n") {
+	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
 		line, comment, _ := strings.Cut(line, "#")
 		line = strings.TrimSpace(line)
 		switch {
@@ -182,6 +183,10 @@ func Generate(path string) (Keys, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	text, err := textfile.Decode(old)
+	if err != nil || !utf8.Valid(old) { // the key is appended in UTF-8
+		return nil, fmt.Errorf("%s is not a backup key file in UTF-8, and was not changed; save it as UTF-8", path)
+	}
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return nil, err
@@ -194,9 +199,9 @@ func Generate(path string) (Keys, error) {
 	if len(old) > 0 {
 		entry = "\n" + entry
 	}
-	keys, err := parse(string(old) + entry)
+	keys, err := parse(string(text) + entry)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a backup key file in UTF-8, and was not changed: %w", path, err)
+		return nil, fmt.Errorf("%s is not a backup key file, and was not changed: %w", path, err)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
