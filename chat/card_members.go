@@ -2,9 +2,10 @@ package chat
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"regexp"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
@@ -19,18 +20,16 @@ func decodeCard(card string, into any) error {
 	if err := unmarshalCard(card, into); err != nil {
 		return err
 	}
-	d, seen := json.NewDecoder(strings.NewReader(card)), make(map[string]bool)
-	_, err := d.Token() // the opening brace
-	for err == nil && d.More() {
-		token, _ := d.Token()
-		name, _ := token.(string)
-		if seen[name] || !memberName.MatchString(name) {
-			return fmt.Errorf("%w: the card's member %.80q is repeated, or its name is not in a-z, 0-9 and _", parley.BadCard, name)
-		}
-		seen[name] = true
-		err = d.Decode(new(json.RawMessage))
+	var members map[string]jsontext.Value
+	if err := jsonv2.Unmarshal([]byte(card), &members, jsontext.AllowInvalidUTF8(true)); err != nil { // allows half a surrogate pair
+		return fmt.Errorf("%w: a member of the card is repeated: %.300s", parley.BadCard, err.Error())
 	}
-	return err
+	for name := range members {
+		if !memberName.MatchString(name) {
+			return fmt.Errorf("%w: the name of the card's member %.80q is not in a-z, 0-9 and _", parley.BadCard, name)
+		}
+	}
+	return nil
 }
 
 // unmarshalCard names the field whose value has the wrong type.

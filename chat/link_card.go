@@ -54,7 +54,7 @@ func checkLinkCard(card string) error {
 // keptCard returns the card of a message after an edit of only its body. A preview goes with its link.
 func keptCard(card string, body []byte) string {
 	var link linkCard
-	if cardType(card) == "link" && decodeCard(card, &link) == nil && !textlink.Contains(body, link.URL) {
+	if cardType(card) == "link" && unmarshalCard(card, &link) == nil && !textlink.Contains(body, link.URL) {
 		return ""
 	}
 	return card
