@@ -6,6 +6,7 @@ package bus
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
@@ -17,7 +18,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nuid"
 
 	"github.com/parleychat/parley/internal/text/textfile"
 )
@@ -89,7 +89,7 @@ func Open(o Options) (*Bus, error) {
 		o.Logger.Warn("NATS is unreachable or refuses this process; retrying")
 	}
 	b := &Bus{
-		region: o.Region, nats: conn, logger: o.Logger, inbox: "parley.tunnel." + nuid.Next() + ".",
+		region: o.Region, nats: conn, logger: o.Logger, inbox: "parley.tunnel." + rand.Text() + ".",
 		tunnels: map[string]*tunnel{}, remote: map[string]bool{},
 	}
 	if _, err := conn.Subscribe(b.inbox+"*", b.receive); err != nil {
