@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/callstate"
+	"github.com/parleychat/parley/internal/expiring"
 	"github.com/parleychat/parley/internal/rules"
 )
 
@@ -29,9 +30,9 @@ type slowMode struct {
 	elected time.Time // when this node began to lead; zero on a standalone server
 
 	mu sync.Mutex // guards below
-	// current becomes previous when it is full, or older than the longest interval.
-	current, previous map[slowSender]slowSend
-	since             time.Time
+	// sends rotates when its young generation is full, or older than the longest interval.
+	sends expiring.Generations[slowSender, slowSend]
+	since time.Time
 }
 
 const slowSendersMax = 1 << 18
@@ -119,16 +120,12 @@ func retryAfter(wait time.Duration) engine.Result {
 	return engine.Result{Code: parley.SlowMode, Expected: parley.Number((wait + time.Millisecond - 1) / time.Millisecond)}
 }
 
-func (x *slowMode) last(key slowSender) slowSend {
-	if last, known := x.current[key]; known {
-		return last
-	}
-	return x.previous[key]
-}
+func (x *slowMode) last(key slowSender) slowSend { return x.sends.Get(key) }
 
 func (x *slowMode) remember(key slowSender, send slowSend, now time.Time) {
-	if x.current == nil || len(x.current) >= slowSendersMax || now.Sub(x.since) > parley.SlowModeMax {
-		x.previous, x.current, x.since = x.current, make(map[slowSender]slowSend), now
+	if x.sends.Young() >= slowSendersMax || now.Sub(x.since) > parley.SlowModeMax {
+		x.sends.Rotate()
+		x.since = now
 	}
-	x.current[key] = send
+	x.sends.Set(key, send)
 }

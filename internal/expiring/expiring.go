@@ -1,4 +1,4 @@
-// Package expiring has a map of limited size whose entries have a lifetime.
+// Package expiring has maps of limited size that forget their older entries.
 package expiring
 
 import (
@@ -12,8 +12,8 @@ const generationMax = 1 << 15
 // Map is a map whose entries have a lifetime. When it is full, it forgets the older half.
 // It is safe for concurrent use, and the zero value is ready.
 type Map[K comparable, V any] struct {
-	mu         sync.Mutex // guards below
-	young, old map[K]entry[V]
+	mu      sync.Mutex // guards below
+	entries Generations[K, entry[V]]
 }
 
 type entry[V any] struct {
@@ -25,10 +25,7 @@ type entry[V any] struct {
 func (x *Map[K, V]) Get(key K, now time.Time) (value V, ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	e, ok := x.young[key]
-	if !ok {
-		e = x.old[key]
-	}
+	e := x.entries.Get(key)
 	if !now.Before(e.expires) {
 		return value, false
 	}
@@ -39,16 +36,15 @@ func (x *Map[K, V]) Get(key K, now time.Time) (value V, ok bool) {
 func (x *Map[K, V]) Set(key K, value V, now time.Time, lifetime time.Duration) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.young == nil || len(x.young) >= generationMax {
-		x.old, x.young = x.young, make(map[K]entry[V])
+	if x.entries.Young() >= generationMax {
+		x.entries.Rotate()
 	}
-	x.young[key] = entry[V]{value, now.Add(lifetime)}
+	x.entries.Set(key, entry[V]{value, now.Add(lifetime)})
 }
 
 // Delete removes a value.
 func (x *Map[K, V]) Delete(key K) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	delete(x.young, key)
-	delete(x.old, key)
+	x.entries.Delete(key)
 }

@@ -510,6 +510,6 @@ func TestShownIsBounded(t *testing.T) {
 		s.set(at(i), display{seq: 1}, now)
 	}
 	if s.get(at(shownMax-1)).known || s.get(at(shownMax)).seq != 1 || s.get(at(2*shownMax)).seq != 1 || !s.since.Equal(now) {
-		t.Errorf("shown holds %d and %d entries since %v, want only the newer ones", len(s.old), len(s.young), s.since)
+		t.Errorf("shown holds %d young entries since %v, want only the newer ones", s.slots.Young(), s.since)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/expiring"
 )
 
 // slot is where a user's devices show the notification of a conversation.
@@ -27,27 +28,19 @@ const shownMax = 200_000
 // shown remembers which message the latest notifications are about, so that none is repeated or
 // cleared twice. It forgets the older half when it is full.
 type shown struct {
-	young, old map[slot]display
+	slots expiring.Generations[slot, display]
 	// since is when the planner started or last forgot. In a conversation that began later, a slot
 	// that is not known is empty.
 	since time.Time
 }
 
-func (s *shown) get(at slot) display {
-	if d, ok := s.young[at]; ok {
-		return d
-	}
-	return s.old[at]
-}
+func (s *shown) get(at slot) display { return s.slots.Get(at) }
 
 func (s *shown) set(at slot, d display, now time.Time) {
-	delete(s.old, at)
-	if delete(s.young, at); s.young == nil || len(s.young) >= shownMax {
-		if len(s.old) > 0 {
-			s.since = now
-		}
-		s.old, s.young = s.young, make(map[slot]display)
+	s.slots.Delete(at)
+	if s.slots.Young() >= shownMax && s.slots.Rotate() {
+		s.since = now
 	}
 	d.known = true
-	s.young[at] = d
+	s.slots.Set(at, d)
 }

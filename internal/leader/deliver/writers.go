@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/expiring"
 )
 
 const (
@@ -17,29 +18,22 @@ const (
 
 // latestWriters remembers who wrote last in the recently active groups.
 type latestWriters struct {
-	mu            sync.Mutex // the applier and the backlog's lanes share it
-	recent, older map[parley.ConversationID]parley.UserID
+	mu      sync.Mutex // the applier and the backlog's lanes share it
+	writers expiring.Generations[parley.ConversationID, parley.UserID]
 }
 
 func (w *latestWriters) set(c parley.ConversationID, writer parley.UserID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.recent) == writersMax {
-		w.recent, w.older = w.older, w.recent
-		clear(w.recent)
+	if w.writers.Young() == writersMax {
+		w.writers.Rotate()
 	}
-	if w.recent == nil {
-		w.recent = make(map[parley.ConversationID]parley.UserID)
-	}
-	w.recent[c] = writer
+	w.writers.Set(c, writer)
 }
 
 // of returns the zero ID for a group that is not remembered.
 func (w *latestWriters) of(c parley.ConversationID) parley.UserID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if writer, ok := w.recent[c]; ok {
-		return writer
-	}
-	return w.older[c]
+	return w.writers.Get(c)
 }
