@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"sync"
-	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // workers is how many files are on their way at once: most are small, and wait for the store.
@@ -16,21 +18,18 @@ func each(ctx context.Context, n int, do func(ctx context.Context, i int) error)
 
 // eachOf is each with a number of workers.
 func eachOf(ctx context.Context, workers, n int, do func(ctx context.Context, i int) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var next atomic.Int64
-	var all sync.WaitGroup
-	for range min(workers, n) {
-		all.Go(func() {
-			for i := next.Add(1) - 1; i < int64(n) && ctx.Err() == nil; i = next.Add(1) - 1 {
-				if err := do(ctx, int(i)); err != nil {
-					cancel(err)
-				}
+	all, running := errgroup.WithContext(ctx)
+	all.SetLimit(workers)
+	for i := range n {
+		all.Go(func() error {
+			if running.Err() != nil {
+				return nil
 			}
+			return do(running, i)
 		})
 	}
-	all.Wait()
-	return context.Cause(ctx)
+	err := all.Wait()
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // progress adds up what several workers have done.

@@ -6,7 +6,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -97,19 +98,19 @@ func (x KeyDirectory) gatherLists(ctx context.Context, users []parley.UserID) ([
 
 // readLists returns the lists of users whose home is this shard.
 func (x KeyDirectory) readLists(ctx context.Context, users []parley.UserID) ([]DeviceList, error) {
-	lists, errs, together := make([]DeviceList, len(users)), make([]error, len(users)), listsTogether
+	var reads errgroup.Group
+	reads.SetLimit(listsTogether)
 	if x.s.opts.Engine.Manual { // such an engine is stepped by one goroutine at a time
-		together = 1
+		reads.SetLimit(1)
 	}
-	var reads sync.WaitGroup
+	lists := make([]DeviceList, len(users))
 	for i, u := range users {
-		reads.Go(func() { lists[i], errs[i] = x.readList(ctx, u) })
-		if (i+1)%together == 0 {
-			reads.Wait()
-		}
+		reads.Go(func() (err error) {
+			lists[i], err = x.readList(ctx, u)
+			return err
+		})
 	}
-	reads.Wait()
-	return lists, cmp.Or(errs...)
+	return lists, reads.Wait()
 }
 
 func (x KeyDirectory) listVersion(ctx context.Context, u parley.UserID) (version uint64, err error) {

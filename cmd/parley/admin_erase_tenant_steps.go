@@ -9,9 +9,10 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/timing"
@@ -105,8 +106,8 @@ func (e *tenantEraser) erase(ctx context.Context, progress func(string)) error {
 				}
 				found += n
 				err := cmp.Or(
-					eachInParallel(len(page.Conversations), func(i int) error { return e.deleteConversation(ctx, page.Conversations[i].ID) }),
-					eachInParallel(len(page.Users), func(i int) error { return e.eraseUser(ctx, page.Users[i].User) }))
+					eachInParallel(ctx, len(page.Conversations), func(i int) error { return e.deleteConversation(ctx, page.Conversations[i].ID) }),
+					eachInParallel(ctx, len(page.Users), func(i int) error { return e.eraseUser(ctx, page.Users[i].User) }))
 				progress(fmt.Sprintf("erased so far: %d conversations, %d users", e.conversations.Load(), e.users.Load()))
 				return err
 			})
@@ -187,20 +188,16 @@ func (*tenantEraser) repeat(ctx context.Context, request func() error) error {
 }
 
 // eachInParallel calls f with the numbers below n, and starts no further call once one has failed.
-func eachInParallel(n int, f func(i int) error) error {
-	var next atomic.Int64
-	var workers sync.WaitGroup
-	errs := make([]error, eraseWorkers)
-	for w := range errs {
-		workers.Go(func() {
-			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
-				if err := f(i); err != nil {
-					errs[w] = err
-					next.Store(int64(n))
-				}
+func eachInParallel(ctx context.Context, n int, f func(i int) error) error {
+	calls, running := errgroup.WithContext(ctx)
+	calls.SetLimit(eraseWorkers)
+	for i := range n {
+		calls.Go(func() error {
+			if err := running.Err(); err != nil {
+				return err
 			}
+			return f(i)
 		})
 	}
-	workers.Wait()
-	return cmp.Or(errs...)
+	return calls.Wait()
 }

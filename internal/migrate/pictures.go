@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/internal/migrate/export"
@@ -51,29 +50,21 @@ func (l *loader) storePictures(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	var running sync.WaitGroup
-	slots, done := make(chan struct{}, workers), uint64(0)
-	for u := range l.export.Users.All(nil) {
-		done++
-		if u.PictureFile == nil || ctx.Err() != nil {
-			continue
-		}
-		if uploaded.Get(export.KeyOf(u.Subject)) != nil && l.files.check(*u.PictureFile) == nil {
-			continue
-		}
-		l.export.Progress("pictures", done, uint64(l.report.Total[export.Users]))
-		slots <- struct{}{}
-		running.Go(func() {
-			if err := reportPicture(l.report, export.Users, u.Where, l.storePicture(ctx, u)); err != nil {
-				stop(err)
+	return inParallel(ctx, workers, func(ctx context.Context, start func(func() error)) error {
+		done := uint64(0)
+		for u := range l.export.Users.All(nil) {
+			done++
+			if u.PictureFile == nil || ctx.Err() != nil {
+				continue
 			}
-			<-slots
-		})
-	}
-	running.Wait()
-	return context.Cause(ctx)
+			if uploaded.Get(export.KeyOf(u.Subject)) != nil && l.files.check(*u.PictureFile) == nil {
+				continue
+			}
+			l.export.Progress("pictures", done, uint64(l.report.Total[export.Users]))
+			start(func() error { return reportPicture(l.report, export.Users, u.Where, l.storePicture(ctx, u)) })
+		}
+		return nil
+	})
 }
 
 // listPictures finds users who have an uploaded picture, with fewer requests than it would take to ask for each.

@@ -9,11 +9,10 @@ import (
 	"hash/crc32"
 	"io"
 	"net/http"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -133,24 +132,19 @@ func (u *upload) sendParts(ctx context.Context) error {
 }
 
 func (u *upload) eachPart(ctx context.Context, id string) ([]minio.CompletePart, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	parts := make([]minio.CompletePart, len(u.sums.parts))
-	var next atomic.Int64
-	var senders sync.WaitGroup
-	for range partsAtOnce {
-		senders.Go(func() {
-			for i := int(next.Add(1)) - 1; i < len(parts) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
-				part, err := u.sendPart(ctx, id, i)
-				if err != nil {
-					cancel(err)
-				}
-				parts[i] = part
+	senders, ctx := errgroup.WithContext(ctx)
+	senders.SetLimit(partsAtOnce)
+	for i := range parts {
+		senders.Go(func() (err error) {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
 			}
+			parts[i], err = u.sendPart(ctx, id, i)
+			return err
 		})
 	}
-	senders.Wait()
-	return parts, context.Cause(ctx)
+	return parts, senders.Wait()
 }
 
 func (u *upload) sendPart(ctx context.Context, id string, i int) (minio.CompletePart, error) {

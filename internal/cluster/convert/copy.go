@@ -1,12 +1,15 @@
 package convert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -30,31 +33,26 @@ func copyObjects(ctx context.Context, from, to object.Store, scratch string, pro
 		}
 		total += info.Size
 	}
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	var running sync.WaitGroup
+	copies, running := errgroup.WithContext(ctx)
+	copies.SetLimit(copiesAtOnce)
 	var mu sync.Mutex // guards done
-	slots := make(chan struct{}, copiesAtOnce)
-	for info, err := range from.List(ctx, "") {
-		if err != nil || ctx.Err() != nil {
-			fail(err)
-			break
+	for info, err := range from.List(running, "") {
+		err = cmp.Or(err, running.Err())
+		if err != nil {
+			return cmp.Or(copies.Wait(), err)
 		}
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			if err := copyObject(ctx, from, to, scratch, info); err != nil {
-				fail(fmt.Errorf("copy object %s: %w", info.Name, err))
-				return
+		copies.Go(func() error {
+			if err := copyObject(running, from, to, scratch, info); err != nil {
+				return fmt.Errorf("copy object %s: %w", info.Name, err)
 			}
 			mu.Lock()
 			defer mu.Unlock()
 			done += info.Size
 			progress(done, total)
+			return nil
 		})
 	}
-	running.Wait()
-	return context.Cause(ctx)
+	return cmp.Or(copies.Wait(), context.Cause(ctx)) // a canceled listing can be incomplete
 }
 
 func copyObject(ctx context.Context, from, to object.Store, scratch string, info object.Info) (err error) {

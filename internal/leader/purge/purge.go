@@ -11,8 +11,9 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
@@ -75,18 +76,18 @@ func (p *Purger) Start(pool *work.Pool, every time.Duration) {
 // that fails does not hold up the others. Calls must not be concurrent.
 func (p *Purger) Round(ctx context.Context) (more bool, err error) {
 	jobs := p.list()
-	errs, slots := make([]error, len(jobs)), make(chan struct{}, workers)
-	var running sync.WaitGroup
+	errs := make([]error, len(jobs))
+	var steps errgroup.Group
+	steps.SetLimit(workers)
 	for i, j := range jobs {
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
+		steps.Go(func() error {
 			if err := p.step(ctx, j); err != nil {
 				errs[i] = fmt.Errorf("conversation %v: %w", j.Conversation, err)
 			}
+			return errs[i]
 		})
 	}
-	running.Wait()
+	failed := steps.Wait()
 	var done []*job
 	for i, j := range jobs {
 		if errs[i] == nil && j.Next > j.Floor {
@@ -101,7 +102,7 @@ func (p *Purger) Round(ctx context.Context) (more bool, err error) {
 			p.finishAt = time.Now().Add(finishRest * time.Since(began))
 		}
 	}
-	return more, cmp.Or(cmp.Or(errs...), err)
+	return more, cmp.Or(failed, err)
 }
 
 func (p *Purger) list() (jobs []*job) {
