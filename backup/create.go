@@ -37,7 +37,7 @@ type run struct {
 	fs       vfs.FS
 	data     string // the data directory, which also takes temporary files
 	now      func() time.Time
-	pace     pace
+	pace     *pace
 	progress progress
 	known    known
 	earlier  func() (map[string][]File, error) // earlierCopies, read once
@@ -67,7 +67,7 @@ func Create(ctx context.Context, s object.Store, from Source, o CreateOptions) (
 		o.Now = time.Now
 	}
 	at := o.Now().UTC()
-	r := &run{store: s, fs: from.FS, data: from.Data, now: o.Now, pace: pace{rate: o.Rate}, backup: Backup{
+	r := &run{store: s, fs: from.FS, data: from.Data, now: o.Now, pace: newPace(o.Rate), backup: Backup{
 		Format: format, Time: at, Member: from.Member,
 		Incarnation: from.Snapshot.Incarnation, Record: uint64(from.Snapshot.Record), Newest: from.Snapshot.Newest,
 	}}
@@ -192,7 +192,7 @@ func (r *run) put(ctx context.Context, h vfs.File, f *File) error {
 		return nil
 	}
 	f.Run = r.backup.ID
-	_, err := r.store.Put(ctx, f.object(), noted{paced{h, ctx, &r.pace}, r}, f.Size, object.PutOptions{})
+	_, err := r.store.Put(ctx, f.object(), noted{paced{h, ctx, r.pace}, r}, f.Size, object.PutOptions{})
 	return err
 }
 

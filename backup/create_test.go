@@ -207,7 +207,7 @@ func TestFilesThatGo(t *testing.T) {
 func TestPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file, began := strings.NewReader(strings.Repeat("x", 10_000)), time.Now()
-		r := paced{file, t.Context(), &pace{rate: 1000}}
+		r := paced{file, t.Context(), newPace(1000)}
 		for at := int64(0); at < 10_000; at += 1000 {
 			if _, err := r.ReadAt(make([]byte, 1000), at); err != nil {
 				t.Fatal(err)

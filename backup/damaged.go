@@ -25,7 +25,7 @@ import (
 
 // read is inspect for a file of the data directory, which also compares an attachment with its record. It sets f.SHA256.
 func (r *run) read(ctx context.Context, h vfs.File, f *File) (inspection, error) {
-	found, err := inspect(f.Path, io.NewSectionReader(noted{paced{h, ctx, &r.pace}, r}, 0, f.Size), f.Size)
+	found, err := inspect(f.Path, io.NewSectionReader(noted{paced{h, ctx, r.pace}, r}, 0, f.Size), f.Size)
 	if err != nil {
 		return found, err
 	}

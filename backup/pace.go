@@ -3,37 +3,29 @@ package backup
 import (
 	"context"
 	"io"
-	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/parleychat/parley/internal/timing"
 )
 
 // pace bounds how much is read in a second.
 type pace struct {
-	rate int64 // bytes; 0 is no bound
-
-	mu  sync.Mutex
-	due time.Time // when what was read so far should have been
+	rate    int64 // bytes; 0 is no bound
+	limiter *rate.Limiter
 }
 
-// wait returns when n bytes may be read, or ctx ends.
+func newPace(perSecond int64) *pace {
+	return &pace{perSecond, rate.NewLimiter(rate.Limit(perSecond), int(perSecond/16+1))}
+}
+
+// wait returns when n bytes may be read, or ctx ends. A limiter grants at most its burst at once.
 func (p *pace) wait(ctx context.Context, n int) error {
-	if p.rate <= 0 {
-		return ctx.Err()
+	for burst := p.limiter.Burst(); p.rate > 0 && n > 0 && ctx.Err() == nil; n -= burst {
+		timing.Sleep(ctx, p.limiter.ReserveN(time.Now(), min(n, burst)).Delay())
 	}
-	p.mu.Lock()
-	now := time.Now()
-	if p.due.Before(now) {
-		p.due = now
-	}
-	until := p.due
-	p.due = p.due.Add(time.Duration(float64(n) / float64(p.rate) * float64(time.Second)))
-	p.mu.Unlock()
-	select {
-	case <-time.After(time.Until(until)):
-		return ctx.Err()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return ctx.Err()
 }
 
 // paced is a file that is read at a pace.

@@ -79,7 +79,7 @@ func (u *Uploader) join(ctx context.Context, q Upload) (*pace, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	u.run, u.pace = q.Run, &pace{rate: q.Rate}
+	u.run, u.pace = q.Run, newPace(q.Rate)
 	return u.pace, nil
 }
 

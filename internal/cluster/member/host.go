@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -28,7 +30,7 @@ type Host struct {
 	data    *dataDirectory
 	server  *peer.Server
 	client  *peer.Client
-	pacer   pacer // of all snapshots that it sends
+	limiter *rate.Limiter // of all snapshots that it sends
 	fencing fencing
 	moved   moved
 	losses  losses
@@ -64,6 +66,7 @@ func Start(o Options) (*Host, error) {
 	}
 	address := own.address
 	h := &Host{opts: o, address: address, failed: make(chan error, 1), recheck: make(chan struct{}, 1), members: make(map[shard.ID]*Member)}
+	h.limiter = rate.NewLimiter(rate.Limit(o.SnapshotRate), int(o.SnapshotRate/burstsPerSecond+1))
 	h.data, err = lockData(o.Data)
 	if err != nil {
 		return nil, err

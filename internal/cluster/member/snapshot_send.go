@@ -12,32 +12,29 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/timing"
 )
-
-// pacer spaces out bytes.
-type pacer struct {
-	mu   sync.Mutex // guards below
-	next time.Time  // when the bytes so far have been paid for
-}
 
 // sender sends one snapshot.
 type sender struct {
-	host  *Host
-	sums  *sums
-	rate  func() int64 // of this snapshot alone; 0 for no limit
-	pacer pacer
+	host    *Host
+	sums    *sums
+	ownRate func() int64 // of this snapshot alone; 0 for no limit
+	limiter rate.Limiter
 }
 
 const (
 	chunkMax = 256 << 10
+
+	// burstsPerSecond divides a rate into the most bytes that are sent at once.
+	burstsPerSecond = 16
 
 	// checkpointMax limits the wait for a checkpoint, which needs a majority.
 	checkpointMax = time.Minute
@@ -46,43 +43,29 @@ const (
 	compareFactor = 8
 )
 
-// reserve returns how long to wait until n more bytes are within a rate.
-func (p *pacer) reserve(n int, rate int64) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if floor := time.Now().Add(-20 * time.Millisecond); p.next.Before(floor) { // makes up for sleeping too long
-		p.next = floor
-	}
-	p.next = p.next.Add(time.Duration(n) * time.Second / time.Duration(rate))
-	return time.Until(p.next)
-}
-
 // limit returns the lower of the snapshot's rate and the node's.
 func (s *sender) limit() int64 {
-	if rate := s.rate(); rate > 0 {
-		return min(rate, s.host.opts.SnapshotRate)
+	if own := s.ownRate(); own > 0 {
+		return min(own, s.host.opts.SnapshotRate)
 	}
 	return s.host.opts.SnapshotRate
-}
-
-// pace waits until n more bytes are within both rates.
-func (s *sender) pace(ctx context.Context, n int) error {
-	if wait := max(s.pacer.reserve(n, s.limit()), s.host.pacer.reserve(n, s.host.opts.SnapshotRate)); wait > 0 {
-		timing.Sleep(ctx, wait)
-	}
-	return ctx.Err()
 }
 
 // copy passes n bytes of a file to use, at a multiple of the rate.
 func (s *sender) copy(ctx context.Context, f io.Reader, n int64, factor int, use func([]byte) error) error {
 	buffer := make([]byte, min(chunkMax, n))
 	for n > 0 {
-		chunk := buffer[:min(n, int64(len(buffer)), s.limit()/16+1)]
+		limit := s.limit() // it can change
+		burst := limit/burstsPerSecond + 1
+		s.limiter.SetLimit(rate.Limit(limit))
+		s.limiter.SetBurst(int(burst))
+		chunk := buffer[:min(n, int64(len(buffer)), burst)]
 		n -= int64(len(chunk))
 		if _, err := io.ReadFull(f, chunk); err != nil {
 			return err
 		}
-		if err := cmp.Or(s.pace(ctx, len(chunk)/factor), use(chunk)); err != nil {
+		cost := len(chunk) / factor
+		if err := cmp.Or(s.limiter.WaitN(ctx, cost), s.host.limiter.WaitN(ctx, cost), use(chunk)); err != nil {
 			return err
 		}
 	}
@@ -90,7 +73,7 @@ func (s *sender) copy(ctx context.Context, f io.Reader, n int64, factor int, use
 }
 
 // sendSnapshot makes a snapshot, which exists as long as the connection.
-func (h *Host) sendSnapshot(ctx context.Context, of shard.ID, to replica.ID, rate func() int64, c *peer.Conn) error {
+func (h *Host) sendSnapshot(ctx context.Context, of shard.ID, to replica.ID, ownRate func() int64, c *peer.Conn) error {
 	m := h.Member(of)
 	s := m.session()
 	if s != nil {
@@ -99,7 +82,7 @@ func (h *Host) sendSnapshot(ctx context.Context, of shard.ID, to replica.ID, rat
 	if s == nil || m.sending.Add(1) > replica.MembersMax {
 		return c.Send(listing{Error: h.address + " cannot send a snapshot now"})
 	}
-	sender := &sender{host: h, sums: &m.sentSums, rate: rate}
+	sender := &sender{host: h, sums: &m.sentSums, ownRate: ownRate}
 	e, dir := s.store.Engine(), filepath.Join(m.dir.join(outgoingDir), rand.Text())
 	defer func() {
 		if err := os.RemoveAll(dir); err != nil {
