@@ -160,7 +160,7 @@ var latest time.Time
 
 func (w *world) want(to time.Time, want string) {
 	w.Helper()
-	defer strict.Check(w)
+	defer strict.Check(w.T)
 	targets, err := w.Cut(w.Context(), w.bases, to)
 	w.must(err)
 	got, err := w.replay(targets)
