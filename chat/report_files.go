@@ -23,8 +23,8 @@ type reportedMessage struct {
 }
 
 var (
-	callNumberedReport = shard.Method[reportRequest, parley.Seq]{Name: "chat.numbered-report", Once: true, Optional: true}
-	callAwaitsReview   = shard.Method[reportedMessage, bool]{Name: "chat.awaits-review", Optional: true}
+	callNumberedReport = shard.Method[reportRequest, parley.Seq]{Name: "chat.numbered-report", Once: true}
+	callAwaitsReview   = shard.Method[reportedMessage, bool]{Name: "chat.awaits-review"}
 )
 
 // OnReportedFiles has hold called for each message with attachments in a new report, of which only Seq and By are set.
@@ -41,10 +41,6 @@ func (s *Service) storeReportWithFiles(ctx context.Context, by parley.Identity, 
 	}
 	body, hold := rules.AppendReport(nil, by.Tenant, r), s.holdFiles.Load()
 	if len(withFiles) == 0 || hold == nil {
-		return s.storeReport(ctx, by, body)
-	}
-	// The reports' leader may still run an earlier release. A call that changes nothing finds that out without risking a duplicate.
-	if _, err := s.awaitsReview(ctx, reportedMessage{Tenant: by.Tenant}); err != nil {
 		return s.storeReport(ctx, by, body)
 	}
 	seq, err := s.storeNumberedReport(ctx, reportRequest{by, body})
@@ -105,7 +101,7 @@ func (s *Service) awaitsReview(ctx context.Context, q reportedMessage) (bool, er
 	if p, foreign := s.elsewhere(q.Tenant, rules.ReportsOf(q.Tenant)); foreign {
 		return callAwaitsReview.Call(ctx, s.peers, p, q)
 	}
-	if q.Report == 0 {
+	if q.Report == 0 { // a shard of 0.7.0 asks so whether the call is known
 		return false, nil
 	}
 	closed, _, err := Admin{s, q.Tenant}.ClosedReports(ctx)

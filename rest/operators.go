@@ -353,8 +353,7 @@ type mailing struct {
 	To    []parley.ConversationID
 	Key   string
 
-	// Addressees replaces the other fields in a callSent to the recipients' home. It has no call of
-	// its own, because a node of 0.3.0 would refuse that, but ignores the field.
+	// Addressees replaces the other fields in a callSent to the recipients' home.
 	Addressees []addressee
 }
 

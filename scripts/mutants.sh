@@ -50,7 +50,6 @@ tests() {
 		repair-balances-at-once           internal/cluster/placement  TestLeadersReturnToAStableNode
 		repair-without-margin             internal/cluster/placement  TestBalanceByBytesAndLoadComesToRest
 		repair-parent-first               internal/cluster/placement  TestRepairTakesChildrenFirst
-		clock-old-release-counts          internal/cluster/clock  TestVotersWithoutATime
 		clock-restart-accepts-jump        internal/cluster/clock  TestRestartsDuringAJumpOfAllClocks
 		clock-restart-accepts-jump        internal/test/clustersim  TestCluster  PARLEY_SEEDS=200
 		clock-pause-is-a-jump             internal/cluster/clock  TestPausedMachine

@@ -7,7 +7,6 @@ const (
 	ClockDeletesAlone Name = "clock-deletes-alone" // 3: without a majority of clocks, a leader deletes by its own
 	ClockJumpAccepted Name = "clock-jump-accepted" // 4: deletion follows a jump at once
 
-	ClockOldReleaseCounts   Name = "clock-old-release-counts"   // 3: voters that report no time prevent a majority
 	ClockRestartAcceptsJump Name = "clock-restart-accepts-jump" // 4: a node that restarts during a jump of the majority follows it
 	ClockPauseIsAJump       Name = "clock-pause-is-a-jump"      // 4: a node holds a jump that the majority has not seen
 

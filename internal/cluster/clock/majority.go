@@ -17,14 +17,13 @@ type voter struct {
 	heard    time.Duration
 	clock    timeline // 0 if it has reported none
 	steady   timeline // 0 if it has none yet
-	abstains bool     // its release reports no time
 }
 
 func (v *voter) current(uptime time.Duration) bool {
 	return v.clock != 0 && uptime-v.heard <= voterLife
 }
 
-// Sample is what a node reports to the other voters, in microseconds since 1970. That of release 0.2.0 is zero.
+// Sample is what a node reports to the other voters, in microseconds since 1970.
 type Sample struct {
 	Time   int64 `json:"time,omitempty"`   // its wall clock
 	Steady int64 `json:"steady,omitempty"` // 0 until it has heard a majority
@@ -52,14 +51,10 @@ func (m *Monitor) Expect(address string) {
 	m.voters[address] = v
 }
 
-// Hear notes what a voter has just reported. A voter that reports no time does not count until it does: otherwise
-// the first upgraded node of a cluster could have no majority.
+// Hear notes what a voter has just reported.
 func (m *Monitor) Hear(address string, s Sample) {
 	_, uptime := m.opts.Read()
-	v := voter{expected: uptime, heard: uptime, abstains: s.Time == 0 && !mutant.On(mutant.ClockOldReleaseCounts)}
-	if s.Time != 0 {
-		v.clock = timelineOf(time.UnixMicro(s.Time), uptime)
-	}
+	v := voter{expected: uptime, heard: uptime, clock: timelineOf(time.UnixMicro(s.Time), uptime)}
 	if s.Steady != 0 {
 		v.steady = timelineOf(time.UnixMicro(s.Steady), uptime)
 	}
@@ -98,17 +93,12 @@ func (m *Monitor) AddShard(voters []string) (remove func()) {
 // running, and there is such a shard. The others commit nothing, and so delete nothing.
 func (m *Monitor) carriesShards(first, last, own timeline, uptime time.Duration) (carries bool) {
 	for _, shard := range m.shards {
-		voters, running, agreeing := 0, 0, 0
+		running, agreeing := 0, 0
 		for _, address := range shard.addresses {
 			v := m.voters[address]
 			if address == "" {
 				v = voter{heard: uptime, clock: own}
 			}
-			if v.abstains {
-				running++
-				continue
-			}
-			voters++
 			if v.current(uptime) {
 				running++
 				if first <= v.clock && v.clock <= last {
@@ -117,7 +107,7 @@ func (m *Monitor) carriesShards(first, last, own timeline, uptime time.Duration)
 			}
 		}
 		if running > len(shard.addresses)/2 {
-			if agreeing <= voters/2 {
+			if agreeing <= len(shard.addresses)/2 {
 				return false
 			}
 			carries = true
@@ -135,7 +125,7 @@ func (m *Monitor) majority(own timeline, uptime time.Duration) (median timeline,
 		switch {
 		case uptime-v.expected > voterLife:
 			delete(m.voters, address)
-		case address == "" || v.abstains:
+		case address == "":
 		case v.current(uptime):
 			clocks, voters = append(clocks, v.clock), voters+1
 		default:

@@ -75,28 +75,6 @@ func (c trio) want(when string, now, safe time.Duration) {
 	}
 }
 
-func TestVotersWithoutATime(t *testing.T) {
-	m := newMachine(t, true)
-	m.Hear("b", Sample{})
-	m.Hear("c", Sample{})
-	if s := m.Check(); s != (Status{}) {
-		t.Errorf("the first upgraded node has %+v", s)
-	}
-	for range 10 { // b is stopped for its upgrade
-		m.elapsed += time.Second
-		m.Expect("b")
-		m.Hear("c", Sample{})
-		m.want("beside a stopped node", 0, 0)
-	}
-	m.skew = year
-	m.Check()
-	m.want("a jump", year, 0)
-	m.hear("b", 0)
-	if !m.Check().NoMajority {
-		t.Errorf("two upgraded nodes disagree, but the status is %+v", m.Check())
-	}
-}
-
 func TestRestartsDuringAJumpOfAllClocks(t *testing.T) {
 	c := newTrio(t)
 	for _, m := range c {

@@ -48,15 +48,14 @@ func (g *Group) clockVoters() (voters []string) {
 }
 
 func (g *Group) hearClock(from ID, r *Report) {
-	if m := g.members.Find(from); g.opts.Clock != nil && m != nil && !m.Learner && (r.Time != 0 || r.Epoch == epoch{}) {
+	if m := g.members.Find(from); g.opts.Clock != nil && m != nil && !m.Learner && r.Time != 0 {
 		g.opts.Clock.Hear(m.Address, r.Sample)
 	}
 }
 
 // beats reports whether a member's node and this one are known to exchange their clocks in beats.
 func (g *Group) beats(id ID) bool {
-	r := g.peer(id).report
-	return g.opts.Node != nil && (id == g.id || (r != nil && r.Epoch != epoch{}))
+	return g.opts.Node != nil && (id == g.id || g.peer(id).report != nil)
 }
 
 func (g *Group) reportClock(r *Report) *Report {

@@ -85,10 +85,10 @@ func (g *Group) agrees(m Member) bool {
 }
 
 // isGone reports whether a member is silent for a reason whose end will wake the group: a node's
-// first beat, or a new replica's first report. Release 0.2.0 has no epoch, and sends no beats.
+// first beat, or a new replica's first report.
 func (g *Group) isGone(m Member) bool {
 	p := g.peer(m.ID)
-	if m.ID == g.id || g.alive(m.ID) != nil || (p.report != nil && p.report.Epoch == (epoch{})) {
+	if m.ID == g.id || g.alive(m.ID) != nil {
 		return false
 	}
 	refusedRecently := p.refused != 0 && g.now-p.refused < electionTicks/2
