@@ -52,6 +52,7 @@ func TestRollingUpgrade(t *testing.T) {
 	replace(c.nodes[0], current)
 	serve(c.nodes[0], old)
 	replace(c.nodes[0], released)
+	serve(c.nodes[0], old)
 	for _, n := range c.nodes {
 		replace(n, current)
 		serve(n, old)
