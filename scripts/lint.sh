@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lints the files added after the released commit: Go with internal/stylecheck and golangci-lint,
-# TypeScript and JavaScript with lint-js.sh. Older files are never reported, even if edited or renamed.
+# Lints the files that linted.sh prints: Go with internal/stylecheck and golangci-lint, TypeScript and JavaScript
+# with lint-js.sh.
 #
 #   scripts/lint.sh [PATH...]               only the new files below these paths (default: all)
 #   scripts/lint.sh --go [PATH...]          only the Go files
@@ -10,7 +10,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
 export PATH=$root/bin/node/node_modules/.bin:$PATH
-. scripts/released.sh
 
 only=
 if [[ ${1-} == --go || ${1-} == --go-style ]]; then
@@ -18,11 +17,7 @@ if [[ ${1-} == --go || ${1-} == --go-style ]]; then
 	shift
 fi
 
-# Committed, staged and untracked files alike. Without -l0, git stops looking for renames in a large diff.
-added=$({
-	git -c core.quotePath=false diff --name-only --find-renames -l0 --diff-filter=A "$released" -- "$@"
-	git -c core.quotePath=false ls-files --others --exclude-standard -- "$@"
-} | sed -E '\#(^|/)testdata/#d' | sort -u)
+added=$(scripts/linted.sh "$@")
 
 # with_modules reads file names, and prints each after the directory of the Go module that contains it.
 with_modules() {

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Sourced, in the repository's root, by the scripts that need released commits. Sets $releases to
-# the version numbers, and $released to the commit of the first release.
+# the version numbers.
 release_list=internal/test/compat/testdata/releases
 releases=$(cut -d' ' -f1 $release_list)
 
@@ -17,5 +17,3 @@ commit_of() {
 	fi
 	echo "$commit"
 }
-
-released=$(commit_of 0.1.0)
