@@ -42,7 +42,7 @@ var layers = [][]string{
 	// Storage, replication and the chat rules.
 	{"engine", "client/*", "internal/cluster/route", "internal/migrate/source"},
 	{"internal/rules", "internal/cluster/replica", "internal/cluster/backups/shardlog", "internal/cluster/backups/encrypted"},
-	{"backup", "chat", "internal/cluster/peer", "internal/logtuning", "internal/salvage"},
+	{"backup", "chat", "internal/cluster/peer", "internal/salvage"},
 	{"logs", "internal/migrate"},
 
 	// What the leader's features share, events, and cluster membership.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/logtuning"
 )
 
 // Options configure a store. A zero field selects its default, and the defaults suit a small program.
@@ -89,7 +88,7 @@ func (o *Options) forEngine() (e engine.Options, err error) {
 	if err := o.check(); err != nil {
 		return e, err
 	}
-	e = logtuning.Options(o.WriteBufferSize, o.CacheSize)
+	e = engineSizes(o.WriteBufferSize, o.CacheSize)
 	e.EraseWithin = cmp.Or(min(o.EraseWithin, math.MaxInt64/4), 7*day) // the engine multiplies it
 	e.ArchiveAfter = cmp.Or(o.ColdAfter, max(365*day, o.WarmAfter))
 	e.ArchiveKeep = cmp.Or(o.ColdKeep, 30*day)
